@@ -8,14 +8,14 @@ import (
 	"github.com/tetratelabs/wazero/api"
 )
 
-// attributes are who owns a file, and what its mode says of who may use it. Processes are those of root,
-// who may do everything: so nothing follows from them.
+// attributes holds a file's owner and permission bits. They are recorded but never enforced, because processes run as
+// root.
 type attributes struct {
-	mode     uint32 // the lower 12 bits of that of Linux
+	mode     uint32 // the low 12 bits of the Linux mode
 	uid, gid uint32
 }
 
-// The modes of what no program has made.
+// Modes of the files that exist without a program creating them, and the default umask.
 const (
 	modeAll      = 0o777
 	modeTempDir  = 0o1777
@@ -25,13 +25,13 @@ const (
 	defaultUmask = 0o022
 )
 
-// typeBits has the type of a file where Linux has it, beside the mode.
+// typeBits maps a WASI file type to the type bits of a Linux mode.
 var typeBits = map[byte]uint32{typeCharDevice: 0o020000, typeDirectory: 0o040000, typeFile: 0o100000, typeStream: 0o140000, typeLink: 0o120000}
 
-// newAttributes are the attributes of what a process makes now.
+// newAttributes returns the attributes of a file that the process creates now.
 func (p *process) newAttributes() attributes { return attributes{mode: p.mode &^ p.umask} }
 
-// setAttributes changes those of a file. The journal has that like a change of its length.
+// setAttributes changes a file's attributes. The change is journaled like a change of length.
 func (d *disk) setAttributes(i *inode, to attributes) {
 	if i.attributes == to {
 		return
@@ -44,9 +44,9 @@ func (d *disk) setAttributes(i *inode, to attributes) {
 	i.attributes = to
 }
 
-// attributeCalls are about modes and owners, of which WASI knows nothing.
+// attributeCalls are the host calls for modes and owners, which WASI lacks.
 var attributeCalls = []call{
-	{"mode", "i", func(p *process, _ api.Memory, a []uint64) errno { // of what the next call makes
+	{"mode", "i", func(p *process, _ api.Memory, a []uint64) errno { // of the next file created
 		p.mode = uint32(a[0]) & 0o7777
 		return ok
 	}},
@@ -75,7 +75,7 @@ var attributeCalls = []call{
 	}},
 }
 
-// targetInode is the file at a path in a directory, or the open one itself for no path.
+// targetInode returns the file at a path relative to a directory, or the open file itself if the path is empty.
 func (p *process) targetInode(m api.Memory, a []uint64) (*inode, errno) {
 	if a[2] == 0 {
 		if f := p.file(a[0]); f != nil {

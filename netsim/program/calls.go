@@ -12,21 +12,20 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// call is what a program may call of its host. Addresses in a are those of its memory m.
+// call is a host function that programs can import. Pointers among the arguments a refer to the program's memory m.
 type call struct {
 	name   string
-	params string // a letter for each: i has 32 bits, l has 64
+	params string // one letter per parameter: i for 32 bits, l for 64
 	do     func(p *process, m api.Memory, a []uint64) errno
 }
 
-// pollingCalls are the calls that change nothing: what time it is, and what has come.
+// pollingCalls are the calls that a busy-waiting process repeats, such as reading the clock or polling for events.
 var pollingCalls = map[string]bool{"clock_time_get": true, "sched_yield": true, "poll_oneoff": true, "flock": true, "fcntl": true}
 
-// negErrno is an error where the result is a descriptor.
+// negErrno encodes an error for a call whose result is otherwise a descriptor.
 func negErrno(e errno) errno { return -e }
 
-// exportCalls offers the calls to the modules of a runtime: those of WASI, and those that
-// package compile adds.
+// exportCalls registers the host calls with r: those of WASI, and those that package compile adds.
 func exportCalls(ctx context.Context, r wazero.Runtime) error {
 	for module, tables := range map[string][][]call{
 		"wasi_snapshot_preview1": {processCalls, descriptorCalls, fileCalls},
@@ -68,7 +67,7 @@ func export(builder wazero.HostModuleBuilder, c *call, results ...api.ValueType)
 		p := ctx.Value(processKey{}).(*process)
 		for i, t := range params {
 			if t == api.ValueTypeI32 {
-				a[i] = uint64(uint32(a[i])) // the upper half is rubbish, another one in each run
+				a[i] = uint64(uint32(a[i])) // the upper half is garbage that varies between runs
 			}
 		}
 		p.callHash = netsim.Seed(p.callHash.At(a[:len(params)]...))
@@ -96,20 +95,20 @@ func violated(p *process, m api.Memory, a []uint64) errno {
 	panic(sys.NewExitError(1))
 }
 
-// readString copies a text out of the memory of a process.
+// readString copies a string out of a process's memory.
 func readString(m api.Memory, at, length uint64) string {
 	b, _ := m.Read(uint32(at), uint32(length))
 	return string(b)
 }
 
-// processCalls are about the process itself.
+// processCalls are the host calls for arguments, environment, time, randomness and polling.
 var processCalls = []call{
 	{"args_sizes_get", "ii", func(p *process, m api.Memory, a []uint64) errno { return writeListSizes(m, a, p.arguments()) }},
 	{"args_get", "ii", func(p *process, m api.Memory, a []uint64) errno { return writeList(m, a, p.arguments()) }},
 	{"environ_sizes_get", "ii", func(p *process, m api.Memory, a []uint64) errno { return writeListSizes(m, a, p.environment()) }},
 	{"environ_get", "ii", func(p *process, m api.Memory, a []uint64) errno { return writeList(m, a, p.environment()) }},
 	{"clock_time_get", "ili", func(p *process, m api.Memory, a []uint64) errno {
-		now := uint64(p.clock) + 1 // Go takes zero for no time
+		now := uint64(p.clock) + 1 // Go treats zero as unset
 		if a[0] == 0 {
 			now = uint64(p.wall())
 		}
@@ -118,7 +117,7 @@ var processCalls = []call{
 	}},
 	{"random_get", "ii", func(p *process, m api.Memory, a []uint64) errno {
 		buf, _ := m.Read(uint32(a[0]), uint32(a[1]))
-		_, _ = p.random.Read(buf) // it never fails
+		_, _ = p.random.Read(buf) // never fails
 		return ok
 	}},
 	{"sched_yield", "", func(*process, api.Memory, []uint64) errno { return ok }},
@@ -129,7 +128,8 @@ func (p *process) arguments() []string {
 	return append([]string{p.node.names[p.node.id]}, p.node.program.Args...)
 }
 
-// writeListSizes and texts pass a list of texts: how many and how long, then where they are.
+// writeListSizes writes the number and total size of the strings in list. writeList then writes the strings and their
+// addresses.
 func writeListSizes(m api.Memory, a []uint64, list []string) errno {
 	length := 0
 	for _, s := range list {
@@ -150,7 +150,7 @@ func writeList(m api.Memory, a []uint64, list []string) errno {
 	return ok
 }
 
-// netsimCalls are those that package compile adds to the standard library.
+// netsimCalls are the host calls that package compile adds to the standard library.
 var netsimCalls = []call{
 	{"listen", "ii", func(p *process, _ api.Memory, a []uint64) errno {
 		l, err := p.node.stack.listen(uint32(a[0]), uint16(a[1]))
@@ -222,7 +222,7 @@ var netsimCalls = []call{
 	}},
 }
 
-// address is that of a socket, or of its other side.
+// address returns the local or remote address of a socket.
 func (p *process) address(a []uint64) address {
 	switch s := p.descriptor(a[0]).(type) {
 	case *listener:

@@ -8,7 +8,7 @@ import (
 	"github.com/tetratelabs/wazero/api"
 )
 
-// The types of descriptors.
+// WASI file types.
 const (
 	typeCharDevice = 2
 	typeDirectory  = 3
@@ -20,16 +20,16 @@ const (
 // nonBlocking is the flag of descriptors that Go waits for in poll_oneoff.
 const nonBlocking = 4
 
-// allRights are those of a descriptor that can do everything.
+// allRights is the WASI rights mask that permits every operation.
 const allRights = 1<<30 - 1
 
-// The flags of a shutdown, for the receiving and the sending side.
+// Flags of sock_shutdown.
 const shutRead, shutWrite = 1, 2
 
-// rootDirectory is the descriptor that a process finds open.
+// rootDirectory is the preopened descriptor of the root directory.
 const rootDirectory = 3
 
-// descriptorCalls are about what a process has open, whatever it is.
+// descriptorCalls are the host calls that apply to descriptors of any type.
 var descriptorCalls = []call{
 	{"fd_read", "iiii", func(p *process, m api.Memory, a []uint64) errno {
 		if d := p.descriptor(a[0]); d != nil {
@@ -80,7 +80,7 @@ var descriptorCalls = []call{
 		if a[0] != rootDirectory {
 			return eBadf
 		}
-		m.WriteUint64Le(uint32(a[1]), 1<<32) // a directory, with a name of one byte
+		m.WriteUint64Le(uint32(a[1]), 1<<32) // a directory with a one-byte name
 		return ok
 	}},
 	{"fd_prestat_dir_name", "iii", func(_ *process, m api.Memory, a []uint64) errno {
@@ -110,8 +110,8 @@ var descriptorCalls = []call{
 	}},
 }
 
-// forEachIovec reads or writes one buffer of a list after the other, until one is not done with,
-// and writes down how many bytes it was in all.
+// forEachIovec reads or writes each buffer of an iovec list in order, stopping after a short transfer. It stores the
+// number of bytes transferred at the address total.
 func forEachIovec(m api.Memory, list, length, total uint64, do func(buf []byte) (int, errno)) errno {
 	sum := 0
 	for i := range uint32(length) {

@@ -23,7 +23,7 @@ const (
 	followLinks = 1
 )
 
-// fileCalls are about files and directories.
+// fileCalls are the host calls for files and directories.
 var fileCalls = []call{
 	{"path_open", "iiiiillii", openPath},
 	{"fd_sync", "i", onFile(func(p *process, _ api.Memory, f *openFile, _ []uint64) errno { return p.syncNow(f) })},
@@ -100,7 +100,7 @@ var fileCalls = []call{
 		if at.inode != nil {
 			return eExist
 		}
-		if p.node.out.DiskFull() { // an empty file needs no room, a directory does
+		if p.node.out.DiskFull() { // unlike an empty file, a directory needs space
 			return eNoSpace
 		}
 		made := p.node.disk.create(at.parent, at.name, true, p.newAttributes().mode)
@@ -226,8 +226,8 @@ func onFile(do func(p *process, m api.Memory, f *openFile, a []uint64) errno) fu
 	}
 }
 
-// onPath is for calls about a path in a directory, which is the first argument. The path
-// is the argument with that index, and the next one.
+// onPath adapts a call that takes a directory descriptor as its first argument and a path relative to it. The path's
+// address and length are the arguments at the indexes path and path+1.
 func onPath(path int, do func(p *process, m api.Memory, at location, a []uint64) errno) func(*process, api.Memory, []uint64) errno {
 	return func(p *process, m api.Memory, a []uint64) errno {
 		at, err := p.find(m, a[0], a[path], a[path+1], false)
@@ -289,7 +289,7 @@ func openPath(p *process, m api.Memory, a []uint64) errno {
 	return ok
 }
 
-// kind is the type of a file, as a descriptor has it.
+// kind returns the WASI file type.
 func (i *inode) kind() byte {
 	switch {
 	case i.dir():
@@ -302,7 +302,7 @@ func (i *inode) kind() byte {
 	return typeFile
 }
 
-// touch notes that files change now.
+// touch sets the modification and change times of files to now.
 func (p *process) touch(files ...*inode) {
 	for _, i := range files {
 		if i != nil {
@@ -311,9 +311,9 @@ func (p *process) touch(files ...*inode) {
 	}
 }
 
-// stat writes down what is known of a file. Nobody notes when it was read.
+// stat writes the file's metadata to the address at. Access times are not tracked.
 func (i *inode) stat(m api.Memory, at uint64) errno {
-	buf, _ := m.Read(uint32(at), 80) // WASI has 64 of them, and Go room for the others
+	buf, _ := m.Read(uint32(at), 80) // WASI defines 64 bytes; Go's struct has room for the rest
 	clear(buf)
 	binary.LittleEndian.PutUint64(buf[8:], i.number)
 	buf[16] = i.kind()
@@ -328,13 +328,13 @@ func (i *inode) stat(m api.Memory, at uint64) errno {
 	return ok
 }
 
-// sync begins a sync, and returns what tells whether it is over. It waits for the
-// syncs before it, too: they may have what this one would write.
+// sync starts a sync and returns a function that reports whether it has completed. It also waits for earlier syncs,
+// because they may contain data that this one would otherwise write.
 func (f *openFile) sync() (over func() bool, err errno) {
 	n := f.node
 	n.flushMappings(f.inode)
 	if n.out.DiskFails(netsim.FailSync) {
-		f.inode.dirty = nil // Linux takes it for written, and the next sync knows nothing of it
+		f.inode.dirty = nil // Linux marks the pages clean, so the next sync skips them
 		n.traceFile("could not sync", f.inode, "")
 		return nil, eIO
 	}
@@ -344,7 +344,8 @@ func (f *openFile) sync() (over func() bool, err errno) {
 	return func() bool { return n.durable >= end }, ok
 }
 
-// syncNow holds up the whole process; os.File.Sync waits better.
+// syncNow syncs f and blocks the whole process until it completes. os.File.Sync uses another call that blocks only
+// the calling goroutine.
 func (p *process) syncNow(f *openFile) errno {
 	over, err := f.sync()
 	if err == ok {

@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// Condition is what is the matter with the program, for whoever waits for its answers in vain:
-// that it has ended, with its last words, or that it listens elsewhere. It is "" for nothing.
+// Condition explains why the program does not respond to requests: for example, it has exited (with its last output),
+// or it listens on another port. It returns "" if nothing is wrong.
 func (n *Node) Condition() string {
 	switch p := n.process; {
 	case p == nil:
@@ -32,10 +32,10 @@ func (n *Node) Condition() string {
 		strings.Trim(fmt.Sprint(ports), "[]"), n.program.port())
 }
 
-// Ended tells whether the program has ended by itself, and nothing starts it again.
+// Ended reports whether the program has exited by itself and will not be restarted.
 func (n *Node) Ended() bool { return n.process != nil && n.process.over && n.restartAt == 0 }
 
-// Ports are those at which the program listens, lowest first.
+// Ports returns the ports that the program listens on, in ascending order.
 func (n *Node) Ports() []int {
 	ports := make([]int, 0, len(n.stack.listeners))
 	for at := range maps.Keys(n.stack.listeners) {

@@ -4,25 +4,25 @@ package program
 
 import "github.com/sequitur-kv/sequitur/netsim"
 
-// The figures of TCP, as Linux has them by default (tcp(7)).
+// TCP parameters, with the Linux defaults (tcp(7)).
 const (
-	window           = 64 << 10                 // bytes that wait at either side before a writer has to
-	initialRTO       = 200 * netsim.Millisecond // of what was not acknowledged; doubles
-	initialSynRTO    = 1 * netsim.Second        // of a connection that nobody answered; doubles after linearSynRetries
-	linearSynRetries = 4                        // net.ipv4.tcp_syn_linear_timeouts, of Linux 6.5 and later
-	maxRTO           = 120 * netsim.Second      // the longest of them
-	synRetries       = 6 + linearSynRetries     // then the connection timed out
-	dataRetries      = 15                       // the same; by then it is a quarter of an hour
+	window           = 64 << 10                 // bytes buffered on each side before a writer blocks
+	initialRTO       = 200 * netsim.Millisecond // first retransmission timeout; doubles
+	initialSynRTO    = 1 * netsim.Second        // first timeout of a dial; doubles after linearSynRetries
+	linearSynRetries = 4                        // net.ipv4.tcp_syn_linear_timeouts, since Linux 6.5
+	maxRTO           = 120 * netsim.Second      // upper limit of both timeouts
+	synRetries       = 6 + linearSynRetries     // retries before a dial times out
+	dataRetries      = 15                       // retries before a connection times out, about 15 minutes
 )
 
-// address is a port of a machine.
+// address is an IPv4 address and a port.
 type address struct {
 	ip   uint32
 	port uint16
 }
 
-// What keep has: how long a connection is at rest before it asks, how long it waits for an answer, in
-// seconds, and how often it asks. Go sets all of them.
+// Indexes into conn.keepAlive: whether keep-alive is on, the idle time before the first probe and the interval
+// between probes (in seconds), and the number of probes. Go sets all of them.
 const (
 	keepAliveOn = iota
 	keepIdle
@@ -30,51 +30,51 @@ const (
 	keepCount
 )
 
-// conn is one side of a connection. All that is written at one side is read at the
-// other, in order, or the connection breaks.
+// conn is one end of a TCP connection. Everything written at one end is read at the other in order, or the connection
+// fails.
 type conn struct {
 	stack         *stack
 	peer          netsim.NodeID
-	number        uint64 // at who dialed
+	number        uint64 // assigned by the dialer
 	dialer        bool
 	local, remote address
-	status        errno // eInProgress while dialing, ok, or why it broke
-	localPeer     *conn // the other side, if it is on the same machine
+	status        errno // eInProgress while dialing, ok, or the reason for failure
+	localPeer     *conn // the other end, if it is on the same host
 
-	in                 []byte // arrived, not read
-	received, consumed uint64 // bytes that arrived in order, and how many of them were read; the end counts as one
-	eof                bool   // nothing more will arrive
+	in                 []byte // received but not yet read
+	received, consumed uint64 // bytes received in order, and bytes read; FIN counts as one received
+	eof                bool   // FIN was received
 
-	out          []byte // written, not acknowledged
-	base         uint64 // the place of its first byte
-	sent         uint64 // how far it was sent; one more when the end was
-	sendLimit    uint64 // how far the other side has room
-	fin          bool   // nothing more will be written
-	finAcked     bool   // and the other side knows it
-	closed       bool   // the process is done with it
-	readShutdown bool   // it reads no more than what is there
-	errReported  bool   // it has heard why the connection broke
-	resetOnClose bool   // to close it resets it
-	keepAlive    [4]int // whether and how it asks at rest if the other side is still there
+	out          []byte // written but not yet acknowledged
+	base         uint64 // stream offset of out[0]
+	sent         uint64 // offset sent so far; FIN counts as one
+	sendLimit    uint64 // offset at which the peer's window ends
+	fin          bool   // writing is shut down
+	finAcked     bool   // the peer has acknowledged the FIN
+	closed       bool   // the process has closed the descriptor
+	readShutdown bool   // reads return only buffered data
+	errReported  bool   // a read or write has returned the failure
+	resetOnClose bool   // close sends a reset (SO_LINGER 0)
+	keepAlive    [4]int // keep-alive settings
 
-	needsAck bool // an acknowledgement
-	probe    bool // asks for one
+	needsAck bool // an acknowledgement must be sent
+	probe    bool // the next segment requests an acknowledgement
 	due      netsim.Time
-	backoff  netsim.Time // what due was set to last
+	backoff  netsim.Time // current retransmission timeout
 	tries    int
 }
 
-// send sends a segment to the other side.
+// send sends a segment to the peer.
 func (c *conn) send(s Segment) {
 	s.Conn, s.Dialer, s.From, s.To, s.Ack, s.Read = c.number, c.dialer, c.local.port, c.remote.port, c.received, c.consumed
 	c.stack.node.out.Send(c.peer, Message{Segment: s}, 0)
 }
 
-// hasUnacked tells whether the other side has still to hear of something.
+// hasUnacked reports whether any data or the FIN is still unacknowledged.
 func (c *conn) hasUnacked() bool { return len(c.out) > 0 || c.fin && !c.finAcked }
 
-// flush sends what there is to say, and again what was not acknowledged in time. False:
-// the connection broke.
+// flush sends pending segments and retransmits those that were not acknowledged in time. It returns false if the
+// connection timed out.
 func (c *conn) flush(now netsim.Time) bool {
 	if c.due > 0 && now >= c.due && !c.retry() {
 		return false
@@ -97,12 +97,12 @@ func (c *conn) flush(now netsim.Time) bool {
 		default:
 			c.due = now + netsim.Time(c.keepAlive[keepInterval])*netsim.Second
 		}
-	default: // it is broken, and has said so
+	default: // already failed; nothing to send
 	}
 	return true
 }
 
-// retry is for an answer that did not come in time. False: the connection broke.
+// retry handles an expired retransmission or keep-alive timer. It returns false if the connection timed out.
 func (c *conn) retry() bool {
 	limit, rests := dataRetries, false
 	switch {
@@ -132,7 +132,7 @@ func (c *conn) sendData() {
 	}
 	c.send(Segment{Kind: Data, Seq: from, Data: string(c.out[from-c.base : to-c.base]), Fin: fin, Probe: c.probe})
 	c.needsAck, c.probe = false, false
-	if from == c.base && (to > from || fin) { // all before it was acknowledged
+	if from == c.base && (to > from || fin) { // all earlier data was acknowledged
 		c.due = 0
 	}
 	if c.sent = max(c.sent, to); fin {
@@ -140,10 +140,10 @@ func (c *conn) sendData() {
 	}
 }
 
-// receive takes what the other side sent.
+// receive handles a segment from the peer.
 func (c *conn) receive(s *Segment) {
 	switch {
-	case c.status != ok && c.status != eInProgress: // this side has given up
+	case c.status != ok && c.status != eInProgress: // this end has failed
 		if s.Kind != Reset && !s.empty() {
 			c.send(Segment{Kind: Reset})
 		}
@@ -154,11 +154,11 @@ func (c *conn) receive(s *Segment) {
 	case s.Kind == Reset:
 		c.fail(eReset)
 		return
-	case c.closed && s.Data != "" && s.Seq+uint64(len(s.Data)) > c.received: // nobody will read it
+	case c.closed && s.Data != "" && s.Seq+uint64(len(s.Data)) > c.received: // new data that will never be read
 		c.send(Segment{Kind: Reset})
 		c.fail(eReset)
 		return
-	case s.Kind == Dial: // it asks again, for the answer got lost
+	case s.Kind == Dial: // retransmitted because the Accept was lost
 		c.send(Segment{Kind: Accept})
 		return
 	case c.status == eInProgress:
@@ -184,7 +184,7 @@ func (c *conn) receive(s *Segment) {
 	}
 }
 
-// appendData reads data that comes next, if some of it does.
+// appendData appends the part of s that continues the received stream, if any.
 func (c *conn) appendData(s *Segment) {
 	known := c.received - s.Seq
 	if s.Seq > c.received || known > uint64(len(s.Data)) || c.eof {
@@ -198,20 +198,20 @@ func (c *conn) appendData(s *Segment) {
 	}
 }
 
-// fail breaks the connection.
+// fail marks the connection as failed.
 func (c *conn) fail(reason errno) {
-	if c.eof && reason == eReset { // the other side has said before that it ends
+	if c.eof && reason == eReset { // the peer sent a FIN before the reset
 		reason = ePipe
 	}
 	c.status, c.due, c.out = reason, 0, nil
 }
 
-// done tells whether nobody needs the connection any more.
+// done reports whether the connection can be discarded.
 func (c *conn) done() bool {
 	return c.closed && (c.status != ok || !c.hasUnacked())
 }
 
-// deliverLocal gives what was written to the other side, on the same machine.
+// deliverLocal moves written data to the other end of a connection within one host.
 func (c *conn) deliverLocal() {
 	m := c.localPeer
 	if m.closed && len(c.out) > 0 {
@@ -249,7 +249,7 @@ func (c *conn) read(buf []byte) (int, errno) {
 		}
 		full := c.received-c.consumed >= window
 		c.consumed += uint64(count)
-		c.needsAck = c.needsAck || full // the other side waits for room
+		c.needsAck = c.needsAck || full // the peer is waiting for a window update
 		return count, ok
 	case c.eof || c.readShutdown || c.errReported:
 		return 0, ok
@@ -276,8 +276,8 @@ func (c *conn) write(buf []byte) (int, errno) {
 	return count, ok
 }
 
-// close implements descriptor. What was written still arrives. Who closes without
-// having read all resets the connection, as Linux does, and who has asked for that.
+// close implements descriptor. Data already written is still delivered. As on Linux, closing with unread data or with
+// SO_LINGER 0 resets the connection.
 func (c *conn) close() {
 	c.closed = true
 	if c.status != ok {
@@ -291,7 +291,7 @@ func (c *conn) close() {
 	c.fin = true
 }
 
-// abort resets the connection. What was written before is under way.
+// abort sends pending data and then resets the connection.
 func (c *conn) abort() {
 	if c.localPeer != nil {
 		c.deliverLocal()

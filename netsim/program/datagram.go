@@ -9,22 +9,22 @@ import (
 )
 
 const (
-	maxDatagram  = 65507   // bytes of data: what UDP has room for
-	maxDatagrams = 212_992 // bytes that wait for the process: net.core.rmem_default of Linux
+	maxDatagram  = 65507   // maximum UDP payload in bytes
+	maxDatagrams = 212_992 // receive buffer in bytes: net.core.rmem_default on Linux
 
-	datagramHead = 12 // the bytes before its data
+	datagramHead = 12 // bytes of header before the payload
 
-	nameServer = 10<<24 | 255<<16 | 255<<8 | 254 // who answers what only a DNS server knows
+	nameServer = 10<<24 | 255<<16 | 255<<8 | 254 // address of the simulated DNS server
 )
 
-// datagrams is a descriptor with all that comes by UDP, for whatever port. The process sorts it.
+// datagrams is a single descriptor that receives the UDP datagrams for all ports. The process demultiplexes them.
 type datagrams struct {
 	idleDescriptor
-	waiting [][]byte // each begins with the address and port of the sender, and where it goes to
+	waiting [][]byte // each starts with the source and destination address and port
 	size    int
 }
 
-// send sends a datagram. Nobody learns what becomes of it.
+// send sends a datagram. Delivery failures are not reported.
 func (s *stack) send(port uint16, to address, data string) errno {
 	if len(data) > maxDatagram {
 		return eTooLong
@@ -46,7 +46,7 @@ func (s *stack) send(port uint16, to address, data string) errno {
 	return ok
 }
 
-// deliver has a datagram wait for the process, unless too many do.
+// deliver queues a datagram for the process, or drops it if the buffer is full.
 func (s *stack) deliver(from, to uint32, segment *Segment) {
 	d := s.datagrams
 	if d == nil || d.size+len(segment.Data) > maxDatagrams {

@@ -9,14 +9,14 @@ import (
 	"unicode"
 )
 
-// fileEvent is something that a process did to a file, for whoever wants to know what led to a failure.
+// fileEvent is a file operation of a process, for the failure trace.
 type fileEvent struct {
 	file          *inode
-	what, rest    string // before and after the name of the file
-	bytes, writes int    // that it wrote, and how often
+	what, rest    string // text before and after the file name
+	bytes, writes int    // bytes written, and number of writes
 }
 
-// traceFile notes a deed. It is told when the next one comes.
+// traceFile records a file operation. It is emitted when the next one is recorded, or by flushEvent.
 func (n *Node) traceFile(what string, i *inode, rest string) {
 	if !n.out.Heard() {
 		return
@@ -33,7 +33,7 @@ func (n *Node) traceFile(what string, i *inode, rest string) {
 	n.lastEvent = fileEvent{file: i, what: what + " " + name, rest: rest}
 }
 
-// traceWrite notes that a process wrote to a file. It does that often.
+// traceWrite records a write. Consecutive writes to the same file are merged into one event.
 func (n *Node) traceWrite(i *inode, bytes int) {
 	if n.lastEvent.writes == 0 || n.lastEvent.file != i {
 		n.traceFile("wrote", i, "")
@@ -42,7 +42,7 @@ func (n *Node) traceWrite(i *inode, bytes int) {
 	n.lastEvent.writes++
 }
 
-// flushEvent tells the last deed.
+// flushEvent emits the pending file operation, if any, to the trace.
 func (n *Node) flushEvent() {
 	d := n.lastEvent
 	if d.what == "" {
@@ -64,7 +64,7 @@ func (n *Node) flushEvent() {
 	n.out.Tell(d.what + d.rest)
 }
 
-// printable is a text of a program in one line.
+// printable quotes text if necessary so that it prints on one line.
 func printable(text string) string {
 	if strings.ContainsFunc(text, func(c rune) bool { return !unicode.IsPrint(c) || c == unicode.ReplacementChar }) {
 		return strconv.Quote(text)
@@ -72,7 +72,7 @@ func printable(text string) string {
 	return text
 }
 
-// traceText tells what is about no file.
+// traceText emits a trace event that is not tied to an inode.
 func (n *Node) traceText(what string) {
 	n.flushEvent()
 	n.lastEvent = fileEvent{}

@@ -2,18 +2,18 @@
 
 package program
 
-// descriptor is what a process has open: a file, a socket, a stream of text.
+// descriptor is an open file, socket or output stream of a process.
 type descriptor interface {
-	// read and write do what can be done now, or return eAgain.
+	// read and write never block; they return eAgain instead.
 	read(buf []byte) (int, errno)
 	write(buf []byte) (int, errno)
-	// readable and writable tell whether read and write have something to say.
+	// readable and writable report whether read and write would return something other than eAgain.
 	readable() bool
 	writable() bool
 	close()
 }
 
-// idleDescriptor is a descriptor that nothing ever comes from.
+// idleDescriptor never becomes readable and discards writes.
 type idleDescriptor struct{}
 
 func (idleDescriptor) read([]byte) (int, errno)      { return 0, eAgain }
@@ -22,7 +22,7 @@ func (idleDescriptor) readable() bool                { return false }
 func (idleDescriptor) writable() bool                { return true }
 func (idleDescriptor) close()                        {}
 
-// devNull is /dev/null: it ends where it begins, and takes everything.
+// devNull is /dev/null: reads return EOF and writes are discarded.
 type devNull struct{ idleDescriptor }
 
 func (devNull) read([]byte) (int, errno) { return 0, ok }
@@ -35,11 +35,11 @@ type devRandom struct {
 }
 
 func (e devRandom) read(buf []byte) (int, errno) {
-	_, _ = e.process.random.Read(buf) // it never fails
+	_, _ = e.process.random.Read(buf) // never fails
 	return len(buf), ok
 }
 
-// pendingSync is a sync under way: it has a byte to read when the disk has all of it.
+// pendingSync is a sync in progress. It becomes readable, yielding one byte, when the data is durable.
 type pendingSync struct {
 	idleDescriptor
 	durable func() bool

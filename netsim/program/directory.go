@@ -12,7 +12,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// names lists a directory in order.
+// names returns the directory's entry names, sorted.
 func (i *inode) names() []string {
 	names := make([]string, 0, len(i.entries))
 	for name := range i.entries {
@@ -22,7 +22,7 @@ func (i *inode) names() []string {
 	return names
 }
 
-// contains tells whether a directory is another one, or somewhere above it.
+// contains reports whether i is directory or one of its ancestors.
 func (i *inode) contains(directory *inode) bool {
 	if i == directory {
 		return true
@@ -35,8 +35,8 @@ func (i *inode) contains(directory *inode) bool {
 	return false
 }
 
-// listed is a directory in the order in which Linux lists it: that of no name, but the same each time
-// while nothing changes there.
+// listed returns the directory's entries in an order that, as on Linux, is unrelated to the alphabet but stable while
+// the directory is unchanged.
 func (i *inode) listed(key netsim.Seed) []location {
 	list := make([]location, 0, len(i.entries))
 	for _, name := range i.names() {
@@ -51,7 +51,7 @@ func readDirectory(p *process, m api.Memory, f *openFile, a []uint64) errno {
 	case !f.inode.dir():
 		return eNotDir
 	case p.node.disk.inodes[f.inode.number] != f.inode:
-		return eNoEnt // it was removed
+		return eNoEnt // the directory was removed
 	case a[3] == 0:
 		f.listing = f.inode.listed(p.node.order)
 	}
@@ -59,7 +59,7 @@ func readDirectory(p *process, m api.Memory, f *openFile, a []uint64) errno {
 	for k := min(a[3], uint64(len(f.listing))); k < uint64(len(f.listing)); k++ {
 		name, i := f.listing[k].name, f.listing[k].inode
 		if f.inode.entries[name] != i {
-			continue // it is gone
+			continue // removed since the listing began
 		}
 		all = binary.LittleEndian.AppendUint64(all, k+1)
 		all = binary.LittleEndian.AppendUint64(all, i.number)

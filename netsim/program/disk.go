@@ -8,19 +8,18 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Disk says what a loss of power leaves of a disk.
+// Disk selects the file system model, which determines the data that survives a power loss.
 type Disk uint8
 
 const (
-	// Ext4 is a Linux file system with a journal and its default options: what goes wrong on it goes
-	// wrong on the machines of others. See promise.go.
+	// Ext4 models Linux's journaling file system with its default options, so failures on it also happen on users'
+	// machines. See durability.go.
 	Ext4 Disk = iota
-	// POSIX keeps what the standard promises and no more: what goes wrong on it may go wrong on some
-	// other file system.
+	// POSIX guarantees only what the standard requires. Failures on it may happen on some other file system.
 	POSIX
 )
 
-// String is the name of the disk in a story.
+// String returns the name used in failure traces.
 func (k Disk) String() string {
 	if k == POSIX {
 		return "posix"
@@ -28,72 +27,71 @@ func (k Disk) String() string {
 	return "ext4"
 }
 
-// disk is the file system of a machine as its processes see it. What of it survives a
-// loss of power is in the log of the node: records that a sync appends, see record.go.
-// So a disk that is slow, full, fails or lies is that of package netsim.
+// disk is a host's file system as its processes see it. The durable state is in the node's log, as records that syncs
+// append (see record.go), so slow, full, failing and lying disks come from package netsim.
 type disk struct {
 	kind   Disk
 	root   *inode
 	inodes map[uint64]*inode
-	last   uint64 // the highest number of an inode
-	// journal has the changes of names and lengths that are not in the log yet, the first one with the
-	// number logged. The oldest one was made at the time since.
+	last   uint64 // the highest inode number
+	// journal holds the metadata changes (names and lengths) that are not yet in the log. logged is the sequence
+	// number of its first entry, and since is when that entry was made.
 	journal    []journalEntry
 	logged     int
 	since      netsim.Time
 	now        netsim.Time
 	mediaWrite mediaWrite
-	dirtyFiles []*inode // files with data that the log does not have, the oldest first
+	dirtyFiles []*inode // files with data that is not in the log, oldest first
 }
 
-// mediaWrite is what becomes of a part of a file that is written to the disk: where it gets to, and how
-// it is there. No data: it does not get there.
+// mediaWrite models writing part of a file to the physical medium. It returns the inode number and offset where the
+// data lands, and the data as stored. Nil data means that the write is lost.
 type mediaWrite func(i *inode, at int, data []byte) (number uint64, to int, written []byte)
 
-// journalEntry is one of names, or of the length of a file.
+// journalEntry is a change to names, to a file's length or to its attributes.
 type journalEntry struct {
 	record []byte
-	// directories are those whose names change, the second one zero if there is only one. A change of
-	// a length has none.
+	// directories are the directories whose entries change; the second is nil if there is only one. Both are nil for
+	// a change of length.
 	directories [2]*inode
 	file        *inode
-	attrsOnly   bool   // it is about neither names nor what is in the file
-	what        string // "the removal of log", for who asks what is lost
+	attrsOnly   bool   // changes neither names nor content
+	what        string // description for reports of lost data: "the removal of log"
 }
 
 // inode is a file or a directory.
 type inode struct {
 	attributes
 	number    uint64
-	entries   map[string]*inode // of a directory; nil: it is a file
-	target    string            // of a symbolic link
-	device    descriptor        // what to open in its place; nil: it is a file
-	links     int               // how many names it has
-	parent    *inode            // where the last one of them is
-	name      string            // that one
-	lastEntry int               // the number of the last change in the journal that is about it
-	modified  int64             // when the file, or what is in the directory, changed last, by the clock of the machine
-	changed   int64             // likewise, its mode and its names included
+	entries   map[string]*inode // directory entries; nil for other files
+	target    string            // target of a symbolic link
+	device    descriptor        // opened instead of the inode; nil unless it is a device
+	links     int               // number of hard links
+	parent    *inode            // directory of the newest link
+	name      string            // name of the newest link
+	lastEntry int               // sequence number of the last journal entry that affects it
+	modified  int64             // mtime, by the host's clock
+	changed   int64             // ctime: also covers mode and names
 	length    int
-	data      []byte    // the rest of length reads as zeros: programs ask for much room in advance
-	source    *treeFile // whose data it has: not its own
-	// size is the length that the log gives the file, with the journal, and dirty what was written since.
+	data      []byte    // may be shorter than length, since programs preallocate; the rest reads as zeros
+	source    *treeFile // if not nil, data is shared with this file of a Tree
+	// size is the file's length according to the log and the journal. dirty holds the pages written since.
 	size       int
 	dirty      pages
-	truncated  bool        // it was emptied, and nobody has closed it since
-	grownSize  int         // the length up to which it grew without a new page: the journal has it before the data is written
-	grownAt    netsim.Time // since when it is larger than size
-	dirtySince netsim.Time // when the first of it was written
+	truncated  bool        // truncated to zero and not closed since
+	grownSize  int         // length reached without a new page; it is journaled before the data is written
+	grownAt    netsim.Time // when grownSize first exceeded size
+	dirtySince netsim.Time // when the oldest dirty page was written
 
-	locks      []*openFile // who has locked it
-	exclusive  bool        // as the only one
-	rangeLocks []rangeLock // that are locked
+	locks      []*openFile // holders of flock locks
+	exclusive  bool        // the flock lock is exclusive
+	rangeLocks []rangeLock // fcntl locks
 }
 
-// pageSize is what is written at once, or not at all.
+// pageSize is the unit of atomic writes, in bytes.
 const pageSize = 4096
 
-// pages is a set of pages by their number, in order.
+// pages is a sorted set of page numbers.
 type pages []int
 
 func (p *pages) add(from, to int) {
@@ -106,7 +104,7 @@ func (p *pages) add(from, to int) {
 
 func (i *inode) dir() bool { return i.entries != nil }
 
-// newDisk is what a log says of a disk.
+// newDisk builds a file system from an initial tree and the records of a log.
 func newDisk(kind Disk, tree *Tree, records [][]byte) *disk {
 	root := &inode{attributes: attributes{mode: modeAll &^ defaultUmask}, entries: map[string]*inode{}}
 	d := &disk{kind: kind, root: root, inodes: map[uint64]*inode{0: root}, mediaWrite: exactWrite}
@@ -117,7 +115,7 @@ func newDisk(kind Disk, tree *Tree, records [][]byte) *disk {
 	return d
 }
 
-// keepTimes takes the times of files over from the disk before a loss of power.
+// keepTimes copies file timestamps from the disk as it was before a power loss.
 func (d *disk) keepTimes(before *disk) {
 	for number, i := range d.inodes {
 		if was := before.inodes[number]; was != nil {
@@ -126,7 +124,7 @@ func (d *disk) keepTimes(before *disk) {
 	}
 }
 
-// addToJournal puts a change into the journal.
+// addToJournal appends c to the journal.
 func (d *disk) addToJournal(c journalEntry) {
 	if len(d.journal) == 0 {
 		d.since = d.now
@@ -139,7 +137,7 @@ func (d *disk) addToJournal(c journalEntry) {
 	}
 }
 
-// create makes a file or a directory.
+// create creates a file or a directory.
 func (d *disk) create(in *inode, name string, dir bool, mode uint32) *inode {
 	if dir {
 		return d.make(location{parent: in, name: name}, typeDirectory, mode, "")
@@ -147,7 +145,7 @@ func (d *disk) create(in *inode, name string, dir bool, mode uint32) *inode {
 	return d.make(location{parent: in, name: name}, typeFile, mode, "")
 }
 
-// symlink makes a file that leads to a path.
+// symlink creates a symbolic link to target.
 func (d *disk) symlink(at location, target string) *inode {
 	return d.make(at, typeLink, modeAll, target)
 }
@@ -161,14 +159,14 @@ func (d *disk) make(at location, kind byte, mode uint32, target string) *inode {
 	return made
 }
 
-// link gives a file one more name.
+// link creates a hard link to i.
 func (d *disk) link(i *inode, at location) {
 	record := encodeLink(at.parent.number, at.name, i.number)
 	d.apply(record)
 	d.addToJournal(journalEntry{record: record, directories: [2]*inode{at.parent}, file: nil, what: "the new name " + at.path()})
 }
 
-// path is where a file is, or was last, for people.
+// path returns the file's current or last path, for display.
 func (i *inode) path() string {
 	path := i.name
 	for in := i.parent; in != nil && in.parent != nil; in = in.parent {
@@ -177,7 +175,7 @@ func (i *inode) path() string {
 	return printable(path)
 }
 
-// kindName says what an inode is.
+// kindName returns "directory", "link" or "file".
 func (i *inode) kindName() string {
 	switch {
 	case i.dir():
@@ -188,7 +186,7 @@ func (i *inode) kindName() string {
 	return "file"
 }
 
-// remove takes a name away, and rename gives another one.
+// remove deletes a directory entry.
 func (d *disk) remove(at location) {
 	record := encodeRemove(at.parent.number, at.name)
 	d.addToJournal(journalEntry{record: record, directories: [2]*inode{at.parent}, file: at.inode, what: "the removal of " + at.inode.path()})
@@ -204,11 +202,11 @@ func (d *disk) rename(from, to location) {
 	d.addToJournal(journalEntry{record: record, directories: [2]*inode{from.parent, to.parent}, file: from.inode, what: "the new name of " + from.inode.path()})
 }
 
-// write puts data into a file, which grows if it has to.
+// write writes data to a file, extending it if necessary.
 func (d *disk) write(i *inode, data []byte, at int) {
 	if len(i.dirty) == 0 {
 		i.dirtySince = d.now
-		if !slices.Contains(d.dirtyFiles, i) { // it may have been cut since
+		if !slices.Contains(d.dirtyFiles, i) { // a truncation may have cleaned it and left it listed
 			d.dirtyFiles = append(d.dirtyFiles, i)
 		}
 	}
@@ -237,7 +235,7 @@ func (i *inode) write(data []byte, at int) {
 	i.dirty.add(at, end)
 }
 
-// resize cuts a file or lets it grow, before anything is written there.
+// resize truncates or extends a file without writing data.
 func (d *disk) resize(i *inode, size int) {
 	if size == i.length {
 		return
@@ -258,7 +256,7 @@ func (i *inode) resize(size int) {
 	i.dirty = i.dirty[:at]
 }
 
-// slice is what a file has between two places of it.
+// slice returns the file's content between two offsets.
 func (i *inode) slice(from, to int) []byte {
 	if to <= len(i.data) {
 		return i.data[from:to]

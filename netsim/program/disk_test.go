@@ -12,12 +12,13 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// TestPowerLossKeepsWhatWasSynced: of the rest, some may be there, or nothing.
+// TestPowerLossKeepsWhatWasSynced checks that synced data survives a power loss, and that unsynced data survives in
+// part or not at all.
 func TestPowerLossKeepsWhatWasSynced(t *testing.T) {
 	allowed := map[string][]string{
 		"synced":          {`"kept"`},
 		"renamed durably": {`"kept"`},
-		"half":            {`"kept lost"`, `"kept\x00\x00\x00\x00\x00"`}, // the syncs behind it have written its length
+		"half":            {`"kept lost"`, `"kept\x00\x00\x00\x00\x00"`}, // later syncs have persisted its length
 		"renamed":         {`"gone"`, `"kept"`},
 		"unsynced":        {`"gone"`, `"lost"`, `""`},
 	}
@@ -46,7 +47,7 @@ func TestPowerLossKeepsWhatWasSynced(t *testing.T) {
 	}
 }
 
-// TestEndInOrderKeepsEverything: synced or not.
+// TestEndInOrderKeepsEverything checks that stopping a process loses no data, synced or not.
 func TestEndInOrderKeepsEverything(t *testing.T) {
 	r := runTester(t, testWorld{nodes: "one files", faults: "at 1s for 1s stop one", end: 3 * netsim.Second})
 	said := r.printed("one")
@@ -65,7 +66,7 @@ func TestFullDisk(t *testing.T) {
 	wantOutput(t, r, "one", "write /journal: no space left on device", "write /journal: no space left on device")
 }
 
-// content is all that a disk holds, by path.
+// content returns a dump of all files on the disk, by path.
 func (d *disk) content() []byte {
 	var b bytes.Buffer
 	var walk func(path string, i *inode)
@@ -79,8 +80,8 @@ func (d *disk) content() []byte {
 	return b.Bytes()
 }
 
-// TestLogIsTheDisk does at random what processes do. When all is synced, the log makes
-// the same disk again; of a file that was not, a first part remains.
+// TestLogIsTheDisk applies random operations to a disk. Once everything is synced, replaying the log must rebuild the
+// same disk. Of an unsynced file, only a prefix may survive.
 func TestLogIsTheDisk(t *testing.T) {
 	for seed := range netsim.Seed(600) {
 		draw, kind := seed.Stream("disk"), Disk(seed%2)
@@ -106,7 +107,7 @@ func TestLogIsTheDisk(t *testing.T) {
 	}
 }
 
-// TestModesLast has a mode and an owner be there after a sync of what has them, and not before.
+// TestModesLast checks that a file's mode and owner become durable when it is synced, and not before.
 func TestModesLast(t *testing.T) {
 	for _, kind := range []Disk{Ext4, POSIX} {
 		d := newDisk(kind, nil, nil)
@@ -126,8 +127,8 @@ func TestModesLast(t *testing.T) {
 	}
 }
 
-// TestPromises has what the disks do not have in common: names without a sync of their directory, and
-// what the kernel writes by itself.
+// TestPromises checks where the two disk models differ: names whose directory was not synced, and background
+// writeback.
 func TestPromises(t *testing.T) {
 	const file, directory, soon, late = "its file synced", "its directory synced", "5 s later", "35 s later"
 	for _, c := range []struct {
@@ -168,7 +169,7 @@ func TestPromises(t *testing.T) {
 	}
 }
 
-// TestKernelWaits: a file that goes on growing has its length written every 5 s, not with each write.
+// TestKernelWaits checks that the length of a steadily growing file is persisted every 5 s, not on each write.
 func TestKernelWaits(t *testing.T) {
 	d := newDisk(Ext4, nil, nil)
 	i := d.create(d.root, "log", false, modeFile)
@@ -187,7 +188,7 @@ func TestKernelWaits(t *testing.T) {
 	}
 }
 
-// randomDiskOp does something to a disk, and returns what it has the log get.
+// randomDiskOp applies a random operation to d and returns the records to append to the log.
 func randomDiskOp(d *disk, draw *netsim.Stream) [][]byte {
 	name, to := string('a'+rune(draw.Below(6))), string('a'+rune(draw.Below(6)))
 	at := location{d.root, name, d.root.entries[name]}
@@ -221,15 +222,15 @@ func TestLikeUnix(t *testing.T) {
 		"<nil>")
 }
 
-// TestMappedFile: what a process wrote to the memory of a file outlives the process, and a loss of power if it was synced.
+// TestMappedFile checks that writes to a mapped file survive the process, and also a power loss if they were synced.
 func TestMappedFile(t *testing.T) {
 	const first = `"synced" "written" "with a file" <nil>`
 	wantOutput(t, runTester(t, testWorld{nodes: "one mapped", faults: "at 5s for 1s crash one"}), "one", first, `"synced" is left, <nil>`)
 	wantOutput(t, runTester(t, testWorld{nodes: "one leaves", restart: 15 * netsim.Second}), "one", first, `"writte" is left, <nil>`)
 }
 
-// TestDeeds: a run tells what a program did with its files, what a loss of power took of that, and
-// the last words of a process.
+// TestDeeds checks that the trace shows a program's file operations, the data lost in a power loss, and the last
+// output of a process.
 func TestDeeds(t *testing.T) {
 	told := func(s testWorld) string { return strings.Join(runTester(t, s).trace, "\n") }
 	lost := ""

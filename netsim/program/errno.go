@@ -2,10 +2,10 @@
 
 package program
 
-// errno is an error as WASI numbers them.
+// errno is a WASI error number.
 type errno uint32
 
-// Those that a program may meet.
+// The error numbers that host calls return.
 const (
 	ok          errno = 0
 	eAccess     errno = 2

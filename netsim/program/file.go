@@ -15,17 +15,17 @@ import (
 type openFile struct {
 	node          *Node
 	inode         *inode
-	offset        int  // where the next read or write goes
-	appends       bool // writes go to the end
-	synced        bool // each write is synced, as with O_SYNC
-	reads         bool // it was opened for that
-	writes        bool // likewise
-	failNextWrite bool // its next write, of which a part was written
+	offset        int  // position of the next read or write
+	appends       bool // O_APPEND
+	synced        bool // O_SYNC: each write is synced
+	reads         bool // opened for reading
+	writes        bool // opened for writing
+	failNextWrite bool // the last write was cut short by a fault
 
-	listing []location // of a directory that is being read: what comes and goes meanwhile does not move the others
+	listing []location // snapshot of a directory being read, so that concurrent changes do not shift entries
 }
 
-// maxFileSize is how far a file can be written: it is all in memory.
+// maxFileSize limits writes, because files are held in memory.
 const maxFileSize = 1 << 30
 
 // readable implements descriptor.
@@ -74,8 +74,7 @@ func (f *openFile) write(buf []byte) (int, errno) {
 	return count, err
 }
 
-// writeAt writes elsewhere than where the next write goes, but for files that only grow: there
-// Linux takes no notice of the place.
+// writeAt writes at the given offset. As on Linux, the offset is ignored if the file was opened with O_APPEND.
 func (f *openFile) writeAt(buf []byte, at int) (int, errno) {
 	if f.appends {
 		at = f.inode.length
@@ -102,7 +101,7 @@ func (f *openFile) writeAt(buf []byte, at int) (int, errno) {
 			f.node.traceFile("could not write to", f.inode, "")
 			return 0, eIO
 		}
-		f.failNextWrite = true // the caller hears of it when it writes the rest
+		f.failNextWrite = true // the caller gets the error when it writes the rest
 	}
 	f.node.disk.write(f.inode, buf[:room], at)
 	f.node.process.touch(f.inode)
@@ -111,9 +110,8 @@ func (f *openFile) writeAt(buf []byte, at int) (int, errno) {
 	return room, ok
 }
 
-// writableBytes is how much of a write the disk has room for. What is there can always be overwritten. Of the
-// first write that a full disk has no room for it takes a part, as Linux does: the caller hears of
-// that when it writes the rest.
+// writableBytes returns how many bytes of a write fit on the disk. Existing data can always be overwritten. As on
+// Linux, the first write that does not fit is short, and the caller gets the error when it writes the rest.
 func (n *Node) writableBytes(i *inode, at, length int) int {
 	if !n.out.DiskFull() {
 		n.full = false
@@ -127,18 +125,18 @@ func (n *Node) writableBytes(i *inode, at, length int) int {
 	return there + int(n.faultRand.Below(uint64(length-there)))
 }
 
-// location is what a path names: what is there, in which directory, under which name.
+// location is a resolved path: a parent directory, a name in it, and the inode with that name.
 type location struct {
-	parent *inode // nil: it is the root
+	parent *inode // nil for the root
 	name   string
-	inode  *inode // nil: nothing is there
+	inode  *inode // nil if the entry does not exist
 }
 
-// path is what a place is called from the root.
+// path returns the location's path from the root.
 func (at location) path() string { return (&inode{parent: at.parent, name: at.name}).path() }
 
-// find follows a path, relative to an open directory, and a link at its end if that is asked for. Go cleans its
-// paths before.
+// find resolves a path relative to an open directory. If links is set, it also follows a symbolic link in the last
+// element. Go has already cleaned the path.
 func (p *process) find(m api.Memory, directory, path, length uint64, links bool) (location, errno) {
 	f := p.file(directory)
 	if f == nil || !f.inode.dir() {
@@ -157,14 +155,14 @@ func (p *process) find(m api.Memory, directory, path, length uint64, links bool)
 	return at, err
 }
 
-// maxSymlinkDepth is how many links a path may lead through, one in the other.
+// maxSymlinkDepth limits the nesting of symbolic links in a path.
 const maxSymlinkDepth = 40
 
 func (p *process) follow(from *inode, path string, links bool, depth int) (location, errno) {
 	if depth > maxSymlinkDepth {
 		return location{}, eLoop
 	}
-	ends := strings.HasSuffix(path, "/") // it has to be a directory
+	ends := strings.HasSuffix(path, "/") // must name a directory
 	parts := strings.FieldsFunc(path, func(c rune) bool { return c == '/' })
 	at := location{inode: from}
 	for i, part := range parts {
@@ -177,7 +175,7 @@ func (p *process) follow(from *inode, path string, links bool, depth int) (locat
 			return location{}, eNotDir
 		case len(part) > 255:
 			return location{}, eLongName
-		case part == "..": // only in a link: Go has cleaned the path
+		case part == "..": // only in link targets, since Go cleans paths
 			at = location{inode: cmp.Or(at.inode.parent, p.node.disk.root)}
 			continue
 		case (part == tempName || part == homeName) && at.inode == p.node.disk.root && at.inode.entries[part] == nil:

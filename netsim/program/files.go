@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 )
 
-// ReadFiles reads files, and all that are in folders, for Program.Files. A program finds them by
-// the paths that are given here.
+// ReadFiles reads the given files and directory trees for use as Program.Files. The program finds them under the same
+// paths.
 func ReadFiles(paths ...string) (map[string]string, error) {
 	files := make(map[string]string)
 	for _, path := range paths {

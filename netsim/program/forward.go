@@ -9,10 +9,11 @@ import (
 	"strings"
 )
 
-// anyHost is the address of every name that no node has, for a program with Program.Forward.
+// anyHost is the address that every unknown name resolves to if Program.Forward is set.
 const anyHost = 10<<24 | 255<<16 | 255<<8 | 1
 
-// forwarded is where a connection to an address goes. It notes the ports that nobody has.
+// forwarded returns the actual destination of a connection to the address to, applying Program.Forward. It records
+// ports that have neither a listener nor a forwarding rule.
 func (s *stack) forwarded(to address) address {
 	here := to.ip>>24 == 127 || to.ip == s.ip()
 	if here && s.listener(to) != nil || !here && to.ip-firstIP < uint32(len(s.node.names)) {
@@ -32,14 +33,16 @@ func (s *stack) forwarded(to address) address {
 	return address{firstIP + uint32(id), to.port}
 }
 
-// Missed are the ports that the program has dialed at its own machine, or at no node, and where nobody listened.
+// Missed returns the ports that the program dialed without finding a listener, either on its own host or at an
+// address that belongs to no node.
 func (n *Node) Missed() []int { return n.stack.missed }
 
-// lookUp answers a question of DNS (RFC 1035, section 4.1). No name is known, or with Program.Forward every name.
+// lookUp returns the response to a DNS query (RFC 1035, section 4.1). Every name resolves if Program.Forward is set;
+// otherwise none does.
 func (s *stack) lookUp(question string) string {
 	const (
 		header, typeAndClass = 12, 4
-		answers, recursive   = 1 << 7, 1 << 7 // in the third byte, and in the fourth
+		answers, recursive   = 1 << 7, 1 << 7 // flags in the third and fourth byte
 		noSuchName, typeA    = 3, 1
 	)
 	if len(question) < header {
@@ -54,10 +57,10 @@ func (s *stack) lookUp(question string) string {
 	}
 	answer = answer[:end]
 	answer[3] = recursive
-	clear(answer[6:header]) // no records, unless one follows
+	clear(answer[6:header]) // zero the record counts
 	if binary.BigEndian.Uint16(answer[end-typeAndClass:]) == typeA {
 		answer[7] = 1
-		answer = append(answer, 0xc0, header, 0, typeA, 0, 1, 0, 0, 0, 60, 0, 4) // the name above, class IN, a minute, four bytes
+		answer = append(answer, 0xc0, header, 0, typeA, 0, 1, 0, 0, 0, 60, 0, 4) // name pointer, type A, class IN, TTL 60 s, 4 bytes
 		answer = binary.BigEndian.AppendUint32(answer, anyHost)
 	}
 	return string(answer)

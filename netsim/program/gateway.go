@@ -9,15 +9,15 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Session is what one run has of a server outside of the simulation: a database of its own.
-// Package outside has them. The world stands still during each call.
+// Session is one run's private database on a real server outside the simulation. Package outside provides
+// implementations. Simulated time does not advance during a call.
 type Session interface {
-	// Dial begins a connection.
+	// Dial opens a connection.
 	Dial() (Link, error)
-	// Pass says what time it is, in nanoseconds since the Unix epoch.
+	// Pass sets the current time, in nanoseconds since the Unix epoch.
 	Pass(wall int64)
-	// Settle returns when the server has nothing more to say on any link. It tells whether a
-	// request still waits, as for a lock.
+	// Settle blocks until the server has no more output on any link. It reports whether a request is still blocked,
+	// for example on a lock.
 	Settle() (waits bool, err error)
 	Close()
 }
@@ -25,24 +25,24 @@ type Session interface {
 // Link is a connection of a Session.
 type Link interface {
 	Send(data []byte) error
-	// Take returns what has come since the last call.
+	// Take returns the server's output since the last call.
 	Take() Reply
-	// Close ends the connection, and with it an open transaction.
+	// Close closes the connection, which ends any open transaction.
 	Close()
 }
 
-// Reply is what a server has said on a link.
+// Reply is a server's output on a link.
 type Reply struct {
 	Data      []byte
-	Steps     []string // what it did to its data, for stories
-	Committed bool     // it has made a change permanent
-	Ended     bool     // it has closed the connection
+	Steps     []string // the server's data operations, for failure traces
+	Committed bool     // the server committed a change
+	Ended     bool     // the server closed the connection
 }
 
-// Gateway is a machine that hands the connections to all of its ports on to a real server. Faults
-// hit the machine and its connections. The data is the server's, and survives them all.
+// Gateway is a node that proxies connections on all of its ports to a real server. Faults affect the node and its
+// connections. The data is on the real server and survives all of them.
 type Gateway struct {
-	machine Node // for its network
+	machine Node // used for its network stack
 	open    func(random uint64) (Session, error)
 	random  uint64
 	session Session // nil before the first connection
@@ -50,7 +50,7 @@ type Gateway struct {
 	waits   bool
 }
 
-// proxiedConn is a simulated connection and the real one that it is handed on to.
+// proxiedConn pairs a simulated connection with the real one that it is forwarded to.
 type proxiedConn struct {
 	conn *conn
 	link Link
@@ -62,10 +62,10 @@ var (
 	_ netsim.Releaser         = (*Gateway)(nil)
 )
 
-// OutsideRule is the rule of a Failure that the real server has caused, and not a program.
+// OutsideRule is the rule of a Failure caused by the real server rather than by a program.
 const OutsideRule = "real server"
 
-// NewGateway switches such a machine on. It calls open once in a run.
+// NewGateway boots a Gateway. It calls open once per run.
 func NewGateway(boot netsim.Boot[Message], open func(random uint64) (Session, error)) *Gateway {
 	g := &Gateway{machine: Node{id: boot.ID, names: boot.Names, faultRand: netsim.Seed(boot.Random).Stream("breaks")}, open: open, random: boot.Random}
 	g.machine.stack = &stack{node: &g.machine}
@@ -120,12 +120,12 @@ func (g *Gateway) Release() {
 	}
 }
 
-// Session is that of the run; nil while nobody has connected.
+// Session returns the run's session, or nil before the first connection.
 func (g *Gateway) Session() Session { return g.session }
 
-// run hands on what has arrived, and sends what the server says to it.
+// run forwards received data to the server, and the server's responses to the clients.
 func (g *Gateway) run(asks bool) {
-	const again = 100 * netsim.Millisecond // a request that waits may time out
+	const again = 100 * netsim.Millisecond // a blocked request may time out
 	s, now := g.machine.stack, g.machine.now
 	asks = g.accept() || asks
 	for more := true; more; more = s.flush(now.Mono) {
@@ -142,7 +142,7 @@ func (g *Gateway) run(asks bool) {
 	g.machine.out.WakeAt(next)
 }
 
-// accept dials the server for each new connection, and tells whether there was one.
+// accept dials the server for each new connection, and reports whether there was any.
 func (g *Gateway) accept() (some bool) {
 	arrived := g.machine.stack.anyPort
 	for _, c := range arrived.queue {
@@ -153,7 +153,7 @@ func (g *Gateway) accept() (some bool) {
 		}
 		link, err := g.session.Dial()
 		g.must(err)
-		c.keepAlive = [...]int{keepAliveOn: 1, keepIdle: 2, keepInterval: 1, keepCount: 9} // the locks of a client without power do not stay for hours
+		c.keepAlive = [...]int{keepAliveOn: 1, keepIdle: 2, keepInterval: 1, keepCount: 9} // release a crashed client's locks in seconds, not hours
 		g.conns, some = append(g.conns, &proxiedConn{c, link}), true
 	}
 	arrived.queue = nil
@@ -163,7 +163,7 @@ func (g *Gateway) accept() (some bool) {
 	return some
 }
 
-// forwardRequests sends the server what clients have sent, and tells whether it has heard of anything.
+// forwardRequests passes the clients' data and disconnects to the server, and reports whether there were any.
 func (g *Gateway) forwardRequests() (some bool) {
 	g.conns = slices.DeleteFunc(g.conns, func(l *proxiedConn) bool {
 		if data := make([]byte, len(l.conn.in)); len(data) > 0 {
@@ -187,7 +187,7 @@ func (g *Gateway) forwardRequests() (some bool) {
 	return some
 }
 
-// forwardResponses sends clients what the server has said, and tells whether a connection has ended.
+// forwardResponses sends the server's output to the clients, and reports whether a connection was closed.
 func (g *Gateway) forwardResponses() (ended bool) {
 	g.conns = slices.DeleteFunc(g.conns, func(l *proxiedConn) bool {
 		r := l.link.Take()
@@ -211,7 +211,7 @@ func (g *Gateway) forwardResponses() (ended bool) {
 	return ended
 }
 
-// breakConn breaks a connection: the client reads its end, or a reset.
+// breakConn breaks a connection. The client sees either EOF or a reset.
 func (g *Gateway) breakConn(l *proxiedConn, steps []string, how string) {
 	g.trace(append(steps, how))
 	l.conn.in, l.conn.resetOnClose = nil, g.machine.faultRand.Below(2) == 0
@@ -225,7 +225,7 @@ func (g *Gateway) trace(steps []string) {
 	}
 }
 
-// must ends the run if the real server has failed.
+// must fails the run if the real server returned an error.
 func (g *Gateway) must(err error) {
 	if err != nil {
 		panic(Failure{OutsideRule, g.machine.names[g.machine.id] + ": " + err.Error()})

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// What every machine has, whatever its disk holds: these files, and a directory for others that are soon forgotten.
+// Paths that exist on every host regardless of its disk, including the temporary and home directories.
 const (
 	hostsPath  = "etc/hosts"
 	lookupPath = "etc/nsswitch.conf"
@@ -19,10 +19,10 @@ const (
 	homeName   = "root"
 )
 
-// defaultEnv is what every process has in its environment, unless it is given something else.
+// defaultEnv holds the environment variables that a process has unless Program.Env overrides them.
 var defaultEnv = []string{"HOME=/" + homeName, "PATH=/usr/bin:/bin", "USER=root"}
 
-// environment is that of a process.
+// environment returns the process's environment.
 func (p *process) environment() []string {
 	all := slices.Clone(p.node.program.Env)
 	for _, entry := range defaultEnv {
@@ -34,7 +34,7 @@ func (p *process) environment() []string {
 	return all
 }
 
-// builtinFile is what every machine has at a path where its disk has nothing.
+// builtinFile returns the file that every host provides at path if the disk has none there, or nil.
 func (p *process) builtinFile(path string) *inode {
 	switch path {
 	case hostsPath:
@@ -43,7 +43,7 @@ func (p *process) builtinFile(path string) *inode {
 		if len(p.node.program.Forward) > 0 {
 			return staticFile("hosts: files dns\n")
 		}
-		return staticFile("hosts: files\n") // nobody else knows addresses
+		return staticFile("hosts: files\n") // DNS resolves no names
 	case serverPath:
 		return staticFile("nameserver 10.255.255.254\n")
 	case nullPath:
@@ -57,12 +57,12 @@ func (p *process) builtinFile(path string) *inode {
 	return nil
 }
 
-// staticFile is a file that is on no disk.
+// staticFile returns a file with the given content that is not on any disk.
 func staticFile(text string) *inode {
 	return &inode{attributes: attributes{mode: modeFile}, data: []byte(text), length: len(text)}
 }
 
-// hosts is the text of /etc/hosts, where Go's resolver finds the nodes.
+// hosts returns the content of /etc/hosts, which Go's resolver uses to find the nodes.
 func (n *Node) hosts() string {
 	var b strings.Builder
 	b.WriteString("127.0.0.1 localhost\n")

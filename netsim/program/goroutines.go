@@ -9,21 +9,22 @@ import (
 	"strings"
 )
 
-// Stacks are those of all goroutines, as Go prints them. The process does that itself, so it is for a run that is over.
+// Stacks returns the stack traces of all goroutines in Go's format. It resumes the process to print them, so call it
+// only after the run has ended.
 func (n *Node) Stacks() string {
 	p := n.process
 	if p == nil || p.over {
 		return ""
 	}
 	n.output.capture, p.dumpStacks = &strings.Builder{}, true
-	p.next() // it waits in poll, if it can answer
+	p.next() // it can respond only if it is blocked in poll
 	text := n.output.capture.String()
 	n.output.capture, p.dumpStacks = nil, false
 	return text
 }
 
-// Goroutines says for each goroutine where it waits, and for what, but for those that wait for the network. It is for a run
-// that is over.
+// Goroutines describes where and why each goroutine is blocked, omitting those that wait for the network. Call it
+// only after the run has ended.
 func (n *Node) Goroutines() (all []string) {
 	for one := range strings.SplitSeq(n.Stacks(), "\n\n") {
 		if line := describeGoroutine(one); line != "" {
@@ -36,11 +37,12 @@ func (n *Node) Goroutines() (all []string) {
 var (
 	goroutineHeader = regexp.MustCompile(`^\s*(goroutine \d+) .*\[([^\],]+)`)
 	stackFrame      = regexp.MustCompile(`(?m)^(\S+)\(.*\)\n\t(\S+:\d+)`)
-	// runtimeFrame are the packages by which others wait.
+	// runtimeFrame matches functions of the packages that implement blocking, which are skipped to find the caller.
 	runtimeFrame = regexp.MustCompile(`^(internal/|runtime\.|sync\.|time\.|syscall\.)`)
 )
 
-// describeGoroutine makes a line of a goroutine in the words of Go; "" if it waits for the network.
+// describeGoroutine summarizes a goroutine's stack trace in one line. It returns "" if the goroutine waits for the
+// network.
 func describeGoroutine(text string) string {
 	is := goroutineHeader.FindStringSubmatch(text)
 	if is == nil || is[2] == "IO wait" {

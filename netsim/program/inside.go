@@ -8,8 +8,8 @@ import (
 	"slices"
 )
 
-// Inside says for a machine that stands still what is on its disk, what of that a loss of power may take, and what the
-// goroutines of its process wait for. It is for a run that is over.
+// Inside describes the state of the host: the files on its disk, the changes that a power loss could undo, and its
+// blocked goroutines. Call it only after the run has ended.
 func (n *Node) Inside() (all []string) {
 	for _, number := range slices.Sorted(maps.Keys(n.disk.inodes)) {
 		if i := n.disk.inodes[number]; !i.dir() && i.links > 0 {

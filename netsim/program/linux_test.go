@@ -14,7 +14,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// roles are those of testdata/linux.
+// roles are the test cases of the program in testdata/linux.
 var roles = []string{
 	"files", "flags", "modes", "lengths", "removed", "times", "locks", "parts", "maps",
 	"directories", "renames", "paths", "below", "links",
@@ -24,8 +24,8 @@ var roles = []string{
 //go:embed testdata/linux/differences.txt
 var differences string
 
-// TestAsOnLinux runs the same programs here and in a world, and compares what they print. What differs
-// has to be in differences.txt, and nothing else may.
+// TestAsOnLinux runs the same programs natively and in the simulator, and compares their output. The differences must
+// be exactly those in differences.txt.
 func TestAsOnLinux(t *testing.T) {
 	p := built(t, "./testdata/linux")
 	native := buildNative(t, "./testdata/linux")
@@ -39,14 +39,14 @@ func TestAsOnLinux(t *testing.T) {
 					t.Fatalf("in a world: %v", r.err)
 				}
 				if compare(t, linux, byName(t, r.printed("one")), known[role]); t.Failed() {
-					break // the other seeds say the same
+					break // the other seeds would repeat the errors
 				}
 			}
 		})
 	}
 }
 
-// TestNoRaces has the programs of other tests, which have none.
+// TestNoRaces checks that the race detector reports nothing for the race-free programs of TestAsOnLinux.
 func TestNoRaces(t *testing.T) {
 	p := built(t, "./testdata/linux", "-race")
 	for _, role := range roles {
@@ -59,7 +59,8 @@ func TestNoRaces(t *testing.T) {
 	}
 }
 
-// buildNative compiles a program, and returns what runs it in a directory and has the lines that it prints.
+// buildNative compiles a program natively. It returns a function that runs the program in a directory and returns its
+// output lines.
 func buildNative(t *testing.T, pkg string) func(dir string, args ...string) []string {
 	t.Helper()
 	name := filepath.Join(t.TempDir(), "native")
@@ -77,8 +78,8 @@ func buildNative(t *testing.T, pkg string) func(dir string, args ...string) []st
 	}
 }
 
-// parseDifferences returns what a program prints in a world only, by role and line, with the reasons.
-// The head of the file says how it is written.
+// parseDifferences returns the lines that are printed only in the simulator, as a map from role to line to reason.
+// The file's header describes its format.
 func parseDifferences(t *testing.T, text string) map[string]map[string]string {
 	t.Helper()
 	known := map[string]map[string]string{}
@@ -103,7 +104,7 @@ func parseDifferences(t *testing.T, text string) map[string]map[string]string {
 	return known
 }
 
-// byName has the lines of a role by what stands before the colon.
+// byName indexes output lines by the text before the colon.
 func byName(t *testing.T, said []string) map[string]string {
 	t.Helper()
 	lines := map[string]string{}
@@ -117,7 +118,7 @@ func byName(t *testing.T, said []string) map[string]string {
 	return lines
 }
 
-// compare fails for each difference that is not known, and for each that is known and gone.
+// compare reports an error for each unlisted difference, and for each listed one that no longer occurs.
 func compare(t *testing.T, linux, world, known map[string]string) {
 	t.Helper()
 	names := maps.Clone(linux)
@@ -139,7 +140,7 @@ func compare(t *testing.T, linux, world, known map[string]string) {
 	}
 }
 
-// TestProcessNumbers runs a daemon three times, as a supervisor does.
+// TestProcessNumbers checks process IDs by running a daemon three times, as a supervisor would.
 func TestProcessNumbers(t *testing.T) {
 	r := runTester(t, testWorld{nodes: "one pid", restart: 8 * netsim.Second})
 	native, dir := buildNative(t, "./testdata/tester"), t.TempDir()

@@ -11,10 +11,10 @@ import (
 	"github.com/tetratelabs/wazero/api"
 )
 
-// What flock is asked for.
+// Operations of flock: LOCK_EX and LOCK_UN.
 const lockExclusive, lockUnlock = 2, 8
 
-// lock locks a file against all others that opened it, or ends that.
+// lock implements flock: it acquires or releases a whole-file lock owned by this open file.
 func (f *openFile) lock(how uint64) errno {
 	i := f.inode
 	others := slices.DeleteFunc(slices.Clone(i.locks), func(o *openFile) bool { return o == f })
@@ -29,23 +29,23 @@ func (f *openFile) lock(how uint64) errno {
 	return ok
 }
 
-// A part of a file that is locked: the bytes from one to another, both included.
+// rangeLock is an fcntl lock on the bytes from through to, inclusive.
 type rangeLock struct {
-	owner     *openFile // nil: the process, whichever way it opened the file
+	owner     *openFile // nil if the process owns the lock
 	from, to  int64
 	exclusive bool
 }
 
-// What fcntl is asked for. With ofd a lock belongs to who opened the file, else to the process.
+// Commands of fcntl. An open file description (OFD) lock belongs to the open file; other locks belong to the process.
 const (
 	cmdGetLock, cmdSetLock, cmdSetLockWait = 5, 6, 7
-	ofd                                    = 31 // added to those
+	ofd                                    = 31 // added to a command for its OFD variant
 )
 
-// The kinds of locks that fcntl knows.
+// Lock types of fcntl: F_RDLCK, F_WRLCK and F_UNLCK.
 const readLock, writeLock, noLock = 0, 1, 2
 
-// fcntl locks a part of a file, or tells who has locked it. The part is what Linux calls a flock, in memory.
+// fcntl sets a byte-range lock or queries a conflicting one. The range is passed in memory as a Linux struct flock.
 func fcntl(p *process, m api.Memory, f *openFile, a []uint64) errno {
 	record, _ := m.Read(uint32(a[2]), 32)
 	command, kind := a[1], binary.LittleEndian.Uint16(record)
@@ -80,7 +80,7 @@ func fcntl(p *process, m api.Memory, f *openFile, a []uint64) errno {
 	return ok
 }
 
-// parseRange finds out from where to where a part goes. A length of 0 is all that follows.
+// parseRange sets l's range from a struct flock. A length of 0 covers everything after the start.
 func (l *rangeLock) parseRange(f *openFile, record []byte) errno {
 	begin, length := int64(binary.LittleEndian.Uint64(record[8:])), int64(binary.LittleEndian.Uint64(record[16:]))
 	var base int
@@ -113,7 +113,7 @@ func (l *rangeLock) parseRange(f *openFile, record []byte) errno {
 	return ok
 }
 
-// encode writes a part down for who asked what is in its way.
+// encode writes l to record as a struct flock, the result of F_GETLK.
 func (l *rangeLock) encode(p *process, record []byte) {
 	clear(record)
 	if l.exclusive {
@@ -123,14 +123,14 @@ func (l *rangeLock) encode(p *process, record []byte) {
 	if l.to < math.MaxInt64 {
 		binary.LittleEndian.PutUint64(record[16:], uint64(l.to-l.from+1))
 	}
-	owner := uint32(math.MaxUint32) // nobody in particular
+	owner := uint32(math.MaxUint32) // an OFD lock has no process ID
 	if l.owner == nil {
 		owner = uint32(p.pid)
 	}
 	binary.LittleEndian.PutUint32(record[24:], owner)
 }
 
-// conflictingLock is a lock that another one cannot be beside.
+// conflictingLock returns a lock that conflicts with wanted, or nil.
 func (i *inode) conflictingLock(wanted rangeLock) *rangeLock {
 	for k := range i.rangeLocks {
 		l := &i.rangeLocks[k]
@@ -141,7 +141,7 @@ func (i *inode) conflictingLock(wanted rangeLock) *rangeLock {
 	return nil
 }
 
-// setRangeLock gives an owner a part, or takes it away, whatever the owner had there before.
+// setRangeLock locks or unlocks a range for an owner, replacing the owner's earlier locks in that range.
 func (i *inode) setRangeLock(wanted rangeLock, locks bool) {
 	var others, own []rangeLock
 	for _, l := range i.rangeLocks {
@@ -163,14 +163,15 @@ func (i *inode) setRangeLock(wanted rangeLock, locks bool) {
 	i.rangeLocks = others
 	for k, l := range own {
 		if last := len(i.rangeLocks) - 1; k > 0 && i.rangeLocks[last].exclusive == l.exclusive && i.rangeLocks[last].to+1 == l.from {
-			i.rangeLocks[last].to = l.to // neighbours are one lock
+			i.rangeLocks[last].to = l.to // merge adjacent locks
 		} else {
 			i.rangeLocks = append(i.rangeLocks, l)
 		}
 	}
 }
 
-// unlock gives up all that this file has locked. With any of its files a process gives up its own locks, too.
+// unlock releases all locks of this open file. As in POSIX, closing any descriptor of a file also releases the
+// process's locks on it.
 func (f *openFile) unlock() {
 	f.lock(lockUnlock)
 	f.inode.rangeLocks = slices.DeleteFunc(f.inode.rangeLocks, func(l rangeLock) bool { return l.owner == nil || l.owner == f })

@@ -11,18 +11,18 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// pendingRecord is one in the log whose sync is not over.
+// pendingRecord is a log record whose sync has not completed.
 type pendingRecord struct {
 	at      netsim.Position
 	record  []byte
-	onMedia bool // it was found on the disk at the start
+	onMedia bool // found on the disk at boot, so it survives in any case
 }
 
-// survivingRecords returns what is on the disk of a node that is over, beyond its log, and says what is not. The node is
-// of no use after that.
+// survivingRecords returns the records that are on a crashed node's disk in addition to its log, and descriptions of
+// the lost changes. The node must not be used afterwards.
 func (n *Node) survivingRecords(boot *netsim.Boot[Message]) (records [][]byte, lost []string) {
 	n.disk.mediaWrite = exactWrite
-	broken := boot.Position < n.durable // the disk has lied
+	broken := boot.Position < n.durable // the disk lost records that it had acknowledged
 	for _, r := range n.syncing {
 		switch {
 		case r.at <= boot.Position:
@@ -35,7 +35,7 @@ func (n *Node) survivingRecords(boot *netsim.Boot[Message]) (records [][]byte, l
 	switch {
 	case boot.Ended:
 		return n.disk.flushAll(), nil
-	case broken: // what came later would not fit
+	case broken: // later changes would depend on lost records
 		_, lost = n.disk.crashRecords(netsim.Seed(0).Stream("nothing"))
 		return records, append([]string{"what was being synced"}, lost...)
 	}
@@ -43,9 +43,9 @@ func (n *Node) survivingRecords(boot *netsim.Boot[Message]) (records [][]byte, l
 	return append(records, left...), lost
 }
 
-// traceLoss says what a loss of power has taken, and what is there.
+// traceLoss adds the changes lost in a power loss, and the remaining files, to the trace.
 func (n *Node) traceLoss() {
-	const most = 6 // a person reads it
+	const most = 6 // keep the line readable
 	if len(n.lost) == 0 || !n.out.Heard() {
 		return
 	}
@@ -63,7 +63,7 @@ func (n *Node) traceLoss() {
 	n.lost = nil
 }
 
-// joinLast is a list with so many entries at most, the last ones.
+// joinLast joins at most the last most elements of list, and notes how many it omitted.
 func joinLast(list []string, most int) string {
 	if left := len(list) - most; left > 0 {
 		return strings.Join(list[left:], ", ") + fmt.Sprintf(" and %d more", left)
@@ -78,12 +78,12 @@ func formatBytes(count int) string {
 	return fmt.Sprintf("%d bytes", count)
 }
 
-// exactWrite is what a disk makes of a part of a file.
+// exactWrite is the mediaWrite of a healthy disk.
 func exactWrite(i *inode, at int, data []byte) (number uint64, to int, written []byte) {
 	return i.number, at, data
 }
 
-// faultyWrite is what a disk that fails makes of a part of a file.
+// faultyWrite is the mediaWrite that applies disk faults: lost, corrupted and misplaced writes.
 func (n *Node) faultyWrite(i *inode, at int, data []byte) (number uint64, to int, written []byte) {
 	switch {
 	case n.out.DiskFails(netsim.LoseWrite):
@@ -99,7 +99,7 @@ func (n *Node) faultyWrite(i *inode, at int, data []byte) (number uint64, to int
 	return i.number, at, data
 }
 
-// misplacedWrite is a page that has something, and is not that one.
+// misplacedWrite redirects a write to another existing page, chosen at random.
 func (n *Node) misplacedWrite(i *inode, at int, data []byte) (number uint64, to int, written []byte) {
 	type page struct {
 		file *inode

@@ -9,24 +9,25 @@ import (
 	"github.com/tetratelabs/wazero/api"
 )
 
-// mapping is a part of a file that a process has as memory. What is written to the file shows there at
-// once, and what is written there is taken whenever somebody looks at the file, or the disk does.
+// mapping is a memory-mapped range of a file. Writes to the file are copied to memory immediately. Writes to memory
+// are copied to the file lazily, before the file is accessed or written back.
 type mapping struct {
 	inode    *inode
 	writes   bool
 	memory   api.Memory
-	at       uint32 // in memory
-	from, to int    // in the file
+	at       uint32 // address in memory
+	from, to int    // offsets in the file
 }
 
-// refresh copies a part of the file into memory.
+// refresh copies a range of the file into memory.
 func (m *mapping) refresh(from, to int) {
 	if from, to = max(from, m.from), min(to, m.to, m.inode.length); from < to {
 		m.memory.Write(m.at+uint32(from-m.from), m.inode.slice(from, to))
 	}
 }
 
-// flush puts into the file what differs from it in memory, and nothing else: another mapping may have other bytes to put there.
+// flush copies modified bytes from memory to the file. It copies only the bytes that differ, because another mapping
+// may have modified others.
 func (m *mapping) flush(n *Node) {
 	end := min(m.to, m.inode.length)
 	for from := m.from; from < end; from += pageSize {
@@ -50,7 +51,7 @@ func (m *mapping) flush(n *Node) {
 	}
 }
 
-// equalAt tells whether a file has this at a place.
+// equalAt reports whether the file's content at the offset at equals page.
 func (i *inode) equalAt(page []byte, at int) bool {
 	known := i.data[min(at, len(i.data)):min(at+len(page), len(i.data))]
 	return bytes.Equal(page[:len(known)], known) && bytes.Equal(page[len(known):], zeros[:len(page)-len(known)])
@@ -58,7 +59,7 @@ func (i *inode) equalAt(page []byte, at int) bool {
 
 var zeros [pageSize]byte
 
-// flushMappings has a file, or each file for nil, take what a process wrote to its memory.
+// flushMappings flushes the writable mappings of i, or of all files if i is nil.
 func (n *Node) flushMappings(i *inode) {
 	for k := range n.mappings {
 		if m := &n.mappings[k]; m.writes && (i == nil || m.inode == i) {
@@ -67,7 +68,7 @@ func (n *Node) flushMappings(i *inode) {
 	}
 }
 
-// truncateMappings has the memory beyond the end of a file be as it is where a file has nothing.
+// truncateMappings zeroes the mapped memory beyond the end of i.
 func (n *Node) truncateMappings(i *inode) {
 	for k := range n.mappings {
 		if m := &n.mappings[k]; m.inode == i && i.length < m.to {
@@ -77,7 +78,7 @@ func (n *Node) truncateMappings(i *inode) {
 	}
 }
 
-// refreshMappings has all mappings of a file show what was written there.
+// refreshMappings copies a written range of i to all of its mappings.
 func (n *Node) refreshMappings(i *inode, from, to int) {
 	for k := range n.mappings {
 		if m := &n.mappings[k]; m.inode == i {
@@ -86,10 +87,10 @@ func (n *Node) refreshMappings(i *inode, from, to int) {
 	}
 }
 
-// mapCalls are about files in memory.
+// mapCalls are the host calls for memory-mapped files.
 var mapCalls = []call{
 	{"map", "iilli", onFile(func(p *process, memory api.Memory, f *openFile, a []uint64) errno {
-		const copies = 1 // the memory is a copy, which has no part in the file
+		const copies = 1 // a private copy that is detached from the file
 		writes := a[4] > copies
 		switch {
 		case f.inode.dir() || a[3]%pageSize != 0:

@@ -4,12 +4,12 @@ package program
 
 import "github.com/tetratelabs/wazero/experimental"
 
-// image is copied for each process.
+// image is the initial memory of a module. It is copied for each process.
 type image struct{ data []byte }
 
 func newImage(data []byte) (*image, error) { return &image{data}, nil }
 
-// copied is memory of the garbage collector.
+// copied is process memory on the Go heap.
 type copied struct {
 	image *image
 	all   []byte

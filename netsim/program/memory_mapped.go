@@ -13,17 +13,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// spare is how much a memory keeps beyond the image for the next process, in bytes: one that needs little
-// must not get what a large one had.
+// spare is how many bytes beyond the image stay resident when memory is reused. It keeps a small process from
+// inheriting the footprint of a large one.
 const spare = 4 << 20
 
-// image is a file without a name, which all processes map: each copies only the pages
-// that it changes.
+// image is the initial memory of a module, in an unlinked file that all processes map copy-on-write.
 type image struct {
-	data []byte // whole pages
+	data []byte // padded to whole pages
 	file *os.File
-	// free are memories of processes that ended, as a new process needs them. A page fault takes
-	// much longer than to clean a page. What nobody takes for a while goes back to the system.
+	// free holds the memory of exited processes, reset for reuse, because resetting a page is much faster than a page
+	// fault. Memory that stays unused for a while is returned to the operating system.
 	free sync.Pool
 }
 
@@ -40,12 +39,12 @@ func newImage(data []byte) (*image, error) {
 	return &image{data: data, file: file}, err
 }
 
-// mapped is memory of the operating system: it grows without being copied.
+// mapped is process memory obtained with mmap, so that it can grow without being copied.
 type mapped struct {
 	image *image
 	base  unsafe.Pointer
-	used  uint64          // the most that its process had of it
-	lost  runtime.Cleanup // gives it back when the pool has dropped it
+	used  uint64          // the largest size that the process requested
+	lost  runtime.Cleanup // unmaps the memory once the pool drops it
 }
 
 func (i *image) memory() experimental.LinearMemory {
@@ -86,8 +85,8 @@ func (m *mapped) Free() {
 	m.image.free.Put(m)
 }
 
-// clean undoes all that a process has changed. Linux tells which pages those are, in 8 bytes for each;
-// other systems do not, which is an error.
+// clean resets the pages that the process modified. It finds them in Linux's pagemap, which has 8 bytes per page. On
+// other systems it returns an error.
 func (m *mapped) clean() error {
 	pages, err := os.Open("/proc/self/pagemap")
 	if err != nil {
@@ -108,7 +107,7 @@ func (m *mapped) clean() error {
 	for at := 0; at < len(memory); at += page {
 		const ofFile, swapped, present = 1 << 5, 1 << 6, 1 << 7 // in the last byte
 		switch state := states[at/page*8+7]; {
-		case state&(present|swapped) == 0 || state&ofFile != 0: // as it was mapped
+		case state&(present|swapped) == 0 || state&ofFile != 0: // unmodified
 		case at < len(m.image.data):
 			copy(memory[at:at+page], m.image.data[at:])
 		default:

@@ -10,14 +10,14 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// TestMemoryIsFresh leaves a mark in every page of a memory, and looks for it in the one that the next process gets.
+// TestMemoryIsFresh marks every page of a memory, and checks that the next process does not see the marks.
 func TestMemoryIsFresh(t *testing.T) {
 	begin := bytes.Repeat([]byte("begin"), 5000)
 	i, err := newImage(bytes.Clone(begin))
 	if err != nil {
 		t.Fatal(err)
 	}
-	const size = 10 << 20 // more than is cleaned page by page
+	const size = 10 << 20 // more than is reset page by page
 	before, again := i.memory(), 0
 	for range 5 {
 		for memory := before.Reallocate(size); len(memory) > 0; memory = memory[4096:] {
@@ -40,7 +40,7 @@ func TestMemoryIsFresh(t *testing.T) {
 	}
 }
 
-// TestNothingIsLeft has a process fill its variables and its heap, and then those that follow it look there.
+// TestNothingIsLeft checks that later processes do not see the globals and heap of an earlier one.
 func TestNothingIsLeft(t *testing.T) {
 	wantOutput(t, runTester(t, testWorld{nodes: "one marks", restart: 8 * netsim.Second}), "one", "0 0", "0 0", "0 0")
 }

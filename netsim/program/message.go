@@ -10,41 +10,39 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Message is what goes between the nodes of a world with programs: a segment of a TCP
-// connection between two programs, or an HTTP request that a client of a lab.Plan, or
-// any state machine, sends to a program, and its answer. It holds no pointers, so a
-// plan needs neither Encode nor Clone.
+// Message is the message type of a world that runs programs. It is either a TCP segment or UDP datagram between
+// programs, an HTTP request from a lab.Plan client or other state machine to a program, or the response to such a
+// request. It holds no pointers, so a plan needs neither Encode nor Clone.
 type Message struct {
-	// ID is the number of a request, from 1, and that of its answer. What comes a second
-	// time with the same number is the network's doing and is answered as before.
+	// ID identifies a request and its response, starting at 1. A request with a repeated ID is treated as a network
+	// duplicate and gets the earlier response.
 	ID     int
-	Method string // of a request; "" is GET
-	Path   string // of a request, with the query
-	Status int    // of an answer
-	Header string // of both: lines as "If-Match: 3"
-	Body   string // of both
+	Method string // request only; "" means GET
+	Path   string // request only; includes the query
+	Status int    // response only
+	Header string // lines such as "If-Match: 3"
+	Body   string // request or response body
 
 	Segment Segment `json:"-"`
 }
 
-// CrashAtSyncs is the share of the crashes of programs that wait for a sync, unless
-// lab.Plan.Faults.AtSyncs says another one.
+// CrashAtSyncs returns the fraction of crashes that are timed to hit a sync. lab.Plan.Faults.AtSyncs overrides it.
 func (Message) CrashAtSyncs() netsim.Ratio { return netsim.Ratio{Num: 1, Den: 2} }
 
-// Interrupted is the share of the runs in which goroutines are interrupted (netsim.Interrupt), unless
-// lab.Plan.Faults.Kinds says which faults there are.
+// Interrupted returns the fraction of runs in which goroutines are interrupted (netsim.Interrupt). It applies unless
+// lab.Plan.Faults.Kinds is set.
 func (Message) Interrupted() netsim.Ratio { return netsim.Ratio{Num: 1, Den: 4} }
 
-// Answers tells whether a message answers a request: lab.Clients.Answers. An error of the
-// server (500 and above) is none, for it does not say whether the request took effect.
+// Answers reports whether message is the response to request, for use as lab.Clients.Answers. A server error (500 and
+// above) does not count, because it leaves open whether the request took effect.
 func Answers(request, message Message) bool {
 	return message.ID == request.ID && message.Status != 0 && message.Status < http.StatusInternalServerError
 }
 
-// Outcome is the status of an answer, for the figures of a sweep.
+// Outcome returns the status of a response, for the statistics of a sweep.
 func (m Message) Outcome() string { return fmt.Sprint(m.Status) }
 
-// String is the message as stories tell it: "PUT /register 17", "200 17".
+// String formats the message for failure traces: "PUT /register 17", "200 17".
 func (m Message) String() string {
 	text := ""
 	switch {
@@ -67,10 +65,10 @@ func (m Message) String() string {
 	return strings.TrimSpace(text + " " + body)
 }
 
-// maxBodyShown is how many bytes of a body a story tells.
+// maxBodyShown is how many bytes of a body appear in a failure trace.
 const maxBodyShown = 200
 
-// Get is the value of a header; "" if it is not there.
+// Get returns the value of a header, or "" if it is absent.
 func (m Message) Get(name string) string {
 	for line := range strings.Lines(m.Header) {
 		if key, value, _ := strings.Cut(line, ":"); strings.EqualFold(strings.TrimSpace(key), name) {

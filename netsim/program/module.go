@@ -17,39 +17,39 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/rewrite"
 )
 
-// Most functions of a program never run, so only those get machine code that do. The core has the
-// functions that some process has needed before, of any program (needed.go). Each other one becomes
-// a part when it is first called, and each process that calls it loads the part. A run is the same
-// whichever functions the core has.
+// Most functions of a program never run, so machine code is generated lazily. The "core" module contains the
+// functions that any process of any program has called before (needed.go). Every other function is compiled into its
+// own "part" on its first call, and each process that calls it loads that part. The contents of the core do not
+// affect a run.
 
-// loadsPerFunction is how many loads of parts take as long as to compile one function. A new core is
-// made when the loads have cost as much as it does.
+// loadsPerFunction is the number of part loads that take as long as compiling one function. The core is recompiled
+// once loads have cost as much as that would.
 const loadsPerFunction = 4
 
-// module is compiled code, and all that its processes share.
+// module is a compiled program, with the state that its processes share.
 type module struct {
 	source      *rewrite.Module
 	runtime     wazero.Runtime
 	image       *image
 	needed      *needed
-	writes      atomic.Bool  // some process has opened a file for that
-	credit      atomic.Int64 // loads until the next core
-	spent       atomic.Int64 // on machine code, in nanoseconds of this computer
-	recompiling sync.Mutex   // is held by who makes it
+	writes      atomic.Bool  // some process has opened a file for writing
+	credit      atomic.Int64 // loads left until the core is recompiled
+	spent       atomic.Int64 // real time spent compiling, in nanoseconds
+	recompiling sync.Mutex   // held while recompiling the core
 
-	mutex sync.RWMutex // for what follows; whoever reads may instantiate
+	mutex sync.RWMutex // guards the fields below; a read lock suffices to instantiate
 	core  wazero.CompiledModule
-	parts []lazyCode // by function
+	parts []lazyCode // indexed by function
 }
 
-// lazyCode is the machine code of a part.
+// lazyCode is the machine code of a part, compiled on first use.
 type lazyCode struct {
 	once sync.Once
 	code wazero.CompiledModule
 	err  error
 }
 
-// anonymous lets a module have many instances, and starts none.
+// anonymous allows many instances of a module, and runs no start function.
 var anonymous = wazero.NewModuleConfig().WithName("").WithStartFunctions()
 
 func newModule(wasm []byte, needed *needed) (*module, error) {
@@ -72,7 +72,8 @@ func newModule(wasm []byte, needed *needed) (*module, error) {
 	return m, nil
 }
 
-// recompileCore compiles a core with all functions that were needed until now, and drops the parts. Processes keep the code that they run.
+// recompileCore compiles a core with all functions needed so far, and drops the parts. Running processes keep their
+// code.
 func (m *module) recompileCore() error {
 	defer m.spend(time.Now())
 	wasm, functions, err := m.source.Core(func(f int) bool { return m.needed.has(m.source.Key(f)) })
@@ -87,7 +88,7 @@ func (m *module) recompileCore() error {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
 	if m.core != nil {
-		_ = m.core.Close(ctx) // it never fails
+		_ = m.core.Close(ctx) // never fails
 	}
 	for f := range m.parts {
 		if code := m.parts[f].code; code != nil {
@@ -101,7 +102,7 @@ func (m *module) recompileCore() error {
 
 func (m *module) spend(since time.Time) { m.spent.Add(int64(time.Since(since))) }
 
-// instantiate makes the core of a process.
+// instantiate instantiates the core for a new process.
 func (m *module) instantiate(ctx context.Context) (api.Module, error) {
 	if m.recompiling.TryLock() {
 		var err error
@@ -117,7 +118,7 @@ func (m *module) instantiate(ctx context.Context) (api.Module, error) {
 	return m.runtime.InstantiateModule(experimental.WithMemoryAllocator(ctx, m.image), m.core, anonymous)
 }
 
-// load gives a core the function for a slot of its table.
+// load instantiates the part that fills a slot in core's function table.
 func (m *module) load(core api.Module, slot uint32) (api.Module, error) {
 	f, err := m.source.Function(slot)
 	if err != nil {
@@ -147,7 +148,7 @@ func (m *module) load(core api.Module, slot uint32) (api.Module, error) {
 	return m.runtime.InstantiateModule(ctx, p.code, anonymous)
 }
 
-// exportLoad offers the call for that. It takes no time and leaves no trail.
+// exportLoad registers the host call that loads a part. It takes no simulated time and does not affect the call hash.
 func exportLoad(builder wazero.HostModuleBuilder) {
 	builder.NewFunctionBuilder().WithGoModuleFunction(api.GoModuleFunc(func(ctx context.Context, core api.Module, a []uint64) {
 		p := ctx.Value(processKey{}).(*process)

@@ -14,8 +14,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/compile"
 )
 
-// TestAnyCoreGivesTheSameRun plays one scene with parts alone, while the core is renewed, after other
-// scenes, and with the core that the file of needed functions gives to the next program.
+// TestAnyCoreGivesTheSameRun checks that a run is the same with an empty core, while the core is recompiled, after
+// other runs, and with the core that the next program builds from the list of needed functions.
 func TestAnyCoreGivesTheSameRun(t *testing.T) {
 	s := testWorld{seed: 7, nodes: "server count, a ask", faults: "at 300ms for 200ms crash server", end: netsim.Second}
 	want := runTester(t, s)
@@ -31,7 +31,7 @@ func TestAnyCoreGivesTheSameRun(t *testing.T) {
 		}
 		return &Program{module: m}
 	}
-	loads := func(p *Program) int64 { // of parts, in one run
+	loads := func(p *Program) int64 { // parts loaded in one run
 		before := p.module.credit.Load()
 		if got := runProgram(t, p, s); got.digest != want.digest || !slices.Equal(got.trace, want.trace) {
 			t.Errorf("the digest is %x, want %x; %v", got.digest, want.digest, got.err)
@@ -44,7 +44,7 @@ func TestAnyCoreGivesTheSameRun(t *testing.T) {
 	if n := loads(p); n < 1000 {
 		t.Errorf("processes with an empty core load %d parts", n)
 	}
-	p.module.credit.Store(100) // it is used up while other processes run
+	p.module.credit.Store(100) // runs out while other processes are running
 	var runs sync.WaitGroup
 	for range 3 {
 		runs.Go(func() {
@@ -67,7 +67,7 @@ func TestAnyCoreGivesTheSameRun(t *testing.T) {
 	}
 }
 
-// TestDeepRecursion needs more of wazero's stack than there is, and with parts twice as much.
+// TestDeepRecursion recurses deeper than wazero's stack allows. Calls through parts need twice as much stack.
 func TestDeepRecursion(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it compiles a program")

@@ -10,18 +10,18 @@ import (
 	"sync"
 )
 
-// maxNeededSize is the size at which the file of needed functions begins anew, in bytes.
+// maxNeededSize is the size in bytes above which the file of needed functions is reset.
 const maxNeededSize = 4 << 20
 
-// needed is the set of functions that processes have called, by their keys. It only says what to
-// compile early, so a file that is lost or damaged costs time and changes no run.
+// needed is the set of keys of the functions that processes have called. It only selects functions to compile early,
+// so a lost or damaged file costs time but does not change any run.
 type needed struct {
 	mutex sync.Mutex
 	keys  map[uint64]bool
-	file  *os.File // 8 bytes for each; nil: there is none
+	file  *os.File // 8 bytes per key; may be nil
 }
 
-// neededByAll is the set in the cache directory of the user, which all programs share.
+// neededByAll returns the set that all programs share, which is stored in the user's cache directory.
 var neededByAll = sync.OnceValue(func() *needed {
 	dir, err := os.UserCacheDir()
 	if err != nil {
@@ -30,7 +30,8 @@ var neededByAll = sync.OnceValue(func() *needed {
 	return readNeeded(filepath.Join(dir, "netsim-program", "needed"))
 })
 
-// readNeeded reads a file, and keeps it open to append to it. Other processes may do so, too.
+// readNeeded loads the set from a file, and keeps the file open for appending. Other processes may append to it
+// concurrently.
 func readNeeded(name string) *needed {
 	n, flags := &needed{keys: map[uint64]bool{}}, os.O_WRONLY|os.O_APPEND|os.O_CREATE
 	keys, _ := os.ReadFile(name)

@@ -21,7 +21,7 @@ func TestServerAndClient(t *testing.T) {
 			late++
 		}
 	}
-	// The same server goes on after the partition, another one begins after the crash.
+	// The same server process continues after the partition; a new one starts after the crash.
 	if r.err != nil || late < 6 || late > 9 || !slices.Contains(said, "200 70 for 10.0.0.2 <nil>") || said[len(said)-late] == timedOut {
 		t.Errorf("%d of %d requests timed out; %v", late, len(said), r.err)
 	}
@@ -30,8 +30,8 @@ func TestServerAndClient(t *testing.T) {
 	}
 }
 
-// TestConnectionsAreWhole sends a megabyte through a network that loses, repeats and
-// reorders; then the process ends, on a machine that goes on.
+// TestConnectionsAreWhole sends a megabyte through a network that loses, duplicates and reorders segments. The server
+// process then exits while its host stays up.
 func TestConnectionsAreWhole(t *testing.T) {
 	for seed := range netsim.Seed(3) {
 		r := runTester(t, testWorld{seed: seed, nodes: "server give, client take", faults: `
@@ -43,8 +43,8 @@ func TestConnectionsAreWhole(t *testing.T) {
 	}
 }
 
-// TestPowerLossIsSilence: the client learns of it when Go asks after 15 s whether the
-// server is still there, and another server answers.
+// TestPowerLossIsSilence checks that the client notices a power loss only when Go sends a keep-alive probe after 15 s
+// and the restarted host resets the connection.
 func TestPowerLossIsSilence(t *testing.T) {
 	r := runTester(t, testWorld{nodes: "server give, client take", faults: "at 2s for 10s crash server"})
 	said := r.printed("client")
@@ -56,7 +56,8 @@ func TestPowerLossIsSilence(t *testing.T) {
 	}
 }
 
-// TestKeepAlive: who asks for nothing else hears of a dead server after 2.5 minutes, and who asks for nothing never.
+// TestKeepAlive checks that a client with the default keep-alive settings detects a dead server after 2.5 minutes,
+// and that one without keep-alive never does.
 func TestKeepAlive(t *testing.T) {
 	r := runTester(t, testWorld{nodes: "server hold, client rest", faults: "at 100ms for 999s crash server", end: 999 * netsim.Second})
 	wantOutput(t, r, "client", "true 4s true", "true 2m30s true")
@@ -80,21 +81,21 @@ func TestSockets(t *testing.T) {
 	wantOutput(t, runTester(t, testWorld{nodes: "one sockets"}), "one", "[127.0.0.1/8 10.0.0.1/8] <nil>", "dial tcp: lookup nobody: no such host", "hello true false", "hello true false", " false true")
 }
 
-// TestDatagrams: some get lost between machines, and none inside of one.
+// TestDatagrams checks that datagrams can be lost between hosts but not within one.
 func TestDatagrams(t *testing.T) {
 	wantOutput(t, runTester(t, testWorld{nodes: "server echo, client call, stranger shout"}), "client", "server 200 true 10.0.0.2:32768", "localhost 200 true 127.0.0.1:32769")
 	wantOutput(t, runTester(t, testWorld{nodes: "server echo, client call", faults: "at 0s for 20s loss 1/10 server -> client"}), "client", "server 175 true 10.0.0.2:32768", "localhost 200 true 127.0.0.1:32769")
 	wantOutput(t, runTester(t, testWorld{nodes: "server near, client call"}), "client", "server 0 true 10.0.0.2:32768", "localhost 200 true 127.0.0.1:32769")
 }
 
-// TestLoopback has a server at 127.0.0.1, which only its own machine reaches, and there only at that address.
+// TestLoopback checks that a server on 127.0.0.1 is reachable only from its own host, and only at that address.
 func TestLoopback(t *testing.T) {
 	r := runTester(t, testWorld{nodes: "server self, other dial"})
 	wantOutput(t, r, "server", "127.0.0.1:9000", "127.0.0.1: <nil>", "127.0.0.1: <nil>", `Get "http://server:9000": dial tcp 10.0.0.1:9000: connect: connection refused`)
 	wantOutput(t, r, "other", "0s dial tcp 10.0.0.1:9000: connect: connection refused")
 }
 
-// TestAddresses: listeners have one port at two addresses. What only a DNS server knows is unknown at once.
+// TestAddresses checks that listeners on two addresses can share a port, and that DNS lookups fail immediately.
 func TestAddresses(t *testing.T) {
 	wantOutput(t, runTester(t, testWorld{nodes: "server addresses"}), "server",
 		"10.0.0.1:9100", "127.0.0.1:9100", "listen tcp :9100: bind: address already in use", "[::]:9200", "listen tcp 127.0.0.1:9200: bind: address already in use",

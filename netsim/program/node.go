@@ -12,34 +12,34 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Node is a machine that runs a program: a node of the world. Its network and its disk
-// live as long as it has power, its process as long as it likes.
+// Node is a simulated host that runs a program. Its network stack and file system last until it loses power; its
+// process may exit earlier.
 type Node struct {
 	program   *Program
 	id        netsim.NodeID
 	names     []string // of all nodes
 	random    netsim.Stream
-	records   [][]byte // that were never synced and survived; the log gets them at the start
-	lost      []string // what did not
+	records   [][]byte // unsynced records that survived a crash; appended to the log on start
+	lost      []string // descriptions of the changes lost in that crash
 	disk      *disk
 	stack     *stack
 	process   *process
-	lastPID   int       // the number of the last process
+	lastPID   int       // ID of the most recent process
 	mappings  []mapping // of the process
 	output    output
 	exchanges []*exchange
-	order     netsim.Seed   // in which it lists directories
-	faultRand netsim.Stream // of it comes what a disk does that is full, or fails
-	full      bool          // the disk has taken the last that it can
+	order     netsim.Seed   // determines the order of directory listings
+	faultRand netsim.Stream // randomness for a full or failing disk
+	full      bool          // the disk has accepted its last short write
 
 	logged         netsim.Position // the last record in the log
-	durable        netsim.Position // the last one that the disk has
-	syncing        []pendingRecord // those between them
-	lastEvent      fileEvent       // the last thing that the process did to its files
-	currentRequest string          // the only request that it answers now
-	restartAt      netsim.Time     // when a process that ended starts again; zero: never
+	durable        netsim.Position // the last durable record
+	syncing        []pendingRecord // the records between the two
+	lastEvent      fileEvent       // the process's latest file operation
+	currentRequest string          // the request being served, if there is exactly one
+	restartAt      netsim.Time     // when the exited process restarts; zero means never
 
-	// now and out are those of the event that is handled.
+	// now and out belong to the event being handled.
 	now netsim.Clock
 	out *netsim.Outbox[Message]
 }
@@ -51,7 +51,7 @@ var (
 	_ netsim.Redrawer        = (*Node)(nil)
 )
 
-// Boot switches a machine on that runs the program: lab.Nodes("s", 3, program.Boot).
+// Boot creates a host that runs the program, as in lab.Nodes("s", 3, program.Boot).
 func (p *Program) Boot(boot netsim.Boot[Message]) *Node {
 	n := &Node{program: p, id: boot.ID, names: boot.Names, logged: boot.Position, durable: boot.Position, random: netsim.Seed(boot.Random).Stream("program"), order: netsim.Seed(boot.Random).Key("order"), faultRand: netsim.Seed(boot.Random).Stream("disk")}
 	n.output.node = n
@@ -114,14 +114,14 @@ func (n *Node) Synced(now netsim.Clock, upTo netsim.Position, out *netsim.Outbox
 func (n *Node) End() {
 	if n.process != nil {
 		if !n.process.over {
-			n.flushMappings(nil) // some of it may be on the platter
+			n.flushMappings(nil) // some of the mapped data may have reached the disk
 		}
 		n.process.stop()
 		n.process.over = true
 	}
 }
 
-// Redraw implements netsim.Redrawer: the disk, and the process with its goroutines, draw anew.
+// Redraw implements netsim.Redrawer. It reseeds the disk, the process and its goroutine scheduler.
 func (n *Node) Redraw(random uint64) {
 	n.random, n.faultRand = netsim.Seed(random).Stream("program"), netsim.Seed(random).Stream("disk")
 	if n.process != nil && !n.process.over {
@@ -129,7 +129,7 @@ func (n *Node) Redraw(random uint64) {
 	}
 }
 
-// AppendState implements netsim.Stater: a hash of every call that the process made.
+// AppendState implements netsim.Stater. The state is a hash of all host calls of the process.
 func (n *Node) AppendState(buf []byte) []byte {
 	if n.process == nil {
 		return buf
@@ -137,10 +137,10 @@ func (n *Node) AppendState(buf []byte) []byte {
 	return binary.LittleEndian.AppendUint64(buf, uint64(n.process.callHash))
 }
 
-// Output is what the program printed last, in lines.
+// Output returns the last lines that the program printed.
 func (n *Node) Output() []string { return n.output.lines }
 
-// run lets the process work until it waits, and the network say what came of it.
+// run runs the process until it blocks, sends the resulting network traffic, and schedules the next wake-up.
 func (n *Node) run() {
 	p := n.process
 	p.clock = max(p.clock, n.now.Mono)
@@ -165,7 +165,7 @@ func (n *Node) run() {
 	n.out.WakeAt(next)
 }
 
-// earlier is the first of two times, where zero is never.
+// earlier returns the earlier of two times, where zero means never.
 func earlier(a, b netsim.Time) netsim.Time {
 	if a == 0 || b != 0 && b < a {
 		return b
@@ -173,8 +173,8 @@ func earlier(a, b netsim.Time) netsim.Time {
 	return a
 }
 
-// handleExit is for a process that ended by itself, on a machine that goes on: its
-// connections are closed, its files are as it left them.
+// handleExit handles a process that exited while its host stays up. Its connections are closed and its files are left
+// as they are.
 func (n *Node) handleExit(p *process) {
 	p.closeAll()
 	n.out.Log(fmt.Sprintf("exit status %d", p.code))
@@ -185,7 +185,7 @@ func (n *Node) handleExit(p *process) {
 	case p.violation != nil:
 		panic(*p.violation)
 	case p.err != nil:
-		why, _, _ := strings.Cut(p.err.Error(), "\n") // the stack that follows is that of the simulator
+		why, _, _ := strings.Cut(p.err.Error(), "\n") // drop the simulator's own stack trace
 		if strings.Contains(why, "stack overflow") {
 			why = "stack overflow: a function that calls itself without end?"
 		}
@@ -199,10 +199,10 @@ func (n *Node) handleExit(p *process) {
 	}
 }
 
-// unsupportedErrors are errors of the standard library about what a simulated machine cannot do.
+// unsupportedErrors are the standard library's messages for operations that a simulated host does not support.
 var unsupportedErrors = []string{"not implemented on wasip1", "function not implemented", "not supported", errors.ErrUnsupported.Error(), "executable file not found"}
 
-// exitFailure is the failure of a process that nothing starts again.
+// exitFailure returns the failure for a process that exited with an error and is not restarted.
 func (n *Node) exitFailure(status string) Failure {
 	tail := strings.Join(n.output.tail(n.process.code), "\n")
 	rule, why := status, "; Program.Restart would start it again"
@@ -215,7 +215,7 @@ func (n *Node) exitFailure(status string) Failure {
 	return Failure{rule, strings.TrimSpace(n.names[n.id] + " ended with " + status + why + "\n" + tail)}
 }
 
-// log appends records to the log of the node. Those of the platter are there whatever happens.
+// log appends records to the node's log. If onMedia is set, they are already on the disk and survive any crash.
 func (n *Node) log(records [][]byte, platter bool) {
 	for _, record := range records {
 		n.logged = n.out.Append(record)
@@ -223,17 +223,16 @@ func (n *Node) log(records [][]byte, platter bool) {
 	}
 }
 
-// Failure ends a run: a program broke a rule, or ended with an exit status that is not
-// zero.
+// Failure is the error that ends a run when a program violates a rule or exits with a nonzero status.
 type Failure struct {
 	rule, text string
 }
 
-// Error says what happened.
+// Error returns a description of the failure.
 func (f Failure) Error() string { return f.text }
 
-// Rule names what was broken.
+// Rule returns the name of the violated rule.
 func (f Failure) Rule() string { return f.rule }
 
-// Slow tells whether a run that ends this way takes long, so that nobody should try hundreds of them.
+// Slow reports whether runs that fail this way take too long to be repeated hundreds of times.
 func (f Failure) Slow() bool { return f.rule == "spins" }

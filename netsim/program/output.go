@@ -7,23 +7,23 @@ import (
 	"strings"
 )
 
-// output is what a process prints. Each line goes into the trace, with its virtual
-// time; the last ones are kept for whoever asks why it ended.
+// output is the standard output and error of a process. Each line goes to the trace with its simulated time. The last
+// lines are kept to explain an exit.
 type output struct {
 	idleDescriptor
 	node    *Node
 	line    []byte
 	lines   []string
-	cause   []string         // a panic of Go, or another end of a process, and the lines after it
-	capture *strings.Builder // gets all instead, while Goroutines asks
+	cause   []string         // a panic or fatal error, and the lines after it
+	capture *strings.Builder // if set, receives all output instead; used by Stacks
 }
 
-// keptLines is how many lines are: a panic of Go and its first goroutines.
+// keptLines is the number of lines kept, enough for a panic and its first goroutines.
 const keptLines = 60
 
 func (o *output) write(buf []byte) (int, errno) {
 	if o.capture != nil {
-		n, _ := o.capture.Write(buf) // it never fails
+		n, _ := o.capture.Write(buf) // never fails
 		return n, ok
 	}
 	o.line = append(o.line, buf...)
@@ -49,13 +49,14 @@ func (o *output) write(buf []byte) (int, errno) {
 	}
 }
 
-// tail is what a process said last before it ended with a status: with that of a panic, what was the matter.
+// tail returns the last output of a process that exited with status. After a panic, it returns the panic message and
+// the lines that follow it.
 func (o *output) tail(status uint32) []string {
 	if status == 2 && o.cause != nil {
 		return o.cause
 	}
 	most := 5
-	if status == 2 { // it was called wrongly: the reason comes first, then how to call it
+	if status == 2 { // usage error: the reason precedes the usage text
 		most = 16
 	}
 	return o.lines[max(0, len(o.lines)-most):]

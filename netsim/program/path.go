@@ -4,22 +4,22 @@ package program
 
 import "github.com/sequitur-kv/sequitur/netsim"
 
-// Path is the way that a process takes through the source of its module: Program.Path. Each point of it is one where
-// a netsim.Interrupt can hold a goroutine back.
+// Path records the execution path of a process through the source of its main module; see Program.Path. It consists
+// of the points at which a netsim.Interrupt can delay a goroutine.
 type Path struct {
-	// Most is how many points are noted, the first ones; zero: none.
+	// Most is the maximum number of visits to record, from the start. Zero records none.
 	Most int
-	// Visits are the points, in order. The first one has the number 1.
+	// Visits are the points passed, in order. Points are numbered from 1.
 	Visits []Visit
-	// Places are those of the visits.
+	// Places maps each Visit.Place to its source position.
 	Places map[uint64]Place
-	// Points counts them, and those that no goroutine can be held back at.
+	// Points counts the points passed, including those at which no goroutine can be delayed.
 	Points uint32
-	// Held are the goroutines that were.
+	// Held lists the goroutines that were delayed.
 	Held []Held
 }
 
-// Visit is a goroutine that passes a point.
+// Visit records that a goroutine passed a point.
 type Visit struct {
 	Point     uint32
 	Goroutine uint32
@@ -27,13 +27,13 @@ type Visit struct {
 	At        netsim.Time
 }
 
-// Place is one in the source.
+// Place is a source position.
 type Place struct {
 	Function, File string
 	Line           int
 }
 
-// Held is a goroutine that was held back.
+// Held records that a goroutine was delayed.
 type Held struct {
 	At, For   netsim.Time
 	Goroutine uint64
@@ -42,7 +42,7 @@ type Held struct {
 
 func (p *Path) full() bool { return p == nil || len(p.Visits) >= p.Most }
 
-// visit notes a point, and tells by 1 that its place is not known.
+// visit records a visit. It returns 1 if the source position of place is not yet known, and 0 otherwise.
 func (p *Path) visit(goroutine uint32, place uint64, at netsim.Time) uint64 {
 	p.Visits = append(p.Visits, Visit{p.Points, goroutine, place, at})
 	if p.Places == nil {

@@ -15,34 +15,35 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Package compile has the functions of a program call the runtime before each statement. The runtime counts these
-// points, and calls the host where a goroutine is to be interrupted (netsim.Interrupt), or has worked for so long
-// without a wait that others should have their turn.
+// Package compile inserts a call to the runtime, an interruption point, before each statement of a program. The
+// runtime counts the points. It calls the host when a goroutine is due to be interrupted (netsim.Interrupt), or has
+// run for so long without blocking that it should be preempted.
 
 const (
-	// preemptAfter is how many points a process passes before others have their turn: in a loop that waits for one of
-	// them, or in a long computation. It takes some tenths of a second. Who did that once is given less.
+	// preemptAfter is the number of points that a process may pass without blocking before goroutines are preempted,
+	// as in a spin loop or a long computation. That takes a few tenths of a second. After the first time, the lower
+	// limit preemptAgainAfter applies.
 	preemptAfter, preemptAgainAfter = 1 << 26, 1 << 20
-	// timeSlice is how many it passes then until the next turn of others.
+	// timeSlice is the number of points between preemptions once the limit is exceeded.
 	timeSlice = 1 << 16
 )
 
-// points are those that a process passes.
+// points counts the interruption points that a process passes.
 type points struct {
 	memory    api.Memory
-	at        uint32      // where the runtime counts down; zero: it never has
-	budget    uint32      // from what
-	lastCount uint64      // the last answer of since
-	worked    uint64      // points since the process waited
-	limit     uint64      // that it may pass then
-	held      netsim.Time // how long the last interruption was to last
-	path      *Path       // gets all of them; nil: nobody asks
+	at        uint32      // address of the runtime's countdown; zero before its first call
+	budget    uint32      // the value that the countdown started from
+	lastCount uint64      // the count at the last call of since
+	worked    uint64      // points passed since the process last blocked
+	limit     uint64      // value of worked at which preemption starts
+	held      netsim.Time // intended duration of the last interruption
+	path      *Path       // records all points; may be nil
 }
 
-// identifyVisitor has the runtime say who passes a point.
+// identifyVisitor is the result that makes the runtime report which goroutine is passing which point.
 const identifyVisitor = math.MaxInt64
 
-// begin is for a process that goes on: faults may have begun meanwhile.
+// begin resets the countdown when the process resumes, since a fault may have started in the meantime.
 func (c *points) begin(out *netsim.Outbox[Message]) {
 	if c.at != 0 {
 		next, _ := out.Pass(0)
@@ -50,7 +51,7 @@ func (c *points) begin(out *netsim.Outbox[Message]) {
 	}
 }
 
-// end is for a process that waits.
+// end accounts for the points passed when the process blocks.
 func (c *points) end(out *netsim.Outbox[Message]) {
 	if c.at != 0 {
 		left, _ := c.memory.ReadUint32Le(c.at)
@@ -60,7 +61,7 @@ func (c *points) end(out *netsim.Outbox[Message]) {
 	}
 }
 
-// since is how many points were passed since it was asked before.
+// since returns the number of points passed since its previous call.
 func (c *points) since() uint64 {
 	if c.at == 0 {
 		return 0
@@ -72,7 +73,7 @@ func (c *points) since() uint64 {
 	return passed - min(before, passed)
 }
 
-// setBudget sets how many points come before the next call.
+// setBudget sets the number of points until the runtime next calls the host.
 func (c *points) setBudget(next uint32) {
 	c.budget = min(next, timeSlice)
 	switch {
@@ -84,8 +85,8 @@ func (c *points) setBudget(next uint32) {
 	c.memory.WriteUint32Le(c.at, c.budget)
 }
 
-// budgetExhausted is for a process that has passed as many points as were given. It returns for how many nanoseconds its
-// goroutine is held back; less than zero is until others had their turn.
+// budgetExhausted is called when the countdown reaches zero. It returns the number of nanoseconds to delay the
+// current goroutine, or identifyVisitor. A negative result makes the goroutine yield to the others.
 func (p *process) budgetExhausted(m api.Memory, at uint32) int64 {
 	c := &p.points
 	if c.at == 0 {
@@ -114,7 +115,7 @@ func (p *process) budgetExhausted(m api.Memory, at uint32) int64 {
 	return math.MinInt64
 }
 
-// interrupted tells who is held back, and where.
+// interrupted records which goroutine is delayed, and where.
 func (p *process) interrupted(goroutine uint64, function, file string, line uint32) {
 	if p.node.program.Path != nil {
 		p.node.program.Path.Held = append(p.node.program.Path.Held, Held{p.clock, p.points.held, goroutine, Place{function, file, int(line)}})
@@ -122,8 +123,8 @@ func (p *process) interrupted(goroutine uint64, function, file string, line uint
 	p.node.traceText(fmt.Sprintf("interrupted goroutine %d for %s in %s (%s:%d)", goroutine, p.points.held, function, path.Base(file), line))
 }
 
-// exportPoints offers the calls for that. They take no time and leave no trail: without interruptions, a run is the
-// same as if there were no points.
+// exportPoints registers the host calls for interruption points. They take no simulated time and do not affect the
+// call hash, so a run without interruptions is the same as one without points.
 func exportPoints(builder wazero.HostModuleBuilder) {
 	const i32, i64 = api.ValueTypeI32, api.ValueTypeI64
 	builder.NewFunctionBuilder().WithGoModuleFunction(api.GoModuleFunc(func(ctx context.Context, mod api.Module, a []uint64) {

@@ -10,12 +10,12 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// TestLoopWithoutWaits waits for another goroutine.
+// TestLoopWithoutWaits checks that a spin loop lets the goroutine that it waits for run.
 func TestLoopWithoutWaits(t *testing.T) {
 	wantOutput(t, runTester(t, testWorld{nodes: "one loop", end: 3 * netsim.Second}), "one", "over after 1s")
 }
 
-// TestInterruptions has them in processes that go on, that crash meanwhile, and that start again.
+// TestInterruptions interrupts processes that keep running, that crash during the interruption, and that restart.
 func TestInterruptions(t *testing.T) {
 	s := testWorld{nodes: "server count, a ask, b ask", end: 6 * netsim.Second, faults: `at 0s for 100ms interrupt 50 server
 		at 1s for 1s interrupt 3 a,b

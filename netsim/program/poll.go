@@ -8,30 +8,29 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// A subscription of poll_oneoff has 48 bytes, an event 32. The first byte after the
-// user's number says what is waited for.
+// A poll_oneoff subscription has 48 bytes, an event 32. The first byte after the user data is the event type.
 const (
 	subscriptionSize, eventSize = 48, 32
 
 	forClock, forRead, forWrite = 0, 1, 2
 
-	// reseedFlag beside the number of events asks the runtime to draw from another seed.
+	// reseedFlag, set in the returned event count, makes the runtime reseed its random number generators.
 	reseedFlag = 1 << 31
 )
 
-// poll is where the Go runtime waits when no goroutine can run, and where it looks for
-// what has arrived in between.
+// poll implements poll_oneoff. The Go runtime calls it to block when no goroutine is runnable, and periodically to
+// check for I/O.
 func poll(p *process, m api.Memory, a []uint64) errno {
 	in, out, count := uint32(a[0]), uint32(a[1]), uint32(a[2])
 	deadline := netsim.Time(0)
 	for i := range count {
 		s := in + subscriptionSize*i
-		if kind, _ := m.ReadByte(s + 8); kind == forClock { // Go has one, relative to now
+		if kind, _ := m.ReadByte(s + 8); kind == forClock { // Go passes one timeout, relative to now
 			length, _ := m.ReadUint64Le(s + 24)
 			deadline = p.clock + max(0, netsim.Time(length))
 		}
 	}
-	if deadline != p.clock { // it is willing to wait
+	if deadline != p.clock { // a blocking poll
 		p.step, p.points.worked = callTime, 0
 	}
 	found := uint32(0)
@@ -58,7 +57,7 @@ func poll(p *process, m api.Memory, a []uint64) errno {
 	})
 	if p.dumpStacks {
 		p.dumpStacks = false
-		return eIntr // which is how the runtime is asked
+		return eIntr // makes the runtime print the stacks
 	}
 	if p.reseed {
 		p.reseed = false
@@ -68,12 +67,12 @@ func poll(p *process, m api.Memory, a []uint64) errno {
 	return ok
 }
 
-// isReady tells whether a descriptor is ready for what is waited for.
+// isReady reports whether a descriptor is ready for the given event type.
 func (p *process) isReady(number uint32, kind byte) bool {
 	d := p.descriptor(uint64(number))
 	switch {
 	case d == nil:
-		return true // the call that comes next says so
+		return true // the next call on it returns the error
 	case kind == forWrite:
 		return d.writable()
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// TestPowerLossAsOnExt4 takes the power away from a real ext4 and from simulated ones. What the real one
-// leaves has to be among what those leave, and where a sync came last it has to be all that they leave.
+// TestPowerLossAsOnExt4 compares a power loss on a real ext4 with simulated ones. The real outcome must be among the
+// simulated outcomes. If the last operation was a sync, it must be the only one.
 func TestPowerLossAsOnExt4(t *testing.T) {
 	p := built(t, "./testdata/power")
 	native := buildNative(t, "./testdata/power")
@@ -38,10 +38,10 @@ func TestPowerLossAsOnExt4(t *testing.T) {
 	}
 }
 
-// realExt4 is a file system in a file, which is mounted.
+// realExt4 is a mounted file system image.
 type realExt4 struct{ image, live string }
 
-// newExt4 makes one whose journal waits for syncs.
+// newExt4 creates and mounts an image whose journal commits only on syncs.
 func newExt4(t *testing.T) realExt4 {
 	t.Helper()
 	if _, err := exec.LookPath("mkfs.ext4"); err != nil || os.Getuid() != 0 {
@@ -55,11 +55,11 @@ func newExt4(t *testing.T) realExt4 {
 	if out, err := exec.Command("mount", "-o", "loop,commit=300", d.image, d.live).CombinedOutput(); err != nil {
 		t.Skipf("nothing can be mounted here: %s", out)
 	}
-	t.Cleanup(func() { _ = exec.Command("umount", d.live).Run() }) // unless the test has come to its end
+	t.Cleanup(func() { _ = exec.Command("umount", d.live).Run() }) // in case the test ends early
 	return d
 }
 
-// losePower goes on with what the disk has at this moment.
+// losePower simulates a power loss by mounting a snapshot of the image in its place.
 func (d realExt4) losePower(t *testing.T) {
 	t.Helper()
 	d.run(t, "cp", "--sparse=always", d.image, d.image+".left")

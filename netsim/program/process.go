@@ -18,62 +18,62 @@ import (
 )
 
 const (
-	// callTime is what a call to the host takes.
+	// callTime is the simulated duration of a host call.
 	callTime = 100 * netsim.Nanosecond
-	// maxClockReadTime is the most that one look at the clock takes: each takes a hundredth more than the
-	// one before it, until the process does something else. So who waits that way gets on.
+	// maxClockReadTime is the longest that one read of the clock takes. Each read takes 1% longer than the previous
+	// one until the process does something else, so that a loop that polls the clock makes progress.
 	maxClockReadTime = 10 * netsim.Millisecond
-	// In tests, who works can read the clock often: so many looks take no more than the first one, and none does
-	// with more points than these before it.
+	// Test binaries may read the clock often while doing real work. For them, the first cheapClockReads reads do not
+	// get slower, and more than busyLoopPoints points between two reads reset the count.
 	cheapClockReads = 100_000
 	busyLoopPoints  = 8
-	// maxAhead is how far the clock of a process may be before the world while it works.
+	// maxAhead is how far the clock of a running process may get ahead of the world's.
 	maxAhead = netsim.Millisecond
-	// exitSpinning is the exit status of a process that has run out of fuel. Nobody else takes it.
+	// exitSpinning is the exit status of a process that has run out of fuel. Programs do not use this value.
 	exitSpinning = 0x5350494e
 )
 
-// process is one run of a program. It is a coroutine: it runs while the node handles an
-// event, until all its goroutines wait, and stands still until the next one.
+// process is one execution of a program. It is a coroutine: it runs while the node handles an event, until all its
+// goroutines block, and is suspended until the next event.
 type process struct {
 	node          *Node
-	pid           int // no other one of its machine has it
+	pid           int // unique on its host
 	began         netsim.Time
 	clock         netsim.Time
-	step          netsim.Time // what the last look took, or what a call does
+	step          netsim.Time // duration of the last clock read, or callTime
 	table         []descriptor
 	random        *rand.ChaCha8
-	callHash      netsim.Seed // a hash of all calls to the host
-	mode          uint32      // of the file that it makes next
-	umask         uint32      // what is taken away from that
+	callHash      netsim.Seed // hash of all host calls
+	mode          uint32      // mode of the next file created
+	umask         uint32      // bits cleared from that mode
 	points        points
-	parts         []api.Module    // that it has loaded
-	races         *races.Detector // nil: it tells nothing
-	dumpStacks    bool            // to say what its goroutines do
-	clockReads    int             // at the time, since the last other call
-	userReadClock bool            // at the time, and not only its runtime did
-	// reseed: it is to hear, when it waits, that all it draws is another one.
+	parts         []api.Module    // lazily compiled functions that it has loaded
+	races         *races.Detector // nil unless built with -race
+	dumpStacks    bool            // Stacks has requested a goroutine dump
+	clockReads    int             // since the last call of another kind
+	userReadClock bool            // the program, not just its runtime, read the clock
+	// reseed makes the next poll tell the runtime that the seed has changed.
 	reseed bool
 
 	next  func() (struct{}, bool)
 	stop  func()
 	yield func(struct{}) bool
 
-	// ready tells whether it need not wait any longer; until is when that may change by
-	// itself, zero for never.
+	// ready reports whether the blocked process can continue. until is when that may change without an external
+	// event; zero means never.
 	ready func() bool
 	until netsim.Time
 
 	over            bool
-	code            uint32   // the exit status, when it is over
-	err             error    // why it ended without one
-	violation       *Failure // a rule that it broke
-	unsupportedCall string   // the last call that it made and that no simulated machine has
+	code            uint32   // exit status, once over is set
+	err             error    // why it ended without an exit status
+	violation       *Failure // a rule that it violated
+	unsupportedCall string   // the last unsupported system call that it made
 }
 
 type processKey struct{}
 
-// newProcess makes a process that begins with the first call of resume.
+// newProcess creates a process, which starts on the first call of resume.
 func newProcess(n *Node) *process {
 	n.lastPID++
 	p := &process{node: n, pid: n.lastPID, began: n.now.Mono, step: callTime, umask: defaultUmask, random: n.newRand()}
@@ -86,14 +86,15 @@ func newProcess(n *Node) *process {
 	return p
 }
 
-// newRand is what a process draws from.
+// newRand returns a new random source for a process.
 func (n *Node) newRand() *rand.ChaCha8 {
 	var seed [32]byte
 	binary.LittleEndian.PutUint64(seed[:], n.random.Uint64())
 	return rand.NewChaCha8(seed)
 }
 
-// resume lets the process work until it waits. One that never does ends itself: rewrite/fuel.go.
+// resume runs the process until it blocks. A process that never blocks runs out of fuel and exits; see
+// rewrite/fuel.go.
 func (p *process) resume() {
 	p.points.begin(p.node.out)
 	if p.next(); !p.over {
@@ -117,7 +118,7 @@ func (p *process) run(m *module) {
 		}
 		p.parts = nil
 	}
-	p.node.mappings = nil // the memory is that of another process now
+	p.node.mappings = nil // the memory may be reused by another process
 	var exit *sys.ExitError
 	if errors.As(err, &exit) {
 		p.code = exit.ExitCode()
@@ -126,8 +127,7 @@ func (p *process) run(m *module) {
 	}
 }
 
-// wait lets the world go on until something is so. It ends the process if the node dies
-// meanwhile.
+// wait suspends the process until ready returns true. It terminates the process if the node dies in the meantime.
 func (p *process) wait(until netsim.Time, ready func() bool) {
 	for !ready() {
 		p.ready, p.until = ready, until
@@ -138,7 +138,7 @@ func (p *process) wait(until netsim.Time, ready func() bool) {
 	p.ready = nil
 }
 
-// chargeCall lets a call take its time.
+// chargeCall advances the process's clock by the duration of a host call.
 func (p *process) chargeCall(looks, grows bool) {
 	if p.node.output.capture != nil {
 		return
@@ -156,24 +156,24 @@ func (p *process) chargeCall(looks, grows bool) {
 			p.step = min(p.step+p.step/100, maxClockReadTime)
 		}
 		took = p.step
-	default: // the wall clock, which time.Now reads beside the other one
+	default: // the wall clock, which time.Now reads along with the monotonic one
 	}
 	p.spend(took)
 }
 
-// spend lets time pass for the process alone, until it is too far ahead.
+// spend advances the process's clock, and waits for the world if it gets too far ahead.
 func (p *process) spend(took netsim.Time) {
 	if p.clock += took; p.clock > p.node.now.Mono+maxAhead {
 		p.wait(p.clock, func() bool { return p.node.now.Mono >= p.clock })
 	}
 }
 
-// runnable tells whether the process can go on at this time of the world.
+// runnable reports whether the process can continue now.
 func (p *process) runnable() bool {
 	return !p.over && (p.ready == nil || p.ready())
 }
 
-// wall is what the process takes for the time, in nanoseconds since the Unix epoch.
+// wall returns the process's wall clock time, in nanoseconds since the Unix epoch.
 func (p *process) wall() int64 {
 	return p.node.now.Wall + int64(p.clock-p.node.now.Mono)
 }
@@ -189,7 +189,7 @@ func (p *process) open(d descriptor) uint32 {
 	return uint32(len(p.table) - 1)
 }
 
-// descriptor is an open one; nil: there is none with this number.
+// descriptor returns the open descriptor with the given number, or nil.
 func (p *process) descriptor(number uint64) descriptor {
 	if number >= uint64(len(p.table)) {
 		return nil
@@ -197,13 +197,13 @@ func (p *process) descriptor(number uint64) descriptor {
 	return p.table[number]
 }
 
-// file is an open file or directory.
+// file returns the open file or directory with the given number, or nil.
 func (p *process) file(number uint64) *openFile {
 	f, _ := p.descriptor(number).(*openFile)
 	return f
 }
 
-// closeAll is what the kernel does when a process ends.
+// closeAll closes all descriptors, as the kernel does when a process exits.
 func (p *process) closeAll() {
 	for i, d := range p.table {
 		if d != nil {

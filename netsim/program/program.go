@@ -9,49 +9,52 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Program is a compiled program and how machines run it. All nodes and worlds may share
-// one; With makes another one of the same code.
+// Program is a compiled program and the options for running it. It may be shared by any number of nodes and worlds.
+// With returns a copy that shares the code.
 type Program struct {
-	// Args follow the name of the node, which is os.Args[0].
+	// Args are the arguments after os.Args[0], which is the name of the node.
 	Args []string
 	// Env is the environment, as "NAME=value".
 	Env []string
-	// Port is where the program serves what clients of a lab.Plan ask; 0 means 8080.
+	// Port is the port that the clients of a lab.Plan send requests to. Zero means 8080.
 	Port int
-	// Restart is how long after its end a process starts again, as a supervisor lets it.
-	// Zero: it does not, and an exit status other than zero is a failure of the run.
+	// Restart is the delay before a process that exited is restarted, as by a supervisor. If it is zero, the process
+	// is not restarted, and a nonzero exit status fails the run.
 	Restart netsim.Time
-	// Files are what each machine has where its disk has nothing, as a configuration: texts
-	// by their paths from where the program starts, "conf/app.json". They are not listed.
+	// Files are files, such as configuration, that every host provides where its disk has none. The keys are paths
+	// relative to the initial working directory, such as "conf/app.json". The files do not appear in directory
+	// listings.
 	Files map[string]string
-	// Forward says where connections go that would be refused, or find no host, by their port:
-	// 5432 → "db1:5432". Every name has an address then. So a program reaches its database
-	// whether its settings say localhost or db.example.com.
+	// Forward redirects, by port, connections that would otherwise be refused or find no host: 5432 → "db1:5432". If
+	// it is set, every name resolves. A program thus reaches its database whether it is configured with localhost or
+	// db.example.com.
 	Forward map[int]string
-	// Warms is how long after its start a process gets no requests of clients, as behind a
-	// check of readiness.
+	// Warms is the warm-up time after a process starts during which client requests are dropped, as if behind a
+	// readiness check.
 	Warms netsim.Time
-	// Disk says what a loss of power leaves of the files. The zero value is Ext4.
+	// Disk is the file system model, which determines the effect of a power loss. The zero value is Ext4.
 	Disk Disk
 
-	// Shuffles lets a goroutine that can run go before those that wait for their turn, in half of the cases: natively
-	// the last one that was started often runs first. Otherwise they run in the order in which they could.
+	// Shuffles puts a newly runnable goroutine at the front of the run queue half of the time, because natively the
+	// most recently started goroutine often runs first. Otherwise goroutines run in the order in which they became
+	// runnable.
 	Shuffles bool
-	// Tree is a folder that each machine has on its disk from the start.
+	// Tree is a directory tree that is initially on every host's disk.
 	Tree *Tree
-	// Prints gets each line that a process prints, and when the process last went on after it had waited.
+	// Prints is called with each line that a process prints, and the time at which the process last resumed.
 	Prints func(at netsim.Time, line string)
-	// Enough is asked now and then whether a process that computes is to end, since nobody waits for its run any more.
+	// Enough is polled while a process computes. Returning true terminates the process, for when the result of the
+	// run is no longer needed.
 	Enough func() bool
-	// Path gets the way that the process takes. Such a program runs once at a time.
+	// Path records the execution path of the process. A program with a Path must not run concurrently.
 	Path *Path
 
 	module *module
 }
 
-// New makes a program of the WebAssembly that package compile returns. The program goes on
-// reading wasm, which must not change. Functions get their machine code when they are first called;
-// the cache directory of the user lists those, and New compiles them at once.
+// New creates a Program from the WebAssembly that package compile returns. It retains wasm, which must not be
+// modified. Functions are compiled to machine code on their first call and are then listed in the user's cache
+// directory; New compiles the listed ones immediately.
 func New(wasm []byte) (*Program, error) {
 	m, err := newModule(wasm, neededByAll())
 	if err != nil {
@@ -60,19 +63,19 @@ func New(wasm []byte) (*Program, error) {
 	return &Program{module: m}, nil
 }
 
-// With is the same program with other arguments.
+// With returns a copy of the program with other arguments.
 func (p *Program) With(args ...string) *Program {
 	other := *p
 	other.Args = slices.Clone(args)
 	return &other
 }
 
-// Writes tells whether a process has opened a file to write to it, in any run until now. What With made
-// of the program counts, too.
+// Writes reports whether any process has opened a file for writing in any run so far, including processes of copies
+// made by With.
 func (p *Program) Writes() bool { return p.module.writes.Load() }
 
-// Compiling is the real time that the program's machine code has taken until now. Runs make some of
-// it, so a limit for the real time of a run should leave that out.
+// Compiling returns the real time spent so far on generating the program's machine code. Some of it is spent during
+// runs, so a real-time limit on a run should exclude it.
 func (p *Program) Compiling() time.Duration { return time.Duration(p.module.spent.Load()) }
 
 func (p *Program) port() int {

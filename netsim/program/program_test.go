@@ -21,7 +21,7 @@ var (
 	programs = map[string]*Program{} // by package and flags
 )
 
-// built is a program of testdata, compiled once for all tests.
+// built returns a program from testdata, compiled once for all tests.
 func built(t testing.TB, pkg string, flags ...string) *Program {
 	t.Helper()
 	if testing.Short() {
@@ -42,7 +42,7 @@ func built(t testing.TB, pkg string, flags ...string) *Program {
 	return programs[key]
 }
 
-// testWorld is a world of testers: "server count" is a node of that name with that role.
+// testWorld describes a world of tester programs. The node "server count" is named server and has the role count.
 type testWorld struct {
 	seed    netsim.Seed
 	nodes   string // separated by commas
@@ -50,10 +50,10 @@ type testWorld struct {
 	end     netsim.Time // default: 20 s
 	restart netsim.Time
 	branch  []netsim.Branch
-	over    func(w *netsim.World[Message]) // sees the world at the end; nil: nobody does
+	over    func(w *netsim.World[Message]) // if set, called with the world after the run
 }
 
-// testResult is a scene that is over.
+// testResult is the outcome of running a testWorld.
 type testResult struct {
 	digest uint64
 	err    error
@@ -65,7 +65,7 @@ func runTester(t testing.TB, s testWorld) *testResult {
 	return runProgram(t, built(t, "./testdata/tester"), s)
 }
 
-// runProgram plays a scene with another program.
+// runProgram runs a testWorld with p on every node.
 func runProgram(t testing.TB, p *Program, s testWorld) *testResult {
 	t.Helper()
 	var names []string
@@ -105,7 +105,7 @@ func runProgram(t testing.TB, p *Program, s testWorld) *testResult {
 	return r
 }
 
-// printed are the lines that a node printed.
+// printed returns the lines that a node printed.
 func (r *testResult) printed(name string) (lines []string) {
 	for _, line := range r.trace {
 		if _, text, found := strings.Cut(line, " "+name+" | "); found {
@@ -122,8 +122,8 @@ func wantOutput(t *testing.T, r *testResult, name string, want ...string) {
 	}
 }
 
-// TestOneSeedOneRun covers the garbage collector, select and the order of maps: all of
-// them are in net/http.
+// TestOneSeedOneRun checks determinism. It covers the garbage collector, select and map order, all of which net/http
+// uses.
 func TestOneSeedOneRun(t *testing.T) {
 	digests := map[uint64]bool{}
 	for seed := range netsim.Seed(3) {
@@ -151,7 +151,7 @@ func TestSeedDecidesTheOrderOfGoroutines(t *testing.T) {
 	}
 }
 
-// TestBranchOfAProcess: what it drew before stays, and what it draws later is another one.
+// TestBranchOfAProcess checks that a branch changes the random choices after it, and not those before it.
 func TestBranchOfAProcess(t *testing.T) {
 	orders := map[string]bool{}
 	for seed := range netsim.Seed(10) {
@@ -189,17 +189,17 @@ func TestInside(t *testing.T) {
 	}
 }
 
-// BenchmarkStart is a process that begins and ends.
+// BenchmarkStart measures a process that starts and exits.
 func BenchmarkStart(b *testing.B) {
 	benchmark(b, testWorld{nodes: "one order"})
 }
 
-// BenchmarkRequests are 300 of them, to one server by two clients.
+// BenchmarkRequests measures 300 requests from two clients to one server.
 func BenchmarkRequests(b *testing.B) {
 	benchmark(b, testWorld{nodes: "server count, a ask, b ask", end: 16 * netsim.Second})
 }
 
-// BenchmarkInterrupted are the same requests with some 36 interruptions.
+// BenchmarkInterrupted measures the same requests with about 36 interruptions.
 func BenchmarkInterrupted(b *testing.B) {
 	faults := netsim.Swarm{Targets: netsim.FirstNodes(3), Kinds: []netsim.FaultKind{netsim.Interrupt}, Count: 36, End: 15 * netsim.Second, Longest: netsim.Second / 10}.Draw(1)
 	benchmark(b, testWorld{nodes: "server count, a ask, b ask", faults: faults.Format([]string{"server", "a", "b"}), end: 16 * netsim.Second})
@@ -238,7 +238,7 @@ func TestProcess(t *testing.T) {
 	}
 }
 
-// TestMachine has what programs expect to find, and files that keep their times.
+// TestMachine checks the files and environment that programs expect, and that file times survive a crash.
 func TestMachine(t *testing.T) {
 	wantOutput(t, runTester(t, testWorld{nodes: "one machine", faults: "at 5s for 5s crash one", end: 12 * netsim.Second}), "one",
 		"a new file is 0s old", "it can be 1h0m0s old", "0 0 05:30", "its file is 10s old")

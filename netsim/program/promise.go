@@ -9,32 +9,31 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// What a disk promises.
+// Durability guarantees of the disk models.
 //
-// Ext4 has one journal for all names and lengths. A sync of a file or a directory that has changed
-// writes the data of the file, and then the whole journal at once. So after a loss of power
+// Ext4 has one journal for all names and lengths. Syncing a modified file or directory writes the file's data, and
+// then commits the whole journal atomically. So after a power loss:
 //
-//   - a new file that was synced is there under its name, without a sync of its directory;
-//   - all that was renamed, removed, cut or extended before some later sync is so;
-//   - who syncs a file and then renames it over another one finds the old or the new one, whole.
+//   - a new file that was synced exists under its name, even if its directory was not synced;
+//   - every rename, removal, truncation and extension that preceded any sync has taken effect;
+//   - if a file was synced and then renamed over another, either the old or the new file is there, complete.
 //
-// A change of names that no sync follows lasts after 5 s, data after 30 s: the kernel writes them by
-// itself, earlier if it likes. In between a file that grew within its last page can have its new
-// length, and zeros where the data belongs. Where a file replaces another one, or is emptied, written
-// anew and closed, ext4 writes its data with that change, unless the option noauto_da_alloc is set.
+// Without a sync, changes to names become durable after 5 s and data after 30 s, when the kernel writes them back; it
+// may do so earlier. Until then, a file that grew within its last page can have its new length with zeros in place of
+// the data. If a file replaces another one, or is truncated, rewritten and closed, ext4 writes its data together with
+// that change, unless it is mounted with noauto_da_alloc.
 //
-// POSIX has no journal and no kernel that writes by itself. A sync of a file keeps what is in it,
-// and not its name: that takes a sync of its directory, which keeps the names there and those that
-// they follow from, and no others. Of all else anything may be there, in any order, and what was
-// added to a file may end anywhere.
+// POSIX has neither a journal nor background writeback. Syncing a file persists its content but not its name. The
+// name requires a sync of the directory, which persists only the changes to that directory and the changes that they
+// depend on. Any other change may or may not survive, in any order, and appended data may end anywhere.
 
-// How long the kernel waits before it writes by itself: commit of ext4(5), vm.dirty_expire_centisecs.
+// Delays of background writeback: the commit option of ext4(5), and vm.dirty_expire_centisecs.
 const (
 	commitInterval = 5 * netsim.Second
 	dirtyExpiry    = 30 * netsim.Second
 )
 
-// due is when the kernel writes something by itself; zero: there is nothing.
+// due returns the time of the next background writeback, or zero if none is pending.
 func (d *disk) due() (at netsim.Time) {
 	if d.kind == POSIX {
 		return 0
@@ -51,7 +50,7 @@ func (d *disk) due() (at netsim.Time) {
 	return at
 }
 
-// writeback returns the records of what the kernel writes by itself now.
+// writeback returns the records that background writeback persists now.
 func (d *disk) writeback() (records [][]byte) {
 	for _, i := range d.dirtyInodes() {
 		if d.now >= i.dirtySince+dirtyExpiry {
@@ -61,7 +60,7 @@ func (d *disk) writeback() (records [][]byte) {
 	return append(records, d.commit(nil)...)
 }
 
-// dirtyInodes lists the files with data that the log does not have.
+// dirtyInodes returns the files with data that is not in the log.
 func (d *disk) dirtyInodes() []*inode {
 	d.dirtyFiles = slices.DeleteFunc(d.dirtyFiles, func(i *inode) bool { return len(i.dirty) == 0 || i.links == 0 })
 	return slices.Clone(d.dirtyFiles)
@@ -84,7 +83,7 @@ func (d *disk) sync(i *inode) [][]byte {
 
 func allPages(int) bool { return true }
 
-// commit writes the journal and what comes with it, at once.
+// commit empties the journal and returns its records, and those in with, as one atomic record.
 func (d *disk) commit(with [][]byte) [][]byte {
 	var records [][]byte
 	for _, c := range d.journal {
@@ -102,8 +101,8 @@ func (d *disk) commit(with [][]byte) [][]byte {
 	return grouped(records)
 }
 
-// flush returns what was written to a file, as far as it is kept: pages that are overwritten, each by
-// itself, and those that belong to what the journal says of the file.
+// flush marks a file clean and returns the records for the dirty pages that keep selects. Overwritten pages persist
+// independently; appended ones must be written with the file's journal entries.
 func (d *disk) flush(i *inode, keep func(page int) bool) (overwritten, appended [][]byte) {
 	fresh := i.lastEntry > d.logged
 	end := i.size
@@ -133,7 +132,7 @@ func (d *disk) flush(i *inode, keep func(page int) bool) (overwritten, appended 
 	return overwritten, appended
 }
 
-// withData has a change come with the data of a file, where the disk does that without a sync.
+// withData groups record with the dirty data of i, for the cases in which ext4 writes that data without a sync.
 func (d *disk) withData(record []byte, i *inode) []byte {
 	if d.kind != Ext4 || len(i.dirty) == 0 {
 		return record
@@ -142,7 +141,8 @@ func (d *disk) withData(record []byte, i *inode) []byte {
 	return grouped(slices.Concat([][]byte{record}, overwritten, appended))[0]
 }
 
-// flushOnClose is for a file that somebody closes: if it was written anew, its data comes with the change that emptied it.
+// flushOnClose handles the closing of a file. If it was truncated and rewritten, its data is attached to the journal
+// entry of the truncation.
 func (d *disk) flushOnClose(i *inode) {
 	if !i.truncated {
 		return
@@ -156,7 +156,7 @@ func (d *disk) flushOnClose(i *inode) {
 	}
 }
 
-// commitFile is a sync of a file where names are another matter: its length and what is in it.
+// commitFile syncs a file on a POSIX disk: its length and content, but not its name.
 func (d *disk) commitFile(i *inode) [][]byte {
 	var lengths [][]byte
 	d.takeFromJournal(func(c *journalEntry) bool { return c.file == i && c.directories[0] == nil }, &lengths)
@@ -164,7 +164,7 @@ func (d *disk) commitFile(i *inode) [][]byte {
 	return append(grouped(lengths), append(overwritten, appended...)...)
 }
 
-// commitNames is a sync of a directory there: its names, and what they follow from.
+// commitNames syncs a directory on a POSIX disk: the changes to its entries, and the changes that those depend on.
 func (d *disk) commitNames(directory *inode) [][]byte {
 	about := map[*inode]bool{directory: true}
 	chosen := make([]bool, len(d.journal))
@@ -177,8 +177,8 @@ func (d *disk) commitNames(directory *inode) [][]byte {
 	return grouped(records)
 }
 
-// neededFor tells whether a change of names is about one of these directories. Then all earlier ones of
-// its directories are needed for it.
+// neededFor reports whether c changes one of the directories in about. If so, it adds c's directories to the set,
+// because c depends on all earlier changes to them.
 func (c *journalEntry) neededFor(about map[*inode]bool) bool {
 	if c.directories[0] == nil || !about[c.directories[0]] && !about[c.directories[1]] {
 		return false
@@ -191,7 +191,7 @@ func (c *journalEntry) neededFor(about map[*inode]bool) bool {
 	return true
 }
 
-// takeFromJournal moves those changes out of the journal that are chosen.
+// takeFromJournal removes the chosen entries from the journal and appends their records to records.
 func (d *disk) takeFromJournal(chosen func(c *journalEntry) bool, records *[][]byte) {
 	var left []journalEntry
 	for k := range d.journal {
@@ -204,8 +204,8 @@ func (d *disk) takeFromJournal(chosen func(c *journalEntry) bool, records *[][]b
 	d.journal = left
 }
 
-// flushAll returns what was never synced, all of it: the process ended in order, and the
-// kernel has the time to write. The disk is of no use after that.
+// flushAll returns the records for all unsynced changes. It is used when the process was stopped and the kernel has
+// time to write everything back. The disk must not be used afterwards.
 func (d *disk) flushAll() [][]byte {
 	var records [][]byte
 	for _, i := range d.dirtyInodes() {
@@ -215,12 +215,12 @@ func (d *disk) flushAll() [][]byte {
 	return append(d.commit(nil), records...)
 }
 
-// crashRecords returns what was never synced and is on the platter all the same, when the power is lost, and
-// says what is not. Half of the time the kernel has written nothing. The disk is of no use after that.
+// crashRecords returns the unsynced changes that happen to survive a power loss, and descriptions of those that do
+// not. Half of the time none survives. The disk must not be used afterwards.
 func (d *disk) crashRecords(draw netsim.Stream) (records [][]byte, lost []string) {
 	nothing := draw.Below(2) == 0
 	kept := d.journalKept(&draw, nothing)
-	gone := map[*inode]bool{} // new files without a name
+	gone := map[*inode]bool{} // files whose name or length was lost
 	for k, c := range d.journal {
 		if kept[k] {
 			records = append(records, c.record)
@@ -245,7 +245,7 @@ func (d *disk) crashRecords(draw netsim.Stream) (records [][]byte, lost []string
 	return records, lost
 }
 
-// missingSync says which sync a change has waited for.
+// missingSync describes the sync that would have made c durable.
 func (c *journalEntry) missingSync() string {
 	if c.directories[0] == nil {
 		return "never synced"
@@ -253,8 +253,8 @@ func (c *journalEntry) missingSync() string {
 	return "directory never synced"
 }
 
-// journalKept draws which changes of the journal are there: a first part of it, or, without a journal, the
-// first ones of each directory.
+// journalKept chooses at random which journal entries survive: a prefix of the journal on Ext4, and a prefix for each
+// directory on POSIX.
 func (d *disk) journalKept(draw *netsim.Stream, nothing bool) []bool {
 	kept := make([]bool, len(d.journal))
 	if nothing {
@@ -277,10 +277,10 @@ func (d *disk) journalKept(draw *netsim.Stream, nothing bool) []bool {
 	return kept
 }
 
-// survivingData is what remains of the data of a file: some of the pages that were overwritten, and of what was
-// added a first part. whole: all of it.
+// survivingData chooses which dirty data of a file survives: some of the overwritten pages, and a prefix of the
+// appended ones. whole reports whether all of it does.
 func (d *disk) survivingData(i *inode, draw *netsim.Stream) (records [][]byte, whole bool) {
-	if i.grownSize > i.size && draw.Below(2) == 0 { // without the data
+	if i.grownSize > i.size && draw.Below(2) == 0 { // the new length without the data
 		return [][]byte{encodeResize(i.number, i.grownSize)}, false
 	}
 	old, ends := i.size/pageSize, false
@@ -296,7 +296,7 @@ func (d *disk) survivingData(i *inode, draw *netsim.Stream) (records [][]byte, w
 		return there
 	})
 	records = append(overwritten, appended...)
-	if d.kind == POSIX && i.size > old*pageSize && draw.Below(2) == 0 { // it ends anywhere
+	if d.kind == POSIX && i.size > old*pageSize && draw.Below(2) == 0 { // cut at an arbitrary offset
 		end := old*pageSize + int(draw.Below(uint64(i.size-old*pageSize)))
 		return append(records, encodeResize(i.number, end)), false
 	}

@@ -12,7 +12,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/rewrite"
 )
 
-// detectRaces judges what a process tells, and writes down a race for it to print. It returns how long that is.
+// detectRaces passes a batch of the process's events to the race detector. If there is a race to report, it writes it
+// to the address race for the process to print, and returns its length in words.
 func (p *process) detectRaces(m api.Memory, events, count, race, room uint32) uint32 {
 	if p.races == nil {
 		p.races = &races.Detector{}
@@ -30,8 +31,8 @@ func (p *process) detectRaces(m api.Memory, events, count, race, room uint32) ui
 	return uint32(len(words))
 }
 
-// exportRaces offers the call by which a program that is compiled with -race tells what it does with its memory.
-// It takes no time and leaves no trail, for it changes nothing.
+// exportRaces registers the host call through which a program built with -race reports its memory accesses. The call
+// has no effect on the run, so it takes no simulated time and does not affect the call hash.
 func exportRaces(builder wazero.HostModuleBuilder) {
 	const i32 = api.ValueTypeI32
 	builder.NewFunctionBuilder().WithGoModuleFunction(api.GoModuleFunc(func(ctx context.Context, mod api.Module, a []uint64) {

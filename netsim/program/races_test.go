@@ -12,7 +12,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/compile"
 )
 
-// runRaceTest runs a test of testdata/races with the race detector, and returns what it printed.
+// runRaceTest runs a test from testdata/races under the race detector, and returns its output.
 func runRaceTest(t *testing.T, tests *Program, name string, seed netsim.Seed, faults string) []string {
 	t.Helper()
 	p := tests.With("-test.run=^"+name+"$", "-test.v", "-test.parallel=8")
@@ -21,7 +21,7 @@ func runRaceTest(t *testing.T, tests *Program, name string, seed netsim.Seed, fa
 
 const warning = "WARNING: DATA RACE"
 
-// TestRacesOfPatterns: what races is reported within 20 seeds, what is ordered never is.
+// TestRacesOfPatterns checks that racy patterns are reported within 20 seeds, and that synchronized ones never are.
 func TestRacesOfPatterns(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it compiles tests")
@@ -62,7 +62,8 @@ func TestRacesOfPatterns(t *testing.T) {
 	}
 }
 
-// TestRaceEndsAProgram: one that nobody tests ends with its first race, and the same seed has the same one.
+// TestRaceEndsAProgram checks that a program that is not a test exits on its first race, and that a seed reproduces
+// the report.
 func TestRaceEndsAProgram(t *testing.T) {
 	p := built(t, "./testdata/tester", "-race")
 	first := runProgram(t, p, testWorld{seed: 3, nodes: "one loop"}).err

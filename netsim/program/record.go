@@ -7,16 +7,16 @@ import (
 	"fmt"
 )
 
-// The records of a disk in the log of its node.
+// Types of the file system's records in the node's log, with their fields.
 const (
-	recordCreate     = iota + 1 // directory, name, number, kind, mode, and where a symbolic link leads
+	recordCreate     = iota + 1 // directory, name, inode, kind, mode, symlink target
 	recordRemove                // directory, name
 	recordRename                // directory, name, directory, name
-	recordWrite                 // number, place, bytes
-	recordResize                // number, size
-	recordLink                  // directory, name, number
-	recordGroup                 // records, each after its length: all of them are there, or none
-	recordAttributes            // number, mode, user, group
+	recordWrite                 // inode, offset, data
+	recordResize                // inode, size
+	recordLink                  // directory, name, inode
+	recordGroup                 // length-prefixed records that persist atomically
+	recordAttributes            // inode, mode, user, group
 )
 
 func encodeCreate(in uint64, name string, number uint64, kind byte, mode uint32, target string) []byte {
@@ -53,7 +53,7 @@ func encodeResize(number uint64, size int) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint([]byte{recordResize}, number), uint64(size))
 }
 
-// grouped is one record of many.
+// grouped combines records into one atomic record.
 func grouped(records [][]byte) [][]byte {
 	if len(records) < 2 {
 		return records
@@ -71,7 +71,7 @@ func appendName(record []byte, in uint64, name string) []byte {
 	return append(record, name...)
 }
 
-// reader takes a record apart.
+// reader decodes the fields of a record.
 type reader []byte
 
 func (r *reader) number() uint64 {
@@ -90,7 +90,7 @@ func (r *reader) text() string {
 	return text
 }
 
-// apply does what a record says. What is about a file that is gone does nothing.
+// apply applies a record to the file system. Records for deleted files have no visible effect.
 func (d *disk) apply(record []byte) {
 	r := reader(record[1:])
 	switch record[0] {
@@ -113,7 +113,7 @@ func (d *disk) apply(record []byte) {
 		from, name := d.directory(r.number()), r.text()
 		to, newName := d.directory(r.number()), r.text()
 		if moved := from.entries[name]; moved != nil {
-			moved.links++ // it is never without one
+			moved.links++ // keep the link count above zero
 			d.drop(from, name)
 			d.put(moved, to, newName)
 			moved.links--
@@ -132,7 +132,7 @@ func (d *disk) apply(record []byte) {
 	}
 }
 
-// inode is the one with that number. It is made if its name was lost, or comes later.
+// inode returns the inode with the given number. It creates one if the record of its name was lost or comes later.
 func (d *disk) inode(number uint64) *inode {
 	i := d.inodes[number]
 	if i == nil {
@@ -151,7 +151,7 @@ func (d *disk) directory(number uint64) *inode {
 	return i
 }
 
-// put gives a file a name, in the place of what has it.
+// put links i into a directory, replacing any entry with that name.
 func (d *disk) put(i, in *inode, name string) {
 	d.drop(in, name)
 	in.entries[name] = i
@@ -159,7 +159,7 @@ func (d *disk) put(i, in *inode, name string) {
 	i.parent, i.name = in, name
 }
 
-// drop takes a name away. Who has the file open keeps it.
+// drop removes a directory entry. Open descriptors keep the file alive.
 func (d *disk) drop(in *inode, name string) {
 	if gone := in.entries[name]; gone != nil {
 		delete(in.entries, name)
@@ -169,7 +169,7 @@ func (d *disk) drop(in *inode, name string) {
 	}
 }
 
-// logChange changes a file as it is in the log.
+// logChange applies a change from the log to a file, and leaves the file clean.
 func (d *disk) logChange(number uint64, change func(i *inode)) {
 	i := d.inode(number)
 	change(i)

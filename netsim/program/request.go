@@ -15,17 +15,17 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// exchange is a request that came as one message: the machine opens a connection to its
-// own process for it, and sends the answer back as one message.
+// exchange is an HTTP request that arrived as a single message. The host opens a local connection to its process for
+// it, and returns the response as a single message.
 type exchange struct {
 	client   netsim.NodeID
 	request  Message
 	conn     *conn
-	body     []byte   // what came back so far
-	response *Message // nil until it is there
+	body     []byte   // response bytes received so far
+	response *Message // nil until complete
 }
 
-// handleRequest begins an exchange. A request that came before gets the same answer again.
+// handleRequest starts an exchange. A duplicate request gets the earlier response.
 func (n *Node) handleRequest(client netsim.NodeID, m Message) {
 	for _, e := range n.exchanges {
 		if e.client == client && e.request.ID == m.ID {
@@ -41,12 +41,12 @@ func (n *Node) handleRequest(client netsim.NodeID, m Message) {
 	port := uint16(n.program.port())
 	e := &exchange{client: client, request: m}
 	to := address{n.stack.ip(), port}
-	if n.stack.listener(to) == nil { // it may listen for its own machine only
+	if n.stack.listener(to) == nil { // the process may listen on loopback only
 		to.ip = loopback
 	}
 	e.conn = n.stack.dialLocal(address{firstIP + uint32(client), n.stack.freePort()}, to)
 	if e.conn.status != ok {
-		return // nobody listens; the client learns it by waiting
+		return // no listener; the client will time out
 	}
 	host := m.Get("Host")
 	if host == "" {
@@ -61,7 +61,7 @@ func (n *Node) handleRequest(client netsim.NodeID, m Message) {
 	}
 }
 
-// headerLines are the lines of a header as HTTP wants them, without those that each request has anyway.
+// headerLines formats header for HTTP, omitting the fields that handleRequest sets itself.
 func headerLines(header string) string {
 	var b strings.Builder
 	for line := range strings.Lines(header) {
@@ -82,7 +82,7 @@ func trimSlash(path string) string {
 	return path
 }
 
-// sendResponses sends the answers that have come.
+// sendResponses sends the completed responses to their clients.
 func (n *Node) sendResponses() {
 	for _, e := range n.exchanges {
 		c := e.conn
@@ -99,18 +99,18 @@ func (n *Node) sendResponses() {
 		n.currentRequest = ""
 		answers := bufio.NewReader(bytes.NewReader(e.body))
 		response, err := http.ReadResponse(answers, &http.Request{Method: e.request.method()})
-		for err == nil && response.StatusCode < http.StatusOK && response.StatusCode != http.StatusSwitchingProtocols { // another one follows
+		for err == nil && response.StatusCode < http.StatusOK && response.StatusCode != http.StatusSwitchingProtocols { // skip informational responses
 			response, err = http.ReadResponse(answers, &http.Request{Method: e.request.method()})
 		}
 		if err != nil {
-			continue // the process ended in the middle of it; nobody will know
+			continue // truncated by the process; the client gets no response
 		}
 		body, err := io.ReadAll(response.Body)
 		if err != nil {
 			continue
 		}
 		var header strings.Builder
-		_ = response.Header.Write(&header) // in order; a builder never fails
+		_ = response.Header.Write(&header) // sorted; a strings.Builder never fails
 		e.body = nil
 		e.response = &Message{
 			ID: e.request.ID, Status: response.StatusCode, Header: strings.ReplaceAll(header.String(), "\r\n", "\n"), Body: string(body),

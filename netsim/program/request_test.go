@@ -10,8 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// testClient is a state machine that asks a program, each time one request more, and the first
-// ones again.
+// testClient is a state machine that, on each wake-up, sends a program one new request and repeats the earlier ones.
 type testClient struct {
 	asked int
 	heard []string

@@ -4,35 +4,34 @@ package program
 
 import "fmt"
 
-// Segment is a piece of a connection, or a datagram. The network may lose, repeat and reorder it.
+// Segment is a TCP segment or a UDP datagram. The network may lose, duplicate and reorder it.
 type Segment struct {
 	Kind Kind
-	// Conn is the number of the connection at the machine that dialed, Dialer whether
-	// that machine sends this.
+	// Conn is the connection's number at the host that dialed. Dialer is set if that host is the sender.
 	Conn     uint64
 	Dialer   bool
 	From, To uint16 // ports
-	// Seq is the place of the first byte in what this side sends. Ack is how much of the
-	// other side's has arrived in order, Read how much of that its program has read.
+	// Seq is the stream offset of the first byte of Data. Ack is the number of bytes that the sender has received in
+	// order, and Read is how many of them its program has read.
 	Seq, Ack, Read uint64
 	Data           string
-	Fin            bool // nothing comes after the data
-	Probe          bool // wants an answer, even if it brings nothing
+	Fin            bool // the stream ends after Data
+	Probe          bool // requests an acknowledgement even without data
 }
 
-// Kind says what a segment is for. The zero value is no segment.
+// Kind is the type of a segment. The zero value means that there is no segment.
 type Kind uint8
 
 // The kinds of segments.
 const (
-	Dial     Kind = iota + 1 // asks for a connection
-	Accept                   // is the answer
-	Data                     // brings bytes, or says which have arrived
-	Reset                    // nobody knows the connection, or nobody listens
-	Datagram                 // is one of UDP: it has ports and data, and belongs to no connection
+	Dial     Kind = iota + 1 // opens a connection (SYN)
+	Accept                   // accepts a Dial (SYN-ACK)
+	Data                     // carries data or an acknowledgement
+	Reset                    // unknown connection, or no listener (RST)
+	Datagram                 // UDP: only ports and data, no connection
 )
 
-// String is the segment in a trace.
+// String formats the segment for traces.
 func (s Segment) String() string {
 	switch s.Kind {
 	case Dial:
@@ -55,5 +54,5 @@ func (s Segment) String() string {
 	return text + fmt.Sprintf(" has %d", s.Ack)
 }
 
-// empty tells whether a segment says nothing but what has arrived.
+// empty reports whether the segment is a pure acknowledgement.
 func (s *Segment) empty() bool { return s.Kind == Data && s.Data == "" && !s.Fin && !s.Probe }

@@ -8,23 +8,23 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// stack is the network of a machine: its ports and connections. It is there as long as
-// the machine has power, whatever becomes of the process.
+// stack is a host's network stack: its listeners and connections. It outlives processes and lasts until the host
+// loses power.
 type stack struct {
 	node      *Node
 	listeners map[address]*listener
-	conns     []*conn   // in the order of their beginning
-	anyPort   *listener // of a Gateway
-	missed    []int     // ports that the process has dialed, and that nobody has
+	conns     []*conn   // in order of creation
+	anyPort   *listener // a Gateway's listener on all ports
+	missed    []int     // ports that the process dialed without finding a listener
 	dialed    uint64
 	lastPort  uint16
-	datagrams *datagrams // of the process; nil: it uses no UDP
+	datagrams *datagrams // nil if the process does not use UDP
 }
 
-// listener is where a process accepts connections.
+// listener is a listening TCP socket.
 type listener struct {
 	stack *stack
-	at    address // the address 0 is all of the machine
+	at    address // IP 0 means all addresses of the host
 	queue []*conn
 }
 
@@ -34,7 +34,7 @@ const (
 	loopback = 127<<24 + 1
 )
 
-// firstPort is the first one that is given to who dials.
+// firstPort is the lowest ephemeral port.
 const firstPort = 32768
 
 func (s *stack) ip() uint32 { return firstIP + uint32(s.node.id) }
@@ -48,7 +48,7 @@ func (s *stack) freePort() uint16 {
 	}
 }
 
-// inUse tells whether nobody can listen there, for somebody does.
+// inUse reports whether listening on at would conflict with an existing listener.
 func (s *stack) inUse(at address) bool {
 	for other := range s.listeners {
 		if other.port == at.port && (other.ip == at.ip || other.ip == 0 || at.ip == 0) {
@@ -58,7 +58,7 @@ func (s *stack) inUse(at address) bool {
 	return false
 }
 
-// listener is who accepts what comes to an address.
+// listener returns the listener that accepts connections to at, or nil.
 func (s *stack) listener(at address) *listener {
 	if l := s.listeners[at]; l != nil {
 		return l
@@ -66,7 +66,7 @@ func (s *stack) listener(at address) *listener {
 	return s.listeners[address{0, at.port}]
 }
 
-// listen begins to accept connections, at all addresses of the machine for the address 0.
+// listen creates a listener. IP 0 means all addresses of the host.
 func (s *stack) listen(ip uint32, port uint16) (*listener, errno) {
 	if ip != 0 && ip>>24 != 127 && ip != s.ip() {
 		return nil, eNotHere
@@ -83,7 +83,7 @@ func (s *stack) listen(ip uint32, port uint16) (*listener, errno) {
 	return l, ok
 }
 
-// dial begins a connection.
+// dial starts a connection.
 func (s *stack) dial(to address) (*conn, errno) {
 	to = s.forwarded(to)
 	peer := netsim.NodeID(to.ip - firstIP)
@@ -102,7 +102,7 @@ func (s *stack) dial(to address) (*conn, errno) {
 	return c, ok
 }
 
-// dialLocal connects to a port of the same machine, for who has an address.
+// dialLocal connects to a port on the same host, with the source address from.
 func (s *stack) dialLocal(from, to address) *conn {
 	here := &conn{stack: s, local: from, remote: to, status: eRefused}
 	l := s.listener(to)
@@ -116,7 +116,7 @@ func (s *stack) dialLocal(from, to address) *conn {
 	return here
 }
 
-// receive takes a segment of another machine.
+// receive handles a segment from another host.
 func (s *stack) receive(from netsim.NodeID, segment *Segment) {
 	if segment.Kind == Datagram {
 		s.deliver(firstIP+uint32(from), s.ip(), segment)
@@ -136,14 +136,14 @@ func (s *stack) receive(from netsim.NodeID, segment *Segment) {
 		s.conns = append(s.conns, c)
 		l.queue = append(l.queue, c)
 		c.send(Segment{Kind: Accept})
-	case segment.Kind != Reset && !segment.empty(): // of a connection that ended with a process or the power
+	case segment.Kind != Reset && !segment.empty(): // the connection ended with an exit or a power loss
 		unknown := conn{stack: s, peer: from, number: segment.Conn, dialer: !segment.Dialer,
 			local: address{port: segment.To}, remote: address{port: segment.From}}
 		unknown.send(Segment{Kind: Reset})
 	}
 }
 
-// deliverLocal passes on what was written to connections that stay on this machine.
+// deliverLocal moves written data across all connections within this host.
 func (s *stack) deliverLocal() {
 	for _, c := range s.conns {
 		if c.localPeer != nil {
@@ -152,8 +152,8 @@ func (s *stack) deliverLocal() {
 	}
 }
 
-// flush lets all other connections say what they have to. It tells whether one broke by
-// that, which the process should hear of.
+// flush sends the pending segments of all connections to other hosts. It reports whether one of them timed out, which
+// the process must be woken for.
 func (s *stack) flush(now netsim.Time) (broke bool) {
 	live := s.conns[:0]
 	for _, c := range s.conns {
@@ -169,7 +169,7 @@ func (s *stack) flush(now netsim.Time) (broke bool) {
 	return broke
 }
 
-// due is when the next connection has something to do; zero: none has.
+// due returns the earliest timer of any connection, or zero if there is none.
 func (s *stack) due() (at netsim.Time) {
 	for _, c := range s.conns {
 		at = earlier(at, c.due)
@@ -192,7 +192,7 @@ func (l *listener) write([]byte) (int, errno) { return 0, eInval }
 // close implements descriptor.
 func (l *listener) close() {
 	delete(l.stack.listeners, l.at)
-	for _, c := range l.queue { // nobody will accept them
+	for _, c := range l.queue { // they will never be accepted
 		c.closed = true
 		c.abort()
 	}

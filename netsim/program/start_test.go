@@ -15,8 +15,9 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/compile"
 )
 
-// BenchmarkFirstStart is the wait for a program that no cache has, after another one of its module has run: go build,
-// machine code, and a first run with some requests. The program has one more function, which moves the others and the data.
+// BenchmarkFirstStart measures the first start of an uncached program after another one from its module has run: go
+// build, machine code generation, and a run with some requests. The program has one extra function, which shifts the
+// other functions and the data.
 func BenchmarkFirstStart(b *testing.B) {
 	s := testWorld{nodes: "server count, a ask, b ask", end: netsim.Second}
 	runTester(b, s)
@@ -27,7 +28,7 @@ func BenchmarkFirstStart(b *testing.B) {
 	source, overlay := filepath.Join(b.TempDir(), "added.go"), filepath.Join(b.TempDir(), "overlay.json")
 	list, _ := json.Marshal(map[string]any{"Replace": map[string]string{added: source}})
 	for b.Loop() {
-		text := fmt.Appendf(nil, "package main\n\nfunc init() { println(\"added\", %d) }\n", rand.Int64()) // in the code, not in the data
+		text := fmt.Appendf(nil, "package main\n\nfunc init() { println(\"added\", %d) }\n", rand.Int64()) // changes the code, not the data
 		if os.WriteFile(source, text, 0o600) != nil || os.WriteFile(overlay, list, 0o600) != nil {
 			b.Fatal("the overlay cannot be written")
 		}

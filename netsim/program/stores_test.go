@@ -10,8 +10,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// TestFaultsFindBugs has each fault of a disk find the bug that it is for, within 20 seeds, and nothing in the
-// same store without the bug.
+// TestFaultsFindBugs checks that each disk fault finds the bug that it targets within 20 seeds, and finds nothing in
+// the same store without the bug.
 func TestFaultsFindBugs(t *testing.T) {
 	const crashes = "\nat 4s for 100ms crash one\nat 6s for 100ms crash one\nat 8s for 100ms crash one"
 	p := built(t, "./testdata/stores")
@@ -44,7 +44,8 @@ func TestFaultsFindBugs(t *testing.T) {
 	}
 }
 
-// TestCrashesAtSyncs: a crash between two syncs that follow each other is rare, unless crashes wait for it.
+// TestCrashesAtSyncs checks that timing crashes at syncs makes a crash between two consecutive syncs much more
+// likely.
 func TestCrashesAtSyncs(t *testing.T) {
 	p := built(t, "./testdata/stores").With("pairs", "wants-both")
 	found := map[netsim.Ratio]int{}
@@ -62,7 +63,8 @@ func TestCrashesAtSyncs(t *testing.T) {
 	}
 }
 
-// checkRecovery says what a store does not find at its start, or finds and never had.
+// checkRecovery describes an acknowledged value that the store lost on restart, or a value that it found but never
+// wrote. It returns "" if there is none.
 func checkRecovery(r *testResult) string {
 	if r.err != nil {
 		return r.err.Error()

@@ -12,34 +12,34 @@ import (
 	"sync"
 )
 
-// Tree is a folder of this computer that machines have on their disks from the start, as the root of their files. It is
-// read when a program asks for it. What programs change there, they change on their own disk.
+// Tree is a real directory that forms the initial root file system of simulated hosts. File contents are read on
+// demand. Changes by a program affect only its own simulated disk.
 type Tree struct {
-	files []*treeFile // a folder comes before what is in it
+	files []*treeFile // a directory precedes its entries
 	alias string
 }
 
-// treeFile is a file of a tree.
+// treeFile is a file in a Tree.
 type treeFile struct {
 	host, name string
-	in         int // the index of its folder; -1: it is the root
+	in         int // index of the parent directory; -1 for the root
 	kind       byte
 	mode       uint32
 	size       int
 	modified   int64
-	target     string // of a link
+	target     string // of a symbolic link
 
 	once sync.Once
 	data []byte
 	err  error
 }
 
-// maxTreeFiles is how many files a tree has at most: each machine has a copy of their names.
+// maxTreeFiles limits the number of files in a tree, because each host copies their metadata.
 const maxTreeFiles = 20_000
 
-// ReadTree reads the names of a folder, but for hidden folders and those that nobody's tests need: vendored modules, and those of npm. A path
-// that begins with the alias, wherever it is looked for, is one of this tree: programs that are compiled with -trimpath know
-// their source by the path of their module.
+// ReadTree scans a directory, skipping .git, node_modules and vendored modules, which tests do not need. A path that
+// contains alias as whole elements falls back to the rest of that path within the tree. That is needed because
+// programs compiled with -trimpath refer to their source files by module path.
 func ReadTree(folder, alias string) (*Tree, error) {
 	t := &Tree{alias: strings.Trim(alias, "/") + "/"}
 	folders := map[string]int{folder: -1}
@@ -48,7 +48,7 @@ func ReadTree(folder, alias string) (*Tree, error) {
 			return err
 		}
 		if err != nil || e.IsDir() && (e.Name() == ".git" || e.Name() == "node_modules" || isVendorDir(host)) {
-			return fs.SkipDir // what nobody may read, no test needs
+			return fs.SkipDir // tests cannot need an unreadable directory either
 		}
 		info, err := e.Info()
 		if err != nil || len(t.files) == maxTreeFiles {
@@ -72,7 +72,7 @@ func ReadTree(folder, alias string) (*Tree, error) {
 	return t, err
 }
 
-// isVendorDir tells whether a folder is the copy of other modules that go mod vendor makes.
+// isVendorDir reports whether a directory was created by go mod vendor.
 func isVendorDir(folder string) bool {
 	if filepath.Base(folder) != "vendor" {
 		return false
@@ -81,7 +81,7 @@ func isVendorDir(folder string) bool {
 	return err == nil
 }
 
-// With is the tree with more files, or with other contents: texts by their paths, as "conf/app.json".
+// With returns a copy of the tree with files added or replaced. The keys of files are paths such as "conf/app.json".
 func (t *Tree) With(files map[string]string) *Tree {
 	other := &Tree{files: slices.Clone(t.files), alias: t.alias}
 	for _, path := range slices.Sorted(maps.Keys(files)) {
@@ -105,7 +105,7 @@ func (t *Tree) With(files map[string]string) *Tree {
 	return other
 }
 
-// addTree puts a tree on an empty disk.
+// addTree populates an empty disk from t.
 func (d *disk) addTree(t *Tree) {
 	if t == nil {
 		return
@@ -129,7 +129,7 @@ func (d *disk) addTree(t *Tree) {
 	}
 }
 
-// read is the content of the file, which nobody may change.
+// read returns the file's content, which the caller must not modify.
 func (g *treeFile) read() ([]byte, errno) {
 	g.once.Do(func() { g.data, g.err = os.ReadFile(g.host) })
 	if g.err != nil {
@@ -138,25 +138,25 @@ func (g *treeFile) read() ([]byte, errno) {
 	return g.data, ok
 }
 
-// fetch reads the file, unless that has been done, or it has none.
+// fetch loads the content of a file that comes from a Tree, unless it is already loaded.
 func (i *inode) fetch() errno {
 	if i.source == nil || i.data != nil {
 		return ok
 	}
 	data, err := i.source.read()
-	i.data = data[:min(len(data), i.length)] // somebody may write to it now
+	i.data = data[:min(len(data), i.length)] // the real file may have grown since the scan
 	return err
 }
 
-// copyOnWrite gives the file data of its own, which can be changed.
+// copyOnWrite gives the file a private copy of its data, so that it can be modified.
 func (i *inode) copyOnWrite() {
 	if i.source != nil {
-		_ = i.fetch() // whoever opened the file has heard of an error
+		_ = i.fetch() // any error was reported when the file was opened
 		i.data, i.source = slices.Clone(i.data), nil
 	}
 }
 
-// aliased is a path that begins with the alias, from there on.
+// aliased returns the part of path after the tree's alias, and whether path contains the alias.
 func (t *Tree) aliased(path string) (string, bool) {
 	if t == nil || t.alias == "/" {
 		return "", false

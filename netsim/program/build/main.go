@@ -1,7 +1,7 @@
 //go:build !js && !wasip1
 
-// Command build is go build for programs that netsim/program runs: all arguments are those of go build. With
-// -interrupt=MODULE goroutines are interrupted in the code of another module, too.
+// Command build is go build for programs that netsim/program runs. It accepts the arguments of go build, plus
+// -interrupt=MODULE, which adds interruption points to the code of another module.
 //
 //	go run github.com/sequitur-kv/sequitur/netsim/program/build -o x.wasm ./cmd/x
 package main

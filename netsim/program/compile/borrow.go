@@ -13,7 +13,7 @@ import (
 	"strings"
 )
 
-// stubWriter writes the names that a package has there and not here.
+// stubWriter generates the declarations that a package has on Linux but lacks on WebAssembly.
 type stubWriter struct {
 	wasm, linux, syscalls *source
 	text                  bytes.Buffer
@@ -48,7 +48,7 @@ func (b *stubWriter) declaration(d ast.Decl) {
 	}
 }
 
-// shared tells whether package syscall has the same type.
+// shared reports whether package syscall has the same type.
 func (b *stubWriter) shared(name string) bool {
 	if b.syscalls == nil || !ast.IsExported(name) || b.wasm.names[name] != nil {
 		return false
@@ -60,13 +60,12 @@ func (b *stubWriter) shared(name string) bool {
 
 var padding = regexp.MustCompile(`\b(Pad_cgo_\d+|_)\s+\[\d+\]u?(byte|int8)\b`)
 
-// layout is the source of a type without what generators write in different ways.
+// layout normalizes the source of a type by removing padding fields and spacing, which differ between generators.
 func layout(source string) string {
 	return strings.Join(strings.Fields(padding.ReplaceAllString(source, "")), " ")
 }
 
-// constant writes one that is a number or a text, an error, or a signal. The numbers of errors and signals
-// are not those of Linux.
+// constant generates a numeric, string, error or signal constant. Errors and signals do not get their Linux numbers.
 func (b *stubWriter) constant(name, value string) {
 	kind, number, converted := strings.Cut(strings.TrimPrefix(value, "syscall."), "(")
 	switch {
@@ -77,7 +76,7 @@ func (b *stubWriter) constant(name, value string) {
 		if same := b.knownAlias(value); same != "" {
 			value = same
 		} else {
-			value = fmt.Sprintf("%s(100+%s", kind, number) // no error has it
+			value = fmt.Sprintf("%s(100+%s", kind, number) // unused by real errors
 		}
 		b.write("const %s = %s\n", name, value)
 	case b.syscalls.names[name] != nil:
@@ -85,7 +84,7 @@ func (b *stubWriter) constant(name, value string) {
 	}
 }
 
-// knownAlias is another name for an error or a signal on Linux, which is known here.
+// knownAlias returns another Linux name for the same error or signal that WebAssembly already declares, or "".
 func (b *stubWriter) knownAlias(value string) (first string) {
 	for name, node := range b.linux.names {
 		s, ok := node.(*ast.ValueSpec)
@@ -99,7 +98,8 @@ func (b *stubWriter) knownAlias(value string) (first string) {
 	return first
 }
 
-// method writes one of a type that is written, so that the type fits the interfaces of the package. It fails as a function does.
+// method generates a failing stub for a method of a generated type, so that the type implements the package's
+// interfaces.
 func (b *stubWriter) method(d *ast.FuncDecl) {
 	receiver := b.print(b.linux, d.Recv.List[0].Type)
 	name := strings.TrimPrefix(receiver, "*")
@@ -110,8 +110,8 @@ func (b *stubWriter) method(d *ast.FuncDecl) {
 	b.writeFailingStub(d.Name.Name, b.types(b.linux, d.Type.Params), b.types(b.linux, d.Type.Results))
 }
 
-// function writes one that is in package syscall, too, or that fails: with an error if it returns one, else
-// it ends the program.
+// function generates a function that delegates to package syscall if possible. Otherwise it generates a stub that
+// returns an error, or panics if it has no error result.
 func (b *stubWriter) function(d *ast.FuncDecl) {
 	name := d.Name.Name
 	parameters, results := b.types(b.linux, d.Type.Params), b.types(b.linux, d.Type.Results)
@@ -128,7 +128,7 @@ func (b *stubWriter) function(d *ast.FuncDecl) {
 	b.write("(%s) (%s) { %ssyscall.%s(%s) }\n", declared, strings.Join(results, ", "), back, name, passed)
 }
 
-// namedParams are parameters with names, and these names.
+// namedParams names the given parameter types, and returns the parameter list and the matching argument list.
 func namedParams(parameters []string) (declared, passed string) {
 	for i, t := range parameters {
 		declared += fmt.Sprintf("p%d %s, ", i, t)
@@ -137,7 +137,7 @@ func namedParams(parameters []string) (declared, passed string) {
 	return strings.TrimSuffix(declared, ", "), strings.TrimSuffix(passed, ", ")
 }
 
-// writeFailingStub writes parameters, results and body of a function that is not there.
+// writeFailingStub generates the signature and body of an unsupported function.
 func (b *stubWriter) writeFailingStub(name string, parameters, results []string) {
 	declared, _ := namedParams(parameters)
 	last := len(results) - 1
@@ -155,7 +155,7 @@ func (b *stubWriter) writeFailingStub(name string, parameters, results []string)
 	b.write("(%s) (%s) { panic(%s(%q)) }\n", declared, strings.Join(results, ", "), lacks, name)
 }
 
-// delegates tells whether package syscall has the same function.
+// delegates reports whether package syscall has a function with the same name and signature.
 func (b *stubWriter) delegates(name string, parameters, results []string) bool {
 	if b.syscalls == nil {
 		return false
@@ -177,7 +177,7 @@ func (b *stubWriter) delegates(name string, parameters, results []string) bool {
 	return true
 }
 
-// types are those of parameters or results.
+// types returns the types of a parameter or result list.
 func (b *stubWriter) types(of *source, fields *ast.FieldList) (types []string) {
 	if fields != nil {
 		for _, f := range fields.List {
@@ -194,6 +194,6 @@ func (b *stubWriter) write(format string, arguments ...any) {
 
 func (b *stubWriter) print(of *source, node ast.Node) string {
 	var text bytes.Buffer
-	_ = printer.Fprint(&text, of.files, node) // it was parsed
+	_ = printer.Fprint(&text, of.files, node) // cannot fail for a parsed node
 	return text.String()
 }

@@ -15,16 +15,17 @@ import (
 	"strings"
 )
 
-// Build is go build with these arguments, for a simulated machine. It returns what go has said. One argument more can be
-// there, several times: -interrupt=MODULE has goroutines interrupted in the code of another module, too.
+// Build runs go build with the given arguments, targeting the simulator, and returns its output. It accepts one
+// additional, repeatable flag: -interrupt=MODULE adds interruption points to the code of another module.
 //
-// A package of another module that does not compile is built as for Linux, if that helps: most of them know
-// no WebAssembly, and need nothing but a file that says so.
+// If a package of another module does not compile, Build retries with the package's Linux files. Most such packages
+// are unaware of WebAssembly and lack only a file with a matching build constraint.
 func Build(ctx context.Context, arguments ...string) (string, error) {
 	return runBuild(ctx, "build", arguments)
 }
 
-// Command is the first go build that Build would run with these arguments. Build also mends what does not compile.
+// Command returns the first go build command that Build would run with these arguments. Unlike Build, it does not
+// retry after compile errors.
 func Command(ctx context.Context, arguments ...string) (*exec.Cmd, error) {
 	b, err := prepare(ctx, "build", arguments)
 	if err != nil {
@@ -36,17 +37,17 @@ func Command(ctx context.Context, arguments ...string) (*exec.Cmd, error) {
 	return b.command(ctx, "build")
 }
 
-// builder is what a build begins with.
+// builder holds the state of one build.
 type builder struct {
 	g           *goroot
 	cache       string
-	portedFile  string              // the file of ported
-	ported      map[string][]string // packages by their module
-	interrupted []string            // other modules
+	portedFile  string              // the file that caches ported
+	ported      map[string][]string // packages built from their Linux files, by module
+	interrupted []string            // other modules that get interruption points
 	args        []string            // arguments for the go command
-	native      []string            // those for a go build for this machine
+	native      []string            // arguments for a native go build
 	packages    []listedPackage
-	points      string // their overlay
+	points      string // the overlay with the interruption points
 }
 
 func prepare(ctx context.Context, name string, arguments []string) (*builder, error) {
@@ -120,15 +121,16 @@ func (b *builder) command(ctx context.Context, name string) (*exec.Cmd, error) {
 	return b.g.command(ctx, name, b.cache, b.ported, append([]string{"-overlay", b.points, "-tags", strings.Join(sizeTags(b.packages), ",")}, b.args...))
 }
 
-// loadPackages lists the packages of the program, and writes their points. It lists again after each change that needs no compiler
-// to be found: a module that needs a copy, or a package that has no file for this system.
+// loadPackages lists the program's packages and inserts their interruption points. It lists them again after each fix
+// that is evident without compiling: a module that needs a patched copy, or a package that has no files for
+// WebAssembly.
 func (b *builder) loadPackages(ctx context.Context) (err error) {
 	for more := true; more; {
 		if b.packages, err = b.g.list(ctx, b.cache, b.ported, b.args); err != nil {
 			return err
 		}
 		more = b.g.recordModules(b.packages, b.ported)
-		if len(b.g.copies) == 0 && slices.ContainsFunc(b.packages, missing) { // with copies the go command would search the proxy for it
+		if len(b.g.copies) == 0 && slices.ContainsFunc(b.packages, missing) { // with copies, the go command would query the proxy for the package
 			if err := b.nativeBuildError(ctx, nil, ""); err != nil {
 				return err
 			}
@@ -150,10 +152,10 @@ func (b *builder) loadPackages(ctx context.Context) (err error) {
 	return err
 }
 
-// port has packages be built as for Linux. It is false if all of them are.
+// port marks the packages in list to be built from their Linux files. It reports whether any was not marked before.
 func (b *builder) port(list []failedPackage) (more bool, err error) {
 	for _, o := range list {
-		if o.module == sysPath && o.dir == "unix" { // it has all of Linux that can be compiled
+		if o.module == sysPath && o.dir == "unix" { // already has all the Linux declarations that compile
 			continue
 		}
 		if o.module != "" {
@@ -176,8 +178,9 @@ func (b *builder) port(list []failedPackage) (more bool, err error) {
 	return more, nil
 }
 
-// portedFile is where the packages are written down that have to be built as for Linux in this module.
+// portedFile returns the path of the cache file that lists the packages that this module needs built from their Linux
+// files.
 func (g *goroot) portedFile(cache string) string {
-	text, _ := os.ReadFile(g.Mod) // without one there are no other modules
+	text, _ := os.ReadFile(g.Mod) // without a go.mod there are no other modules
 	return filepath.Join(cache, "ported-"+digest(g.Version, g.Mod, g.work, string(text))+".json")
 }

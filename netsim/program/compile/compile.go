@@ -20,28 +20,29 @@ import (
 // Tag is the build tag of programs that are compiled for a simulation.
 const Tag = "netsim"
 
-// tzdataTag has Go put the time zones into the program: a simulated machine has no files of them.
+// tzdataTag embeds the time zone database in the program, because simulated hosts have no zoneinfo files.
 const tzdataTag = "timetzdata"
 
-// Program compiles a package and returns its WebAssembly. The package and the flags
-// are those of go build, which runs in the current directory, or in that of a flag -C.
+// Program compiles a package and returns its WebAssembly. pkg and flags are passed to go build, which runs in the
+// current directory unless -C is given.
 func Program(ctx context.Context, pkg string, flags ...string) ([]byte, error) {
 	return compileCached(ctx, "build", pkg, flags)
 }
 
-// Tests compiles the tests of a package, as go test -c does, and returns their WebAssembly. The flags are those of go build.
+// Tests compiles the tests of a package, as go test -c does, and returns their WebAssembly. flags are as for go build.
 func Tests(ctx context.Context, pkg string, flags ...string) ([]byte, error) {
 	return compileCached(ctx, "test", pkg, flags)
 }
 
-// compileCached gives go build the program of the last time as its output file. If nothing has changed, go build does not link.
+// compileCached builds pkg with the previous binary in place as the output file, so that go build skips linking if
+// nothing has changed.
 func compileCached(ctx context.Context, name, pkg string, flags []string) ([]byte, error) {
 	dir, err := os.MkdirTemp("", "netsim-")
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	here, _ := os.Getwd() // without it more programs share a file
+	here, _ := os.Getwd() // on error, more programs share one cache entry
 	wasm, kept := filepath.Join(dir, "program.wasm"), filepath.Join(cacheDir(), "programs", digest(here, name, pkg, flags)+".wasm")
 	last, err := os.ReadFile(kept)
 	if err == nil {
@@ -53,7 +54,7 @@ func compileCached(ctx context.Context, name, pkg string, flags []string) ([]byt
 	if err != nil {
 		return nil, err
 	}
-	if strings.Contains(goOutput, "[no test files]") { // the output file is as it was
+	if strings.Contains(goOutput, "[no test files]") { // the output file was not written
 		return nil, fmt.Errorf("compile: %s has no tests", pkg)
 	}
 	program, err := os.ReadFile(wasm)
@@ -63,7 +64,8 @@ func compileCached(ctx context.Context, name, pkg string, flags []string) ([]byt
 	return program, err
 }
 
-// cacheProgram writes a program for the next build, and removes those of other weeks. A failure costs that build a link.
+// cacheProgram stores a program for the next build, and removes entries older than a week. Errors are ignored, since
+// they only cost the next build a link.
 func cacheProgram(name string, program []byte) {
 	dir := filepath.Dir(name)
 	entries, _ := os.ReadDir(dir)
@@ -77,7 +79,7 @@ func cacheProgram(name string, program []byte) {
 	}
 }
 
-// cacheDir holds all that builds write.
+// cacheDir returns the directory for all files that builds generate.
 func cacheDir() string {
 	cache, err := os.UserCacheDir()
 	if err != nil {
@@ -86,25 +88,25 @@ func cacheDir() string {
 	return filepath.Join(cache, "netsim-overlay")
 }
 
-// digest is a name for a file that is made of these parts.
+// digest returns a hash of parts for use in a file name.
 func digest(parts ...any) string {
 	hash := fnv.New64a()
 	fmt.Fprintln(hash, parts...)
 	return fmt.Sprintf("%x", hash.Sum64())
 }
 
-// tool is the go command of this Go, in the directory of the build.
+// tool returns a command that runs this installation's go tool in the build directory.
 func (g *goroot) tool(ctx context.Context, arguments ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, filepath.Join(g.Root, "bin", "go"), arguments...)
 	cmd.Dir = g.dir
 	cmd.Env = append(cmd.Environ(), "GOTOOLCHAIN=local", "GOROOT="+g.Root)
-	if os.Getenv("GOGC") == "" && os.Getenv("GOMEMLIMIT") == "" { // the compiler and the linker collect less often
+	if os.Getenv("GOGC") == "" && os.Getenv("GOMEMLIMIT") == "" { // less garbage collection in the compiler and linker
 		cmd.Env = append(cmd.Env, "GOGC=400", "GOMEMLIMIT=2GiB")
 	}
 	return cmd
 }
 
-// command is one of the go command, such as build, with the overlay and with the arguments of go build.
+// command returns a go subcommand, such as build, with the simulator's overlay and the given go build arguments.
 func (g *goroot) command(ctx context.Context, name, cache string, ported map[string][]string, arguments []string) (*exec.Cmd, error) {
 	var err error
 	if g.stdOverlay == "" {
@@ -127,7 +129,7 @@ func (g *goroot) command(ctx context.Context, name, cache string, ported map[str
 		return nil, err
 	}
 	tags = append(strings.Fields(strings.Join(tags, " ")), Tag, tzdataTag)
-	flags := []string{name, "-overlay", overlay, "-trimpath", "-pgo=off"} // with a profile no compiled package is shared
+	flags := []string{name, "-overlay", overlay, "-trimpath", "-pgo=off"} // a profile would prevent sharing of compiled packages
 	switch {
 	case name == "test":
 		flags = append(flags, "-c", "-vet=off")
@@ -147,8 +149,8 @@ func (g *goroot) command(ctx context.Context, name, cache string, ported map[str
 	return cmd, nil
 }
 
-// cutFlag takes a flag out of the arguments of go build: of several, only the last one would
-// count. It returns all values, and the other arguments.
+// cutFlag removes all occurrences of a flag from go build arguments, and returns their values and the remaining
+// arguments. The go command would honor only the last occurrence.
 func cutFlag(flag string, arguments []string) (values, others []string) {
 	for i := 0; i < len(arguments); i++ {
 		name, value, given := strings.Cut(strings.TrimLeft(arguments[i], "-"), "=")
@@ -165,8 +167,8 @@ func cutFlag(flag string, arguments []string) (values, others []string) {
 	return values, others
 }
 
-// findGoroot asks the go command of PATH where its standard library is: the one of the
-// toolchain that builds the module in a directory. "" is the current one.
+// findGoroot runs the go command in PATH to locate the toolchain that builds the module in dir. An empty dir means
+// the current directory.
 func findGoroot(ctx context.Context, dir string) (*goroot, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
@@ -186,11 +188,11 @@ func findGoroot(ctx context.Context, dir string) (*goroot, error) {
 	if env.GOWORK == "off" {
 		env.GOWORK = ""
 	}
-	version, _, _ := strings.Cut(env.GOVERSION, " ") // experiments follow
+	version, _, _ := strings.Cut(env.GOVERSION, " ") // drop the list of experiments
 	return &goroot{Root: env.GOROOT, Version: version, Mod: env.GOMOD, work: env.GOWORK, dir: dir, modCache: env.GOMODCACHE}, nil
 }
 
-// output is what a go command prints. Its error has the words of the go command.
+// output runs a go command and returns its standard output. An error includes the command's standard error.
 func output(cmd *exec.Cmd) ([]byte, error) {
 	var goOutput strings.Builder
 	cmd.Stderr = &goOutput
@@ -201,7 +203,7 @@ func output(cmd *exec.Cmd) ([]byte, error) {
 	return out, nil
 }
 
-// decode reads the JSON that a go command prints.
+// decode runs a go command and decodes its JSON output.
 func decode(cmd *exec.Cmd, into any) error {
 	out, err := output(cmd)
 	if err != nil {

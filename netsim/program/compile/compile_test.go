@@ -13,7 +13,8 @@ import (
 	"testing"
 )
 
-// TestInstalledGo is what a new version of Go fails first.
+// TestInstalledGo checks that all edits apply to the installed Go. It is the first test to fail on an incompatible
+// release.
 func TestInstalledGo(t *testing.T) {
 	installed, err := findGoroot(context.Background(), "")
 	if err != nil {
@@ -136,7 +137,7 @@ func TestCommand(t *testing.T) {
 	}
 }
 
-// TestSecondBuild: a program is linked again only if it has changed.
+// TestSecondBuild checks that a program is linked again only if it has changed.
 func TestSecondBuild(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it compiles programs")

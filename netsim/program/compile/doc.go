@@ -1,29 +1,29 @@
 //go:build !js && !wasip1
 
-// Package compile makes WebAssembly of ordinary Go programs, for netsim/program to run.
+// Package compile builds ordinary Go programs as WebAssembly for netsim/program to run.
 //
-// It is go build for GOOS=wasip1 with an overlay: a few lines of the standard library are
-// replaced, so that TCP, syncs and the order of goroutines come from the simulated world. No signal
-// reaches a program: package signal waits for ever. The installed Go is not touched.
+// It runs go build for GOOS=wasip1 with an overlay that replaces a few lines of the standard library, so that TCP,
+// syncs and goroutine scheduling come from the simulated world. Programs never receive signals: package signal blocks
+// forever. The Go installation is not modified.
 //
-// It builds what go build builds: with vendor, with go.work, and with modules of any age. The go.mod, go.sum and go.work of
-// the user are not touched either. A module that needs changes is copied to the cache directory of the user, and the copy
+// It supports the same setups as go build: vendoring, go.work, and modules of any age. The user's go.mod, go.sum and
+// go.work are not modified either. A module that needs patches is copied to the user's cache directory, and the copy
 // replaces it for this build.
 //
 // # Reading order
 //
-//	compile.go, build.go      Program and Tests; go build, again as for Linux if it fails
-//	list.go, failure.go       the packages and modules of a program; why a build has failed, and whether go build fails as well
-//	locate.go, edit.go        select a syntax node by declaration and structure; rewrite it and keep the line numbers
+//	compile.go, build.go      Program and Tests; running go build, and retrying with Linux files if it fails
+//	list.go, failure.go       a program's packages and modules; diagnosing a failed build, comparing with a native one
+//	locate.go, edit.go        selecting a syntax node by declaration and structure; rewriting it without moving lines
 //	change.go                 the edits of the standard library. The code that they call is in std/:
-//	                          errors (Linux's texts), net, os, poll, runtime (scheduling), signal, testing, race
+//	                          errors (Linux's messages), net, os, poll, runtime (scheduling), signal, testing, race
 //	overlay.go                applies the edits to the installed Go, and caches the overlay
-//	linux.go, borrow.go       which names of Linux a package lacks; their generated constants and failing functions
-//	gomod.go, vendor.go       the go.mod or go.work of the build, and the user's added files; vendored modules
-//	module.go, pinned.go      the copies of modules that are changed; the versions of golang.org/x/sys and SQLite that all share
-//	port.go, helped.go        a package gets its Linux files, without assembly; edits for SQLite, bbolt, bcrypt (modules/)
-//	points.go                 inserts a call before each statement, where a goroutine can be interrupted
+//	linux.go, stubs.go        finding the Linux declarations that a package lacks; generating constants and stubs
+//	gomod.go, vendor.go       the go.mod or go.work of the build, and files that the user adds; vendored modules
+//	module.go, pinned.go      patched copies of modules; the pinned versions of golang.org/x/sys and SQLite
+//	port.go, patches.go       building a package from its Linux files; patches for SQLite, bbolt, bcrypt (modules/)
+//	points.go                 inserts an interruption point before each statement
 //	race.go, racecompiler.go  -race, and a compiler that allows it for WebAssembly
 //
-// It has a build constraint because it runs the go command, which WebAssembly cannot.
+// The package has a build constraint because it runs the go command, which is not possible in WebAssembly.
 package compile

@@ -17,8 +17,8 @@ import (
 // failedPackage is a package that does not compile.
 type failedPackage struct {
 	path, why   string
-	module, dir string // "": it is of the module that is built
-	importer    string // "": not known
+	module, dir string // empty for a main module
+	importer    string // empty if unknown
 }
 
 var (
@@ -28,7 +28,8 @@ var (
 	position  = regexp.MustCompile(`(?m)(?:^[^\t\n:]*?|\S*)((?:points|ported)-[0-9a-f]+\.go):(\d+)(?::(\d+))?`)
 )
 
-// restorePositions has what go build says be about the files of the module, and not about those that take their place.
+// restorePositions rewrites the positions in the output of go build to refer to the user's files instead of their
+// overlay replacements.
 func (g *goroot) restorePositions(goOutput, overlay string) string {
 	replaced, err := replacements(g.dir, []string{overlay})
 	if err != nil {
@@ -59,11 +60,11 @@ func (g *goroot) restorePositions(goOutput, overlay string) string {
 	})
 }
 
-// columnWithoutPoints is where a position in a file with points is in its line without them.
+// columnWithoutPoints maps a column in a file with interruption points to the column in the original line.
 func columnWithoutPoints(file, line, column string) int {
-	l, _ := strconv.Atoi(line) // both are digits
+	l, _ := strconv.Atoi(line) // both consist of digits
 	c, _ := strconv.Atoi(column)
-	text, _ := os.ReadFile(file) // without it the column stays
+	text, _ := os.ReadFile(file) // on error, the column is left unchanged
 	lines := strings.Split(string(text), "\n")
 	if l < 1 || l > len(lines) || c < 1 || c > len(lines[l-1])+1 {
 		return c
@@ -71,7 +72,7 @@ func columnWithoutPoints(file, line, column string) int {
 	return len(strings.NewReplacer(point, "", pointImport, "").Replace(lines[l-1][:c-1])) + 1
 }
 
-// failedPackages are the packages that go build names, the first complaint of each.
+// failedPackages returns the packages named in the output of go build, each with its first error.
 func (g *goroot) failedPackages(output string) (list []failedPackage) {
 	path := ""
 	for line := range strings.Lines(output) {
@@ -91,7 +92,8 @@ func (g *goroot) failedPackages(output string) (list []failedPackage) {
 	return list
 }
 
-// annotateFailures adds who imports the packages, and those that lack what another one asks of them.
+// annotateFailures fills in the importer of each failed package. It also adds the packages in which a failed package
+// found a name undefined.
 func (g *goroot) annotateFailures(list []failedPackage, packages []listedPackage) []failedPackage {
 	for k := range packages {
 		p := &packages[k]
@@ -108,7 +110,7 @@ func (g *goroot) annotateFailures(list []failedPackage, packages []listedPackage
 	return list
 }
 
-// environmentErrors are for errors of the go command that are not the program's.
+// environmentErrors match errors of the go command that are caused by the environment rather than by the program.
 var environmentErrors = []struct {
 	line  *regexp.Regexp
 	title string
@@ -120,7 +122,7 @@ var environmentErrors = []struct {
 	},
 }
 
-// environmentError is the error for the first such line in what the go command has said; nil if there is none.
+// environmentError returns an error for the first of environmentErrors that matches the go command's output, or nil.
 func environmentError(goOutput string) error {
 	for _, t := range environmentErrors {
 		if line := t.line.FindString(goOutput); line != "" {
@@ -135,8 +137,9 @@ var (
 	downloads  = regexp.MustCompile(`(?m)^go: downloading .*\n`)
 )
 
-// nativeBuildError is the error of go build for this machine; nil if that builds what failed. It compiles only the packages that are in
-// the way, if it knows them. A package that has no files for this machine is no such error: it is for other systems, or for cgo.
+// nativeBuildError returns the error of a native go build, or nil if that succeeds where the WebAssembly build
+// failed. It compiles only the failed packages if they are known. A package with no files for the native platform
+// does not count as an error, because it is meant for other systems or for cgo.
 func (b *builder) nativeBuildError(ctx context.Context, list []failedPackage, goOutput string) error {
 	if strings.Contains(goOutput, oneMain) || strings.Contains(goOutput, "# "+bundlePath) {
 		return nil
@@ -173,7 +176,7 @@ func (b *builder) nativeBuildError(ctx context.Context, list []failedPackage, go
 	return cmp.Or(environmentError(words), fmt.Errorf("compile: it does not build, and go %s fails as well:\n%s", command[0], words))
 }
 
-// ungenerated tells whether a package is missing in a module that is built.
+// ungenerated reports whether p belongs to a main module but does not exist.
 func (g *goroot) ungenerated(p listedPackage) bool {
 	for _, m := range g.used {
 		if m.Main && missing(p) && strings.HasPrefix(p.ImportPath, m.Path+"/") {
@@ -183,8 +186,8 @@ func (g *goroot) ungenerated(p listedPackage) bool {
 	return false
 }
 
-// explain is the error of a build that failed: one line about the first package of another module that is in
-// the way, or all that go says.
+// explain returns the error for a failed build: one line about the first failed package of another module, or else
+// the full output of the go command.
 func explain(list []failedPackage, output string, failed error) error {
 	for _, o := range list {
 		if o.module != "" {
@@ -199,13 +202,13 @@ func explain(list []failedPackage, output string, failed error) error {
 	return fmt.Errorf("compile: it does not build for GOOS=wasip1 (%w):\n%s%s", failed, output, Explain(output))
 }
 
-// Words of the go command.
+// Messages of the go command.
 const (
 	oneMain = "requires exactly one main package"
 	noFiles = "build constraints exclude all Go files"
 )
 
-// Explain says what the output of a build that failed means here; "" if it needs no words.
+// Explain returns a hint on what the output of a failed build means for the simulator, or "" if it has none.
 func Explain(output string) string {
 	for _, known := range [][2]string{
 		{oneMain, "a program is a package main, and one at a time\n"},

@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// TestFailures: each cause has its title, and positions are those of the user's files.
+// TestFailures checks that each cause of failure has its own message, and that positions refer to the user's files.
 func TestFailures(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it compiles programs")

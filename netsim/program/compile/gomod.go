@@ -17,20 +17,21 @@ import (
 	"strings"
 )
 
-// userFilesDir holds files that users add to modules, beside their go.mod: _netsim/github.com/some/lib/dir/file.go
-// is a file of github.com/some/lib, or takes the place of one. Go ignores folders with such a name.
+// userFilesDir is a directory next to go.mod that holds files that the user adds to other modules. For example,
+// _netsim/github.com/some/lib/dir/file.go adds or replaces a file of github.com/some/lib. The go command ignores
+// directories whose names start with an underscore.
 const userFilesDir = "_netsim"
 
-// gomod is what a go.mod says, as go mod edit -json prints it.
+// gomod is the content of a go.mod, as printed by go mod edit -json.
 type gomod struct {
 	Go      string
 	Require []moduleVersion
-	Replace []struct{ Old, New moduleVersion } // in a workspace, those of go.work
+	Replace []struct{ Old, New moduleVersion } // in a workspace, from go.work
 }
 
 type moduleVersion struct{ Path, Version string }
 
-// read reads the go.mod of the build, and what lies beside it. Outside of a module there is none.
+// read loads the build's go.mod and go.work, if any, and the user's added files.
 func (g *goroot) read(ctx context.Context) error {
 	g.userFiles, g.used, g.renamed = map[string]map[string][]byte{}, map[string]*module{}, map[string]string{}
 	g.unreachable = map[moduleVersion]error{}
@@ -56,7 +57,7 @@ func (g *goroot) read(ctx context.Context) error {
 	return err
 }
 
-// readUserFiles reads the files that users add, by module.
+// readUserFiles loads the files that the user adds to other modules.
 func (g *goroot) readUserFiles(root string) error {
 	if _, err := os.Stat(root); err != nil {
 		return nil //nolint:nilerr // nearly nobody has any
@@ -87,8 +88,8 @@ func (g *goroot) readUserFiles(root string) error {
 	})
 }
 
-// readOverlays takes the files of other modules out of the overlays in the arguments, for Go replaces none in its module
-// cache. They are added like those of userFilesDir.
+// readOverlays removes files in the module cache from the user's overlays, because the go command refuses to replace
+// them. They are treated like files in userFilesDir instead.
 func (g *goroot) readOverlays(cache string, arguments []string) ([]string, error) {
 	lists, others := cutFlag("overlay", arguments)
 	if len(lists) == 0 {
@@ -113,7 +114,8 @@ func (g *goroot) readOverlays(cache string, arguments []string) ([]string, error
 	return append([]string{"-overlay", list}, others...), err
 }
 
-// add has a file of another module be another one in the copy of that module; false: it is no such file.
+// add sets the content of a file in the copy of the module that it belongs to. It returns false if the file is not in
+// another module.
 func (g *goroot) add(name string, text []byte) bool {
 	module, folder := g.locateDir(filepath.Dir(name))
 	if module == "" {
@@ -126,8 +128,8 @@ func (g *goroot) add(name string, text []byte) bool {
 	return true
 }
 
-// moduleFlags have the go command take the copies of modules. They are nil if the build needs none.
-// The go.mod, go.sum and go.work of the user stay as they are.
+// moduleFlags returns the flags that make the go command use the patched copies of modules, or nil if the build needs
+// none. The user's go.mod, go.sum and go.work are not modified.
 func (g *goroot) moduleFlags(ctx context.Context, cache string, ported map[string][]string) ([]string, error) {
 	required, err := g.copyModules(ctx, cache, ported)
 	if err != nil || len(g.copies) == 0 {
@@ -144,7 +146,7 @@ func (g *goroot) moduleFlags(ctx context.Context, cache string, ported map[strin
 	}
 	var edits []string
 	for _, r := range g.modInfo.Replace {
-		if folders[r.Old.Path] != "" && r.Old.Version != "" { // one for a version would win
+		if folders[r.Old.Path] != "" && r.Old.Version != "" { // a version-specific replacement would take precedence
 			edits = append(edits, "-dropreplace="+r.Old.Path+"@"+r.Old.Version)
 		}
 	}
@@ -152,13 +154,13 @@ func (g *goroot) moduleFlags(ctx context.Context, cache string, ported map[strin
 		edits = append(edits, "-replace="+module+"="+folders[module])
 	}
 	flags := []string{"-mod=readonly"}
-	if g.work != "" { // a workspace takes no -modfile
+	if g.work != "" { // -modfile is not allowed in a workspace
 		files[g.work], err = g.editedCopy(ctx, cache, "work", g.work, edits)
 	} else {
 		for _, module := range slices.Sorted(maps.Keys(required)) {
 			edits = append(edits, "-require="+module+"@"+required[module])
 		}
-		if g.modInfo.Go == "" { // the go command would write its own version, and change the language with that
+		if g.modInfo.Go == "" { // otherwise the go command adds its own version, which changes the language
 			edits = append(edits, "-go=1.16")
 		}
 		flags = []string{"-mod=mod", "-modfile", ""}
@@ -171,14 +173,15 @@ func (g *goroot) moduleFlags(ctx context.Context, cache string, ported map[strin
 	return append(flags, "-overlay", overlay), err
 }
 
-// editedCopy writes a go.mod with its go.sum, or a go.work, below dir, unless it is there. The kind is mod or work.
+// editedCopy writes an edited copy of a go.mod and its go.sum, or of a go.work, to dir, unless it exists. kind is
+// "mod" or "work".
 func (g *goroot) editedCopy(ctx context.Context, dir, kind, name string, edits []string) (string, error) {
 	text, err := os.ReadFile(name)
 	if err != nil {
 		return "", err
 	}
 	sums, err := os.ReadFile(strings.TrimSuffix(name, ".mod") + ".sum")
-	if err != nil && !errors.Is(err, fs.ErrNotExist) { // without other modules there is none
+	if err != nil && !errors.Is(err, fs.ErrNotExist) { // a module without dependencies has none
 		return "", err
 	}
 	base := filepath.Join(dir, digest(string(text), string(sums), edits))
@@ -186,7 +189,7 @@ func (g *goroot) editedCopy(ctx context.Context, dir, kind, name string, edits [
 	if _, err := os.Stat(own); err == nil {
 		return own, nil
 	}
-	fresh := fmt.Sprintf("%s.%x", own, rand.Uint64()) // another build may do the same now
+	fresh := fmt.Sprintf("%s.%x", own, rand.Uint64()) // unique, since builds may run concurrently
 	if err := errors.Join(writeAtomic(fresh, text), writeAtomic(base+".sum", sums)); err != nil {
 		return "", err
 	}

@@ -13,8 +13,8 @@ import (
 	"testing"
 )
 
-// TestForks: a module that is replaced by a folder, or vendored, is built as for Linux where it has to be,
-// and gets the files that users add.
+// TestForks checks that a module that is vendored or replaced by a directory is built from its Linux files where
+// necessary, and gets the files that the user adds.
 func TestForks(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it compiles programs")
@@ -61,7 +61,7 @@ func TestForks(t *testing.T) {
 	}
 }
 
-// TestOverlayOfModule changes a file of another module, which Go itself refuses.
+// TestOverlayOfModule overlays a file of another module, which the go command itself rejects.
 func TestOverlayOfModule(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it compiles programs")
@@ -104,7 +104,8 @@ var linuxOnly = map[string]string{
 	"lib/lib_linux.go": "package lib\n\nfunc do() {}\n",
 }
 
-// TestVendor: the vendored files are compiled, each module in its language, though one module needs a copy and has another in its folder.
+// TestVendor checks that vendored files are compiled with each module's own language version, even if one module
+// needs a copy and has another nested in its directory.
 func TestVendor(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it compiles a program")
@@ -124,7 +125,7 @@ func TestVendor(t *testing.T) {
 	}
 }
 
-// TestWorkspace: the modules of a go.work are found and ported, also when another module needs a copy.
+// TestWorkspace checks that the modules of a go.work are found and ported, even if another module needs a copy.
 func TestWorkspace(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it compiles a program")
@@ -148,7 +149,7 @@ func TestWorkspace(t *testing.T) {
 	wantUnchanged(t, dir, files)
 }
 
-// wantUnchanged checks that a folder has these files, and no others.
+// wantUnchanged checks that dir contains exactly the given files.
 func wantUnchanged(t *testing.T, dir string, files map[string]string) {
 	t.Helper()
 	found := 0
@@ -167,7 +168,7 @@ func wantUnchanged(t *testing.T, dir string, files map[string]string) {
 	}
 }
 
-// TestModfile: a file that -modfile names is read, and not written.
+// TestModfile checks that the file given to -modfile is read but not modified.
 func TestModfile(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it compiles a program")

@@ -7,24 +7,23 @@ import (
 	"slices"
 )
 
-// A helped module does not compile for WebAssembly as it is, or does something else there. Go
-// refuses to replace files in its module cache, so a copy with some more files, or with other
-// lines, takes its place in the build.
+// A modulePatch fixes a module that does not compile for WebAssembly or behaves differently there. The go command
+// refuses to overlay files in the module cache, so the build uses a copy of the module with files added or edited.
 type modulePatch struct {
 	path       string
-	files      map[string]string // of modules, by where they go
-	changes    []change          // of files below the module
-	requires   string            // versions without this file need no help; "": all need it
-	linux      string            // a package that gets the names it has on Linux; "": none
-	ported     []string          // packages that are built as for Linux
-	noAssembly bool              // it does without its assembly, and the Go files of the same names, which are for callers there
-	userFiles  map[string][]byte // files that users add
-	pinned     string            // the version that takes the place of older ones; "": none
-	parts      []modulePatch     // files and changes that are left out where they do not fit
+	files      map[string]string // destination path → embedded file in modules/
+	changes    []change          // edits of the module's files
+	requires   string            // if set, only versions with this path are patched
+	linux      string            // if set, a package that gets stubs for its Linux declarations
+	ported     []string          // packages that are built from their Linux files
+	noAssembly bool              // drop the assembly and the Go files that declare its functions
+	userFiles  map[string][]byte // files that the user adds
+	pinned     string            // if set, the version that replaces older ones
+	parts      []modulePatch     // optional patches, skipped where they do not apply
 }
 
-// CheapHashes is an environment variable of a simulated process. If it is not empty, golang.org/x/crypto makes new bcrypt hashes
-// with the lowest cost, and derives each Argon2 key only once. Stored hashes verify as before.
+// CheapHashes is the name of an environment variable of simulated processes. If it is not empty, golang.org/x/crypto
+// creates bcrypt hashes with the lowest cost, and derives each Argon2 key only once. Stored hashes verify as before.
 const CheapHashes = "NETSIM_CHEAP_HASHES"
 
 var modulePatches = []modulePatch{
@@ -63,7 +62,7 @@ var modulePatches = []modulePatch{
 			because("files can be locked", "flock_unix.go", treatAs("wasip1", "openbsd")),
 			because("files can be locked", "flock_others.go", treatAs("wasip1", "unix"))),
 	},
-	// These two compile, and fail.
+	// These two compile, but fail at run time.
 	{path: "github.com/edsrzf/mmap-go", ported: []string{"."}},
 	{path: "github.com/blevesearch/mmap-go", ported: []string{"."}},
 	{
@@ -84,7 +83,7 @@ var modulePatches = []modulePatch{
 		path:    "github.com/hashicorp/go-sockaddr",
 		changes: because("it works without routes, as on other systems that have none", "route_info_default.go", treatAs("wasip1", "js")),
 	},
-	// They compile, and use connections of their pools that the server has closed.
+	// These compile, but would reuse pooled connections that the server has closed.
 	poolCheckPatch("github.com/go-sql-driver/mysql", "conncheck.go"),
 	{
 		path:   "github.com/go-sql-driver/mysql",
@@ -94,7 +93,7 @@ var modulePatches = []modulePatch{
 			function("connCheck").definition("n").using("syscall.Recvfrom").replace("n, err := 0, error(syscall.ENOTSOCK)")),
 	},
 	poolCheckPatch("github.com/redis/go-redis/v9", "internal/pool/conn_check.go"),
-	// It compiles. Its password hashes take most of the time of a run.
+	// This compiles, but password hashing would dominate the time of a run.
 	{
 		path: "golang.org/x/crypto",
 		parts: []modulePatch{{
@@ -107,7 +106,7 @@ var modulePatches = []modulePatch{
 				function("deriveKey").signature("(int, []byte, []byte, []byte, []byte, uint32, uint32, uint8, uint32) ([]byte)").name().replace("worldDerive")),
 		}},
 	},
-	// SQLite without cgo, and what it stands on.
+	// SQLite without cgo, and its dependencies.
 	{path: "modernc.org/sqlite", ported: []string{"lib"}},
 	{path: "modernc.org/memory", ported: []string{"."}},
 	{
@@ -131,7 +130,7 @@ var modulePatches = []modulePatch{
 			because(linuxErrors, "etc.go", function("TLS.setErrno").caseOf("syscall.Errno").call("int32").replace("worldErrno(x)")),
 			because(ownSync, "libc_linux.go", function("Xfsync").definition("err").using("unix.SYS_FSYNC").replace("err := worldFsync(fd)"))),
 	},
-	// It is cgo. The same SQLite without cgo takes its place, behind the same names.
+	// This driver needs cgo. It is replaced by SQLite without cgo, behind the same API.
 	{
 		path:   sqlite3Path,
 		pinned: "v1.14.55",
@@ -155,7 +154,7 @@ var modulePatches = []modulePatch{
 			because(privateIndex, "vfs/shm_memlk.go", treatAs("linux", "freebsd")),
 			because(ownSync, "vfs/os_linux.go", function("osSync").call("unix.Fdatasync").replace("file.Sync()"))),
 	},
-	// Its older versions have another vfs. They work with the build tag sqlite3_dotlk.
+	// Older versions have a different vfs. They work with the build tag sqlite3_dotlk.
 	dirSyncPatch("isUnix"),
 	dirSyncPatch("canSyncDirs"),
 }
@@ -167,7 +166,8 @@ const (
 	privateIndex = "SQLite keeps the index of its write-ahead log in the process, since WebAssembly has no shared mappings"
 )
 
-// dirSyncPatch fits the versions of github.com/ncruces/go-sqlite3 in which this constant turns on the sync of directories.
+// dirSyncPatch returns the patch for the versions of github.com/ncruces/go-sqlite3 in which the given constant
+// enables directory syncs.
 func dirSyncPatch(constant string) modulePatch {
 	return modulePatch{
 		path:    "github.com/ncruces/go-sqlite3",
@@ -175,8 +175,8 @@ func dirSyncPatch(constant string) modulePatch {
 	}
 }
 
-// poolCheckPatch has a client check an idle connection before it uses it, as on Linux. It fits the versions that read for that: a
-// simulated socket has no MSG_PEEK.
+// poolCheckPatch returns a patch that makes a client check an idle connection before reusing it, as on Linux. It
+// applies to versions that check with a read, because simulated sockets do not support MSG_PEEK.
 func poolCheckPatch(module, file string) modulePatch {
 	reads := function("connCheck").definition("n").call("syscall.Read").require()
 	return modulePatch{path: module, ported: []string{path.Dir(file)}, changes: because("the connection check works", file, reads)}

@@ -17,20 +17,20 @@ import (
 	"strings"
 )
 
-// Most programs that fail to compile for WebAssembly only lack names that a package has on Linux. Those
-// names are in its source, for Linux, so nobody has to list them: a file with all that are missing is made
-// of it. Constants and types are as they are there. A function fails, and tells the world its name.
+// Most programs that fail to compile for WebAssembly only lack declarations that some package has on Linux. Instead
+// of listing those by hand, the build generates a file with the missing declarations from the package's Linux source.
+// Constants and types are copied. Functions fail, and report their name to the simulator.
 
-// source is a package on one system, and where it declares each of its names.
+// source is a parsed package for one platform, with its declarations indexed by name.
 type source struct {
 	files *token.FileSet
 	all   []*ast.File
 	names map[string]ast.Node
 }
 
-// linuxStubs makes that file for the package in a directory, where some files are others, or new. What
-// package syscall has, too, is taken from there; nil for that package itself. The source is all that there
-// is then.
+// linuxStubs generates that file for the package in dir. others holds files that replace or add to those in dir.
+// Declarations that package syscall also has refer to syscalls, which is nil for package syscall itself. The returned
+// source includes the generated file.
 func linuxStubs(dir string, others map[string][]byte, syscalls *source) ([]byte, *source, error) {
 	here, err := parsePackage(dir, others, "wasip1", "wasm")
 	if err != nil {
@@ -66,7 +66,7 @@ func linuxStubs(dir string, others map[string][]byte, syscalls *source) ([]byte,
 	return made, here, err
 }
 
-// parsePackage reads the package in a directory as it is on a system.
+// parsePackage parses the package in dir for the given platform.
 func parsePackage(dir string, others map[string][]byte, system, arch string) (*source, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -100,7 +100,7 @@ func parsePackage(dir string, others map[string][]byte, system, arch string) (*s
 	return s, nil
 }
 
-// parse adds a file.
+// parse adds a file to the package.
 func (s *source) parse(name string, text []byte) error {
 	f, err := parser.ParseFile(s.files, name, text, parser.SkipObjectResolution)
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 	"strings"
 )
 
-// listedPackage is a package, as go list -json prints it.
+// listedPackage is a package as printed by go list -json.
 type listedPackage struct {
 	ImportPath, Name, Dir string
 	Standard              bool
@@ -24,20 +24,20 @@ type listedPackage struct {
 	Error                 *struct{ Err string }
 }
 
-// missing tells whether the go command has not found a package.
+// missing reports whether the go command could not find the package.
 func missing(p listedPackage) bool { return p.Error != nil && p.Dir == "" }
 
-// module is one of the build, as go list -json prints it.
+// module is a module as printed by go list -json.
 type module struct {
 	Path, Version, Dir, GoMod, GoVersion string
 	Main                                 bool
 	Replace                              *module
 }
 
-// forked tells whether go.mod replaces the module by a folder, or by another module.
+// forked reports whether go.mod replaces the module with a directory or with another module.
 func (m *module) forked() bool { return m.Replace != nil && m.Replace.Path != m.Path }
 
-// list returns the packages of the program. It leaves errors to go build, but for those that have a title of their own.
+// list returns the program's packages. Except for environment errors, it leaves errors for go build to report.
 func (g *goroot) list(ctx context.Context, cache string, ported map[string][]string, arguments []string) ([]listedPackage, error) {
 	_, arguments = cutFlag("o", arguments)
 	flags := []string{"-e", "-deps", "-json=ImportPath,Name,Dir,Standard,GoFiles,Imports,Module,Error"}
@@ -69,7 +69,7 @@ func (g *goroot) list(ctx context.Context, cache string, ported map[string][]str
 	return packages, environmentError(goOutput.String())
 }
 
-// recordModules notes the modules of packages. It tells whether a new one may need a copy.
+// recordModules records the modules of packages. It reports whether a newly seen module may need a patched copy.
 func (g *goroot) recordModules(packages []listedPackage, ported map[string][]string) (more bool) {
 	for i := range packages {
 		p := &packages[i]
@@ -77,15 +77,15 @@ func (g *goroot) recordModules(packages []listedPackage, ported map[string][]str
 		if m == nil || p.Dir == "" || g.used[m.Path] != nil {
 			continue
 		}
-		if m.Dir == "" { // it is vendored
-			path, _, _ := strings.Cut(p.ImportPath, " ") // the test that it is compiled for follows
+		if m.Dir == "" { // vendored
+			path, _, _ := strings.Cut(p.ImportPath, " ") // drop the " [pkg.test]" suffix
 			vendor, found := strings.CutSuffix(p.Dir, filepath.FromSlash("/"+path))
 			if !found {
 				continue
 			}
 			g.vendor, m.Dir = vendor, filepath.Join(vendor, filepath.FromSlash(m.Path))
 		} else if _, vendored := within(g.vendor, m.Dir); vendored {
-			m.Replace = nil // it is that of unvendor
+			m.Replace = nil // the replacement comes from unvendor
 		}
 		g.used[m.Path] = m
 		more = more || !m.Main && len(g.patchesFor(m.Path, ported)) > 0
@@ -93,8 +93,9 @@ func (g *goroot) recordModules(packages []listedPackage, ported map[string][]str
 	return more
 }
 
-// sizeTags are build tags that leave out code without changing what a program does. The MessagePack library of Gin has 100,000
-// generated lines that only make it faster. Code that is generated for that library calls them, so Gin has to be its only importer.
+// sizeTags returns build tags that omit code without changing the program's behavior. Gin's MessagePack library has
+// 100,000 generated lines that only make it faster. Code generated for that library calls into them, so the tags
+// apply only if Gin is its sole importer.
 func sizeTags(packages []listedPackage) (tags []string) {
 	for i := range packages {
 		if p := &packages[i]; slices.Contains(p.Imports, "github.com/ugorji/go/codec") {
@@ -107,7 +108,7 @@ func sizeTags(packages []listedPackage) (tags []string) {
 	return tags
 }
 
-// locateDir says which module a directory belongs to, and where it is there. It is "" for a module that is built.
+// locateDir returns the module that contains dir, and the path of dir within it. Both are empty for a main module.
 func (g *goroot) locateDir(dir string) (module, folder string) {
 	dir = absolute(g.dir, dir)
 	roots := map[string]string{}
@@ -135,5 +136,5 @@ func (g *goroot) locateDir(dir string) (module, folder string) {
 	return cmp.Or(g.renamed[module], module), cmp.Or(folder, ".")
 }
 
-// escapedUpper is a capital letter in the module cache.
+// escapedUpper matches an uppercase letter as escaped in the module cache.
 var escapedUpper = regexp.MustCompile("![a-z]")

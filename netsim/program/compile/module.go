@@ -23,13 +23,14 @@ import (
 //go:embed modules
 var modules embed.FS
 
-// addedPackage is a folder that no module has.
+// addedPackage is the name of a new directory that a patch may add to a module.
 const addedPackage = "world"
 
-// errPatchMismatch is for a help that is for other versions of its module.
+// errPatchMismatch means that a patch does not apply to this version of its module.
 var errPatchMismatch = errors.New("this version is built otherwise")
 
-// patchesFor are those for a module, of which the first that fits is the one. The last one only ports packages and adds files of the user.
+// patchesFor returns the candidate patches for a module; the first that applies is used. The last one, if needed,
+// only ports packages and adds the user's files.
 func (g *goroot) patchesFor(path string, ported map[string][]string) (all []modulePatch) {
 	for i := range modulePatches {
 		if modulePatches[i].path == path {
@@ -46,7 +47,8 @@ func (g *goroot) patchesFor(path string, ported map[string][]string) (all []modu
 	return all
 }
 
-// copyModules makes the copies of modules that the program needs, below cache. It returns the versions that go.mod has to require.
+// copyModules creates in cache the patched copies of modules that the program needs. It returns the versions that
+// go.mod must require.
 func (g *goroot) copyModules(ctx context.Context, cache string, ported map[string][]string) (required map[string]string, err error) {
 	g.copies, required = map[string]string{}, map[string]string{}
 	if m := g.used[sqlite3Path]; m != nil && !m.Main {
@@ -74,7 +76,7 @@ func (g *goroot) copyModules(ctx context.Context, cache string, ported map[strin
 			if err != nil {
 				return nil, fmt.Errorf("compile: %s, which needs more files for WebAssembly: %w", path, err)
 			}
-			if g.copies[dir] = path; from.mod != nil && path == sysPath { // the build cache knows a package by the version of its module
+			if g.copies[dir] = path; from.mod != nil && path == sysPath { // the build cache keys a package by its module's version
 				required[path] = from.Version
 			}
 			break
@@ -83,7 +85,7 @@ func (g *goroot) copyModules(ctx context.Context, cache string, ported map[strin
 	return required, nil
 }
 
-// content is what the copy of a module in a folder has beside the files that are there, or in their place.
+// content returns the files that the patch adds to or replaces in the module in the directory from.
 func (h *modulePatch) content(from string) (added map[string][]byte, err error) {
 	if _, err := os.Stat(filepath.Join(from, h.requires)); err != nil {
 		return nil, errPatchMismatch
@@ -133,7 +135,7 @@ func changeModule(files map[string][]byte, dir string, changes []change) (err er
 	return nil
 }
 
-// copy makes the copy of a module below dir, unless it is there.
+// copy creates the patched copy of a module in dir, unless it exists.
 func (h *modulePatch) copy(dir string, g *goroot, m *origin) (string, error) {
 	added, err := h.content(m.Dir)
 	if err != nil {
@@ -148,7 +150,7 @@ func (h *modulePatch) copy(dir string, g *goroot, m *origin) (string, error) {
 	}
 	hash := fnv.New64a()
 	if _, cached := within(g.modCache, m.Dir); !cached {
-		writeFingerprint(hash, m.Dir) // somebody works on it
+		writeFingerprint(hash, m.Dir) // a local module may have been edited
 	}
 	for _, files := range []map[string][]byte{added, h.userFiles} {
 		for _, name := range slices.Sorted(maps.Keys(files)) {
@@ -159,7 +161,7 @@ func (h *modulePatch) copy(dir string, g *goroot, m *origin) (string, error) {
 		fmt.Fprint(hash, g.stdOverlay)
 	}
 	fmt.Fprint(hash, m.Dir, string(mod), h.ported, h.noAssembly, portVersion)
-	name := fmt.Sprintf("%s-%s-%x", flattenPath(h.path), m.Version, hash.Sum64()) // go work edit takes no folder with an @
+	name := fmt.Sprintf("%s-%s-%x", flattenPath(h.path), m.Version, hash.Sum64()) // go work edit rejects directories with an @
 	return makeOnce(filepath.Join(dir, name), func(to string) error {
 		others, err := g.nested(m.module)
 		if err != nil {
@@ -179,7 +181,8 @@ func (h *modulePatch) copy(dir string, g *goroot, m *origin) (string, error) {
 
 var moduleLine = regexp.MustCompile(`(?m)^module[ \t]+[^\s(]+`)
 
-// modOf is the go.mod for the copy of a module. A vendored module requires nothing, and an old one may have no go.mod.
+// modOf returns the go.mod for the copy of a module. It is minimal for a vendored module, and for an old one that has
+// no go.mod.
 func (g *goroot) modOf(m *module) []byte {
 	text, err := os.ReadFile(m.GoMod)
 	if _, vendored := within(g.vendor, m.Dir); vendored || err != nil {
@@ -188,7 +191,7 @@ func (g *goroot) modOf(m *module) []byte {
 	return moduleLine.ReplaceAllLiteral(text, []byte("module "+m.Path))
 }
 
-// write writes the files of a module, with the help, into a new folder. It leaves out the folders that are named.
+// write writes the patched module to a new directory, omitting the subdirectories in without.
 func (h *modulePatch) write(to string, g *goroot, from string, added map[string][]byte, without ...string) error {
 	if err := copyDir(to, from, without); err != nil {
 		return err
@@ -217,14 +220,14 @@ func (h *modulePatch) write(to string, g *goroot, from string, added map[string]
 		}
 	}
 	for _, name := range h.ported {
-		if err := port(filepath.Join(to, name)); err != nil && !errors.Is(err, fs.ErrNotExist) { // versions differ
+		if err := port(filepath.Join(to, name)); err != nil && !errors.Is(err, fs.ErrNotExist) { // not every version has the package
 			return err
 		}
 	}
 	return portEmpty(to)
 }
 
-// makeOnce has a function fill a folder that is named after its contents, unless it is there.
+// makeOnce creates a content-addressed directory by calling fill, unless it exists.
 func makeOnce(dir string, fill func(dir string) error) (string, error) {
 	if _, err := os.Stat(dir); err == nil {
 		return dir, nil
@@ -238,17 +241,19 @@ func makeOnce(dir string, fill func(dir string) error) (string, error) {
 	if err := fill(whole); err != nil {
 		return "", err
 	}
-	if err := os.Rename(whole, dir); err != nil && !errors.Is(err, fs.ErrExist) { // another build was faster
+	if err := os.Rename(whole, dir); err != nil && !errors.Is(err, fs.ErrExist) { // a concurrent build created it first
 		return "", err
 	}
 	return dir, nil
 }
 
-// unusedFile are the ends of Go files that no build for a simulated machine takes. They are most of a module that is made of C.
+// unusedFile matches the Go files that no build for the simulator uses. They make up most of a module that was
+// translated from C.
 var unusedFile = regexp.MustCompile(`_(test|(aix|darwin|dragonfly|freebsd|illumos|netbsd|openbsd|plan9|solaris|windows|zos)(_amd64)?|` +
 	`386|arm|arm64|loong64|mips|mipsle|mips64|mips64le|ppc64|ppc64le|riscv64|s390x)\.go$`)
 
-// copyDir copies a module without those files, and without some folders. A link to a file becomes a file.
+// copyDir copies a module, omitting unused files and the directories in without. Symbolic links to files become
+// regular files.
 func copyDir(to, from string, without []string) error {
 	files := os.DirFS(from)
 	return fs.WalkDir(files, ".", func(name string, e fs.DirEntry, err error) error {
@@ -274,7 +279,7 @@ func copyDir(to, from string, without []string) error {
 	})
 }
 
-// writeFingerprint writes what changes when a file of a folder does.
+// writeFingerprint writes the name, size and modification time of each file in dir to w.
 func writeFingerprint(w io.Writer, dir string) {
 	_ = filepath.WalkDir(dir, func(name string, e fs.DirEntry, err error) error {
 		if err != nil {

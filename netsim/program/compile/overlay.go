@@ -14,13 +14,13 @@ import (
 	"strings"
 )
 
-// std holds the files that are added to the standard library. They end in .txt, for
-// they are no part of this module.
+// std holds the files that are added to the standard library. They end in .txt so that they are not compiled as part
+// of this module.
 //
 //go:embed std
 var std embed.FS
 
-// additions are the files of std, by where they go below GOROOT/src.
+// additions maps paths below GOROOT/src to the files of std that are added there.
 var additions = map[string]string{
 	"net/world_wasip1.go":                "std/net.go.txt",
 	"os/world_wasip1.go":                 "std/os.go.txt",
@@ -35,30 +35,30 @@ var additions = map[string]string{
 	"testing/world_wasip1.go":            "std/testing.go.txt",
 }
 
-// goroot is an installed Go: where it is, which version it has, and the go.mod that it finds.
+// goroot is a Go installation, with the module and the state of the current build.
 type goroot struct {
 	Root, Version, Mod string
-	dir                string // where the go command runs
-	modfile            string // what -modfile puts in the place of Mod; "": it is not given
-	work               string // its go.work; "": none
-	modCache           string // where it keeps modules
-	tests              bool   // it builds the tests of a package
-	compiler           string // what runs its tools for -race; "": it is not given
-	stdOverlay         string // the overlay of the standard library; "": it is not written yet
+	dir                string // working directory of the go command
+	modfile            string // value of -modfile, which replaces Mod; may be empty
+	work               string // path of go.work; may be empty
+	modCache           string // the module cache
+	tests              bool   // building a test binary
+	compiler           string // the -toolexec program for -race; empty without -race
+	stdOverlay         string // overlay file of the standard library; empty until written
 	syscalls           *source
 
 	modInfo   gomod
-	vendor    string                       // the folder of vendored modules; "": the build takes none from there
-	used      map[string]*module           // modules that the program has packages of, as go build finds them
-	copies    map[string]string            // modules that the build has copies of, by where those are
-	ported    map[string]string            // files of the module that is built, by those that they replace, where it is built as for Linux; "": none
-	userFiles map[string]map[string][]byte // files that users add, by module
-	renamed   map[string]string            // modules that go.mod replaces by others, by those
+	vendor    string                       // the vendor directory; empty if the build does not use one
+	used      map[string]*module           // modules that provide the program's packages
+	copies    map[string]string            // directory of a patched copy → module path
+	ported    map[string]string            // overlay for ported packages of the main module; an empty value deletes the file
+	userFiles map[string]map[string][]byte // files that the user adds, by module
+	renamed   map[string]string            // replacement module path → original path
 
 	unreachable map[moduleVersion]error // modules that could not be downloaded
 }
 
-// absolute is a path as the go command understands it.
+// absolute resolves name relative to dir, as the go command does.
 func absolute(dir, name string) string {
 	if filepath.IsAbs(name) {
 		return filepath.Clean(name)
@@ -66,25 +66,26 @@ func absolute(dir, name string) string {
 	return filepath.Join(dir, name)
 }
 
-// within is the path of a file below a directory, with slashes; false: it is elsewhere.
+// within returns the slash-separated path of name relative to dir, and whether name is inside dir.
 func within(dir, name string) (string, bool) {
 	below, err := filepath.Rel(dir, name)
 	return filepath.ToSlash(below), dir != "" && err == nil && filepath.IsLocal(below)
 }
 
-// source is the path of a file or folder of the standard library.
+// source returns the path of a file or directory in the standard library.
 func (g *goroot) source(below string) string {
 	return filepath.Join(g.Root, "src", filepath.FromSlash(below))
 }
 
-// linkOutOfModCache gives a Go that was downloaded as a module another name, in dir: no file of a module can be replaced.
+// linkOutOfModCache makes g.Root a symbolic link in dir if the toolchain was downloaded as a module, because files in
+// the module cache cannot be overlaid.
 func (g *goroot) linkOutOfModCache(dir string) error {
 	if _, downloaded := within(g.modCache, g.Root); !downloaded {
 		return nil
 	}
 	link := filepath.Join(dir, "goroot-"+g.Version)
 	if to, err := os.Readlink(link); err != nil || to != g.Root {
-		fresh := fmt.Sprintf("%s-%x", link, rand.Uint64()) // another build may do the same now
+		fresh := fmt.Sprintf("%s-%x", link, rand.Uint64()) // unique, since builds may run concurrently
 		err := errors.Join(os.MkdirAll(dir, 0o755), os.Symlink(g.Root, fresh), os.Rename(fresh, link))
 		if err != nil {
 			return fmt.Errorf("compile: %s was downloaded as a module, whose files cannot be replaced, and cannot have another name; install it: %w", g.Version, err)
@@ -94,7 +95,7 @@ func (g *goroot) linkOutOfModCache(dir string) error {
 	return nil
 }
 
-// overlay is the changed standard library of a Go: the contents of files by their path.
+// overlay returns the changed and added files of the standard library, by path.
 func (g *goroot) overlay() (map[string][]byte, error) {
 	files := map[string][]byte{}
 	if err := g.change(files, changes); err != nil {
@@ -120,7 +121,7 @@ func (g *goroot) overlay() (map[string][]byte, error) {
 	return files, nil
 }
 
-// change adds changed files of the standard library to others, or changes those.
+// change applies changes to files, first reading from the standard library any file that is not yet in the map.
 func (g *goroot) change(files map[string][]byte, changes []change) error {
 	for _, c := range changes {
 		name := g.source(c.file)
@@ -140,9 +141,8 @@ func (g *goroot) change(files map[string][]byte, changes []change) error {
 	return nil
 }
 
-// write writes the overlay into a directory of its own below dir, and returns the
-// file that go build -overlay reads. The directory is named after the contents, so the
-// build cache knows an overlay again.
+// write writes the overlay to a subdirectory of dir, and returns the file to pass to go build -overlay. The
+// subdirectory is named after its contents, so the build cache recognizes an unchanged overlay.
 func (g *goroot) write(dir string) (string, error) {
 	files, err := g.overlay()
 	if err != nil {
@@ -180,7 +180,7 @@ func (g *goroot) write(dir string) (string, error) {
 	return list, writeAtomic(list, text)
 }
 
-// mergeOverlays makes one overlay of several, which must not replace the same file.
+// mergeOverlays merges overlay files into one. No two of them may replace the same file.
 func mergeOverlays(dir string, lists []string) (string, error) {
 	if len(lists) == 1 {
 		return lists[0], nil
@@ -192,7 +192,7 @@ func mergeOverlays(dir string, lists []string) (string, error) {
 	return writeOverlay(dir, "joined", replace)
 }
 
-// writeOverlay writes an overlay, which has a name by its content, and returns its path.
+// writeOverlay writes a content-addressed overlay file and returns its path.
 func writeOverlay(dir, kind string, replace map[string]string) (string, error) {
 	text, err := json.MarshalIndent(map[string]any{"Replace": replace}, "", "\t")
 	if err != nil {
@@ -204,7 +204,8 @@ func writeOverlay(dir, kind string, replace map[string]string) (string, error) {
 	return list, writeOnce(list, text)
 }
 
-// replacements are the files of overlays, by those that they replace. Relative paths begin at dir.
+// replacements reads overlay files and returns a map from each replaced path to its replacement. Relative paths are
+// resolved against dir.
 func replacements(dir string, lists []string) (map[string]string, error) {
 	replace := map[string]string{}
 	for _, list := range lists {
@@ -229,10 +230,10 @@ func replacements(dir string, lists []string) (map[string]string, error) {
 	return replace, nil
 }
 
-// flattenPath makes one name of a path: net/fd.go is net-fd.go.
+// flattenPath turns a path into a file name: net/fd.go becomes net-fd.go.
 func flattenPath(path string) string { return strings.ReplaceAll(filepath.ToSlash(path), "/", "-") }
 
-// writeOnce writes a file that is named after its contents.
+// writeOnce writes a content-addressed file unless it exists.
 func writeOnce(name string, data []byte) error {
 	if _, err := os.Stat(name); err == nil {
 		return nil
@@ -240,7 +241,7 @@ func writeOnce(name string, data []byte) error {
 	return writeAtomic(name, data)
 }
 
-// writeAtomic writes a file at once, for another build may read it now.
+// writeAtomic writes a file atomically, because a concurrent build may be reading it.
 func writeAtomic(name string, data []byte) error {
 	f, err := os.CreateTemp(filepath.Dir(name), "new-*")
 	if err != nil {

@@ -21,27 +21,28 @@ import (
 	"strings"
 )
 
-// A build takes some modules in versions that go.mod does not name. Those must not change the rest of the program: a module that
-// asks for a newer Go would raise the go line of the build, and with it the meaning of loop variables and the defaults of GODEBUG.
-// So the go.mod of such a copy asks for nothing new, and each of its files names its own language version.
+// The build uses pinned versions of some modules instead of those in go.mod. This must not affect the rest of the
+// program: a module that requires a newer Go would raise the build's go line, which changes the semantics of loop
+// variables and the GODEBUG defaults. So the go.mod of such a copy requires nothing new, and each of its files
+// declares its own language version.
 
 const (
 	sysPath     = "golang.org/x/sys"
 	sysVersion  = "v0.49.0"
 	sqlite3Path = "github.com/mattn/go-sqlite3"
 
-	// bundlePath is a module that exists only in a build. It has the bundled modules as folders.
+	// bundlePath is a module that exists only during a build. It contains the bundled modules as directories.
 	bundlePath = "netsim.invalid/bundled"
 
-	// safeLanguage is the last language version that a module can have without raising that of its importers.
+	// safeLanguage is the newest language version that a module can declare without raising that of its importers.
 	safeLanguage = "1.20"
 
 	// addedLanguage is the language version of the files in modules/.
 	addedLanguage = "1.26"
 )
 
-// bundled is SQLite without cgo and all that it imports, for the stand-in of github.com/mattn/go-sqlite3. These modules get other
-// import paths, so the program keeps its own versions of them, and all programs share one compiled SQLite.
+// bundled lists SQLite without cgo and its dependencies, which replace github.com/mattn/go-sqlite3. These modules get
+// new import paths, so the program keeps its own versions of them, and all programs share one compiled SQLite.
 var bundled = []moduleVersion{
 	{"modernc.org/sqlite", "v1.64.0"},
 	{"modernc.org/libc", "v1.80.1"},
@@ -60,15 +61,15 @@ var bundledChanges = map[string][]change{
 		function("init").call("sql.Register").argument(0).replace(`"`+bundlePath+`"`)),
 }
 
-// origin is the module that a copy is made of.
+// origin is the module that a copy is made from.
 type origin struct {
 	*module
-	mod []byte // the go.mod of the copy, if it is the pinned version; else nil
+	mod []byte // go.mod of the copy if this is the pinned version, otherwise nil
 }
 
 var languageLine = regexp.MustCompile(`(?m)^(go|toolchain)[ \t]+(\S+).*$`)
 
-// pin returns the pinned version of a module in the place of an older one. A fork stays, and so does a module whose pinned version
+// pin returns the pinned version of a module if m is older. It keeps m if m is a fork, or if the pinned version
 // cannot be downloaded.
 func (g *goroot) pin(ctx context.Context, h *modulePatch, m *module) (*origin, error) {
 	if h.pinned == "" || m.forked() || newer(cmp.Or(m.Replace, m).Version, h.pinned) {
@@ -78,21 +79,23 @@ func (g *goroot) pin(ctx context.Context, h *modulePatch, m *module) (*origin, e
 	if err != nil && m.Dir != "" {
 		return &origin{module: m}, nil
 	}
-	mod := bytes.TrimSpace(languageLine.ReplaceAll(g.modOf(m), nil)) // what it requires counts for the versions of other modules
+	mod := bytes.TrimSpace(languageLine.ReplaceAll(g.modOf(m), nil)) // keep its requirements, which affect the versions of other modules
 	return &origin{module: pinned, mod: append(mod, "\n\ngo "+safeLanguage+"\n"...)}, err
 }
 
-// newer compares two versions of a module. One that ends in +incompatible is from before the module had a go.mod.
+// newer reports whether version a is newer than b. A version that ends in +incompatible predates the module's go.mod
+// and counts as older.
 func newer(a, b string) bool {
 	numbers := func(v string) []int {
 		n := make([]int, 3)
-		_, _ = fmt.Sscanf(v, "v%d.%d.%d", &n[0], &n[1], &n[2]) // no version is the oldest
+		_, _ = fmt.Sscanf(v, "v%d.%d.%d", &n[0], &n[1], &n[2]) // an empty version is the oldest
 		return n
 	}
 	return !strings.HasSuffix(a, "+incompatible") && slices.Compare(numbers(a), numbers(b)) > 0
 }
 
-// download has the go command put a module into its cache, unless it is there. Its path has no capital letter.
+// download downloads a module to the module cache unless it is there. The module path must not contain uppercase
+// letters.
 func (g *goroot) download(ctx context.Context, v moduleVersion) (*module, error) {
 	m := &module{Path: v.Path, Version: v.Version, Dir: filepath.Join(g.modCache, filepath.FromSlash(v.Path)+"@"+v.Version)}
 	_, missing := os.Stat(m.Dir)
@@ -102,7 +105,7 @@ func (g *goroot) download(ctx context.Context, v moduleVersion) (*module, error)
 			return nil, err
 		}
 		cmd := g.tool(ctx, "mod", "download", v.Path+"@"+v.Version)
-		cmd.Dir, cmd.Env = os.TempDir(), append(cmd.Env, "GOWORK=off", "GOFLAGS=-mod=mod") // in a module it would write go.sum
+		cmd.Dir, cmd.Env = os.TempDir(), append(cmd.Env, "GOWORK=off", "GOFLAGS=-mod=mod") // inside a module it would modify go.sum
 		if _, err := output(cmd); err != nil {
 			g.unreachable[v] = err
 			return nil, err
@@ -115,14 +118,14 @@ func (g *goroot) download(ctx context.Context, v moduleVersion) (*module, error)
 	return m, nil
 }
 
-// bundle makes the module of bundlePath below cache, unless it is there.
+// bundle creates the module bundlePath in cache, unless it exists.
 func (g *goroot) bundle(ctx context.Context, cache string) (string, error) {
 	parts := []any{bundled, bundledChanges, portVersion}
 	for _, v := range bundled {
 		for _, h := range g.patchesFor(v.Path, nil) {
 			parts = append(parts, h.changes, h.ported, h.noAssembly)
 			for _, name := range slices.Sorted(maps.Keys(h.files)) {
-				text, _ := modules.ReadFile(h.files[name]) // content fails without it
+				text, _ := modules.ReadFile(h.files[name]) // modulePatch.content reports a missing file
 				parts = append(parts, name, string(text))
 			}
 		}
@@ -141,11 +144,11 @@ func (g *goroot) bundle(ctx context.Context, cache string) (string, error) {
 	})
 }
 
-// writeBundled writes a module as a folder of the bundle.
+// writeBundled writes a module as a directory of the bundle.
 func (g *goroot) writeBundled(to string, m *module) error {
 	h, added := modulePatch{path: m.Path}, map[string][]byte{}
 	for _, help := range g.patchesFor(m.Path, nil) {
-		help.userFiles = nil // those are for the version of the program
+		help.userFiles = nil // the user's files are for the program's own version
 		if content, err := help.content(m.Dir); err == nil {
 			h, added = help, content
 			break
@@ -160,7 +163,7 @@ func (g *goroot) writeBundled(to string, m *module) error {
 	return rewrite(to, func(text []byte) []byte { return withLanguageVersion(importBundled(text), m.GoVersion) })
 }
 
-// importBundled has a Go file import the bundled modules from the bundle.
+// importBundled rewrites a Go file's imports of bundled modules to point into the bundle.
 func importBundled(text []byte) []byte {
 	set := token.NewFileSet()
 	file, err := parser.ParseFile(set, "", text, parser.ImportsOnly)
@@ -177,7 +180,8 @@ func importBundled(text []byte) []byte {
 	return text
 }
 
-// withLanguageVersion has a Go file be compiled in a language version, whatever the go.mod of its module says. It is at least 1.21.
+// withLanguageVersion adds a build constraint that sets a Go file's language version regardless of its go.mod. The
+// minimum is 1.21.
 func withLanguageVersion(text []byte, language string) []byte {
 	tag := version.Lang("go" + language)
 	if version.Compare(tag, "go1.21") < 0 {
@@ -193,7 +197,7 @@ func withLanguageVersion(text []byte, language string) []byte {
 		if more, err := constraint.Parse(words); err == nil && constraint.IsGoBuild(words) {
 			both := &constraint.AndExpr{X: more, Y: &constraint.TagExpr{Tag: tag}}
 			return slices.Concat(text[:at], []byte("//go:build "+both.String()+"\n"), text[at+len(line):])
-		} else if err == nil { // a +build line does not count beside a go:build line
+		} else if err == nil { // a +build line would be ignored next to a go:build line
 			all = &constraint.AndExpr{X: more, Y: all}
 		}
 		at += len(line)
@@ -201,7 +205,7 @@ func withLanguageVersion(text []byte, language string) []byte {
 	return slices.Concat([]byte("//go:build "+all.String()+"\n\n"), text)
 }
 
-// rewrite changes each Go file below a folder.
+// rewrite applies change to each Go file below dir.
 func rewrite(dir string, change func([]byte) []byte) error {
 	return filepath.WalkDir(dir, func(name string, e fs.DirEntry, err error) error {
 		if err != nil || e.IsDir() || filepath.Ext(name) != ".go" {

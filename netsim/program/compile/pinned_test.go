@@ -17,7 +17,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
-// oldModule writes a module of Go 1.13 with its go.sum. It returns its folder and its files.
+// oldModule writes a Go 1.13 module with its go.sum, and returns its directory and files.
 func oldModule(t *testing.T, source string, required ...string) (string, map[string]string) {
 	t.Helper()
 	if testing.Short() {
@@ -38,7 +38,7 @@ func oldModule(t *testing.T, source string, required ...string) (string, map[str
 	return dir, files
 }
 
-// printed are the lines of a program in a simulation.
+// printed runs a program in the simulator and returns its output.
 func printed(t *testing.T, wasm []byte, env ...string) string {
 	t.Helper()
 	p, err := program.New(wasm)
@@ -51,7 +51,8 @@ func printed(t *testing.T, wasm []byte, env ...string) string {
 	return strings.Join(slices.Compact(lines), "\n") // a sweep may repeat a run
 }
 
-// TestOldModules: a program of 2019 builds, keeps the loop variables of its go line, and has cheap hashes only on request.
+// TestOldModules checks that a program from 2019 builds, keeps the loop variable semantics of its go line, and uses
+// cheap hashes only on request.
 func TestOldModules(t *testing.T) {
 	dir, files := oldModule(t, `package main
 
@@ -93,7 +94,8 @@ func main() {
 	wantUnchanged(t, dir, files)
 }
 
-// TestOldSQLite: drivers without a go.mod build, and the program keeps the defaults of its go line.
+// TestOldSQLite checks that driver versions without a go.mod build, and that the program keeps the GODEBUG defaults
+// of its go line.
 func TestOldSQLite(t *testing.T) {
 	const source = "package main\n\nimport \"github.com/mattn/go-sqlite3\"\n\nfunc main() { println(sqlite3.ErrConstraint.Error()) }\n"
 	for _, version := range []string{"v1.10.0", "v2.0.3+incompatible"} {
@@ -126,7 +128,7 @@ func TestNewer(t *testing.T) {
 	}
 }
 
-// TestPoolCheck: the MySQL driver has its check of idle connections.
+// TestPoolCheck checks that the MySQL driver is built with its check of idle connections.
 func TestPoolCheck(t *testing.T) {
 	const source = `package main
 

@@ -18,16 +18,16 @@ import (
 	"strings"
 )
 
-// A simulated machine has one thread, and nothing interrupts a goroutine from outside. So each function of the
-// module that is built calls the runtime before each statement, and the simulation can hold it back there. Those of
-// other modules do, too, if the build is asked for them.
+// A simulated process has one thread and no asynchronous preemption. So the build inserts a runtime call before each
+// statement of the main module, at which the simulator can delay the goroutine. Other modules get these interruption
+// points on request.
 const (
-	pointImport = "; import netsimWorld \"runtime\"" // lines keep their numbers
+	pointImport = "; import netsimWorld \"runtime\"" // adds no line
 	point       = "netsimWorld.WorldPoint(); "
 )
 
-// points writes an overlay below dir with the points of all files of the module that is built and of the others that are named, but
-// for those files that the arguments replace.
+// points writes an overlay to dir that adds interruption points to the main module and to the modules in others. It
+// skips files that an overlay in arguments replaces.
 func (g *goroot) points(dir string, packages []listedPackage, others, arguments []string) (string, error) {
 	overlays, _ := cutFlag("overlay", arguments)
 	given, err := replacements(g.dir, overlays)
@@ -51,14 +51,14 @@ func (g *goroot) points(dir string, packages []listedPackage, others, arguments 
 				continue
 			}
 			source, err := os.ReadFile(cmp.Or(g.ported[name], name))
-			if g.tests && errors.Is(err, fs.ErrNotExist) { // it calls the tests: go test makes it
+			if g.tests && errors.Is(err, fs.ErrNotExist) { // the test main, which go test generates
 				continue
 			}
 			if err != nil {
 				return "", err
 			}
 			changed := insertPoints(source)
-			if changed == nil || other && g.add(name, changed) { // Go replaces no file in its module cache
+			if changed == nil || other && g.add(name, changed) { // files in the module cache cannot be overlaid
 				continue
 			}
 			replace[name] = filepath.Join(dir, "points-"+digest(name, string(changed))+".go")
@@ -75,7 +75,8 @@ func (g *goroot) points(dir string, packages []listedPackage, others, arguments 
 	return writeOverlay(dir, "points", replace)
 }
 
-// insertPoints is a file with its points; nil if it gets none, has them already, or is no Go.
+// insertPoints returns source with interruption points. It returns nil if the file needs none, already has them, or
+// does not parse.
 func insertPoints(source []byte) []byte {
 	set := token.NewFileSet()
 	file, err := parser.ParseFile(set, "", source, parser.SkipObjectResolution|parser.ParseComments)
@@ -104,7 +105,7 @@ func insertPoints(source []byte) []byte {
 		}
 		for _, s := range list {
 			switch s.(type) {
-			case *ast.CaseClause, *ast.CommClause: // no statements, but where some are
+			case *ast.CaseClause, *ast.CommClause: // a point may go inside a clause, not before it
 			default:
 				at(s.Pos())
 			}
@@ -124,8 +125,8 @@ func insertPoints(source []byte) []byte {
 	return append(changed, source[begin:]...)
 }
 
-// isTrivial tells whether a function only returns something and calls nobody. To hold it back is to hold back its caller,
-// and without a point it can become a part of that one.
+// isTrivial reports whether a function body is a single return statement without calls. Delaying such a function is
+// equivalent to delaying its caller, and without a point it can be inlined.
 func isTrivial(body *ast.BlockStmt) bool {
 	if body == nil || len(body.List) != 1 {
 		return false
@@ -140,7 +141,7 @@ func isTrivial(body *ast.BlockStmt) bool {
 	return returns && !calls
 }
 
-// isNosplit tells whether a function must not be interrupted.
+// isNosplit reports whether f is marked go:nosplit, and so must not be interrupted.
 func isNosplit(f *ast.FuncDecl) bool {
 	return f.Doc != nil && slices.ContainsFunc(f.Doc.List, func(c *ast.Comment) bool { return strings.HasPrefix(c.Text, "//go:nosplit") })
 }

@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// TestPoints: P stands for a point. No line moves.
+// TestPoints checks where points are inserted, and that no line moves. P marks a point.
 func TestPoints(t *testing.T) {
 	const source = `package x // that is its name
 
@@ -54,7 +54,7 @@ func bound() { return }
 	}
 }
 
-// TestPointsOfOthers: a module that is named gets points, too.
+// TestPointsOfOthers checks that a module named with -interrupt also gets points.
 func TestPointsOfOthers(t *testing.T) {
 	dir := writeFiles(t, map[string]string{
 		"go.mod": "module a\n\ngo 1.26\n\nrequire example.com/b v0.0.0\n\nreplace example.com/b => ./b\n", "main.go": "package main\n\nimport \"example.com/b\"\n\nfunc main() { b.B() }\n",

@@ -13,15 +13,15 @@ import (
 	"strings"
 )
 
-// portVersion is another one when a copy of a module is made in another way: copies are kept.
+// portVersion is part of the cache key of module copies. Increment it when the way they are made changes.
 const portVersion = 3
 
-// buildLine is a line that says for which builds a file is, and system what it calls those that differ here.
+// buildLine matches a build constraint. platformTag matches the tags in it that porting swaps.
 var buildLine = regexp.MustCompile(`(?m)^//(go:build| ?\+build) .*$`)
 
 var platformTag = regexp.MustCompile(`\b(linux|unix|amd64|wasip1|wasm)\b`)
 
-// port has a package consist of the files that it has on Linux.
+// port rewrites the package in dir to consist of its Linux files.
 func port(dir string) error {
 	files, err := asOnLinux(dir, false)
 	if err != nil {
@@ -37,9 +37,9 @@ func port(dir string) error {
 	return err
 }
 
-// asOnLinux returns what has to change in a folder, so that its package consists of the files that it has on Linux: contents by
-// name, nil for files that go. Those for amd64 are among them, for types are as large there, unless some of them are in assembly.
-// Tags that users give choose among them as there.
+// asOnLinux returns the file changes that make the package in dir consist of its Linux files: new contents by name,
+// or nil for files to remove. It includes the amd64 files, because types have the same sizes there, unless some of
+// them are assembly. The user's build tags select among the files as on Linux.
 func asOnLinux(dir string, tests bool) (map[string][]byte, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -69,7 +69,7 @@ func asOnLinux(dir string, tests bool) (map[string][]byte, error) {
 			text = buildLine.ReplaceAllFunc(text, func(line []byte) []byte {
 				return platformTag.ReplaceAllFunc(line, func(tag []byte) []byte { return []byte(calls[string(tag)]) })
 			})
-			// The end of its name is no system any more.
+			// Rename the file so that its suffix no longer implies a platform.
 			end := ".go"
 			if test {
 				end = "_test.go"
@@ -80,7 +80,8 @@ func asOnLinux(dir string, tests bool) (map[string][]byte, error) {
 	return files, nil
 }
 
-// portMain has a package of the module that is built consist of the files that it has on Linux. It is false if that is how it is.
+// portMain makes a package of the main module consist of its Linux files, through the overlay. It reports whether
+// that changed anything.
 func (g *goroot) portMain(cache, dir string) (bool, error) {
 	files, err := asOnLinux(dir, g.tests)
 	if err != nil {
@@ -102,7 +103,7 @@ func (g *goroot) portMain(cache, dir string) (bool, error) {
 	return more, nil
 }
 
-// removeAssembly removes the assembly of a package, and the Go files that declare its functions.
+// removeAssembly removes a package's assembly files, and the Go files that declare their functions.
 func removeAssembly(dir string) error {
 	assembly, err := filepath.Glob(filepath.Join(dir, "*.s"))
 	if err != nil {
@@ -119,7 +120,7 @@ func removeAssembly(dir string) error {
 	return nil
 }
 
-// builtOn tells of the files in a directory whether a build for a system takes them.
+// builtOn returns a function that reports whether a file in dir is built for the given platform.
 func builtOn(dir, system, arch string) func(name string) bool {
 	on := build.Default
 	on.GOOS, on.GOARCH, on.CgoEnabled = system, arch, false
@@ -129,7 +130,8 @@ func builtOn(dir, system, arch string) func(name string) bool {
 	}
 }
 
-// portEmpty ports each package below a folder that has no file for this system, for nothing can import it as it is.
+// portEmpty ports each package below root that has no files for WebAssembly, since it could not be imported
+// otherwise.
 func portEmpty(root string) error {
 	return fs.WalkDir(os.DirFS(root), ".", func(below string, e fs.DirEntry, err error) error {
 		if err != nil || !e.IsDir() {

@@ -24,7 +24,8 @@ func writeFiles(t *testing.T, files map[string]string) (dir string) {
 	return dir
 }
 
-// TestPort takes the files of Linux, and of amd64 only where there is no assembly. Tags of users go on to choose.
+// TestPort checks that porting selects the Linux files, and the amd64 files only if there is no assembly. The user's
+// tags must still apply.
 func TestPort(t *testing.T) {
 	files := map[string]string{
 		"all.go": "package p\n", "f_linux.go": "package p\n", "f_windows.go": "package p\n", "size_amd64.go": "package p\n",
@@ -54,7 +55,8 @@ func TestPort(t *testing.T) {
 	}
 }
 
-// TestPortOwn: a package of the module that is built has the files of Linux, tests among them, and is not changed for that.
+// TestPortOwn checks that a package of the main module gets its Linux files, including tests, without being modified
+// on disk.
 func TestPortOwn(t *testing.T) {
 	dir := writeFiles(t, map[string]string{"go.mod": "module m\n", "a.go": "package m\n", "a_linux.go": "package m\n", "a_linux_test.go": "package m\n", "b.go": "//go:build !linux\n\npackage m\n"})
 	g := goroot{tests: true, ported: map[string]string{}}
@@ -81,7 +83,7 @@ func TestPortOwn(t *testing.T) {
 	}
 }
 
-// TestMethods: a type of Linux fits the interfaces of its package.
+// TestMethods checks that a generated Linux type implements the interfaces of its package.
 func TestMethods(t *testing.T) {
 	dir := writeFiles(t, map[string]string{"a_linux.go": `package p
 
@@ -97,7 +99,7 @@ func (i *Inet) address() (int, error) { return 4, nil }
 	}
 }
 
-// wasmFiles are those of which a package in a directory consists for a simulated machine.
+// wasmFiles returns the files of the package in dir when built for the simulator.
 func wasmFiles(t *testing.T, dir string, tags ...string) []string {
 	t.Helper()
 	here := build.Default
@@ -109,7 +111,7 @@ func wasmFiles(t *testing.T, dir string, tags ...string) []string {
 	return p.GoFiles
 }
 
-// TestObstacle is told once, in one line.
+// TestObstacle checks that a failed package is reported once, in one line.
 func TestObstacle(t *testing.T) {
 	g := goroot{modCache: "/mod", copies: map[string]string{"/copy": "example.com/copied"}}
 	output := `# example.com/Some/lib/sub
@@ -136,7 +138,7 @@ func TestObstacle(t *testing.T) {
 	}
 }
 
-// TestUnfitHelp: a program builds with a version of a module that the help for it does not know.
+// TestUnfitHelp checks that a program builds with a version of a module to which the patch does not apply.
 func TestUnfitHelp(t *testing.T) {
 	t.Chdir(writeFiles(t, map[string]string{
 		"main.go": "package main\n\nfunc main() {}\n",

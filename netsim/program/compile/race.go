@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// With -race, the compiler of Go has a program call its runtime at each access to memory, as it does natively. The
-// runtime tells the host, which finds the races: netsim/program/races.
+// With -race, the compiler instruments each memory access with a runtime call, as it does natively. The runtime
+// forwards the accesses to the host, where package netsim/program/races detects the races.
 
 // raceChanges are the further edits for -race. They are applied after the files of std have been added.
 var raceChanges = slices.Concat(
@@ -36,7 +36,7 @@ var raceChanges = slices.Concat(
 		function("MmapPtr").ifOn("MAP_ANON").before("runtime.WorldIgnore(at, length)")),
 )
 
-// cutRaceFlag tells whether -race is given, and returns the other arguments.
+// cutRaceFlag reports whether -race is set, and returns the remaining arguments.
 func cutRaceFlag(arguments []string) (race bool, others []string) {
 	for _, a := range arguments {
 		switch name, value, given := strings.Cut(strings.TrimLeft(a, "-"), "="); {
@@ -49,7 +49,8 @@ func cutRaceFlag(arguments []string) (race bool, others []string) {
 	return race, others
 }
 
-// raceFlags are those of the go command, and the other arguments. Flags for the compiler that users give are beside -race.
+// raceFlags returns the go command's flags for a race build, and the remaining arguments. It adds -race to the user's
+// -gcflags.
 func (g *goroot) raceFlags(arguments []string) (flags, others []string) {
 	flags = []string{"-toolexec", "'" + g.compiler + "'", "-gcflags=all=-race"}
 	given, others := cutFlag("gcflags", arguments)
@@ -59,7 +60,8 @@ func (g *goroot) raceFlags(arguments []string) (flags, others []string) {
 	return flags, others
 }
 
-// raceAdditions are files of std, by where they go below GOROOT/src. The first one takes the place of another one.
+// raceAdditions maps paths below GOROOT/src to the files of std that are added there. The first replaces an existing
+// file.
 var raceAdditions = map[string]string{
 	"runtime/race.go":                "std/race.go.txt",
 	"runtime/world_race_report.go":   "std/race-report.go.txt",
@@ -67,10 +69,11 @@ var raceAdditions = map[string]string{
 	"syscall/world_race_syscalls.go": "std/race-syscall.go.txt",
 }
 
-// atomics is the file that has the functions of sync/atomic for one type. The other types have the same.
+// atomics is the template for the functions of sync/atomic. It is written for one type and instantiated for the
+// others.
 const atomics = "std/race-atomic.go.txt"
 
-// overlayRace adds to the overlay what the race detector needs.
+// overlayRace adds the files and edits for the race detector to the overlay.
 func (g *goroot) overlayRace(files map[string][]byte) error {
 	for to, from := range raceAdditions {
 		source, err := std.ReadFile(from)

@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// TestInstalledGoRaces is what a new version of Go fails first.
+// TestInstalledGoRaces checks that the edits for -race apply to the installed Go. It is the first test to fail on an
+// incompatible release.
 func TestInstalledGoRaces(t *testing.T) {
 	installed, err := findGoroot(context.Background(), "")
 	if err != nil {

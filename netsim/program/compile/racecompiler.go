@@ -107,8 +107,8 @@ func readGo(name string) (*ast.File, []byte, error) {
 	return file, text, err
 }
 
-// raceCompiler returns the program by which the go command is to run its tools. It is the compiler of this Go, with these
-// changes. The first time it is built, which takes a while.
+// raceCompiler returns the program to pass to -toolexec: this Go's compiler with the changes above. The first call
+// builds it, which takes a while.
 func (g *goroot) raceCompiler(ctx context.Context, cache string) (string, error) {
 	files := map[string][]byte{}
 	if err := g.change(files, []change{compilerChange}); err != nil {
@@ -123,7 +123,7 @@ func (g *goroot) raceCompiler(ctx context.Context, cache string) (string, error)
 		_, _ = hash.Write(files[name]) // a hash never fails
 	}
 	dir := filepath.Join(cache, fmt.Sprintf("compiler-%s-%s-%x", g.Version, runtime.GOARCH, hash.Sum64()))
-	name := filepath.Join(dir, "compile.exe") // of any system
+	name := filepath.Join(dir, "compile.exe") // the same name on every OS
 	if _, err := os.Stat(name); err == nil {
 		return name, nil
 	}
@@ -141,7 +141,7 @@ func (g *goroot) raceCompiler(ctx context.Context, cache string) (string, error)
 		return "", err
 	}
 	fmt.Fprintf(os.Stderr, "compile: the first program with -race: building a compiler for that from the source of %s, which takes half a minute or so\n", g.Version)
-	fresh := fmt.Sprintf("%s-%x", name, rand.Uint64()) // another build may do the same now
+	fresh := fmt.Sprintf("%s-%x", name, rand.Uint64()) // unique, since builds may run concurrently
 	cmd := exec.CommandContext(ctx, filepath.Join(g.Root, "bin", "go"), "build", "-overlay", overlay, "-o", fresh, "-pgo=off", "-ldflags=-s -w", "cmd/compile")
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "GOOS="+runtime.GOOS, "GOARCH="+runtime.GOARCH, "CGO_ENABLED=0", "GOFLAGS=", "GOWORK=off", "GOTOOLCHAIN=local", "GOROOT="+g.Root)

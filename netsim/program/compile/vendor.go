@@ -11,10 +11,10 @@ import (
 	"strings"
 )
 
-// vendored is a module that vendor/modules.txt names.
+// vendored is a module listed in vendor/modules.txt.
 type vendored struct {
 	module
-	packages bool // the folder has some of its packages
+	packages bool // the vendor directory has some of its packages
 }
 
 // readVendor reads vendor/modules.txt.
@@ -40,8 +40,9 @@ func (g *goroot) readVendor() ([]vendored, error) {
 	return all, nil
 }
 
-// unvendor has each vendored module be replaced by its folder in vendor, where an overlay adds a go.mod. The go command takes
-// no copy of a module beside a vendor folder. In this way it still compiles the vendored files, and downloads nothing.
+// unvendor replaces each vendored module with its directory in vendor, to which an overlay adds a go.mod. In vendor
+// mode the go command would not accept a patched copy of a module. This way it still compiles the vendored files, and
+// downloads nothing.
 func (g *goroot) unvendor(cache string, folders, files, required map[string]string) error {
 	all, err := g.readVendor()
 	if err != nil {
@@ -64,7 +65,7 @@ func (g *goroot) unvendor(cache string, folders, files, required map[string]stri
 	return nil
 }
 
-// nested are the folders of other modules below that of a vendored one.
+// nested returns the directories of other modules inside that of a vendored module.
 func (g *goroot) nested(m *module) (folders []string, err error) {
 	if _, vendored := within(g.vendor, m.Dir); !vendored {
 		return nil, nil
@@ -78,7 +79,7 @@ func (g *goroot) nested(m *module) (folders []string, err error) {
 	return folders, err
 }
 
-// bareMod is a go.mod that requires nothing. The language can be "".
+// bareMod returns a go.mod without requirements. language may be empty.
 func bareMod(path, language string) []byte {
 	if language == "" {
 		return []byte("module " + path + "\n")

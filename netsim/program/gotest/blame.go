@@ -13,21 +13,22 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
-// Late is a goroutine that was held back.
+// Late describes a goroutine that was delayed.
 type Late struct {
 	For      netsim.Time `json:"for_ns"`
 	Function string      `json:"function"`
 	Place    string      `json:"place"`
-	Started  string      `json:"started,omitempty"` // where somebody began it
+	Started  string      `json:"started,omitempty"` // position of its go statement
 }
 
-// Wait is how the test waited before it failed.
+// Wait describes where the test was blocked just before it failed.
 type Wait struct {
-	For   string `json:"for"` // "sleep", "chan receive", in the words of Go
+	For   string `json:"for"` // Go's wait reason: "sleep", "chan receive"
 	Place string `json:"place"`
 }
 
-// blame says who was late in the run that was found, and what the test waited for instead of it.
+// blame replays the failing run to determine which goroutines were delayed, and what the test waited for instead of
+// them.
 func (x *Search) blame() {
 	f := x.found
 	f.Outcome, f.Late = x.play(f.Run, 0), nil
@@ -52,7 +53,7 @@ func (x *Search) blame() {
 	}
 }
 
-// place is one in the source as people know it.
+// place formats a source position for display.
 func (s *Suite) place(p program.Place) string {
 	if p.File == "" {
 		return ""
@@ -60,11 +61,11 @@ func (s *Suite) place(p program.Place) string {
 	return fmt.Sprintf("%s:%d", s.short(p.File), p.Line)
 }
 
-// goroutine is one in the words of Go.
+// goroutine is one entry of a Go stack dump.
 type goroutine struct {
 	number  uint64
 	state   string
-	frames  []program.Place // the innermost first
+	frames  []program.Place // innermost first
 	started program.Place
 }
 
@@ -73,7 +74,7 @@ var (
 	frames = regexp.MustCompile(`(?m)^(created by )?(\S+?)(?:\([^()]*(?:\(.*\))?[^()]*\))?(?: in goroutine \d+)?\n\t(\S+):(\d+)`)
 )
 
-// parseGoroutines reads stacks as Go prints them.
+// parseGoroutines parses a Go stack dump.
 func parseGoroutines(text string) (all []goroutine) {
 	for one := range strings.SplitSeq(text, "\n\n") {
 		is := header.FindStringSubmatch(one)
@@ -95,7 +96,7 @@ func parseGoroutines(text string) (all []goroutine) {
 	return all
 }
 
-// frameIn is where the goroutine is in the code of a module; nil: nowhere.
+// frameIn returns the goroutine's innermost frame in the given module, or nil.
 func (g *goroutine) frameIn(module string) *program.Place {
 	for i := range g.frames {
 		if strings.HasPrefix(g.frames[i].File, module+"/") {
@@ -105,7 +106,7 @@ func (g *goroutine) frameIn(module string) *program.Place {
 	return nil
 }
 
-// runsTest tells whether it runs a test, and not only waits for a part of it.
+// runsTest reports whether the goroutine runs a test and is not just waiting for a subtest.
 func (g *goroutine) runsTest() bool {
 	has := func(name string) bool {
 		return slices.ContainsFunc(g.frames, func(f program.Place) bool { return f.Function == name })
@@ -113,7 +114,7 @@ func (g *goroutine) runsTest() bool {
 	return has("testing.tRunner") && !has("testing.(*T).Run")
 }
 
-// bareName is a function without the path of its package.
+// bareName returns a function name without its package path.
 func bareName(function string) string {
 	name := function[strings.LastIndexByte(function, '/')+1:]
 	_, name, _ = strings.Cut(name, ".")

@@ -8,23 +8,23 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// defaultStart is when runs begin: a moment that nothing depends on. It is a Tuesday.
+// defaultStart is the time at which runs start by default: an unremarkable moment on a Tuesday.
 var defaultStart = time.Date(2026, time.March, 17, 10, 22, 33, 450_000_000, time.UTC)
 
-// edgeDates are others, at which tests of dates fail that pass on most days.
+// edgeDates are start times that break date-dependent tests that pass on most days.
 var edgeDates = []time.Time{
-	defaultStart.Add(540 * time.Millisecond),                              // a second ends soon
-	time.Date(2026, time.March, 17, 23, 59, 59, 990_000_000, time.UTC),    // midnight comes
-	time.Date(2026, time.May, 31, 9, 0, 0, 0, time.UTC),                   // the next month has no such day
-	time.Date(2026, time.October, 25, 0, 30, 0, 0, time.UTC),              // clocks change in Europe
-	time.Date(2026, time.December, 31, 23, 59, 59, 990_000_000, time.UTC), // a new year comes
-	time.Date(2028, time.February, 29, 12, 0, 0, 0, time.UTC),             // a year has one day more
+	defaultStart.Add(540 * time.Millisecond),                              // just before a full second
+	time.Date(2026, time.March, 17, 23, 59, 59, 990_000_000, time.UTC),    // just before midnight
+	time.Date(2026, time.May, 31, 9, 0, 0, 0, time.UTC),                   // the next month has no day 31
+	time.Date(2026, time.October, 25, 0, 30, 0, 0, time.UTC),              // daylight saving time ends in Europe
+	time.Date(2026, time.December, 31, 23, 59, 59, 990_000_000, time.UTC), // just before the new year
+	time.Date(2028, time.February, 29, 12, 0, 0, 0, time.UTC),             // leap day
 }
 
-// SecondEnds tells whether all that is special of the moment at which a run begins is that a second ends soon.
+// SecondEnds reports whether the run's start time is special only in being just before a full second.
 func (run *Run) SecondEnds() bool { return run.Clock.Equal(edgeDates[0]) }
 
-// tryDates runs the test at these moments.
+// tryDates runs the test at each of edgeDates, until it fails.
 func (x *Search) tryDates() {
 	for _, at := range edgeDates {
 		run := Run{Seed: 1, Clock: at}
@@ -35,7 +35,7 @@ func (x *Search) tryDates() {
 	}
 }
 
-// clock sets that of the machine, for the whole run.
+// clock returns the fault that sets the host's clock for the whole run.
 func (run *Run) clock(limit netsim.Time) netsim.Fault {
 	at := run.Clock
 	if at.IsZero() {

@@ -1,21 +1,21 @@
 //go:build !js && !wasip1
 
-// Package gotest runs the tests of a package as they are, each run in a simulated machine, and looks for those that fail
-// when a goroutine is late.
+// Package gotest runs a package's unmodified tests in the simulator, and searches for those that fail when a
+// goroutine is delayed.
 //
-//	suite, err := gotest.Build(ctx, pkg)    // one of gotest.List
-//	result := suite.Search(ctx, "TestX", …) // many runs, each under a seed
+//	suite, err := gotest.Build(ctx, pkg)    // pkg comes from gotest.List
+//	result := suite.Search(ctx, "TestX", …) // many runs, each with a seed
 //
-// A run is decided by a seed, and by the goroutines that are held back: whichever comes to a point, for so long. The same
-// Run has the same Outcome.
+// A run is determined by a seed and a list of delays, each of which holds back the goroutine that reaches a given
+// interruption point. The same Run always has the same Outcome.
 //
 // # Reading order
 //
-//	list.go, suite.go    the packages of a pattern; building one, a run of its tests, and whether two runs fail alike
-//	words.go             parses what a test binary prints: which test failed, and its message
-//	search.go, least.go  finds the goroutine that must not be late, and the line; the shortest delay that is enough
-//	order.go, dates.go   tests that fail after other tests (-shuffle); tests that fail at some date or time of day
-//	blame.go             names, in a run that was found, the late goroutine and the place that did not wait
+//	list.go, suite.go        listing packages; building one, running its tests, and comparing failures
+//	output.go                parses the output of a test binary: which test failed, and its message
+//	search.go, minimize.go   finds the goroutine and line whose delay fails a test; the shortest such delay
+//	order.go, dates.go       tests that fail after other tests (-shuffle); tests that fail at some date or time of day
+//	blame.go                 identifies, in a failing run, the delayed goroutine and the code that did not wait for it
 //
-// It has a build constraint because it runs WebAssembly, and the go command.
+// The package has a build constraint because it runs WebAssembly and the go command.
 package gotest

@@ -41,7 +41,7 @@ func searched(t *testing.T, s *Suite, test string) Result {
 	return x.Result()
 }
 
-// TestSearch: each test comes to its verdict, at its place, and its run fails again.
+// TestSearch checks the verdict and the reported position for each test, and that each failing run is reproducible.
 func TestSearch(t *testing.T) {
 	suite := built(t)
 	names, err := suite.Tests("")
@@ -71,7 +71,7 @@ func TestSearch(t *testing.T) {
 		"TestLeaves":     {Passes, false, [2]netsim.Time{}, nil},
 		"TestSpeaksLate": {Fails, false, [2]netsim.Time{}, []string{"panic: Log in goroutine after TestSpeaksLate has completed: now", "late_test.go:"}},
 	}
-	if o, err := suite.Run("^TestMany$", Run{Seed: 1}); err != nil || o.Verdict != Passes { // goroutines that take turns need no time
+	if o, err := suite.Run("^TestMany$", Run{Seed: 1}); err != nil || o.Verdict != Passes { // switching goroutines takes no simulated time
 		t.Errorf("TestMany: %+v, %v", o, err)
 	}
 	names = slices.DeleteFunc(names, func(name string) bool { return name == "TestMany" })
@@ -106,7 +106,8 @@ func TestSearch(t *testing.T) {
 	}
 }
 
-// TestOrders: a test that fails after another one is found, with that one alone and the order that go test needs.
+// TestOrders checks that a test that fails after another is found, along with just that other test and the -shuffle
+// value that reproduces it.
 func TestOrders(t *testing.T) {
 	suite := built(t)
 	hold := []string{"TestHolds", "TestBubble", "TestFiles", "TestAlone", "TestLeaves", "TestÄhnlich", "TestOther"}

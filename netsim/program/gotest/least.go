@@ -4,7 +4,7 @@ package gotest
 
 import "github.com/sequitur-kv/sequitur/netsim"
 
-// maxDelay is how much a goroutine is late in the run.
+// maxDelay returns the longest delay in the run.
 func (run *Run) maxDelay() (most netsim.Time) {
 	for _, h := range run.Holds {
 		most = max(most, h.For)
@@ -12,7 +12,7 @@ func (run *Run) maxDelay() (most netsim.Time) {
 	return most
 }
 
-// minimizeDelay finds the shortest delay with which a run fails in the same way, within a sixteenth.
+// minimizeDelay finds the shortest delay that makes the run fail in the same way, to within a sixteenth.
 func (x *Search) minimizeDelay(run Run, failed Outcome) *Finding {
 	fails := func(late netsim.Time) bool {
 		other := Run{Seed: run.Seed, Clock: run.Clock}
@@ -29,7 +29,7 @@ func (x *Search) minimizeDelay(run Run, failed Outcome) *Finding {
 	if fails(0) {
 		return &Finding{Run: run, Outcome: failed}
 	}
-	for seed := run.Seed + 1; seed < run.Seed+10; seed++ { // does another order do it?
+	for seed := run.Seed + 1; seed < run.Seed+10; seed++ { // does another schedule fail without a delay?
 		if o := x.try(Run{Seed: seed, Clock: run.Clock}, 0); o.same(&failed) {
 			return &Finding{Run: Run{Seed: seed, Clock: run.Clock}, Outcome: o}
 		}
@@ -38,7 +38,7 @@ func (x *Search) minimizeDelay(run Run, failed Outcome) *Finding {
 	for fail-passes > max(fail/16, netsim.Microsecond) {
 		middle := (passes + fail) / 2
 		if passes == 0 {
-			middle = fail / 8 // it may be anything from a microsecond on
+			middle = fail / 8 // shrink faster: it may be as short as a microsecond
 		}
 		if fails(middle) {
 			fail = middle

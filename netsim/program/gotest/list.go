@@ -15,19 +15,19 @@ import (
 	"strings"
 )
 
-// Package is one whose tests can be built.
+// Package is a package that has tests.
 type Package struct {
 	ImportPath string
 	Dir        string
-	Module     string // its path
-	Root       string // the folder of the module
+	Module     string // module path
+	Root       string // module root directory
 	Files      []string
 }
 
-// Rel is the path of the package in its module.
+// Rel returns the path of the package relative to its module.
 func (p *Package) Rel() string { return strings.Trim(strings.TrimPrefix(p.ImportPath, p.Module), "/") }
 
-// List finds the packages that the patterns of go test name and that have tests.
+// List returns the packages that match the go test patterns and have tests.
 func List(ctx context.Context, tags string, patterns ...string) ([]Package, error) {
 	args := append([]string{"list", "-e", "-tags", tags, "-json=ImportPath,Dir,Module,TestGoFiles,XTestGoFiles,Error"}, patterns...)
 	cmd := exec.CommandContext(ctx, "go", args...)

@@ -9,26 +9,26 @@ import (
 	"strings"
 )
 
-// Order is what has to run before a test, so that it fails, or beside it.
+// Order lists the tests that must run before or alongside a test to make it fail.
 type Order struct {
-	After  []string `json:"after"`            // the fewest tests that are enough
-	Beside bool     `json:"beside,omitempty"` // they run at the same time, and begin later
-	// Shuffle is what go test -shuffle has to be for that order; 0: that of the source, -1: not known.
+	After  []string `json:"after"`            // a minimal set of such tests
+	Beside bool     `json:"beside,omitempty"` // they start later and run in parallel with it
+	// Shuffle is the value of go test -shuffle that produces the order: 0 for source order, -1 if unknown.
 	Shuffle int64 `json:"shuffle"`
 }
 
 const (
-	orders = 6    // are tried for a package: that of the source, and those of -shuffle=1 and so on
-	seeds  = 1000 // of -shuffle are tried for the order that is enough
+	orders = 6    // orders tried per package: source order, -shuffle=1 and so on
+	seeds  = 1000 // -shuffle values tried to reproduce a minimal order
 )
 
-// Orders runs tests together that pass alone, in several orders. It returns a finding for each one that fails then.
+// Orders runs tests that pass alone together, in several orders. It returns a finding for each test that then fails.
 func (s *Suite) Orders(ctx context.Context, names []string) (map[string]*Finding, error) {
 	all, err := s.Tests("")
 	if err != nil {
 		return nil, err
 	}
-	all = slices.DeleteFunc(all, func(name string) bool { return !strings.HasPrefix(name, "Test") }) // the others come later
+	all = slices.DeleteFunc(all, func(name string) bool { return !strings.HasPrefix(name, "Test") }) // examples and fuzz tests run after the tests
 	found := map[string]*Finding{}
 	for shuffle := range int64(orders) {
 		order := slices.DeleteFunc(shuffled(all, shuffle), func(name string) bool { return !slices.Contains(names, name) })
@@ -46,7 +46,7 @@ func (s *Suite) Orders(ctx context.Context, names []string) (map[string]*Finding
 				f := &Finding{Run: Run{Seed: 1}, Outcome: o, Order: &Order{After: slices.Clone(order[:at])}}
 				if alone, err := s.inOrder(ctx, order[:at+1]); err != nil {
 					return nil, err
-				} else if !alone.same(&o) { // those that come later have a part in it
+				} else if !alone.same(&o) { // later tests contribute to the failure
 					f.Order.After, f.Order.Beside = slices.Delete(slices.Clone(order), at, at+1), true
 				}
 				if err := s.minimizeOrder(ctx, test, f); err != nil {
@@ -61,7 +61,7 @@ func (s *Suite) Orders(ctx context.Context, names []string) (map[string]*Finding
 	return found, nil
 }
 
-// inOrder runs tests once, in one process.
+// inOrder runs the given tests once, in order, in one process.
 func (s *Suite) inOrder(ctx context.Context, tests []string) (Outcome, error) {
 	r, err := s.runner("", "NETSIM_TESTS="+strings.Join(tests, ","))
 	if err != nil {
@@ -71,7 +71,7 @@ func (s *Suite) inOrder(ctx context.Context, tests []string) (Outcome, error) {
 	return r.play(Run{Seed: 1}, 0), nil
 }
 
-// all are the test and others, as they run.
+// all returns test and others in the order in which they run.
 func (o *Order) all(test string, others []string) []string {
 	if o.Beside {
 		return append([]string{test}, others...)
@@ -79,7 +79,8 @@ func (o *Order) all(test string, others []string) []string {
 	return append(slices.Clone(others), test)
 }
 
-// minimizeOrder looks for those of the other tests that are enough for one to fail: a half at first, then all but one.
+// minimizeOrder reduces f.Order.After to a set that still makes test fail, by removing ever smaller chunks, from half
+// of the tests down to one.
 func (s *Suite) minimizeOrder(ctx context.Context, test string, f *Finding) error {
 	for size := (len(f.Order.After) + 1) / 2; size > 0 && len(f.Order.After) > 1; {
 		fewer := false
@@ -103,7 +104,8 @@ func (s *Suite) minimizeOrder(ctx context.Context, test string, f *Finding) erro
 	return nil
 }
 
-// Needs returns which tests that fail alone pass after those that hold, in the order of the source.
+// Needs returns the tests in broken, which fail alone, that pass when run in source order with the passing tests in
+// hold.
 func (s *Suite) Needs(ctx context.Context, hold, broken []string) (pass []string, err error) {
 	all, err := s.Tests("")
 	for _, name := range broken {
@@ -119,7 +121,7 @@ func (s *Suite) Needs(ctx context.Context, hold, broken []string) (pass []string
 	return pass, err
 }
 
-// shuffled is the order of tests under go test -shuffle; 0: that of the source.
+// shuffled returns the order of tests under go test -shuffle=seed. Seed 0 means source order.
 func shuffled(tests []string, seed int64) []string {
 	order := slices.Clone(tests)
 	if seed != 0 {
@@ -128,7 +130,8 @@ func shuffled(tests []string, seed int64) []string {
 	return order
 }
 
-// shuffleFor returns what -shuffle has to be so that some of all tests run in an order.
+// shuffleFor returns a -shuffle value under which the tests in order, a subset of all, run in that order. It returns
+// -1 if it finds none.
 func shuffleFor(all, order []string) int64 {
 	for seed := range int64(seeds) {
 		some := slices.DeleteFunc(shuffled(all, seed), func(name string) bool { return !slices.Contains(order, name) })

@@ -10,52 +10,53 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Options say how long a search is.
+// Options configures a search.
 type Options struct {
-	// Runs are the most for one test; 0: as many as there is time for.
+	// Runs is the maximum number of runs per test. Zero means as many as time allows.
 	Runs int
-	// Latest is how late a goroutine may be. What needs more than that happens hardly ever.
+	// Latest is the longest delay to try. Failures that need a longer one are very rare in practice.
 	Latest netsim.Time
-	// Again is a run to begin with, which failed before; nil: none.
+	// Again, if not nil, is a previously failing run to try first.
 	Again *Run
-	// Races are looked for, also after a failure that is none.
+	// Races continues the search for data races even after another kind of failure is found.
 	Races bool
 }
 
-// Result is what a search came to.
+// Result is the result of a search.
 type Result struct {
 	Test    string   `json:"test"`
 	Verdict Verdict  `json:"verdict"`
 	Runs    int      `json:"runs"`
-	Places  int      `json:"places"`            // where a goroutine was late, each goroutine apart
-	First   Outcome  `json:"first"`             // of the run in which nobody is late
-	Finding *Finding `json:"finding,omitempty"` // a run that fails, though others pass
-	Needs   bool     `json:"needs,omitempty"`   // it fails alone, and passes after the tests that come before it
+	Places  int      `json:"places"`            // distinct pairs of goroutine and position selected for a delay
+	First   Outcome  `json:"first"`             // outcome of the run without delays
+	Finding *Finding `json:"finding,omitempty"` // a failing run, if others pass
+	Needs   bool     `json:"needs,omitempty"`   // it fails alone, but passes after the preceding tests
 }
 
-// Finding is a run that fails, though others pass.
+// Finding is a failing run of a test that passes in other runs.
 type Finding struct {
 	Run     Run     `json:"run"`
 	Outcome Outcome `json:"outcome"`
-	// Least is how late a goroutine has to be. Zero: the order in which goroutines run is enough, or the time of the day.
+	// Least is the shortest delay that causes the failure. It is zero if the goroutine order or the start time is
+	// enough.
 	Least netsim.Time `json:"least_ns"`
 	Late  []Late      `json:"late,omitempty"`
 	Waits *Wait       `json:"waits,omitempty"`
-	// Order has the tests that have to run before it. Then nobody is late; nil: it fails alone.
+	// Order lists the tests that must run first, in which case there is no delay. It is nil if the test fails alone.
 	Order *Order `json:"order,omitempty"`
 }
 
 const (
-	// maxPoints are noted of a run: a search cannot try more anyway.
+	// maxPoints is the number of points recorded per run. A search could not try more anyway.
 	maxPoints = 200_000
-	// rounds are as many as have all lengths of delays twice.
+	// rounds is enough to try each of the five delay lengths twice.
 	rounds = 10
-	// timeSlice is how long a search goes on before others have their turn.
+	// timeSlice is how long Step runs before it lets other searches continue.
 	timeSlice = 300 * time.Millisecond
 )
 
-// Search runs a test again and again, each time with another goroutine that is late, and looks for the failure that needs the
-// least.
+// Search runs a test repeatedly, delaying a different goroutine each time, and looks for the failure that needs the
+// shortest delay.
 type Search struct {
 	*runner
 	test    string
@@ -66,22 +67,22 @@ type Search struct {
 	first   *Outcome
 	found   *Finding
 
-	round       uint64 // from 1
-	run         Run    // of this round, with nobody late
+	round       uint64 // starts at 1
+	run         Run    // this round's run, without delays
 	delay       netsim.Time
-	pending     []uint32 // the points of this round at which somebody is still to be late
-	before      *Finding // what was found before this round
-	staleRounds int      // how many rounds have found nothing better
+	pending     []uint32 // points still to be tried in this round
+	before      *Finding // the best finding before this round
+	staleRounds int      // consecutive rounds without a better finding
 	over        bool
 }
 
-// visitor is a goroutine at a place.
+// visitor is a goroutine at a source position.
 type visitor struct {
 	goroutine uint32
 	place     uint64
 }
 
-// Search makes the search of one test, and of those of its subtests that a pattern names.
+// Search creates a search for one test, limited to the subtests that match pattern.
 func (s *Suite) Search(test, pattern string, options Options) (*Search, error) {
 	r, err := s.runner(runPattern(test, pattern))
 	if err != nil {
@@ -90,7 +91,7 @@ func (s *Suite) Search(test, pattern string, options Options) (*Search, error) {
 	return &Search{runner: r, test: test, options: options, random: rand.New(rand.NewPCG(1, 2)), tried: map[visitor]int{}, delay: options.Latest}, nil
 }
 
-// Step goes on for a moment, and tells whether there is more to try.
+// Step continues the search briefly, and reports whether there is more to try.
 func (x *Search) Step(ctx context.Context) bool {
 	x.searchDeadline, _ = ctx.Deadline()
 	for begin := time.Now(); !x.over && time.Since(begin) < timeSlice; {
@@ -110,7 +111,7 @@ func (x *Search) Step(ctx context.Context) bool {
 	return !x.over
 }
 
-// Result is what the search has come to.
+// Result returns the result of the search so far.
 func (x *Search) Result() Result {
 	r := Result{Test: x.test, Verdict: Untried, Runs: x.runs, Places: len(x.tried)}
 	if x.first != nil {
@@ -128,16 +129,17 @@ func (x *Search) try(run Run, points int) Outcome {
 	return x.play(run, points)
 }
 
-// begin runs the test as it is. If it fails it is tried again: then the order of goroutines decides, or it is just broken.
+// begin runs the test without delays. If it fails, further runs determine whether it depends on the goroutine order
+// or always fails.
 func (x *Search) begin() {
 	begin := x.now()
 	first := x.try(Run{Seed: 1}, 0)
 	if first.Verdict == Unable && !x.searchDeadline.IsZero() && time.Now().After(x.searchDeadline) && x.now().Sub(begin) < runTimeout {
-		x.over = true // there was no time for it
+		x.over = true // the search ran out of time
 		return
 	}
 	x.first = &first
-	if x.now().Sub(begin) > runTimeout { // who only computes is late nowhere
+	if x.now().Sub(begin) > runTimeout { // delays are pointless in a CPU-bound test
 		x.over = true
 		return
 	}
@@ -159,8 +161,8 @@ func (x *Search) begin() {
 	}
 }
 
-// canPass looks for a run that passes where the first one failed: in another order, or since somebody lets others go ahead, who
-// natively work at the same time.
+// canPass looks for a passing run of a test whose first run failed. It tries other goroutine orders, and short delays
+// that let goroutines proceed that would natively run in parallel.
 func (x *Search) canPass() bool {
 	begin := time.Now()
 	goes := func() bool { return time.Since(begin) < 2*runTimeout }
@@ -183,14 +185,14 @@ func (x *Search) canPass() bool {
 	return false
 }
 
-// nextRound begins a round: another order of goroutines, other visits of the same places, and another delay, since a short one can
-// meet what a longer one leaves behind.
+// nextRound starts a round with another goroutine order, other visits of the same positions, and another delay,
+// because a short delay can hit a window that a longer one skips.
 func (x *Search) nextRound() {
 	if x.staleRounds++; x.found != x.before {
 		x.staleRounds = 0
 	}
 	if x.round == rounds || x.found != nil && x.staleRounds == 2 && !x.wantsRace() {
-		x.over = true // nothing that was tried since needs less by half
+		x.over = true // no recent run failed with half the delay
 		return
 	}
 	x.before = x.found
@@ -208,12 +210,12 @@ func (x *Search) nextRound() {
 	x.pending = x.choosePoints()
 }
 
-// wantsRace tells whether a race is still worth more than what was found.
+// wantsRace reports whether the search is still looking for a data race.
 func (x *Search) wantsRace() bool {
 	return x.options.Races && (x.found == nil || !x.found.Outcome.Race)
 }
 
-// delayNext has the next goroutine be late.
+// delayNext runs the test with a delay at the next pending point.
 func (x *Search) delayNext() {
 	run := x.run
 	run.Holds = []Hold{{Point: x.pending[0], For: x.delay}}
@@ -221,7 +223,7 @@ func (x *Search) delayNext() {
 	begin := time.Now()
 	o := x.try(run, 0)
 	if !o.failed() {
-		if time.Since(begin) > timeSlice && x.delay > netsim.Millisecond { // a ticker goes on all the while
+		if time.Since(begin) > timeSlice && x.delay > netsim.Millisecond { // long delays are slow if a ticker keeps firing
 			x.delay /= 4
 		}
 		return
@@ -233,12 +235,12 @@ func (x *Search) delayNext() {
 	if x.wantsRace() {
 		return
 	}
-	x.delay = x.found.Least / 2 // is there something that happens more often?
+	x.delay = x.found.Least / 2 // look for a failure that is more likely
 	x.over = x.delay < netsim.Microsecond
 }
 
-// choosePoints returns a point for each goroutine and place of the last run, in the order of time: the first visit at first, then the
-// last one, then any.
+// choosePoints returns one point for each goroutine and source position of the last run, in chronological order. It
+// picks the first visit the first time, the last visit the second time, and a random one after that.
 func (x *Search) choosePoints() (points []uint32) {
 	visits := map[visitor][]uint32{}
 	var order []visitor

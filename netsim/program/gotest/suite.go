@@ -21,22 +21,22 @@ import (
 // Suite is the compiled tests of a package.
 type Suite struct {
 	Package Package
-	// Short is that of go test.
+	// Short corresponds to go test -short.
 	Short bool
-	// Limit is how long a run may last, in simulated time.
+	// Limit is the maximum duration of a run, in simulated time.
 	Limit netsim.Time
-	// Done ends the run that goes on when it is closed; nil: nothing does.
+	// Done, if not nil, aborts the current run when it is closed.
 	Done <-chan struct{}
-	// Args follow the flags of the test binary.
+	// Args are passed to the test binary after its flags.
 	Args []string
 
 	program *program.Program
 }
 
-// defaultLimit is the default of Suite.Limit, and the most: nearly that of go test.
+// defaultLimit is the default and maximum of Suite.Limit, just below the timeout of go test.
 const defaultLimit = 590 * netsim.Second
 
-// Build compiles the tests of a package. The flags are those of go build.
+// Build compiles the tests of a package. It accepts the flags of go build.
 func Build(ctx context.Context, p Package, flags ...string) (*Suite, error) {
 	wasm, err := compile.Tests(ctx, p.ImportPath, flags...)
 	if err != nil {
@@ -54,20 +54,21 @@ func Build(ctx context.Context, p Package, flags ...string) (*Suite, error) {
 	return &Suite{Package: p, Limit: defaultLimit, program: made}, nil
 }
 
-// Hold is a goroutine that is held back: whichever comes to a point of the program, counted from 1, and for how long.
+// Hold is a delay: the goroutine that reaches interruption point number Point, counted from 1, is delayed for the
+// duration For.
 type Hold struct {
 	Point uint32      `json:"point"`
 	For   netsim.Time `json:"for_ns"`
 }
 
-// Run decides what happens in one.
+// Run holds the inputs that determine one run.
 type Run struct {
 	Seed  uint64    `json:"seed"`
-	Clock time.Time `json:"clock,omitzero"` // when it begins; zero: at no special moment
+	Clock time.Time `json:"clock,omitzero"` // start time; zero means the default
 	Holds []Hold    `json:"holds,omitempty"`
 }
 
-// runner runs some tests of a suite, one run after the other.
+// runner runs a selection of a suite's tests repeatedly.
 type runner struct {
 	suite          *Suite
 	plan           lab.Plan[program.Message]
@@ -76,12 +77,12 @@ type runner struct {
 	output         testOutput
 	path           program.Path
 	node           *testNode
-	deadline       time.Time // of the run, at the latest, by now
-	searchDeadline time.Time // of all runs; zero: there is no such time
+	deadline       time.Time // of the current run, by the clock of now
+	searchDeadline time.Time // of all runs; zero means none
 	first          bool      // nothing has run yet
 }
 
-// How long a run may take on this computer: the first one of a test, and all others. What needs more computes all the time.
+// Real-time limits for the first run of a test and for later runs. A run that needs longer is CPU-bound.
 const (
 	firstRunTimeout = 30 * time.Second
 	runTimeout      = 5 * time.Second
@@ -89,7 +90,8 @@ const (
 
 var errTimeout = errors.New("it takes too long here")
 
-// testNode is the node of a run. When the run is over, or stops in between, it says where its goroutines are.
+// testNode is the node that runs the tests. It captures the goroutine stacks when the run ends or is stopped for
+// inspection.
 type testNode struct {
 	*program.Node
 	stacks string
@@ -101,7 +103,7 @@ func (m *testNode) Inside() []string {
 	return nil
 }
 
-// runner makes one for the tests that a pattern names, as -run of go test.
+// runner creates a runner for the tests that match pattern, as for go test -run.
 func (s *Suite) runner(pattern string, environment ...string) (*runner, error) {
 	r := &runner{suite: s, first: true}
 	args := []string{"-test.v=test2json", "-test.timeout=0", "-test.paniconexit0", "-test.parallel=8", "-test.run=" + pattern}
@@ -140,10 +142,10 @@ func (s *Suite) runner(pattern string, environment ...string) (*runner, error) {
 	return r, nil
 }
 
-// now is a clock that stands still while machine code is made.
+// now returns the real time, excluding time spent on generating machine code.
 func (r *runner) now() time.Time { return time.Now().Add(-r.suite.program.Compiling()) }
 
-// timedOut tells whether the run takes too long.
+// timedOut reports whether the run has exceeded its real-time limit or was canceled.
 func (r *runner) timedOut() bool {
 	select {
 	case <-r.suite.Done:
@@ -153,7 +155,7 @@ func (r *runner) timedOut() bool {
 	}
 }
 
-// labCase is a run as the laboratory knows it.
+// labCase converts a Run to a lab.Case.
 func (r *runner) labCase(run *Run) lab.Case {
 	c := r.draw(run.Seed)
 	c.Faults = netsim.Schedule{run.clock(r.suite.Limit)}
@@ -163,7 +165,7 @@ func (r *runner) labCase(run *Run) lab.Case {
 	return c
 }
 
-// play runs the tests once. It notes so many points of the way.
+// play runs the tests once, recording up to the given number of points.
 func (r *runner) play(run Run, points int) Outcome {
 	r.output, r.path = testOutput{}, program.Path{Most: points}
 	scene := r.labCase(&run)
@@ -177,7 +179,7 @@ func (r *runner) play(run Run, points int) Outcome {
 	return r.outcome(&result)
 }
 
-// stacksAt runs the tests up to a moment, and returns the stacks of all goroutines.
+// stacksAt runs the tests up to the given time, and returns the stacks of all goroutines.
 func (r *runner) stacksAt(run Run, at netsim.Time) string {
 	r.output, r.path = testOutput{}, program.Path{}
 	scene := r.labCase(&run)
@@ -186,35 +188,35 @@ func (r *runner) stacksAt(run Run, at netsim.Time) string {
 	return r.node.stacks
 }
 
-// Verdict is what a run says of the tests.
+// Verdict classifies the result of a run.
 type Verdict string
 
 // The verdicts.
 const (
 	Passes  Verdict = "passes"
 	Fails   Verdict = "fails"
-	Hangs   Verdict = "hangs"   // it waits for what never comes
-	Unable  Verdict = "unable"  // it needs what a simulated machine does not have
-	Untried Verdict = "untried" // there was no time for it
+	Hangs   Verdict = "hangs"   // it blocks forever
+	Unable  Verdict = "unable"  // it needs something that the simulator lacks
+	Untried Verdict = "untried" // the search ran out of time first
 )
 
-// Outcome is what came of a run.
+// Outcome is the result of a run.
 type Outcome struct {
 	Verdict Verdict      `json:"verdict"`
-	Test    string       `json:"test,omitempty"`    // the innermost one that failed
-	Message string       `json:"message,omitempty"` // what it says, in lines
-	Race    bool         `json:"race,omitempty"`    // the message is the report of a data race
-	Over    bool         `json:"over,omitempty"`    // the tests had ended: what one has left behind fails
+	Test    string       `json:"test,omitempty"`    // the innermost failed test
+	Message string       `json:"message,omitempty"` // its failure message; may have several lines
+	Race    bool         `json:"race,omitempty"`    // Message is a data race report
+	Over    bool         `json:"over,omitempty"`    // a leftover goroutine failed after the tests had ended
 	Took    netsim.Time  `json:"took_ns"`
 	Digest  uint64       `json:"-"`
-	Waiting []string     `json:"waiting,omitempty"` // of a run that hangs: each goroutine, and what it waits for
+	Waiting []string     `json:"waiting,omitempty"` // for a hang: each goroutine and what it is blocked on
 	Tests   []TestResult `json:"-"`
 }
 
-// failed tells whether a test failed that can pass.
+// failed reports whether a test failed or hung, as opposed to passing or being unable to run.
 func (o *Outcome) failed() bool { return o.Verdict == Fails || o.Verdict == Hangs }
 
-// same tells whether two runs fail alike: the same test, at the same place.
+// same reports whether two runs fail in the same test at the same position.
 func (o *Outcome) same(other *Outcome) bool {
 	return o.Verdict == other.Verdict && o.Test == other.Test && o.place() == other.place()
 }
@@ -224,7 +226,8 @@ var (
 	digits = regexp.MustCompile(`\d+`)
 )
 
-// place is where the failure is reported; without a line of a file, it is how the message begins.
+// place returns the position at which the failure is reported. If there is none, it returns the first line of the
+// message without digits.
 func (o *Outcome) place() string {
 	first, _, _ := strings.Cut(o.Message, "\n")
 	if o.Race {
@@ -288,7 +291,7 @@ func (r *runner) outcome(result *lab.Result) Outcome {
 	return o
 }
 
-// panicMessage is what a panic says, and where in the module it happened.
+// panicMessage returns the message of a panic, with its position in the module.
 func (r *runner) panicMessage() string {
 	text := strings.TrimSuffix(r.output.panicLines[0], " [recovered, repanicked]")
 	for _, g := range parseGoroutines(strings.Join(r.output.panicLines, "\n")) {
@@ -299,10 +302,10 @@ func (r *runner) panicMessage() string {
 	return text
 }
 
-// unsupportedError is how errors of the standard library begin that are about what a simulated machine does not have.
+// unsupportedError matches the standard library's errors for operations that the simulator does not support.
 var unsupportedError = regexp.MustCompile(`not implemented on wasip1|function not implemented|executable file not found|operation not supported|unsupported operation`)
 
-// unsupportedLine is the line of an output that says what was not there.
+// unsupportedLine returns the line of output that names the unsupported operation, or else the first line.
 func unsupportedLine(said string) string {
 	for line := range strings.Lines(said) {
 		if unsupportedError.MatchString(line) {
@@ -313,7 +316,7 @@ func unsupportedLine(said string) string {
 	return first
 }
 
-// Run runs some tests once: those that a pattern names.
+// Run runs the tests that match pattern once.
 func (s *Suite) Run(pattern string, run Run) (Outcome, error) {
 	r, err := s.runner(pattern)
 	if err != nil {
@@ -322,7 +325,7 @@ func (s *Suite) Run(pattern string, run Run) (Outcome, error) {
 	return r.play(run, 0), nil
 }
 
-// runPattern is a pattern for one test, and below it for what a longer pattern names.
+// runPattern returns a -run pattern for exactly one test, keeping the subtest part of pattern.
 func runPattern(test, pattern string) string {
 	_, below, more := strings.Cut(pattern, "/")
 	if more {
@@ -331,7 +334,7 @@ func runPattern(test, pattern string) string {
 	return "^" + regexp.QuoteMeta(test) + "$" + below
 }
 
-// Tests are the names of the tests and examples of the package, in the order of the source.
+// Tests returns the names of the package's tests and examples that match pattern, in source order.
 func (s *Suite) Tests(pattern string) ([]string, error) {
 	first, _, _ := strings.Cut(pattern, "/")
 	wanted, err := regexp.Compile(first)
@@ -364,7 +367,8 @@ func (s *Suite) Tests(pattern string) ([]string, error) {
 
 var testName = regexp.MustCompile(`^(Test|Example|Fuzz)[\p{L}\p{N}_]*$`)
 
-// short is a file of the module as people know it: below the folder of the package, or by its name in another module.
+// short shortens a file path for display. The result is relative to the package or module if possible, and otherwise
+// the last two elements.
 func (s *Suite) short(file string) string {
 	if below, is := strings.CutPrefix(file, s.Package.ImportPath+"/"); is {
 		return below

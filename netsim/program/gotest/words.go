@@ -9,31 +9,31 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// TestResult is what a test binary says of a test.
+// TestResult is a test binary's report on one test.
 type TestResult struct {
 	Name           string
-	Result         string // PASS, FAIL or SKIP; "": it has not ended
+	Result         string // PASS, FAIL or SKIP; empty if it has not finished
 	Parallel       bool
 	lines          []string
-	linesAtFailure int // how many of them it had said when it failed
+	linesAtFailure int // len(lines) when the test failed
 }
 
-// testOutput are the output of a test binary, by tests.
+// testOutput is the parsed output of a test binary, grouped by test.
 type testOutput struct {
 	tests      []TestResult
-	current    int      // index of the test that prints, from 1; 0: none
-	panicLines []string // a panic and what follows, or another last word
-	race       []string // the first report of a data race
-	raceLines  int      // how many lines have been read that begin or end one
+	current    int      // 1-based index of the test that is printing; 0 if none
+	panicLines []string // a panic or fatal error, and the lines after it
+	race       []string // the first data race report
+	raceLines  int      // number of race report delimiters seen
 	last       netsim.Time
-	// failedAt is when a test first said that it fails.
+	// failedAt is when the first test reported a failure.
 	failedAt netsim.Time
 }
 
-// raceLine is before and after the report of a data race.
+// raceLine delimits a data race report.
 const raceLine = "=================="
 
-// framingByte begins the lines of the testing package with -test.v=test2json.
+// framingByte starts the lines that package testing prints with -test.v=test2json.
 const framingByte = "\x16"
 
 var (
@@ -84,7 +84,7 @@ func (w *testOutput) read(at netsim.Time, line string) {
 	w.appendLine(line)
 }
 
-// appendLine adds a line to what the current test says.
+// appendLine adds a line to the output of the current test.
 func (w *testOutput) appendLine(line string) {
 	if w.current > 0 {
 		t := &w.tests[w.current-1]
@@ -92,7 +92,7 @@ func (w *testOutput) appendLine(line string) {
 	}
 }
 
-// find is the place of a test in the list, from 1. "" is none.
+// find returns the 1-based index of a test, adding the test if it is new. It returns 0 for the empty name.
 func (w *testOutput) find(name string) int {
 	if name == "" {
 		return 0
@@ -106,7 +106,7 @@ func (w *testOutput) find(name string) int {
 	return len(w.tests)
 }
 
-// failed is the innermost test that failed first; nil: none has.
+// failed returns the first failed test, or its innermost failed subtest. It returns nil if no test failed.
 func (w *testOutput) failed() (innermost *TestResult) {
 	for i := range w.tests {
 		if t := &w.tests[i]; t.Result == "FAIL" && (innermost == nil || strings.HasPrefix(t.Name, innermost.Name+"/")) {
@@ -116,7 +116,7 @@ func (w *testOutput) failed() (innermost *TestResult) {
 	return innermost
 }
 
-// running is the innermost test that has not ended.
+// running returns the name of the innermost unfinished test.
 func (w *testOutput) running() (name string) {
 	for i := range w.tests {
 		if t := &w.tests[i]; t.Result == "" && (name == "" || strings.HasPrefix(t.Name, name+"/")) {
@@ -126,7 +126,8 @@ func (w *testOutput) running() (name string) {
 	return name
 }
 
-// failureMessage is what the test says of its failure; if that is nothing, what another one says: a test can fail by the T of its parent.
+// failureMessage returns t's failure message. If that is empty it returns another test's, because a subtest can fail
+// through its parent's T.
 func (w *testOutput) failureMessage(t *TestResult) string {
 	if text := t.message(); text != "" {
 		return text
@@ -141,7 +142,7 @@ func (w *testOutput) failureMessage(t *TestResult) string {
 
 var logLine = regexp.MustCompile(`^ +\S+\.go:\d+: `)
 
-// message is what the test had logged last when it failed, from the place on.
+// message returns the last entry that the test logged before it failed, starting with its source position.
 func (t *TestResult) message() string {
 	from := 0
 	for i, line := range t.lines[:t.linesAtFailure] {

@@ -1,12 +1,12 @@
-// Package keep judges a store that has no server: it commits values, notes each one that is
-// committed, and looks after each start whether all of them are there.
+// Package keep checks the durability of an embedded store. It commits values, records each
+// successful commit, and verifies after each restart that all of them are still there.
 //
-//	// Command keeper has the simulator judge our store: try ./cmd/keeper
+//	// Command keeper lets the simulator check our store: try ./cmd/keeper
 //	func main() {
 //		keep.Run(func() (keep.Store, error) { return open("data") })
 //	}
 //
-// Command try takes such a program like any other, ends it, and takes its power away.
+// Command try runs such a program like any other, with kills and power losses.
 package keep
 
 import (
@@ -22,27 +22,27 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/sim"
 )
 
-// Store is what is judged.
+// Store is the store under test.
 type Store interface {
-	// Commit returns once the value is to stay, whatever happens.
+	// Commit returns once the value is durable.
 	Commit(key, value string) error
-	// Read returns the value of a key, "" if it has none.
+	// Read returns the value of a key, or "" if it has none.
 	Read(key string) (string, error)
 }
 
-// Situations.
+// Coverage probes.
 const (
 	Committed = "keep.committed" // a value was committed
-	Checked   = "keep.checked"   // a store that had some was looked at after a start
+	Checked   = "keep.checked"   // a non-empty store was verified after a restart
 )
 
 const (
-	keys  = 50 // that are written again and again
+	keys  = 50 // number of keys, which are overwritten in a cycle
 	pause = 5 * time.Millisecond
 	note  = "keep.noted"
 )
 
-// Run opens the store, judges it, and commits values for ever. It ends the program with exit status 1 if the
+// Run opens the store, verifies it, and then commits values forever. It exits with status 1 if the
 // store returns an error.
 func Run(open func() (Store, error)) {
 	fmt.Fprintln(os.Stderr, "keep:", run(open))
@@ -86,14 +86,14 @@ func run(open func() (Store, error)) error {
 	}
 }
 
-// syncFolder has the note be there after a loss of power.
+// syncFolder syncs the current directory, so that the progress file survives a power loss.
 func syncFolder() error {
 	folder, err := os.Open(".")
 	if err != nil {
 		return err
 	}
 	defer folder.Close()
-	if err := folder.Sync(); !errors.Is(err, fs.ErrInvalid) { // some systems sync no folders
+	if err := folder.Sync(); !errors.Is(err, fs.ErrInvalid) { // some systems cannot sync directories
 		return err
 	}
 	return nil
@@ -102,7 +102,7 @@ func syncFolder() error {
 func key(number int) string   { return fmt.Sprintf("key%02d", number%keys) }
 func value(number int) string { return fmt.Sprintf("value%d", number) }
 
-// check looks at each key. What was committed last may lack its note.
+// check verifies each key. The store may be one commit ahead of the progress file.
 func check(store Store, last int) error {
 	for number := last; number > 0 && number > last-keys; number-- {
 		got, err := store.Read(key(number))

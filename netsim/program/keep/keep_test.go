@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// store forgets what it is told to.
+// store is an in-memory Store whose values the test can corrupt.
 type store struct {
 	values map[string]string
 	left   int // commits until it fails
@@ -30,11 +30,11 @@ func TestRun(t *testing.T) {
 	if err := run(open); err == nil || err.Error() != "commit value61: full" {
 		t.Fatal(err)
 	}
-	s.values[key(61)] = value(61) // it was committed, and the power went before it was noted
+	s.values[key(61)] = value(61) // committed, but the power failed before that was recorded
 	if err := run(open); err == nil || err.Error() != "commit value61: full" {
 		t.Fatal(err)
 	}
-	for _, bad := range []string{"", "value10"} { // lost, and an old one
+	for _, bad := range []string{"", "value10"} { // a lost value, and a stale one
 		s.values[key(60)] = bad
 		if err := run(open); err == nil || !strings.Contains(err.Error(), "key10 was committed as value60") {
 			t.Errorf("%q: %v", bad, err)

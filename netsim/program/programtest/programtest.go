@@ -1,6 +1,6 @@
 //go:build !js && !wasip1
 
-// Package programtest compiles programs for simulations in a go test.
+// Package programtest compiles programs for the simulator from within a Go test.
 package programtest
 
 import (
@@ -18,9 +18,8 @@ var (
 	built = map[string]*program.Program{} // by package and flags
 )
 
-// Build compiles the program of a package, given as for go build: "." is the one of the
-// test itself. So are the flags. Each is compiled once for all tests. With -short the test is
-// skipped, for it takes some seconds.
+// Build compiles a package to a program. pkg and flags are as for go build; "." is the test's own package. Each
+// program is compiled once for all tests. Because that takes some seconds, Build skips the test under -short.
 func Build(t testing.TB, pkg string, flags ...string) *program.Program {
 	t.Helper()
 	if testing.Short() {
@@ -44,8 +43,8 @@ func Build(t testing.TB, pkg string, flags ...string) *program.Program {
 	return p.With()
 }
 
-// Files reads files, and all that are in folders, for Program.Files. A program finds them
-// by the paths that are given here.
+// Files reads the given files and directory trees for use as Program.Files. The program finds them under the same
+// paths.
 func Files(t testing.TB, paths ...string) map[string]string {
 	t.Helper()
 	files, err := program.ReadFiles(paths...)
@@ -55,7 +54,7 @@ func Files(t testing.TB, paths ...string) map[string]string {
 	return files
 }
 
-// Folder is a folder for Program.Tree, with more files or other contents: texts by their paths in it.
+// Folder reads a directory for use as Program.Tree. files adds or replaces files, by their paths within it.
 func Folder(t testing.TB, path string, files map[string]string) *program.Tree {
 	t.Helper()
 	tree, err := program.ReadTree(path, "")

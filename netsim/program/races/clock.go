@@ -1,6 +1,7 @@
 package races
 
-// clock has for each slot how much is known of what its goroutines did.
+// clock is a vector clock: for each slot, the latest epoch of that slot's goroutines that is known to have happened
+// before.
 type clock []uint32
 
 func (c clock) at(slot uint16) uint32 {
@@ -20,35 +21,35 @@ func (c *clock) join(other clock) {
 	}
 }
 
-// sync is a place that synchronizes. If one release made all that is known here, who and when are that one: somebody
-// who knows it knows all the rest.
+// sync is the state of a synchronization address. If its clock comes from a single release, slot and epoch identify
+// that release, and a goroutine that has seen it has seen the whole clock.
 type sync struct {
 	known clock
 	slot  uint16
-	epoch uint32 // zero: several did
+	epoch uint32 // zero if several releases contributed
 }
 
-// thread is a goroutine, or who works in the place of one.
+// thread is a goroutine, or another execution context of the runtime.
 type thread struct {
 	context uint32
 	slot    uint16
-	first   uint32 // its time when it began
-	touched uint32 // that of its last access to memory
-	known   clock  // known[slot] is its own time, which grows with each release
+	first   uint32 // its epoch when it started
+	touched uint32 // epoch of its last memory access
+	known   clock  // known[slot] is its own epoch, which grows with each release
 	number  uint64
-	created uint32 // a stack
+	created uint32 // stack of its creation
 	ended   bool
 	frames  []frame
 }
 
-// slot is a place in clocks. It has one goroutine at a time.
+// slot is an index in the vector clocks. It belongs to one goroutine at a time.
 type slot struct{ all []*thread }
 
-// maxEndedSlots is how many goroutines may be over before a new one takes the slot of one that it knows nothing of. It is taken
-// to know that one then, so races between the two are missed.
+// maxEndedSlots is how many slots of ended goroutines may accumulate before a new goroutine takes over the slot of
+// one that it is not ordered after. The two are then treated as ordered, so races between them are missed.
 const maxEndedSlots = 256
 
-// maxGoroutines is how many goroutines there can be at a time.
+// maxGoroutines is the maximum number of simultaneous goroutines.
 const maxGoroutines = 1 << 16
 
 func (t *thread) knows(who uint16, when uint32) bool { return t.known.at(who) >= when }
@@ -64,7 +65,7 @@ func (t *thread) release(s *sync) {
 	t.tick(s)
 }
 
-// tick is for a place where all is known that the goroutine knows, and nothing else.
+// tick marks s, whose clock equals t's, as coming from a single release, and advances t's epoch.
 func (t *thread) tick(s *sync) {
 	s.slot, s.epoch = t.slot, t.known[t.slot]
 	t.known[t.slot]++
@@ -87,7 +88,7 @@ func (t *thread) exchange(s *sync) {
 	t.acquire(&before)
 }
 
-// start lets a goroutine begin. It knows what the one that works now does.
+// start registers a new goroutine, which inherits the clock of the current one.
 func (d *Detector) start(context uint32, place uint64) {
 	t := &thread{context: context}
 	if d.current != nil {
@@ -104,7 +105,8 @@ func (d *Detector) start(context uint32, place uint64) {
 	d.threads[context] = t
 }
 
-// assignSlot gives a goroutine a slot: that of one that is over, as it knows, or a new one.
+// assignSlot gives t the slot of an ended goroutine that it is ordered after, or else a new slot. If there is none
+// left, it disables the detector and returns false.
 func (d *Detector) assignSlot(t *thread) bool {
 	found := -1
 	for i, s := range d.ended {
@@ -139,7 +141,7 @@ func (d *Detector) assignSlot(t *thread) bool {
 
 func (s *slot) last() *thread { return s.all[len(s.all)-1] }
 
-// at is who had the slot at a time.
+// at returns the goroutine that held the slot at the given epoch.
 func (s *slot) at(time uint32) *thread {
 	for i := len(s.all) - 1; i > 0; i-- {
 		if s.all[i].first <= time {
@@ -156,7 +158,7 @@ func (d *Detector) end(t *thread) {
 	d.current = nil
 }
 
-// acquireAll has a goroutine know all that anybody does, as finalizers do.
+// acquireAll orders t after everything that any goroutine has done so far, as is needed for finalizers.
 func (d *Detector) acquireAll(t *thread) {
 	for i := range d.slots {
 		if other := d.slots[i].last(); other != t {

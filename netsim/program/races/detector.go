@@ -1,60 +1,62 @@
-// Package races finds data races: two goroutines touch the same memory, one of them writes, and nothing orders the two.
+// Package races detects data races: two goroutines access the same memory, at least one of them writes, and the
+// accesses are not ordered by synchronization.
 //
-// The runtime of a program that is compiled with -race tells what it tells natively: accesses and synchronization. It
-// is in package compile. A Detector keeps a vector clock for each goroutine and for each place that synchronizes, and
-// for each piece of memory who has touched it. So what is ordered is never reported.
+// The runtime of a program built with -race reports the same events as it does natively: memory accesses and
+// synchronization. That part is in package compile. A Detector keeps a vector clock for each goroutine and each
+// synchronization address, and an access history for each word of memory. Ordered accesses are therefore never
+// reported.
 package races
 
 import "encoding/binary"
 
-// What is told. The runtime has the same numbers.
+// Event kinds. The runtime uses the same numbers.
 const (
-	Run      = iota // another goroutine works from here on: its context, and its number
-	Enter           // a function was called: how deep in the stack, and from where
-	Leave           // it returns
-	Read            // of memory, and where in the program
-	Write           //
+	Run      = iota // switch to a goroutine: its context and ID
+	Enter           // function entry: stack depth and caller's PC
+	Leave           // function exit
+	Read            // a memory read, and its PC
+	Write           // a memory write, and its PC
 	Load            // an atomic read, which acquires
 	Store           // an atomic write, which releases
-	Swap            // an atomic write that depends on what was there: it does both
-	Forget          // memory belongs to somebody else now
-	Ignore          // memory is not to be looked at, until it is forgotten
-	Acquire         // the goroutine knows all that was released here
-	Release         // who acquires here knows what the goroutine knows, and nothing older
-	Merge           // the same, beside all that was released before
-	Exchange        // Release, and the goroutine knows what was released before
-	Start           // a goroutine begins: its context, and where in the program
-	End             // the goroutine is over
-	All             // the goroutine knows all that anybody does
+	Swap            // an atomic read-modify-write, which does both
+	Forget          // the memory is reallocated
+	Ignore          // do not track the memory until it is forgotten
+	Acquire         // join the address's clock into the goroutine's
+	Release         // replace the address's clock with the goroutine's
+	Merge           // join the goroutine's clock into the address's
+	Exchange        // Release, and acquire the previous clock
+	Start           // a goroutine is created: its context, and the PC
+	End             // the goroutine exits
+	All             // join all clocks into the goroutine's
 )
 
-// An event has 16 bytes: an address of 32 bits, a length of 27 and what it is in 5, then a place in the program.
+// An event has 16 bytes: a 32-bit address, a 27-bit length, a 5-bit kind, and a 64-bit program counter (PC).
 const (
 	EventSize            = 16
 	lengthBits, kindBits = 27, 5
 )
 
-// Append appends an event as a process writes it.
+// Append appends an event in the encoding that processes use.
 func Append(events []byte, what int, at, length uint32, place uint64) []byte {
 	first := uint64(at) | uint64(length)<<32 | uint64(what)<<(64-kindBits)
 	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(events, first), place)
 }
 
-// Detector judges one process. The zero value is for one that begins.
+// Detector detects the races of one process. The zero value is ready for a new process.
 type Detector struct {
 	memory   memory
 	stacks   stacks
-	threads  map[uint32]*thread // that are not over, by their contexts
-	slots    []slot             // of clocks
-	ended    []uint16           // slots whose goroutine is over, the first one first
-	current  *thread            // who works; nil for nobody who counts
-	disabled bool               // there were too many goroutines at a time
+	threads  map[uint32]*thread // live goroutines, by context
+	slots    []slot             // indexed like the vector clocks
+	ended    []uint16           // slots of ended goroutines, oldest first
+	current  *thread            // the running goroutine; nil if it is not tracked
+	disabled bool               // there were too many simultaneous goroutines
 
-	reported map[[2]uint64]bool // pairs of places in the program
+	reported map[[2]uint64]bool // pairs of PCs, and words, already reported
 	found    []Report
 }
 
-// Take judges events.
+// Take processes a batch of events.
 func (d *Detector) Take(events []byte) {
 	for ; len(events) >= EventSize && !d.disabled; events = events[EventSize:] {
 		first, place := binary.LittleEndian.Uint64(events), binary.LittleEndian.Uint64(events[8:])
@@ -78,7 +80,7 @@ func (d *Detector) Take(events []byte) {
 	}
 }
 
-// handle is for what a goroutine does.
+// handle processes an event of the goroutine t.
 func (t *thread) handle(d *Detector, what int, at, length uint32, place uint64) {
 	switch what {
 	case Enter:
@@ -116,7 +118,7 @@ func (t *thread) handle(d *Detector, what int, at, length uint32, place uint64) 
 	}
 }
 
-// recordAccess is for an access to memory.
+// recordAccess records a memory access and reports any race with an earlier one.
 func (d *Detector) recordAccess(t *thread, at, length uint32, kind uint8, place uint64) {
 	a := access{slot: t.slot, epoch: t.known[t.slot], kind: kind}
 	t.touched = a.epoch

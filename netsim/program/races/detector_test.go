@@ -7,8 +7,9 @@ import (
 	"testing"
 )
 
-// script is what goroutines do, as "a writes x, a starts b, b reads x". Letters are goroutines, and a begins; words are
-// places in memory, eight bytes each, and x+4 is a part of one. All accesses have one byte, unless "x:8" says more.
+// script runs events written as "a writes x, a starts b, b reads x". Single letters are goroutines; a exists from the
+// start. The operands name 8-byte words of memory, and x+4 is an offset into x. An access has one byte unless a
+// length follows, as in "x:8".
 type script struct {
 	detector Detector
 	events   []byte
@@ -50,7 +51,7 @@ func (s *script) play(text string) {
 	s.events = s.events[:0]
 }
 
-// races are the steps of each race, the later one first.
+// races returns the step numbers of each race, the later access first.
 func (s *script) races() (all []string) {
 	for r, found := s.detector.Next(); found; r, found = s.detector.Next() {
 		all = append(all, fmt.Sprint(r.Now.Stack[0], r.Before.Stack[0]))
@@ -71,14 +72,14 @@ func TestRaces(t *testing.T) {
 		"a starts b, a writes x, a releases m, b releases m, b acquires m, b reads x": "6 2",
 		"a starts b, a writes x, a merges m, b merges m, b acquires m, b reads x":     "",
 		"a starts b, a writes x, a exchanges m, b exchanges m, b reads x":             "",
-		// whoever comes later knows nothing of the older one
+		// a later acquire does not see the older release
 		"a starts b, a starts c, a writes x, a releases m, b exchanges m, c acquires m, c reads x": "7 3",
 		// parts of a word
 		"a starts b, a writes x, b writes x+1":                   "",
 		"a starts b, a writes x:8, b writes x+7":                 "3 2",
 		"a starts b, a writes x+4:8, b writes x+3, b reads x+11": "4 2",
 		"a starts b, a writes x, a writes x+1, b reads x:2":      "4 2",
-		// atomic ones
+		// atomic accesses
 		"a starts b, a stores x, b stores x, a loads x, b swaps x": "",
 		"a starts b, a stores x, b reads x":                        "3 2",
 		"a starts b, a writes x, b loads x":                        "3 2",
@@ -86,17 +87,17 @@ func TestRaces(t *testing.T) {
 		"a starts b, a writes y, a stores x, b loads x, b reads y": "",
 		"a starts b, a writes y, a swaps x, b swaps x, b reads y":  "",
 		"a starts b, a loads x, a writes y, b loads x, b reads y":  "5 3",
-		// memory that somebody else gets, or that is a file
+		// reallocated memory, and mapped files
 		"a starts b, a writes x, b gets x:8, b writes x":                            "",
 		"a starts b, a releases m, b gets m:8, a writes x, b acquires m, b reads x": "6 4",
 		"a starts b, a maps x:8, a writes x, b writes x":                            "",
-		// what both know
+		// acquiring all clocks
 		"a starts b, b writes x, a meets, a writes x":             "",
 		"a starts b, b writes x, a meets, b writes x, a writes x": "5 4",
-		// a goroutine that begins after another one's end
+		// a goroutine that starts after another has ended
 		"a starts b, b writes x, b ends, a starts c, c writes x":                             "5 2",
 		"a starts b, b writes x, b releases m, b ends, a acquires m, a starts c, c writes x": "",
-		// only one for each piece of memory
+		// only one report per word
 		"a starts b, a writes x, b writes x, a reads x": "3 2",
 	} {
 		var s script
@@ -119,7 +120,8 @@ func TestReportSaysWho(t *testing.T) {
 	}
 }
 
-// Goroutines that nobody waits for take the slots of others at last.
+// TestSlotsAreFew checks that slots are eventually reused even if nothing synchronizes with the goroutines that
+// ended.
 func TestSlotsAreFew(t *testing.T) {
 	var s script
 	for range 20 * maxEndedSlots {

@@ -5,59 +5,60 @@ import "maps"
 const (
 	wordSize = 8
 	pageSize = 4096
-	// most pages have a history at a time: the one that got it first loses it first. They take 256 MiB.
+	// maxPages is how many pages have a history at a time, which takes 256 MiB. The oldest history is evicted first.
 	maxPages = 1 << 15
-	// maxSpares is how many accesses are kept beside the first one of each word, and maxPerWord how many of one word.
+	// maxSpares is the total number of accesses kept in addition to the first of each word. maxPerWord is the limit
+	// for one word.
 	maxSpares, maxPerWord = 1 << 22, 8
 )
 
-// The kinds of accesses. One that does not write reads.
+// Flags of an access. One without the writes flag is a read.
 const writes, atomic = 1, 2
 
-// access is one to a word of memory.
+// access is a recorded access to a word of memory.
 type access struct {
-	epoch uint32 // the time of the goroutine; zero: there was none
+	epoch uint32 // the goroutine's epoch; zero marks an empty entry
 	stack uint32
-	next  uint32 // where in the spares another one of this word is; zero: nowhere
+	next  uint32 // index in spares of the word's next access, or zero
 	slot  uint16
-	bytes uint8 // a bit for each
+	bytes uint8 // one bit per byte accessed
 	kind  uint8
 }
 
-// subsumes tells whether whoever races with another access, which came before this one, races with this one, too.
+// subsumes reports whether every access that races with the earlier access other also races with a.
 func (a *access) subsumes(other *access) bool {
 	return other.bytes&^a.bytes == 0 && other.kind&writes <= a.kind&writes && other.kind&atomic >= a.kind&atomic
 }
 
-// conflicts tells whether the order of two accesses matters.
+// conflicts reports whether two accesses race unless they are ordered.
 func (a *access) conflicts(other *access) bool {
 	return a.bytes&other.bytes != 0 && (a.kind|other.kind)&writes != 0 && a.kind&other.kind&atomic == 0
 }
 
-// history is that of a page: the first access of each word that still matters.
+// history holds, for each word of a page, the first of its relevant accesses.
 type history [pageSize / wordSize]access
 
-// page is a piece of memory.
+// page is the shadow state of a page of memory.
 type page struct {
-	history *history // nil: it has none yet
-	ignored bool     // and gets none
+	history *history // nil until the page is accessed
+	ignored bool     // accesses are not tracked
 	syncs   map[uint16]*sync
 }
 
 const group = 1 << 10
 
-// memory is that of a process. The zero value is all new.
+// memory is the shadow memory of a process. The zero value has no history.
 type memory struct {
 	pages  [1 << 32 / pageSize / group]*[group]page
-	order  []uint32 // pages with a history, the first one first, from the oldest on
+	order  []uint32 // ring of the pages with a history, starting at oldest
 	oldest int
 	spares []access
-	free   uint32 // the first spare access that is free; it has the next one
-	last   *page  // the one that was used last
+	free   uint32 // head of the free list in spares
+	last   *page  // the most recently used page
 	lastAt uint32
 }
 
-// page is where an address is.
+// page returns the page that contains an address.
 func (m *memory) page(at uint32) *page {
 	number := at / pageSize
 	if m.last != nil && number == m.lastAt {
@@ -72,7 +73,7 @@ func (m *memory) page(at uint32) *page {
 	return m.last
 }
 
-// word is what is known of a word. It is nil if nothing is to be.
+// word returns the head of the access list for an address, or nil if the address is ignored.
 func (m *memory) word(at uint32) *access {
 	p := m.page(at)
 	if p.history == nil {
@@ -84,7 +85,7 @@ func (m *memory) word(at uint32) *access {
 	return &p.history[at%pageSize/wordSize]
 }
 
-// allocHistory gives a page a history: a new one, or that of the page that got its own first.
+// allocHistory gives a page a history: a new one, or the oldest one, which it evicts from its page.
 func (m *memory) allocHistory(p *page, number uint32) {
 	if len(m.order) < maxPages {
 		p.history, m.order = new(history), append(m.order, number)
@@ -97,11 +98,11 @@ func (m *memory) allocHistory(p *page, number uint32) {
 	m.oldest = (m.oldest + 1) % maxPages
 }
 
-// add notes an access to a word. It returns the one that races with it, if there is any: one of others that the
-// goroutine does not know of.
+// add records an access to a word. It returns an earlier conflicting access that is not ordered before it according
+// to known, or nil.
 func (m *memory) add(word, a *access, known clock) (race *access) {
 	var free *access
-	last, count := uint32(0), 0 // zero is the word itself
+	last, count := uint32(0), 0 // index zero stands for word itself
 	for c := word; ; c = &m.spares[last] {
 		unknown := c.slot != a.slot && known.at(c.slot) < c.epoch
 		if unknown && race == nil && a.conflicts(c) {
@@ -127,7 +128,7 @@ func (m *memory) add(word, a *access, known clock) (race *access) {
 			}
 		}
 	}
-	if free == nil { // one is forgotten, another one each time
+	if free == nil { // evict an entry, varying the choice
 		free = word
 		for range int(a.epoch) % count {
 			free = &m.spares[free.next]
@@ -139,7 +140,7 @@ func (m *memory) add(word, a *access, known clock) (race *access) {
 	return race
 }
 
-// spare is a free place for an access; zero: there are too many.
+// spare allocates an entry in spares and returns its index, or zero if the limit is reached.
 func (m *memory) spare() uint32 {
 	if at := m.free; at != 0 {
 		m.free = m.spares[at].next
@@ -147,7 +148,7 @@ func (m *memory) spare() uint32 {
 		return at
 	}
 	if len(m.spares) == 0 {
-		m.spares = make([]access, 1, 1024) // none has the place zero
+		m.spares = make([]access, 1, 1024) // index zero is reserved
 	}
 	if len(m.spares) == maxSpares {
 		return 0
@@ -156,7 +157,7 @@ func (m *memory) spare() uint32 {
 	return uint32(len(m.spares) - 1)
 }
 
-// clear forgets words.
+// clear drops the history of words.
 func (m *memory) clear(words []access) {
 	for i := range words {
 		for at := words[i].next; at != 0; {
@@ -168,7 +169,7 @@ func (m *memory) clear(words []access) {
 	clear(words)
 }
 
-// forget is for memory that somebody else gets.
+// forget drops all state of a range of memory that is being reallocated.
 func (m *memory) forget(at, length uint32) {
 	for end := uint64(at) + uint64(length); uint64(at) < end; {
 		p, next := m.page(at), min(uint64(at/pageSize+1)*pageSize, end)
@@ -180,7 +181,7 @@ func (m *memory) forget(at, length uint32) {
 	}
 }
 
-// forget drops what was released in a part of a page.
+// forget drops the synchronization state in a range of the page.
 func (p *page) forget(first, last uint16) {
 	if int(last-first) < len(p.syncs) {
 		for i := first; i <= last; i++ {
@@ -191,7 +192,8 @@ func (p *page) forget(first, last uint16) {
 	maps.DeleteFunc(p.syncs, func(i uint16, _ *sync) bool { return i >= first && i <= last })
 }
 
-// ignore is for memory that is a file, which others change as they like. It begins with a page.
+// ignore stops tracking a mapped file, which can change without synchronization. The range must start on a page
+// boundary.
 func (m *memory) ignore(at, length uint32) {
 	m.forget(at, length)
 	for end := uint64(at) + uint64(length); uint64(at) < end; at += pageSize {
@@ -199,7 +201,8 @@ func (m *memory) ignore(at, length uint32) {
 	}
 }
 
-// sync is what was released at an address. If nothing was, it is nil, or made.
+// sync returns the synchronization state of an address. If there is none, it creates one if made is set, and
+// otherwise returns nil.
 func (m *memory) sync(at uint32, made bool) *sync {
 	p := m.page(at)
 	s := p.syncs[uint16(at%pageSize)]

@@ -1,21 +1,22 @@
 package races
 
-// Report is a race.
+// Report describes a data race.
 type Report struct {
 	Address     uint32
 	Now, Before Access
 }
 
-// Access is one that races with another one.
+// Access is one of the two accesses of a race.
 type Access struct {
 	Writes, Atomic bool
-	Stack          []uint64 // places in the program, the innermost one first
-	Goroutine      uint64   // its number; zero: the runtime itself, which runs timers
-	Over           bool     // the goroutine is
-	Created        []uint64 // where it was
+	Stack          []uint64 // PCs, innermost first
+	Goroutine      uint64   // goroutine ID; zero for the runtime itself, which runs timers
+	Over           bool     // the goroutine has ended
+	Created        []uint64 // stack of the goroutine's creation
 }
 
-// Words is the race as a process reads it, see std/race-report.go.txt of package compile. There is room for so many.
+// Words encodes the report in at most room words, for the process to print. See std/race-report.go.txt in package
+// compile.
 func (r *Report) Words(room int) []uint64 {
 	words, most := []uint64{uint64(r.Address)}, (room-11)/4
 	for _, a := range []Access{r.Now, r.Before} {
@@ -35,7 +36,7 @@ func boolToUint(is bool) uint64 {
 	return 0
 }
 
-// Next returns a race that was not returned yet.
+// Next returns the next race that has not been returned yet.
 func (d *Detector) Next() (r Report, found bool) {
 	if len(d.found) == 0 {
 		return r, false
@@ -44,7 +45,7 @@ func (d *Detector) Next() (r Report, found bool) {
 	return r, true
 }
 
-// report notes a race, unless there was one between the same places, or about the same memory.
+// report records a race, unless one was already reported for the same pair of PCs or the same word.
 func (d *Detector) report(at uint32, now, before *access) {
 	places := [2]uint64{d.stacks.all[now.stack].place, d.stacks.all[before.stack].place}
 	memory := [2]uint64{uint64(at / wordSize)}

@@ -1,23 +1,23 @@
 package races
 
-// maxStacks is how many are kept. Those that come later are not known.
+// maxStacks is the number of stacks kept. Later ones are recorded as unknown.
 const maxStacks = 1 << 22
 
 // frame is a call that has not returned.
 type frame struct {
-	depth uint32 // how far from the beginning of the stack
-	stack uint32 // up to here; zero: nobody has asked yet
-	place uint64 // in the program
+	depth uint32 // distance from the base of the stack
+	stack uint32 // ID of the stack up to this frame; zero until needed
+	place uint64 // PC
 }
 
-// leave ends the calls that are as deep as this, or deeper: those that a panic has ended never say so.
+// leave pops the frames at depth or deeper, because calls ended by a panic report no exit.
 func (t *thread) leave(depth uint32) {
 	for len(t.frames) > 0 && t.frames[len(t.frames)-1].depth >= depth {
 		t.frames = t.frames[:len(t.frames)-1]
 	}
 }
 
-// stack is where the goroutine is.
+// stack returns the ID of the goroutine's current stack.
 func (t *thread) stack(s *stacks) uint32 {
 	i := len(t.frames)
 	for i > 0 && t.frames[i-1].stack == 0 {
@@ -34,11 +34,11 @@ func (t *thread) stack(s *stacks) uint32 {
 	return stack
 }
 
-// stacks are those of accesses. Each is a place that was called from another one of them, so they share what they have
-// in common. The zero value has none.
+// stacks interns call stacks. Each is a PC and a parent stack, so common prefixes are shared. The zero value is
+// empty.
 type stacks struct {
 	all   []call
-	table []uint32 // where a call is, by its hash; zero: nowhere
+	table []uint32 // hash table of indexes into all; zero means empty
 }
 
 type call struct {
@@ -46,7 +46,7 @@ type call struct {
 	from  uint32
 }
 
-// add returns the stack that is one call more. Zero is an unknown one.
+// add returns the ID of the stack that extends from by one call. Zero means unknown.
 func (s *stacks) add(from uint32, place uint64) uint32 {
 	if len(s.all)*2 >= len(s.table) {
 		s.grow()
@@ -74,7 +74,7 @@ func (s *stacks) find(from uint32, place uint64) uint64 {
 
 func (s *stacks) grow() {
 	if s.all == nil {
-		s.all = make([]call, 1, 1024) // none has the place zero
+		s.all = make([]call, 1, 1024) // index zero is reserved
 	}
 	s.table = make([]uint32, max(2048, 2*len(s.table)))
 	for at, c := range s.all {
@@ -84,7 +84,8 @@ func (s *stacks) grow() {
 	}
 }
 
-// places are those of a stack, the innermost one first. The outermost one is in the runtime, which begins goroutines.
+// places returns the PCs of a stack, innermost first. It drops the outermost, which is in the runtime code that
+// starts goroutines.
 func (s *stacks) places(stack uint32) (all []uint64) {
 	for ; stack != 0; stack = s.all[stack].from {
 		all = append(all, s.all[stack].place)

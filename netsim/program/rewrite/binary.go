@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// reader reads the parts of a module. It panics where there is nothing more.
+// reader decodes the binary format of a module. It panics at the end of its input.
 type reader struct{ rest []byte }
 
 func (r *reader) take(n int) []byte {
@@ -20,7 +20,7 @@ func (r *reader) byte() byte {
 	return b
 }
 
-// number reads an unsigned one.
+// number reads an unsigned LEB128 integer.
 func (r *reader) number() int {
 	value, n := binary.Uvarint(r.rest)
 	if n <= 0 || value >= 1<<31 {
@@ -30,7 +30,7 @@ func (r *reader) number() int {
 	return int(value)
 }
 
-// signed reads a constant.
+// signed reads a signed LEB128 integer.
 func (r *reader) signed() (value int64) {
 	for shift := 0; ; {
 		c := r.byte()
@@ -44,7 +44,7 @@ func (r *reader) signed() (value int64) {
 	}
 }
 
-// sized reads bytes that follow their length.
+// sized reads a length-prefixed byte string.
 func (r *reader) sized() []byte { return r.take(r.number()) }
 
 func appendNumber(b []byte, value int) []byte { return binary.AppendUvarint(b, uint64(value)) }
@@ -61,7 +61,7 @@ func appendSized[T string | []byte](b []byte, content T) []byte {
 	return append(appendNumber(b, len(content)), content...)
 }
 
-// appendSection appends a section that is a list.
+// appendSection appends a section that consists of a vector of entries.
 func appendSection(b []byte, id byte, entries ...[]byte) []byte {
 	return appendSized(append(b, id), append(appendNumber(nil, len(entries)), slices.Concat(entries...)...))
 }

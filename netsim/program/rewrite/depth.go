@@ -1,28 +1,30 @@
 package rewrite
 
-// wazero has a limit for its own stack, whose frames depend on the processor and on which functions
-// the core has. A run must not, so a deep recursion unwinds that stack from time to time. Go's code
-// cannot tell: its frames are in the memory, and it resumes as after a switch of goroutines. The
-// only limit that is left is one for the stack in the memory.
+// wazero limits its native stack, whose frame sizes depend on the processor and on which functions are in the core. A
+// run must depend on neither, so deep recursion periodically unwinds that stack. Go code does not notice: its frames
+// are in linear memory, and it resumes as after a goroutine switch. The only remaining limit is on the stack in
+// linear memory.
 
 const (
-	// stride is how much deeper a goroutine's stack gets between two unwindings, in bytes.
+	// stride is how many bytes a goroutine's stack grows between two unwindings.
 	stride = 256 << 10
-	// maxStackDepth is how deep it may get, in bytes.
+	// maxStackDepth is the maximum size of a goroutine's stack, in bytes.
 	maxStackDepth = 200 << 20
-	// Overflow is the value of Fuel after a stack has got deeper.
+	// Overflow is the value of the global Fuel after a stack has exceeded that size.
 	Overflow = 1<<63 - 1
 	// stackTop is the offset of stack.hi in Go's runtime.g.
 	stackTop = 8
 )
 
-// window is the global that says which stack pointers are too deep: so many from heap on.
+// window returns the index of the global that triggers unwinding: a stack pointer is too deep if it is less than that
+// many bytes above heap.
 func (m *Module) window() int64 { return m.fuel() + 1 }
 
-// heap is an address above the stack of the scheduler, which must not unwind.
+// heap returns an address above the scheduler's stack, which must not unwind.
 func (m *Module) heap() int64 { return int64(m.pages) * pageSize }
 
-// mark sets the window where the stack of WebAssembly begins: in the loop that resumes functions.
+// mark returns code that sets the window. It runs at the base of the WebAssembly stack, in the loop that resumes
+// functions.
 func (m *Module) mark() []instruction {
 	return []instruction{
 		{opGlobalGet, globalSP}, {opConst32, m.heap() + stride}, {opSub32, 0}, {opConst32, 0},
@@ -30,18 +32,20 @@ func (m *Module) mark() []instruction {
 	}
 }
 
-// tooDeep leaves whether the stack pointer is in the window.
+// tooDeep returns code that pushes whether the stack pointer is in the window.
 func (m *Module) tooDeep() []instruction {
 	return []instruction{{opGlobalGet, globalSP}, {opConst32, m.heap()}, {opSub32, 0}, {opGlobalGet, m.window()}, {opLess32, 0}}
 }
 
-// checksStack tells whether a function begins with the check for morestack. Its callers are ready to unwind then.
+// checksStack reports whether a function starts with the check for morestack, in which case its callers are prepared
+// to unwind.
 func checksStack(g *graph) bool {
 	_, checks := cutPrefix(g.segments[0].code, []instruction{{opGet, localSP}, {opGlobalGet, globalG}})
 	return checks
 }
 
-// unwind is the code of helperUnwind. It leaves the function in a slot as the one to resume, at its beginning.
+// unwind returns the code of helperUnwind. It arranges for the function in the given table slot to be resumed at its
+// start.
 func (m *Module) unwind() []instruction {
 	const slot = 0
 	return []instruction{

@@ -5,15 +5,15 @@ import (
 	"slices"
 )
 
-// writer writes the segments of a function with branches in the place of jumps.
+// writer emits the segments of a function, replacing jumps with branches.
 type writer struct {
 	*translator
 	places []*region
 	code   []instruction
-	depth  int // the labels that are open; each is known by the depth that it made
+	depth  int // number of open labels; each label is identified by its depth
 }
 
-// structured is the code of a function whose segments are translated.
+// structured returns the code of a function whose segments have been translated.
 func (t *translator) structured(slot int, counts, unwinds bool) []instruction {
 	whole, places := sorted(t.g)
 	size := 0
@@ -81,8 +81,8 @@ func (w *writer) end() {
 	w.depth--
 }
 
-// openIf opens the else of the opposite condition. wazero lays that out of the way, so that the usual
-// case takes no branch. And after an if without an else it forgets which addresses it has checked.
+// openIf opens the else branch of the negated condition. wazero places that branch out of line, so the common case
+// falls through. Also, after an if without an else, wazero forgets which addresses it has checked.
 func (w *writer) openIf() {
 	w.code = negate(w.code)
 	w.open(opIf)
@@ -94,7 +94,8 @@ func (w *writer) count() {
 	w.jump(instruction{opJumpIf, toTrap})
 }
 
-// inside writes a head, and the places behind it. A block ends before each.
+// inside emits head and then the inner regions of p. Each region is preceded by the end of a block, which is its
+// branch target.
 func (w *writer) inside(p *region, head func()) {
 	for _, inner := range slices.Backward(p.inner) {
 		inner.label = w.open(opBlock)
@@ -128,7 +129,7 @@ func (w *writer) place(p *region) {
 }
 
 func (w *writer) segment(p *region) {
-	// Where ways meet, only wazero's first look at a local finds the value that was probed.
+	// Where control flow merges, only wazero's first read of a local yields the value that was probed.
 	w.write(instruction{opGet, w.frame}, instruction{opSet, w.frame})
 	if w.statics > 1 {
 		w.write(instruction{opGet, w.zero}, instruction{opSet, w.zero})
@@ -161,7 +162,7 @@ func (w *writer) instruction(i instruction) {
 	}
 }
 
-// jump writes no br_if, for which wazero moves the flags of a comparison to a register and back.
+// jump emits a branch. It avoids br_if, for which wazero moves the flags of a comparison to a register and back.
 func (w *writer) jump(i instruction) {
 	if i.op == opJumpIf {
 		w.openIf()
@@ -181,7 +182,7 @@ func (w *writer) jump(i instruction) {
 	w.write(instruction{opBr, int64(w.depth - label)})
 }
 
-// entered is the place itself, or the outermost loop around it that is not open.
+// entered returns the outermost loop around p that is not open, or else p itself.
 func (p *region) entered() *region {
 	for p.outer.repeat == 0 {
 		p = p.outer
@@ -189,7 +190,7 @@ func (p *region) entered() *region {
 	return p
 }
 
-// dispatch branches through the door that the pc names, if one does.
+// dispatch emits a branch to the entry that matches the pc, if there is one.
 func (w *writer) dispatch(doors []loopEntry) {
 	slices.SortFunc(doors, func(a, b loopEntry) int { return a.pc - b.pc })
 	w.search(slices.Compact(doors))

@@ -2,59 +2,60 @@ package rewrite
 
 import "slices"
 
-// Go's code moves its stack pointer at each call, and reads it again afterwards. But a call that
-// returns leaves it where it was (plain.go sees to that). So all addresses on the stack are
-// constant offsets from one local, the frame, and the global is written only for callees and callers.
+// Go's code moves the stack pointer at each call, and reloads it afterwards. But a call that returns leaves it
+// unchanged (plain.go ensures that). So all stack addresses are constant offsets from one local, the frame, and the
+// global is written only for callees and callers.
 
-// maxFrameSize is the size above which a function keeps its code: the bottom of such a frame may
-// be outside of the memory until morestack has run.
+// maxFrameSize is the frame size above which a function is not translated, because the bottom of such a frame may lie
+// outside the memory until morestack has run.
 const maxFrameSize = 1 << 15
 
-// translator improves the code of the segments of a function.
+// translator optimizes the segments of a function.
 type translator struct {
 	m *Module
 	f *function
 	g *graph
-	// Positions on the stack are relative to the frame, which is the lowest return address.
-	entry int64 // the stack pointer when the function begins
-	body  int64 // at the beginning of all other segments
-	sp    int64 // now
+	// Stack positions are relative to the frame, which is the address of the lowest return address.
+	entry int64 // the stack pointer on function entry
+	body  int64 // at the start of every other segment
+	sp    int64 // at the current instruction
 
-	frame, zero int64    // locals; zero is the base of variables with a fixed address
-	temporary   [2]int64 // locals, for a copy
-	returnAddr  int64    // the local with the return address for toPanic
+	frame, zero int64    // locals; zero is the base for fixed addresses
+	temporary   [2]int64 // scratch locals for a copy
+	returnAddr  int64    // local that holds the return address for toPanic
 	halves      map[int64]int64
-	statics     int // segments that use zero
+	statics     int // number of segments that use zero
 
 	out    []instruction
-	stack  []int // for each value the instruction of out that has left it; -1: it is not known
+	stack  []int // for each value, the index in out of its producer, or -1
 	known  known
 	ifs    []branch
 	failed bool
 }
 
-// known is what holds on the way from the beginning of a segment: sets of locals.
+// known holds the facts established since the start of a segment. The integers are bit sets of locals.
 type known struct {
-	halved uint64 // their lower half is in translator.halves
-	probed uint64 // that half is known to be an address
-	frame  bool   // the frame is known to be one
+	halved uint64 // their low 32 bits are in translator.halves
+	probed uint64 // those bits are a probed address
+	frame  bool   // the frame has been probed
 	zero   bool
 }
 
 // branch is the state before an if.
 type branch struct {
-	at    int // in out
+	at    int // index in out
 	sp    int64
 	known known
 }
 
-// local adds one to a function of Go's type.
+// local adds a local to a function with Go's calling convention, and returns its index.
 func (f *function) local(kind byte) int64 {
 	f.locals = append(f.locals, kind)
 	return int64(len(f.locals))
 }
 
-// translate improves all segments. Nil: the function does more with the stack pointer than the compiler would.
+// translate optimizes all segments. It returns nil if the function uses the stack pointer in a way that compiled code
+// would not.
 func (m *Module) translate(f *function, g *graph) *translator {
 	size := m.frameSize(g.segments[0].code)
 	if size < 0 || size > maxFrameSize || len(f.locals) >= 64 {
@@ -76,7 +77,7 @@ func (m *Module) translate(f *function, g *graph) *translator {
 	return t
 }
 
-// frameSize is by how much the first segment moves the stack pointer, apart from return addresses.
+// frameSize returns how far the first segment moves the stack pointer, excluding return addresses.
 func (m *Module) frameSize(code []instruction) (size int64) {
 	for n, i := range code {
 		switch {
@@ -106,12 +107,12 @@ func (t *translator) segment(code []instruction) []instruction {
 			if code[0].op != opReturn {
 				continue
 			}
-			i, code = instruction{op: opNoReturn}, code[1:] // the callee has left the stack pointer as it must be
+			i, code = instruction{op: opNoReturn}, code[1:] // the callee has already set the stack pointer
 		}
 		if !t.instruction(i) {
 			continue
 		}
-		if len(t.ifs) == 0 { // the rest is dead
+		if len(t.ifs) == 0 { // the rest is unreachable
 			break
 		}
 		if t.failed = t.failed || code[0].op != opEnd; !t.failed {
@@ -127,7 +128,7 @@ func (t *translator) segment(code []instruction) []instruction {
 
 func (t *translator) emit(code ...instruction) { t.out = append(t.out, code...) }
 
-// push emits an instruction that leaves a value.
+// push emits an instruction that produces a value.
 func (t *translator) push(i instruction) {
 	t.stack = append(t.stack, len(t.out))
 	t.emit(i)
@@ -139,7 +140,7 @@ func (t *translator) pop(n int) {
 	}
 }
 
-// operand is the instruction that has left the value n below the top.
+// operand returns the instruction that produced the value n below the top of the stack.
 func (t *translator) operand(n int) *instruction {
 	if n >= len(t.stack) || t.stack[len(t.stack)-1-n] < 0 {
 		return &instruction{op: opNop}
@@ -147,7 +148,7 @@ func (t *translator) operand(n int) *instruction {
 	return &t.out[t.stack[len(t.stack)-1-n]]
 }
 
-// latest is the same if only the values above it were pushed since, each by one instruction.
+// latest is like operand, but requires that the only instructions since then each pushed one of the values above it.
 func (t *translator) latest(n int) *instruction {
 	if n >= len(t.stack) || t.stack[len(t.stack)-1-n] != len(t.out)-1-n {
 		return &instruction{op: opNop}
@@ -155,13 +156,13 @@ func (t *translator) latest(n int) *instruction {
 	return t.operand(n)
 }
 
-// retract takes back the latest instruction, which has pushed a value.
+// retract removes the last instruction, which pushed a value.
 func (t *translator) retract() {
 	t.pop(1)
 	t.out = t.out[:len(t.out)-1]
 }
 
-// move sets the stack pointer.
+// move translates an assignment to the stack pointer.
 func (t *translator) move() {
 	if to := t.latest(0); to.op == opFrame32 {
 		t.sp = to.a
@@ -190,11 +191,11 @@ func (t *translator) call(i instruction, tail bool) {
 		t.stack = append(t.stack, -1)
 	}
 	if t.m.callsGo(i) && !tail {
-		t.sp += 8 // it has taken its return address
+		t.sp += 8 // the callee pops its return address
 	}
 }
 
-// instruction translates one, and tells whether the next one is never reached from it.
+// instruction translates i, and reports whether control never falls through it.
 func (t *translator) instruction(i instruction) (ends bool) {
 	switch i.op {
 	case opJump, opJumpIf:
@@ -242,7 +243,7 @@ func (t *translator) instruction(i instruction) (ends bool) {
 	return false
 }
 
-// endIf closes an if. One that only jumps becomes a conditional jump, and the nil checks share their call.
+// endIf closes an if. An if that only jumps becomes a conditional jump, and nil checks share one panic call.
 func (t *translator) endIf(ended bool) {
 	before := t.ifs[len(t.ifs)-1]
 	t.ifs = t.ifs[:len(t.ifs)-1]
@@ -263,7 +264,8 @@ func (t *translator) endIf(ended bool) {
 	t.emit(instruction{op: opEnd})
 }
 
-// sharePanic replaces the code from a position on, if it pushes a return address and makes the call of graph.panics.
+// sharePanic replaces the code from the index at onward with a jump to toPanic, if it pushes a return address and
+// makes the call in graph.panics.
 func (t *translator) sharePanic(at int) {
 	body := slices.DeleteFunc(slices.Clone(t.out[at:]), func(i instruction) bool { return i.op == opNop })
 	n := slices.IndexFunc(body, func(i instruction) bool { return i.op == opConst64 })
@@ -284,7 +286,7 @@ func (t *translator) sharePanic(at int) {
 	}
 }
 
-// compute translates an instruction without an effect. It folds addresses and negations.
+// compute translates an instruction without side effects. It folds address arithmetic and negations.
 func (t *translator) compute(i instruction) {
 	top, below := t.latest(0), t.latest(1)
 	small := (top.op == opConst32 || top.op == opConst64) && top.a > -1<<20 && top.a < 1<<20

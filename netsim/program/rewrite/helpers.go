@@ -1,13 +1,13 @@
 package rewrite
 
-// Helpers are functions that each core has, and that parts import from it.
+// Helpers are functions that every core contains and that parts import from it.
 const (
-	helperFar    = iota // (pc, slot) calls the function in a slot of the table, which the host fills if it is empty
+	helperFar    = iota // (pc, slot): calls the function in a table slot, loading it if needed
 	helperZero          // (to, size)
 	helperCopy          // (to, from, size)
-	helperFill          // (to, size): zeros, for many
+	helperFill          // (to, size): zeroes a large range
 	helperUnwind        // (slot): see depth.go
-	helperLoad          // (slot): the host's, and so the last
+	helperLoad          // (slot): provided by the host, so it comes last
 )
 
 var helpers = [...]struct {
@@ -22,7 +22,7 @@ var helpers = [...]struct {
 	helperLoad:   {Load, signature{params: []byte{typeI32}}},
 }
 
-// helper returns the code of one.
+// helper returns the code of a helper.
 func (m *Module) helper(which int) *function {
 	const to, size = 0, 1
 	switch which {
@@ -49,12 +49,13 @@ func (m *Module) helper(which int) *function {
 	return &function{locals: []byte{typeI32}, code: append(code, instruction{op: opEnd})}
 }
 
-// zeroBy is the part of helperZero for sizes of at least one step. The last step may overlap the one before it.
+// zeroBy returns the part of helperZero that handles sizes of at least step bytes. The last step may overlap the
+// previous one.
 func zeroBy(step int64) []instruction {
 	const to, size, last = 0, 1, 2
 	zero := func(base int64) (code []instruction) {
 		c := chunkOf(step)
-		for offset := step - c.size; offset >= 0; offset -= c.size { // the greatest first, for one check
+		for offset := step - c.size; offset >= 0; offset -= c.size { // highest first, so that one bounds check suffices
 			code = append(code, instruction{opGet, base}, c.zero, instruction{c.store, offset})
 		}
 		return code

@@ -2,13 +2,13 @@ package rewrite
 
 import "encoding/binary"
 
-// instruction is one of WebAssembly, or one that exists only between decode and encode.
+// instruction is a WebAssembly instruction, or a pseudo-instruction that exists only between decode and encode.
 type instruction struct {
 	op operation
-	a  int64 // its constant, index, label, or offset in memory
+	a  int64 // constant, index, label or memory offset
 }
 
-// operation is an opcode. Those with a prefix have it in the upper byte.
+// operation is an opcode. A prefix, if any, is in the upper byte.
 type operation uint16
 
 const (
@@ -50,7 +50,7 @@ const (
 	opEqz32        operation = 0x45
 	opEq32         operation = 0x46
 	opNe32         operation = 0x47
-	opLess32       operation = 0x49 // without sign, as the next two
+	opLess32       operation = 0x49 // unsigned, like the next two
 	opGreater32    operation = 0x4b
 	opAtLeast32    operation = 0x4f
 	opEqz64        operation = 0x50
@@ -65,9 +65,9 @@ const (
 	opSub64        operation = 0x7d
 	opAnd64        operation = 0x83
 	opOr64         operation = 0x84
-	opShift64      operation = 0x86 // to the left
+	opShift64      operation = 0x86 // left shift
 	opWrap         operation = 0xa7
-	opExtend       operation = 0xad // without sign
+	opExtend       operation = 0xad // unsigned
 	opIsNull       operation = 0xd1
 	opTruncate     operation = 0xfc00 // the first of eight
 	opCopy         operation = 0xfc0a
@@ -77,18 +77,18 @@ const (
 	opZero128      operation = 0xfd0c
 )
 
-// These are no WebAssembly.
+// Pseudo-instructions, which are not WebAssembly.
 const (
-	opJump     operation = 0x100 + iota // to the segment a, or to an exit
-	opJumpIf                            // the same, if the top of the stack is not zero
-	opFrame32                           // the address that is a bytes above the local frame
-	opFrame64                           // the same with 64 bits
-	opPointer                           // the local that holds the lower half of the local a
-	opNoReturn                          // follows a call that only ever unwinds
-	opHelper                            // calls the helper a
+	opJump     operation = 0x100 + iota // jump to the segment a, or to an exit
+	opJumpIf                            // the same, if the top of the stack is nonzero
+	opFrame32                           // push the address a bytes above the frame
+	opFrame64                           // the same as a 64-bit value
+	opPointer                           // push the local that holds the low 32 bits of local a
+	opNoReturn                          // follows a call that always unwinds
+	opHelper                            // call the helper a
 )
 
-// Types of values, and of a block without a result.
+// Value types, and the type of a block without a result.
 const (
 	typeI32  = 0x7f
 	typeI64  = 0x7e
@@ -98,7 +98,8 @@ const (
 func (op operation) loads() bool  { return op >= opLoad32 && op < opStore32 }
 func (op operation) stores() bool { return op >= opStore32 && op < opMemorySize }
 
-// operands is how many values a computation takes; it leaves one. False: this is no computation.
+// operands returns the number of operands of a computation, which produces one value. It returns false if op is not a
+// computation.
 func (op operation) operands() (int, bool) {
 	switch {
 	case op == opGet, op == opGlobalGet, op == opMemorySize, op >= opConst32 && op <= opFloat64:
@@ -112,9 +113,9 @@ func (op operation) operands() (int, bool) {
 	return 2, op > opEqz32 && op < opWrap
 }
 
-// negate has code leave 1 where its last instruction has left 0, and otherwise 0.
+// negate returns code with its final value logically negated: 1 if it was 0, and 0 otherwise.
 func negate(code []instruction) []instruction {
-	opposite := [...]operation{1, 0, 8, 9, 6, 7, 4, 5, 2, 3} // of each comparison of integers, counted from ==
+	opposite := [...]operation{1, 0, 8, 9, 6, 7, 4, 5, 2, 3} // for each integer comparison, counted from ==
 	switch last := &code[len(code)-1]; {
 	case last.op == opEqz32:
 		return append(code[:len(code)-1], instruction{op: opConst32}, instruction{op: opNe32})
@@ -130,14 +131,14 @@ func negate(code []instruction) []instruction {
 	return code
 }
 
-// function is the code of one.
+// function is a decoded function body.
 type function struct {
-	locals []byte // their types, without the parameters
+	locals []byte // their types, excluding the parameters
 	code   []instruction
 	tables [][]int // the labels of each br_table; the last one is the default
 }
 
-// decode reads the body of a function. It panics at an instruction that Go does not use.
+// decode decodes a function body. It panics on an instruction that Go does not use.
 func decode(body []byte) *function {
 	r, f := reader{body}, &function{code: make([]instruction, 0, len(body)/2)}
 	for range r.number() {
@@ -195,7 +196,7 @@ func (f *function) next(r *reader) instruction {
 	return i
 }
 
-// encode writes the body of a function, after its length.
+// encode returns the length-prefixed encoding of the function body.
 func (f *function) encode() []byte {
 	b := appendNumber(make([]byte, 0, 3*len(f.code)), len(f.locals))
 	for _, kind := range f.locals {
@@ -244,11 +245,11 @@ func (f *function) appendOne(b []byte, i instruction) []byte {
 	return b
 }
 
-// wazero 1.12 takes 0 < a&b for a&b < 0: it compares the result of an AND with zero by the flags of
-// that instruction, whichever side has the zero. It does not know the AND once that is a part of
-// something else: a&b|0. The folder netsim/program/found has the report.
+// wazero 1.12 miscompiles 0 < a&b as a&b < 0: it compares the result of an AND with zero using that instruction's
+// flags, regardless of which side the zero is on. Writing a&b|0 hides the AND from that optimization. The report is
+// in netsim/program/found.
 
-// masks tells whether some a&b can still be what an operation compares.
+// masks reports whether the result of an AND may still be an operand of op.
 func masks(masked bool, op operation) bool {
 	if op >= opBlock && op <= opCallIndirect {
 		return false
@@ -256,7 +257,7 @@ func masks(masked bool, op operation) bool {
 	return masked || op == opAnd32 || op == opAnd64
 }
 
-// appendUnmasked appends |0 before a comparison that asks which side is less, unless a constant other than zero is its right side.
+// appendUnmasked appends |0 before an ordered comparison, unless its right operand is a nonzero constant.
 func appendUnmasked(b []byte, before instruction, op operation) []byte {
 	switch {
 	case (before.op == opConst32 || before.op == opConst64) && before.a != 0:

@@ -10,15 +10,16 @@ import (
 	"sync/atomic"
 )
 
-// Names by which a core, its parts and the host know each other.
+// Import and export names shared by a core, its parts and the host.
 const (
 	// Start is the function of a core that runs the program.
 	Start = "_start"
 	// Host is the module from which a core imports Load.
 	Host = "netsim"
-	// Load is the call by which a core asks for a function that it lacks. Function makes a number of its parameter.
+	// Load is the host call with which a core requests a missing function. Module.Function converts its parameter to
+	// a function number.
 	Load = "load"
-	// Core is the module from which a part imports what it shares with the core of its process.
+	// Core is the module from which a part imports the state and helpers of its process's core.
 	Core = "core"
 )
 
@@ -31,7 +32,7 @@ const (
 	typeFunction = 0x70
 )
 
-// optimized is the code of a function, which still calls others by their indexes in the module.
+// optimized returns the rewritten code of a function. Calls still use the indexes of the original module.
 func (m *Module) optimized(number int) *function {
 	d := &m.functions[number]
 	f := decode(d.body)
@@ -50,8 +51,8 @@ func (m *Module) optimized(number int) *function {
 	return f
 }
 
-// linked is the body of a function in a core or a part. index says what that calls a function of the
-// module, or a helper; false: it does not have that function, which is in the table then.
+// linked encodes a function for a core or a part. index maps a call of a module function or helper to its index
+// there. It returns false if the callee is absent and must be called through the table.
 func (m *Module) linked(f *function, index func(call instruction) (int, bool)) []byte {
 	code := make([]instruction, 0, len(f.code)+len(f.code)/16)
 	call := func(i instruction) {
@@ -60,7 +61,7 @@ func (m *Module) linked(f *function, index func(call instruction) (int, bool)) [
 	}
 	for _, i := range f.code {
 		switch i.op {
-		case opMemorySize, opMemoryGrow: // -1, a failure, stays less than zero
+		case opMemorySize, opMemoryGrow: // the failure value -1 stays negative
 			code = append(code, i, instruction{opConst32, Slack / pageSize}, instruction{op: opSub32})
 		case opHelper:
 			call(i)
@@ -87,8 +88,8 @@ func (m *Module) linked(f *function, index func(call instruction) (int, bool)) [
 	return f.encode()
 }
 
-// Core returns a module with the memory, the globals, the table and the wanted functions, and with the
-// few that Go does not call by its convention. It calls Load before the first call of another one.
+// Core returns a module with the memory, the globals, the table, the wanted functions, and the few functions that do
+// not use Go's calling convention. It calls Load before the first call of any other function.
 func (m *Module) Core(wanted func(function int) bool) (wasm []byte, functions int, err error) {
 	var numbers []int
 	indexes, first := make([]int, len(m.functions)), len(m.imports)+1+helperLoad
@@ -100,7 +101,7 @@ func (m *Module) Core(wanted func(function int) bool) (wasm []byte, functions in
 	index := func(call instruction) (int, bool) {
 		switch f := int(call.a) - len(m.imports); {
 		case call.op == opHelper:
-			return len(m.imports) + (int(call.a)+1)%len(helpers), true // Load is imported, and so the first
+			return len(m.imports) + (int(call.a)+1)%len(helpers), true // Load is imported, so it comes first
 		case f >= 0:
 			return indexes[f], indexes[f] > 0
 		}
@@ -145,7 +146,7 @@ func (m *Module) Core(wanted func(function int) bool) (wasm []byte, functions in
 	return appendSection(wasm, sectionCode, append(bodies, own...)...), len(numbers), err
 }
 
-// inParallel returns the bodies of functions.
+// inParallel calls body for each function number in parallel, and returns the results.
 func inParallel(numbers []int, body func(int) []byte) ([][]byte, error) {
 	var next atomic.Int64
 	var workers sync.WaitGroup
@@ -162,7 +163,7 @@ func inParallel(numbers []int, body func(int) []byte) ([][]byte, error) {
 	return bodies, errors.Join(slices.Compact(errs)...)
 }
 
-// Function is the number of the one that a core asks for by Load.
+// Function returns the number of the function that a core requests by calling Load with slot.
 func (m *Module) Function(slot uint32) (int, error) {
 	if f := int64(slot) - int64(m.firstSlot); f >= 0 && f < int64(len(m.functions)) {
 		return int(f), nil
@@ -170,7 +171,7 @@ func (m *Module) Function(slot uint32) (int, error) {
 	return 0, fmt.Errorf("a call of %#x, which is no function", slot)
 }
 
-// Part returns a module with one function. To instantiate it puts the function into the table of a core.
+// Part returns a module with a single function. Instantiating it puts the function into a core's table.
 func (m *Module) Part(number int) (wasm []byte, err error) {
 	defer recoverMalformed(&err)
 	f, self := m.optimized(number), instruction{opCall, int64(len(m.imports) + number)}
@@ -206,7 +207,7 @@ func (m *Module) Part(number int) (wasm []byte, err error) {
 	})), nil
 }
 
-// header is the beginning of a core or a part, with the types of the module and of the helpers.
+// header returns the start of a core or a part, with the types of the module and of the helpers.
 func (m *Module) header() []byte {
 	var types [][]byte
 	add := func(s signature) { types = append(types, appendSized(appendSized([]byte{0x60}, s.params), s.results)) }
@@ -219,7 +220,7 @@ func (m *Module) header() []byte {
 	return appendSection([]byte(magic), sectionType, types...)
 }
 
-// allGlobals has fuel and window behind those of Go.
+// allGlobals returns Go's globals followed by fuel and window.
 func (m *Module) allGlobals() []global {
 	return append(slices.Clip(m.globals), global{typeI64, fullFuel}, global{kind: typeI32})
 }
@@ -231,7 +232,8 @@ func (m *Module) globalName(i int) string {
 	return strconv.Itoa(i)
 }
 
-// element puts the function with an index into the slot of a function of the module.
+// element returns an element segment that puts the function at index into the table slot of the module's function
+// number.
 func (m *Module) element(number, index int) []byte {
 	return appendNumber(append(appendSigned([]byte{0, byte(opConst32)}, int64(m.firstSlot+number)), byte(opEnd), 1), index)
 }

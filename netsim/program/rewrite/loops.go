@@ -2,38 +2,38 @@ package rewrite
 
 import "slices"
 
-// WebAssembly has no goto: a branch leaves a block, or repeats a loop. So the segments are sorted
-// into nested loops, the strongly connected components of the jumps, and all other jumps go forward.
-// A loop is entered at its head only. A jump into its middle sets the pc, and the head passes it on.
+// WebAssembly has no goto: a branch either exits a block or repeats a loop. So the segments are sorted into nested
+// loops, the strongly connected components of the jump graph, and all other jumps go forward. A loop can be entered
+// only at its head. A jump into its middle sets the pc, on which the head dispatches.
 
 // region is a segment, or a loop with that segment as its head.
 type region struct {
 	segment int
-	outer   *region // the loop that has it; nil for the function itself
+	outer   *region // the enclosing loop; nil for the function itself
 	loop    bool
-	inner   []*region   // what follows the head, in the order of the jumps
-	entries []loopEntry // where the head passes on to
+	inner   []*region   // the regions after the head, in topological order
+	entries []loopEntry // targets that the head dispatches to
 
-	label  int // of the block that ends before it, while that is open
-	repeat int // of the loop, while that is open; 0: it is not
+	label  int // of the block that ends before it, while that block is open
+	repeat int // label of the loop while it is open, otherwise 0
 }
 
-// loopEntry is a way into the middle of a loop or of the function.
+// loopEntry is an entry point in the middle of a loop or of the function.
 type loopEntry struct {
 	pc int
 	to *region
 }
 
-// sorter finds the components by Tarjan's algorithm, and again inside of each without its head.
+// sorter finds the components with Tarjan's algorithm, and recurses into each with its head removed.
 type sorter struct {
 	next   [][]int
-	places []*region // of each segment; nil: it is never reached
+	places []*region // by segment; nil if unreachable
 	within []*region // the loop in which each segment is being sorted
-	index  []int     // in stack, from 1; 0: not seen; -1: it has its component
+	index  []int     // 1-based position in stack; 0 if unvisited, -1 if done
 	stack  []int
 }
 
-// sorted returns the function as a place without a head, and the places of its segments.
+// sorted returns the whole function as a region without a head, and the regions of its segments.
 func sorted(g *graph) (whole *region, places []*region) {
 	n := len(g.segments)
 	whole = &region{}
@@ -73,7 +73,7 @@ func (s *sorter) sort(outer *region, roots []int) {
 	slices.Reverse(outer.inner)
 }
 
-// visit returns the lowest index in the stack that a segment leads to.
+// visit returns the lowest stack index that is reachable from a segment.
 func (s *sorter) visit(outer *region, at int) int {
 	s.stack = append(s.stack, at)
 	s.index[at] = len(s.stack)
@@ -101,7 +101,8 @@ func (s *sorter) visit(outer *region, at int) int {
 	return len(s.next) + 1
 }
 
-// enter gives a door to each loop around a place that a jump to it comes into. From nil, it comes into the function.
+// enter adds an entry for p to each enclosing loop that a jump from the region from enters. A nil from means entering
+// the function.
 func (p *region) enter(from *region, pc int) {
 	for loop := p.outer; loop != nil && !loop.has(from); loop = loop.outer {
 		loop.entries = append(loop.entries, loopEntry{pc, p})

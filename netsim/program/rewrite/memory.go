@@ -2,12 +2,12 @@ package rewrite
 
 import "iter"
 
-// wazero checks the bounds of each access to memory, with some 60 bytes of machine code and a taken
-// branch. It leaves the check out if the same value has passed one with a greater offset. So accesses
-// share their base here, and a probe comes first: a load with a great offset, of which only the
-// check remains. The memory has a page more than Go knows, so a probe of a valid address never fails.
+// wazero checks the bounds of each memory access, which costs about 60 bytes of machine code and a taken branch. It
+// omits the check if the same base has passed one with a greater offset. So accesses are rewritten to share their
+// base, and are preceded by a probe: a load with a large offset, of which only the check remains. The memory has one
+// page more than Go knows of, so probing a valid address never fails.
 
-// Slack is how much greater the memory is than the program sees it, in bytes.
+// Slack is the number of bytes of memory beyond the size that the program sees.
 const Slack = pageSize
 
 const probeLength = 3
@@ -16,11 +16,11 @@ func probe(local, offset int64) []instruction {
 	return []instruction{{opGet, local}, {opLoad8, offset}, {opDrop, 0}}
 }
 
-// probeFrame covers the frame and the arguments, probeZero all variables with a fixed address.
+// probeFrame covers the frame and the arguments. probeZero covers all variables with a fixed address.
 func (t *translator) probeFrame() []instruction { return probe(t.frame, Slack-1) }
 func (t *translator) probeZero() []instruction  { return probe(t.zero, int64(t.m.pages)*pageSize) }
 
-// halve takes the lower half of the local that was just pushed. It is the same value until the local is set.
+// halve replaces the local that was just pushed with its low 32 bits, which are cached until the local is assigned.
 func (t *translator) halve(local int64) {
 	if t.halves[local] == 0 {
 		t.halves[local] = t.f.local(typeI32)
@@ -33,7 +33,7 @@ func (t *translator) halve(local int64) {
 	t.push(instruction{opPointer, local})
 }
 
-// forget is for a local that is set.
+// forget invalidates the facts about a local that is being assigned.
 func (t *translator) forget(local int64) {
 	t.known.halved &^= 1 << local
 	t.known.probed &^= 1 << local
@@ -44,7 +44,8 @@ func (t *translator) forget(local int64) {
 	}
 }
 
-// base is a local and an offset that make the address n below the top, and probes the local. False: there is none.
+// base expresses the address n below the top of the stack as a local and an offset, and probes the local. It returns
+// false if that is not possible.
 func (t *translator) base(n int) (local, offset int64, found bool) {
 	switch i := *t.operand(n); {
 	case i.op == opFrame32 && i.a >= 0:
@@ -87,11 +88,11 @@ func (t *translator) access(i instruction) {
 	}
 }
 
-// Copies and zeros up to these sizes become loads and stores. A copy is in eight registers at once.
+// Copies and zero fills up to these sizes become loads and stores. A copy is held in up to eight registers at once.
 const maxInlineCopy, maxInlineZero = 128, 256
 
-// bulk translates memory.copy and memory.fill. wazero calls Go's memmove for the first, and once per
-// doubling for the second. A function with such a call saves eight more registers at each entry.
+// bulk translates memory.copy and memory.fill. wazero calls Go's memmove once for a copy, and once per doubling for a
+// fill. A function with such a call saves eight more registers on each entry.
 func (t *translator) bulk(op operation) {
 	size := *t.latest(0)
 	zeros := op == opFill && *t.operand(1) == instruction{opConst32, 0}
@@ -109,7 +110,7 @@ func (t *translator) bulk(op operation) {
 		from, fromAt := t.address(1)
 		to, at := t.address(0)
 		var stores []instruction
-		for offset := range chunks(size.a) { // the two may overlap: all loads come first
+		for offset := range chunks(size.a) { // the ranges may overlap, so all loads come first
 			t.emit(instruction{opGet, to}, instruction{opGet, from}, instruction{chunkOf(size.a).load, fromAt + offset})
 			stores = append([]instruction{{chunkOf(size.a).store, at + offset}}, stores...)
 		}
@@ -127,7 +128,7 @@ func (t *translator) bulk(op operation) {
 	}
 }
 
-// address takes an address from the stack, and returns it as a probed local and an offset.
+// address pops an address from the stack, and returns it as a probed local and an offset.
 func (t *translator) address(temporary int) (local, offset int64) {
 	local, offset, found := t.base(0)
 	if found {
@@ -141,14 +142,14 @@ func (t *translator) address(temporary int) (local, offset int64) {
 	return local, offset
 }
 
-// chunk is how one piece of memory is moved.
+// chunk holds the instructions that move or zero one unit of memory.
 type chunk struct {
 	size        int64
 	load, store operation
 	zero        instruction
 }
 
-// chunkOf is the largest one that fits into a size.
+// chunkOf returns the largest chunk that fits into size.
 func chunkOf(size int64) chunk {
 	for _, c := range [...]chunk{
 		{16, opLoad128, opStore128, instruction{op: opZero128}},
@@ -163,7 +164,7 @@ func chunkOf(size int64) chunk {
 	return chunk{1, opLoad8, opStore8, instruction{op: opConst32}}
 }
 
-// chunks yields the offsets of those that cover a size. The last one may overlap the one before it.
+// chunks yields the offsets of the chunks that cover size. The last may overlap the previous one.
 func chunks(size int64) iter.Seq[int64] {
 	return func(yield func(int64) bool) {
 		step := chunkOf(size).size

@@ -25,31 +25,31 @@ const (
 
 const (
 	magic = "\x00asm\x01\x00\x00\x00"
-	// goType is the type of functions with Go's calling convention. The parameter says where the function
-	// begins or resumes. The result is 1 if the stack of WebAssembly unwinds, as for another goroutine.
+	// goType is the type of functions with Go's calling convention. The parameter selects where the function starts
+	// or resumes. The result is 1 if the WebAssembly stack is unwinding, as for a goroutine switch.
 	goType = 0
-	// globalSP and globalG hold Go's stack pointer and its goroutine.
+	// globalSP and globalG hold Go's stack pointer and current goroutine.
 	globalSP, globalG = 0, 2
 	pageSize          = 1 << 16
 )
 
-// ErrModule says that Go's linker has not written a module.
+// ErrModule is returned for input that is not a module written by Go's linker.
 var ErrModule = errors.New("this is no WebAssembly of a Go program")
 
-// Module is a program as Go's linker wrote it. Its functions have numbers from 0, without the imported ones.
-// Several goroutines may use it at once.
+// Module is a program as written by Go's linker. Its functions are numbered from 0, excluding imports. It is safe for
+// concurrent use.
 type Module struct {
-	// Data is what the memory begins with. Go's linker writes thousands of small pieces, and to
-	// copy them would take most of the start of a process.
+	// Data is the initial memory image. Go's linker writes thousands of small data segments, and copying those would
+	// dominate the start of a process.
 	Data []byte
 
 	types     []signature
 	imports   []imported
 	globals   []global
 	functions []defined
-	pages     int // of the memory at the start
-	firstSlot int // of function 0 in the table
-	start     int // the function
+	pages     int // initial memory size
+	firstSlot int // table slot of function 0
+	start     int // number of the entry function
 }
 
 type signature struct{ params, results []byte }
@@ -68,10 +68,10 @@ type defined struct {
 	kind    int
 	body    []byte
 	name    []byte
-	returns atomic.Int32 // 1 or -1; 0: nobody has asked
+	returns atomic.Int32 // 1 or -1; 0 until computed
 }
 
-// Parse reads the sections of a module, which it goes on using. It does not look into the functions.
+// Parse parses the sections of a module, but not the function bodies. The result retains wasm.
 func Parse(wasm []byte) (m *Module, err error) {
 	defer recoverMalformed(&err)
 	r, m := reader{wasm}, &Module{start: -1}
@@ -89,7 +89,7 @@ func Parse(wasm []byte) (m *Module, err error) {
 	return m, nil
 }
 
-// recoverMalformed makes an error of the panic of a reader.
+// recoverMalformed converts a reader's panic into ErrModule. It must be deferred.
 func recoverMalformed(err *error) {
 	if recover() != nil {
 		*err = ErrModule
@@ -129,7 +129,7 @@ func (m *Module) section(id byte, r *reader) {
 			if name, _, index := r.sized(), r.byte(), r.number(); string(name) == Start {
 				m.start = index - len(m.imports)
 			}
-		case sectionElement: // all functions, in their order
+		case sectionElement: // lists all functions in order
 			r.byte()
 			m.firstSlot = int(constant(r))
 		case sectionCode:
@@ -142,7 +142,7 @@ func (m *Module) section(id byte, r *reader) {
 	}
 }
 
-// constant reads an expression that is one.
+// constant reads a constant expression.
 func constant(r *reader) int64 {
 	op, value := operation(r.byte()), r.signed()
 	if op != opConst32 && op != opConst64 || operation(r.byte()) != opEnd {
@@ -151,7 +151,7 @@ func constant(r *reader) int64 {
 	return value
 }
 
-// dataSegment puts a piece of data where it belongs.
+// dataSegment copies a data segment into m.Data.
 func (m *Module) dataSegment(r *reader) {
 	r.byte()
 	place, piece := constant(r), r.sized()
@@ -159,7 +159,7 @@ func (m *Module) dataSegment(r *reader) {
 	if end > min(int64(m.pages)*pageSize, 1<<30) {
 		panic("data outside of the memory")
 	}
-	if int(end) > cap(m.Data) { // the zeros between the pieces are less than half of them
+	if int(end) > cap(m.Data) { // the gaps between segments are less than half their size
 		m.Data = append(make([]byte, 0, int(end)+len(r.rest)*3/2), m.Data...)
 	}
 	m.Data = m.Data[:max(len(m.Data), int(end))]
@@ -179,11 +179,11 @@ func (m *Module) names(r *reader) {
 	}
 }
 
-// Functions is how many the module has.
+// Functions returns the number of functions in the module.
 func (m *Module) Functions() int { return len(m.functions) }
 
-// Key is a hash of the name of a function, by which other programs know it. Without names, as after
-// -ldflags=-s, it is a hash of the code.
+// Key returns a hash of a function's name, which identifies it across programs. If names are stripped, as by
+// -ldflags=-s, it hashes the code.
 func (m *Module) Key(f int) uint64 {
 	hash, name := fnv.New64a(), m.functions[f].name
 	if name == nil {
@@ -193,7 +193,7 @@ func (m *Module) Key(f int) uint64 {
 	return hash.Sum64()
 }
 
-// signature is that of a function as a call names it: the imported ones come first.
+// signature returns the type of a function by its call index, in which imports come first.
 func (m *Module) signature(callee int64) (kind int, s signature) {
 	if f := int(callee) - len(m.imports); f >= 0 {
 		kind = m.functions[f].kind
@@ -203,14 +203,14 @@ func (m *Module) signature(callee int64) (kind int, s signature) {
 	return kind, m.types[kind]
 }
 
-// callsGo tells whether an instruction calls a function with Go's calling convention.
+// callsGo reports whether i calls a function with Go's calling convention.
 func (m *Module) callsGo(i instruction) bool {
 	f := int(i.a) - len(m.imports)
 	return i.op == opCallIndirect && i.a == goType || i.op == opCall && f >= 0 && m.functions[f].kind == goType
 }
 
-// returns tells whether the code behind a call can ever run. It cannot if the callee has no return,
-// and does not switch to another stack, whence the caller could be resumed. So are those that panic.
+// returns reports whether the code after a call is reachable. It is not if the callee has no return instruction and
+// does not switch to another stack, from which the caller could be resumed. Functions that panic are like that.
 func (m *Module) returns(call instruction) bool {
 	if call.op != opCall {
 		return true

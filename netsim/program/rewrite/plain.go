@@ -1,9 +1,10 @@
 package rewrite
 
-// plain is the code of a function that keeps its shape: one in assembly, or with a huge frame.
+// plain returns the code of a function that keeps its structure, because it is written in assembly or has a huge
+// frame.
 //
-// A few of these switch stacks, and may return on a stack that has moved meanwhile. Callers do not
-// read the stack pointer again (frame.go), so such a return unwinds: the callers resume, with the new one.
+// A few of these switch stacks, and may return on a stack that has moved in the meantime. Callers do not reload the
+// stack pointer (frame.go), so such a return unwinds, and the callers resume with the new stack pointer.
 func (m *Module) plain(f *function, ofGo, counts bool) []instruction {
 	var code, moved []instruction
 	burn := append(m.burn(), instruction{opIf, typeNone}, instruction{op: opUnreachable}, instruction{op: opEnd})

@@ -11,7 +11,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/compile"
 )
 
-// Package program tests what the code does: TestAsOnLinux compares it with native code.
+// The behavior of rewritten code is tested in package program, where TestAsOnLinux compares it with native code.
 
 func linux(t *testing.T) ([]byte, *Module) {
 	t.Helper()
@@ -29,7 +29,8 @@ func linux(t *testing.T) ([]byte, *Module) {
 	return wasm, m
 }
 
-// TestFewFunctionsKeepTheirShape notices a version of Go whose code would be right here, but slow.
+// TestFewFunctionsKeepTheirShape detects a Go release whose code would still run correctly, but without being
+// optimized.
 func TestFewFunctionsKeepTheirShape(t *testing.T) {
 	_, m := linux(t)
 	var kept []string
@@ -46,7 +47,7 @@ func TestFewFunctionsKeepTheirShape(t *testing.T) {
 	}
 }
 
-// TestRepetitionsCount looks for the count of fuel in loops and in a recursion, and for none elsewhere.
+// TestRepetitionsCount checks that loops and recursion consume fuel, and that other code does not.
 func TestRepetitionsCount(t *testing.T) {
 	_, m := linux(t)
 	for name, least := range map[string]int{"main.deep": 1, "main.nested": 3, "main.large": 1, "runtime.memmove": 0} {

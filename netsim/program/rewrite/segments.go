@@ -2,20 +2,20 @@ package rewrite
 
 import "slices"
 
-// Go's assembler cuts a function into segments: one ends at each call and each basic block. The
-// segments follow each other inside one loop, which begins with a br_table. Its index is the
-// parameter of the function, the "pc". A jump sets the pc and goes to the top of the loop:
+// Go's assembler splits a function into segments, ending one at each call and each basic block. The segments follow
+// each other inside one loop, which starts with a br_table. Its index is the function's parameter, the "pc". A jump
+// sets the pc and branches to the top of the loop:
 //
 //	block (unwind)  loop  block block block  br_table pc  end SEGMENT-0 end SEGMENT-1 end SEGMENT-2  end  end
 //
-// This file finds the jumps again, and the few segments at which a goroutine can resume.
+// This file recovers the jumps, and the few segments at which a goroutine can resume.
 
 const (
 	localPC = 0
 	localSP = 1 // a copy of the global
 )
 
-// Targets of opJump that are no segments.
+// Targets of opJump that are not segments.
 const (
 	toUnwind = -1 - iota // return 1
 	toTrap
@@ -28,22 +28,23 @@ var (
 	writeSP = []instruction{{opTee, localSP}, {opGlobalSet, globalSP}}
 )
 
-// segment is code that is entered at its beginning only, and ends with a jump, a return or a trap.
+// segment is code that is entered only at its start, and ends with a jump, a return or a trap.
 type segment struct {
 	code    []instruction
-	first   int   // the least pc that means it
-	last    int   // the greatest
-	resumes []int // the pcs by which a goroutine resumes here
-	target  bool  // of a jump
+	first   int   // the lowest pc that selects it
+	last    int   // the highest
+	resumes []int // the pcs at which a goroutine resumes here
+	target  bool  // it is the target of a jump
 }
 
-// graph is a function as its segments.
+// graph is a function split into segments.
 type graph struct {
 	segments []segment
 	panics   []instruction // the code at toPanic
 }
 
-// cut finds the segments of a function. Nil: it has not the shape that the compiler gives its functions.
+// cut splits a function into segments. It returns nil if the function does not have the structure of compiled Go
+// code.
 func (m *Module) cut(f *function) *graph {
 	code, found := cutPrefix(f.code, readSP)
 	if !found {
@@ -103,11 +104,12 @@ func cutSuffix(code, suffix []instruction) ([]instruction, bool) {
 type cutter struct {
 	m              *Module
 	table          []int // the segment of each pc
-	loops, unwinds bool  // the labels that are there around the segments
+	loops, unwinds bool  // which labels enclose the segments
 	segments       []segment
 }
 
-// segment takes the segment s from the beginning of the code, and returns the rest. It writes over what it has read.
+// segment consumes the segment s from the start of code, and returns the rest. It overwrites the code that it has
+// read.
 func (c *cutter) segment(s int, code []instruction) (rest []instruction, ok bool) {
 	out, depth := code[:0], 0
 	for len(code) > 0 {
@@ -142,7 +144,7 @@ func (c *cutter) segment(s int, code []instruction) (rest []instruction, ok bool
 	return nil, s+1 == len(c.segments)
 }
 
-// jump appends what a branch means.
+// jump translates a branch instruction and appends the result to out.
 func (c *cutter) jump(s int, out []instruction, i instruction, depth int) ([]instruction, bool) {
 	op, n := opJump, len(out)
 	if i.op == opBrIf {
@@ -160,7 +162,7 @@ func (c *cutter) jump(s int, out []instruction, i instruction, depth int) ([]ins
 		out, to = out[:n-2], c.table[min(int(out[n-2].a), len(c.table)-1)]
 	case !c.unwinds || op != opJumpIf || n == 0 || !c.m.callsGo(out[n-1]) || outer > 1 || outer == 1 && !c.loops:
 		return nil, false
-	case depth > 0 || !c.m.returns(out[n-1]): // a call in an if has no segment behind it: morestack, sigpanic
+	case depth > 0 || !c.m.returns(out[n-1]): // no segment follows a call inside an if: morestack, sigpanic
 		return append(out, instruction{op: opNoReturn}), true
 	default:
 		return append(out, instruction{opJumpIf, toUnwind}), true
@@ -172,8 +174,8 @@ func (c *cutter) jump(s int, out []instruction, i instruction, depth int) ([]ins
 // bareCall is the length of a segment that only pushes a return address, calls, and may unwind.
 const bareCall = 11
 
-// end notes where goroutines resume: behind a call. After a panic, they resume at a call of
-// runtime.deferreturn, which is a segment of its own; each call without arguments may be that one.
+// end finishes a segment, and records that goroutines can resume after its call. After a panic they resume at a call
+// of runtime.deferreturn, which is a segment of its own; any call without arguments may be that one.
 func (c *cutter) end(s int, code []instruction) {
 	this := &c.segments[s]
 	if n := len(code); n > 0 && code[n-1] == (instruction{opJumpIf, toUnwind}) && s+1 < len(c.segments) {
@@ -186,7 +188,8 @@ func (c *cutter) end(s int, code []instruction) {
 	this.code = slices.Clip(code)
 }
 
-// joined appends each segment that is only fallen into to the one before it. The others are jumped to.
+// joined merges each segment that is reached only by falling through into its predecessor. The others get explicit
+// jumps.
 func joined(segments []segment) []segment {
 	open := &segments[0]
 	for s := 1; s < len(segments); s++ {

@@ -18,15 +18,15 @@ import (
 
 var seeds = flag.Uint64("servers", 0, "build the servers, and cut their power in so many seeds")
 
-// schema is a migration as a Windows editor saves it.
+// schema is a migration file as saved by a Windows editor.
 const schema = "\ufeff-- +goose Up\r\nCREATE DATABASE shop;\r\nCREATE USER app IDENTIFIED BY 'secret';\r\n" +
 	"CREATE TABLE numbers (id INT PRIMARY KEY, n INT);\r\nALTER TABLE numbers ADD UNIQUE INDEX (n);\r\n" +
 	"CREATE TABLE audit (id INT AUTO_INCREMENT PRIMARY KEY, n INT, FOREIGN KEY (n) REFERENCES numbers (n));\r\n" +
 	"INSERT INTO audit (n) VALUES (NULL); -- once\r\n" +
 	"-- +goose Down\r\nDROP TABLE numbers;\r\n"
 
-// TestPowerLoss has a client library write to each server, which loses power five times and is killed once.
-// The clients in testdata/clients say what has to be there afterwards.
+// TestPowerLoss writes to each server through a client library while the server loses power five times and is killed
+// once. The clients in testdata/clients check which data must survive.
 func TestPowerLoss(t *testing.T) {
 	needServers(t)
 	for _, s := range All() {
@@ -70,7 +70,7 @@ func programs(t *testing.T, s Server) (server, client *program.Program) {
 	return server, client
 }
 
-// runWithCrashes runs a seed, and returns the verdict of the client, or else what went wrong.
+// runWithCrashes runs one seed, and returns the client's verdict or a description of the failure.
 func runWithCrashes(t *testing.T, name string, server, client *program.Program, seed uint64) string {
 	t.Helper()
 	var lines []string

@@ -19,15 +19,15 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/compile"
 )
 
-// Server is a server that can run inside of a simulation.
+// Server is a server that can run in the simulator.
 type Server struct {
 	// Name is redis, kafka, s3, nats or mysql.
 	Name string
-	// Port is where it listens.
+	// Port is the port that it listens on.
 	Port int
-	// Is names the library behind it.
+	// Is names the library that implements it.
 	Is string
-	// Keeps says what survives a loss of power.
+	// Keeps describes the data that survives a power loss.
 	Keeps string
 }
 
@@ -42,7 +42,7 @@ func All() []Server {
 	}
 }
 
-// Named returns the server of a name, in any letter case.
+// Named returns the server with the given name, ignoring case.
 func Named(name string) (Server, bool) {
 	for _, s := range All() {
 		if strings.EqualFold(s.Name, name) {
@@ -69,7 +69,7 @@ func (s Server) Build(ctx context.Context) (*program.Program, error) {
 //go:embed all:source
 var source embed.FS
 
-// module returns the files of a server's module by their paths there: those that all servers share, and its own.
+// module returns the files of a server's module by relative path: the shared ones, and its own.
 func module(name string) (map[string][]byte, error) {
 	files := map[string][]byte{}
 	for _, folder := range []string{"source/shared", "source/" + name} {
@@ -106,7 +106,7 @@ func build(ctx context.Context, name string) (*program.Program, error) {
 	return program.New(wasm)
 }
 
-// unpack writes files to a folder below cache, unless they are there, and returns it. Its name depends on their content.
+// unpack writes files to a content-addressed directory in cache, unless it exists, and returns its path.
 func unpack(cache, name string, files map[string][]byte) (string, error) {
 	hash := sha256.New()
 	for _, file := range slices.Sorted(maps.Keys(files)) {
@@ -131,7 +131,7 @@ func unpack(cache, name string, files map[string][]byte) (string, error) {
 		}
 	}
 	if err := os.Rename(made, dir); err != nil {
-		if _, missing := os.Stat(dir); missing != nil { // otherwise another build was faster
+		if _, missing := os.Stat(dir); missing != nil { // otherwise a concurrent build created it first
 			return "", err
 		}
 	}

@@ -24,7 +24,8 @@ func TestNamed(t *testing.T) {
 	}
 }
 
-// TestModules checks that each server is a whole module, in the format of gofmt, which skips files that end in .txt.
+// TestModules checks that each server is a complete module and is formatted, since gofmt skips files that end in
+// .txt.
 func TestModules(t *testing.T) {
 	for _, s := range All() {
 		files, err := module(s.Name)
@@ -47,7 +48,7 @@ func TestModules(t *testing.T) {
 	}
 }
 
-// TestSourceIsInZip checks for what would keep a folder out of this module's zip file.
+// TestSourceIsInZip checks that no name in source would exclude a directory from this module's zip file.
 func TestSourceIsInZip(t *testing.T) {
 	err := filepath.WalkDir("source", func(name string, entry fs.DirEntry, err error) error {
 		if err == nil && (entry.Name() == "vendor" || !entry.IsDir() && filepath.Ext(name) != ".txt") {

@@ -1,5 +1,5 @@
-// Package sim is what a program can tell the simulation that it runs in, see package
-// program. Everywhere else it does nothing, and costs nothing.
+// Package sim lets a program report coverage probes and assertions to the simulator; see package
+// program. Outside a simulation its functions do nothing and cost nothing.
 package sim
 
 import "fmt"
@@ -7,12 +7,12 @@ import "fmt"
 // Simulated reports whether the program runs in a simulated world.
 func Simulated() bool { return simulated }
 
-// Reached reports a situation that is rare and matters. Faults can wait for it, and a
-// sweep can demand that it is met: it is netsim.Outbox.Probe of a program.
+// Reached reports a coverage probe: a rare event of interest. Faults can wait for it, and a
+// sweep can require that it occurs. It is the equivalent of netsim.Outbox.Probe for programs.
 func Reached(situation string) { reached(situation) }
 
-// Always says what must hold where it stands. If it does not, the run has failed: the
-// rule is its name, the rest tells what was found, as fmt.Sprintf does.
+// Always asserts that holds is true. Otherwise the run fails with the given rule name,
+// and a message formatted from format and args as by fmt.Sprintf.
 func Always(holds bool, rule, format string, args ...any) {
 	if simulated && !holds {
 		violated(rule, fmt.Sprintf(format, args...))

@@ -11,12 +11,14 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
-// Clients are so many clients that ask these requests: every second one writes, if any does.
+// Clients returns count clients that send these requests. About half of their requests are writes, if the list has
+// any.
 func (r Requests) Clients(count int) lab.Clients[program.Message] {
 	return r.clients(count, valuesPerClient)
 }
 
-// clients write some times from the request with a number on, and then only read.
+// clients is like Clients, but from request number audit onward each client sends lastWrites writes and then only
+// reads.
 func (r Requests) clients(count, audit int) lab.Clients[program.Message] {
 	var writes, others, reads []int
 	for i := range r {
@@ -50,15 +52,15 @@ func (r Requests) clients(count, audit int) lab.Clients[program.Message] {
 	}
 }
 
-// lastWrites show whether a service still takes any after a rest.
+// lastWrites is the number of writes that check whether a service still accepts writes after the idle period.
 const lastWrites = 4
 
-// isResponse takes any answer, also that the service cannot do it: a story then says so.
+// isResponse accepts any response, including server errors, so that they appear in failure traces.
 func isResponse(request, message program.Message) bool {
 	return message.ID == request.ID && message.Status != 0
 }
 
-// fill is the message that a client sends in place of a drawn one, by what it has been answered.
+// fill returns the message that a client sends in place of the randomly chosen m, given its earlier calls.
 func (r Requests) fill(m program.Message, earlier []lab.Call) program.Message {
 	if again, ok := r.retry(earlier); ok {
 		return again
@@ -72,7 +74,7 @@ func (r Requests) fill(m program.Message, earlier []lab.Call) program.Message {
 	return known.Fill(m)
 }
 
-// collectResponses is what the answers to calls have said.
+// collectResponses collects the successful responses to calls.
 func (r Requests) collectResponses(calls []lab.Call) *Told {
 	known := &Told{}
 	for i := range calls {
@@ -87,12 +89,13 @@ func (r Requests) note(known *Told, c *lab.Call) {
 	if request == nil {
 		request = &Request{Method: m.Method}
 	}
-	answer, _ := c.Answer.(program.Message) // none has the status 0
+	answer, _ := c.Answer.(program.Message) // status 0 if there was no response
 	known.Note(request, value, answer)
 }
 
-// retry is the last request once more, if the service knows repetitions: while its outcome is unknown, and now and
-// then after its answer. So is a read whose error may say that there is nothing.
+// retry returns a repetition of the last request, and whether to send it. An idempotent request is repeated while its
+// outcome is unknown, and occasionally after a response. A read is repeated once if its server error may mean "not
+// found".
 func (r Requests) retry(earlier []lab.Call) (program.Message, bool) {
 	const most = 5 // repetitions
 	if len(earlier) == 0 {
@@ -113,13 +116,13 @@ func (r Requests) retry(earlier []lab.Call) (program.Message, bool) {
 	return m, unknown && times < most || times == 0 && value%4 == 0
 }
 
-// retryStride is the distance between the numbers of a request and of its repetition.
+// retryStride is the difference between the numbers of a request and of its repetition.
 const retryStride = 100 * valuesPerClient
 
-// repetition counts how often a message was asked before.
+// repetition returns how many times m was sent before.
 func (r Requests) repetition(m *program.Message) int { return (m.ID - 1) / len(r) / retryStride }
 
-// substitute is the request that has to come in place of a drawn one; -1: none.
+// substitute returns the index of the request that must be sent instead of drawn, or -1.
 func (r Requests) substitute(drawn *Request, known *Told, earlier []lab.Call) int {
 	chosen := -1
 	if drawn.Most > 0 && drawn.Most <= r.count(drawn, earlier) {
@@ -130,7 +133,7 @@ func (r Requests) substitute(drawn *Request, known *Told, earlier []lab.Call) in
 	if next := r.nextLogin(drawn, known, earlier); next >= 0 {
 		return next
 	}
-	for range r { // a maker may need one itself
+	for range r { // a prerequisite may have its own
 		lacks := known.Lacks(drawn.Path + " " + drawn.Body)
 		maker := slices.IndexFunc(r, func(other Request) bool { return other.Makes(lacks) })
 		if maker < 0 || r[maker].Opens || r[maker].Most > 0 && r[maker].Most <= r.count(&r[maker], earlier) {
@@ -141,7 +144,7 @@ func (r Requests) substitute(drawn *Request, known *Told, earlier []lab.Call) in
 	return chosen
 }
 
-// nextLogin is the next request that opens a session, if a request needs one; else -1.
+// nextLogin returns the index of the next sign-up or login request, or -1 if none is needed.
 func (r Requests) nextLogin(drawn *Request, known *Told, earlier []lab.Call) int {
 	var last *Request
 	denied := false
@@ -168,7 +171,7 @@ func (r Requests) nextLogin(drawn *Request, known *Told, earlier []lab.Call) int
 	return -1
 }
 
-// count is how often a request was asked.
+// count returns how many of calls sent request.
 func (r Requests) count(request *Request, calls []lab.Call) (times int) {
 	for i := range calls {
 		if r.Of(calls[i].Request.(program.Message)) == request {
@@ -178,14 +181,14 @@ func (r Requests) count(request *Request, calls []lab.Call) (times int) {
 	return times
 }
 
-// Audit is for a service that depends on servers or queues. Its clients rest after the faults, and then read once more.
-// Only what is missing then is lost.
+// Audit is a workload for a service that depends on other servers or on queues. Its clients stay idle after the
+// faults, and then read again. Only data that is missing then counts as lost.
 type Audit struct {
 	Requests Requests
-	Rest     netsim.Time // Plan.Ends has to be twice that after Plan.Heals, or later
+	Rest     netsim.Time // idle time; Plan.Ends must be at least twice this after Plan.Heals
 }
 
-// Clients are those of Requests, with some requests after the rest.
+// Clients is like Requests.Clients, with some more requests after the idle period.
 func (a Audit) Clients(count int) lab.Clients[program.Message] {
 	const before, after = 48, lastWrites + 8
 	clients := a.Requests.clients(count, before)
@@ -193,5 +196,5 @@ func (a Audit) Clients(count int) lab.Clients[program.Message] {
 	return clients
 }
 
-// Judge is that of Requests. What is missing before the rest is a WrongAnswer.
+// Judge is like Requests.Judge, except that data that is missing before the idle period is reported as WrongAnswer.
 func (a Audit) Judge(h *lab.History) *lab.Failure { return a.Requests.check(h, h.Healed+a.Rest/2) }

@@ -1,6 +1,7 @@
 //go:build !js && !wasip1
 
-// Package web judges HTTP services without code of their own: every URL that is ever written is a register.
+// Package web checks HTTP services without service-specific code, by treating every URL that is written as a
+// register.
 //
 //	requests := web.Requests{
 //		{Method: "PUT", Path: "/value", Body: "$value"},
@@ -12,17 +13,18 @@
 //		History: requests.Judge,
 //	})
 //
-// Each request writes a value that nobody else writes, in the place of $value. So an answer that contains one says
-// which request it has seen. Command try finds requests by itself, and writes such a test.
+// Each request writes a unique value in place of $value, so a response that contains a value identifies the write
+// that it observed. Command try discovers the requests automatically, and can generate such a test.
 //
 // # Reading order
 //
-//	request.go  Request, and the words that stand for values
-//	clients.go  what clients ask: logins, repetitions, what a request needs first; Audit
-//	told.go     words that stand for parts of earlier answers
-//	status.go   errors that come with the status 200
-//	seen.go     what each call did to which key, and which values an answer shows
-//	judge.go    the rules about values; silent.go has the one about answers
+//	request.go       Request, and the placeholders for generated values
+//	clients.go       the workload: logins, retries, prerequisite requests; Audit
+//	placeholders.go  placeholders for parts of earlier responses
+//	status.go        errors that are reported with status 200
+//	observation.go   each call's effect on its key, and the values in its response
+//	check.go         the rules about values: lost, duplicate and stale writes
+//	recovery.go      the rule that the service responds again after the faults
 //
-// It has a build constraint because package program has one.
+// The package has a build constraint because package program has one.
 package web

@@ -13,21 +13,23 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
-// The rules that Judge names, beside those of registers.
+// The rules that Judge reports in addition to those for registers: a duplicate write, a lost write, a stale read, and
+// no recovery.
 const (
 	Twice        = "carried out twice"
 	Lost         = "answered and then lost"
 	BackInTime   = "back in time"
 	AnswersAgain = "answers again"
-	// WrongAnswer is a read that lacks what need not be lost: a later one shows it, or the faults were not over.
+	// WrongAnswer is a read that misses a write that is not necessarily lost, because a later read shows it or the
+	// faults were not yet over.
 	WrongAnswer = "wrong answer"
 )
 
-// Judge is a lab.Judge: what was answered is there, and only once; nobody goes back in time, the service
-// answers again once all faults are over, and each key is linearizable.
+// Judge is a lab.Judge. It checks that no acknowledged write is lost or duplicated, that no read returns an
+// overwritten value, that the service responds again after the faults, and that each key is linearizable.
 func (r Requests) Judge(h *lab.History) *lab.Failure { return r.check(h, 0) }
 
-// check takes nothing for lost that is missing before a time of calm only.
+// check implements Judge. A write that is missing only before the time calm does not count as lost.
 func (r Requests) check(h *lab.History, calm netsim.Time) *lab.Failure {
 	all := r.observe(h)
 	if f := checkDuplicates(all); f != nil {
@@ -50,8 +52,8 @@ func (r Requests) check(h *lab.History, calm netsim.Time) *lab.Failure {
 	return lab.CheckRegisters(registers, h.Clients, h.End)
 }
 
-// ReadBack counts the writes of a history that were acknowledged, and those of them that a later read has shown. A
-// history without the second kind has tested nothing.
+// ReadBack returns the number of acknowledged writes in a history, and how many of them a later read returned. A
+// history with none of the latter has tested nothing.
 func (r Requests) ReadBack(h *lab.History) (acknowledged, shown int) {
 	all := r.observe(h)
 	for i := range all {
@@ -67,7 +69,7 @@ func (r Requests) ReadBack(h *lab.History) (acknowledged, shown int) {
 	return acknowledged, shown
 }
 
-// shownAfter tells whether a read that began after a call shows a write.
+// shownAfter reports whether a read that started after call returned the value of write.
 func shownAfter(all []observation, write, call *observation) bool {
 	for i := range all {
 		if read := &all[i]; read.Key == write.Key && before(call, read) && slices.Contains(read.values, write.Value) {
@@ -77,7 +79,7 @@ func shownAfter(all []observation, write, call *observation) bool {
 	return false
 }
 
-// checkDuplicates looks for the first list that has a value in two items.
+// checkDuplicates returns a failure for the first list in which a value appears in two items.
 func checkDuplicates(all []observation) *lab.Failure {
 	for i := range all {
 		read := &all[i]
@@ -106,7 +108,7 @@ func checkDuplicates(all []observation) *lab.Failure {
 	return nil
 }
 
-// checkReusedIDs looks for a new thing that has got the id of one that nobody has removed.
+// checkReusedIDs returns a failure if a new resource got the ID of one that was not deleted.
 func checkReusedIDs(all []observation) *lab.Failure {
 	for i := range all {
 		second := &all[i]
@@ -127,10 +129,11 @@ func checkReusedIDs(all []observation) *lab.Failure {
 	return nil
 }
 
-// removes tells whether a call may take away the value of its key.
+// removes reports whether the call may delete the value of its key.
 func (s *observation) removes() bool { return s.Write && s.Value == "" || s.request.Takes }
 
-// checkLostWrites looks for the first read that lacks what was answered, or shows what was overwritten; else for a wrong answer.
+// checkLostWrites returns a failure for the first read that misses an acknowledged write or returns an overwritten
+// value. Failing that, it returns the first WrongAnswer, if any.
 func checkLostWrites(all []observation, healed, calm netsim.Time) (wrong *lab.Failure) {
 	for i := range all {
 		read := &all[i]
@@ -157,14 +160,15 @@ func checkLostWrites(all []observation, healed, calm netsim.Time) (wrong *lab.Fa
 	return wrong
 }
 
-// mustBeVisible tells whether a write has to have taken effect for a read, and not to have expired.
+// mustBeVisible reports whether write must have taken effect, and cannot have expired, at the time of read.
 func mustBeVisible(write, read *observation, healed netsim.Time) bool {
 	r := write.request
 	return before(write, read) && (r.Late == 0 || read.Invoked > max(write.Returned, healed)+r.Late) &&
 		(r.Lasts == 0 || read.Returned < write.Invoked+r.Lasts)
 }
 
-// missingWriteFailure is the failure of a read that does not show a write which was over before, unless another call may be why.
+// missingWriteFailure returns the failure for a read that misses a completed write, or nil if another call may
+// explain that.
 func missingWriteFailure(all []observation, read, write *observation) *lab.Failure {
 	if read.adds || read.Value == "" {
 		for i := range all {
@@ -190,12 +194,14 @@ func missingWriteFailure(all []observation, read, write *observation) *lab.Failu
 	return nil
 }
 
-// before tells whether one call was over when the other one began. A client asks again as soon as it has an answer.
+// before reports whether a finished before b started. A client may send its next request at the instant of a
+// response.
 func before(a, b *observation) bool {
 	return a.Returned < b.Invoked || a.Client == b.Client && a.Returned == b.Invoked
 }
 
-// describeRequest is the request of a call in words, without its header. A long body is named by its value.
+// describeRequest formats the request of a call, without its header. A long body is replaced by the value that it
+// writes.
 func describeRequest(s *observation) string {
 	const longest = 60
 	m := s.call.Request.(program.Message)

@@ -14,58 +14,60 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
-// Request is what clients ask again and again. In Path, Header and Body, $value stands for
-// a word, $number for a number, and $newid for a UUID, that no other request has; $client for a
-// number that no other client has. Any other such word stands for what the client was told:
-// $id for the last member id of the JSON that it was answered (see Told).
+// Request is a template for requests that clients send repeatedly. Path, Header and Body may contain placeholders.
+// $value expands to a word, $number to a number and $newid to a UUID, each unique to the request; $client expands to
+// a number unique to the client. Any other placeholder refers to the client's earlier responses: $id is the latest
+// JSON member "id" that it received (see Told).
 type Request struct {
-	Method string // "" is GET
-	Path   string // with the query
-	Header string // lines as "Content-Type: application/json"
+	Method string // "" means GET
+	Path   string // includes the query
+	Header string // lines such as "Content-Type: application/json"
 	Body   string
-	// Key names what the request reads or writes. Default: the path without the query. The answer to a
-	// request that makes something says what $id is in its key: POST /notes has the key /notes/$id.
+	// Key identifies the resource that the request reads or writes. The default is the path without the query. For a
+	// request that creates a resource, $id in the key comes from its own response: POST /notes has the key
+	// /notes/$id.
 	Key string
-	// Adds: what it writes stands beside what is there, as in a list, and not in its place.
+	// Adds means that the write appends to the existing values, as in a list, instead of replacing them.
 	Adds bool
 
-	// As names its answers: with "notes", $notes_id is the member id of one of them. A client that needs
-	// such a word, and has none, asks this request first.
+	// As names the request's responses: with "notes", $notes_id is the member "id" of one of them. A client that
+	// needs such a placeholder and has no value for it sends this request first.
 	As string
-	// Opens: it signs up or logs in. Clients ask all such requests in their order when they lack
-	// a word for a header, and after the status 401. It writes no value.
+	// Opens marks a sign-up or login, which writes no value. A client sends all such requests in order when it lacks
+	// a value for a header, and after status 401.
 	Opens bool
-	// Private: each client has a key of its own here, as that of its account.
+	// Private means that each client has its own instance of the key, such as its account.
 	Private bool
 
-	// Distinct: each write makes a thing with a key of its own.
+	// Distinct means that each write creates a resource with a new key.
 	Distinct bool
-	// Repeats: the service knows a write that comes again, by an id in it. Clients ask again until
-	// they have an answer.
+	// Repeats means that the write is idempotent: the service recognizes a retry by an ID in it. Clients retry until
+	// they get a response.
 	Repeats bool
-	// Late is how long a write may take until it shows, after all faults, as behind a queue.
+	// Late is how long a write may take to become visible once the faults are over, as with a queue.
 	Late netsim.Time
-	// Lasts is how long a write has to stay; zero: for ever.
+	// Lasts is how long a write must remain visible. Zero means forever.
 	Lasts netsim.Time
-	// Most is how often a client asks a write, as for a list that shows one page; zero: no limit.
+	// Most limits how often each client sends this write, for example if a list returns only one page. Zero means no
+	// limit.
 	Most int
 
-	// Lists names a write by As, of which the answer to this read has each value in one item at most.
-	// Two items are a write that took effect twice.
+	// Lists is the As name of a write whose values must each appear in at most one item of this read's response. Two
+	// items mean a duplicate write.
 	Lists string
-	// Proves: a read of any method that is carried out only if the value that it sends was written, as a login
-	// after a sign-up. Its refusal says that the value is not there.
+	// Proves marks a read, of any method, that succeeds only if the value that it sends was written, such as a login
+	// after a sign-up. A rejection means that the value is absent.
 	Proves bool
-	// Absent is the status with which a read says that there is nothing, beside 404 and 410. From 500 on it says so only
-	// long after the faults, and twice in a row.
+	// Absent is a status, besides 404 and 410, with which a read reports "not found". A status of 500 or above counts
+	// only well after the faults, and only if it occurs twice in a row.
 	Absent int
-	// Says is the Wording of such an answer. One with other words is an error; "" fits all.
+	// Says is the Wording of an Absent response. A response with other wording is an error; "" matches any.
 	Says string
-	// Takes: a read removes what it shows.
+	// Takes means that a read removes the values that it returns.
 	Takes bool
 }
 
-// Requests are those of the clients of a plan.
+// Requests are the request templates of a plan's clients.
 type Requests []Request
 
 const (
@@ -79,24 +81,24 @@ func (r *Request) has(name string) bool {
 	return strings.Contains(r.Path, name) || strings.Contains(r.Header, name) || strings.Contains(r.Body, name)
 }
 
-// Writes tells whether the request writes a value, or removes what is there.
+// Writes reports whether the request writes or deletes a value.
 func (r *Request) Writes() bool {
 	return !r.Opens && (r.Method == http.MethodDelete || r.has(valueVar) || r.has(numberVar))
 }
 
-// Reads tells whether the request asks for what is there.
+// Reads reports whether the request is a read.
 func (r *Request) Reads() bool {
 	return !r.Opens && !r.Writes() && (r.Method == "" || r.Method == http.MethodGet || r.Proves)
 }
 
-// About is what the request reads or writes: its key.
+// About returns the key that the request reads or writes.
 func (r *Request) About() string {
 	path, _, _ := strings.Cut(r.Path, "?")
 	return cmp.Or(r.Key, path)
 }
 
-// With is the request as one message, with a value of at least five digits. Its last four digits are free; the others
-// are those of $client.
+// With expands the request into a message. value must have at least five digits. The last four are arbitrary; the
+// others are the number for $client.
 func (r *Request) With(value int) program.Message { return r.message(0, value) }
 
 func (r *Request) message(id, value int) program.Message {
@@ -115,15 +117,15 @@ func (r *Request) message(id, value int) program.Message {
 	return program.Message{ID: id, Method: r.Method, Path: fill(r.Path), Header: fill(r.Header), Body: fill(r.Body)}
 }
 
-// valueText is a value in the place of a word.
+// valueText returns the expansion of $value.
 func valueText(value int) string { return "v" + strconv.Itoa(value) }
 
 func uuid(value int) string { return fmt.Sprintf("5e900000-0000-4000-8000-%012d", value) }
 
-// valuesPerClient is how many requests a client may ask, each with a value of its own.
+// valuesPerClient is the number of requests with unique values that a client can send.
 const valuesPerClient = 10_000
 
-// newMessage is one of the requests with a value. The number of the message tells both.
+// newMessage expands request i with a value. The message ID encodes both.
 func (r Requests) newMessage(i, value int) program.Message {
 	return r[i].message(value*len(r)+i+1, value)
 }
@@ -133,13 +135,13 @@ var (
 	numberPattern = regexp.MustCompile(`\b(\d{5,})\b`)
 )
 
-// Of is the request of which Clients have made a message; nil if there is none.
+// Of returns the request from which a client generated m, or nil.
 func (r Requests) Of(m program.Message) *Request {
 	request, _ := r.of(&m)
 	return request
 }
 
-// of finds the request that a message is, by its number, and the value that it writes; 0: none.
+// of returns the request that m was generated from, based on its ID, and the value that it writes, or 0.
 func (r Requests) of(m *program.Message) (request *Request, value int) {
 	if len(r) == 0 || m.ID < 1 {
 		return nil, 0
@@ -149,7 +151,7 @@ func (r Requests) of(m *program.Message) (request *Request, value int) {
 	find := valuePattern
 	switch {
 	case cmp.Or(request.Method, http.MethodGet) != cmp.Or(m.Method, http.MethodGet):
-		return nil, 0 // of another list: somebody has changed it
+		return nil, 0 // generated from another version of the list
 	case request.Opens:
 		return request, 0
 	case request.has(valueVar):
@@ -167,7 +169,7 @@ func (r Requests) of(m *program.Message) (request *Request, value int) {
 	return nil, 0
 }
 
-// String is the request as people write it: "PUT /value $value".
+// String formats the request as users write it: "PUT /value $value".
 func (r Request) String() string {
 	return strings.TrimSpace(fmt.Sprintf("%s %s %s", cmp.Or(r.Method, http.MethodGet), r.Path, r.Body))
 }

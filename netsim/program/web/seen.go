@@ -15,19 +15,20 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
-// observation is what a client did to a key, or found there.
+// observation is a call interpreted as a write or read of a key.
 type observation struct {
 	lab.Access
 	call        *lab.Call
 	response    program.Message
 	request     *Request
-	value       int      // that it writes
-	adds        bool     // some write adds to the key
-	notRegister bool     // the key is no register: a write adds, is late or expires, or a read takes
-	values      []string // that the answer to a read contains, of those written to the key
+	value       int      // the value written, or 0
+	adds        bool     // some write appends to the key
+	notRegister bool     // a write appends, is delayed, expires or is retried, or a read removes
+	values      []string // the values written to the key that a read returned
 }
 
-// observe says what each call did, by the time at which it was over. A write whose key nobody knows has none.
+// observe interprets the calls of a history, and returns them sorted by completion time. A write whose key cannot be
+// determined has an empty key.
 func (r Requests) observe(h *lab.History) []observation {
 	var all []observation
 	known := &Told{}
@@ -60,20 +61,21 @@ func (r Requests) observe(h *lab.History) []observation {
 	return all
 }
 
-// recovered tells whether the service had carried out a request, well after the faults, before a call began.
+// recovered reports whether some request succeeded well after the faults and before c started.
 func recovered(h *lab.History, c *lab.Call) bool {
 	return slices.ContainsFunc(h.Calls, func(other lab.Call) bool {
 		return other.Invoked > h.Healed+grace(h) && other.Returned <= c.Invoked && responseOf(&other).Status/100 == 2
 	})
 }
 
-// key is that of a call, with what its client knew before; "": nobody knows what it has made.
+// key returns the key of a call, given the client's earlier responses. It returns "" if the created resource is
+// unknown.
 func (r Requests) key(request *Request, c *lab.Call, known *Told) string {
 	m := c.Request.(program.Message)
 	itself := &Told{}
 	r.note(itself, c)
 	key := placeholder.ReplaceAllStringFunc(request.About(), func(name string) string {
-		if request.has(name) && !isBuiltin(name) { // else its answer says what it has made
+		if request.has(name) && !isBuiltin(name) { // otherwise its own response identifies the resource
 			return known.fill(name, lookBackFor(&m, request), strings.TrimSpace)
 		}
 		return itself.fill(name, 0, strings.TrimSpace)
@@ -87,7 +89,7 @@ func (r Requests) key(request *Request, c *lab.Call, known *Told) string {
 	return key
 }
 
-// lookBackFor is how many answers Told.Fill has gone back for the path of a request.
+// lookBackFor returns how many responses Told.Fill went back to expand the path of m.
 func lookBackFor(m *program.Message, request *Request) int {
 	if len(placeholder.FindAllString(request.With(valuesPerClient).Path, 2)) > 1 {
 		return 0
@@ -95,7 +97,7 @@ func lookBackFor(m *program.Message, request *Request) int {
 	return lookBack(m)
 }
 
-// compare notes what the other calls do to its key, and which of their values a read shows.
+// compare records how the other calls use the key of s, and, for a read, which of their values it returned.
 func (s *observation) compare(all []observation) {
 	answer := s.response
 	if s.request.Proves {
@@ -118,7 +120,8 @@ func (s *observation) compare(all []observation) {
 	}
 }
 
-// conclusive whether the status of an answer says what happened. That there is nothing says it of a read and of a removal.
+// conclusive reports whether a response determines the outcome of the request. "Not found" is conclusive for a read
+// or a delete.
 func (r *Request) conclusive(answer program.Message) bool {
 	status := answer.Status
 	gone := status == http.StatusNotFound || status == http.StatusGone || r.absent(answer)
@@ -126,11 +129,11 @@ func (r *Request) conclusive(answer program.Message) bool {
 	return status != 0 && status < http.StatusBadRequest || gone && reads
 }
 
-// Shows tells whether a body has a value, as a word or as a number.
+// Shows reports whether body contains value, as a word or as a number.
 func Shows(body string, value int) bool { return find(body, value, func(byte) bool { return true }) }
 
-// Shown tells whether an answer has the value that the request wrote, in its body or as the place to which it leads.
-// Digits of a time or of a UUID are not taken for it.
+// Shown reports whether a response contains the value that the request wrote, in its body or as a redirect target.
+// Digits within a timestamp or a UUID do not count.
 func (r *Request) Shown(answer program.Message, value int) bool {
 	return r.within(answer.Body, value) || answer.Status/100 == 3 && r.within(answer.Get("Location"), value)
 }
@@ -143,7 +146,8 @@ func (r *Request) within(body string, value int) bool {
 	})
 }
 
-// find looks for the digits of a value, with no digit beside them, and after a byte that fits.
+// find reports whether body contains the digits of value, not adjacent to other digits, and preceded by a byte that
+// fits accepts.
 func find(body string, value int, fits func(before byte) bool) bool {
 	number := valueText(value)[1:]
 	for at := 0; ; at += len(number) {
@@ -164,8 +168,8 @@ func find(body string, value int, fits func(before byte) bool) bool {
 
 func digit(c byte) bool { return c >= '0' && c <= '9' }
 
-// Items is in how many items of a list the value of the request is: of the first array in JSON that has it, or in how
-// many lines.
+// Items returns the number of list items in body that contain the request's value. The items are the elements of the
+// first JSON array that contains it, or else the lines.
 func (r *Request) Items(body string, value int) int { return r.among(lists(body), value) }
 
 func (r *Request) among(lists [][]string, value int) (count int) {
@@ -182,7 +186,7 @@ func (r *Request) among(lists [][]string, value int) (count int) {
 	return count
 }
 
-// lists are the outermost arrays of JSON, or else the lines of a text.
+// lists returns the outermost arrays of a JSON body, or the lines of any other body.
 func lists(body string) (all [][]string) {
 	var array []json.RawMessage
 	var object map[string]json.RawMessage

@@ -12,10 +12,11 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
-// grace is how long a service gets after the last fault.
+// grace returns the time that a service has to recover after the last fault.
 func grace(h *lab.History) netsim.Time { return (h.End - h.Healed) / 4 }
 
-// checkRecovery is the failure of a service that, a while after the last fault, answers nobody any more, or no write, or one of its reads.
+// checkRecovery returns a failure if, after the grace period, the service fails all requests, all writes, or all
+// calls of one of its reads.
 func (r Requests) checkRecovery(h *lab.History) *lab.Failure {
 	const few, several = 3, 6
 	if f := r.checkResponding(h, "requests", few, nil); f != nil {
@@ -34,7 +35,8 @@ func (r Requests) checkRecovery(h *lab.History) *lab.Failure {
 	return nil
 }
 
-// checkResponding is the failure of so many calls that all fail. Those of a kind have to have been carried out before.
+// checkResponding returns a failure if there are at least enough calls after the grace period, and all of them fail.
+// If kind is set, only matching calls count, and one of them must have succeeded earlier.
 func (r Requests) checkResponding(h *lab.History, what string, enough int, kind func(*Request) bool) *lab.Failure {
 	logsIn := slices.ContainsFunc(r, func(other Request) bool { return other.Opens })
 	asked, worked, last := 0, kind == nil, 0
@@ -52,7 +54,7 @@ func (r Requests) checkResponding(h *lab.History, what string, enough int, kind 
 			continue
 		}
 		fails := status == 0 || status >= http.StatusInternalServerError && status != http.StatusNotImplemented || kind != nil && !logsIn && status == http.StatusUnauthorized
-		if !fails || kind != nil && request.absent(answer) { // lost knows whether there has to be something
+		if !fails || kind != nil && request.absent(answer) { // checkLostWrites decides whether the data must exist
 			return nil
 		}
 		if asked++; asked == 1 || c.Invoked < first {

@@ -13,7 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
-// mayFail tells, without parsing, whether a body can report an error.
+// mayFail reports, without parsing, whether a body might contain an error.
 func mayFail(body string) bool {
 	const longest = 2000
 	return len(body) <= longest && strings.HasPrefix(body, "{") && slices.ContainsFunc([]string{"false", "rr", "fail", "essage", "sg"}, func(part string) bool {
@@ -21,8 +21,8 @@ func mayFail(body string) bool {
 	})
 }
 
-// Status is that of an answer as its service means it. Some services answer 200 to everything, and report an error
-// in the body: {"code":500,"message":"…"}, {"success":false}. That counts as 500, or as 401 if the body says so.
+// Status returns the effective status of a response. Some services always respond with 200 and report errors in the
+// body: {"code":500,"message":"…"}, {"success":false}. That counts as 500, or as 401 if the body has that code.
 func Status(answer program.Message) int {
 	var members map[string]any
 	if answer.Status/100 != 2 || !mayFail(answer.Body) || json.Unmarshal([]byte(answer.Body), &members) != nil {
@@ -56,20 +56,21 @@ func Status(answer program.Message) int {
 	return answer.Status
 }
 
-// Wording is what the bodies of one kind of refusals have in common: their first words, without ids and values.
+// Wording returns the part of an error body that is common to errors of one kind: its first words, without IDs and
+// values.
 func Wording(body string) string {
-	const most, longest = 12, 16 // words, and letters of one
+	const most, longest = 12, 16 // number of words, and bytes per word
 	all := strings.FieldsFunc(body, func(c rune) bool { return !unicode.IsLetter(c) && !unicode.IsDigit(c) && c != '-' })
 	all = slices.DeleteFunc(all, func(word string) bool { return len(word) > longest || strings.ContainsAny(word, "0123456789") })
 	return strings.Join(all[:min(most, len(all))], " ")
 }
 
-// absent tells whether an answer is the one with which the request says that there is nothing.
+// absent reports whether a response matches the request's Absent status and wording.
 func (r *Request) absent(answer program.Message) bool {
 	return answer.Status != 0 && answer.Status == r.Absent && (r.Says == "" || r.Says == Wording(answer.Body))
 }
 
-// responseOf is the answer of a call, with its Status; none has the status 0.
+// responseOf returns the response of a call, with its effective Status. The status is 0 if there was no response.
 func responseOf(c *lab.Call) program.Message {
 	answer, _ := c.Answer.(program.Message)
 	answer.Status = Status(answer)

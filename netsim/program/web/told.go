@@ -16,46 +16,46 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
-// placeholder is a word that stands for what a client was told.
+// placeholder matches a placeholder in a request template.
 var placeholder = regexp.MustCompile(`\$[A-Za-z]\w*`)
 
-// Told is what a client was answered. A word stands for a member of JSON in these answers. Where no member has
-// the name, $cookie stands for the cookies that an answer has set, $authorization for that header, $location for the
-// end of the path in that header or in an answer that is one word, and $sent and $sentid for $value and $newid of
-// the request.
+// Told holds the responses that a client has received. A placeholder refers to the JSON member of that name in them.
+// If there is no such member, $cookie is the cookies that a response set, $authorization is that header, $location is
+// the last path element in the Location header or in a one-word response, and $sent and $sentid are the request's
+// $value and $newid.
 type Told struct{ all []response }
 
-// response is the answer to a request that was carried out.
+// response is the response to a successful request.
 type response struct {
 	request *Request
 	value   int
 	message program.Message
 }
 
-// Note adds the answer to a request with a value.
+// Note records the response to a request that was sent with the given value.
 func (t *Told) Note(r *Request, value int, answer program.Message) {
 	if answer.Status != 0 && answer.Status < http.StatusBadRequest {
 		t.all = append(t.all, response{r, value, answer})
 	}
 }
 
-// Fill puts into a request what its client was answered before: a member of JSON in the place of its name.
-// A word that no answer explains stays.
+// Fill expands the placeholders in a request with JSON members from the responses to the client's earlier calls.
+// Placeholders without a value are left unchanged.
 func Fill(m program.Message, earlier []lab.Call) program.Message {
 	return Requests{}.collectResponses(earlier).Fill(m)
 }
 
-// Fill puts the latest answers in the place of words. A read of clients, which has a number, often takes an earlier
-// one of Request.As: what was made long ago has to be there, too.
+// Fill expands placeholders from the latest responses. A client's read, which has an ID, often uses an older response
+// of a request with Request.As, to check that old resources still exist.
 func (t *Told) Fill(m program.Message) program.Message {
 	m.Path = t.fill(m.Path, lookBack(&m), url.PathEscape)
 	m.Header, m.Body = t.fill(m.Header, 0, strings.TrimSpace), t.fill(m.Body, 0, strings.TrimSpace)
 	return m
 }
 
-// lookBack is how many answers a message goes back, round and round.
+// lookBack returns how many responses to go back for m. The caller takes it modulo the number of responses.
 func lookBack(m *program.Message) int {
-	drawn := netsim.Seed(m.ID % retryStride).Draw("back") // a repetition asks for the same
+	drawn := netsim.Seed(m.ID % retryStride).Draw("back") // the same for a retry
 	if m.ID == 0 || m.Method != "" && m.Method != http.MethodGet || drawn%3 == 0 {
 		return 0
 	}
@@ -66,7 +66,7 @@ func (t *Told) fill(text string, back int, written func(string) string) string {
 	if !strings.Contains(text, "$") {
 		return text
 	}
-	if back > 0 && len(placeholder.FindAllString(text, 2)) > 1 { // they have to belong together
+	if back > 0 && len(placeholder.FindAllString(text, 2)) > 1 { // several placeholders must refer to the same resource
 		back = 0
 	}
 	return placeholder.ReplaceAllStringFunc(text, func(name string) string {
@@ -77,7 +77,7 @@ func (t *Told) fill(text string, back int, written func(string) string) string {
 	})
 }
 
-// Lacks is the first word of a text that no answer explains; "" if there is none.
+// Lacks returns the first placeholder in text that has no value, or "".
 func (t *Told) Lacks(text string) string {
 	for _, name := range placeholder.FindAllString(text, -1) {
 		if !isBuiltin(name) && t.resolve(name, 0) == "" {
@@ -87,10 +87,11 @@ func (t *Told) Lacks(text string) string {
 	return ""
 }
 
-// Makes tells whether a word stands for something in the answers to the request, by As.
+// Makes reports whether the placeholder name refers to the responses of this request, through As.
 func (r *Request) Makes(name string) bool { return r.As != "" && strings.HasPrefix(name, "$"+r.As+"_") }
 
-// resolve is what a word stands for. Answers that only show something come last: they may be about what others have made.
+// resolve returns the value of a placeholder, or "". Responses to GET requests are tried last, because they may
+// describe other clients' resources.
 func (t *Told) resolve(name string, back int) string {
 	if isBuiltin(name) {
 		return ""
@@ -122,10 +123,10 @@ func (t *Told) resolve(name string, back int) string {
 	return ""
 }
 
-// succeeded is asked late, since it reads the body.
+// succeeded reports whether the effective status is a success. Callers check it last, because it parses the body.
 func (h *response) succeeded() bool { return Status(h.message) < http.StatusBadRequest }
 
-// field is the text or the number of that name; "" if there is none.
+// field returns the response's string or number with the given name, or "".
 func (h *response) field(name string) string {
 	if strings.Contains(h.message.Body, `"`+name+`"`) {
 		if is := Members(h.message.Body)[name]; is != "" {
@@ -147,7 +148,7 @@ func (h *response) field(name string) string {
 	return ""
 }
 
-// cookies are those that a header sets, as a request has them.
+// cookies returns the cookies that a response header sets, formatted for a Cookie header.
 func cookies(header string) string {
 	var all []string
 	for line := range strings.Lines(header) {
@@ -164,14 +165,14 @@ var (
 	link    = regexp.MustCompile(`"(https?://[^\s"]+)"`)
 )
 
-// location is the last part of the address that an answer names.
+// location returns the last path element of the URL that a response refers to.
 func location(answer *program.Message) string {
 	address := answer.Get("Location")
 	if m := oneWord.FindStringSubmatch(answer.Body); m != nil && address == "" {
 		address = m[1]
 	}
 	for _, m := range link.FindAllStringSubmatch(answer.Body, -1) {
-		if address == "" && !valuePattern.MatchString(m[1]) { // with a value it is the link that was sent
+		if address == "" && !valuePattern.MatchString(m[1]) { // a URL that contains a value is the one that was sent
 			address = m[1]
 		}
 	}
@@ -180,17 +181,18 @@ func location(answer *program.Message) string {
 	return address[strings.LastIndex(address, "/")+1:]
 }
 
-// isBuiltin tells whether a word is one that a client fills in by itself.
+// isBuiltin reports whether the client generates the value of a placeholder itself.
 func isBuiltin(name string) bool {
 	return strings.HasPrefix(name, valueVar) || strings.HasPrefix(name, numberVar) || name == newIDVar || name == clientVar
 }
 
-// hasReference tells whether a text has a word that stands for what a client was told.
+// hasReference reports whether text contains a placeholder that refers to an earlier response.
 func hasReference(text string) bool {
 	return slices.ContainsFunc(placeholder.FindAllString(text, -1), func(name string) bool { return !isBuiltin(name) })
 }
 
-// Members are the texts and numbers of JSON by their names. Of several with one name it is the outermost one.
+// Members returns the strings and numbers in a JSON body, by member name. If a name occurs more than once, the
+// outermost wins.
 func Members(body string) map[string]string {
 	decoder := json.NewDecoder(strings.NewReader(body))
 	decoder.UseNumber()

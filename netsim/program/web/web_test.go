@@ -19,7 +19,7 @@ var service = Requests{
 	{Path: "/list"},
 }
 
-// call is a call from one second to the next.
+// call returns a call that starts at second at and takes half a second.
 func call(at int, request, value, status int, body string) lab.Call {
 	c := lab.Call{
 		Operation: at, Node: "s1", Request: service[request].message(value%valuesPerClient*len(service)+request+1, value),
@@ -58,7 +58,7 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-// TestValues are never written twice.
+// TestValues checks that no value is written twice.
 func TestValues(t *testing.T) {
 	clients, written := service.Clients(3), map[string]bool{}
 	draw := netsim.Seed(1).Stream("test")
@@ -77,7 +77,7 @@ func TestValues(t *testing.T) {
 	}
 }
 
-// TestMade follows what a request has made by the id in its answer.
+// TestMade checks that a created resource is tracked by the ID in the response.
 func TestMade(t *testing.T) {
 	notes := Requests{{Method: "POST", Path: "/notes", Body: `{"text":"$value"}`, Key: "/notes/$id"}, {Path: "/notes/$id"}}
 	made := program.Message{Status: 201, Body: `{"note":{"by":{"id":"x"},"id":17}}`}
@@ -100,7 +100,7 @@ func TestMade(t *testing.T) {
 	}
 }
 
-// TestTraits has each trait of a request excuse what it explains, and no more.
+// TestTraits checks that each option of a Request exempts the anomalies that it explains, and no others.
 func TestTraits(t *testing.T) {
 	const add, list = 3, 4
 	repeated := func(c lab.Call) lab.Call {
@@ -141,7 +141,7 @@ func TestTraits(t *testing.T) {
 	}
 }
 
-// TestReadBack counts nothing for a service that refuses everything, and no write that nobody has read.
+// TestReadBack checks that rejected writes are not counted as acknowledged, and unread writes not as read back.
 func TestReadBack(t *testing.T) {
 	const put, get = 0, 1
 	h := lab.History{Calls: []lab.Call{call(1, put, 10001, 400, ""), call(2, get, 0, 404, ""), call(3, put, 10002, 200, ""), call(4, put, 10003, 200, ""), call(5, get, 0, 200, "v10003")}}
@@ -152,7 +152,8 @@ func TestReadBack(t *testing.T) {
 	}
 }
 
-// TestFirstThings has a client log in, make what it needs, repeat what got no answer, and log in again.
+// TestFirstThings checks that a client logs in, creates prerequisites, retries a request without a response, and logs
+// in again.
 func TestFirstThings(t *testing.T) {
 	const token = "Authorization: $login_token"
 	r := Requests{
@@ -187,7 +188,8 @@ func TestStatus(t *testing.T) {
 	}
 }
 
-// TestHalfSilent fails a service that takes no write any more, or answers one read no more, although it answers others.
+// TestHalfSilent checks that a service fails if it stops accepting writes or serving one read, even though other
+// requests succeed.
 func TestHalfSilent(t *testing.T) {
 	const put, get, list = 0, 1, 4
 	for broken, rule := range map[int]string{put: AnswersAgain, list: AnswersAgain, -1: ""} {
@@ -202,7 +204,7 @@ func TestHalfSilent(t *testing.T) {
 	}
 }
 
-// TestSameID lets a new thing have the id of an old one only after a removal.
+// TestSameID checks that a new resource may reuse an ID only after a delete.
 func TestSameID(t *testing.T) {
 	notes := Requests{{Method: "POST", Path: "/notes", Body: "$value", Key: "/notes/$id", Distinct: true}, {Method: "DELETE", Path: "/notes/$id"}}
 	for rule, asks := range map[string][]int{Lost: {0, 0}, "": {0, 1, 0}} {
