@@ -14,15 +14,15 @@ import (
 
 // Addition is a feature, or a kind of faults, that any scenario can have.
 type Addition struct {
-	Name  string `json:"name"`
-	Says  string `json:"says"`
-	calm  bool   // it brings no faults, so a base keeps the rules that count on having no other ones
-	often uint32 // the swarm draws it in so many of 12 seeds
-	apply func(s *Scenario)
+	Name      string `json:"name"`
+	Says      string `json:"says"`
+	faultFree bool   // it brings no faults, so a base keeps the rules that count on having no other ones
+	frequency uint32 // the swarm draws it in so many of 12 seeds
+	apply     func(s *Scenario)
 }
 
-// additions are applied in this order, whatever the order in which they are named.
-var additions = []Addition{
+// modifiers are applied in this order, whatever the order in which they are named.
+var modifiers = []Addition{
 	{"administration", "two operators add and delete nodes, and reshard; a node joins late; nodes lose their disks or never come back", false, 3, func(s *Scenario) {
 		s.Servers, s.Founders, s.Late = 7, 6, within(4*second, 30*second)
 		s.Core.MaxWaiting, s.Core.MaxBuffered, s.Core.ReshardPatience = 30, 8, 6*time.Second
@@ -31,12 +31,12 @@ var additions = []Addition{
 			Clients: 2, Operations: 28, From: 4 * second, To: 58 * second, MinTimeout: second, MaxTimeout: 20 * second,
 			InStep: share(1, 3), MostShards: 3, LeastMembers: 5,
 		}
-		s.disturb(netsim.Swarm{Count: 12, Kinds: kindsOfStandard(), Situations: ofConfigurations(), Triggered: share(1, 2)})
+		s.setFaults(netsim.Swarm{Count: 12, Kinds: standardFaultKinds(), Situations: configurationTriggers(), Triggered: share(1, 2)})
 		s.Lags.Count = 2
 		s.Losses = Losses{Wipes: 2, Share: share(3, 5), Kills: share(1, 2), Alone: share(2, 3)}
 		s.Phases, s.MaxEvents = phases(60, 105, 120), 150_000
 		if slices.Contains(s.Has, "haste") {
-			s.hasten()
+			s.shortenPhases()
 		}
 		s.Reaches = []core.Probe{
 			probeReshardStarted, probeReshardSwitched, probeReshardAborted, probeReshardPending, probeMemberJoined, probeMemberLeft,
@@ -47,7 +47,7 @@ var additions = []Addition{
 		}
 	}},
 	{"disk-faults", "torn writes, and disks that fail, fill up or are slow, mostly in the middle of their work", false, 2, func(s *Scenario) {
-		s.disturb(netsim.Swarm{
+		s.setFaults(netsim.Swarm{
 			Count: 60, Longest: 4 * second, Strongest: 2 * second, Situations: netsim.DiskPoints(), Triggered: share(2, 3),
 			Kinds: kinds{
 				netsim.Crash, netsim.Tear, netsim.FailDisk, netsim.FillDisk, netsim.SlowSync, netsim.Pause,
@@ -55,48 +55,48 @@ var additions = []Addition{
 			},
 		})
 		s.Disk.Write, s.SlowDisk.Write = within(0, 2*milli), within(0, 50*milli)
-		s.reach(probeCrashUnsynced, probeTailKept)
+		s.requireProbes(probeCrashUnsynced, probeTailKept)
 	}},
 	{"deletions", "clients delete more, and nodes drop tombstones; without it they keep them for ever", true, 4, func(s *Scenario) {
 		s.Core.KeepTombstones = false
 		s.Core.ChunkBytes, s.Core.CopyBytes = 100, 500 // copies are split
 		s.Workload.Puts = share(28, 100)
-		s.reach(core.ProbeCollected)
+		s.requireProbes(core.ProbeCollected)
 	}},
 	{"conditions", "half of the keys, the hottest among them, get conditional writes only; every other one of these is a lock that expires", true, 4, func(s *Scenario) {
 		s.Workload.Conditional, s.Workload.Puts = s.Workload.Keys/2, share(40, 100)
 		s.MaxEvents *= 2
-		s.reach(core.ProbeConditionUnmet, core.ProbeConditionUnknown, core.ProbeConditionHandedOn, core.ProbeConditionAnew, core.ProbeMandateLost)
+		s.requireProbes(core.ProbeConditionUnmet, core.ProbeConditionUnknown, core.ProbeConditionHandedOn, core.ProbeConditionAnew, core.ProbeMandateLost)
 	}},
 	{"quorums", "half of the writes wait for a majority of the replicas, or for all", true, 4, func(s *Scenario) {
 		s.Workload.Confirmed = share(1, 2)
-		s.reach(core.ProbeConfirming, core.ProbeUnconfirmed)
+		s.requireProbes(core.ProbeConfirming, core.ProbeUnconfirmed)
 	}},
 	{"expiry", "most values are written for some seconds only", true, 4, func(s *Scenario) {
 		s.Workload.Puts, s.Workload.Expiring = share(45, 100), share(3, 5)
-		s.reach(core.ProbeExpired)
+		s.requireProbes(core.ProbeExpired)
 	}},
 	{"listings", "half of the time clients list keys page by page, read several keys as one, or follow the changes", true, 3, func(s *Scenario) {
 		s.Workload.Listing = share(1, 2)
 		s.MaxEvents *= 2
-		s.reach(probeNextPage)
+		s.requireProbes(probeNextPage)
 	}},
 	{"watches", "half of the time clients follow the changes, or wait for the next one", true, 3, func(s *Scenario) {
 		s.Workload.Watches = s.Workload.Listing.Num == 0 // beside listings, a quarter of those
 		s.Workload.Listing, s.Workload.Waiting = share(1, 2), share(1, 2)
 		s.MaxEvents *= 2
-		s.reach(probePageCloses, probeWaitsForChange)
+		s.requireProbes(probePageCloses, probeWaitsForChange)
 	}},
 	{"backups", "a third of the nodes start with a backup to import, and faults wait for that", false, 3, func(s *Scenario) {
 		s.Restores, s.More = share(1, 3), append(s.More, interruptions)
-		s.reach(probeRestores, core.ProbeImportSuperseded)
+		s.requireProbes(probeRestores, core.ProbeImportSuperseded)
 	}},
 	{"limits", "each node has its own time-outs and very low limits, and a busy shell that reuses memory and joins messages", false, 2, func(s *Scenario) {
 		s.Varies, s.MaxEvents = true, 2*s.MaxEvents
-		s.reach(core.ProbeForwardTooOld, core.ProbeOverloaded, core.ProbeStreamOverflow)
+		s.requireProbes(core.ProbeForwardTooOld, core.ProbeOverloaded, core.ProbeStreamOverflow)
 	}},
 	{"haste", "runs are less than half as long: 70 faults of less than a second, and nodes that miss each other after 300 ms", false, 2, func(s *Scenario) {
-		s.hasten()
+		s.shortenPhases()
 		s.Workload.Operations, s.Workload.To, s.Workload.MaxTimeout = 500, 18*second, 3*second
 		s.Workload.MinTimeout = min(s.Workload.MinTimeout, second)
 		s.Core.HeartbeatInterval, s.Core.SuspectAfter = 100*time.Millisecond, 300*time.Millisecond
@@ -104,7 +104,7 @@ var additions = []Addition{
 			s.Core.DependencyWait = 2 * time.Second
 		}
 		s.SlowDisk.Sync.Max, s.Lags = 30*milli, netsim.Swarm{}
-		s.disturb(netsim.Swarm{
+		s.setFaults(netsim.Swarm{
 			Count: 70, Longest: second, Strongest: 500 * milli,
 			Kinds: kinds{netsim.Isolate, netsim.Block, netsim.Block, netsim.Clog, netsim.Pause, netsim.Pause, netsim.Crash, netsim.Delay},
 		})
@@ -113,21 +113,21 @@ var additions = []Addition{
 		s.Liar = netsim.Swarm{
 			Count: 14, Kinds: kinds{netsim.FalseSync, netsim.Tear}, Longest: 10 * second, Situations: netsim.DiskPoints(), Triggered: share(1, 4),
 		}
-		s.reach(probeBetrayed, core.ProbeRollback, core.ProbeStartedOver)
+		s.requireProbes(probeDiskLied, core.ProbeRollback, core.ProbeStartedOver)
 	}},
 	{"wrong-clock", "the clock of one node is off by minutes or hours", false, 2, func(s *Scenario) {
 		s.More = append(s.More, wrongClock)
-		s.reach(core.ProbeClockFloor)
+		s.requireProbes(core.ProbeClockFloor)
 	}},
 	{"echoes", "messages arrive once more, up to 8 s late", false, 2, func(s *Scenario) { s.More = append(s.More, echoes) }},
 	{"turns", "a quarter of the seeds restart all nodes in turns, with slowness in place of all other faults", false, 4, func(s *Scenario) {
 		s.Turns = share(1, 4)
-		s.reach(probeLeft)
+		s.requireProbes(probeLeft)
 	}},
 	{"variety", "clients ask in every shape that HTTP takes: any keys, values, tokens, conditions and listings, and about the store", true, 4, func(s *Scenario) {
 		s.Workload.Variety, s.Workload.Listing = true, cmp.Or(s.Workload.Listing, share(1, 6))
 		s.MaxEvents *= 2
-		s.reach(core.ProbeBadMAC)
+		s.requireProbes(core.ProbeBadMAC)
 	}},
 	{"stops", "nodes are asked to stop in order, at any moment and among all other faults; one may get a new disk", false, 3, func(s *Scenario) {
 		s.More = append(s.More, stops)
@@ -135,20 +135,20 @@ var additions = []Addition{
 	{"losses", "a node loses its disk, or never comes back", false, 2, func(s *Scenario) {
 		s.Losses = Losses{Wipes: max(1, s.Losses.Wipes), Share: share(2, 3), Kills: share(1, 1), Alone: share(2, 3)}
 	}},
-	{"memory", "nodes are short of memory, or have none left", false, 2, func(s *Scenario) { s.More = append(s.More, shortages) }},
+	{"memory", "nodes are short of memory, or have none left", false, 2, func(s *Scenario) { s.More = append(s.More, memoryFaults) }},
 	{"stalls", "nodes are paused for longer than clients wait, or their disks hang", false, 1, func(s *Scenario) { s.More = append(s.More, stalls) }},
 	{"mishaps", "eight more faults of any kind that standard has, also where a row plans its own", false, 2, func(s *Scenario) {
 		s.More = append(s.More, func(s *Scenario, seed netsim.Seed) netsim.Schedule {
-			return s.drawn(netsim.Swarm{Count: 8, Kinds: kindsOfStandard()}, netsim.Seed(seed.Draw("mishaps")), netsim.FirstNodes(s.Servers))
+			return s.drawFaults(netsim.Swarm{Count: 8, Kinds: standardFaultKinds()}, netsim.Seed(seed.Draw("mishaps")), netsim.FirstNodes(s.Servers))
 		})
 	}},
 	{"ambushes", "faults wait for the situations that the scenario promises, and hit the node that meets one", false, 4, func(s *Scenario) {
-		s.More = append(s.More, ambushes)
+		s.More = append(s.More, targetedFaults)
 	}},
 	{"few-faults", "half of the seeds have no fault, the others two at most: little is excused", false, 3, func(s *Scenario) { s.FewFaults = true }},
 	{"changes", "clients also transfer, count, keep sets, take leases and write several keys as one, and repeat writes with ids", true, 4, func(s *Scenario) {
 		s.Workload.Deeds, s.MaxEvents = 60, 3*s.MaxEvents
-		s.reach(core.ProbeWriteReplayed, core.ProbeKeyLocked, core.ProbeJointAgain)
+		s.requireProbes(core.ProbeWriteReplayed, core.ProbeKeyLocked, core.ProbeJointAgain)
 	}},
 }
 
@@ -169,16 +169,16 @@ func phases(heals, settles, ends netsim.Time) lab.Phases {
 	return lab.Phases{ChaosEnd: heals * second, Settled: settles * second, End: ends * second}
 }
 
-// hasten gives a scenario the short phases of haste, and has operators and late nodes keep to them.
-func (s *Scenario) hasten() {
+// shortenPhases gives a scenario the short phases of haste, and has operators and late nodes keep to them.
+func (s *Scenario) shortenPhases() {
 	s.Phases, s.MaxEvents = phases(20, 34, 42), max(s.MaxEvents, 200_000)
 	a := &s.Administration
 	a.To, a.MaxTimeout, s.Late.Max = min(a.To, 19*second), min(a.MaxTimeout, 5*second), min(s.Late.Max, 8*second)
 }
 
-// disturb takes the place of the faults of standard. Any other faults stay among the new ones, at their pace if that is faster.
-func (s *Scenario) disturb(with netsim.Swarm) {
-	if old := s.Faults; old.Count > 0 && !slices.Equal(old.Kinds, kindsOfStandard()) {
+// setFaults takes the place of the faults of standard. Any other faults stay among the new ones, at their pace if that is faster.
+func (s *Scenario) setFaults(with netsim.Swarm) {
+	if old := s.Faults; old.Count > 0 && !slices.Equal(old.Kinds, standardFaultKinds()) {
 		with.Kinds, with.Situations = slices.Concat(with.Kinds, old.Kinds), slices.Concat(with.Situations, old.Situations)
 		with.Triggered = cmp.Or(with.Triggered, old.Triggered)
 		if old.Longest != 0 && (with.Longest == 0 || old.Longest < with.Longest) {
@@ -188,8 +188,8 @@ func (s *Scenario) disturb(with netsim.Swarm) {
 	s.Faults = with
 }
 
-// reach adds situations that sweeps have to reach.
-func (s *Scenario) reach(probes ...core.Probe) {
+// requireProbes adds situations that sweeps have to reach.
+func (s *Scenario) requireProbes(probes ...core.Probe) {
 	for _, probe := range probes {
 		if !slices.Contains(s.Reaches, probe) {
 			s.Reaches = append(s.Reaches, probe)
@@ -200,7 +200,7 @@ func (s *Scenario) reach(probes ...core.Probe) {
 // add applies additions, and appends their names to that of the scenario.
 func (s *Scenario) add(names []string) error {
 	var known []string
-	for _, a := range additions {
+	for _, a := range modifiers {
 		known = append(known, a.Name)
 	}
 	for i, name := range names {
@@ -211,25 +211,25 @@ func (s *Scenario) add(names []string) error {
 			return fmt.Errorf("kvsim: %s is named twice", name)
 		case slices.Contains(s.Has, name):
 			return fmt.Errorf("kvsim: %s has %s already", s.Name, name)
-		case s.refuses(name) != nil:
-			return s.refuses(name)
+		case s.checkModifier(name) != nil:
+			return s.checkModifier(name)
 		}
 	}
-	for _, a := range additions {
+	for _, a := range modifiers {
 		if !slices.Contains(names, a.Name) {
 			continue
 		}
 		a.apply(s)
 		s.Name, s.Has = s.Name+"+"+a.Name, append(s.Has, a.Name)
-		if !a.calm { // see Unjudged
+		if !a.faultFree { // see Unjudged
 			s.Hanging, s.GivenUp, s.Tolerance, s.Linearizable = 0, 0, 0, s.Linearizable && s.Servers == 1
 		}
 	}
 	return nil
 }
 
-// refuses says why a scenario does not take an addition; nil if it does.
-func (s *Scenario) refuses(name string) error {
+// checkModifier says why a scenario does not take an addition; nil if it does.
+func (s *Scenario) checkModifier(name string) error {
 	switch {
 	case s.Servers == 1 && slices.Contains([]string{"quorums", "turns", "lying-disk", "losses"}, name):
 		return fmt.Errorf("kvsim: %s has one node, and %s needs more", s.Name, name)
@@ -257,4 +257,4 @@ func (s *Scenario) Unjudged() (names []string) {
 }
 
 // Additions is the table of the additions.
-func Additions() []Addition { return slices.Clone(additions) }
+func Additions() []Addition { return slices.Clone(modifiers) }

@@ -74,7 +74,7 @@ const (
 
 // planRepairs appends them.
 func (r *run) planRepairs(plan []Operation) []Operation {
-	if !r.harm.repaired {
+	if !r.impact.repaired {
 		return plan
 	}
 	client := r.scenario.Workload.Clients
@@ -102,7 +102,7 @@ func (r *run) address(o *Operation) (address string, ok bool) {
 	}
 	if o.Member == deadNode {
 		for i := range r.servers {
-			if r.dead(i) && r.shadow.newest != nil && r.shadow.newest.MemberAt(r.names[i]) >= 0 {
+			if r.dead(i) && r.oracle.newest != nil && r.oracle.newest.MemberAt(r.names[i]) >= 0 {
 				return r.names[i], true
 			}
 		}
@@ -118,7 +118,7 @@ func (r *run) address(o *Operation) (address string, ok bool) {
 // granted: a majority, and a shard that outlives one more loss. A deletion whose outcome is not known may
 // have happened, or happen yet.
 func (r *run) removable(server int) bool {
-	c := r.shadow.newest
+	c := r.oracle.newest
 	if c == nil || c.MemberAt(r.names[server]) < 0 {
 		return true // nothing to delete
 	}
@@ -146,7 +146,7 @@ func (r *run) removable(server int) bool {
 // one that belongs to the store.
 func (r *run) target(number int32) int {
 	node := r.plan[number].Node
-	if number < r.repairs || r.shadow.newest == nil {
+	if number < r.repairs || r.oracle.newest == nil {
 		return node
 	}
 	for i := range r.scenario.Servers {
@@ -157,12 +157,12 @@ func (r *run) target(number int32) int {
 	return node
 }
 
-// administered notes how an administrative request ended.
-func (r *run) administered(number int32, response *core.Response) {
-	f := &r.fates[number]
+// recordAdminResponse notes how an administrative request ended.
+func (r *run) recordAdminResponse(number int32, response *core.Response) {
+	f := &r.opStates[number]
 	f.status, f.result, f.index = response.Status, response.Outcome.Result, response.Outcome.Index
-	f.known = r.shadow.index()
-	if r.plan[number].Op == wire.OpRemove && f.ending == refused && response.Status != wire.StatusRolledBack {
-		r.removing[r.serverAt(f.about)] = false
+	f.known = r.oracle.index()
+	if r.plan[number].Op == wire.OpRemove && f.outcome == refused && response.Status != wire.StatusRolledBack {
+		r.removing[r.serverAt(f.member)] = false
 	}
 }

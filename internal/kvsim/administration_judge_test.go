@@ -35,32 +35,32 @@ func administered(requests []asked, gone int) *run {
 			c.Members = append(c.Members, view.Member{Address: r.names[i], Life: 1, Shard: shard.ID(1 + i/3)})
 		}
 	}
-	r.shadow.newest = c
-	r.plan, r.fates = make([]Operation, len(requests)), make([]fate, len(requests))
+	r.oracle.newest = c
+	r.plan, r.opStates = make([]Operation, len(requests)), make([]opState, len(requests))
 	for i, a := range requests {
 		r.plan[i] = Operation{Client: 6, Number: i, Op: a.op, Shard: a.id, Count: a.count}
-		f := fate{
-			asked: true, delivered: true, status: a.status, result: a.result, since: a.from, index: a.at, known: a.to,
+		f := opState{
+			sent: true, delivered: true, status: a.status, result: a.result, since: a.from, index: a.at, known: a.to,
 		}
 		if a.op != wire.OpReshard {
-			f.about = r.names[a.node-1]
+			f.member = r.names[a.node-1]
 		}
 		if a.op == wire.OpReshard && a.result == view.Done {
-			r.shadow.reshards = append(r.shadow.reshards,
+			r.oracle.reshards = append(r.oracle.reshards,
 				reshardSeen{at: span{a.at - 1, a.at}, started: a.at, copying: true}, reshardSeen{at: span{a.to - 1, a.to}, started: a.at})
 		}
 		switch a.status {
 		case 0:
-			f.ending, f.index = expired, 0
-			r.shadow.rulings = append(r.shadow.rulings, ruling{at: span{a.at - 1, a.at}, exact: true})
+			f.outcome, f.index = timedOut, 0
+			r.oracle.grantedEntries = append(r.oracle.grantedEntries, grantedEntry{at: span{a.at - 1, a.at}, exact: true})
 		case wire.StatusAnswered:
-			f.ending = succeeded
+			f.outcome = succeeded
 		case wire.StatusUnfinished, wire.StatusUnknown:
-			f.ending = unknown
+			f.outcome = unknown
 		default:
-			f.ending = refused
+			f.outcome = refused
 		}
-		r.fates[i] = f
+		r.opStates[i] = f
 	}
 	return r
 }
@@ -159,12 +159,12 @@ func TestAdministrationCanFail(t *testing.T) {
 		}
 		r := runner.run
 		for number := range r.plan {
-			plan, f := &r.plan[number], &r.fates[number]
-			if plan.Op != wire.OpInvite || f.status != wire.StatusDeclined || f.result != view.Exists || f.about == r.names[6] {
+			plan, f := &r.plan[number], &r.opStates[number]
+			if plan.Op != wire.OpInvite || f.status != wire.StatusDeclined || f.result != view.Exists || f.member == r.names[6] {
 				continue
 			}
 			undo := replace(f, *f)
-			f.status, f.result, f.ending = wire.StatusAnswered, view.Done, succeeded
+			f.status, f.result, f.outcome = wire.StatusAnswered, view.Done, succeeded
 			turned++
 			if failure := r.checkAdministration(); failure != nil && failure.Kind == lab.KindLinearizability {
 				noticed++
@@ -196,7 +196,7 @@ func TestMembershipBites(t *testing.T) {
 // TestObservesWhatOneStepHides: a server that applies several entries of the log in one step shows only what they
 // lead to. What each member asked for last is part of that.
 func TestObservesWhatOneStepHides(t *testing.T) {
-	var g shadow
+	var g oracle
 	founding := view.Founding{ShardCount: 1}
 	for i, name := range []string{"n1", "n2", "n3"} {
 		founding.Founders = append(founding.Founders, view.Founder{Address: name, Life: view.LifeID(i + 1)})
@@ -206,32 +206,32 @@ func TestObservesWhatOneStepHides(t *testing.T) {
 	now, _ = now.Apply(3, view.Request{By: 2, Number: 1, Operation: view.Remove{Address: "n4"}})
 	now, _ = now.Apply(4, view.Request{By: 3, Number: 1, Operation: view.Invite{Address: "n1"}})
 	now, _ = now.Apply(5, view.Request{By: 1, Number: 2, Operation: view.Remove{Address: "n3", Down: []view.LifeID{3}}})
-	g.births = []birth{{life: 2}, {life: 9}, {life: 4}}
+	g.incarnations = []incarnation{{life: 2}, {life: 9}, {life: 4}}
 	g.observe(before, now)
-	want := []ruling{
+	want := []grantedEntry{
 		{by: 1, at: span{1, 4}}, {by: 1, at: span{4, 5}, exact: true}, // only the last one of n1 shows
 		{by: 2, at: span{1, 2}}, {by: 2, at: span{2, 3}, exact: true},
 		{by: 3, at: span{1, 5}}, // nothing says what n3 asked for before it was gone
 	}
-	if !slices.Equal(g.rulings, want) {
-		t.Errorf("observed are %v, want %v", g.rulings, want)
+	if !slices.Equal(g.grantedEntries, want) {
+		t.Errorf("observed are %v, want %v", g.grantedEntries, want)
 	}
 
 	reshards, _ := now.Apply(6, view.Request{By: 1, Number: 3, Operation: view.StartReshard{Count: 1, Up: []string{"n1", "n2"}}})
 	g.observe(now, reshards)
-	if _, over := g.over(6); over != (reshards.Reshard.Phase != view.Copying) {
+	if _, over := g.reshardEnd(6); over != (reshards.Reshard.Phase != view.Copying) {
 		t.Errorf("a reshard is over: %v, and is %v", over, reshards.Reshard)
 	}
 	next, _ := reshards.Apply(7, view.Request{By: 2, Number: 2, Operation: view.Abort{Started: 6}})
 	next, _ = next.Apply(8, view.Request{By: 1, Number: 4, Operation: view.StartReshard{Count: 1, Up: []string{"n1", "n2"}}})
 	g.observe(reshards, next)
-	if at, over := g.over(6); !over || at != (span{6, 8}) {
+	if at, over := g.reshardEnd(6); !over || at != (span{6, 8}) {
 		t.Errorf("a reshard is over: %v at %v", over, at)
 	}
 	joined, _ := next.Apply(9, view.Enter{Address: "n4", Life: 4})
 	g.observe(next, joined)
-	if g.births[0].joined != (span{}) || g.births[1].joined != (span{}) || g.births[2].joined != (span{8, 9}) {
-		t.Errorf("joined: %v", g.births)
+	if g.incarnations[0].joined != (span{}) || g.incarnations[1].joined != (span{}) || g.incarnations[2].joined != (span{8, 9}) {
+		t.Errorf("joined: %v", g.incarnations)
 	}
 }
 

@@ -17,51 +17,51 @@ import (
 // administrationBudget is how many steps the search may take.
 const administrationBudget = 3_000_000
 
-// maxAdministered is the number of nodes that a state has room for.
-const maxAdministered = 9
+// maxAdminNodes is the number of nodes that a state has room for.
+const maxAdminNodes = 9
 
-// place is what the answers so far say of a node.
-type place struct {
+// adminNode is what the answers so far say of a node.
+type adminNode struct {
 	present, seen, leaving bool
 	copies                 bool // it takes part in the reshard that copies
 	shard                  int8 // that it belongs to, 0 for none; or somewhere
 }
 
-// somewhere: the node belongs to a shard, but no answer has told to which since the last reshard.
-const somewhere int8 = -1
+// unknownShard: the node belongs to a shard, but no answer has told to which since the last reshard.
+const unknownShard int8 = -1
 
-// succession is the state of the store as those who run it can know it.
-type succession struct {
-	count   int   // of shards
-	copying int32 // the request for the reshard that copies, counted from 1; zero: none
-	nodes   [maxAdministered]place
-	goes    uint64 // deletions that are decided and not known to be over: a bit for each, see event.mark
+// adminState is the state of the store as those who run it can know it.
+type adminState struct {
+	count           int   // of shards
+	copying         int32 // the request for the reshard that copies, counted from 1; zero: none
+	nodes           [maxAdminNodes]adminNode
+	pendingRemovals uint64 // deletions that are decided and not known to be over: a bit for each, see event.mark
 }
 
-// eventKind says what an event of the administration is.
-type eventKind uint8
+// adminEventKind says what an event of the administration is.
+type adminEventKind uint8
 
 const (
-	decision   eventKind = iota // a request is decided
-	conclusion                  // what it set off is over
-	joining                     // a life becomes a member
-	standing                    // the state in the end
+	decision   adminEventKind = iota // a request is decided
+	conclusion                       // what it set off is over
+	joining                          // a life becomes a member
+	finalState                       // the state in the end
 )
 
-// event is one moment in the administration. It is what porcupine calls an input.
-type event struct {
-	kind   eventKind
+// adminEvent is one moment in the administration. It is what porcupine calls an input.
+type adminEvent struct {
+	kind   adminEventKind
 	op     core.Op
 	number int32 // of the request, counted from 1
 	server int
 	shard  int8
 	count  int
 	mark   uint64     // a bit of its own for a deletion that is answered when it is over
-	state  succession // standing
+	state  adminState // standing
 }
 
-// finding is what is known of an event: porcupine's output.
-type finding struct {
+// adminOutput is what is known of an event: porcupine's output.
+type adminOutput struct {
 	result  view.Result // decision: of the request
 	maybe   bool        // it need not have happened
 	aborted bool        // ending of a reshard: the old layout stays
@@ -69,8 +69,8 @@ type finding struct {
 }
 
 // after lists the states that an event with a finding can lead to; none: it cannot happen in this state.
-func (s succession) after(e *event, f *finding) (next []succession) {
-	for _, from := range s.variants() {
+func (s adminState) after(e *adminEvent, f *adminOutput) (next []adminState) {
+	for _, from := range s.afterDepartures() {
 		if f.maybe {
 			next = add(next, from)
 		}
@@ -81,7 +81,7 @@ func (s succession) after(e *event, f *finding) (next []succession) {
 			next = from.end(e, f, next)
 		case joining:
 			next = from.join(e, next)
-		case standing:
+		case finalState:
 			if from.agrees(&e.state) {
 				next = add(next, from)
 			}
@@ -90,22 +90,22 @@ func (s succession) after(e *event, f *finding) (next []succession) {
 	return next
 }
 
-func add(list []succession, s succession) []succession {
+func add(list []adminState, s adminState) []adminState {
 	if slices.Contains(list, s) {
 		return list
 	}
 	return append(list, s)
 }
 
-// variants lists the states that s may have become by itself: each node that was leaving may be gone.
-func (s succession) variants() []succession {
-	list := []succession{s}
+// afterDepartures lists the states that s may have become by itself: each node that was leaving may be gone.
+func (s adminState) afterDepartures() []adminState {
+	list := []adminState{s}
 	for i := range s.nodes {
 		if !s.nodes[i].leaving {
 			continue
 		}
 		for _, v := range list {
-			v.nodes[i] = place{}
+			v.nodes[i] = adminNode{}
 			list = append(list, v)
 		}
 	}
@@ -113,7 +113,7 @@ func (s succession) variants() []succession {
 }
 
 // decide adds the states that a request leads to when it is decided as the finding says.
-func (s succession) decide(e *event, f *finding, next []succession) []succession {
+func (s adminState) decide(e *adminEvent, f *adminOutput, next []adminState) []adminState {
 	n := &s.nodes[e.server]
 	if f.result != view.Done {
 		if s.declines(e, f.result) {
@@ -127,7 +127,7 @@ func (s succession) decide(e *event, f *finding, next []succession) []succession
 	switch e.op {
 	case wire.OpInvite:
 		if !n.present {
-			*n = place{present: true}
+			*n = adminNode{present: true}
 			next = add(next, s)
 		}
 	case wire.OpRemove:
@@ -135,10 +135,10 @@ func (s succession) decide(e *event, f *finding, next []succession) []succession
 			return next
 		}
 		took := n.copies
-		s.goes |= e.mark
+		s.pendingRemovals |= e.mark
 		n.leaving = true
 		next = add(next, s)
-		*n = place{}
+		*n = adminNode{}
 		next = add(next, s)
 		if took {
 			s.copying = 0
@@ -164,7 +164,7 @@ func (s succession) decide(e *event, f *finding, next []succession) []succession
 }
 
 // declines tells whether a request can be declined in this state for a reason.
-func (s *succession) declines(e *event, result view.Result) bool {
+func (s *adminState) declines(e *adminEvent, result view.Result) bool {
 	n := &s.nodes[e.server]
 	switch result {
 	case view.Exists:
@@ -184,7 +184,7 @@ func (s *succession) declines(e *event, result view.Result) bool {
 	case view.Leaving:
 		return n.leaving
 	case view.Already:
-		return n.present && (n.shard == e.shard || n.shard == somewhere)
+		return n.present && (n.shard == e.shard || n.shard == unknownShard)
 	case view.Elsewhere:
 		return n.present && n.shard != 0 && n.shard != e.shard
 	case view.TooFew:
@@ -195,10 +195,10 @@ func (s *succession) declines(e *event, result view.Result) bool {
 }
 
 // end adds the states that follow when what a request set off is over.
-func (s succession) end(e *event, f *finding, next []succession) []succession {
+func (s adminState) end(e *adminEvent, f *adminOutput, next []adminState) []adminState {
 	if e.op == wire.OpRemove {
-		if s.goes&e.mark != 0 && !s.nodes[e.server].leaving {
-			s.goes &^= e.mark
+		if s.pendingRemovals&e.mark != 0 && !s.nodes[e.server].leaving {
+			s.pendingRemovals &^= e.mark
 			next = add(next, s)
 		}
 		return next
@@ -224,7 +224,7 @@ func (s succession) end(e *event, f *finding, next []succession) []succession {
 	for n := range each(s.nodes[:]) {
 		n.shard = 0
 		if n.copies {
-			n.shard = somewhere
+			n.shard = unknownShard
 		}
 		n.copies = false
 	}
@@ -232,7 +232,7 @@ func (s succession) end(e *event, f *finding, next []succession) []succession {
 }
 
 // join adds the states in which a life has become a member, or taken the place of one.
-func (s succession) join(e *event, next []succession) []succession {
+func (s adminState) join(e *adminEvent, next []adminState) []adminState {
 	n := &s.nodes[e.server]
 	if n.copies { // who takes part is another life now
 		given := s
@@ -240,17 +240,17 @@ func (s succession) join(e *event, next []succession) []succession {
 		next = add(next, given)
 	}
 	if !n.present {
-		*n = place{present: true}
+		*n = adminNode{present: true}
 	}
 	n.seen = true
 	return add(next, s)
 }
 
 // agrees tells whether a state is what was found.
-func (s *succession) agrees(found *succession) bool {
+func (s *adminState) agrees(found *adminState) bool {
 	for i := range s.nodes {
 		n, is := &s.nodes[i], &found.nodes[i]
-		if n.present != is.present || n.leaving || n.shard != is.shard && (n.shard != somewhere || is.shard == 0) {
+		if n.present != is.present || n.leaving || n.shard != is.shard && (n.shard != unknownShard || is.shard == 0) {
 			return false
 		}
 	}

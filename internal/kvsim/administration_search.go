@@ -8,38 +8,38 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// occurrence is an event with what is known of it, and of when it happened: after one moment and before another. One that
+// adminOp is an event with what is known of it, and of when it happened: after one moment and before another. One that
 // need not have happened may have no end.
-type occurrence struct {
-	event    event
-	finding  finding
+type adminOp struct {
+	event    adminEvent
+	output   adminOutput
 	from, to uint64
 }
 
-// turn is when an occurrence can begin to have happened, or cannot any more.
-type turn struct {
+// endpoint is when an occurrence can begin to have happened, or cannot any more.
+type endpoint struct {
 	at   uint64
 	over bool
 	of   int
 }
 
-// reached is where an order of the occurrences so far can lead: a state, with those among the open ones that have happened and have
+// searchState is where an order of the occurrences so far can lead: a state, with those among the open ones that have happened and have
 // to.
-type reached struct {
-	state succession
+type searchState struct {
+	state adminState
 	done  uint64
 }
 
 // frontier is all that can have been reached, each with the occurrences that need not have happened and have: a bit for each. Of two
 // such sets, one of which has all of the other, the other one says more.
 type frontier struct {
-	used  map[reached][]uint64
-	order []reached // in which they were found, so that each search takes the same steps
+	used  map[searchState][]uint64
+	order []searchState // in which they were found, so that each search takes the same steps
 }
 
-func newFrontier() *frontier { return &frontier{used: map[reached][]uint64{}} }
+func newFrontier() *frontier { return &frontier{used: map[searchState][]uint64{}} }
 
-func (f *frontier) add(at reached, used uint64) bool {
+func (f *frontier) add(at searchState, used uint64) bool {
 	known, found := f.used[at]
 	if !found {
 		f.order = append(f.order, at)
@@ -54,25 +54,25 @@ func (f *frontier) add(at reached, used uint64) bool {
 // search looks for an order of occurrences that leads from a state through all that has to happen. What is open is put in order when
 // one of it ends, and not before: so what may never have happened costs little. Undecided means that the budget did not suffice.
 type search struct {
-	all    []occurrence
+	all    []adminOp
 	bit    []uint64 // of each that is open
 	open   []int
 	taken  uint64
 	budget int
 }
 
-func (s *search) run(first succession) lab.Verdict {
-	turns := make([]turn, 0, 2*len(s.all))
+func (s *search) run(first adminState) lab.Verdict {
+	turns := make([]endpoint, 0, 2*len(s.all))
 	for i := range s.all {
-		turns = append(turns, turn{s.all[i].from, false, i})
+		turns = append(turns, endpoint{s.all[i].from, false, i})
 		if to := s.all[i].to; to != 0 {
-			turns = append(turns, turn{to, true, i})
+			turns = append(turns, endpoint{to, true, i})
 		}
 	}
-	slices.SortFunc(turns, func(a, b turn) int { return cmp.Compare(a.at, b.at) }) // a beginning and an end are never at once
+	slices.SortFunc(turns, func(a, b endpoint) int { return cmp.Compare(a.at, b.at) }) // a beginning and an end are never at once
 	s.bit = make([]uint64, len(s.all))
 	now := newFrontier()
-	now.add(reached{state: first}, 0)
+	now.add(searchState{state: first}, 0)
 	for _, m := range turns {
 		if !m.over {
 			if s.taken == 1<<64-1 {
@@ -98,7 +98,7 @@ func (s *search) run(first succession) lab.Verdict {
 func (s *search) pass(now *frontier, over int) *frontier {
 	bit, next := s.bit[over], newFrontier()
 	type step struct {
-		reached
+		searchState
 		used uint64
 	}
 	var steps []step
@@ -112,13 +112,13 @@ func (s *search) pass(now *frontier, over int) *frontier {
 		steps = steps[:len(steps)-1]
 		if (at.done|at.used)&bit != 0 {
 			at.done &^= bit
-			next.add(at.reached, at.used&^bit)
+			next.add(at.searchState, at.used&^bit)
 			continue
 		}
-		if s.all[over].finding.maybe {
-			next.add(at.reached, at.used)
+		if s.all[over].output.maybe {
+			next.add(at.searchState, at.used)
 		}
-		if !slices.Contains(now.used[at.reached], at.used) {
+		if !slices.Contains(now.used[at.searchState], at.used) {
 			continue // something that says more was found since
 		}
 		for _, i := range s.open {
@@ -127,20 +127,20 @@ func (s *search) pass(now *frontier, over int) *frontier {
 				continue
 			}
 			s.budget--
-			finding := o.finding
+			finding := o.output
 			finding.maybe = false // not to happen is not to be put in order
 			for _, state := range at.state.after(&o.event, &finding) {
-				then := step{reached{state, at.done}, at.used}
+				then := step{searchState{state, at.done}, at.used}
 				switch {
 				case i == over:
-					next.add(then.reached, then.used)
+					next.add(then.searchState, then.used)
 					continue
-				case o.finding.maybe:
+				case o.output.maybe:
 					then.used |= s.bit[i]
 				default:
 					then.done |= s.bit[i]
 				}
-				if now.add(then.reached, then.used) {
+				if now.add(then.searchState, then.used) {
 					steps = append(steps, then)
 				}
 			}

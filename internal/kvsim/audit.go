@@ -84,16 +84,16 @@ func (r *run) auditWrite(client int) Operation {
 
 func (r *run) isAudit(number int32) bool { return number >= r.audits && !r.isImport(number) }
 
-// collectedFor picks the operation whose token a read of the audit uses; -1 for none.
-func (r *run) collectedFor(number int32) int32 {
-	if r.plan[number].Op != wire.OpGet || len(r.collected) == 0 {
+// auditTokenSource picks the operation whose token a read of the audit uses; -1 for none.
+func (r *run) auditTokenSource(number int32) int32 {
+	if r.plan[number].Op != wire.OpGet || len(r.withTokens) == 0 {
 		return -1
 	}
 	audit := &r.plan[number]
 	key := netsim.Seed(r.seed.Draw("audited", uint64(audit.Client), uint64(audit.Number)))
 	// The highest score wins, so that an operation left out disturbs only the question that used it.
 	best, score := int32(-1), uint64(0)
-	for _, candidate := range r.collected {
+	for _, candidate := range r.withTokens {
 		o := &r.plan[candidate]
 		if at := key.At(uint64(o.Client), uint64(o.Number)); best < 0 || at > score {
 			best, score = candidate, at
@@ -108,12 +108,12 @@ func (r *run) beginAudit() {
 		return
 	}
 	r.settled = true
-	r.findings.goesOn = false // a run that has failed already has shown what it can
-	if r.unformable() {
+	r.findings.nonFatal = false // a run that has failed already has shown what it can
+	if r.cannotBootstrap() {
 		return
 	}
-	r.mourn()
-	r.judge(atSettled, observation{})
+	r.accountForLosses()
+	r.checkRules(atSettled, observation{})
 }
 
 // mayBeDeclined tells whether a write may end like that, though everything has healed.
@@ -122,13 +122,13 @@ func (r *run) mayBeDeclined(o *Operation, status wire.Status) bool {
 	case wire.StatusUnmet:
 		return o.If != always
 	case wire.StatusUnconfirmed:
-		return (r.undecidable() || r.scenario.Varies) && r.excused(auditDeclined, 0) || // a node may be too impatient
+		return (r.lostQuorum() || r.scenario.Varies) && r.excused(auditDeclined, 0) || // a node may be too impatient
 			r.excused(cannotWait, o.At)
 	case wire.StatusOverloaded:
-		return (r.scenario.Varies || r.crowds(o)) && r.excused(overloaded, 0)
+		return (r.scenario.Varies || r.overloadsNode(o)) && r.excused(overloaded, 0)
 	case wire.StatusUnknown, wire.StatusNoMajority:
 		return status == wire.StatusUnknown && fewCounters.holds(r, o.At) && r.excused(inDoubt, o.At) ||
-			o.If != always && (r.undecidable() || status == wire.StatusNoMajority && r.unfinished() || r.scenario.disk(r.seed).Sync.Max > longSync) && r.excused(auditDeclined, 0)
+			o.If != always && (r.lostQuorum() || status == wire.StatusNoMajority && r.changeIsStuck() || r.scenario.disk(r.seed).Sync.Max > longSync) && r.excused(auditDeclined, 0)
 	default:
 		return false
 	}
@@ -140,7 +140,7 @@ const forwardSyncs = 4
 
 // syncsOutlast tells whether a forwarded write has ended in doubt after a time-out that its syncs alone may take.
 func (r *run) syncsOutlast(o *observation) bool {
-	f := &r.fates[o.number]
+	f := &r.opStates[o.number]
 	if o.status() != wire.StatusUnknown || !f.forwarded {
 		return false
 	}
@@ -151,25 +151,25 @@ func (r *run) syncsOutlast(o *observation) bool {
 // awaitsVote tells whether a member only lacks its vote, while a slow log still replaces the voters that were lost.
 func (r *run) awaitsVote(complaint string) bool {
 	since := r.world.Now() - r.aftermath()
-	return strings.HasPrefix(complaint, "This node has no vote yet") && r.harm.reseated >= since && throttled.holds(r, since) &&
+	return strings.HasPrefix(complaint, "This node has no vote yet") && r.impact.votersChanged >= since && throttled.holds(r, since) &&
 		r.excused(voteIsLate, 0)
 }
 
-// expiredAlike turns the values that a replica has given up early into the tombstones that they will be.
-func (r *run) expiredAlike(list []checker.Entry) []checker.Entry {
-	for _, e := range r.harm.early {
+// normalizeEarlyExpiries turns the values that a replica has given up early into the tombstones that they will be.
+func (r *run) normalizeEarlyExpiries(list []checker.Entry) []checker.Entry {
+	for _, e := range r.impact.early {
 		at := slices.IndexFunc(list, func(held checker.Entry) bool { return held.Key == e.key && held.Version == e.dot.String() })
-		if w := r.shadow.lookup(e.dot); at >= 0 && w != nil && r.excusedAt(expiredAlone, 0, netsim.Nodes(e.server)) {
+		if w := r.oracle.lookup(e.dot); at >= 0 && w != nil && r.excusedAt(expiredAlone, 0, netsim.Nodes(e.server)) {
 			list[at] = r.deletion(e.key, w.order, true)
 		}
 	}
 	return list
 }
 
-// crowds tells whether more clients than may wait there send their last write to a node that one waits at.
+// overloadsNode tells whether more clients than may wait there send their last write to a node that one waits at.
 // The leaseholder gets all conditional writes, and may be any owner.
-func (r *run) crowds(last *Operation) bool {
-	together, owner := 0, r.shadow.newest.Layout.Owner(shard.SlotOf(last.Key))
+func (r *run) overloadsNode(last *Operation) bool {
+	together, owner := 0, r.oracle.newest.Layout.Owner(shard.SlotOf(last.Key))
 	mayDecide := func(node int) bool {
 		return last.If != always && r.isMember(node) && r.servers[node].machine.Shard() == owner
 	}
@@ -181,29 +181,29 @@ func (r *run) crowds(last *Operation) bool {
 	return together > r.scenario.Core.MaxWaiting
 }
 
-// census is how many keys the settled shards have, by shard.
-type census struct {
-	live    []uint64
-	passing []uint64 // of those: keys that may be gone at any time
+// keyCounts is how many keys the settled shards have, by shard.
+type keyCounts struct {
+	live      []uint64
+	transient []uint64 // of those: keys that may be gone at any time
 }
 
 // countKeys counts the keys that the settled shards hold.
-func (r *run) countKeys() census {
-	size := len(r.shadow.newest.Shards) + 1
-	c := census{make([]uint64, size), make([]uint64, size)}
+func (r *run) countKeys() keyCounts {
+	size := len(r.oracle.newest.Shards) + 1
+	c := keyCounts{make([]uint64, size), make([]uint64, size)}
 	for _, key := range r.scenario.Workload.allKeys() {
-		id := r.shadow.newest.Layout.Owner(shard.SlotOf(key))
+		id := r.oracle.newest.Layout.Owner(shard.SlotOf(key))
 		var v *store.Version
 		if at := slices.IndexFunc(r.servers, func(s *server) bool { return r.isMember(s.index) && s.machine.Shard() == id }); at >= 0 {
 			v = r.servers[at].machine.Lookup(key)
 		}
-		early := slices.ContainsFunc(r.harm.early, func(e earlyExpiry) bool {
+		early := slices.ContainsFunc(r.impact.early, func(e earlyExpiry) bool {
 			return e.key == key && e.due > r.rightTime() && (v == nil || v.Dot == e.dot)
 		})
 		if disputed := early || r.isDisputed(key); disputed || v != nil && !v.Deleted {
 			c.live[id]++
 			if disputed || v.TTL != 0 {
-				c.passing[id]++
+				c.transient[id]++
 			}
 		}
 	}
@@ -213,7 +213,7 @@ func (r *run) countKeys() census {
 // mostAdded is how many keys the writes of the audit can have added.
 func (r *run) mostAdded() (n uint64) {
 	for number := r.audits; number < r.backups.first; number++ {
-		if r.plan[number].Op.Writes() && r.fates[number].asked {
+		if r.plan[number].Op.Writes() && r.opStates[number].sent {
 			n++
 		}
 	}

@@ -39,11 +39,11 @@ func (s *Scenario) saved(seed netsim.Seed, number int, keys []string) Operation 
 
 // backups is what a run knows of those that its nodes import.
 type backups struct {
-	first int32   // number of the first import in the plan; all of them come last
-	of    []int32 // by server, and one more: number of its first import; empty: nobody imports anything
-	told  map[causal.Dot]bool
-	anew  int32 // number of the first write that a node makes by itself, see writesAnew
-	made  int32 // of these
+	first        int32   // number of the first import in the plan; all of them come last
+	of           []int32 // by server, and one more: number of its first import; empty: nobody imports anything
+	recorded     map[causal.Dot]bool
+	firstRewrite int32 // number of the first write that a node makes by itself, see noteRewrite
+	rewrites     int32 // of these
 }
 
 // planImports appends what the nodes are to import, node by node. A node has nothing that is newer than its start.
@@ -53,7 +53,7 @@ func (r *run) planImports(plan []Operation) []Operation {
 	if s.Restores.Num == 0 {
 		return plan
 	}
-	b.told = make(map[causal.Dot]bool)
+	b.recorded = make(map[causal.Dot]bool)
 	starts := s.startAt(r.seed)
 	keys := r.keys[s.Workload.Conditional:] // an import has no condition
 	for node := range s.Servers {
@@ -87,13 +87,13 @@ func (r *run) planImports(plan []Operation) []Operation {
 // isImport tells whether an operation of the plan comes from a backup.
 func (r *run) isImport(number int32) bool { return number >= r.backups.first }
 
-// bringsBack tells whether an import brings back a key whose tombstone was dropped while its node was deleted
+// resurrectsKey tells whether an import brings back a key whose tombstone was dropped while its node was deleted
 // (SPEC §27). Sessions that saw the deletion are promised nothing after that.
-func (r *run) bringsBack(s *server, w *write) bool {
-	if r.isAnew(w.operation) || !ofRun[deleted](r).servers.Has(netsim.NodeID(r.plan[w.operation].Node)) {
+func (r *run) resurrectsKey(s *server, w *write) bool {
+	if r.isRewrite(w.operation) || !ofRun[deleted](r).servers.Has(netsim.NodeID(r.plan[w.operation].Node)) {
 		return false
 	}
-	gone := r.vanished(s, w.key)
+	gone := r.droppedTombstone(s, w.key)
 	return gone != nil && gone.order.clock > w.order.clock && r.excused(backupRevives, 0)
 }
 
@@ -159,7 +159,7 @@ func (r *run) origin(life view.LifeID, request uint64) uint64 {
 	if request < importMark {
 		return request
 	}
-	server := r.shadow.serverOf(life)
+	server := r.oracle.serverOf(life)
 	if server < 0 {
 		return 0
 	}
@@ -170,29 +170,29 @@ func (r *run) origin(life view.LifeID, request uint64) uint64 {
 	return 0
 }
 
-// mostAnew is how many writes nodes may make anew in a run, so that others can rely on the values that a mandate began with.
-const mostAnew = 400
+// maxRewrites is how many writes nodes may make anew in a run, so that others can rely on the values that a mandate began with.
+const maxRewrites = 400
 
-// planAnew leaves room in the plan for them. They are told like what comes from a backup: as writes of somebody who has seen nothing.
-func (r *run) planAnew(plan []Operation) []Operation {
-	if r.backups.anew = int32(len(plan)); r.scenario.Workload.Conditional == 0 {
+// planRewrites leaves room in the plan for them. They are told like what comes from a backup: as writes of somebody who has seen nothing.
+func (r *run) planRewrites(plan []Operation) []Operation {
+	if r.backups.firstRewrite = int32(len(plan)); r.scenario.Workload.Conditional == 0 {
 		return plan
 	}
-	if r.backups.told == nil {
-		r.backups.told = make(map[causal.Dot]bool)
+	if r.backups.recorded == nil {
+		r.backups.recorded = make(map[causal.Dot]bool)
 	}
-	return append(plan, make([]Operation, mostAnew)...)
+	return append(plan, make([]Operation, maxRewrites)...)
 }
 
-// isAnew tells whether an operation is one of those.
-func (r *run) isAnew(number int32) bool { return number >= r.backups.anew }
+// isRewrite tells whether an operation is one of those.
+func (r *run) isRewrite(number int32) bool { return number >= r.backups.firstRewrite }
 
-// writesAnew notes a write that a node has made by itself, and returns its number in the plan.
-func (r *run) writesAnew(s *server, v *store.Version) int32 {
+// noteRewrite notes a write that a node has made by itself, and returns its number in the plan.
+func (r *run) noteRewrite(s *server, v *store.Version) int32 {
 	b := &r.backups
-	number := b.anew + min(b.made, mostAnew-1)
-	b.made++
-	o := Operation{Node: s.index, Number: int(b.made), Op: wire.OpPut, Key: v.Key, Value: string(v.Value), TTL: v.TTL, Time: v.Clock()}
+	number := b.firstRewrite + min(b.rewrites, maxRewrites-1)
+	b.rewrites++
+	o := Operation{Node: s.index, Number: int(b.rewrites), Op: wire.OpPut, Key: v.Key, Value: string(v.Value), TTL: v.TTL, Time: v.Clock()}
 	if v.Deleted {
 		o.Op = wire.OpDelete
 	}

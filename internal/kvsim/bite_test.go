@@ -16,8 +16,8 @@ func seeds(n uint64) uint64 {
 	return n
 }
 
-// lengthy leaves a test of some seconds out where time is short; make test-all runs it.
-func lengthy(t *testing.T) {
+// skipIfShort leaves a test of some seconds out where time is short; make test-all runs it.
+func skipIfShort(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("it takes long")

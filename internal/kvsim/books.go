@@ -13,175 +13,175 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// books are what clients have asked for and seen of the keys of deeds. The rules judge them when the store has settled.
-type books struct {
-	acts    []*act
-	actOf   map[int32]*act // by operation, also by one that repeats
-	sights  []sight        // in the order of their answers
+// clientLog are what clients have asked for and seen of the keys of deeds. The rules judge them when the store has settled.
+type clientLog struct {
+	txns    []*txn
+	txnOf   map[int32]*txn // by operation, also by one that repeats
+	reads   []txnRead      // in the order of their answers
 	entries []entry        // likewise
-	terms   map[string][]term
+	addends map[string][]addend
 }
 
 // entry is an answer that a session has got: to an act, or with a sight.
 type entry struct {
 	number  int32
 	session int
-	act     *act
-	sight   int
+	txn     *txn
+	read    int
 }
 
-// act is a write, with all requests that ask for it.
-type act struct {
+// txn is a write, with all requests that ask for it.
+type txn struct {
 	wire.Write
 	plan     *Operation // of the first request
 	requests []int32
 	sessions []int // of these
-	answers  []told
+	answers  []txnResponse
 
 	lease   uint64 // that it renews, releases or demands
 	expects string // the value that it is to replace, if it has a condition
-	undoes  *act   // the insertion whose element it takes out
+	undoes  *txn   // the insertion whose element it takes out
 }
 
-// told is an answer that says what became of an act.
-type told struct {
+// txnResponse is an answer that says what became of an act.
+type txnResponse struct {
 	wire.Outcome
 	number int32
 	status wire.Status
 	clock  hlc.Time
 }
 
-// term is what an act adds to a key.
-type term struct {
+// addend is what an act adds to a key.
+type addend struct {
 	amount int64
-	act    *act
+	txn    *txn
 }
 
-// sight is what one answer shows of the keys of deeds.
-type sight struct {
+// txnRead is what one answer shows of the keys of deeds.
+type txnRead struct {
 	number int32    // of the operation; -1: it is what the settled store has
-	about  uint64   // a bit for each of deedKeys that it speaks of
-	values []string // by deedKeys; "": none
+	about  uint64   // a bit for each of txnKeys that it speaks of
+	values []string // by txnKeys; "": none
 	torn   bool
 }
 
-func (s *sight) shows(key string) (value string, ok bool) {
-	at := slices.Index(deedKeys, key)
+func (s *txnRead) shows(key string) (value string, ok bool) {
+	at := slices.Index(txnKeys, key)
 	return s.values[at], s.about&(1<<at) != 0
 }
 
-func (s *sight) show(key, value string) {
-	at := slices.Index(deedKeys, key)
+func (s *txnRead) show(key, value string) {
+	at := slices.Index(txnKeys, key)
 	s.values[at], s.about = value, s.about|1<<at
 }
 
 // succeeded tells whether a client has heard that the act was made, and failed whether that it was not.
-func (a *act) succeeded() bool { return len(a.answers) > 0 && !a.failed() }
-func (a *act) failed() bool {
+func (a *txn) succeeded() bool { return len(a.answers) > 0 && !a.failed() }
+func (a *txn) failed() bool {
 	return len(a.answers) > 0 && (a.answers[0].status == wire.StatusUnmet || a.answers[0].status == wire.StatusUnfit)
 }
 
 // isDecided tells whether a quorum has had the act by the time of its answer.
-func (a *act) isDecided() bool { return a.NeedsQuorum() || a.ID != "" && !a.Alone }
+func (a *txn) isDecided() bool { return a.NeedsQuorum() || a.ID != "" && !a.Alone }
 
 // mayVanish tells whether a reader may see the act, and then lose it: a leaseholder has made it, and has not got its quorum.
-func (a *act) mayVanish() bool { return a.isDecided() && len(a.Changes) == 1 }
+func (a *txn) mayVanish() bool { return a.isDecided() && len(a.Changes) == 1 }
 
 // wasRefused tells whether all requests for an act have been answered with "nothing happened".
-func (r *run) wasRefused(a *act) bool {
-	return !slices.ContainsFunc(a.requests, func(number int32) bool { return r.fates[number].ending != refused })
+func (r *run) wasRefused(a *txn) bool {
+	return !slices.ContainsFunc(a.requests, func(number int32) bool { return r.opStates[number].outcome != refused })
 }
 
 // began is when an act was first asked for, and finished when it was first answered.
-func (r *run) began(a *act) netsim.Time    { return r.fates[a.requests[0]].invoked }
-func (r *run) finished(a *act) netsim.Time { return r.fates[a.answers[0].number].returned }
+func (r *run) began(a *txn) netsim.Time    { return r.opStates[a.requests[0]].invoked }
+func (r *run) finished(a *txn) netsim.Time { return r.opStates[a.answers[0].number].returned }
 
 // keysOf are the keys that an operation is about.
 func (r *run) keysOf(number int32) []string {
-	if a := r.books.actOf[number]; a != nil {
+	if a := r.clientLog.txnOf[number]; a != nil {
 		return a.plan.changedKeys()
 	}
 	return []string{r.plan[number].Key}
 }
 
-// agent is what a client remembers for its deeds.
-type agent struct {
+// txnState is what a client remembers for its deeds.
+type txnState struct {
 	seen     map[string]string
-	last     *act // with an id
-	inserted *act
+	last     *txn // with an id
+	inserted *txn
 	lease    string // its value
 }
 
-// deedsLinger is how long a node may go on with a write whose client has gone.
-const deedsLinger = 5 * second
+// txnLinger is how long a node may go on with a write whose client has gone.
+const txnLinger = 5 * second
 
-// withholds tells whether a client leaves a deed out: it has nothing to repeat, to take out or to renew.
-func (c *client) withholds(plan *Operation, now netsim.Time) bool {
-	switch kind, g := plan.Deed.Kind, &c.agent; {
+// skipsTxn tells whether a client leaves a deed out: it has nothing to repeat, to take out or to renew.
+func (c *client) skipsTxn(plan *Operation, now netsim.Time) bool {
+	switch kind, g := plan.Deed.Kind, &c.txnState; {
 	case kind == 0:
 		return false
-	case now+plan.Timeout+deedsLinger >= c.run.scenario.Settled:
+	case now+plan.Timeout+txnLinger >= c.run.scenario.Settled:
 		return true
-	case kind == repeats:
+	case kind == txnRetry:
 		return g.last == nil || len(g.last.answers) > 0 && !plan.Deed.Anyway
-	case kind == takesOut:
+	case kind == txnRemove:
 		return g.inserted == nil
 	default:
-		return (kind == renews || kind == releases || kind == fences) && g.lease == ""
+		return (kind == txnRenew || kind == txnRelease || kind == txnFencedAdd) && g.lease == ""
 	}
 }
 
-// asksForDeed puts the write of a deed into its request.
-func (c *client) asksForDeed(number int32) {
-	r, b := c.run, &c.run.books
-	plan, a := &r.plan[number], c.agent.last
-	if plan.Deed.Kind != repeats {
-		a = c.agent.actFor(plan)
-		b.acts = append(b.acts, a)
-		b.noteTerms(a)
+// fillTxnRequest puts the write of a deed into its request.
+func (c *client) fillTxnRequest(number int32) {
+	r, b := c.run, &c.run.clientLog
+	plan, a := &r.plan[number], c.txnState.last
+	if plan.Deed.Kind != txnRetry {
+		a = c.txnState.newTxn(plan)
+		b.txns = append(b.txns, a)
+		b.noteAddends(a)
 	}
 	a.requests, a.sessions = append(a.requests, number), append(a.sessions, c.session)
-	put(&b.actOf, number, a)
+	put(&b.txnOf, number, a)
 	write := a.Write
 	write.Alone = write.Alone && len(a.requests) == 1
-	request := &r.asks[number].request
+	request := &r.requests[number].request
 	request.Key, request.If, request.Value = "", core.Condition{}, wire.AppendWrite(nil, &write)
 }
 
-// actFor makes the write of a deed, from what the client knows now.
-func (g *agent) actFor(plan *Operation) *act {
+// newTxn makes the write of a deed, from what the client knows now.
+func (g *txnState) newTxn(plan *Operation) *txn {
 	d := &plan.Deed
-	a := &act{plan: plan, Write: wire.Write{Alone: d.Alone}}
+	a := &txn{plan: plan, Write: wire.Write{Alone: d.Alone}}
 	if d.ID {
 		a.ID, g.last = plan.name(), a
 	}
 	for i, key := range plan.changedKeys() {
 		change, amount := wire.Change{Key: key}, amountAt(plan, i)
 		switch d.Kind {
-		case moves, adds, fences:
+		case txnTransfer, txnAdd, txnFencedAdd:
 			if change.Action, change.Amount = wire.Add, amount; d.Bounded && amount < 0 {
 				change.Bounds = &wire.Bounds{Min: overdraft, Max: wire.MaxCount}
 			}
-			if d.Kind == fences && i == 0 {
+			if d.Kind == txnFencedAdd && i == 0 {
 				a.lease = leaseNumber(g.lease)
 				change = wire.Change{Key: key, Action: wire.Check, Lease: a.lease}
 			}
-		case swaps:
+		case txnSwap:
 			change.Action, change.Value, change.If = wire.Put, strconv.AppendInt(nil, sumOf(g.seen[key])+amount, 10), ifValue(g.seen[key])
-		case inserts:
+		case txnInsert:
 			change.Action, change.Insert, g.inserted = wire.Amend, [][]byte{[]byte(plan.Value)}, a
-		case takesOut:
+		case txnRemove:
 			change.Action, change.Remove, a.undoes, g.inserted = wire.Amend, g.inserted.Changes[0].Insert, g.inserted, nil
-		case assigns:
+		case txnWrite:
 			change.Action, change.Value = wire.Put, []byte(plan.Value)
-		case acquires:
+		case txnAcquire:
 			change.Action, change.Value, change.TTL = wire.Acquire, []byte(plan.Value), leaseSeconds
-		case renews:
+		case txnRenew:
 			change.Action, change.Value, change.TTL = wire.Put, []byte(g.lease), leaseSeconds
-		case erases, releases, repeats:
+		case txnDelete, txnRelease, txnRetry:
 			change.Action = wire.Delete
 		}
-		if d.Kind == renews || d.Kind == releases {
+		if d.Kind == txnRenew || d.Kind == txnRelease {
 			a.lease, change.If = leaseNumber(g.lease), ifValue(g.lease)
 		} else if d.IfSeen {
 			a.expects, change.If = g.seen[key], ifValue(g.seen[key])
@@ -194,9 +194,9 @@ func (g *agent) actFor(plan *Operation) *act {
 // amountAt is what a deed adds to one of its keys.
 func amountAt(plan *Operation, key int) int64 {
 	switch kind := plan.Deed.Kind; {
-	case key > 0 || kind == adds:
+	case key > 0 || kind == txnAdd:
 		return plan.Deed.Amount
-	case kind == fences:
+	case kind == txnFencedAdd:
 		return 0
 	default:
 		return -plan.Deed.Amount
@@ -225,55 +225,55 @@ func leaseNumber(value string) uint64 {
 
 func lowestBit(amount int64) int { return bits.TrailingZeros64(uint64(amount)) }
 
-// noteTerms keeps the amounts of each key in the order of their lowest bits.
-func (b *books) noteTerms(a *act) {
+// noteAddends keeps the amounts of each key in the order of their lowest bits.
+func (b *clientLog) noteAddends(a *txn) {
 	for i := range a.Changes {
 		if key, amount := a.Changes[i].Key, amountAt(a.plan, i); amount != 0 {
-			at, _ := slices.BinarySearchFunc(b.terms[key], amount, func(t term, amount int64) int { return lowestBit(t.amount) - lowestBit(amount) })
-			put(&b.terms, key, slices.Insert(b.terms[key], at, term{amount, a}))
+			at, _ := slices.BinarySearchFunc(b.addends[key], amount, func(t addend, amount int64) int { return lowestBit(t.amount) - lowestBit(amount) })
+			put(&b.addends, key, slices.Insert(b.addends[key], at, addend{amount, a}))
 		}
 	}
 }
 
-// actsIn finds the acts whose amounts make the value of a key. exact is false if no choice of them does.
-func (b *books) actsIn(key, value string) (acts []*act, exact bool) {
+// txnsIn finds the acts whose amounts make the value of a key. exact is false if no choice of them does.
+func (b *clientLog) txnsIn(key, value string) (acts []*txn, exact bool) {
 	sum, err := strconv.ParseInt(value, 10, 64)
-	for _, t := range b.terms[key] {
+	for _, t := range b.addends[key] {
 		if sum&(1<<lowestBit(t.amount)) != 0 {
-			sum, acts = sum-t.amount, append(acts, t.act)
+			sum, acts = sum-t.amount, append(acts, t.txn)
 		}
 	}
 	return acts, sum == 0 && (err == nil || value == "")
 }
 
-// takesDeed notes an answer that tells something of the keys of deeds.
-func (c *client) takesDeed(number int32, response *core.Response) {
-	r, b := c.run, &c.run.books
-	if a := b.actOf[number]; a != nil {
+// recordTxnResponse notes an answer that tells something of the keys of deeds.
+func (c *client) recordTxnResponse(number int32, response *core.Response) {
+	r, b := c.run, &c.run.clientLog
+	if a := b.txnOf[number]; a != nil {
 		outcome, err := wire.ReadOutcome(response.Value)
 		if err != nil {
 			panic(fmt.Errorf("the outcome of a write does not decode: %w", err))
 		}
-		a.answers = append(a.answers, told{outcome, number, response.Status, response.Clock})
-		b.entries = append(b.entries, entry{number: number, session: c.session, act: a})
-		if a.plan.Deed.Kind == acquires && a.succeeded() {
-			c.agent.lease = string(a.answers[0].Effects[0].Value)
+		a.answers = append(a.answers, txnResponse{outcome, number, response.Status, response.Clock})
+		b.entries = append(b.entries, entry{number: number, session: c.session, txn: a})
+		if a.plan.Deed.Kind == txnAcquire && a.succeeded() {
+			c.txnState.lease = string(a.answers[0].Effects[0].Value)
 		}
 		return
 	}
-	s := r.sightOf(number, response)
-	for _, key := range deedKeys {
+	s := r.decodeRead(number, response)
+	for _, key := range txnKeys {
 		if value, ok := s.shows(key); ok {
-			put(&c.agent.seen, key, value)
+			put(&c.txnState.seen, key, value)
 		}
 	}
-	b.entries, b.sights = append(b.entries, entry{number: number, session: c.session, sight: len(b.sights)}), append(b.sights, s)
+	b.entries, b.reads = append(b.entries, entry{number: number, session: c.session, read: len(b.reads)}), append(b.reads, s)
 }
 
-// sightOf reads the answer to a GET, a page, or the copy of a subscriber.
-func (r *run) sightOf(number int32, response *core.Response) sight {
+// decodeRead reads the answer to a GET, a page, or the copy of a subscriber.
+func (r *run) decodeRead(number int32, response *core.Response) txnRead {
 	plan := &r.plan[number]
-	s := sight{number: number, values: make([]string, len(deedKeys)), torn: response.Reason == tornPage}
+	s := txnRead{number: number, values: make([]string, len(txnKeys)), torn: response.Reason == tornPage}
 	if plan.Op == wire.OpGet {
 		s.show(plan.Key, string(response.Value))
 		return s
@@ -285,7 +285,7 @@ func (r *run) sightOf(number int32, response *core.Response) sight {
 	for e, ok := part.Next(); ok; e, ok = part.Next() {
 		s.show(string(e.Key), string(e.Value))
 	}
-	for i, key := range deedKeys {
+	for i, key := range txnKeys {
 		if key > r.pageAfter(number) && (part.Last || key <= part.Up) && plan.isAbout(key) {
 			s.about |= 1 << i
 		}

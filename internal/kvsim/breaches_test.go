@@ -119,7 +119,7 @@ func beyond(v causal.Vector, replica causal.ReplicaID) causal.Vector {
 func fresh(r *run, o *observation) (causal.Dot, bool) {
 	for _, p := range o.server.machine.Have() {
 		for _, dot := range p.Vector {
-			if w := r.shadow.lookup(dot); w != nil && p.Slots.Has(w.slot) && !o.server.have.At(w.slot).Covers(dot) {
+			if w := r.oracle.lookup(dot); w != nil && p.Slots.Has(w.slot) && !o.server.have.At(w.slot).Covers(dot) {
 				return dot, true
 			}
 		}
@@ -129,8 +129,8 @@ func fresh(r *run, o *observation) (causal.Dot, bool) {
 
 // settled finds the assignments of which it is known since the last change what counts.
 func settled(r *run, o *observation, dead bool) (list []*view.Assignment) {
-	for i := range r.shadow.newest.Assignments {
-		a := &r.shadow.newest.Assignments[i]
+	for i := range r.oracle.newest.Assignments {
+		a := &r.oracle.newest.Assignments[i]
 		was := o.before.Assignment(a.Replica)
 		if a.Stage == view.Closed && a.Fixed && a.Dead == dead && (was == nil || !was.Fixed) {
 			list = append(list, a)

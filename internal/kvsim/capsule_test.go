@@ -28,7 +28,7 @@ func TestCapsuleIsTheSeed(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%s, seed %d: %v\n%s", name, seed, err, text)
 			}
-			if diff := cmp.Diff(recorded, parsed, sameDisturber); diff != "" {
+			if diff := cmp.Diff(recorded, parsed, sameFaultGenerator); diff != "" {
 				t.Errorf("%s, seed %d: it reads back differently: %s", name, seed, diff)
 			}
 			again := parsed.Run(nil)
@@ -214,5 +214,5 @@ func FuzzCapsule(f *testing.F) {
 	})
 }
 
-// sameDisturber compares functions, which cmp takes for different otherwise.
-var sameDisturber = cmp.Comparer(func(a, b disturber) bool { return reflect.ValueOf(a).Pointer() == reflect.ValueOf(b).Pointer() })
+// sameFaultGenerator compares functions, which cmp takes for different otherwise.
+var sameFaultGenerator = cmp.Comparer(func(a, b faultGenerator) bool { return reflect.ValueOf(a).Pointer() == reflect.ValueOf(b).Pointer() })

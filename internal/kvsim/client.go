@@ -11,39 +11,39 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// ending says how an operation ended for its client. The zero value: not yet.
-type ending uint8
+// opOutcome says how an operation ended for its client. The zero value: not yet.
+type opOutcome uint8
 
 const (
-	pending ending = iota
+	pending opOutcome = iota
 	succeeded
 	refused  // nothing happened, and nothing will
 	unknown  // the answer says that the outcome is unknown
-	expired  // the client gave up waiting
-	withheld // never asked: the client thought better of it
+	timedOut // the client gave up waiting
+	skipped  // never asked: the client thought better of it
 )
 
-// fate is what became of an operation of the plan.
-type fate struct {
-	asked     bool
-	delivered bool
-	hungUp    bool // the connection has ended
-	replies   int
-	forwarded bool   // sent on to an owner of the key
-	counter   uint64 // of the latest forward of the server that is asked
-	asks      int32  // the server that is asked
-	about     string // address that an administrative request is about
-	proxied   bool   // a read that an owner passed to a sibling
-	denied    bool   // an answer that nobody waited for says that it did not run
-	waited    bool   // parked until its dependencies came
-	excused   bool   // it was explained why it waits
+// opState is what became of an operation of the plan.
+type opState struct {
+	sent          bool
+	delivered     bool
+	hungUp        bool // the connection has ended
+	replies       int
+	forwarded     bool   // sent on to an owner of the key
+	counter       uint64 // of the latest forward of the server that is asked
+	target        int32  // the server that is asked
+	member        string // address that an administrative request is about
+	proxied       bool   // a read that an owner passed to a sibling
+	denied        bool   // an answer that nobody waited for says that it did not run
+	waited        bool   // parked until its dependencies came
+	waitExplained bool   // it was explained why it waits
 
 	server  int         // that got the request
 	life    view.LifeID // of that server then
 	process *server     // of that server then
 
 	invoked, returned netsim.Time
-	ending            ending
+	outcome           opOutcome
 	status            wire.Status
 	result            view.Result    // of an administrative request
 	index             uint64         // of the entry of the log that decided it, as its answer says
@@ -52,10 +52,10 @@ type fate struct {
 	need              causal.Context // what the tokens of the request meant
 	token             string         // of the answer
 	got               causal.Context // what that token means
-	unreadable        error          // why the token means nothing
-	vanished          bool           // the answer found nothing, where there had been a deletion
+	tokenErr          error          // why the token means nothing
+	tombstoneDropped  bool           // the answer found nothing, where there had been a deletion
 	expects           expectation    // of a conditional write
-	met               string         // value that the answer shows the key to have; "": none
+	observed          string         // value that the answer shows the key to have; "": none
 	keys              int            // on a page
 }
 
@@ -72,9 +72,9 @@ type client struct {
 	session      int               // of the history
 	last, before int32             // operations whose tokens it keeps, -1 for none
 	seen         map[string]string // values of keys that it writes under conditions
-	walk         walk
-	agent        agent
-	copies       map[topic]keptCopy
+	cursor       listCursor
+	txnState     txnState
+	replicas     map[topic]watchReplica
 }
 
 // Start implements netsim.Node.
@@ -85,12 +85,12 @@ func (c *client) Wake(now netsim.Clock, out *netsim.Outbox[Packet]) { c.proceed(
 
 // Receive implements netsim.Node.
 func (c *client) Receive(now netsim.Clock, from netsim.NodeID, packet Packet, out *netsim.Outbox[Packet]) {
-	response := &packet.answer.response
+	response := &packet.response.response
 	if !c.waiting || core.RequestID(c.operations[c.next]+1) != response.ID {
-		c.overhears(response)
+		c.handleLateResponse(response)
 		return // the client gave up waiting for this one
 	}
-	c.conclude(now, int(from), packet.answer)
+	c.handleResponse(now, int(from), packet.response)
 	c.proceed(now, out)
 }
 
@@ -105,7 +105,7 @@ func (c *client) proceed(now netsim.Clock, out *netsim.Outbox[Packet]) {
 			out.WakeAt(due)
 			return
 		}
-		if !c.ask(now, out) {
+		if !c.sendNext(now, out) {
 			out.WakeAt(now.Mono)
 			return
 		}
@@ -115,25 +115,25 @@ func (c *client) proceed(now netsim.Clock, out *netsim.Outbox[Packet]) {
 	}
 }
 
-// ask sends the next operation; false: it is withheld.
-func (c *client) ask(now netsim.Clock, out *netsim.Outbox[Packet]) bool {
+// sendNext sends the next operation; false: it is withheld.
+func (c *client) sendNext(now netsim.Clock, out *netsim.Outbox[Packet]) bool {
 	r := c.run
 	number := c.operations[c.next]
-	plan, f := &r.plan[number], &r.fates[number]
+	plan, f := &r.plan[number], &r.opStates[number]
 	node := r.target(number)
-	f.asks = int32(node)
+	f.target = int32(node)
 	// A client that is far behind its plan leaves the rest out; who runs a store that has healed only repairs it.
 	// Where much is lost for good, nodes may wait for it longer than the client.
 	wait := plan.Timeout
-	if r.ruin() != "" {
+	if r.unrecoverable() != "" {
 		wait = max(wait, netsim.Time(r.scenario.Core.DependencyWait+r.scenario.Core.ForwardTimeout)+netsim.Second)
 	}
 	if r.scenario.Workload.Conditional > 0 { // which takes longer: others are to have heard of the last write
 		wait += 3 * netsim.Second
 	}
 	late := now.Mono+wait >= r.scenario.Settled || plan.Op.Administers() && now.Mono >= r.scenario.ChaosEnd
-	if number < r.repairs && late || c.withholds(plan, now.Mono) {
-		f.ending = withheld
+	if number < r.repairs && late || c.skipsTxn(plan, now.Mono) {
+		f.outcome = skipped
 		c.next++
 		return false
 	}
@@ -142,38 +142,38 @@ func (c *client) ask(now netsim.Clock, out *netsim.Outbox[Packet]) bool {
 	}
 	if r.isAudit(number) {
 		r.beginAudit()
-		c.last, c.before = r.collectedFor(number), -1
+		c.last, c.before = r.auditTokenSource(number), -1
 	} else if plan.Fresh && c.last >= 0 {
-		c.begin()
+		c.newSession()
 	}
 	tokens := ""
 	if plan.Op.Follows() || r.isAudit(number) {
 		tokens = c.tokensFor(number)
 	}
-	f.asked, f.invoked = true, now.Mono
+	f.sent, f.invoked = true, now.Mono
 	c.waiting, c.deadline = true, now.Mono+plan.Timeout
-	r.asks[number].request = core.Request{
+	r.requests[number].request = core.Request{
 		ID: core.RequestID(number + 1), Op: plan.Op, Key: plan.Key, Tokens: tokens, Shard: plan.Shard, Copies: plan.Copies, TTL: plan.TTL,
 	}
 	if plan.Op == wire.OpPut {
-		r.asks[number].request.Value = []byte(plan.Value)
+		r.requests[number].request.Value = []byte(plan.Value)
 	}
 	if plan.Op == wire.OpList {
-		c.asksForPage(number)
-		if r.isAudit(number) && r.undecidable() { // a value may follow a write that nobody can declare lost: the page ends torn
-			c.deadline += closePatience
+		c.fillListRequest(number)
+		if r.isAudit(number) && r.lostQuorum() { // a value may follow a write that nobody can declare lost: the page ends torn
+			c.deadline += completionTimeout
 		}
 	}
-	if c.asksWith(number); plan.Op == wire.OpChange {
-		c.asksForDeed(number)
+	if c.fillCondition(number); plan.Op == wire.OpChange {
+		c.fillTxnRequest(number)
 	}
-	r.judge(atAsk, observation{number: number})
-	out.Send(netsim.NodeID(node), Packet{ask: &r.asks[number]}, 0)
+	r.checkRules(atAsk, observation{number: number})
+	out.Send(netsim.NodeID(node), Packet{request: &r.requests[number]}, 0)
 	return true
 }
 
-// begin forgets the tokens, and begins a new session.
-func (c *client) begin() {
+// newSession forgets the tokens, and begins a new session.
+func (c *client) newSession() {
 	c.session = c.run.history.begin(sessionName(c.index, len(c.run.history.sessions)))
 	c.last, c.before = -1, -1
 }
@@ -181,23 +181,23 @@ func (c *client) begin() {
 // administer sends an administrative request; false: it is withheld.
 func (c *client) administer(now netsim.Clock, number int32, out *netsim.Outbox[Packet]) bool {
 	r := c.run
-	plan, f := &r.plan[number], &r.fates[number]
+	plan, f := &r.plan[number], &r.opStates[number]
 	address, ok := r.address(plan)
 	if !ok {
-		f.ending = withheld
+		f.outcome = skipped
 		c.next++
 		return false
 	}
-	f.about = address
+	f.member = address
 	if plan.Op == wire.OpRemove {
 		r.removing[r.serverAt(address)] = true
 	}
-	f.asked, f.invoked, f.since = true, now.Mono, r.shadow.index()
+	f.sent, f.invoked, f.since = true, now.Mono, r.oracle.index()
 	c.waiting, c.deadline = true, now.Mono+plan.Timeout
-	r.asks[number].request = core.Request{
+	r.requests[number].request = core.Request{
 		ID: core.RequestID(number + 1), Op: plan.Op, Member: address, Shard: plan.Shard, Count: plan.Count,
 	}
-	out.Send(netsim.NodeID(f.asks), Packet{ask: &r.asks[number]}, 0)
+	out.Send(netsim.NodeID(f.target), Packet{request: &r.requests[number]}, 0)
 	return true
 }
 
@@ -211,10 +211,10 @@ func sessionName(client, session int) string {
 
 // expire gives up on the current operation.
 func (c *client) expire(now netsim.Clock) {
-	number := c.finish(now, expired)
+	number := c.finish(now, timedOut)
 	c.run.ended(number, nil)
 	if c.run.isAudit(number) {
-		c.run.judge(atAudit, observation{number: number})
+		c.run.checkRules(atAudit, observation{number: number})
 	} else if c.run.plan[number].Op.Writes() {
 		c.run.record(c.session, number, nil, checker.Indeterminate)
 	}
@@ -228,17 +228,17 @@ func (c *client) current() int32 {
 	return c.operations[c.next]
 }
 
-func (c *client) finish(now netsim.Clock, how ending) int32 {
+func (c *client) finish(now netsim.Clock, how opOutcome) int32 {
 	number := c.operations[c.next]
-	f := &c.run.fates[number]
-	f.ending, f.returned = how, now.Mono
+	f := &c.run.opStates[number]
+	f.outcome, f.returned = how, now.Mono
 	c.waiting = false
 	c.next++
 	return number
 }
 
 // outcomeOf is how an operation ended that is answered so.
-func outcomeOf(status wire.Status) ending {
+func outcomeOf(status wire.Status) opOutcome {
 	switch {
 	case status.Tells():
 		return succeeded
@@ -249,14 +249,14 @@ func outcomeOf(status wire.Status) ending {
 	}
 }
 
-// conclude takes the answer to the current operation.
-func (c *client) conclude(now netsim.Clock, server int, answer *answer) {
+// handleResponse takes the answer to the current operation.
+func (c *client) handleResponse(now netsim.Clock, server int, answer *clientResponse) {
 	r := c.run
 	response := &answer.response
 	how := outcomeOf(response.Status)
 	number := c.finish(now, how)
 	if r.plan[number].Op.Administers() {
-		r.administered(number, response)
+		r.recordAdminResponse(number, response)
 		return
 	}
 	if !r.isAudit(number) && r.plan[number].Op.OnKey() { // before it is judged: the history tells a failure best
@@ -265,49 +265,49 @@ func (c *client) conclude(now netsim.Clock, server int, answer *answer) {
 			r.record(c.session, number, response, checker.Acknowledged)
 		case unknown:
 			r.record(c.session, number, nil, checker.Indeterminate)
-		case pending, refused, expired, withheld:
+		case pending, refused, timedOut, skipped:
 		}
 	}
-	if r.plan[number].Kind == ofChanges {
+	if r.plan[number].Kind == listChanges {
 		whole := *answer
 		answer, response = &whole, &whole.response
-		c.follow(topicOf(&r.plan[number]), response)
+		c.applyWatchEvents(topicOf(&r.plan[number]), response)
 	}
 	if r.scenario.Workload.Conditional > 0 && how == succeeded {
-		c.sees(number, response)
+		c.recordValue(number, response)
 	}
-	if how == succeeded && r.plan[number].isDeed() {
-		c.takesDeed(number, response)
+	if how == succeeded && r.plan[number].isTxn() {
+		c.recordTxnResponse(number, response)
 	}
 	r.ended(number, response)
 	r.answered(server, number, answer)
 	if how == succeeded && r.plan[number].Op == wire.OpList {
-		c.hasPage(number, response)
+		c.recordPage(number, response)
 	}
 	if how == succeeded && !r.stopped() && !r.isAudit(number) && r.plan[number].Op.Follows() {
 		c.before, c.last = c.last, number
-		r.collected = append(r.collected, number)
+		r.withTokens = append(r.withTokens, number)
 	}
 }
 
 // hangsUp tells whether clients close their connections.
 func (s *Scenario) hangsUp() bool {
-	return s.Varies || s.GivenUp > 0 || s.Workload.Listing.Num > 0 || s.Workload.Conditional > 0 || hasDeeds(s)
+	return s.Varies || s.GivenUp > 0 || s.Workload.Listing.Num > 0 || s.Workload.Conditional > 0 || hasTxns(s)
 }
 
 // hangUp tells the server that is asked that nobody waits for the answer.
 func (c *client) hangUp(out *netsim.Outbox[Packet]) {
 	if number := c.operations[c.next]; c.run.scenario.hangsUp() {
-		out.Send(netsim.NodeID(c.run.fates[number].asks), Packet{cancelled: core.RequestID(number + 1)}, 0)
+		out.Send(netsim.NodeID(c.run.opStates[number].target), Packet{cancelled: core.RequestID(number + 1)}, 0)
 	}
 }
 
-// overhears takes an answer that comes when its client has hung up. It is as true as any.
-func (c *client) overhears(response *core.Response) {
+// handleLateResponse takes an answer that comes when its client has hung up. It is as true as any.
+func (c *client) handleLateResponse(response *core.Response) {
 	r, number := c.run, int32(response.ID)-1
 	if r.scenario.hangsUp() {
-		r.judge(atLateAnswer, observation{number: number, response: response})
-		r.fates[number].denied = r.fates[number].denied || outcomeOf(response.Status) == refused
+		r.checkRules(atLateAnswer, observation{number: number, response: response})
+		r.opStates[number].denied = r.opStates[number].denied || outcomeOf(response.Status) == refused
 	}
 }
 
@@ -317,7 +317,7 @@ func (r *run) ended(number int32, response *core.Response) {
 	if plan := &r.plan[number]; plan.Sends.isWrong() || isQuestion(plan.Op) && response != nil && response.Status == wire.StatusNoShard {
 		return
 	}
-	if s := r.fates[number].process; s != nil && !r.isAudit(number) {
-		r.judge(atEnding, observation{server: s, number: number, response: response})
+	if s := r.opStates[number].process; s != nil && !r.isAudit(number) {
+		r.checkRules(atEnding, observation{server: s, number: number, response: response})
 	}
 }

@@ -55,10 +55,10 @@ func (e expectation) String() string {
 	}
 }
 
-// asksWith puts the condition of an operation into its request.
-func (c *client) asksWith(number int32) {
+// fillCondition puts the condition of an operation into its request.
+func (c *client) fillCondition(number int32) {
 	r := c.run
-	plan, f := &r.plan[number], &r.fates[number]
+	plan, f := &r.plan[number], &r.opStates[number]
 	if plan.If == always {
 		return
 	}
@@ -77,7 +77,7 @@ func (c *client) asksWith(number int32) {
 	if !f.expects.any {
 		when.Tags = list.around(wire.TagOf([]byte(seen)))
 	}
-	r.asks[number].request.If = when
+	r.requests[number].request.If = when
 }
 
 // around makes the tags of a list. The others differ from the right one in a single byte.
@@ -101,7 +101,7 @@ func (l tagList) word() string {
 	return fmt.Sprintf(tagsForm, l.Place, l.Count)
 }
 
-func wantedTags(word string) (l tagList, ok bool) {
+func parseTags(word string) (l tagList, ok bool) {
 	_, err := fmt.Sscanf(word, tagsForm, &l.Place, &l.Count)
 	return l, err == nil && word == l.word() && 0 <= l.Place && l.Place <= l.Count && l.Count <= wire.MaxTags
 }

@@ -53,7 +53,7 @@ func measure(ctx context.Context, of lab.System, all []*rule, first, last uint64
 			whole[round] = now() - begin
 			clear(meters)
 			timed.Run(seed)
-			least = leastOfMeters(least, meters)
+			least = minMeters(least, meters)
 		}
 		costs.add(verdict, slices.Min(whole[:]), least)
 		if seed == last || ctx.Err() != nil {
@@ -77,7 +77,7 @@ func (c *Costs) add(verdict lab.Verdict, whole time.Duration, meters []meter) {
 	}
 	for i, m := range meters {
 		c.Rules[i].Calls += m.calls
-		c.Rules[i].Time += m.gross - m.tare
+		c.Rules[i].Time += m.gross - m.overhead
 	}
 }
 
@@ -92,15 +92,15 @@ func scenarioOf(of lab.System, seed uint64) Scenario {
 // runnerWith makes a runner that judges by some rules.
 func runnerWith(s Scenario, all []*rule) *Runner {
 	r := NewRunner(s)
-	r.run.panel = newPanel(&r.scenario, all)
+	r.run.ruleSet = newRuleSet(&r.scenario, all)
 	return r
 }
 
 // meter times the calls of a rule in one run. A reading of the clock takes longer than most
 // calls, so each call is followed by a measurement of nothing: the tare.
 type meter struct {
-	calls       uint64
-	gross, tare time.Duration
+	calls           uint64
+	gross, overhead time.Duration
 }
 
 // around returns a copy of a rule whose calls the meter counts.
@@ -108,7 +108,7 @@ func (m *meter) around(original *rule, now func() time.Duration) *rule {
 	count := func(begin, end, again time.Duration) {
 		m.calls++
 		m.gross += end - begin
-		m.tare += again - end
+		m.overhead += again - end
 	}
 	timed := *original
 	timed.check = func(r *run, o *observation) error {
@@ -128,13 +128,13 @@ func (m *meter) around(original *rule, now func() time.Duration) *rule {
 	return &timed
 }
 
-// leastOfMeters lowers the readings of earlier rounds, nil for none, to those of another one.
-func leastOfMeters(least, round []meter) []meter {
+// minMeters lowers the readings of earlier rounds, nil for none, to those of another one.
+func minMeters(least, round []meter) []meter {
 	if least == nil {
 		return slices.Clone(round)
 	}
 	for i, m := range round {
-		least[i].gross, least[i].tare = min(least[i].gross, m.gross), min(least[i].tare, m.tare)
+		least[i].gross, least[i].overhead = min(least[i].gross, m.gross), min(least[i].overhead, m.overhead)
 	}
 	return least
 }

@@ -19,7 +19,7 @@ func TestCosts(t *testing.T) {
 	all := []*rule{
 		{name: "free", at: atHeal, check: takes(0, nil)},
 		{name: "idle", at: atOverrun, check: takes(1000, nil)},
-		{name: "broken", at: atSettled, weight: lesser, check: takes(7, errors.New("it is broken"))},
+		{name: "broken", at: atSettled, severity: minor, check: takes(7, errors.New("it is broken"))},
 		{name: "noting", at: atHeal, check: takes(10, nil), notes: notes{atSettled: func(*run, *observation) {
 			if clock += 100; noted < 2 { // in the first round, as if another process had run
 				clock += time.Second

@@ -10,10 +10,10 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// keeps tells what a machine lacks of an earlier coverage. It may have given up slots that nothing in
+// checkRetained tells what a machine lacks of an earlier coverage. It may have given up slots that nothing in
 // its configuration charges it with, and replica ids that have retired by then; of the writes of a dead
 // replica it needs those that count.
-func keeps(m *core.Machine, before, now causal.Coverage) error {
+func checkRetained(m *core.Machine, before, now causal.Coverage) error {
 	if now.CoversAll(before) {
 		return nil
 	}
@@ -22,14 +22,14 @@ func keeps(m *core.Machine, before, now causal.Coverage) error {
 		return fmt.Errorf("it belongs to no store")
 	}
 	for i := range before {
-		if err := keepsPart(m, &before[i], now); err != nil {
+		if err := checkPartRetained(m, &before[i], now); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func keepsPart(m *core.Machine, before *causal.Part, now causal.Coverage) error {
+func checkPartRetained(m *core.Machine, before *causal.Part, now causal.Coverage) error {
 	held := now.Slots()
 	for slot := range shard.Slot(shard.Slots) {
 		switch {
@@ -101,10 +101,10 @@ func holdsAs(c *view.Configuration, life view.LifeID, slot shard.Slot, from view
 
 // holdsAllOf tells which of the writes of a replica that count a server does not hold in its slots.
 func (r *run) holdsAllOf(s *server, a *view.Assignment, id causal.ReplicaID) error {
-	for seq := uint64(1); seq <= r.shadow.made(id); seq++ {
+	for seq := uint64(1); seq <= r.oracle.made(id); seq++ {
 		dot := causal.Dot{Replica: id, Seq: seq}
-		w := r.shadow.lookup(dot)
-		if !a.Slots.Has(w.slot) || r.shadow.lost(dot) {
+		w := r.oracle.lookup(dot)
+		if !a.Slots.Has(w.slot) || r.oracle.lost(dot) {
 			continue
 		}
 		if !r.hasAtLeast(s, w) {
@@ -119,7 +119,7 @@ func (r *run) holdsAllOf(s *server, a *view.Assignment, id causal.ReplicaID) err
 func (r *run) isApplied(s *server, slots *shard.Set, from uint64, dot causal.Dot) error {
 	for seq := from + 1; seq <= dot.Seq; seq++ {
 		covered := causal.Dot{Replica: dot.Replica, Seq: seq}
-		w := r.shadow.lookup(covered)
+		w := r.oracle.lookup(covered)
 		switch {
 		case w == nil:
 			return fmt.Errorf("%s covers %s, which nobody wrote", r.names[s.index], covered)

@@ -13,19 +13,19 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// damagedEvery is how many messages arrive for one that is looked at with something wrong in it.
-const damagedEvery = 32
+// corruptEvery is how many messages arrive for one that is looked at with something wrong in it.
+const corruptEvery = 32
 
-// damagedInside is how often what travels inside of such a message is damaged: it has many parts, and there is little of it.
-const damagedInside = 20
+// innerCorruptions is how often what travels inside of such a message is damaged: it has many parts, and there is little of it.
+const innerCorruptions = 20
 
-// decoding is how a message is read and written anew, if a test puts something else in the place of messageAgain.
+// decoding is how a message is read and written anew, if a test puts something else in the place of reencodeMessage.
 type decoding struct{ again func([]byte) ([]byte, bool) }
 
-// damages draws whether the message of a step is looked at.
-func (s *server) damages() bool { return s.chance>>32%damagedEvery == 0 }
+// corrupts draws whether the message of a step is looked at.
+func (s *server) corrupts() bool { return s.chance>>32%corruptEvery == 0 }
 
-func messageAgain(data []byte) ([]byte, bool) {
+func reencodeMessage(data []byte) ([]byte, bool) {
 	m, err := wire.Decode(data)
 	if err != nil {
 		return nil, false
@@ -34,38 +34,38 @@ func messageAgain(data []byte) ([]byte, bool) {
 	if bytes.Equal(buf, data) { // a message has two forms
 		return buf, true
 	}
-	if early := wire.Append(nil, m); !hasHiddenKey(m) || len(buf) != len(data)+1 && len(early) != len(data)+1 {
+	if early := wire.Append(nil, m); !hasSystemKey(m) || len(buf) != len(data)+1 && len(early) != len(data)+1 {
 		return early, true
 	}
 	return nil, false // an earlier release writes any key without the mark of a hidden one, which takes a byte
 }
 
-func configurationAgain(data []byte) ([]byte, bool) {
+func reencodeConfiguration(data []byte) ([]byte, bool) {
 	reader := codec.NewReader(data)
 	c := view.ReadConfiguration(&reader)
 	if reader.Close() != nil {
 		return nil, false
 	}
-	if !holdsTogether(c) {
+	if !isConsistent(c) {
 		return nil, true // which is no encoding
 	}
 	return view.AppendConfiguration(make([]byte, 0, len(data)), c), true
 }
 
-// holdsTogether tells whether the parts of a configuration agree, so that some log may lead to it: who has retired is known for that, and
+// isConsistent tells whether the parts of a configuration agree, so that some log may lead to it: who has retired is known for that, and
 // only an assignment that has closed is dead, or has finals.
-func holdsTogether(c *view.Configuration) bool {
+func isConsistent(c *view.Configuration) bool {
 	return !slices.ContainsFunc(c.Retirements, func(r view.Retirement) bool { return !c.Retired(r.Replica, r.Epoch) }) &&
 		!slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool {
 			return a.Stage > view.Closed || a.Stage != view.Closed && (a.Dead || a.Fixed || len(a.Finals) > 0)
 		})
 }
 
-// oneEncoding damages some data some times, and tells whether it is refused, or written again as it is now. again reads what it is given and writes that anew; false: it refuses it.
-func oneEncoding(draw *netsim.Stream, data []byte, again func([]byte) ([]byte, bool), times int) bool {
+// isCanonical damages some data some times, and tells whether it is refused, or written again as it is now. again reads what it is given and writes that anew; false: it refuses it.
+func isCanonical(draw *netsim.Stream, data []byte, again func([]byte) ([]byte, bool), times int) bool {
 	var damaged []byte
 	for range times {
-		damaged = damage(draw, damaged[:0], data)
+		damaged = corrupt(draw, damaged[:0], data)
 		if written, ok := again(damaged); ok && !bytes.Equal(written, damaged) {
 			return false
 		}
@@ -73,8 +73,8 @@ func oneEncoding(draw *netsim.Stream, data []byte, again func([]byte) ([]byte, b
 	return true
 }
 
-// damage appends a copy with a part missing, a byte changed, or one too many.
-func damage(draw *netsim.Stream, buf, data []byte) []byte {
+// corrupt appends a copy with a part missing, a byte changed, or one too many.
+func corrupt(draw *netsim.Stream, buf, data []byte) []byte {
 	at := int(draw.Below(uint64(len(data) + 1)))
 	buf = append(slices.Grow(buf, len(data)+1), data[:at]...)
 	switch kind := draw.Below(4); {
@@ -88,18 +88,18 @@ func damage(draw *netsim.Stream, buf, data []byte) []byte {
 	return append(buf, data[at+1:]...)
 }
 
-// senseless returns a message with one thing changed to what nobody ever says: a number that names nothing, or two things that do not go
+// invalidMessage returns a message with one thing changed to what nobody ever says: a number that names nothing, or two things that do not go
 // together. It is nil if there is nothing to change.
-func senseless(draw *netsim.Stream, m *wire.Message) *wire.Message {
+func invalidMessage(draw *netsim.Stream, m *wire.Message) *wire.Message {
 	changed := *m
 	switch b := m.Body.(type) {
 	case *wire.Batch:
 		body := *b
-		body.Writes = senselessWrites(draw, b.Writes)
+		body.Writes = invalidWrites(draw, b.Writes)
 		changed.Body = &body
 	case *wire.State:
 		body := *b
-		body.Versions = senselessWrites(draw, b.Versions)
+		body.Versions = invalidWrites(draw, b.Versions)
 		changed.Body = &body
 	case *wire.Forward:
 		body := *b
@@ -135,8 +135,8 @@ func senseless(draw *netsim.Stream, m *wire.Message) *wire.Message {
 	return &changed
 }
 
-// senselessWrites has one of some writes name none, or another one than it says it follows.
-func senselessWrites(draw *netsim.Stream, writes []store.Version) []store.Version {
+// invalidWrites has one of some writes name none, or another one than it says it follows.
+func invalidWrites(draw *netsim.Stream, writes []store.Version) []store.Version {
 	if len(writes) == 0 {
 		return []store.Version{{Key: "k"}}
 	}

@@ -7,17 +7,17 @@ import (
 
 // TestDeedsAreNotHollow: each kind of deed succeeds, some fail or are repeated, views have something to compare, and few pages are torn.
 func TestDeedsAreNotHollow(t *testing.T) {
-	for name, kinds := range map[string][]deedKind{
-		"transfers": {moves, swaps},
-		"changes":   {moves, swaps, adds, inserts, takesOut, assigns, erases, acquires, renews, releases, fences},
+	for name, kinds := range map[string][]txnKind{
+		"transfers": {txnTransfer, txnSwap},
+		"changes":   {txnTransfer, txnSwap, txnAdd, txnInsert, txnRemove, txnWrite, txnDelete, txnAcquire, txnRenew, txnRelease, txnFencedAdd},
 	} {
-		runner, made := NewRunner(scenarioNamed(name)), map[deedKind]int{}
+		runner, made := NewRunner(scenarioNamed(name)), map[txnKind]int{}
 		var failed, replayed, pages, torn, sums int
 		const runs = 20
 		for seed := range uint64(runs) {
 			runner.Run(seed)
 			r := runner.run
-			for _, a := range r.books.acts {
+			for _, a := range r.clientLog.txns {
 				switch {
 				case a.failed():
 					failed++
@@ -28,8 +28,8 @@ func TestDeedsAreNotHollow(t *testing.T) {
 					made[a.plan.Deed.Kind]++
 				}
 			}
-			for s := range each(r.books.sights) {
-				if s.number < 0 || r.plan[s.number].Kind == ofRange && s.about&(s.about-1) == 0 {
+			for s := range each(r.clientLog.reads) {
+				if s.number < 0 || r.plan[s.number].Kind == listRange && s.about&(s.about-1) == 0 {
 					continue // no page
 				}
 				if pages++; s.torn {
@@ -42,7 +42,7 @@ func TestDeedsAreNotHollow(t *testing.T) {
 		t.Logf("%s, %d runs: made %v, failed %d, replayed %d, pages %d, torn %d, with a balance %d", name, runs, made, failed, replayed, pages, torn, sums)
 		for _, kind := range kinds {
 			if made[kind] < runs/2 {
-				t.Errorf("%s: %s succeeds %d times in %d runs", name, deedForms[kind].word, made[kind], runs)
+				t.Errorf("%s: %s succeeds %d times in %d runs", name, txnSyntaxes[kind].word, made[kind], runs)
 			}
 		}
 		if min(failed, replayed, sums) < runs/2 || 20*torn > pages {

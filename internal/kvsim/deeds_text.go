@@ -17,72 +17,72 @@ import (
 
 // Deeds that write, as the lines of a capsule and as sentences.
 
-// deedForm is how a capsule writes a kind of deed.
-type deedForm struct {
+// txnSyntax is how a capsule writes a kind of deed.
+type txnSyntax struct {
 	word          string
 	keys          int // how many it takes; zero: any number
 	amount, value bool
 }
 
-var deedForms = []deedForm{
-	moves: {"transfer", 2, true, false}, swaps: {"swap", 2, true, false}, adds: {"add", 1, true, false},
-	inserts: {"insert", 1, false, true}, takesOut: {"take-out", 1, false, false},
-	assigns: {"write", 0, false, true}, erases: {"erase", 0, false, false},
-	acquires: {"acquire", 1, false, true}, renews: {"renew", 1, false, false}, releases: {"release", 1, false, false},
-	fences: {"fence", 2, true, false}, repeats: {word: "repeat"},
+var txnSyntaxes = []txnSyntax{
+	txnTransfer: {"transfer", 2, true, false}, txnSwap: {"swap", 2, true, false}, txnAdd: {"add", 1, true, false},
+	txnInsert: {"insert", 1, false, true}, txnRemove: {"take-out", 1, false, false},
+	txnWrite: {"write", 0, false, true}, txnDelete: {"erase", 0, false, false},
+	txnAcquire: {"acquire", 1, false, true}, txnRenew: {"renew", 1, false, false}, txnRelease: {"release", 1, false, false},
+	txnFencedAdd: {"fence", 2, true, false}, txnRetry: {word: "repeat"},
 }
 
-// deedNamed is the kind of deed that a word of a capsule names; zero: none.
-func deedNamed(word string) deedKind {
-	return deedKind(max(0, slices.IndexFunc(deedForms, func(f deedForm) bool { return f.word == word })))
+// txnKindNamed is the kind of deed that a word of a capsule names; zero: none.
+func txnKindNamed(word string) txnKind {
+	return txnKind(max(0, slices.IndexFunc(txnSyntaxes, func(f txnSyntax) bool { return f.word == word })))
 }
 
-// deedFlag is a word of a capsule that sets a field.
-type deedFlag struct {
+// txnFlag is a word of a capsule that sets a field.
+type txnFlag struct {
 	word  string
 	field *bool
 }
 
-func (r *request) deedFlags() []deedFlag {
+func (r *request) txnFlags() []txnFlag {
 	d := &r.Deed
-	return []deedFlag{{"id", &d.ID}, {"alone", &d.Alone}, {"bounded", &d.Bounded}, {"if-seen", &d.IfSeen}, {"fresh", &r.Fresh}}
+	return []txnFlag{{"id", &d.ID}, {"alone", &d.Alone}, {"bounded", &d.Bounded}, {"if-seen", &d.IfSeen}, {"fresh", &r.Fresh}}
 }
 
-// deedText is Text for a deed that writes.
-func (r request) deedText() (ask, flags string) {
-	form := deedForms[r.Deed.Kind]
-	ask = form.word + " " + r.Key + wordIf(form.amount, " "+amountInWords(r.Deed.Amount)) + wordIf(form.value, " "+r.Value)
-	if r.Deed.Kind == repeats {
-		ask = "repeat " + repetitionInWords(r.Deed.Anyway)
+// txnText is Text for a deed that writes.
+func (r request) txnText() (ask, flags string) {
+	form := txnSyntaxes[r.Deed.Kind]
+	ask = form.word + " " + r.Key + wordIf(form.amount, " "+formatAmount(r.Deed.Amount)) + wordIf(form.value, " "+r.Value)
+	if r.Deed.Kind == txnRetry {
+		ask = "repeat " + retryModeName(r.Deed.Anyway)
 	}
-	for _, flag := range r.deedFlags() {
+	for _, flag := range r.txnFlags() {
 		flags += wordIf(*flag.field, flag.word+" ")
 	}
-	return ask, strings.TrimSpace(flags + copiesInWords()[r.Copies])
+	return ask, strings.TrimSpace(flags + copiesNames()[r.Copies])
 }
 
-func repetitionInWords(anyway bool) string {
+func retryModeName(anyway bool) string {
 	if anyway {
 		return "anyway"
 	}
 	return "unanswered"
 }
 
-// amountInWords writes the coins of an amount, and the bits that tell additions apart: 3+0x10.
-func amountInWords(amount int64) string {
+// formatAmount writes the coins of an amount, and the bits that tell additions apart: 3+0x10.
+func formatAmount(amount int64) string {
 	return fmt.Sprintf("%d+%#x", floorDivide(amount, coin), amount&(coin-1))
 }
 
-func amountOf(word string) (amount int64, ok bool) {
+func parseAmount(word string) (amount int64, ok bool) {
 	whole, part, _ := strings.Cut(word, "+")
 	coins, _ := strconv.ParseInt(whole, 10, 8)
 	rest, _ := strconv.ParseInt(part, 0, 64)
 	amount = coins*coin + rest
-	return amount, rest != 0 && amountInWords(amount) == word
+	return amount, rest != 0 && formatAmount(amount) == word
 }
 
-// simplerDeeds is Simpler for a deed that writes.
-func (r request) simplerDeeds() []lab.Request {
+// simplerTxns is Simpler for a deed that writes.
+func (r request) simplerTxns() []lab.Request {
 	simpler := make([]lab.Request, 2)
 	if less := r; r.Fresh {
 		less.Fresh = false
@@ -95,19 +95,19 @@ func (r request) simplerDeeds() []lab.Request {
 	return simpler
 }
 
-// parseDeed is ParseRequest for a deed that writes. The words follow its name.
-func (s system) parseDeed(kind deedKind, words, flags []string) (lab.Request, error) {
-	r, form, keys, rest := request{Deed: deed{Kind: kind}}, deedForms[kind], strings.Split(words[0], ","), words[1:]
-	unknownKey := func(key string) bool { return !slices.Contains(deedKeys, key) }
+// parseTxn is ParseRequest for a deed that writes. The words follow its name.
+func (s system) parseTxn(kind txnKind, words, flags []string) (lab.Request, error) {
+	r, form, keys, rest := request{Deed: txnSpec{Kind: kind}}, txnSyntaxes[kind], strings.Split(words[0], ","), words[1:]
+	unknownKey := func(key string) bool { return !slices.Contains(txnKeys, key) }
 	switch {
-	case !hasDeeds(&s.Scenario):
+	case !hasTxns(&s.Scenario):
 		return nil, fmt.Errorf("%q needs a scenario with the addition changes", form.word)
-	case kind == repeats:
-		if r.Deed.Anyway, keys = words[0] == "anyway", nil; words[0] != repetitionInWords(r.Deed.Anyway) {
+	case kind == txnRetry:
+		if r.Deed.Anyway, keys = words[0] == "anyway", nil; words[0] != retryModeName(r.Deed.Anyway) {
 			return nil, fmt.Errorf("%q is unknown; write it like: repeat unanswered, or repeat anyway", words[0])
 		}
 	case slices.ContainsFunc(keys, unknownKey), form.keys != 0 && len(keys) != form.keys:
-		return nil, fmt.Errorf("%q are not the keys for %s; known are %s", words[0], form.word, strings.Join(deedKeys, ", "))
+		return nil, fmt.Errorf("%q are not the keys for %s; known are %s", words[0], form.word, strings.Join(txnKeys, ", "))
 	case form.value:
 		if len(rest) == 0 || !json.Valid([]byte(rest[0])) {
 			return nil, fmt.Errorf("%s which value? write it like: %[1]s %s \"text\"", form.word, words[0])
@@ -116,7 +116,7 @@ func (s system) parseDeed(kind deedKind, words, flags []string) (lab.Request, er
 	case form.amount:
 		ok := len(rest) > 0
 		if ok {
-			r.Deed.Amount, ok = amountOf(rest[0])
+			r.Deed.Amount, ok = parseAmount(rest[0])
 		}
 		if !ok {
 			return nil, fmt.Errorf("%s which amount? write it like: %[1]s %s 3+0x10", form.word, words[0])
@@ -124,64 +124,64 @@ func (s system) parseDeed(kind deedKind, words, flags []string) (lab.Request, er
 		rest = rest[1:]
 	}
 	for _, word := range slices.Concat(rest, flags) {
-		known := r.deedFlags()
-		if at := slices.IndexFunc(known, func(f deedFlag) bool { return f.word == word }); at >= 0 {
+		known := r.txnFlags()
+		if at := slices.IndexFunc(known, func(f txnFlag) bool { return f.word == word }); at >= 0 {
 			*known[at].field = true
-		} else if copies, ok := wantedCopies(word); ok {
+		} else if copies, ok := parseCopies(word); ok {
 			r.Copies = copies
 		} else {
 			return nil, fmt.Errorf("%q is too much; known are id, alone, bounded, if-seen, fresh, majority and all", word)
 		}
 	}
-	(*Operation)(&r).does(r.Deed, keys...)
+	(*Operation)(&r).setTxn(r.Deed, keys...)
 	return r, nil
 }
 
-// deedInWords tells what a deed asked for, and what it got.
-func (r *run) deedInWords(number int32) string {
-	plan, f, b := &r.plan[number], &r.fates[number], &r.books
+// describeTxn tells what a deed asked for, and what it got.
+func (r *run) describeTxn(number int32) string {
+	plan, f, b := &r.plan[number], &r.opStates[number], &r.clientLog
 	ask, flags := request(*plan).Text()
-	text := fmt.Sprintf("%s at %s: %s: ", plan.name(), r.names[f.asks], strings.TrimSpace(ask+" "+flags))
-	if f.ending != succeeded {
-		return text + endingInWords(f)
+	text := fmt.Sprintf("%s at %s: %s: ", plan.name(), r.names[f.target], strings.TrimSpace(ask+" "+flags))
+	if f.outcome != succeeded {
+		return text + describeOutcome(f)
 	}
 	if plan.Op != wire.OpChange {
-		return text + b.sights[slices.IndexFunc(b.sights, func(s sight) bool { return s.number == number })].String()
+		return text + b.reads[slices.IndexFunc(b.reads, func(s txnRead) bool { return s.number == number })].String()
 	}
-	a := b.actOf[number]
-	return text + a.answers[slices.IndexFunc(a.answers, func(t told) bool { return t.number == number })].String()
+	a := b.txnOf[number]
+	return text + a.answers[slices.IndexFunc(a.answers, func(t txnResponse) bool { return t.number == number })].String()
 }
 
 // String is the status of an answer, and the values that it shows.
-func (t told) String() string {
+func (t txnResponse) String() string {
 	text := t.status.String() + wordIf(t.Repeated, ", as before")
 	for _, e := range t.Effects {
-		text += wordIf(e.Value != nil, ", "+sumInWords(string(e.Value)))
+		text += wordIf(e.Value != nil, ", "+formatSum(string(e.Value)))
 	}
 	return text
 }
 
 // String is the keys that a reader has found.
-func (s sight) String() string {
+func (s txnRead) String() string {
 	var found []string
-	for i, key := range deedKeys {
+	for i, key := range txnKeys {
 		if s.values[i] != "" {
-			found = append(found, key+" = "+sumInWords(s.values[i]))
+			found = append(found, key+" = "+formatSum(s.values[i]))
 		}
 	}
 	return strings.Join(found, ", ") + wordIf(len(found) == 0, "nothing") + wordIf(s.torn, " (torn)")
 }
 
-// sumInWords is a value, as an amount if it is a number.
-func sumInWords(value string) string {
+// formatSum is a value, as an amount if it is a number.
+func formatSum(value string) string {
 	if sum, err := strconv.ParseInt(value, 10, 64); err == nil {
-		return amountInWords(sum)
+		return formatAmount(sum)
 	}
-	return valueInWords(value)
+	return formatValue(value)
 }
 
-// writeInWords names the keys and the id of an encoded wire.Write, for traces.
-func writeInWords(encoded []byte) string {
+// describeTxnRequest names the keys and the id of an encoded wire.Write, for traces.
+func describeTxnRequest(encoded []byte) string {
 	write, _ := wire.ReadWrite(encoded) // a client has encoded it
 	var keys []string
 	for change := range each(write.Changes) {
@@ -190,27 +190,27 @@ func writeInWords(encoded []byte) string {
 	return "change " + strings.Join(keys, ",") + wordIf(write.ID != "", " with id "+write.ID) + wordIf(write.Alone, ", alone")
 }
 
-// stepInWords is what the forward of a step asks for, for traces.
-func stepInWords(f *wire.Forward) string {
+// describePhase is what the forward of a step asks for, for traces.
+func describePhase(f *wire.Forward) string {
 	step, err := hidden.ReadStep(f.Value)
 	if err != nil {
 		return err.Error()
 	}
 	switch step.Kind {
 	case hidden.Prepare:
-		return fmt.Sprintf("prepare %s for attempt %x of %s", f.Key, step.Attempt.Nonce, hiddenKeyInWords(step.Attempt.Decision))
+		return fmt.Sprintf("prepare %s for attempt %x of %s", f.Key, step.Attempt.Nonce, describeSystemKey(step.Attempt.Decision))
 	case hidden.Decide:
-		return fmt.Sprintf("propose %s for %s", decisionInWords(&step.Proposal), hiddenKeyInWords(f.Key))
+		return fmt.Sprintf("propose %s for %s", describeDecision(&step.Proposal), describeSystemKey(f.Key))
 	case hidden.Settle:
 		return fmt.Sprintf("settle %s for attempt %x at %s", f.Key, step.Attempt.Nonce, step.At)
 	case hidden.Finish:
-		return "finish " + hiddenKeyInWords(f.Key)
+		return "finish " + describeSystemKey(f.Key)
 	default:
 		return "apply to " + f.Key
 	}
 }
 
-func hiddenKeyInWords(key string) string {
+func describeSystemKey(key string) string {
 	name := key[shard.HiddenPrefix+1:]
 	switch store.KindOf(key) {
 	case store.KindIntent:
@@ -223,22 +223,22 @@ func hiddenKeyInWords(key string) string {
 	}
 }
 
-func decisionInWords(d *hidden.Decision) string {
+func describeDecision(d *hidden.Decision) string {
 	verdict := [...]string{hidden.Undecided: "a fence", hidden.Committed: "the commit", hidden.Failed: "the failure"}[d.Verdict]
 	return fmt.Sprintf("%s of attempt %x%s", verdict, d.Attempt.Nonce, wordIf(d.Final, " (final)"))
 }
 
-// hiddenInWords is what a version of a hidden key says.
-func hiddenInWords(v *store.Version) string {
-	switch name, kind := hiddenKeyInWords(v.Key), store.KindOf(v.Key); {
+// describeSystemVersion is what a version of a hidden key says.
+func describeSystemVersion(v *store.Version) string {
+	switch name, kind := describeSystemKey(v.Key), store.KindOf(v.Key); {
 	case v.Deleted:
 		return "the end of " + name
 	case kind == store.KindIntent:
 		intent := hidden.IntentOf(v)
-		return fmt.Sprintf("%s for attempt %x of %s", name, intent.Nonce, hiddenKeyInWords(intent.Decision))
+		return fmt.Sprintf("%s for attempt %x of %s", name, intent.Nonce, describeSystemKey(intent.Decision))
 	case kind == store.KindDecision:
 		d := hidden.DecisionOf(v.Value)
-		return name + ": " + decisionInWords(&d) + wordIf(v.TTL != 0, ", which expires")
+		return name + ": " + describeDecision(&d) + wordIf(v.TTL != 0, ", which expires")
 	default:
 		return name
 	}

@@ -26,7 +26,7 @@ const (
 	timePrefix   = "time "   // of figures that are geometric means: a few long waits must not decide them
 	steps        = "steps per operation"
 	perOperation = " per operation"
-	leastSeeds   = 30 // of a sweep that judges any figure
+	minSeeds     = 30 // of a sweep that judges any figure
 	logUnit      = 64 // parts of a doubling
 )
 
@@ -95,19 +95,19 @@ func (e *effort) took(what string, long netsim.Time) {
 
 // tallyEffort counts the effort of a run that has held: any other one has ended early.
 func (r *run) tallyEffort(result *lab.Result) {
-	if result.Verdict != lab.Holds || hasDeeds(r.scenario) && strings.Contains(r.scenario.Name, "+") {
+	if result.Verdict != lab.Holds || hasTxns(r.scenario) && strings.Contains(r.scenario.Name, "+") {
 		return // deeds take many steps, and would drown the figures of the swarm
 	}
 	e, t := &r.effort, &result.Tally
 	var asked, failed, forwarded uint64
 	var slow lab.Tally
-	for number := range r.fates[:r.repairs] {
-		f := &r.fates[number]
+	for number := range r.opStates[:r.repairs] {
+		f := &r.opStates[number]
 		if !f.delivered {
 			continue
 		}
 		asked++
-		if f.ending != succeeded {
+		if f.outcome != succeeded {
 			failed++
 		} else if what := timedAs(&r.plan[number], f); what != "" {
 			e.took(what, f.returned-f.invoked)
@@ -143,7 +143,7 @@ func (r *run) tallyEffort(result *lab.Result) {
 }
 
 // timedAs names the time of an operation that has succeeded; "": it says nothing of the store.
-func timedAs(o *Operation, f *fate) string {
+func timedAs(o *Operation, f *opState) string {
 	switch {
 	case o.Op.Administers() && f.index == 0, o.Waits:
 		return ""
@@ -168,8 +168,8 @@ func timedAs(o *Operation, f *fate) string {
 	}
 }
 
-// figuresOf turns a tally into figures by name: times in milliseconds.
-func figuresOf(t lab.Tally) map[string]float64 {
+// metricsOf turns a tally into figures by name: times in milliseconds.
+func metricsOf(t lab.Tally) map[string]float64 {
 	figures := make(map[string]float64)
 	for name := range t {
 		if figure, ok := strings.CutPrefix(name, effortPrefix); ok && samplesOf(t, figure) > 0 {
@@ -191,11 +191,11 @@ func samplesOf(t lab.Tally, figure string) uint64 {
 }
 
 //go:embed effort.txt
-var released string
+var baseline string
 
 // bound is a figure of the last release.
 type bound struct {
-	figure string
+	metric string
 	value  float64
 	seeds  uint64 // from which on chance does not double it
 }
@@ -203,7 +203,7 @@ type bound struct {
 // boundsOf reads the figures of a scenario, and the release that they are of.
 func boundsOf(scenario string) (release string, all []bound) {
 	ours := false
-	for line := range strings.Lines(released) {
+	for line := range strings.Lines(baseline) {
 		switch word, rest, _ := strings.Cut(strings.TrimSpace(line), " "); {
 		case word == "release":
 			release = rest
@@ -211,7 +211,7 @@ func boundsOf(scenario string) (release string, all []bound) {
 			ours = rest == scenario
 		case ours && word != "":
 			seeds, figure, _ := strings.Cut(strings.TrimSpace(rest), " ")
-			b := bound{figure: figure}
+			b := bound{metric: figure}
 			b.value, _ = strconv.ParseFloat(word, 64) // a test reads the file more strictly
 			b.seeds, _ = strconv.ParseUint(seeds, 10, 64)
 			all = append(all, b)
@@ -222,16 +222,16 @@ func boundsOf(scenario string) (release string, all []bound) {
 
 // reviewEffort compares the figures of a sweep with those of the last release.
 func reviewEffort(scenario string, seeds uint64, t lab.Tally) lab.Chapter {
-	chapter, figures := lab.Chapter{Name: "effort", Unsteered: true}, figuresOf(t)
+	chapter, figures := lab.Chapter{Name: "effort", Unsteered: true}, metricsOf(t)
 	release, bounds := boundsOf(scenario)
 	var table strings.Builder
 	w := tabwriter.NewWriter(&table, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintf(w, "now\t%s\tratio\t  figure (times in ms, geometric means)\n", release)
 	judged, highest, worst := 0, 0.0, ""
 	for _, name := range slices.Sorted(maps.Keys(figures)) {
-		at := slices.IndexFunc(bounds, func(b bound) bool { return b.figure == name })
+		at := slices.IndexFunc(bounds, func(b bound) bool { return b.metric == name })
 		if at < 0 {
-			if len(bounds) > 0 && seeds >= leastSeeds && strings.Contains(name, perOperation) && figures[name] >= 1 {
+			if len(bounds) > 0 && seeds >= minSeeds && strings.Contains(name, perOperation) && figures[name] >= 1 {
 				chapter.Broken = append(chapter.Broken, fmt.Sprintf("%s is %s, and was rare in %s", name, digits(figures[name]), release))
 			}
 			fmt.Fprintf(w, "%s\t\t\t  %s\n", digits(figures[name]), name)

@@ -43,7 +43,7 @@ func measured(system lab.System, seeds uint64) string {
 	swept := lab.Sweep(context.Background(), system, lab.SweepOptions{
 		First: 1, Last: seeds, Workers: runtime.GOMAXPROCS(0), Each: func(r *lab.Result) { runs = append(runs, r.Tally) },
 	})
-	text, figures := "\nscenario "+system.Name()+"\n", figuresOf(swept.Tally)
+	text, figures := "\nscenario "+system.Name()+"\n", metricsOf(swept.Tally)
 	for _, name := range slices.Sorted(maps.Keys(figures)) {
 		samples := float64(samplesOf(swept.Tally, name))
 		mean, squares, with := float64(swept.Tally.At(effortPrefix+name, 0))/samples, 0.0, 0
@@ -59,7 +59,7 @@ func measured(system lab.System, seeds uint64) string {
 		}
 		needed := float64(seeds) * 64 * squares / (samples * samples * doubling * doubling)
 		if with >= 30 && needed <= 5*float64(seeds) {
-			text += fmt.Sprintf("%s %.0f %s\n", digits(figures[name]), max(leastSeeds, math.Ceil(needed)), name)
+			text += fmt.Sprintf("%s %.0f %s\n", digits(figures[name]), max(minSeeds, math.Ceil(needed)), name)
 		}
 	}
 	return text
@@ -73,7 +73,7 @@ func TestEffortHasBounds(t *testing.T) {
 		if row.Seeds > 0 && (release == "" || len(judged) < 10) {
 			t.Errorf("%s: %d figures of the release %q are judged in %d seeds", row.Name, len(judged), release, row.Seeds)
 		}
-		if at := slices.IndexFunc(bounds, func(b bound) bool { return b.value <= 0 || b.seeds == 0 || b.figure == "" }); at >= 0 {
+		if at := slices.IndexFunc(bounds, func(b bound) bool { return b.value <= 0 || b.seeds == 0 || b.metric == "" }); at >= 0 {
 			t.Errorf("%s: a line of effort.txt reads %+v", row.Name, bounds[at])
 		}
 	}

@@ -29,24 +29,24 @@ func (r *run) followLog(s *server, before, now *view.Configuration) {
 			continue
 		}
 		next, _ := c.Apply(index, entry)
-		if !r.judge(atEntry, observation{server: s, before: c, after: next, entry: entry}) {
+		if !r.checkRules(atEntry, observation{server: s, before: c, after: next, entry: entry}) {
 			return
 		}
 		c = next
 		logged := ofRun[[]view.Entry](r)
 		*logged = append(*logged, entry)
-		if !r.judge(atEntry, r.late(s, c, *logged)) {
+		if !r.checkRules(atEntry, r.lateEntry(s, c, *logged)) {
 			return
 		}
 	}
-	if r.judge(atReplay, observation{server: s, after: c}) {
-		r.walk(now)
+	if r.checkRules(atReplay, observation{server: s, after: c}) {
+		r.fuzzLog(now)
 	}
 }
 
-// late has an entry of before come once more, or as it would be of a life that has come and gone in between.
-func (r *run) late(s *server, c *view.Configuration, logged []view.Entry) observation {
-	draw := netsim.Seed(r.inside.At(c.Index)).Stream("late entry")
+// lateEntry has an entry of before come once more, or as it would be of a life that has come and gone in between.
+func (r *run) lateEntry(s *server, c *view.Configuration, logged []view.Entry) observation {
+	draw := netsim.Seed(r.sampleSeed.At(c.Index)).Stream("late entry")
 	entry := logged[draw.Below(uint64(len(logged)))]
 	if enter, ok := entry.(view.Enter); ok && draw.Below(2) == 0 {
 		enter.Life++
@@ -157,12 +157,12 @@ func appendOwners(buf []byte, c *view.Configuration) []byte {
 // made, and judges each like any other. In the end everybody tells what the log waits for, and the configuration has to come to rest.
 
 const (
-	walkedEvery = 16 // changes of the configuration
-	walkedSteps = 40
+	fuzzEvery = 16 // changes of the configuration
+	fuzzSteps = 40
 )
 
-// walker is who makes such entries up.
-type walker struct {
+// logFuzzer is who makes such entries up.
+type logFuzzer struct {
 	run   *run
 	draw  netsim.Stream
 	c     *view.Configuration
@@ -170,27 +170,27 @@ type walker struct {
 	born  view.LifeID // the last life that was made up
 }
 
-// walk goes on from a configuration.
-func (r *run) walk(c *view.Configuration) {
-	w := walker{run: r, draw: netsim.Seed(r.inside.At(c.Index)).Stream("walk"), c: c, wrote: make(map[causal.ReplicaID]uint64), born: 1 << 40}
-	if w.draw.Below(walkedEvery) != 0 {
+// fuzzLog goes on from a configuration.
+func (r *run) fuzzLog(c *view.Configuration) {
+	w := logFuzzer{run: r, draw: netsim.Seed(r.sampleSeed.At(c.Index)).Stream("walk"), c: c, wrote: make(map[causal.ReplicaID]uint64), born: 1 << 40}
+	if w.draw.Below(fuzzEvery) != 0 {
 		return
 	}
-	for range walkedSteps {
+	for range fuzzSteps {
 		if !w.step(w.entry()) {
 			return
 		}
 	}
-	w.rest()
+	w.quiesce()
 }
 
 // step applies an entry and judges what it leads to; false: the run is to stop.
-func (w *walker) step(entry view.Entry) bool {
+func (w *logFuzzer) step(entry view.Entry) bool {
 	if entry == nil {
 		return true
 	}
 	after, _ := w.c.Apply(w.c.Index+1, entry)
-	ok := w.run.judge(atEntry, observation{before: w.c, after: after, entry: entry})
+	ok := w.run.checkRules(atEntry, observation{before: w.c, after: after, entry: entry})
 	w.c = after
 	if !ok && w.run.findings.failure != nil {
 		w.run.findings.failure.Explanation += "\nThe entry is one that nobody has made, but could have"
@@ -198,8 +198,8 @@ func (w *walker) step(entry view.Entry) bool {
 	return ok
 }
 
-// rest has everybody tell what is waited for, until nothing is.
-func (w *walker) rest() {
+// quiesce has everybody tell what is waited for, until nothing is.
+func (w *logFuzzer) quiesce() {
 	for range 40 {
 		before := w.c
 		for _, m := range before.Members {
@@ -225,7 +225,7 @@ func (w *walker) rest() {
 			break
 		}
 	}
-	w.run.judge(atWalk, observation{after: w.c})
+	w.run.checkRules(atWalk, observation{after: w.c})
 }
 
 // unsettled says what is open in a configuration, "" if nothing is, or nobody is left who could end it.
@@ -251,7 +251,7 @@ func unsettled(c *view.Configuration) string {
 }
 
 // entry makes one up, nil for none.
-func (w *walker) entry() view.Entry {
+func (w *logFuzzer) entry() view.Entry {
 	m := &w.c.Members[w.draw.Below(uint64(len(w.c.Members)))]
 	switch w.draw.Below(24) {
 	case 0, 1:
@@ -275,7 +275,7 @@ func (w *walker) entry() view.Entry {
 	return nil
 }
 
-func (w *walker) operation() view.Operation {
+func (w *logFuzzer) operation() view.Operation {
 	var down []view.LifeID
 	var up []string
 	for i := range w.c.Members {
@@ -301,7 +301,7 @@ func (w *walker) operation() view.Operation {
 }
 
 // last is how many writes a replica id has made, and was ever to make.
-func (w *walker) last(a *view.Assignment) uint64 {
+func (w *logFuzzer) last(a *view.Assignment) uint64 {
 	if n, ok := w.wrote[a.Replica]; ok {
 		return n
 	}
@@ -324,7 +324,7 @@ func (w *walker) last(a *view.Assignment) uint64 {
 }
 
 // report is what a life could tell: all that there is, or some of it, perhaps before it has heard of the last change.
-func (w *walker) report(life view.LifeID, all bool) view.Report {
+func (w *logFuzzer) report(life view.LifeID, all bool) view.Report {
 	e := view.Report{Life: life, Epoch: w.c.Epoch}
 	if last := reportOf(w.c, life); !all && w.draw.Below(4) == 0 && (last == nil || last.Epoch < e.Epoch) {
 		e.Epoch--

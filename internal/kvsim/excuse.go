@@ -76,15 +76,15 @@ func (r *run) excusedAt(e *excuse, since netsim.Time, nodes netsim.NodeSet) bool
 			return true
 		}
 	}
-	return r.harm.explored
+	return r.impact.explored
 }
 
 // faults are those of the world, as they were when this event first asked for them.
 func (r *run) faults() []netsim.FaultReport {
-	if h := &r.harm; h.reports == nil || h.reported != r.world.Events() {
+	if h := &r.impact; h.reports == nil || h.reported != r.world.Events() {
 		h.reports, h.reported = r.world.UpdateFaults(h.reports), r.world.Events()
 	}
-	return r.harm.reports
+	return r.impact.reports
 }
 
 // slightSkew is an error of a clock that excuses nothing.
@@ -96,7 +96,7 @@ func (r *run) counted(e *excuse, f *netsim.FaultReport) bool {
 	case slices.Contains(ofProcesses, kind):
 		return true // it keeps a process down that another fault has ended
 	case slices.Contains(slowing, kind) && !e.slight:
-		return f.Touched > 0 && f.Effect.Amount > r.scenario.slowness().Strongest
+		return f.Touched > 0 && f.Effect.Amount > r.scenario.slowdowns().Strongest
 	case kind == netsim.Skew || kind == netsim.Jump:
 		return f.Touched > 0 && max(f.Effect.Amount, -f.Effect.Amount) > slightSkew
 	default:
@@ -131,9 +131,9 @@ func (r *run) aftermath() netsim.Time {
 }
 
 func (r *run) grant(g grant) {
-	if !slices.ContainsFunc(r.harm.grants, func(had grant) bool { return had.excuse == g.excuse && had.kind == g.kind }) {
-		g.at, g.rule = r.world.Now(), r.panel.rules[r.panel.judging]
-		r.harm.grants = append(r.harm.grants, g)
+	if !slices.ContainsFunc(r.impact.grants, func(had grant) bool { return had.excuse == g.excuse && had.kind == g.kind }) {
+		g.at, g.rule = r.world.Now(), r.ruleSet.rules[r.ruleSet.running]
+		r.impact.grants = append(r.impact.grants, g)
 	}
 }
 
@@ -141,9 +141,9 @@ const excusePrefix = "excuse " // of the rows of a tally: the runs with an excus
 
 // tallyExcuses counts the excuses of a run that is over, and puts the first use of each into words.
 func (r *run) tallyExcuses(result *lab.Result) {
-	for i, g := range r.harm.grants {
+	for i, g := range r.impact.grants {
 		result.Tally.Count(excusePrefix+g.excuse.name+": "+g.kind, 1)
-		if slices.ContainsFunc(r.harm.grants[:i], func(before grant) bool { return before.excuse == g.excuse }) {
+		if slices.ContainsFunc(r.impact.grants[:i], func(before grant) bool { return before.excuse == g.excuse }) {
 			continue
 		}
 		result.Tally.Count(excusePrefix+g.excuse.name, 1)
@@ -156,7 +156,7 @@ func (r *run) tallyExcuses(result *lab.Result) {
 		}
 		result.Excused = append(result.Excused, fmt.Sprintf("%s, first at %s%s: rests on %s", g.excuse.name, seconds(g.at), where, cause))
 	}
-	if len(r.harm.grants) > 0 {
+	if len(r.impact.grants) > 0 {
 		result.Tally.Count(excusePrefix, 1)
 	}
 }

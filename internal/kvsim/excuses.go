@@ -29,11 +29,11 @@ var (
 // Grounds beside faults.
 var (
 	forming = ground{"the forming of the store", func(r *run, since netsim.Time) bool {
-		return !r.shadow.witnessed || r.harm.formed >= since
+		return !r.oracle.witnessed || r.impact.formed >= since
 	}}
-	changing = ground{"a change of members or owners that makes progress", func(r *run, since netsim.Time) bool { return r.harm.changed >= since }}
+	changing = ground{"a change of members or owners that makes progress", func(r *run, since netsim.Time) bool { return r.impact.changed >= since }}
 	slowDisk = ground{"a recent sync of more than 100 ms, on disks that are slow throughout", func(r *run, since netsim.Time) bool {
-		return r.disk.Sync.Max > slowSync && r.harm.slowSync >= max(1, since)
+		return r.disk.Sync.Max > slowSync && r.impact.slowSync >= max(1, since)
 	}}
 	lowLimit = ground{"a low limit of waiting requests", func(r *run, _ netsim.Time) bool {
 		return r.scenario.Varies || r.settings().MaxWaiting != 0
@@ -42,53 +42,53 @@ var (
 		return r.scenario.Varies || r.settings().Limits.AdminRequests != 0
 	}}
 	fullQueue = ground{"a node that had no room for one more waiting write", func(r *run, since netsim.Time) bool {
-		return r.harm.crowded >= max(1, since)
+		return r.impact.crowded >= max(1, since)
 	}}
 	shortLease = ground{"a lease of the addition limits that slight slowness outlasts", (*run).outlastsLease}
 	withdrawal = ground{"an invitation that an operator has deleted", func(r *run, _ netsim.Time) bool { return ofRun[deleted](r).invited != 0 }}
 	longLease  = ground{"a new leaseholder, and leases that last about as long as a write waits", func(r *run, since netsim.Time) bool {
-		return r.harm.sought >= max(1, since) && slices.ContainsFunc(r.servers, func(s *server) bool {
+		return r.impact.sought >= max(1, since) && slices.ContainsFunc(r.servers, func(s *server) bool {
 			return s != nil && 2*r.scenario.Core.RetryInterval > s.settings.ForwardTimeout
 		})
 	}}
 	electing = ground{"an election after a fault or a change of members", func(r *run, since netsim.Time) bool {
 		leads := func(s *server) bool { return s != nil && r.world.Up(s.id()) && s.isLeader() }
-		return (r.harm.elected >= max(1, since) || !slices.ContainsFunc(r.servers, leads)) &&
+		return (r.impact.elected >= max(1, since) || !slices.ContainsFunc(r.servers, leads)) &&
 			r.excused(leaderIsLost, since-mostElections*netsim.Time(r.scenario.Core.SuspectAfter))
 	}}
 	throttled = ground{"a log of the addition limits on disks that take more than 100 ms", func(r *run, since netsim.Time) bool {
 		return r.scenario.Varies && slowDisk.holds(r, since)
 	}}
 	backlog = ground{"a log of the addition limits with many entries that wait for their commit", func(r *run, since netsim.Time) bool {
-		return r.scenario.Varies && r.harm.backlog >= max(1, since)
+		return r.scenario.Varies && r.impact.backlog >= max(1, since)
 	}}
 	importing = ground{"a write that comes from a backup, or that a leaseholder makes anew", func(r *run, _ netsim.Time) bool { return int(r.backups.first) < len(r.plan) }}
 	shortWait = ground{"a change of members, and requests that wait no longer than a question for holdings", func(r *run, since netsim.Time) bool {
-		return r.scenario.Core.DependencyWait <= r.scenario.Core.RetryInterval && r.harm.changed >= since
+		return r.scenario.Core.DependencyWait <= r.scenario.Core.RetryInterval && r.impact.changed >= since
 	}}
 	lateWatch   = ground{"a subscriber that has only just asked", func(r *run, _ netsim.Time) bool { return r.lateSubscribers() > 0 }}
 	fewCounters = ground{"a node that tells few forwards apart, and has met an older one", func(r *run, since netsim.Time) bool {
-		return r.scenario.Varies && r.harm.tooOld >= max(1, since)
+		return r.scenario.Varies && r.impact.tooOld >= max(1, since)
 	}}
 	outside     = ground{"an operator's deletion of that node, or a node that has not joined yet", func(*run, netsim.Time) bool { return true }} // see isOutside
 	oldHoldings = ground{"holdings of that member from before the return, which arrived after it", func(*run, netsim.Time) bool { return true }} // see noteOldHoldings
 	impatience  = ground{"the short time-outs of the addition limits", func(r *run, _ netsim.Time) bool { return r.scenario.Varies }}
-	liar        = ground{"a disk that has lied", func(r *run, _ netsim.Time) bool { return r.harm.betrayed }}
-	crippling   = ground{"what is lost beyond repair", func(r *run, _ netsim.Time) bool { return r.crippled() || r.unformable() }}
+	liar        = ground{"a disk that has lied", func(r *run, _ netsim.Time) bool { return r.impact.diskLied }}
+	crippling   = ground{"what is lost beyond repair", func(r *run, _ netsim.Time) bool { return r.lostQuorumOrShard() || r.cannotBootstrap() }}
 )
 
 // deletesNothing tells whether a write is a deletion that no client has asked for, of a key that never had a value.
 func (r *run) deletesNothing(w *write) bool {
-	return r.isImport(w.operation) && !slices.ContainsFunc(r.shadow.byKey[r.keyIndex(w.key)], func(dot causal.Dot) bool {
-		other := r.shadow.lookup(dot)
+	return r.isImport(w.operation) && !slices.ContainsFunc(r.oracle.byKey[r.keyIndex(w.key)], func(dot causal.Dot) bool {
+		other := r.oracle.lookup(dot)
 		return other != nil && other.made <= w.made && r.plan[other.operation].Value != ""
 	}) && r.excused(noChange, 0)
 }
 
 // lateSubscribers counts the operations that have begun to wait for a change so lately that an owner may still hold their question.
 func (r *run) lateSubscribers() (count int) {
-	for number := range r.fates[:r.audits] {
-		if f := &r.fates[number]; r.plan[number].Waits && f.asked && f.invoked > r.world.Now()-netsim.Time(r.scenario.Core.DependencyWait)/2 {
+	for number := range r.opStates[:r.audits] {
+		if f := &r.opStates[number]; r.plan[number].Waits && f.sent && f.invoked > r.world.Now()-netsim.Time(r.scenario.Core.DependencyWait)/2 {
 			count++
 		}
 	}

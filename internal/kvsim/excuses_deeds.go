@@ -12,10 +12,10 @@ import (
 // What the rules let pass of deeds. docs/changes.md names each of these limits.
 
 var (
-	contention   = ground{"a write that has waited for a locked key", func(r *run, since netsim.Time) bool { return r.harm.locked >= max(1, since) }}
+	contention   = ground{"a write that has waited for a locked key", func(r *run, since netsim.Time) bool { return r.impact.locked >= max(1, since) }}
 	openDecision = ground{"a request that has waited for an intent, in a store with a shard of two owners, or with new owners", func(r *run, since netsim.Time) bool {
-		return max(r.harm.held, r.harm.locked) >= max(1, since) && (ofRun[service](r).rearranged >= since ||
-			slices.ContainsFunc(r.shadow.newest.Shards, func(s view.Shard) bool { return len(s.Members) == 2 }))
+		return max(r.impact.held, r.impact.locked) >= max(1, since) && (ofRun[service](r).rearranged >= since ||
+			slices.ContainsFunc(r.oracle.newest.Shards, func(s view.Shard) bool { return len(s.Members) == 2 }))
 	}}
 )
 
@@ -50,7 +50,7 @@ const fewWaiting = 10
 
 // takesItsSteps tells whether a deed has ended without a result because of its own steps, or the locks of others.
 func (r *run) takesItsSteps(o *observation) bool {
-	f := &r.fates[o.number]
+	f := &r.opStates[o.number]
 	if r.plan[o.number].Op != wire.OpChange {
 		return false
 	}
@@ -74,11 +74,11 @@ func (r *run) takesItsSteps(o *observation) bool {
 
 // awaitedQuorum tells whether a request has waited in vain for the end of a write of several keys.
 func (r *run) awaitedQuorum(number int32, status wire.Status) bool {
-	if plan := &r.plan[number]; !plan.isDeed() && plan.Op != wire.OpList {
+	if plan := &r.plan[number]; !plan.isTxn() && plan.Op != wire.OpList {
 		return false
 	}
 	waited := status == wire.StatusNoAnswer || status == wire.StatusUnsatisfied || status == wire.StatusBusy
-	return waited && r.excused(decisionIsOpen, r.fates[number].invoked)
+	return waited && r.excused(decisionIsOpen, r.opStates[number].invoked)
 }
 
 // releaseIsUntold tells whether a fault may have kept a member from telling its release.
@@ -88,7 +88,7 @@ func (r *run) releaseIsUntold(status wire.Status) bool {
 
 // clocksRanAhead tells whether any receipt may have expired early.
 func (r *run) clocksRanAhead() bool {
-	return r.shadow.clock-r.rightTime() > int64(2*60*second/milli) && r.excused(idExpires, 0)
+	return r.oracle.clock-r.rightTime() > int64(2*60*second/milli) && r.excused(idExpires, 0)
 }
 
 // fewOwners says that a shard has had one owner only.
@@ -96,6 +96,6 @@ type fewOwners bool
 
 // mayBeLost tells whether lost disks excuse what has become of an act. One that a quorum has outlives any one loss.
 func (r *run) mayBeLost(decided bool) bool {
-	losses := max(r.harm.wipes+r.world.Killed().Len(), len(r.shadow.newest.Ended))
-	return (!decided || losses > 1 || bool(*ofRun[fewOwners](r))) && r.shadow.anyLost() && r.bereaved()
+	losses := max(r.impact.wipes+r.world.Killed().Len(), len(r.oracle.newest.Ended))
+	return (!decided || losses > 1 || bool(*ofRun[fewOwners](r))) && r.oracle.anyLost() && r.bereaved()
 }

@@ -24,23 +24,23 @@ type reason struct {
 
 // explains tells whether somebody wants to hear why an operation is answered as it is.
 func (r *run) explains(number int32) bool {
-	return r.telling.wanted && number >= 0 && number < r.repairs && r.plan[number].Op.OnKey() && !r.plan[number].isDeed()
+	return r.trace.wanted && number >= 0 && number < r.repairs && r.plan[number].Op.OnKey() && !r.plan[number].isTxn()
 }
 
 // explain notes a reason, if it is a new one.
 func (r *run) explain(number int32, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
-	if !slices.ContainsFunc(r.telling.reasons, func(other reason) bool { return other.number == number && other.text == text }) {
-		r.telling.reasons = append(r.telling.reasons, reason{number, r.world.Now(), text})
+	if !slices.ContainsFunc(r.trace.reasons, func(other reason) bool { return other.number == number && other.text == text }) {
+		r.trace.reasons = append(r.trace.reasons, reason{number, r.world.Now(), text})
 	}
 }
 
 // why are the reasons for the answer to an operation, in the order of time.
 func (r *run) why(number int32) *[]lab.Sentence {
 	var all []lab.Sentence
-	for i := range r.telling.reasons {
-		if r.telling.reasons[i].number == number {
-			all = append(all, lab.Sentence{At: r.telling.reasons[i].at, Text: r.telling.reasons[i].text})
+	for i := range r.trace.reasons {
+		if r.trace.reasons[i].number == number {
+			all = append(all, lab.Sentence{At: r.trace.reasons[i].at, Text: r.trace.reasons[i].text})
 		}
 	}
 	if len(all) == 0 {
@@ -49,10 +49,10 @@ func (r *run) why(number int32) *[]lab.Sentence {
 	return &all
 }
 
-// tellReasons has a node tell what was noted during its step.
-func (r *run) tellReasons(outbox *netsim.Outbox[Packet]) {
-	for ; r.telling.told < len(r.telling.reasons); r.telling.told++ {
-		outbox.Tell(r.telling.reasons[r.telling.told].text)
+// emitReasons has a node tell what was noted during its step.
+func (r *run) emitReasons(outbox *netsim.Outbox[Packet]) {
+	for ; r.trace.emitted < len(r.trace.reasons); r.trace.emitted++ {
+		outbox.Tell(r.trace.reasons[r.trace.emitted].text)
 	}
 }
 
@@ -61,9 +61,9 @@ func (r *run) explainToken(number int32) {
 	if !r.explains(number) {
 		return
 	}
-	plan, need := &r.plan[number], r.fates[number].need.Vector
+	plan, need := &r.plan[number], r.opStates[number].need.Vector
 	who := clientName(plan.Client)
-	seen := r.shadow.latest(r.keyIndex(plan.Key), need)
+	seen := r.oracle.latest(r.keyIndex(plan.Key), need)
 	switch {
 	case plan.Op.Writes():
 	case len(need) == 0:
@@ -71,20 +71,20 @@ func (r *run) explainToken(number int32) {
 	case seen == nil:
 		r.explain(number, "%s has seen nothing of %s, says its token: any version will do", who, plan.Key)
 	default:
-		r.explain(number, "%s has seen %s, says its token: nothing older will do", who, r.wroteInWords(seen))
+		r.explain(number, "%s has seen %s, says its token: nothing older will do", who, r.describeEffect(seen))
 	}
 }
 
-// wroteInWords is what a write made of its key.
-func (r *run) wroteInWords(w *write) string {
+// describeEffect is what a write made of its key.
+func (r *run) describeEffect(w *write) string {
 	if plan := &r.plan[w.operation]; plan.Op == wire.OpPut {
 		return plan.Key + " = " + plan.Value
 	}
 	return w.key + " deleted"
 }
 
-// holdsInWords is what a server has at a key.
-func (s *server) holdsInWords(key string) string {
+// describeKey is what a server has at a key.
+func (s *server) describeKey(key string) string {
 	switch v := s.machine.Lookup(key); {
 	case v == nil:
 		return "nothing at " + key
@@ -98,18 +98,18 @@ func (s *server) holdsInWords(key string) string {
 // explainWait says, once, why a server lets an operation wait.
 func (s *server) explainWait(number int32) {
 	r, name := s.run, s.run.names[s.index]
-	plan, f := &r.plan[number], &r.fates[number]
-	if f.excused {
+	plan, f := &r.plan[number], &r.opStates[number]
+	if f.waitExplained {
 		return
 	}
-	f.excused = true
-	switch seen := r.shadow.latest(r.keyIndex(plan.Key), f.need.Vector); {
+	f.waitExplained = true
+	switch seen := r.oracle.latest(r.keyIndex(plan.Key), f.need.Vector); {
 	case plan.Op.Writes():
 		r.explain(number, "%s lets the write wait: %s", name, s.machine.WaitsFor(core.RequestID(number+1)).Why)
 	case seen == nil || r.hasAtLeast(s, seen):
-		r.explain(number, "%s has %s, and %s has seen something else that is not here: it waits for that", name, s.holdsInWords(plan.Key), clientName(plan.Client))
+		r.explain(number, "%s has %s, and %s has seen something else that is not here: it waits for that", name, s.describeKey(plan.Key), clientName(plan.Client))
 	default:
-		r.explain(number, "%s has %s, and %s has seen more: it waits for %s", name, s.holdsInWords(plan.Key), clientName(plan.Client), r.wroteInWords(seen))
+		r.explain(number, "%s has %s, and %s has seen more: it waits for %s", name, s.describeKey(plan.Key), clientName(plan.Client), r.describeEffect(seen))
 	}
 }
 
@@ -152,7 +152,7 @@ func (s *server) explainAnswer(number int32, status wire.Status, why string) {
 	case !status.Succeeded():
 		r.explain(number, "%s answers: %s", name, cmp.Or(why, status.String()))
 	case !plan.Op.Writes():
-		r.explain(number, "%s has %s, and answers with that", name, s.holdsInWords(plan.Key))
+		r.explain(number, "%s has %s, and answers with that", name, s.describeKey(plan.Key))
 	case plan.Copies != core.CopiesOne:
 		r.explain(number, "%s has heard from enough others that they have the write, and answers", name)
 	default:
@@ -165,7 +165,7 @@ func (s *server) String() string {
 	var has []string
 	for _, key := range s.run.keys {
 		if v := s.machine.Lookup(key); v != nil && !v.Deleted {
-			has = append(has, s.holdsInWords(key))
+			has = append(has, s.describeKey(key))
 		}
 	}
 	return strings.Join(has, ", ")
@@ -178,8 +178,8 @@ func (c *client) String() string {
 	}
 	var seen []string
 	for key := range c.run.keys {
-		if w := c.run.shadow.latest(key, c.run.fates[c.last].got.Vector); w != nil {
-			seen = append(seen, c.run.wroteInWords(w))
+		if w := c.run.oracle.latest(key, c.run.opStates[c.last].got.Vector); w != nil {
+			seen = append(seen, c.run.describeEffect(w))
 		}
 	}
 	return strings.Join(seen, ", ")
@@ -220,5 +220,5 @@ func (c *client) Inside() []string {
 		return nil
 	}
 	number := c.operations[c.next]
-	return []string{fmt.Sprintf("waits since %.6f s: %s", c.run.fates[number].invoked.Duration().Seconds(), c.run.operationInWords(number))}
+	return []string{fmt.Sprintf("waits since %.6f s: %s", c.run.opStates[number].invoked.Duration().Seconds(), c.run.describeOperation(number))}
 }

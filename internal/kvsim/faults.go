@@ -10,7 +10,7 @@ import (
 // Schedule draws the faults of a seed.
 func (s *Scenario) Schedule(seed netsim.Seed) netsim.Schedule {
 	if s.Turns.Hits(seed.Draw("in turns")) {
-		return s.drawTurns(seed)
+		return s.drawRollingRestart(seed)
 	}
 	schedule := s.drawAll(seed)
 	if !s.FewFaults {
@@ -25,13 +25,13 @@ func (s *Scenario) Schedule(seed netsim.Seed) netsim.Schedule {
 }
 
 func (s *Scenario) drawAll(seed netsim.Seed) netsim.Schedule {
-	schedule := append(s.drawn(s.Faults, seed, netsim.FirstNodes(s.Servers)), s.Losses.draw(seed, s)...)
+	schedule := append(s.drawFaults(s.Faults, seed, netsim.FirstNodes(s.Servers)), s.Losses.draw(seed, s)...)
 	schedule = append(schedule, s.drawReplacement(seed)...)
 	schedule = append(schedule, s.drawForgetting(seed)...)
 	for _, draw := range s.More {
 		schedule = append(schedule, draw(s, seed)...)
 	}
-	schedule = append(schedule, s.drawLies(seed)...)
+	schedule = append(schedule, s.drawFalseSyncs(seed)...)
 	if s.Lags.Count == 0 {
 		return schedule
 	}
@@ -44,14 +44,14 @@ func (s *Scenario) drawAll(seed netsim.Seed) netsim.Schedule {
 			size++
 		}
 		members := netsim.FirstNodes(first+size) &^ netsim.FirstNodes(first)
-		schedule = append(schedule, s.drawn(s.Lags, netsim.Seed(seed.Draw("lags", uint64(shard))), members)...)
+		schedule = append(schedule, s.drawFaults(s.Lags, netsim.Seed(seed.Draw("lags", uint64(shard))), members)...)
 		first += size
 	}
 	slices.SortStableFunc(schedule, func(a, b netsim.Fault) int { return cmp.Compare(a.At, b.At) })
 	return schedule
 }
 
-func (s *Scenario) drawn(swarm netsim.Swarm, seed netsim.Seed, targets netsim.NodeSet) netsim.Schedule {
+func (s *Scenario) drawFaults(swarm netsim.Swarm, seed netsim.Seed, targets netsim.NodeSet) netsim.Schedule {
 	if swarm.Count == 0 {
 		return nil
 	}
@@ -60,8 +60,8 @@ func (s *Scenario) drawn(swarm netsim.Swarm, seed netsim.Seed, targets netsim.No
 	return swarm.Draw(seed)
 }
 
-// disturber draws the faults that a scenario is about.
-type disturber func(s *Scenario, seed netsim.Seed) netsim.Schedule
+// faultGenerator draws the faults that a scenario is about.
+type faultGenerator func(s *Scenario, seed netsim.Seed) netsim.Schedule
 
 // pauses are longer than clients wait, of one node after the other or of two at a time.
 func pauses(s *Scenario, seed netsim.Seed) (schedule netsim.Schedule) {
@@ -85,9 +85,9 @@ func stalls(s *Scenario, seed netsim.Seed) netsim.Schedule {
 
 // stops come at any time, or when a node is in the middle of something. The last one may take the disk along.
 func stops(s *Scenario, seed netsim.Seed) netsim.Schedule {
-	schedule := s.drawn(netsim.Swarm{
+	schedule := s.drawFaults(netsim.Swarm{
 		Count: 6, Kinds: kinds{netsim.Stop}, Triggered: share(1, 2),
-		Situations: slices.Concat(ofExchanges(), ofConfigurations(), ofLeases(), []string{probeRestores, probeWaitsForChange, probeNextPage}),
+		Situations: slices.Concat(exchangeTriggers(), configurationTriggers(), leaseTriggers(), []string{probeRestores, probeWaitsForChange, probeNextPage}),
 	}, netsim.Seed(seed.Draw("stops")), netsim.FirstNodes(s.Servers))
 	if last := &schedule[len(schedule)-1]; s.Servers > 1 && last.Nodes.Len() == 1 && seed.Draw("new disk")%3 == 0 {
 		last.Kind = netsim.Replace
@@ -95,9 +95,9 @@ func stops(s *Scenario, seed netsim.Seed) netsim.Schedule {
 	return schedule
 }
 
-// ambushes wait for what the features of a scenario bring about. Where there are losses, the last one may be one.
-func ambushes(s *Scenario, seed netsim.Seed) netsim.Schedule {
-	schedule := s.drawn(netsim.Swarm{
+// targetedFaults wait for what the features of a scenario bring about. Where there are losses, the last one may be one.
+func targetedFaults(s *Scenario, seed netsim.Seed) netsim.Schedule {
+	schedule := s.drawFaults(netsim.Swarm{
 		Count: 12, Longest: s.ChaosEnd / 8, Situations: probeNames(s.Reaches...), Triggered: share(1, 1),
 		Kinds: kinds{netsim.Crash, netsim.Isolate, netsim.Pause, netsim.Clog, netsim.Stop, netsim.SlowSync},
 	}, netsim.Seed(seed.Draw("ambushes")), netsim.FirstNodes(s.Servers))
@@ -112,11 +112,11 @@ func ambushes(s *Scenario, seed netsim.Seed) netsim.Schedule {
 	return schedule
 }
 
-// shortages take the memory of nodes.
-func shortages(s *Scenario, seed netsim.Seed) netsim.Schedule {
-	return s.drawn(netsim.Swarm{
+// memoryFaults take the memory of nodes.
+func memoryFaults(s *Scenario, seed netsim.Seed) netsim.Schedule {
+	return s.drawFaults(netsim.Swarm{
 		Count: 8, Longest: s.ChaosEnd / 8, Kinds: kinds{netsim.ShortMemory, netsim.FillMemory}, Triggered: share(1, 2),
-		Situations: slices.Concat(ofExchanges(), ofConfigurations(), []string{probeRestores}),
+		Situations: slices.Concat(exchangeTriggers(), configurationTriggers(), []string{probeRestores}),
 	}, netsim.Seed(seed.Draw("shortages")), netsim.FirstNodes(s.Servers))
 }
 
@@ -170,8 +170,8 @@ func wrongClock(s *Scenario, seed netsim.Seed) (schedule netsim.Schedule) {
 	return schedule
 }
 
-// slowAmnesiac takes the disk of a node whose clock is slow, until the node may be an owner again or longer.
-func slowAmnesiac(s *Scenario, seed netsim.Seed) netsim.Schedule {
+// slowClockAndWipe takes the disk of a node whose clock is slow, until the node may be an owner again or longer.
+func slowClockAndWipe(s *Scenario, seed netsim.Seed) netsim.Schedule {
 	draw := seed.Stream("slow amnesiac")
 	node := netsim.Nodes(netsim.NodeID(draw.Below(uint64(s.Servers))))
 	slow := netsim.Fault{Kind: netsim.Skew, Nodes: node, Amount: -(2 * 60 * netsim.Second << draw.Below(7)), At: draw.Between(5*netsim.Second, s.ChaosEnd/3)}
@@ -189,7 +189,7 @@ func neverStarts(s *Scenario, _ netsim.Seed) netsim.Schedule {
 
 // interruptions wait for a restore to be under way.
 func interruptions(s *Scenario, seed netsim.Seed) netsim.Schedule {
-	return s.drawn(netsim.Swarm{
+	return s.drawFaults(netsim.Swarm{
 		Count: 6, Longest: 6 * netsim.Second,
 		Kinds: []netsim.FaultKind{
 			netsim.Crash, netsim.Tear, netsim.Isolate, netsim.Pause, netsim.SlowSync, netsim.FillDisk, netsim.ShortMemory, netsim.Stop,
@@ -198,11 +198,11 @@ func interruptions(s *Scenario, seed netsim.Seed) netsim.Schedule {
 	}, netsim.Seed(seed.Draw("interruptions")), netsim.FirstNodes(s.Servers))
 }
 
-// drawLies draws the faults of the one node whose disk lies.
-func (s *Scenario) drawLies(seed netsim.Seed) netsim.Schedule {
+// drawFalseSyncs draws the faults of the one node whose disk lies.
+func (s *Scenario) drawFalseSyncs(seed netsim.Seed) netsim.Schedule {
 	draw := seed.Stream("liar")
 	liar := netsim.Nodes(netsim.NodeID(draw.Below(uint64(s.Servers))))
-	schedule := s.drawn(s.Liar, netsim.Seed(draw.Uint64()), liar)
+	schedule := s.drawFaults(s.Liar, netsim.Seed(draw.Uint64()), liar)
 	if s.Liar.Count == 0 || !draw.Chance(netsim.Ratio{Num: 1, Den: 4}) {
 		return schedule
 	}
@@ -236,7 +236,7 @@ func (l *Losses) draw(seed netsim.Seed, s *Scenario) (schedule netsim.Schedule) 
 			f.Nodes = netsim.Nodes(netsim.NodeID(draw.Below(uint64(s.Servers))))
 			if draw.Below(2) == 0 {
 				f.At = draw.Between(0, s.ChaosEnd*9/10)
-				schedule = append(schedule, l.alone(&draw, s, f.Nodes, f.At)...)
+				schedule = append(schedule, l.isolateBefore(&draw, s, f.Nodes, f.At)...)
 			} else {
 				l.trigger(&draw, &f)
 			}
@@ -252,8 +252,8 @@ func (l *Losses) draw(seed netsim.Seed, s *Scenario) (schedule netsim.Schedule) 
 	return schedule
 }
 
-// alone may cut nodes off for a while before a loss: they still serve their clients.
-func (l *Losses) alone(draw *netsim.Stream, s *Scenario, nodes netsim.NodeSet, loss netsim.Time) netsim.Schedule {
+// isolateBefore may cut nodes off for a while before a loss: they still serve their clients.
+func (l *Losses) isolateBefore(draw *netsim.Stream, s *Scenario, nodes netsim.NodeSet, loss netsim.Time) netsim.Schedule {
 	before := min(loss, draw.Between(100*netsim.Millisecond, 4*netsim.Second))
 	if !draw.Chance(l.Alone) || before == 0 {
 		return nil
@@ -271,7 +271,7 @@ func (l *Losses) pair(draw *netsim.Stream, s *Scenario) (schedule netsim.Schedul
 	other := (one + 1 + int(draw.Below(uint64(size-1)))) % size
 	both := netsim.Nodes(netsim.NodeID(first+one), netsim.NodeID(first+other))
 	at := draw.Between(8*netsim.Second, s.ChaosEnd*3/4)
-	schedule = l.alone(draw, s, both, at)
+	schedule = l.isolateBefore(draw, s, both, at)
 	for i, node := range []int{one, other} {
 		f := netsim.Fault{
 			Kind: netsim.Wipe, At: at, For: draw.Between(100*netsim.Millisecond, 3*netsim.Second),
@@ -290,7 +290,7 @@ func (l *Losses) pair(draw *netsim.Stream, s *Scenario) (schedule netsim.Schedul
 
 // trigger makes a loss wait for a change of the configuration, and sometimes hit the node that met it.
 func (l *Losses) trigger(draw *netsim.Stream, f *netsim.Fault) {
-	situations := ofConfigurations()
+	situations := configurationTriggers()
 	f.At = 0
 	f.When = netsim.Trigger{Probe: situations[draw.Below(uint64(len(situations)))]}
 	if draw.Below(3) == 0 {

@@ -19,7 +19,7 @@ const longBacklog = 12
 
 // noteGrounds notes when the grounds last held that show in a step.
 func (r *run) noteGrounds(s *server) {
-	h, c, now := &r.harm, s.adopted, r.world.Now()
+	h, c, now := &r.impact, s.adopted, r.world.Now()
 	part, copies := received[*wire.State](r)
 	switch {
 	case c == nil:
@@ -43,7 +43,7 @@ func (r *run) noteGrounds(s *server) {
 		h.elected, h.term = now, s.log.Term
 	}
 	if s.isLeader() && (!slices.Equal(s.log.Voters, h.voters) || !slices.Equal(s.log.Learners, h.learners)) {
-		h.reseated, h.voters, h.learners = now, s.log.Voters, s.log.Learners
+		h.votersChanged, h.voters, h.learners = now, s.log.Voters, s.log.Learners
 	}
 	if c != nil && slices.Contains(r.output.Probes, core.ProbeExpired) && s.hearsNobody() {
 		r.noteEarlyExpiries(s)
@@ -107,8 +107,8 @@ func (r *run) noteEarlyExpiries(s *server) {
 		}
 		at := v.Expires().Millis()
 		e := earlyExpiry{key, v.Dot, s.id(), at}
-		if r.rightTime() < at && at <= s.input.Wall && !slices.Contains(r.harm.early, e) {
-			r.harm.early = append(r.harm.early, e)
+		if r.rightTime() < at && at <= s.input.Wall && !slices.Contains(r.impact.early, e) {
+			r.impact.early = append(r.impact.early, e)
 		}
 	}
 }
@@ -116,7 +116,7 @@ func (r *run) noteEarlyExpiries(s *server) {
 // needsLog tells whether an operation may wait for a decision of the log. It is an operator's, or the store still counts
 // on a life that is over, or it has a condition and a replica id of its slot is still to retire.
 func (r *run) needsLog(plan *Operation) bool {
-	c := r.shadow.newest
+	c := r.oracle.newest
 	if c == nil || plan.Op.Administers() {
 		return plan.Op.Administers()
 	}
@@ -126,12 +126,12 @@ func (r *run) needsLog(plan *Operation) bool {
 }
 
 // trustedLostLife tells whether a server has forwarded a request to a life that is over, before it could miss that life.
-func (r *run) trustedLostLife(s *server, f *fate) bool {
+func (r *run) trustedLostLife(s *server, f *opState) bool {
 	way, ok := r.forwards[forward{f.life, f.counter}]
 	if !ok || way.sent > s.times.entered+netsim.Time(s.settings.SuspectAfter) {
 		return false
 	}
-	target := r.servers[r.shadow.serverOf(way.to)]
+	target := r.servers[r.oracle.serverOf(way.to)]
 	return (target.life != way.to || target.wiped()) && r.excusedAt(sentToLostLife, 0, netsim.Nodes(target.id()))
 }
 

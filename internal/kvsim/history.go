@@ -43,16 +43,16 @@ func (h *history) add(o checker.Operation, number int32, version causal.Dot) {
 
 // record adds an operation to the history.
 func (r *run) record(session int, number int32, response *core.Response, outcome checker.Outcome) {
-	plan, f := &r.plan[number], &r.fates[number]
-	if plan.isDeed() {
+	plan, f := &r.plan[number], &r.opStates[number]
+	if plan.isTxn() {
 		return // see books
 	}
 	o := checker.Operation{
 		Session: session, Key: plan.Key, Value: plan.Value, Outcome: outcome,
-		Invoked: int64(f.invoked), Returned: int64(f.returned), Node: r.names[f.asks],
+		Invoked: int64(f.invoked), Returned: int64(f.returned), Node: r.names[f.target],
 	}
 	switch {
-	case plan.Op == wire.OpGet || response != nil && (shown(response.Status, response.Value) == wire.StatusNotFound || r.shadow.dotOf[number] != response.Dot):
+	case plan.Op == wire.OpGet || response != nil && (shown(response.Status, response.Value) == wire.StatusNotFound || r.oracle.dotOf[number] != response.Dot):
 		o.Kind, o.Value = checker.Read, "" // deleting what does not exist is a read
 	case plan.Op == wire.OpPut:
 		o.Kind = checker.Write
@@ -75,25 +75,25 @@ func (r *run) record(session int, number int32, response *core.Response, outcome
 	r.history.add(o, number, version)
 }
 
-// judged is the history without the writes that are lost and what read them, and up to the crash that showed a disk
+// checkedHistory is the history without the writes that are lost and what read them, and up to the crash that showed a disk
 // to have lied: of all else nothing is promised any more. of says which operations are left.
-func (r *run) judged() (kept []checker.Operation, of []int32) {
-	if !r.harm.betrayed && !r.shadow.anyLost() {
+func (r *run) checkedHistory() (kept []checker.Operation, of []int32) {
+	if !r.impact.diskLied && !r.oracle.anyLost() {
 		return r.history.operations, r.history.of
 	}
 	for i := range r.history.operations {
 		version := r.history.versions[i]
 		if r.history.operations[i].Outcome == checker.Indeterminate {
-			version = r.shadow.dotOf[r.history.of[i]]
+			version = r.oracle.dotOf[r.history.of[i]]
 		}
 		o := r.history.operations[i]
-		if r.harm.betrayed && o.Returned >= int64(r.harm.betrayedAt) { // nothing is promised of what was seen since
-			if o.Invoked >= int64(r.harm.betrayedAt) || o.Kind == checker.Read {
+		if r.impact.diskLied && o.Returned >= int64(r.impact.diskLiedAt) { // nothing is promised of what was seen since
+			if o.Invoked >= int64(r.impact.diskLiedAt) || o.Kind == checker.Read {
 				continue
 			}
 			o.Outcome = checker.Indeterminate
 		}
-		if version == (causal.Dot{}) || !r.shadow.erased(version) {
+		if version == (causal.Dot{}) || !r.oracle.erased(version) {
 			kept, of = append(kept, o), append(of, r.history.of[i])
 		}
 	}
@@ -106,13 +106,13 @@ func stampOf(o order) checker.Stamp {
 
 // complete names the writes of the history whose clients never learned their dots.
 func (r *run) complete() {
-	r.tellImports()
+	r.recordImports()
 	for i := range r.history.operations {
 		o := &r.history.operations[i]
 		if o.Outcome != checker.Indeterminate {
 			continue
 		}
-		if w := r.shadow.lookup(r.shadow.dotOf[r.history.of[i]]); w != nil {
+		if w := r.oracle.lookup(r.oracle.dotOf[r.history.of[i]]); w != nil {
 			o.Version, o.Stamp = w.order.dot.String(), stampOf(w.order)
 		}
 	}
@@ -128,22 +128,22 @@ func (r *run) closeHistory() {
 	r.complete()
 }
 
-// tellImports has the history tell which writes come from backups: each is that of somebody who has seen nothing.
-func (r *run) tellImports() {
-	if r.backups.told == nil {
+// recordImports has the history tell which writes come from backups: each is that of somebody who has seen nothing.
+func (r *run) recordImports() {
+	if r.backups.recorded == nil {
 		return
 	}
-	for _, dots := range r.shadow.byKey[:len(r.keys)] {
+	for _, dots := range r.oracle.byKey[:len(r.keys)] {
 		for _, dot := range dots {
-			if w := r.shadow.lookup(dot); w != nil && r.isImport(w.operation) && !r.backups.told[dot] {
-				r.backups.told[dot] = true
-				r.tellImport(dot, w)
+			if w := r.oracle.lookup(dot); w != nil && r.isImport(w.operation) && !r.backups.recorded[dot] {
+				r.backups.recorded[dot] = true
+				r.recordImport(dot, w)
 			}
 		}
 	}
 }
 
-func (r *run) tellImport(dot causal.Dot, w *write) {
+func (r *run) recordImport(dot causal.Dot, w *write) {
 	plan := &r.plan[w.operation]
 	o := checker.Operation{
 		Session: len(r.history.sessions), Kind: checker.Write, Key: w.key, Value: plan.Value, Version: dot.String(),
@@ -153,7 +153,7 @@ func (r *run) tellImport(dot causal.Dot, w *write) {
 		o.Kind = checker.Delete
 	}
 	from := "the backup of "
-	if r.isAnew(w.operation) {
+	if r.isRewrite(w.operation) {
 		from = "the lease of "
 	}
 	r.history.begin(from + r.names[plan.Node])
@@ -172,7 +172,7 @@ func expiredStamp(o order) checker.Stamp {
 
 // noteExpiry has the history tell that a write has expired: somebody who has read it alone deletes the key.
 func (r *run) noteExpiry(dot causal.Dot) {
-	w := r.shadow.lookup(dot)
+	w := r.oracle.lookup(dot)
 	if w == nil || slices.Contains(r.history.expiries, dot) {
 		return
 	}
@@ -192,7 +192,7 @@ func (r *run) noteExpiry(dot causal.Dot) {
 func (r *run) entries(s *server) []checker.Entry {
 	var list []checker.Entry
 	for _, key := range r.keys {
-		if gone := r.vanished(s, key); gone != nil && s.machine.Lookup(key) == nil {
+		if gone := r.droppedTombstone(s, key); gone != nil && s.machine.Lookup(key) == nil {
 			list = append(list, r.deletion(key, gone.order, r.expires(gone) != 0))
 		}
 	}
@@ -224,12 +224,12 @@ func (r *run) deletion(key string, o order, expired bool) checker.Entry {
 
 // final is what the shards hold in the end, sorted by key.
 func (r *run) final() (final []checker.Final) {
-	for dot, w := range r.shadow.all {
-		if w.collected && r.expires(w) != 0 && r.shadow.lost(dot) {
+	for dot, w := range r.oracle.all {
+		if w.collected && r.expires(w) != 0 && r.oracle.lost(dot) {
 			r.noteExpiry(dot) // no server may be left whose entries tell of that
 		}
 	}
-	seen := make([]bool, len(r.shadow.newest.Shards)+1)
+	seen := make([]bool, len(r.oracle.newest.Shards)+1)
 	for i, s := range r.servers {
 		id := s.machine.Shard()
 		if !r.isMember(i) || id == 0 || seen[id] {
@@ -237,7 +237,7 @@ func (r *run) final() (final []checker.Final) {
 		}
 		seen[id] = true
 		for _, e := range r.entries(s) {
-			if gone := r.vanished(s, e.Key); e.Deleted && gone != nil && r.shadow.erased(gone.order.dot) {
+			if gone := r.droppedTombstone(s, e.Key); e.Deleted && gone != nil && r.oracle.erased(gone.order.dot) {
 				continue // of what was there before, nobody has anything
 			}
 			if v := s.machine.Lookup(e.Key); !e.Deleted && slices.Contains(r.history.expiries, v.Dot) && r.expiresTooFarAhead(s, v.Expires()) {
@@ -266,14 +266,14 @@ func (r *run) accesses() (all []lab.Access) {
 		if o.Kind == checker.Delete {
 			a.Value = ""
 		}
-		if w := r.shadow.lookup(r.history.versions[i]); o.Node == "" && o.Invoked == 0 && w != nil { // no client has asked for it
+		if w := r.oracle.lookup(r.history.versions[i]); o.Node == "" && o.Invoked == 0 && w != nil { // no client has asked for it
 			a.Invoked, a.Returned = w.made, w.made
 		}
 		if o.Node == "" && o.Invoked != 0 { // an expiry, which was noticed then and may be as old as its write
 			if o.Kind == checker.Read {
 				continue
 			}
-			a.Invoked = r.fates[number].invoked
+			a.Invoked = r.opStates[number].invoked
 		}
 		all = append(all, a)
 	}

@@ -60,7 +60,7 @@ func replayed(t *testing.T, name string, s Scenario) *Runner {
 func TestExpiredAheadNeedsAPlainRequest(t *testing.T) {
 	r := replayed(t, "expired-for-one-token", scenarioNamed("standard+expiry+wrong-clock")).run
 	read := slices.IndexFunc(r.plan, func(o Operation) bool { return o.name() == "A-1" })
-	at := r.expires(r.shadow.lookup(r.fates[read].dot))
+	at := r.expires(r.oracle.lookup(r.opStates[read].dot))
 	if !r.expiresTooFarAhead(r.servers[0], at) {
 		t.Error("a plain read is no excuse")
 	}
@@ -75,7 +75,7 @@ func TestExpiredAheadNeedsAPlainRequest(t *testing.T) {
 // TestWhatAReplacementExcuses: only a write that has waited all its time, in the shard of that disk, and on slow links.
 func TestWhatAReplacementExcuses(t *testing.T) {
 	r := replayed(t, "replacing-outlasts-the-wait", scenarioNamed("hanging+conditions+turns+stops")).run
-	f := &r.fates[0]
+	f := &r.opStates[0]
 	if f.status != wire.StatusNoMajority || !r.outlastedByReplacement(0, r.plan[0].Key) {
 		t.Fatalf("the answer is %q, and excused: %t", f.status, r.outlastedByReplacement(0, r.plan[0].Key))
 	}

@@ -8,9 +8,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// facts are the fields that follow from nothing else in a machine, by their types: what happened, or what others told. A new
+// primaryFields are the fields that follow from nothing else in a machine, by their types: what happened, or what others told. A new
 // field needs a line here, or a check beside its type.
-var facts = map[string][]string{
+var primaryFields = map[string][]string{
 	"place":   {"env", "configuration", "adoptedAt", "detector"},
 	"waiting": nil,
 	"claim":   nil,
@@ -69,7 +69,7 @@ func partsOf(v reflect.Value, found func(reflect.Value)) {
 			partsOf(v.Index(i), found)
 		}
 	case reflect.Struct:
-		if _, known := facts[v.Type().Name()]; known {
+		if _, known := primaryFields[v.Type().Name()]; known {
 			found(v)
 		}
 		if name := v.Type().Name(); name == "Machine" || name == "Store" || name == "contents" || name == "copier" {
@@ -93,7 +93,7 @@ func TestDerivedFieldsAreChecked(t *testing.T) {
 			for i := range part.NumField() {
 				kind, field := part.Type().Name(), part.Type().Field(i).Name
 				name := kind + "." + field
-				if _, met := open[name]; met && !open[name] || slices.Contains(facts[kind], field) {
+				if _, met := open[name]; met && !open[name] || slices.Contains(primaryFields[kind], field) {
 					continue
 				}
 				open[name] = !disturb(part.Field(i), func() bool { return contradicts(m) })
@@ -103,7 +103,7 @@ func TestDerivedFieldsAreChecked(t *testing.T) {
 	}
 	for _, scenario := range []Scenario{scenarioNamed("membership"), scenarioNamed("expiring"), scenarioNamed("confirming"), scenarioNamed("listing")} {
 		runner := NewRunner(scenario)
-		runner.run.panel = newPanel(&runner.scenario, []*rule{{name: "disturbs", at: atStep, check: look}})
+		runner.run.ruleSet = newRuleSet(&runner.scenario, []*rule{{name: "disturbs", at: atStep, check: look}})
 		for seed := range uint64(4) {
 			if result := runner.Run(seed); result.Failure != nil {
 				t.Fatalf("%s, seed %d: %s", scenario.Name, seed, result.Failure.Headline())

@@ -13,14 +13,14 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// panel are the rules of a scenario, by moment, and the situations that it looks for.
-type panel struct {
+// ruleSet are the rules of a scenario, by moment, and the situations that it looks for.
+type ruleSet struct {
 	notes     [moments][]func(r *run, o *observation)
 	checks    [moments][]check
-	sightings [sightingTurns][]sighting
+	detectors [detectorPhases][]probeDetector
 	observed  observation
 	rules     []*rule // by the numbers of their checks; the first is nil
-	judging   int     // the number of the check that runs, zero for none; a pointer would cost a write barrier
+	running   int     // the number of the check that runs, zero for none; a pointer would cost a write barrier
 }
 
 // check is that of a rule, with the excuses that the rule has.
@@ -30,23 +30,23 @@ type check struct {
 }
 
 func checkOf(rule *rule, number int) check {
-	if !rule.trusting && !rule.atRest {
+	if !rule.needsHonestDisk && !rule.atRest {
 		return check{rule.check, number}
 	}
 	return check{func(r *run, o *observation) error {
-		if rule.trusting && r.harm.betrayed || rule.atRest && r.unfinished() {
+		if rule.needsHonestDisk && r.impact.diskLied || rule.atRest && r.changeIsStuck() {
 			return nil
 		}
 		return rule.check(r, o)
 	}, number}
 }
 
-// newPanel picks the rules that have something to judge in a scenario.
-func newPanel(s *Scenario, all []*rule) (p panel) {
-	p.sightings, all = sightingsOf(s), slices.Clone(all)
-	slices.SortStableFunc(all, func(a, b *rule) int { return cmp.Compare(a.weight, b.weight) })
-	for i := 0; hasDeeds(s) && i < len(all); i++ {
-		all[i] = sparingDeeds(all[i])
+// newRuleSet picks the rules that have something to judge in a scenario.
+func newRuleSet(s *Scenario, all []*rule) (p ruleSet) {
+	p.detectors, all = detectorsOf(s), slices.Clone(all)
+	slices.SortStableFunc(all, func(a, b *rule) int { return cmp.Compare(a.severity, b.severity) })
+	for i := 0; hasTxns(s) && i < len(all); i++ {
+		all[i] = skippingTxns(all[i])
 	}
 	p.rules = append([]*rule{nil}, all...)
 	for number, rule := range all {
@@ -71,43 +71,43 @@ func newPanel(s *Scenario, all []*rule) (p panel) {
 
 // findings are what the rules have found in a run.
 type findings struct {
-	failure   *lab.Failure // the first one
-	goesOn    bool         // it does not stop the run
-	complaint *lab.Failure // the first breach of a lesser rule
+	failure  *lab.Failure // the first one
+	nonFatal bool         // it does not stop the run
+	minor    *lab.Failure // the first breach of a lesser rule
 }
 
-// judge tells the rules of some moments, one moment after the other; false: the run is to stop.
-func (r *run) judge(when moment, seen observation) bool {
-	r.panel.observed = seen
-	return r.tell(when, &r.panel.observed)
+// checkRules tells the rules of some moments, one moment after the other; false: the run is to stop.
+func (r *run) checkRules(when moment, seen observation) bool {
+	r.ruleSet.observed = seen
+	return r.dispatch(when, &r.ruleSet.observed)
 }
 
-// tell is judge for an observation that has its place already.
-func (r *run) tell(when moment, o *observation) bool {
+// dispatch is judge for an observation that has its place already.
+func (r *run) dispatch(when moment, o *observation) bool {
 	for ; when != 0; when &= when - 1 {
 		i := bits.TrailingZeros64(uint64(when))
 		o.moment = 1 << i
-		for _, note := range r.panel.notes[i] {
+		for _, note := range r.ruleSet.notes[i] {
 			note(r, o)
 		}
 		if r.findings.failure != nil {
 			continue
 		}
-		for _, c := range r.panel.checks[i] {
-			r.panel.judging = c.number
+		for _, c := range r.ruleSet.checks[i] {
+			r.ruleSet.running = c.number
 			if err := c.call(r, o); err != nil {
-				if r.broken(r.panel.rules[c.number], o, err); r.findings.failure != nil {
+				if r.recordViolation(r.ruleSet.rules[c.number], o, err); r.findings.failure != nil {
 					break
 				}
 			}
 		}
-		r.panel.judging = 0
+		r.ruleSet.running = 0
 	}
 	return !r.stopped()
 }
 
-// broken notes that a rule does not hold. A check that knows more than an explanation returns a *lab.Failure.
-func (r *run) broken(rule *rule, o *observation, err error) {
+// recordViolation notes that a rule does not hold. A check that knows more than an explanation returns a *lab.Failure.
+func (r *run) recordViolation(rule *rule, o *observation, err error) {
 	f := &lab.Failure{Kind: lab.KindInvariant, Name: rule.name, Explanation: err.Error()}
 	if r.settled {
 		f.Kind = lab.KindPromise
@@ -117,10 +117,10 @@ func (r *run) broken(rule *rule, o *observation, err error) {
 	}
 	errors.As(err, &f)
 	switch {
-	case rule.weight != lesser:
-		r.findings.failure, r.findings.goesOn = f, rule.weight == goesOn
-	case r.findings.complaint == nil:
-		if r.findings.complaint = f; o.server != nil {
+	case rule.severity != minor:
+		r.findings.failure, r.findings.nonFatal = f, rule.severity == nonFatal
+	case r.findings.minor == nil:
+		if r.findings.minor = f; o.server != nil {
 			f.Where = r.names[o.server.index]
 		}
 	}
@@ -152,22 +152,22 @@ func explained(explain func(w io.Writer) error) error {
 }
 
 // stopped tells whether a failure stops the run.
-func (r *run) stopped() bool { return r.findings.failure != nil && !r.findings.goesOn }
+func (r *run) stopped() bool { return r.findings.failure != nil && !r.findings.nonFatal }
 
 // afterEvent stops the world at the first failure.
 func (r *run) afterEvent(w *netsim.World[Packet]) error {
 	if w.Events() > r.scenario.MaxEvents {
-		r.findings.goesOn = false
-		r.judge(atOverrun, observation{})
+		r.findings.nonFatal = false
+		r.checkRules(atOverrun, observation{})
 	}
-	if !r.harm.healed && w.Now() >= r.scenario.ChaosEnd {
-		r.harm.healed = true
-		r.judge(atHeal, observation{})
+	if !r.impact.healed && w.Now() >= r.scenario.ChaosEnd {
+		r.impact.healed = true
+		r.checkRules(atHeal, observation{})
 	}
 	if r.stopped() {
 		return r.findings.failure
 	}
-	if r.gone() || r.harm.revived {
+	if r.clusterLost() || r.impact.revived {
 		w.Stop()
 	}
 	return nil
@@ -178,14 +178,14 @@ func (r *run) conclude(violation error) *lab.Failure {
 	first := r.located(violation)
 	r.closeHistory()
 	r.findings.failure = nil
-	r.judge(atHistory, observation{})
+	r.checkRules(atHistory, observation{})
 	// What the sessions saw says more to a person than the inner rule that broke on the way.
 	if seen := r.findings.failure; first != nil && (seen == nil || first.Kind == lab.KindPanic || seen.Kind != lab.KindCausal) {
 		r.findings.failure = first
 	}
 	r.settled = true
-	r.judge(atEnd, observation{})
-	return cmp.Or(r.findings.failure, r.findings.complaint)
+	r.checkRules(atEnd, observation{})
+	return cmp.Or(r.findings.failure, r.findings.minor)
 }
 
 // located is the failure of a run, with the event and the node at which the world has stopped.

@@ -14,14 +14,14 @@ import (
 // What a client knows of keys: the values that its conditions name, how far it has come with a listing,
 // and the copy that it keeps as a subscriber.
 
-// sees notes what a client has learned of a key.
-func (c *client) sees(number int32, response *core.Response) {
-	plan, f := &c.run.plan[number], &c.run.fates[number]
+// recordValue notes what a client has learned of a key.
+func (c *client) recordValue(number int32, response *core.Response) {
+	plan, f := &c.run.plan[number], &c.run.opStates[number]
 	switch response.Status {
 	case wire.StatusFound, wire.StatusUnmet:
-		f.met = string(response.Value)
+		f.observed = string(response.Value)
 	case wire.StatusCreated, wire.StatusReplaced:
-		f.met = plan.Value
+		f.observed = plan.Value
 	case wire.StatusNotFound, wire.StatusDeleted:
 	default:
 		return
@@ -29,7 +29,7 @@ func (c *client) sees(number int32, response *core.Response) {
 	if c.seen == nil {
 		c.seen = make(map[string]string)
 	}
-	c.seen[plan.Key] = f.met
+	c.seen[plan.Key] = f.observed
 }
 
 // shown is the status of a read that shows the same as an answer: a write whose condition does not hold tells what the key has.
@@ -44,43 +44,43 @@ func shown(status wire.Status, value []byte) wire.Status {
 	}
 }
 
-// walk is how far a client has come with a listing.
-type walk struct {
+// listCursor is how far a client has come with a listing.
+type listCursor struct {
 	prefix, up string // of the pages so far
 }
 
-// asksForPage has a request ask for the next page, or the first one if the last one is over or was about other keys.
-func (c *client) asksForPage(number int32) {
+// fillListRequest has a request ask for the next page, or the first one if the last one is over or was about other keys.
+func (c *client) fillListRequest(number int32) {
 	r := c.run
-	switch r.asks[number].request.Count = r.plan[number].Count; r.plan[number].Kind {
-	case ofSeveral:
+	switch r.requests[number].request.Count = r.plan[number].Count; r.plan[number].Kind {
+	case listKeys:
 		return
-	case ofChanges:
-		if r.scenario.Workload.Forgetful && r.plan[number].Number%trainLength == 0 {
-			clear(c.copies)
+	case listChanges:
+		if r.scenario.Workload.Forgetful && r.plan[number].Number%burstLength == 0 {
+			clear(c.replicas)
 		}
-		kept := c.copies[topicOf(&r.plan[number])]
-		r.asks[number].request.Member = kept.token
-		r.asks[number].request.Value = binary.BigEndian.AppendUint64(nil, uint64(kept.expired))
+		kept := c.replicas[topicOf(&r.plan[number])]
+		r.requests[number].request.Member = kept.token
+		r.requests[number].request.Value = binary.BigEndian.AppendUint64(nil, uint64(kept.expired))
 		return
-	case ofRange:
+	case listRange:
 	}
-	if prefix := r.plan[number].Key; c.walk.prefix != prefix || r.isAudit(number) || r.plan[number].After != "" {
-		c.walk = walk{prefix: prefix, up: r.plan[number].After}
+	if prefix := r.plan[number].Key; c.cursor.prefix != prefix || r.isAudit(number) || r.plan[number].After != "" {
+		c.cursor = listCursor{prefix: prefix, up: r.plan[number].After}
 	}
-	r.asks[number].request.Value = []byte(c.walk.up)
+	r.requests[number].request.Value = []byte(c.cursor.up)
 }
 
-// hasPage takes a page: the next one begins where it ends.
-func (c *client) hasPage(number int32, response *core.Response) {
+// recordPage takes a page: the next one begins where it ends.
+func (c *client) recordPage(number int32, response *core.Response) {
 	list, up, last := c.run.listed(response)
-	c.run.fates[number].keys = len(list)
-	if c.run.plan[number].Kind != ofRange {
+	c.run.opStates[number].keys = len(list)
+	if c.run.plan[number].Kind != listRange {
 		return
 	}
-	c.walk.up = up
+	c.cursor.up = up
 	if last {
-		c.walk = walk{}
+		c.cursor = listCursor{}
 	}
 }
 
@@ -92,17 +92,17 @@ type topic struct {
 
 func topicOf(o *Operation) topic { return topic{o.Key, o.Named, o.Bare} }
 
-// keptCopy is the copy that a client keeps of a topic.
-type keptCopy struct {
+// watchReplica is the copy that a client keeps of a topic.
+type watchReplica struct {
 	token   string   // of the last changes; "": it begins anew
 	expired hlc.Time // up to when they tell which keys have expired
 	entries map[string]wire.Entry
 }
 
-// follow brings the copy up to date. The answer then has all of it, as if it were a page.
-func (c *client) follow(of topic, response *core.Response) {
+// applyWatchEvents brings the copy up to date. The answer then has all of it, as if it were a page.
+func (c *client) applyWatchEvents(of topic, response *core.Response) {
 	if response.Status == wire.StatusUncovered { // what was deleted is forgotten
-		delete(c.copies, of)
+		delete(c.replicas, of)
 	}
 	if response.Status != wire.StatusAnswered {
 		return
@@ -111,7 +111,7 @@ func (c *client) follow(of topic, response *core.Response) {
 	if err != nil {
 		panic(fmt.Errorf("changes do not decode: %w", err))
 	}
-	kept := c.copies[of]
+	kept := c.replicas[of]
 	if kept.token == "" {
 		kept.entries = make(map[string]wire.Entry)
 	}
@@ -123,7 +123,7 @@ func (c *client) follow(of topic, response *core.Response) {
 		}
 	}
 	kept.token, kept.expired = string(response.Token), response.Clock
-	put(&c.copies, of, kept)
+	put(&c.replicas, of, kept)
 	response.Value = nil
 	for _, key := range slices.Sorted(maps.Keys(kept.entries)) {
 		e := kept.entries[key]
@@ -146,7 +146,7 @@ func (r *run) listed(response *core.Response) (list []listed, up string, last bo
 	}
 	bare := response.ID > 0 && r.plan[response.ID-1].Bare
 	for e, ok := p.Next(); ok; e, ok = p.Next() {
-		if isDeedKey(string(e.Key)) && response.ID > 0 && !r.plan[response.ID-1].isDeed() {
+		if isTxnKey(string(e.Key)) && response.ID > 0 && !r.plan[response.ID-1].isTxn() {
 			continue
 		}
 		list = append(list, listed{key: string(e.Key), w: r.writeOf(string(e.Key), string(e.Value), e.Expires, bare)})
@@ -160,8 +160,8 @@ func (r *run) writeOf(key, value string, expires hlc.Time, bare bool) (found *wr
 	if at < 0 || bare && value != "" {
 		return nil
 	}
-	for _, dot := range r.shadow.byKey[at] {
-		w := r.shadow.lookup(dot)
+	for _, dot := range r.oracle.byKey[at] {
+		w := r.oracle.lookup(dot)
 		written := &r.plan[w.operation]
 		if written.Op == wire.OpPut && (bare || written.Value == value) && r.expires(w) == expires && (found == nil || found.order.compare(w.order) < 0) {
 			found = w
@@ -172,8 +172,8 @@ func (r *run) writeOf(key, value string, expires hlc.Time, bare bool) (found *wr
 
 // pageAfter is the key after which the page of an operation begins.
 func (r *run) pageAfter(number int32) string {
-	if r.plan[number].Kind != ofRange {
+	if r.plan[number].Kind != listRange {
 		return ""
 	}
-	return string(r.asks[number].request.Value)
+	return string(r.requests[number].request.Value)
 }

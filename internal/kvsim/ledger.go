@@ -132,7 +132,7 @@ func (r *run) relays(dot causal.Dot) bool {
 	return ok && b.Dot == dot
 }
 
-func bodyInWords(b wire.Body) string {
+func describeBody(b wire.Body) string {
 	switch b.(type) {
 	case *wire.Heartbeat:
 		return "a heartbeat"
@@ -229,7 +229,7 @@ func (s *server) replyWaits(r *run, after core.Position, m *wire.Message, b *wir
 	if b.Status == wire.StatusWaiting || b.Status == wire.StatusFull { // which promise nothing
 		return nil
 	}
-	if r.forwards[forward{m.To, b.Counter}].op.Writes() && !r.harm.betrayed { // else two forwards may have that number
+	if r.forwards[forward{m.To, b.Counter}].op.Writes() && !r.impact.diskLied { // else two forwards may have that number
 		from := codec.AppendFixed64([]byte{recordExecuted}, uint64(m.To))
 		taken := func(p *unsynced) bool { // or one that makes it too old
 			return p.at > s.ledger.before && bytes.HasPrefix(p.key, from) && (p.counter() == b.Counter || p.counter() >= b.Counter+s.window())
@@ -274,8 +274,8 @@ func (s *server) window() uint64 {
 
 // versionWaits: of a version that the node puts on record, or of a write of its own.
 func (s *server) versionWaits(r *run, after core.Position, dot causal.Dot) error {
-	own := r.shadow.replica(dot.Replica)
-	if w := r.shadow.lookup(dot); w != nil && own != nil && own.life == s.life && w.at > max(after, s.durable) && !r.harm.betrayed {
+	own := r.oracle.replica(dot.Replica)
+	if w := r.oracle.lookup(dot); w != nil && own != nil && own.life == s.life && w.at > max(after, s.durable) && !r.impact.diskLied {
 		return tooEarly(after, "the write "+dot.String(), w.at)
 	}
 	for i := range s.ledger.pending {
@@ -289,13 +289,13 @@ func (s *server) versionWaits(r *run, after core.Position, dot causal.Dot) error
 // durableBy reports whether a write is durable once the log is durable up to a position. A later record can repeat
 // such a write: a full copy rewrites the versions of a slot, and so does the merge of a counter or set.
 func (s *server) durableBy(after core.Position, dot causal.Dot) bool {
-	w := s.run.shadow.lookup(dot)
+	w := s.run.oracle.lookup(dot)
 	return w != nil && s.ledger.coveredAt(after).At(w.slot).Covers(dot)
 }
 
 // notesExpiry tells whether a record says that a value is over: it may be lost, since the time of that is on record.
 func (r *run) notesExpiry(p *unsynced) bool {
-	w := r.shadow.lookup(p.version())
+	w := r.oracle.lookup(p.version())
 	if w == nil || r.expires(w) == 0 {
 		return false
 	}
@@ -310,7 +310,7 @@ func (s *server) coverageWaits(after core.Position, claim causal.Coverage) error
 		return nil
 	}
 	if have := s.ledger.coveredAt(after); !have.CoversAll(claim) {
-		return fmt.Errorf("it waits for position %d and claims %s, but durable is %s by then", after, inWords(claim), inWords(have))
+		return fmt.Errorf("it waits for position %d and claims %s, but durable is %s by then", after, formatCoverage(claim), formatCoverage(have))
 	}
 	return nil
 }
@@ -364,11 +364,11 @@ func (s *server) listingWaits(after core.Position, question *wire.Listing, part 
 		if p.key[0] != recordVersion || len(p.value) == 0 { // or a tombstone is dropped
 			return false
 		}
-		key, w := string(p.key[1:]), r.shadow.lookup(p.version())
+		key, w := string(p.key[1:]), r.oracle.lookup(p.version())
 		switch {
 		case question.Decisions:
 			return shown[key] != "" && p.at <= s.ledger.before
-		case r.notesExpiry(p), shard.IsHidden(key), p.at > s.ledger.before && isDeedKey(key):
+		case r.notesExpiry(p), shard.IsHidden(key), p.at > s.ledger.before && isTxnKey(key):
 			return false
 		case p.at > s.ledger.before && (w == nil || r.plan[w.operation].Op == wire.OpDelete || shown[key] != r.plan[w.operation].Value):
 			return false // it came in the same step, and later than the part; of a deletion nobody can tell

@@ -14,7 +14,7 @@ import (
 // Which writes count no more, and which deletions are there without a tombstone.
 
 // noteFinals notes what a configuration says of the writes of dead replicas.
-func (g *shadow) noteFinals(c *view.Configuration) {
+func (g *oracle) noteFinals(c *view.Configuration) {
 	for a := range each(c.Assignments) {
 		if !a.Dead || !a.Fixed {
 			continue
@@ -32,14 +32,14 @@ func (g *shadow) noteFinals(c *view.Configuration) {
 func (r *run) noteRetiredDead(before, now *view.Configuration) {
 	for i := range before.Assignments {
 		id := before.Assignments[i].Replica
-		of := r.shadow.replica(id)
+		of := r.oracle.replica(id)
 		if of.fixed || now.Assignment(id) != nil || !now.HasEnded(of.life) {
 			continue
 		}
-		of.fixed, of.finals = true, []view.Extent{{Slots: shard.All(), Seq: r.shadow.made(id)}}
-		for seq := uint64(1); seq <= r.shadow.made(id); seq++ {
+		of.fixed, of.finals = true, []view.Extent{{Slots: shard.All(), Seq: r.oracle.made(id)}}
+		for seq := uint64(1); seq <= r.oracle.made(id); seq++ {
 			dot := causal.Dot{Replica: id, Seq: seq}
-			w := r.shadow.lookup(dot)
+			w := r.oracle.lookup(dot)
 			w.destroyed = w.destroyed || !slices.ContainsFunc(r.servers, func(s *server) bool {
 				return s != nil && now.MemberOf(s.life) >= 0 && !s.wiped() && s.have.At(w.slot).Covers(dot)
 			})
@@ -49,13 +49,13 @@ func (r *run) noteRetiredDead(before, now *view.Configuration) {
 
 // lost tells whether a write counts no more: the store has found out that nobody who is left holds it, or
 // the world has destroyed every copy.
-func (g *shadow) lost(dot causal.Dot) bool {
+func (g *oracle) lost(dot causal.Dot) bool {
 	w := g.lookup(dot)
 	return w != nil && (w.destroyed || g.givenUp(dot, w))
 }
 
 // givenUp tells whether the store has found out that nobody who is left holds a write.
-func (g *shadow) givenUp(dot causal.Dot, w *write) bool {
+func (g *oracle) givenUp(dot causal.Dot, w *write) bool {
 	of := g.replica(dot.Replica)
 	if of == nil || !of.fixed {
 		return false
@@ -70,10 +70,10 @@ func (g *shadow) givenUp(dot causal.Dot, w *write) bool {
 
 // erased tells whether the history is judged without a write: it is lost, and was no deletion that has done its work. What such a
 // one has removed stays away, whoever loses the memory of it later.
-func (g *shadow) erased(dot causal.Dot) bool { return g.lost(dot) && !g.lookup(dot).collected }
+func (g *oracle) erased(dot causal.Dot) bool { return g.lost(dot) && !g.lookup(dot).collected }
 
 // anyLost tells whether there are writes that count no more.
-func (g *shadow) anyLost() bool {
+func (g *oracle) anyLost() bool {
 	for dot := range g.all {
 		if g.lost(dot) {
 			return true
@@ -88,20 +88,20 @@ func (r *run) noteDestroyed() {
 	if !r.bereaved() {
 		return
 	}
-	for dot, w := range r.shadow.all {
+	for dot, w := range r.oracle.all {
 		w.destroyed = w.destroyed || !slices.ContainsFunc(r.servers, func(s *server) bool { return r.survives(s, w, dot) })
 	}
 }
 
 // survives tells whether a server surely holds a write, or what beats it, for as long as it lives.
 func (r *run) survives(s *server, w *write, dot causal.Dot) bool {
-	if s == nil || r.dead(s.index) || r.shadow.newest == nil || r.shadow.newest.HasEnded(s.life) || !r.keepsSlot(s, w.slot) {
+	if s == nil || r.dead(s.index) || r.oracle.newest == nil || r.oracle.newest.HasEnded(s.life) || !r.keepsSlot(s, w.slot) {
 		return false
 	}
 	if s.synced.At(w.slot).Covers(dot) {
 		return true
 	}
-	if of := r.shadow.replica(dot.Replica); of != nil && of.life == s.life && r.world.Up(s.id()) && s.machine.Have().At(w.slot).Covers(dot) {
+	if of := r.oracle.replica(dot.Replica); of != nil && of.life == s.life && r.world.Up(s.id()) && s.machine.Have().At(w.slot).Covers(dot) {
 		return true // just made: if a crash takes it, nobody has seen it
 	}
 	c := s.syncedUnder
@@ -121,19 +121,19 @@ func (r *run) survives(s *server, w *write, dot causal.Dot) bool {
 // there it gives up, though it does not know yet: who serves the slot has said that it has all of it, and may have
 // lost its memory since.
 func (r *run) keepsSlot(s *server, slot shard.Slot) bool {
-	return s.adopted != nil && slices.ContainsFunc(r.shadow.newest.AssignmentsOf(s.life), func(a *view.Assignment) bool {
+	return s.adopted != nil && slices.ContainsFunc(r.oracle.newest.AssignmentsOf(s.life), func(a *view.Assignment) bool {
 		return a.Slots.Has(slot) && s.adopted.Assignment(a.Replica) != nil
 	})
 }
 
-// vanished is the deletion that it stands for when a server has nothing for a key: the last one whose tombstone it has dropped,
+// droppedTombstone is the deletion that it stands for when a server has nothing for a key: the last one whose tombstone it has dropped,
 // or has not got from somebody who had. It is nil if there is none.
-func (r *run) vanished(s *server, key string) (last *write) {
+func (r *run) droppedTombstone(s *server, key string) (last *write) {
 	if r.scenario.Core.KeepTombstones {
 		return nil
 	}
-	for _, dot := range r.shadow.collected[r.keyIndex(key)] {
-		w := r.shadow.lookup(dot)
+	for _, dot := range r.oracle.collected[r.keyIndex(key)] {
+		w := r.oracle.lookup(dot)
 		if w != nil && (last == nil || last.order.compare(w.order) < 0) && hasApplied(s.machine, w, dot) {
 			last = w
 		}
@@ -153,48 +153,48 @@ func hasApplied(m *core.Machine, w *write, dot causal.Dot) bool {
 // hasAtLeast tells whether a server holds a write, or what beats it.
 func (r *run) hasAtLeast(s *server, w *write) bool {
 	if w.version != nil {
-		return r.hasMade(s, w)
+		return r.hasTxnVersion(s, w)
 	}
 	v := s.machine.Lookup(w.key)
 	if v != nil && orderOf(v).compare(w.order) >= 0 {
 		return true
 	}
-	gone := r.vanished(s, w.key)
+	gone := r.droppedTombstone(s, w.key)
 	return gone != nil && gone.order.compare(w.order) >= 0 && (v == nil || r.revives(v.Dot, gone))
 }
 
 // revives tells whether a write is an import that was made after a deletion whose tombstone is dropped.
 func (r *run) revives(dot causal.Dot, gone *write) bool {
-	w := r.shadow.lookup(dot)
+	w := r.oracle.lookup(dot)
 	return w != nil && r.isImport(w.operation) && w.made > gone.made && r.excused(backupRevives, 0)
 }
 
-// standsFor notes which deletion an answer stands for that says "nothing": what the server that ran the request would say, had it
+// attachTombstone notes which deletion an answer stands for that says "nothing": what the server that ran the request would say, had it
 // kept the tombstone.
-func (s *server) standsFor(response *core.Response) {
+func (s *server) attachTombstone(response *core.Response) {
 	r := s.run
-	if shown(response.Status, response.Value) != wire.StatusNotFound || response.Dot != (causal.Dot{}) || r.plan[response.ID-1].isDeed() {
+	if shown(response.Status, response.Value) != wire.StatusNotFound || response.Dot != (causal.Dot{}) || r.plan[response.ID-1].isTxn() {
 		return
 	}
 	if b, ok := received[*wire.Reply](r); ok && shown(b.Status, b.Value) == wire.StatusNotFound {
 		if f := r.forwards[forward{s.life, b.Counter}]; f.request == uint64(response.ID) {
-			s.say(response, f.gone)
+			s.setTombstone(response, f.gone)
 			return
 		}
 	}
-	if gone := r.vanished(s, r.plan[response.ID-1].Key); gone != nil {
-		s.say(response, gone.order.dot)
+	if gone := r.droppedTombstone(s, r.plan[response.ID-1].Key); gone != nil {
+		s.setTombstone(response, gone.order.dot)
 	}
 }
 
-func (s *server) say(response *core.Response, gone causal.Dot) {
-	if w := s.run.shadow.lookup(gone); w != nil {
+func (s *server) setTombstone(response *core.Response, gone causal.Dot) {
+	if w := s.run.oracle.lookup(gone); w != nil {
 		response.Dot, response.Clock = gone, w.order.clock
-		s.run.fates[response.ID-1].vanished = true
+		s.run.opStates[response.ID-1].tombstoneDropped = true
 	}
 }
 
-// noteReply is standsFor for what a server answers another one.
+// noteReply is attachTombstone for what a server answers another one.
 func (s *server) noteReply(m *wire.Message, b *wire.Reply) {
 	r := s.run
 	if shown(b.Status, b.Value) != wire.StatusNotFound || b.Dot != (causal.Dot{}) {
@@ -205,7 +205,7 @@ func (s *server) noteReply(m *wire.Message, b *wire.Reply) {
 	if f.request == 0 {
 		return // of an errand
 	}
-	if gone := r.vanished(s, r.plan[f.request-1].Key); gone != nil {
+	if gone := r.droppedTombstone(s, r.plan[f.request-1].Key); gone != nil {
 		f.gone = gone.order.dot
 		r.forwards[at] = f
 	}
@@ -225,7 +225,7 @@ func (r *run) expires(w *write) hlc.Time {
 // hasExpired tells whether an answer that finds nothing names a value: one that has expired. Who deletes a key may also hear that few
 // replicas know of that.
 func (r *run) hasExpired(response *core.Response) bool {
-	w := r.shadow.lookup(response.Dot)
+	w := r.oracle.lookup(response.Dot)
 	if w == nil || r.expires(w) == 0 {
 		return false
 	}

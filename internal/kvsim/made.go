@@ -24,14 +24,14 @@ var plainOnly = []string{
 	"watch.tells_what_expired",
 }
 
-// sparingDeeds is a rule as a scenario with deeds has it.
-func sparingDeeds(original *rule) *rule {
+// skippingTxns is a rule as a scenario with deeds has it.
+func skippingTxns(original *rule) *rule {
 	if !slices.Contains(plainOnly, original.name) {
 		return original
 	}
 	spares := *original
 	spares.check = func(r *run, o *observation) error {
-		if r.plan[o.number].isDeed() {
+		if r.plan[o.number].isTxn() {
 			return nil
 		}
 		return original.check(r, o)
@@ -39,9 +39,9 @@ func sparingDeeds(original *rule) *rule {
 	return &spares
 }
 
-// makeRoomForDeeds raises the limits that a scenario has lowered for plain writes. A deed makes some ten versions, and larger
+// raiseLimitsForTxns raises the limits that a scenario has lowered for plain writes. A deed makes some ten versions, and larger
 // ones: replicas that copy them one by one would never catch up.
-func makeRoomForDeeds(c *core.Config) {
+func raiseLimitsForTxns(c *core.Config) {
 	for _, limit := range []*int{&c.MaxWaitingBytes, &c.MaxBufferedSize, &c.ChunkBytes, &c.CopyBytes} {
 		if *limit != 0 {
 			*limit = 10**limit + 600
@@ -56,17 +56,17 @@ func (s *Scenario) fitLeases(disk netsim.DiskModel) netsim.DiskModel {
 	if s.Varies {
 		lease = min(lease*5/6, 200*milli)
 	}
-	if hasDeeds(s) {
+	if hasTxns(s) {
 		disk.Sync.Max = min(disk.Sync.Max, lease/5)
 	}
 	return disk
 }
 
 // isPlain tells whether a key is one of the scenario's, and neither hidden nor one of deeds.
-func isPlain(key string) bool { return !isDeedKey(key) && !shard.IsHidden(key) }
+func isPlain(key string) bool { return !isTxnKey(key) && !shard.IsHidden(key) }
 
-// hasHiddenKey tells whether a message brings a version of a hidden key.
-func hasHiddenKey(m *wire.Message) bool {
+// hasSystemKey tells whether a message brings a version of a hidden key.
+func hasSystemKey(m *wire.Message) bool {
 	var versions []store.Version
 	switch b := m.Body.(type) {
 	case *wire.Batch:
@@ -78,24 +78,24 @@ func hasHiddenKey(m *wire.Message) bool {
 	return slices.ContainsFunc(versions, func(v store.Version) bool { return shard.IsHidden(v.Key) })
 }
 
-// planMade ends the plan with the operation that stands for all steps of deeds.
-func (r *run) planMade(plan []Operation) []Operation {
-	if !hasDeeds(r.scenario) {
+// planTxnVersions ends the plan with the operation that stands for all steps of deeds.
+func (r *run) planTxnVersions(plan []Operation) []Operation {
+	if !hasTxns(r.scenario) {
 		return plan
 	}
 	return append(plan, Operation{})
 }
 
-// madeBy is the version that a step of a deed has made; nil for a write of a plain key.
-func madeBy(a *core.Accepted) *store.Version {
+// txnVersion is the version that a step of a deed has made; nil for a write of a plain key.
+func txnVersion(a *core.Accepted) *store.Version {
 	if a.Anew != nil && !isPlain(a.Anew.Key) {
 		return a.Anew
 	}
 	return a.Made
 }
 
-// mintedForDeed is minted for such a version.
-func (r *run) mintedForDeed(s *server, a *core.Accepted, made *store.Version) {
+// noteTxnVersion is minted for such a version.
+func (r *run) noteTxnVersion(s *server, a *core.Accepted, made *store.Version) {
 	v := *made
 	v.Value, v.Notes = bytes.Clone(v.Value), bytes.Clone(v.Notes)
 	w := &r.buffers.write
@@ -103,18 +103,18 @@ func (r *run) mintedForDeed(s *server, a *core.Accepted, made *store.Version) {
 		operation: int32(len(r.plan) - 1), key: v.Key, slot: shard.SlotOf(v.Key), order: orderOf(&v), version: &v,
 		at: s.position, server: s.index, made: r.world.Now(),
 	}
-	if !r.judge(atMade, observation{server: s, accepted: a, minted: w}) {
+	if !r.checkRules(atMade, observation{server: s, accepted: a, minted: w}) {
 		return
 	}
-	if r.shadow.admits(a.Dot) != nil { // after a disk has lied
-		r.noteNamesake(w.key, w.order)
+	if r.oracle.checkNextDot(a.Dot) != nil { // after a disk has lied
+		r.noteDuplicateDot(w.key, w.order)
 		return
 	}
-	r.shadow.mint(a.Dot, *w, r.keyIndex(w.key))
+	r.oracle.addWrite(a.Dot, *w, r.keyIndex(w.key))
 }
 
 // indexOfOther is keyIndex for a key that is not plain. The shadow makes room for it when it first meets it.
-func (g *shadow) indexOfOther(key string) int {
+func (g *oracle) indexOfOther(key string) int {
 	at, known := g.others[key]
 	if !known {
 		at = len(g.byKey)
@@ -124,16 +124,16 @@ func (g *shadow) indexOfOther(key string) int {
 	return at
 }
 
-// hasMade is hasAtLeast for a version that a step has made.
-func (r *run) hasMade(s *server, w *write) bool {
+// hasTxnVersion is hasAtLeast for a version that a step has made.
+func (r *run) hasTxnVersion(s *server, w *write) bool {
 	v, made := s.machine.Lookup(w.key), w.version
-	switch gone := r.vanished(s, w.key); {
+	switch gone := r.droppedTombstone(s, w.key); {
 	case gone != nil && gone.order.clock >= w.order.clock:
 		return true
 	case v == nil: // a machine does not tell when it drops what is left of a hidden key
-		return shard.IsHidden(w.key) && slices.ContainsFunc(r.shadow.byKey[r.keyIndex(w.key)], func(dot causal.Dot) bool {
-			end := r.shadow.lookup(dot).version
-			return end.Compare(made) >= 0 && (end.Deleted || end.TTL != 0 && end.Expires().Millis() <= r.shadow.clock)
+		return shard.IsHidden(w.key) && slices.ContainsFunc(r.oracle.byKey[r.keyIndex(w.key)], func(dot causal.Dot) bool {
+			end := r.oracle.lookup(dot).version
+			return end.Compare(made) >= 0 && (end.Deleted || end.TTL != 0 && end.Expires().Millis() <= r.oracle.clock)
 		})
 	case v.Merges() && v.Writes(nil).Covers(made.Dot):
 		return true

@@ -3,8 +3,8 @@ package kvsim
 // memory holds one value of each type that is asked for.
 type memory []any
 
-// recall finds the value of a type; at first it is the zero value.
-func recall[T any](m *memory) *T {
+// stateOf finds the value of a type; at first it is the zero value.
+func stateOf[T any](m *memory) *T {
 	for _, kept := range *m {
 		if value, ok := kept.(*T); ok {
 			return value
@@ -16,14 +16,14 @@ func recall[T any](m *memory) *T {
 }
 
 // ofRun is the memory of a rule that lasts as long as the run.
-func ofRun[T any](r *run) *T { return recall[T](&r.memory) }
+func ofRun[T any](r *run) *T { return stateOf[T](&r.memory) }
 
 // ofProcess is the memory of a rule that ends with the process of a server.
-func ofProcess[T any](s *server) *T { return recall[T](&s.memory) }
+func ofProcess[T any](s *server) *T { return stateOf[T](&s.memory) }
 
-// often is the memory of the rules that look at most steps of a process. Fields spare them the search
+// hotState is the memory of the rules that look at most steps of a process. Fields spare them the search
 // of ofProcess, so none of these types is asked for there.
-type often struct {
+type hotState struct {
 	logBefore      logBefore
 	holdingsOwed   holdingsOwed
 	logTimes       logTimes

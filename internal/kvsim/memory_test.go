@@ -17,7 +17,7 @@ func TestMemoryIsInOnePlace(t *testing.T) {
 	}
 	for _, file := range files {
 		source := read(t, file)
-		for field := range reflect.TypeFor[often]().Fields() {
+		for field := range reflect.TypeFor[hotState]().Fields() {
 			if call := "ofProcess[" + field.Type.Name() + "]"; strings.Contains(source, call) {
 				t.Errorf("%s calls %s; use the field often.%s of the server", file, call, field.Name)
 			}

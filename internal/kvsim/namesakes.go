@@ -11,39 +11,39 @@ import (
 // has taken the one never takes the other, and nobody can know. Of the keys of both the replicas may keep different versions, until
 // somebody writes these keys again.
 
-// namesake is a write whose name the shadow knows, if at all, as that of another one.
-type namesake struct {
+// duplicateDot is a write whose name the shadow knows, if at all, as that of another one.
+type duplicateDot struct {
 	key   string
 	order order
 }
 
-// isNamesake tells whether a write is not the one that the shadow knows by its name.
-func (g *shadow) isNamesake(key string, o order) bool {
+// isDuplicateDot tells whether a write is not the one that the shadow knows by its name.
+func (g *oracle) isDuplicateDot(key string, o order) bool {
 	w := g.lookup(o.dot)
 	return w == nil || w.key != key || w.order != o
 }
 
-// noteNamesakes notes the writes of a stream that a crash of their node has taken back.
-func (r *run) noteNamesakes(b *wire.Batch) {
+// noteDuplicateDots notes the writes of a stream that a crash of their node has taken back.
+func (r *run) noteDuplicateDots(b *wire.Batch) {
 	for i := range b.Writes {
-		if v := &b.Writes[i]; r.shadow.isNamesake(v.Key, orderOf(v)) {
-			r.noteNamesake(v.Key, orderOf(v))
+		if v := &b.Writes[i]; r.oracle.isDuplicateDot(v.Key, orderOf(v)) {
+			r.noteDuplicateDot(v.Key, orderOf(v))
 		}
 	}
 }
 
-func (r *run) noteNamesake(key string, o order) {
-	if n := (namesake{key, o}); !slices.Contains(r.harm.namesakes, n) {
-		r.harm.namesakes = append(r.harm.namesakes, n)
+func (r *run) noteDuplicateDot(key string, o order) {
+	if n := (duplicateDot{key, o}); !slices.Contains(r.impact.duplicateDots, n) {
+		r.impact.duplicateDots = append(r.impact.duplicateDots, n)
 	}
 }
 
 // isDisputed tells whether replicas may hold different versions of a key: one of its writes has the name of another write, and
 // nobody holds a later one.
 func (r *run) isDisputed(key string) bool {
-	return slices.ContainsFunc(r.harm.namesakes, func(n namesake) bool {
-		other := r.shadow.lookup(n.order.dot)
-		if other == nil || !r.shadow.isNamesake(n.key, n.order) {
+	return slices.ContainsFunc(r.impact.duplicateDots, func(n duplicateDot) bool {
+		other := r.oracle.lookup(n.order.dot)
+		if other == nil || !r.oracle.isDuplicateDot(n.key, n.order) {
 			return false // nobody else has that name
 		}
 		return n.key == key && !r.isOutdated(key, n.order) || other.key == key && !r.isOutdated(key, other.order)
@@ -59,7 +59,7 @@ func (r *run) isOutdated(key string, o order) bool {
 		if v := s.machine.Lookup(key); v != nil {
 			return orderOf(v).compare(o) > 0
 		}
-		gone := r.vanished(s, key)
+		gone := r.droppedTombstone(s, key)
 		return gone != nil && gone.order.compare(o) > 0
 	})
 }

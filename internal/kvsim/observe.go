@@ -18,15 +18,15 @@ import (
 
 // observe looks at the step that a server has just made.
 func (s *server) observe(outbox *netsim.Outbox[Packet]) {
-	r, out, o := s.run, &s.run.output, &s.itself
-	r.shadow.clock = max(r.shadow.clock, s.input.Wall, s.machine.Wall())
+	r, out, o := s.run, &s.run.output, &s.selfObservation
+	r.oracle.clock = max(r.oracle.clock, s.input.Wall, s.machine.Wall())
 	s.times.gap, s.times.stepped = r.world.Now()-s.times.stepped, r.world.Now()
-	s.log, s.chance = s.machine.LogStatus(), r.inside.At(uint64(s.index), uint64(r.world.Now()))
+	s.log, s.chance = s.machine.LogStatus(), r.sampleSeed.At(uint64(s.index), uint64(r.world.Now()))
 	if s.formerLife = s.life; s.life != s.machine.Life() {
-		r.reborn(s)
+		r.noteNewIncarnation(s)
 	}
 	if s.former, s.adopted = s.adopted, s.machine.Configuration(); s.adopted != s.former && s.adopted != nil {
-		r.adopts(s, outbox)
+		r.noteAdopted(s, outbox)
 	}
 	r.noteGrounds(s)
 	if !s.stepped {
@@ -37,25 +37,25 @@ func (s *server) observe(outbox *netsim.Outbox[Packet]) {
 	}
 	r.effort.step(s)
 	when := s.momentsOfStep()
-	r.meetInStep(s, when)
-	r.tell(when, o)
+	r.markStep(s, when)
+	r.dispatch(when, o)
 	for i := range out.Accepted {
-		r.minted(s, &out.Accepted[i])
+		r.noteWrite(s, &out.Accepted[i])
 	}
-	r.collects(s, out.Collected)
+	r.noteCollected(s, out.Collected)
 	if have := s.machine.Have(); !s.have.Equal(have) || s.adopted != s.former {
 		r.noteArrivals(s.index, s.have, have)
-		r.tell(atCover, o)
+		r.dispatch(atCover, o)
 		s.have = have.CopyInto(s.have)
 	}
 	if len(out.Sends) > 0 {
-		r.tell(momentsOfSends(out.Sends), o)
+		r.dispatch(momentsOfSends(out.Sends), o)
 	}
 	if s.adopted != s.former && (s.adopted == nil || s.former == nil || s.adopted.Epoch != s.former.Epoch) {
 		s.times.epoch = r.world.Now()
 	}
 	if slices.Contains(out.Probes, core.ProbePeerDown) || slices.Contains(out.Probes, core.ProbePeerReturned) {
-		s.times.stirred = r.world.Now()
+		s.times.peerChanged = r.world.Now()
 	}
 }
 
@@ -73,7 +73,7 @@ func (s *server) momentsOfReceipt(m *wire.Message) moment {
 	if m == nil {
 		return 0
 	}
-	when := atDamage.when(s.damages()) | atOtherEpoch.when(s.adopted != s.former || s.adopted != nil && m.Epoch != s.adopted.Epoch)
+	when := atDamage.when(s.corrupts()) | atOtherEpoch.when(s.adopted != s.former || s.adopted != nil && m.Epoch != s.adopted.Epoch)
 	work := when | atReceiveWork
 	switch m.Body.(type) {
 	case *wire.Heartbeat, *wire.Raft: // which a quiet store sends all the time
@@ -118,66 +118,66 @@ func (m moment) when(come bool) moment {
 
 // booted notes that a process takes the place of an old one, nil for none.
 func (r *run) booted(s, old *server, boot *netsim.Boot[Packet]) {
-	g, wiped := &r.shadow, false
+	g, wiped := &r.oracle, false
 	if old != nil {
 		if wiped = boot.Wiped && (old.durable > 0 || g.lifeShown[s.index]); wiped { // else no node knows of what was there
-			r.judge(atWipe, observation{server: old})
+			r.checkRules(atWipe, observation{server: old})
 		}
 		if !boot.Ended {
-			r.judge(atKill, observation{server: old})
-			r.disorder()
+			r.checkRules(atKill, observation{server: old})
+			r.markDisorderly()
 		}
 		*ofProcess[crash](s) = probesOfCrash(old, s, boot)
 	}
 	r.servers[s.index] = s
 	if old != nil && boot.Synced > boot.Position {
-		if !r.harm.betrayed && r.excusedAt(diskHasLied, 0, netsim.Nodes(s.id())) {
-			r.harm.betrayed, r.harm.betrayedAt = true, r.world.Now()
+		if !r.impact.diskLied && r.excusedAt(diskHasLied, 0, netsim.Nodes(s.id())) {
+			r.impact.diskLied, r.impact.diskLiedAt = true, r.world.Now()
 		}
-		g.unsee(s.index)
+		g.resetShown(s.index)
 	}
 	if wiped { // a new life by intention: nothing of the old one is demanded of it
-		r.harm.wipes++
-		g.unsee(s.index)
-		if r.forgotten() && !r.gone() {
+		r.impact.wipes++
+		g.resetShown(s.index)
+		if r.clusterForgotten() && !r.clusterLost() {
 			g.founded = false // the nodes that heard of the store could make nothing of it
 		}
 	}
-	if r.judge(atBoot, observation{server: s}) {
-		g.born(s.life, s.index)
+	if r.checkRules(atBoot, observation{server: s}) {
+		g.addIncarnation(s.life, s.index)
 	}
 	if wiped {
 		r.noteDestroyed()
 	}
 }
 
-// reborn notes that a machine has begun a new life, with an empty memory: its old one had been ended by
+// noteNewIncarnation notes that a machine has begun a new life, with an empty memory: its old one had been ended by
 // the store.
-func (r *run) reborn(s *server) {
-	r.shadow.unsee(s.index)
-	s.life, s.reborn = s.machine.Life(), r.settled && r.harm.betrayed
-	r.shadow.born(s.life, s.index)
+func (r *run) noteNewIncarnation(s *server) {
+	r.oracle.resetShown(s.index)
+	s.life, s.reborn = s.machine.Life(), r.settled && r.impact.diskLied
+	r.oracle.addIncarnation(s.life, s.index)
 	s.have = s.machine.Have().CopyInto(s.have)
 	s.adopted = nil
-	r.judge(atNewLife, observation{server: s})
+	r.checkRules(atNewLife, observation{server: s})
 	r.noteDestroyed()
 }
 
 // restored compares what a process went on with, in its first step, with what the world saw of the one
 // before it.
 func (r *run) restored(s *server) {
-	if !r.judge(atRestored, observation{server: s}) {
+	if !r.checkRules(atRestored, observation{server: s}) {
 		return
 	}
 	c, have := s.machine.Configuration(), s.machine.Have()
-	r.takeBack(s)
+	r.rollBackConfiguration(s)
 	// Nobody knows of the store: its founder had not written it down, or who had heard of it is wiped by now.
-	if g := &r.shadow; c == nil && (s.index == g.founder && !g.witnessed || r.forgotten() && !r.gone()) {
+	if g := &r.oracle; c == nil && (s.index == g.founder && !g.witnessed || r.clusterForgotten() && !r.clusterLost()) {
 		g.founded = false
 	}
-	for id := range r.shadow.replicas {
+	for id := range r.oracle.replicas {
 		own := causal.ReplicaID(id)
-		if r.shadow.replicas[id].life != s.machine.Life() || c != nil && own < c.NextReplica && c.Assignment(own) == nil {
+		if r.oracle.replicas[id].life != s.machine.Life() || c != nil && own < c.NextReplica && c.Assignment(own) == nil {
 			continue
 		}
 		kept := uint64(0)
@@ -189,25 +189,25 @@ func (r *run) restored(s *server) {
 				kept = min(kept, dot.Seq-1)
 			}
 		}
-		r.shadow.forget(own, max(kept, r.shadow.replicas[id].shown)) // of a life that has ended others may know more
+		r.oracle.forget(own, max(kept, r.oracle.replicas[id].shown)) // of a life that has ended others may know more
 	}
 }
 
-// adopts notes the configuration that a server has put in force.
-func (r *run) adopts(s *server, outbox *netsim.Outbox[Packet]) {
-	g, c, before := &r.shadow, s.adopted, r.shadow.newest
+// noteAdopted notes the configuration that a server has put in force.
+func (r *run) noteAdopted(s *server, outbox *netsim.Outbox[Packet]) {
+	g, c, before := &r.oracle, s.adopted, r.oracle.newest
 	if s.former == nil {
 		s.waits.first, s.times.entered = s.input.Mono, r.world.Now()
 	}
 	s.leaveSlots()
-	if g.founds(s.index, c) {
-		r.judge(atFounding, observation{server: s})
+	if g.noteBootstrap(s.index, c) {
+		r.checkRules(atFounding, observation{server: s})
 	}
 	g.adopted(s.index, c)
-	if !r.judge(atAdopt, observation{server: s}) || g.newest != c || before == nil || before.Cluster != c.Cluster {
+	if !r.checkRules(atAdopt, observation{server: s}) || g.newest != c || before == nil || before.Cluster != c.Cluster {
 		return // nothing new; or founded, if need be a second time
 	}
-	r.meetUnder(before)
+	r.markConfiguration(before)
 	g.noteFinals(c)
 	r.noteRetiredDead(before, c)
 	if len(c.Ended) != len(before.Ended) {
@@ -215,8 +215,8 @@ func (r *run) adopts(s *server, outbox *netsim.Outbox[Packet]) {
 		r.noteDestroyed()
 	}
 	g.observe(before, c)
-	r.meet(before, c, outbox)
-	r.judge(atChange, observation{server: s, before: before})
+	r.reportConfigurationProbes(before, c, outbox)
+	r.checkRules(atChange, observation{server: s, before: before})
 	r.followLog(s, before, c)
 	for i := range r.removing {
 		r.removing[i] = r.removing[i] && c.MemberAt(r.names[i]) >= 0
@@ -242,29 +242,29 @@ func (s *server) slotsLeft() (left shard.Set) {
 
 // leaveSlots forgets what the server covered there.
 func (s *server) leaveSlots() {
-	g, left := &s.run.shadow, s.slotsLeft()
+	g, left := &s.run.oracle, s.slotsLeft()
 	if left.IsEmpty() {
 		return
 	}
 	s.have, s.synced, g.shown[s.index] = s.have.Drop(&left), s.synced.Drop(&left), g.shown[s.index].Drop(&left)
-	g.left[s.index] = departure{slots: left.Union(&g.left[s.index].slots), epoch: s.adopted.Epoch}
+	g.left[s.index] = droppedSlots{slots: left.Union(&g.left[s.index].slots), epoch: s.adopted.Epoch}
 	g.answers[s.index] = slices.DeleteFunc(g.answers[s.index], func(dot causal.Dot) bool {
 		w := g.lookup(dot)
 		return w == nil || left.Has(w.slot)
 	})
 }
 
-// minted notes a write that a step made.
-func (r *run) minted(s *server, a *core.Accepted) {
-	if made := madeBy(a); made != nil {
-		r.mintedForDeed(s, a, made)
+// noteWrite notes a write that a step made.
+func (r *run) noteWrite(s *server, a *core.Accepted) {
+	if made := txnVersion(a); made != nil {
+		r.noteTxnVersion(s, a, made)
 		return
 	}
 	w, when := &r.buffers.write, atMint
 	*w = write{at: s.position, server: s.index, made: r.world.Now()}
 	a.Request = core.RequestID(r.origin(a.Life, uint64(a.Request)))
 	if a.Anew != nil {
-		a.Request = core.RequestID(r.writesAnew(s, a.Anew) + 1)
+		a.Request = core.RequestID(r.noteRewrite(s, a.Anew) + 1)
 	}
 	if number := int(a.Request) - 1; number >= 0 && number < len(r.plan) {
 		w.operation, w.key = int32(number), r.plan[number].Key
@@ -273,17 +273,17 @@ func (r *run) minted(s *server, a *core.Accepted) {
 	}
 	if r.isImport(w.operation) {
 		w.order.clock, when = r.plan[w.operation].Time, atImport
-		r.harm.revived = r.harm.revived || r.bringsBack(s, w)
+		r.impact.revived = r.impact.revived || r.resurrectsKey(s, w)
 	}
-	if !r.judge(when, observation{server: s, accepted: a, minted: w}) {
+	if !r.checkRules(when, observation{server: s, accepted: a, minted: w}) {
 		return
 	}
-	if r.shadow.admits(a.Dot) != nil { // after a disk has lied
-		r.noteNamesake(w.key, w.order)
+	if r.oracle.checkNextDot(a.Dot) != nil { // after a disk has lied
+		r.noteDuplicateDot(w.key, w.order)
 		return
 	}
-	r.shadow.mint(a.Dot, *w, r.keyIndex(w.key))
-	r.shadow.dotOf[w.operation] = a.Dot
+	r.oracle.addWrite(a.Dot, *w, r.keyIndex(w.key))
+	r.oracle.dotOf[w.operation] = a.Dot
 }
 
 // mintedVersion finds what a step made of a dot: stored, or overwritten within the same step and
@@ -316,19 +316,19 @@ func (r *run) answerOf(dot causal.Dot) (wire.Status, hlc.Time) {
 	return 0, 0
 }
 
-// collects notes which tombstones a step dropped.
-func (r *run) collects(s *server, dropped []core.Collected) {
+// noteCollected notes which tombstones a step dropped.
+func (r *run) noteCollected(s *server, dropped []core.Collected) {
 	for i := range dropped {
 		dot := dropped[i].Dot
-		w := r.shadow.lookup(dot)
+		w := r.oracle.lookup(dot)
 		if w == nil {
 			continue // of a disk that lied
 		}
 		w.destroyed = false // a message that was under way had saved it
 		w.collected = true
 		key := r.keyIndex(w.key)
-		r.shadow.collected[key] = append(r.shadow.collected[key], dot)
-		if !r.judge(atCollect, observation{server: s, minted: w}) {
+		r.oracle.collected[key] = append(r.oracle.collected[key], dot)
+		if !r.checkRules(atCollect, observation{server: s, minted: w}) {
 			return
 		}
 	}
@@ -365,45 +365,45 @@ func (r *run) noteRoute(s *server, m *wire.Message) {
 			way.gone = first.gone // it is sent once more, and may have been answered
 		}
 		r.forwards[forward{m.From, b.Counter}] = way
-		if number := int(way.request) - 1; number >= 0 && number < len(r.fates) {
-			if m.From == r.fates[number].life {
-				r.fates[number].counter = b.Counter
+		if number := int(way.request) - 1; number >= 0 && number < len(r.opStates) {
+			if m.From == r.opStates[number].life {
+				r.opStates[number].counter = b.Counter
 			}
-			r.fates[number].proxied = r.fates[number].proxied || b.Final
-			r.fates[number].forwarded = r.fates[number].forwarded || !b.Final
+			r.opStates[number].proxied = r.opStates[number].proxied || b.Final
+			r.opStates[number].forwarded = r.opStates[number].forwarded || !b.Final
 		}
 	case *wire.Reply:
 		s.noteReply(m, b)
-		if f, ok := received[*wire.Forward](r); ok && b.Status == wire.StatusWaiting && f.Request > 0 && f.Request <= uint64(len(r.fates)) {
-			r.fates[f.Request-1].waited = true
+		if f, ok := received[*wire.Forward](r); ok && b.Status == wire.StatusWaiting && f.Request > 0 && f.Request <= uint64(len(r.opStates)) {
+			r.opStates[f.Request-1].waited = true
 		}
 	default:
 	}
 }
 
 // answered judges an answer that its client waited for.
-func (r *run) answered(server int, number int32, a *answer) {
-	f, response := &r.fates[number], &a.response
+func (r *run) answered(server int, number int32, a *clientResponse) {
+	f, response := &r.opStates[number], &a.response
 	f.token, f.status, f.dot = string(response.Token), response.Status, response.Dot
 	f.got.Epoch, f.got.Clock, f.got.Vector = 0, 0, f.got.Vector[:0]
 	b := &r.buffers
-	b.scratch, b.vector, f.unreadable = r.shadow.tokens.Merge(&f.got, f.token, b.scratch, b.vector)
+	b.scratch, b.vector, f.tokenErr = r.oracle.tokens.Merge(&f.got, f.token, b.scratch, b.vector)
 	page := r.plan[number].Op == wire.OpList && response.Status == wire.StatusAnswered
-	if !r.judge(atAnswer|atPage.when(page), observation{response: response, number: number, token: &f.got}) {
+	if !r.checkRules(atAnswer|atPage.when(page), observation{response: response, number: number, token: &f.got}) {
 		return
 	}
 	if response.Status.Succeeded() { // which needs a founding
-		r.shadow.witnessed = true
+		r.oracle.witnessed = true
 	}
-	r.shadow.seeContext(f.got.Vector)
-	if left := &r.shadow.left[server]; a.own && a.life == r.shadow.lives[server] && response.Dot.Replica != 0 &&
+	r.oracle.seeContext(f.got.Vector)
+	if left := &r.oracle.left[server]; a.own && a.life == r.oracle.lives[server] && response.Dot.Replica != 0 &&
 		(a.epoch >= left.epoch || !left.slots.Has(shard.SlotOf(r.plan[number].Key))) {
-		r.shadow.answers[server] = append(r.shadow.answers[server], response.Dot)
+		r.oracle.answers[server] = append(r.oracle.answers[server], response.Dot)
 	}
-	if a.own && !a.full && a.life == r.shadow.lives[server] && r.hasExpired(response) { // a full disk does not note the time
-		r.shadow.expired[server] = append(r.shadow.expired[server], response.Dot)
+	if a.own && !a.full && a.life == r.oracle.lives[server] && r.hasExpired(response) { // a full disk does not note the time
+		r.oracle.expired[server] = append(r.oracle.expired[server], response.Dot)
 	}
 	if r.isAudit(number) {
-		r.judge(atAudit, observation{number: number, response: response})
+		r.checkRules(atAudit, observation{number: number, response: response})
 	}
 }

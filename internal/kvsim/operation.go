@@ -16,32 +16,32 @@ import (
 // Operation is one planned request of a client. Plans are data: a run can be repeated with some of
 // them left out, and those that stay do what they did before.
 type Operation struct {
-	Client  int          // index of the client, from 0
-	Number  int          // among the operations that the client had at first: a name that stays when others are left out
-	At      netsim.Time  // not before this moment, and not before the client's previous operation ended
-	Node    int          // index of the server that is asked, from 0
-	Op      core.Op      // on a key, an administrative one, or a question about the store
-	Key     string       // OpList: that the keys begin with, or several as keyList writes them
-	Kind    questionKind // OpList
-	Waits   bool         // OpList of changes: for the next one, if there is none yet
-	Named   bool         // OpList of changes: of the keys that Key names
-	Bare    bool         // OpList: without values
-	After   string       // OpList of a range: the page begins behind it; "": behind the last page
-	Bytes   int          // OpList of a range: of keys and values, beyond which the page ends; 0: no limit
-	Shard   shard.ID     // OpKeyCount, OpShardMembers, OpAddMember
-	Member  int          // OpInvite, OpRemove, OpAddMember: index of the server that it is about, or deadNode
-	Count   int          // OpReshard: number of shards; OpList: keys on a page
-	Value   string       // OpPut: JSON text, unique in the run
-	Timeout netsim.Time  // when the client gives up
-	Fresh   bool         // forget the token first: a new session begins
-	Both    bool         // send the token of the answer before the last along with the last one
-	Sends   sending      // further tokens, or other ones
-	Copies  core.Copies  // OpPut, OpDelete: that the client wants before the answer
-	TTL     uint32       // OpPut: seconds for which the value is written; 0: for good
-	If      condition    // OpPut, OpDelete: that must hold
-	Tags    tagList      // that ifSeen and ifOther name
-	Deed    deed         // OpChange; Key has its keys, with commas between them
-	Time    hlc.Time     // of a write that a node imports from a backup; zero: a client asks for it
+	Client  int         // index of the client, from 0
+	Number  int         // among the operations that the client had at first: a name that stays when others are left out
+	At      netsim.Time // not before this moment, and not before the client's previous operation ended
+	Node    int         // index of the server that is asked, from 0
+	Op      core.Op     // on a key, an administrative one, or a question about the store
+	Key     string      // OpList: that the keys begin with, or several as keyList writes them
+	Kind    listKind    // OpList
+	Waits   bool        // OpList of changes: for the next one, if there is none yet
+	Named   bool        // OpList of changes: of the keys that Key names
+	Bare    bool        // OpList: without values
+	After   string      // OpList of a range: the page begins behind it; "": behind the last page
+	Bytes   int         // OpList of a range: of keys and values, beyond which the page ends; 0: no limit
+	Shard   shard.ID    // OpKeyCount, OpShardMembers, OpAddMember
+	Member  int         // OpInvite, OpRemove, OpAddMember: index of the server that it is about, or deadNode
+	Count   int         // OpReshard: number of shards; OpList: keys on a page
+	Value   string      // OpPut: JSON text, unique in the run
+	Timeout netsim.Time // when the client gives up
+	Fresh   bool        // forget the token first: a new session begins
+	Both    bool        // send the token of the answer before the last along with the last one
+	Sends   tokenMode   // further tokens, or other ones
+	Copies  core.Copies // OpPut, OpDelete: that the client wants before the answer
+	TTL     uint32      // OpPut: seconds for which the value is written; 0: for good
+	If      condition   // OpPut, OpDelete: that must hold
+	Tags    tagList     // that ifSeen and ifOther name
+	Deed    txnSpec     // OpChange; Key has its keys, with commas between them
+	Time    hlc.Time    // of a write that a node imports from a backup; zero: a client asks for it
 }
 
 // Workload says how the operations of a scenario are drawn.
@@ -75,11 +75,11 @@ type Workload struct {
 	OnlyTransfers bool // these write nothing else
 }
 
-// A client acts trainLength times in a row, with up to trainGap in between: about the time that a
+// A client acts burstLength times in a row, with up to burstGap in between: about the time that a
 // write takes to its other replicas, so that sessions outrun them and race each other.
 const (
-	trainLength = 4
-	trainGap    = 12 * netsim.Millisecond
+	burstLength = 4
+	burstGap    = 12 * netsim.Millisecond
 )
 
 // Plan appends the operations of a seed, sorted by client and then by time. Each is drawn from
@@ -105,14 +105,14 @@ func (w *Workload) draw(seed netsim.Seed, client, number, count, favourite, serv
 
 	// Operations come in trains: a client acts several times within moments, then is silent. Half of the
 	// trains start at a moment that is common to all clients.
-	train := number / trainLength
-	length := (w.To - w.From) / netsim.Time((count+trainLength-1)/trainLength)
+	train := number / burstLength
+	length := (w.To - w.From) / netsim.Time((count+burstLength-1)/burstLength)
 	start := seed.Stream("train", uint64(client), uint64(train))
 	if common := seed.Stream("train is common", uint64(train)); common.Chance(w.InStep) {
 		start = seed.Stream("common train", uint64(train))
 	}
 	o.At = w.From + length*netsim.Time(train) + start.Between(0, length)
-	o.At += netsim.Time(number%trainLength) * s.Between(0, trainGap)
+	o.At += netsim.Time(number%burstLength) * s.Between(0, burstGap)
 	if !s.Chance(w.AtFavourite) {
 		o.Node = int(s.Below(uint64(servers)))
 	}
@@ -122,7 +122,7 @@ func (w *Workload) draw(seed netsim.Seed, client, number, count, favourite, serv
 	switch {
 	case w.Gets.Hits(kind):
 		o.Op = wire.OpGet
-		if number%trainLength > 0 && s.Chance(w.Follows) { // before the write can have reached all
+		if number%burstLength > 0 && s.Chance(w.Follows) { // before the write can have reached all
 			o.Key = w.key(seed, client, number-1, keys)
 			o.Node = int(s.Below(uint64(servers)))
 		}
@@ -144,16 +144,16 @@ func (w *Workload) draw(seed netsim.Seed, client, number, count, favourite, serv
 	if o.Op.Writes() && w.Confirmed.Num > 0 {
 		o.Copies = w.copiesOf(seed, client, number)
 	}
-	if o.Op == wire.OpPut && w.isConditional(o.Key) && w.passes(o.Key) {
+	if o.Op == wire.OpPut && w.isConditional(o.Key) && w.isLock(o.Key) {
 		o.TTL = w.lockFor(seed, client, number)
 	}
 	if o.Op == wire.OpPut && w.Expiring.Num > 0 && !w.isConditional(o.Key) {
 		o.TTL = w.ttlOf(seed, client, number)
 	}
-	if w.Listing.Num > 0 && number%trainLength < trainLength-1 {
-		w.lists(seed, client, train, &o)
+	if w.Listing.Num > 0 && number%burstLength < burstLength-1 {
+		w.drawListing(seed, client, train, &o)
 		if o.Op == wire.OpList {
-			w.asksAnew(seed, client, train, number, keys, &o)
+			w.drawListKind(seed, client, train, number, keys, &o)
 		}
 	}
 	return o
@@ -242,8 +242,8 @@ func (w *Workload) conditionOf(seed netsim.Seed, client, number int) condition {
 	return ifSeen
 }
 
-// passes tells whether values of a key that is written under conditions are written for some seconds, as locks are: of every other one.
-func (w *Workload) passes(key string) bool { return slices.Index(w.keys()[:w.Conditional], key)%2 == 1 }
+// isLock tells whether values of a key that is written under conditions are written for some seconds, as locks are: of every other one.
+func (w *Workload) isLock(key string) bool { return slices.Index(w.keys()[:w.Conditional], key)%2 == 1 }
 
 // lockFor draws for how many seconds such a value is written; 0: for good.
 func (w *Workload) lockFor(seed netsim.Seed, client, number int) uint32 {
@@ -251,17 +251,17 @@ func (w *Workload) lockFor(seed netsim.Seed, client, number int) uint32 {
 	return uint32(draw.Below(8))
 }
 
-// questionKind says what an operation that lists keys wants of them.
-type questionKind uint8
+// listKind says what an operation that lists keys wants of them.
+type listKind uint8
 
 const (
-	ofRange   questionKind = iota // the next page
-	ofSeveral                     // the keys that are named, and nothing else
-	ofChanges                     // what has changed
+	listRange   listKind = iota // the next page
+	listKeys                    // the keys that are named, and nothing else
+	listChanges                 // what has changed
 )
 
-// lists makes an operation one that lists keys, if its train does that.
-func (w *Workload) lists(seed netsim.Seed, client, train int, o *Operation) {
+// drawListing makes an operation one that lists keys, if its train does that.
+func (w *Workload) drawListing(seed netsim.Seed, client, train int, o *Operation) {
 	draw := seed.Stream("listing", uint64(client), uint64(train))
 	if !draw.Chance(w.Listing) {
 		return
@@ -274,12 +274,12 @@ func (w *Workload) lists(seed netsim.Seed, client, train int, o *Operation) {
 	o.Count = int(1 + draw.Below(12))
 }
 
-// asksAnew makes an operation that lists keys one of the other kinds.
-func (w *Workload) asksAnew(seed netsim.Seed, client, train, number int, keys []string, o *Operation) {
+// drawListKind makes an operation that lists keys one of the other kinds.
+func (w *Workload) drawListKind(seed netsim.Seed, client, train, number int, keys []string, o *Operation) {
 	draw := seed.Stream("watching", uint64(client), uint64(train))
 	switch kind := draw.Below(4); {
 	case w.Watches, kind == 1:
-		o.Kind, o.Key = ofChanges, "k"
+		o.Kind, o.Key = listChanges, "k"
 		o.Waits = draw.Chance(w.Waiting)
 	case kind == 0:
 		draw = seed.Stream("several", uint64(client), uint64(number))
@@ -287,16 +287,16 @@ func (w *Workload) asksAnew(seed netsim.Seed, client, train, number int, keys []
 		for range 2 + draw.Below(4) {
 			several = append(several, keys[draw.Below(uint64(len(keys)))])
 		}
-		o.Kind, o.Key = ofSeveral, keyList(several)
+		o.Kind, o.Key = listKeys, keyList(several)
 	}
-	if o.Kind != ofRange {
+	if o.Kind != listRange {
 		o.Count = len(w.allKeys())
 	}
 }
 
 // named are the keys that a listing names; nil: it is about a prefix.
 func (o *Operation) named() []string {
-	if o.Kind != ofSeveral && !o.Named {
+	if o.Kind != listKeys && !o.Named {
 		return nil
 	}
 	return keysOf(o.Key)

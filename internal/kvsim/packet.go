@@ -14,20 +14,20 @@ import (
 // Packet is what travels between the nodes of the world: one of a frame between servers, a question
 // of a client, an answer to one, the end of a connection. Immutable. The zero value is not sent.
 type Packet struct {
-	frame  []byte // as wire.Append made it
-	ask    *ask
-	answer *answer
+	frame    []byte // as wire.Append made it
+	request  *clientRequest
+	response *clientResponse
 	// cancelled is a request whose client is gone.
 	cancelled core.RequestID
 }
 
-// ask is a request on its way to a server.
-type ask struct {
+// clientRequest is a request on its way to a server.
+type clientRequest struct {
 	request core.Request
 }
 
-// answer is a response on its way to a client; its token is a copy.
-type answer struct {
+// clientResponse is a response on its way to a client; its token is a copy.
+type clientResponse struct {
 	response core.Response
 	// own: the answer shows what the answering node itself holds, in this life.
 	own   bool
@@ -41,14 +41,14 @@ func encodePacket(buf []byte, p Packet) []byte {
 	if p.frame != nil {
 		return append(buf, p.frame...)
 	}
-	return encodeOfClient(buf, &p)
+	return encodeClientPacket(buf, &p)
 }
 
-// encodeOfClient is encodePacket for what a client sends or gets.
-func encodeOfClient(buf []byte, p *Packet) []byte {
+// encodeClientPacket is encodePacket for what a client sends or gets.
+func encodeClientPacket(buf []byte, p *Packet) []byte {
 	switch {
-	case p.ask != nil:
-		r := &p.ask.request
+	case p.request != nil:
+		r := &p.request.request
 		buf = append(buf, 'Q', byte(r.Op))
 		buf = codec.AppendUint(buf, uint64(r.ID))
 		buf = codec.AppendString(buf, r.Key)
@@ -57,8 +57,8 @@ func encodeOfClient(buf []byte, p *Packet) []byte {
 		buf = codec.AppendString(buf, r.Member)
 		buf = codec.AppendUint(buf, uint64(r.Count))
 		return codec.AppendUint(buf, uint64(r.Shard))
-	case p.answer != nil:
-		r := &p.answer.response
+	case p.response != nil:
+		r := &p.response.response
 		buf = append(buf, 'A', byte(r.Status))
 		buf = codec.AppendUint(buf, uint64(r.ID))
 		buf = codec.AppendBytes(buf, r.Value)
@@ -82,21 +82,21 @@ func encodeOfClient(buf []byte, p *Packet) []byte {
 // describePacket puts a packet into words, for traces.
 func describePacket(p Packet) string {
 	switch {
-	case p.ask != nil:
-		r := &p.ask.request
+	case p.request != nil:
+		r := &p.request.request
 		if r.Op == wire.OpChange {
-			return fmt.Sprintf("request %d: %s", r.ID, writeInWords(r.Value))
+			return fmt.Sprintf("request %d: %s", r.ID, describeTxnRequest(r.Value))
 		}
 		if r.Op.Administers() {
 			return fmt.Sprintf("request %d: %s %s shard %s count %d", r.ID, r.Op, r.Member, r.Shard, r.Count)
 		}
-		return fmt.Sprintf("request %d: %s %s %s", r.ID, r.Op, legible(r.Key), folded(string(r.Value)))
-	case p.answer != nil:
-		r := &p.answer.response
+		return fmt.Sprintf("request %d: %s %s %s", r.ID, r.Op, printable(r.Key), folded(string(r.Value)))
+	case p.response != nil:
+		r := &p.response.response
 		if r.Outcome != (view.Outcome{}) {
 			return fmt.Sprintf("answer %d: %s, %s %s", r.ID, r.Status, r.Outcome.Result, r.Reason)
 		}
-		return fmt.Sprintf("answer %d: %s %s, dot %s at %s %s", r.ID, r.Status, legible(folded(string(r.Value))), r.Dot, r.Clock, r.Reason)
+		return fmt.Sprintf("answer %d: %s %s, dot %s at %s %s", r.ID, r.Status, printable(folded(string(r.Value))), r.Dot, r.Clock, r.Reason)
 	}
 	if p.cancelled != 0 {
 		return fmt.Sprintf("nobody waits for the answer to request %d", p.cancelled)
@@ -105,7 +105,7 @@ func describePacket(p Packet) string {
 	if err != nil {
 		return err.Error()
 	}
-	return legible(describeMessage(m))
+	return printable(describeMessage(m))
 }
 
 // describeMessage puts a peer message into words, for traces.
@@ -124,14 +124,14 @@ func describeMessage(m *wire.Message) string {
 		}
 		return fmt.Sprintf("mandate, replica %d wants it since %s until %s, question %d", b.Ballot.Replica, b.Ballot.Time, b.Until, b.Round)
 	case *wire.Batch:
-		return fmt.Sprintf("%sbatch of replica %d, (%d, %d], %d writes for %d slots", writesInWords(b.Writes), b.Replica, b.From, b.To, len(b.Writes), b.Slots.Len())
+		return fmt.Sprintf("%sbatch of replica %d, (%d, %d], %d writes for %d slots", describeFirstWrite(b.Writes), b.Replica, b.From, b.To, len(b.Writes), b.Slots.Len())
 	case *wire.Pull:
 		return fmt.Sprintf("pull %d of %d slots from %d, full %t, has %s", b.Transfer, b.Slots.Len(), b.Cursor, b.Full, b.Have)
 	case *wire.State:
 		return fmt.Sprintf("state for pull %d, %d versions, up to %s, last %t", b.Transfer, len(b.Versions), b.To, b.Last)
 	case *wire.Forward:
 		if b.Op == wire.OpStep {
-			return fmt.Sprintf("forward %d: %s", b.Counter, stepInWords(b))
+			return fmt.Sprintf("forward %d: %s", b.Counter, describePhase(b))
 		}
 		return fmt.Sprintf("forward %d of request %d: %s %s", b.Counter, b.Request, b.Op, b.Key)
 	case *wire.Reply:
@@ -158,13 +158,13 @@ func describeMessage(m *wire.Message) string {
 	return fmt.Sprintf("%T", m.Body)
 }
 
-// writesInWords is what the first of some writes says, and a comma.
-func writesInWords(writes []store.Version) string {
+// describeFirstWrite is what the first of some writes says, and a comma.
+func describeFirstWrite(writes []store.Version) string {
 	if len(writes) == 0 {
 		return ""
 	}
 	if shard.IsHidden(writes[0].Key) {
-		return hiddenInWords(&writes[0]) + ", "
+		return describeSystemVersion(&writes[0]) + ", "
 	}
 	if writes[0].Deleted {
 		return writes[0].Key + " deleted, "
@@ -172,49 +172,49 @@ func writesInWords(writes []store.Version) string {
 	return fmt.Sprintf("%s = %s, ", writes[0].Key, writes[0].Value)
 }
 
-// asking is what a message asks for, or tells without having been asked.
-type asking struct {
+// messagePurpose is what a message asks for, or tells without having been asked.
+type messagePurpose struct {
 	what string // "": it is not counted
 	of   uint64 // which one, if there are several at a time
 	most int    // from one node to another within a heartbeat interval, in one epoch: two or three times what is usual under faults
 }
 
-// askingOf tells what a message is for.
-func askingOf(m *wire.Message, c *view.Configuration) asking {
+// purposeOf tells what a message is for.
+func purposeOf(m *wire.Message, c *view.Configuration) messagePurpose {
 	switch b := m.Body.(type) {
 	case *wire.Hello:
-		return asking{what: "who it is", most: 8}
+		return messagePurpose{what: "who it is", most: 8}
 	case *wire.Enter:
-		return asking{what: "to be let in", most: 40} // each welcome is answered, and many may have been held back
+		return messagePurpose{what: "to be let in", most: 40} // each welcome is answered, and many may have been held back
 	case *wire.Pledge:
-		return asking{what: "to form the store", most: 40}
+		return messagePurpose{what: "to form the store", most: 40}
 	case *wire.Heartbeat:
-		return asking{what: "whether it is there", most: 20}
+		return messagePurpose{what: "whether it is there", most: 20}
 	case *wire.Propose:
-		return asking{what: "to propose an entry", most: 8}
+		return messagePurpose{what: "to propose an entry", most: 8}
 	case *wire.Forward:
-		return asking{what: "to run a request", of: b.Request, most: 10}
+		return messagePurpose{what: "to run a request", of: b.Request, most: 10}
 	case *wire.Pull:
 		switch {
 		case b.Boot == 0 && b.Full:
-			return asking{what: "for a copy", most: 16}
+			return messagePurpose{what: "for a copy", most: 16}
 		case b.Boot == 0:
-			return asking{what: "for what is missing", most: 16}
+			return messagePurpose{what: "for what is missing", most: 16}
 		}
-		return asking{what: "for a part of a copy", of: b.Transfer<<32 ^ b.Cursor, most: 8}
+		return messagePurpose{what: "for a part of a copy", of: b.Transfer<<32 ^ b.Cursor, most: 8}
 	case *wire.Holdings:
 		if b.Asked {
-			return asking{what: "what it holds", most: 20}
+			return messagePurpose{what: "what it holds", most: 20}
 		}
 	case *wire.Notice:
 		if b.Asked {
-			return asking{what: "what time it is", most: 40}
+			return messagePurpose{what: "what time it is", most: 40}
 		}
 	case *wire.Configuration:
 		if c != nil && c.MemberOf(m.To) >= 0 {
-			return asking{what: "to take a configuration", most: 12}
+			return messagePurpose{what: "to take a configuration", most: 12}
 		}
 	default:
 	}
-	return asking{}
+	return messagePurpose{}
 }

@@ -18,16 +18,16 @@ import (
 const (
 	// firstPart is where the numbers of the questions for parts begin: far from those of requests.
 	firstPart core.RequestID = 1 << 40
-	// pagePatience is after how long a page ends with what it has.
-	pagePatience = 500 * netsim.Millisecond
+	// pageTimeout is after how long a page ends with what it has.
+	pageTimeout = 500 * netsim.Millisecond
 	// movedPause is how long the store may take to agree on who owns what before a page is begun anew.
 	movedPause = 25 * netsim.Millisecond
-	// closePatience is how long a page waits for what its values follow.
-	closePatience = 2 * netsim.Second
-	// mostTurns is far more than a page takes that gets all its parts at once.
-	mostTurns = 1000
-	// mostRounds is how often a page asks for what has changed at most, with the addition limits.
-	mostRounds = 2
+	// completionTimeout is how long a page waits for what its values follow.
+	completionTimeout = 2 * netsim.Second
+	// maxPageIterations is far more than a page takes that gets all its parts at once.
+	maxPageIterations = 1000
+	// maxPageRounds is how often a page asks for what has changed at most, with the addition limits.
+	maxPageRounds = 2
 	// tornPage is the reason of an answer that does without.
 	tornPage = "torn"
 )
@@ -58,7 +58,7 @@ func (s *server) receiveListing(now netsim.Clock, number int32, request *core.Re
 	if s.run.plan[number].Waits && request.Member != "" && s.machine.Configuration() != nil { // else there is something to tell
 		s.awaitChange(now, l, out)
 	}
-	s.turnPages(now, out)
+	s.advancePages(now, out)
 }
 
 // restart begins a page, or begins it anew.
@@ -70,26 +70,26 @@ func (s *server) restart(l *listing) {
 		q.Since.Expired = hlc.Time(binary.BigEndian.Uint64(l.request.Value))
 	}
 	if r := s.run; r.scenario.Varies {
-		q.Rounds = 1 + int(r.seed.Draw("rounds of a page", uint64(s.index))%mostRounds)
+		q.Rounds = 1 + int(r.seed.Draw("rounds of a page", uint64(s.index))%maxPageRounds)
 	}
 	l.page = page.New(c, q, l.request.Tokens)
 	l.asked, l.closes, l.resumes = make([]core.RequestID, len(l.page.Sources)), 0, 0
 }
 
-// turnPages goes on with all pages, as far as that is possible without waiting.
-func (s *server) turnPages(now netsim.Clock, out *netsim.Outbox[Packet]) {
-	if s.shell.turning || len(s.shell.listings) == 0 {
+// advancePages goes on with all pages, as far as that is possible without waiting.
+func (s *server) advancePages(now netsim.Clock, out *netsim.Outbox[Packet]) {
+	if s.shell.advancing || len(s.shell.listings) == 0 {
 		return
 	}
-	s.shell.turning = true
+	s.shell.advancing = true
 	for _, l := range slices.Clone(s.shell.listings) {
-		if !s.turn(now, l, out) {
+		if !s.advancePage(now, l, out) {
 			continue
 		}
 		s.shell.listings = slices.DeleteFunc(s.shell.listings, func(other *listing) bool { return other == l })
 		s.finish(l, out)
 	}
-	s.shell.turning = false
+	s.shell.advancing = false
 	wake := netsim.Time(s.waits.wake)
 	for _, l := range s.shell.listings {
 		if l.after > s.durable {
@@ -102,15 +102,15 @@ func (s *server) turnPages(now netsim.Clock, out *netsim.Outbox[Packet]) {
 			wake = min(wake, l.closes)
 		}
 	}
-	out.WakeAt(s.depart(now, wake, out))
+	out.WakeAt(s.flushBatches(now, wake, out))
 }
 
 // awaitChange asks all shards at once to tell when something changes, as a real node does for those who watch.
 func (s *server) awaitChange(now netsim.Clock, l *listing, out *netsim.Outbox[Packet]) {
 	for i := range l.page.Sources {
 		if l.waits = append(l.waits, 0); l.page.Sources[i].Lacks() { // else it has none of the keys
-			l.waits[i] = firstPart + core.RequestID(s.shell.parted)
-			s.shell.parted++
+			l.waits[i] = firstPart + core.RequestID(s.shell.partRequests)
+			s.shell.partRequests++
 		}
 	}
 	for i, id := range slices.Clone(l.waits) {
@@ -139,8 +139,8 @@ func (s *server) cancelParts(now netsim.Clock, asked []core.RequestID, out *nets
 	}
 }
 
-// turn goes on with a page, and tells whether that is over.
-func (s *server) turn(now netsim.Clock, l *listing, out *netsim.Outbox[Packet]) (over bool) {
+// advancePage goes on with a page, and tells whether that is over.
+func (s *server) advancePage(now netsim.Clock, l *listing, out *netsim.Outbox[Packet]) (over bool) {
 	if len(l.waits) > 0 {
 		if !l.changed {
 			return false
@@ -153,10 +153,10 @@ func (s *server) turn(now netsim.Clock, l *listing, out *netsim.Outbox[Packet]) 
 		out.Probe(probePageAnew)
 		s.restart(l)
 	}
-	for range mostTurns {
-		late := now.Mono >= l.since+pagePatience && l.page.MayEndEarly() && s.run.plan[l.number].Kind != ofChanges // which are whole, or none
+	for range maxPageIterations {
+		late := now.Mono >= l.since+pageTimeout && l.page.MayEndEarly() && s.run.plan[l.number].Kind != listChanges // which are whole, or none
 		if l.closes != 0 && now.Mono >= l.closes {
-			s.stopClosing(now, l, out)
+			s.stopCompleting(now, l, out)
 		}
 		if l.after > s.durable && l.failed == nil {
 			return false // what this node has told of is on its disk before another one hears of it
@@ -172,7 +172,7 @@ func (s *server) turn(now netsim.Clock, l *listing, out *netsim.Outbox[Packet]) 
 		if l.resumes != 0 || slices.ContainsFunc(l.asked, func(id core.RequestID) bool { return id != 0 }) {
 			return false
 		}
-		follows := s.run.plan[l.number].Kind == ofChanges // then a real node goes on after each part, too
+		follows := s.run.plan[l.number].Kind == listChanges // then a real node goes on after each part, too
 		if !late && !follows && slices.ContainsFunc(l.page.Sources, func(s page.Source) bool { return s.Lacks() }) {
 			continue // the part that came had no key
 		}
@@ -183,8 +183,8 @@ func (s *server) turn(now netsim.Clock, l *listing, out *netsim.Outbox[Packet]) 
 	panic("a page asks for parts without end, though each is there at once")
 }
 
-// stopClosing does without what has changed where nobody tells it.
-func (s *server) stopClosing(now netsim.Clock, l *listing, out *netsim.Outbox[Packet]) {
+// stopCompleting does without what has changed where nobody tells it.
+func (s *server) stopCompleting(now netsim.Clock, l *listing, out *netsim.Outbox[Packet]) {
 	for i, id := range l.asked {
 		if id != 0 {
 			s.step(now, core.Input{Kind: core.InputCancel, Request: core.Request{ID: id}}, out)
@@ -192,7 +192,7 @@ func (s *server) stopClosing(now netsim.Clock, l *listing, out *netsim.Outbox[Pa
 			l.asked[i] = 0
 		}
 	}
-	if s.run.plan[l.number].Kind == ofChanges {
+	if s.run.plan[l.number].Kind == listChanges {
 		l.failed = &core.Response{Status: wire.StatusNoAnswer}
 	}
 }
@@ -200,11 +200,11 @@ func (s *server) stopClosing(now netsim.Clock, l *listing, out *netsim.Outbox[Pa
 func (s *server) askForPart(now netsim.Clock, l *listing, source int, out *netsim.Outbox[Packet]) {
 	question := l.page.Question(&l.page.Sources[source])
 	if question.Since != nil && l.closes == 0 {
-		l.closes = now.Mono + closePatience
+		l.closes = now.Mono + completionTimeout
 		out.Probe(probePageCloses)
 	}
-	l.asked[source] = firstPart + core.RequestID(s.shell.parted)
-	s.shell.parted++
+	l.asked[source] = firstPart + core.RequestID(s.shell.partRequests)
+	s.shell.partRequests++
 	s.step(now, core.Input{Kind: core.InputRequest, Request: core.Request{
 		ID: l.asked[source], Op: wire.OpList, Shard: l.page.Sources[source].Shard, Tokens: l.page.Tokens(), Value: wire.AppendListing(nil, &question),
 	}}, out)
@@ -217,7 +217,7 @@ func (s *server) takePart(now netsim.Clock, response *core.Response) {
 			if l.waits[at], l.changed = 0, true; response.Status == wire.StatusAnswered {
 				question := l.page.Question(&l.page.Sources[at])
 				question.Since.Wait = true
-				s.run.judge(atPart, observation{server: s, response: response, number: l.number, question: &question, waited: now.Mono - l.since})
+				s.run.checkRules(atPart, observation{server: s, response: response, number: l.number, question: &question, waited: now.Mono - l.since})
 			}
 			return
 		}
@@ -228,14 +228,14 @@ func (s *server) takePart(now netsim.Clock, response *core.Response) {
 		l.asked[source] = 0
 		from := &l.page.Sources[source]
 		if response.Status == wire.StatusMoved || response.Status == wire.StatusNoShard {
-			if now.Mono < l.since+pagePatience {
+			if now.Mono < l.since+pageTimeout {
 				l.resumes = now.Mono + movedPause
 				clear(l.asked)
 				return
 			}
 		}
 		question := l.page.Question(from)
-		if question.Since != nil && response.Status != wire.StatusAnswered && s.run.plan[l.number].Kind != ofChanges {
+		if question.Since != nil && response.Status != wire.StatusAnswered && s.run.plan[l.number].Kind != listChanges {
 			l.page.Forgotten(from)
 			return
 		}
@@ -244,7 +244,7 @@ func (s *server) takePart(now netsim.Clock, response *core.Response) {
 			l.failed = &failed
 			return
 		}
-		s.run.judge(atPart, observation{server: s, response: response, number: l.number, question: &question})
+		s.run.checkRules(atPart, observation{server: s, response: response, number: l.number, question: &question})
 		if err := from.Take(s.run.buffers.arena.keep(response.Value), s.run.buffers.arena.keep(response.Have), response.Clock); err != nil {
 			panic(fmt.Errorf("a part of a listing does not decode: %w", err))
 		}
@@ -263,13 +263,13 @@ func (s *server) finish(l *listing, out *netsim.Outbox[Packet]) {
 	} else {
 		var text []byte
 		for _, e := range l.page.Entries() {
-			if s.run.plan[l.number].Kind == ofChanges {
+			if s.run.plan[l.number].Kind == listChanges {
 				text = wire.AppendChange(text, &e)
 			} else {
 				text = wire.AppendEntry(text, string(e.Key), e.Value, e.Expires)
 			}
 		}
-		if s.run.plan[l.number].Kind == ofChanges {
+		if s.run.plan[l.number].Kind == listChanges {
 			response.Clock = l.page.Known().Expired
 		}
 		up, more, token := l.page.End()
@@ -279,9 +279,9 @@ func (s *server) finish(l *listing, out *netsim.Outbox[Packet]) {
 			out.Probe(probePageTorn)
 		}
 	}
-	f := &s.run.fates[l.number]
+	f := &s.run.opStates[l.number]
 	f.replies++
-	out.Send(s.run.clientNode(s.run.plan[l.number].Client), Packet{answer: &answer{response: response, life: s.life}}, netsim.Position(response.After))
+	out.Send(s.run.clientNode(s.run.plan[l.number].Client), Packet{response: &clientResponse{response: response, life: s.life}}, netsim.Position(response.After))
 }
 
 // dropListing forgets a page whose client is gone.
@@ -301,7 +301,7 @@ func (l *listing) query(o *Operation) page.Query {
 	if q.Keys = o.named(); q.Keys != nil {
 		q.Prefix, q.Limit = "", len(q.Keys)
 	}
-	if o.Kind == ofChanges {
+	if o.Kind == listChanges {
 		q.After, q.Since = "", &page.Known{}
 	}
 	return q

@@ -18,65 +18,65 @@ import (
 // Two features meet when both are at work at the same time, as the run shows it. That a scenario
 // has both is not enough.
 
-// party is a feature, or a kind of faults. One of its last fields tells when it is at work.
-type party struct {
-	name string
-	by   string // the addition that brings it; "": standard has it
-	says string
+// factor is a feature, or a kind of faults. One of its last fields tells when it is at work.
+type factor struct {
+	name     string
+	modifier string // the addition that brings it; "": standard has it
+	says     string
 
-	operation     func(o *Operation, f *fate) bool // while such an operation is under way
-	configuration func(c *view.Configuration) bool // while the newest configuration is so
-	moment        moment                           // in a step that brings it
-	importing     func(s *server) bool             // in such a step of a run with backups
-	probes        []core.Probe                     // when a node meets one of these situations
+	operation     func(o *Operation, f *opState) bool // while such an operation is under way
+	configuration func(c *view.Configuration) bool    // while the newest configuration is so
+	moment        moment                              // in a step that brings it
+	importing     func(s *server) bool                // in such a step of a run with backups
+	probes        []core.Probe                        // when a node meets one of these situations
 	fault         func(r *run, kind netsim.FaultKind) bool
 }
 
-var features = []party{
-	{name: "forwarding", says: "a node has sent a request on to an owner", operation: func(_ *Operation, f *fate) bool { return f.forwarded }},
-	{name: "waiting", says: "a request waits for a write that it depends on", operation: func(_ *Operation, f *fate) bool { return f.waited }},
+var features = []factor{
+	{name: "forwarding", says: "a node has sent a request on to an owner", operation: func(_ *Operation, f *opState) bool { return f.forwarded }},
+	{name: "waiting", says: "a request waits for a write that it depends on", operation: func(_ *Operation, f *opState) bool { return f.waited }},
 	{name: "copy", says: "a node gets a part of a copy", moment: atReceiveState},
-	{name: "condition", by: "conditions", says: "a conditional write is under way", operation: func(o *Operation, _ *fate) bool { return o.If != always && !o.isDeed() }},
-	{name: "quorum", by: "quorums", says: "a write waits for replicas", operation: func(o *Operation, _ *fate) bool { return o.Copies != core.CopiesOne }},
-	{name: "listing", by: "listings", says: "a page is made, or several keys are read as one", operation: func(o *Operation, _ *fate) bool {
-		return o.Op == wire.OpList && o.Kind != ofChanges
+	{name: "condition", modifier: "conditions", says: "a conditional write is under way", operation: func(o *Operation, _ *opState) bool { return o.If != always && !o.isTxn() }},
+	{name: "quorum", modifier: "quorums", says: "a write waits for replicas", operation: func(o *Operation, _ *opState) bool { return o.Copies != core.CopiesOne }},
+	{name: "listing", modifier: "listings", says: "a page is made, or several keys are read as one", operation: func(o *Operation, _ *opState) bool {
+		return o.Op == wire.OpList && o.Kind != listChanges
 	}},
-	{name: "watch", by: "watches", says: "a subscriber asks for changes", operation: func(o *Operation, _ *fate) bool { return o.Kind == ofChanges }},
-	{name: "oddity", by: "variety", says: "a request has unusual tokens or tags, or asks about the store", operation: func(o *Operation, _ *fate) bool {
+	{name: "watch", modifier: "watches", says: "a subscriber asks for changes", operation: func(o *Operation, _ *opState) bool { return o.Kind == listChanges }},
+	{name: "oddity", modifier: "variety", says: "a request has unusual tokens or tags, or asks about the store", operation: func(o *Operation, _ *opState) bool {
 		return o.Sends != 0 || o.Tags != tagList{} || !o.Op.Follows()
 	}},
-	{name: "change", by: "changes", says: "a write with an id, of several keys, or of a counter or set is under way", operation: func(o *Operation, _ *fate) bool {
+	{name: "change", modifier: "changes", says: "a write with an id, of several keys, or of a counter or set is under way", operation: func(o *Operation, _ *opState) bool {
 		return o.Op == wire.OpChange
 	}},
-	{name: "expiry", by: "expiry", says: "a node removes expired values", probes: []core.Probe{core.ProbeExpired}},
-	{name: "collection", by: "deletions", says: "a node drops tombstones", probes: []core.Probe{core.ProbeCollected}},
-	{name: "limit", by: "limits", says: "a queue, a buffer, a window of counters or a copy is full", probes: []core.Probe{
+	{name: "expiry", modifier: "expiry", says: "a node removes expired values", probes: []core.Probe{core.ProbeExpired}},
+	{name: "collection", modifier: "deletions", says: "a node drops tombstones", probes: []core.Probe{core.ProbeCollected}},
+	{name: "limit", modifier: "limits", says: "a queue, a buffer, a window of counters or a copy is full", probes: []core.Probe{
 		core.ProbeOverloaded, core.ProbeStreamOverflow, core.ProbeForwardTooOld, core.ProbeCopySplit,
 	}},
-	{name: "restore", by: "backups", says: "a member has keys of a backup left to import", importing: (*server).restores},
-	{name: "reshard", by: "administration", says: "new owners copy", configuration: func(c *view.Configuration) bool { return c.Reshard.Phase == view.Copying }},
-	{name: "joining", by: "administration", says: "an added member, or a new life, copies its shard", configuration: func(c *view.Configuration) bool {
+	{name: "restore", modifier: "backups", says: "a member has keys of a backup left to import", importing: (*server).restores},
+	{name: "reshard", modifier: "administration", says: "new owners copy", configuration: func(c *view.Configuration) bool { return c.Reshard.Phase == view.Copying }},
+	{name: "joining", modifier: "administration", says: "an added member, or a new life, copies its shard", configuration: func(c *view.Configuration) bool {
 		return slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool { return a.Stage == view.Learning && !a.Target })
 	}},
-	{name: "leaving", by: "administration", says: "a deleted member hands over", configuration: func(c *view.Configuration) bool {
+	{name: "leaving", modifier: "administration", says: "a deleted member hands over", configuration: func(c *view.Configuration) bool {
 		return slices.ContainsFunc(c.Members, func(m view.Member) bool { return m.Leaving })
 	}},
-	{name: "death", by: "losses", says: "the store finds out what is left of a life that has ended", configuration: func(c *view.Configuration) bool {
+	{name: "death", modifier: "losses", says: "the store finds out what is left of a life that has ended", configuration: func(c *view.Configuration) bool {
 		return slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool { return a.Dead })
 	}},
-	{name: "turn", by: "turns", says: "a node has its turn in a rolling restart", fault: func(r *run, kind netsim.FaultKind) bool {
-		return r.turns.heedsReady && (kind == netsim.Stop || kind == netsim.Replace)
+	{name: "turn", modifier: "turns", says: "a node has its turn in a rolling restart", fault: func(r *run, kind netsim.FaultKind) bool {
+		return r.rolling.awaitsReady && (kind == netsim.Stop || kind == netsim.Replace)
 	}},
 }
 
-// parties are the features, then the kinds of faults. A fault is at work while it lasts, if it touches anything.
-var parties = func() []party {
+// factors are the features, then the kinds of faults. A fault is at work while it lasts, if it touches anything.
+var factors = func() []factor {
 	all := slices.Clone(features)
 	for _, group := range []struct {
 		by string
 		kinds
 	}{
-		{"", kindsOfStandard()},
+		{"", standardFaultKinds()},
 		{"disk-faults", kinds{netsim.Tear, netsim.FailDisk, netsim.FillDisk}},
 		{"lying-disk", kinds{netsim.FalseSync}},
 		{"memory", kinds{netsim.ShortMemory, netsim.FillMemory}},
@@ -85,20 +85,20 @@ var parties = func() []party {
 		{"echoes", kinds{netsim.Echo}},
 	} {
 		for _, kind := range group.kinds {
-			all = append(all, party{name: kind.String(), by: group.by, fault: func(_ *run, k netsim.FaultKind) bool { return k == kind }})
+			all = append(all, factor{name: kind.String(), modifier: group.by, fault: func(_ *run, k netsim.FaultKind) bool { return k == kind }})
 		}
 	}
 	return all
 }()
 
-// apart says why a pair cannot meet. All other pairs are promised.
-var apart = map[string]string{
+// impossiblePairs says why a pair cannot meet. All other pairs are promised.
+var impossiblePairs = map[string]string{
 	"collection × restore": "since no tombstone goes while a founder imports, unless a disk lies; late nodes get no backup where tombstones go",
 }
 
 // pair is a feature with another feature, or with a kind of faults.
 type pair struct {
-	one, other    *party
+	one, other    *factor
 	first, second int // in parties
 	name, row     string
 }
@@ -114,9 +114,9 @@ const (
 
 var pairs = func() (all []*pair) {
 	for i := range features {
-		for j := i + 1; j < len(parties); j++ {
-			name := parties[i].name + " × " + parties[j].name
-			all = append(all, &pair{&parties[i], &parties[j], i, j, name, "pair " + name})
+		for j := i + 1; j < len(factors); j++ {
+			name := factors[i].name + " × " + factors[j].name
+			all = append(all, &pair{&factors[i], &factors[j], i, j, name, "pair " + name})
 		}
 	}
 	return all
@@ -128,23 +128,23 @@ const windows = 1024
 // presence has a bit for each window in which a party is at work.
 type presence [windows / 64]uint64
 
-// meetings is what a run has seen of the parties.
-type meetings struct {
+// activity is what a run has seen of the parties.
+type activity struct {
 	at    []presence  // by party
 	since netsim.Time // the newest configuration is in force
 }
 
 func (r *run) window(t netsim.Time) int { return int(min(t*windows/max(1, r.scenario.End), windows-1)) }
 
-func (r *run) present(party int, from, to netsim.Time) {
-	at := &r.meetings.at[party]
+func (r *run) markActive(party int, from, to netsim.Time) {
+	at := &r.activity.at[party]
 	for w, last := r.window(from), r.window(to); w <= last; w++ {
 		at[w/64] |= 1 << (w % 64)
 	}
 }
 
-// stepParties and probeParties are the features that show in steps, so that a step need not look at all.
-var stepParties, probeParties = func() (steps []int, probes map[core.Probe]int) {
+// stepFactors and probeFactors are the features that show in steps, so that a step need not look at all.
+var stepFactors, probeFactors = func() (steps []int, probes map[core.Probe]int) {
 	probes = make(map[core.Probe]int)
 	for i := range features {
 		if features[i].moment != 0 || features[i].importing != nil {
@@ -157,61 +157,61 @@ var stepParties, probeParties = func() (steps []int, probes map[core.Probe]int) 
 	return steps, probes
 }()
 
-// meetInStep notes the features of the step that a server has just made.
-func (r *run) meetInStep(s *server, when moment) {
+// markStep notes the features of the step that a server has just made.
+func (r *run) markStep(s *server, when moment) {
 	now := r.world.Now()
-	for _, i := range stepParties {
+	for _, i := range stepFactors {
 		if f := &features[i]; when&f.moment != 0 || len(r.backups.of) > 0 && f.importing != nil && f.importing(s) {
-			r.present(i, now, now)
+			r.markActive(i, now, now)
 		}
 	}
 	for _, probe := range r.output.Probes {
-		if i, ok := probeParties[probe]; ok {
-			r.present(i, now, now)
+		if i, ok := probeFactors[probe]; ok {
+			r.markActive(i, now, now)
 		}
 	}
 }
 
-// meetUnder notes the features of a configuration that has been the newest one until now.
-func (r *run) meetUnder(c *view.Configuration) {
+// markConfiguration notes the features of a configuration that has been the newest one until now.
+func (r *run) markConfiguration(c *view.Configuration) {
 	for i := range features {
 		if is := features[i].configuration; is != nil && c != nil && is(c) {
-			r.present(i, r.meetings.since, r.world.Now())
+			r.markActive(i, r.activity.since, r.world.Now())
 		}
 	}
-	r.meetings.since = r.world.Now()
+	r.activity.since = r.world.Now()
 }
 
 // tallyPairs counts the pairs that have met in a run that is over.
 func (r *run) tallyPairs(result *lab.Result) {
-	r.meetUnder(r.shadow.newest)
+	r.markConfiguration(r.oracle.newest)
 	for f := range each(result.Faults) {
-		for i := range parties {
-			if parties[i].fault != nil && f.Touched > 0 && parties[i].fault(r, f.Effect.Kind) {
-				r.present(i, f.Began, max(f.Began, r.endOf(f)))
+		for i := range factors {
+			if factors[i].fault != nil && f.Touched > 0 && factors[i].fault(r, f.Effect.Kind) {
+				r.markActive(i, f.Began, max(f.Began, r.endOf(f)))
 			}
 		}
 	}
 	var ended [windows][ofDoubtful + 1]uint16
 	var endings presence
-	for number := range r.fates[:r.repairs] {
-		f := &r.fates[number]
-		if !f.delivered || f.ending == pending || r.plan[number].Op.Administers() {
+	for number := range r.opStates[:r.repairs] {
+		f := &r.opStates[number]
+		if !f.delivered || f.outcome == pending || r.plan[number].Op.Administers() {
 			continue
 		}
 		w := r.window(f.returned)
 		endings[w/64] |= 1 << (w % 64)
-		ended[w][[...]int{succeeded: ofSucceeded, refused: ofRefused, unknown: ofDoubtful, expired: ofDoubtful}[f.ending]]++
+		ended[w][[...]int{succeeded: ofSucceeded, refused: ofRefused, unknown: ofDoubtful, timedOut: ofDoubtful}[f.outcome]]++
 		for i := range features {
 			if is := features[i].operation; is != nil && is(&r.plan[number], f) {
-				r.present(i, f.invoked, f.returned)
+				r.markActive(i, f.invoked, f.returned)
 			}
 		}
 	}
 	for _, p := range pairs {
 		var row [ofDoubtful + 1]uint64
-		for word, one := range &r.meetings.at[p.first] {
-			both := one & r.meetings.at[p.second][word]
+		for word, one := range &r.activity.at[p.first] {
+			both := one & r.activity.at[p.second][word]
 			if both != 0 {
 				row[inRuns] = 1
 			}
@@ -241,21 +241,21 @@ func (r *run) endOf(f *netsim.FaultReport) netsim.Time {
 
 // From so many seeds on, a promised pair that has not met leaves a sweep undecided.
 const (
-	scenarioPromise = 500
-	swarmPromise    = 10_000
+	scenarioPairSeeds = 500
+	swarmPairSeeds    = 10_000
 )
 
 // promised are the pairs of the features that the additions of a scenario bring.
 func (s *Scenario) promised() []*pair {
 	return slices.DeleteFunc(slices.Clone(pairs), func(p *pair) bool {
-		return apart[p.name] != "" || p.second >= len(features) || p.one.by == p.other.by ||
-			!slices.Contains(s.Has, p.one.by) || !slices.Contains(s.Has, p.other.by)
+		return impossiblePairs[p.name] != "" || p.second >= len(features) || p.one.modifier == p.other.modifier ||
+			!slices.Contains(s.Has, p.one.modifier) || !slices.Contains(s.Has, p.other.modifier)
 	})
 }
 
 // promised are all pairs that can meet.
 func (swarm) promised() []*pair {
-	return slices.DeleteFunc(slices.Clone(pairs), func(p *pair) bool { return apart[p.name] != "" })
+	return slices.DeleteFunc(slices.Clone(pairs), func(p *pair) bool { return impossiblePairs[p.name] != "" })
 }
 
 // reviewPairs says which pairs have met. due tells whether the sweep was long enough for its promises.
@@ -269,8 +269,8 @@ func reviewPairs(t lab.Tally, promised []*pair, due bool) lab.Chapter {
 		switch {
 		case t.At(p.row, inRuns) > 0:
 			met++
-		case apart[p.name] != "":
-			remark = ": cannot meet, " + apart[p.name]
+		case impossiblePairs[p.name] != "":
+			remark = ": cannot meet, " + impossiblePairs[p.name]
 		case slices.Contains(promised, p):
 			if remark = ": promised, and never met"; due {
 				chapter.Missed = append(chapter.Missed, p.name+" never met")
@@ -304,7 +304,7 @@ type Feature struct {
 // Features is the table of the features whose meetings are counted.
 func Features() (all []Feature) {
 	for i := range features {
-		all = append(all, Feature{features[i].name, features[i].by, features[i].says})
+		all = append(all, Feature{features[i].name, features[i].modifier, features[i].says})
 	}
 	return all
 }

@@ -26,19 +26,19 @@ func TestPairsMeetInTime(t *testing.T) {
 }
 
 func TestPartiesAreWhole(t *testing.T) {
-	for i := range parties {
-		if by := parties[i].by; by != "" && !slices.ContainsFunc(additions, func(a Addition) bool { return a.Name == by }) {
-			t.Errorf("%s names no addition: %s", parties[i].name, by)
+	for i := range factors {
+		if by := factors[i].modifier; by != "" && !slices.ContainsFunc(modifiers, func(a Addition) bool { return a.Name == by }) {
+			t.Errorf("%s names no addition: %s", factors[i].name, by)
 		}
 	}
-	for name := range apart {
+	for name := range impossiblePairs {
 		if !slices.ContainsFunc(pairs, func(p *pair) bool { return p.name == name }) {
 			t.Errorf("%s is no pair", name)
 		}
 	}
 	for seed := range uint64(2000) {
 		for _, f := range Swarm().Draw(seed).Faults {
-			if !slices.ContainsFunc(parties, func(p party) bool { return p.name == f.Kind.String() }) {
+			if !slices.ContainsFunc(factors, func(p factor) bool { return p.name == f.Kind.String() }) {
 				t.Fatalf("the meetings of %s are not counted", f.Kind)
 			}
 		}
@@ -52,7 +52,7 @@ func TestPairsArePromised(t *testing.T) {
 		all.Count(p.row, 1)
 	}
 	delete(all, "pair condition × turn")
-	for name, due := range map[string]uint64{"contended": scenarioPromise, SwarmName: swarmPromise} {
+	for name, due := range map[string]uint64{"contended": scenarioPairSeeds, SwarmName: swarmPairSeeds} {
 		system, _ := Find(name)
 		if early := lab.ReviewOf(system, due-1, all); early.Verdict() != lab.Holds {
 			t.Errorf("%s: %v", name, early[0].Missed)
@@ -78,7 +78,7 @@ func TestSwarmDrawsMixes(t *testing.T) {
 	if again := capsule.Run(nil); again.Digest != result.Digest {
 		t.Errorf("the capsule of %s is another run", result.Scenario)
 	}
-	for _, a := range additions {
+	for _, a := range modifiers {
 		w, err := newSwarm([]string{a.Name})
 		if err != nil {
 			t.Fatal(err)

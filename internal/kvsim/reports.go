@@ -41,8 +41,8 @@ func heldSince(c *view.Configuration, life view.LifeID, epoch uint64) (held shar
 	return held
 }
 
-// said is the last that a life has said, up to and with an entry.
-func said(o *observation, life view.LifeID) (epoch uint64, have causal.Coverage) {
+// lastReported is the last that a life has said, up to and with an entry.
+func lastReported(o *observation, life view.LifeID) (epoch uint64, have causal.Coverage) {
 	if r := reportOf(o.before, life); r != nil {
 		epoch, have = r.Epoch, r.Have.Clone()
 	}
@@ -63,7 +63,7 @@ func covers(have causal.Coverage, slots shard.Set, dot causal.Dot) bool {
 	return dot.Seq == 0 || slots.IsEmpty()
 }
 
-func finalOfTheLiving(o *observation, a *view.Assignment) error {
+func checkLiveFinal(o *observation, a *view.Assignment) error {
 	e, ok := o.entry.(view.Report)
 	if !ok || e.Life != a.Life || e.Epoch < a.Round {
 		return errors.New("its life has not told that since it closed")
@@ -75,7 +75,7 @@ func finalOfTheLiving(o *observation, a *view.Assignment) error {
 	return nil
 }
 
-func finalOfTheDead(o *observation, a *view.Assignment) error {
+func checkDeadFinal(o *observation, a *view.Assignment) error {
 	var most [shard.Slots]uint64
 	retired := false
 	for holder := range each(o.before.Assignments) {
@@ -86,7 +86,7 @@ func finalOfTheDead(o *observation, a *view.Assignment) error {
 			retired = true
 			continue
 		}
-		epoch, have := said(o, holder.Life)
+		epoch, have := lastReported(o, holder.Life)
 		if epoch < a.Round {
 			return fmt.Errorf("%s may hold some of it, and has not said so since", holder.Life)
 		}
@@ -113,7 +113,7 @@ func coversFinals(have causal.Coverage, a *view.Assignment, slots *shard.Set) bo
 
 func inherited(o *observation, a *view.Assignment) error {
 	dead := a.Dead || endedBy(o.entry, a.Life, o.before)
-	epoch, left := said(o, a.Life)
+	epoch, left := lastReported(o, a.Life)
 	switch {
 	case !dead && a.Stage == view.Closed && epoch < a.Round:
 		return errors.New("its life has not said what it holds since that closed")
@@ -135,7 +135,7 @@ func inherited(o *observation, a *view.Assignment) error {
 		if heir.Stage != view.Serving && heir.Stage != view.Prepared {
 			continue
 		}
-		_, have := said(o, heir.Life)
+		_, have := lastReported(o, heir.Life)
 		if a.Fixed && !coversFinals(have, a, &common) {
 			return fmt.Errorf("%s has not said that it has all of it", heir.Life)
 		}

@@ -37,8 +37,8 @@ func operations(c *lab.Case) []Operation {
 	return plan
 }
 
-// questionsInWords are what capsules call the questions about the store: ask view, ask count 2.
-var questionsInWords = []string{
+// queryNames are what capsules call the questions about the store: ask view, ask count 2.
+var queryNames = []string{
 	wire.OpView: "view", wire.OpShardIDs: "shards", wire.OpNodeShard: "shard", wire.OpShardMembers: "members",
 	wire.OpKeyCount: "count", wire.OpProgress: "progress",
 }
@@ -46,9 +46,9 @@ var questionsInWords = []string{
 // Text implements lab.Request.
 func (r request) Text() (ask, flags string) {
 	if r.Op == wire.OpChange {
-		return r.deedText()
+		return r.txnText()
 	}
-	key := (*Operation)(&r).keysInWords()
+	key := (*Operation)(&r).formatKeys()
 	switch r.Op {
 	case wire.OpGet:
 		ask = "get " + key
@@ -67,11 +67,11 @@ func (r request) Text() (ask, flags string) {
 	case wire.OpList:
 		ask = [...]string{fmt.Sprintf("list %s %d", key, r.Count), "read " + key, "watch" + wordIf(r.Named, "-keys") + " " + key}[r.Kind]
 	default:
-		ask = "ask " + questionsInWords[r.Op] + wordIf(namesShard(r.Op), fmt.Sprintf(" %d", r.Shard))
+		ask = "ask " + queryNames[r.Op] + wordIf(namesShard(r.Op), fmt.Sprintf(" %d", r.Shard))
 	}
 	words := []string{
-		wordIf(r.Fresh, "fresh"), wordIf(r.Waits, "waiting"), wordIf(r.Both, "both"), sendingsInWords[r.Sends],
-		conditionsInWords()[r.If], r.Tags.word(), copiesInWords()[r.Copies], ttlInWords(r.TTL),
+		wordIf(r.Fresh, "fresh"), wordIf(r.Waits, "waiting"), wordIf(r.Both, "both"), tokenModeNames[r.Sends],
+		conditionNames()[r.If], r.Tags.word(), copiesNames()[r.Copies], formatTTL(r.TTL),
 		wordIf(r.Bare, "bare"), wordIf(r.After != "", "after="+keyWord(r.After)), wordIf(r.Bytes != 0, "bytes="+strconv.Itoa(r.Bytes)),
 	}
 	return ask, strings.Join(slices.DeleteFunc(words, func(word string) bool { return word == "" }), " ")
@@ -87,11 +87,11 @@ func wordIf(is bool, word string) string {
 // Simpler implements lab.Simplifier.
 func (r request) Simpler() []lab.Request {
 	if r.Op == wire.OpChange {
-		return r.simplerDeeds()
+		return r.simplerTxns()
 	}
 	less := slices.Repeat([]request{r}, 12)
 	less[0].Fresh, less[1].Both, less[2].Copies, less[3].TTL = false, false, core.CopiesOne, 0
-	less[4].Sends, less[5].Tags, less[6].Bare, less[7].After, less[8].Bytes = itsToken, tagList{}, false, "", 0
+	less[4].Sends, less[5].Tags, less[6].Bare, less[7].After, less[8].Bytes = lastToken, tagList{}, false, "", 0
 	less[9].Value = strings.ReplaceAll(r.Value, padding, "")
 	if r.Tags.Count > 2 {
 		less[10].Tags = tagList{Count: 2, Place: min(r.Tags.Place, 2)}
@@ -114,8 +114,8 @@ func (s system) ParseRequest(o *lab.Operation, words, flags []string) (lab.Reque
 	if len(words) < 2 {
 		return nil, fmt.Errorf("%q is too short; ask for something like: get k1", strings.Join(words, " "))
 	}
-	if kind := deedNamed(words[0]); kind != 0 {
-		return s.parseDeed(kind, words[1:], flags)
+	if kind := txnKindNamed(words[0]); kind != 0 {
+		return s.parseTxn(kind, words[1:], flags)
 	}
 	read := s.onKey
 	switch words[0] {
@@ -131,25 +131,25 @@ func (s system) ParseRequest(o *lab.Operation, words, flags []string) (lab.Reque
 		return nil, err
 	}
 	for _, word := range slices.Concat(rest, flags) {
-		if word == "waiting" && r.Kind != ofChanges {
+		if word == "waiting" && r.Kind != listChanges {
 			return nil, errors.New("only who watches waits for a change; write it like: watch k waiting")
 		}
-		if !r.takesOfWrite(word) && !r.takesOfListing(word) && !r.takesOfTokens(word) {
+		if !r.parseWriteFlag(word) && !r.parseListFlag(word) && !r.parseTokenFlag(word) {
 			return nil, fmt.Errorf("%q is too much; an operation ends with fresh, both or its time", word)
 		}
 	}
 	return r, nil
 }
 
-// takesOfWrite reads a word that says more of a write; false: it is no such word.
-func (r *request) takesOfWrite(word string) bool {
-	if copies, ok := wantedCopies(word); ok {
+// parseWriteFlag reads a word that says more of a write; false: it is no such word.
+func (r *request) parseWriteFlag(word string) bool {
+	if copies, ok := parseCopies(word); ok {
 		r.Copies = copies
-	} else if when, ok := wantedCondition(word); ok {
+	} else if when, ok := parseCondition(word); ok {
 		r.If = when
-	} else if tags, ok := wantedTags(word); ok {
+	} else if tags, ok := parseTags(word); ok {
 		r.Tags = tags
-	} else if ttl, ok := wantedTTL(word); ok && r.Op == wire.OpPut {
+	} else if ttl, ok := parseTTL(word); ok && r.Op == wire.OpPut {
 		r.TTL = ttl
 	} else {
 		return false
@@ -157,17 +157,17 @@ func (r *request) takesOfWrite(word string) bool {
 	return r.Op.Writes()
 }
 
-// takesOfListing is the same for a listing.
-func (r *request) takesOfListing(word string) bool {
+// parseListFlag is the same for a listing.
+func (r *request) parseListFlag(word string) bool {
 	name, value, _ := strings.Cut(word, "=")
 	switch bytes, _ := strconv.Atoi(value); {
 	case word == "waiting":
 		r.Waits = true
 	case word == "bare":
 		r.Bare = true
-	case name == "after" && value != "" && r.Kind == ofRange:
+	case name == "after" && value != "" && r.Kind == listRange:
 		r.After = keyOf(value)
-	case name == "bytes" && bytes > 0 && r.Kind == ofRange:
+	case name == "bytes" && bytes > 0 && r.Kind == listRange:
 		r.Bytes = bytes
 	default:
 		return false
@@ -175,15 +175,15 @@ func (r *request) takesOfListing(word string) bool {
 	return r.Op == wire.OpList
 }
 
-// takesOfTokens is the same for the tokens of a request.
-func (r *request) takesOfTokens(word string) bool {
-	switch at := slices.Index(sendingsInWords, word); {
+// parseTokenFlag is the same for the tokens of a request.
+func (r *request) parseTokenFlag(word string) bool {
+	switch at := slices.Index(tokenModeNames, word); {
 	case word == "fresh":
 		r.Fresh = true
 	case word == "both":
 		r.Both = true
-	case at > 0 && r.Op.Follows() && (r.Kind != ofChanges || !sending(at).isWrong()):
-		r.Sends = sending(at)
+	case at > 0 && r.Op.Follows() && (r.Kind != listChanges || !tokenMode(at).isWrong()):
+		r.Sends = tokenMode(at)
 	default:
 		return false
 	}
@@ -197,11 +197,11 @@ func (s system) onKey(r *request, word string, words []string) (rest []string, e
 	case "list":
 		return s.listing(r, words)
 	case "read":
-		return s.several(r, ofSeveral, words)
+		return s.several(r, listKeys, words)
 	case "watch-keys":
-		return s.several(r, ofChanges, words)
+		return s.several(r, listChanges, words)
 	case "watch":
-		r.Op, r.Kind, r.Key, r.Count = wire.OpList, ofChanges, keyOf(words[0]), len(s.Workload.allKeys())
+		r.Op, r.Kind, r.Key, r.Count = wire.OpList, listChanges, keyOf(words[0]), len(s.Workload.allKeys())
 		return rest, nil
 	case "ask":
 		return r.question(words)
@@ -222,7 +222,7 @@ func (s system) onKey(r *request, word string, words []string) (rest []string, e
 		return nil, fmt.Errorf("%q is unknown; known are get, put, delete, list, read, watch, watch-keys, ask, invite, remove, add-member and reshard", word)
 	}
 	if r.Key = keyOf(words[0]); !slices.Contains(s.Workload.allKeys(), r.Key) {
-		return nil, fmt.Errorf("%q is no key of the scenario; known are %s", r.Key, legible(strings.Join(s.Workload.keys(), ", ")))
+		return nil, fmt.Errorf("%q is no key of the scenario; known are %s", r.Key, printable(strings.Join(s.Workload.keys(), ", ")))
 	}
 	return rest, nil
 }
@@ -240,9 +240,9 @@ func (s system) listing(r *request, words []string) (rest []string, err error) {
 }
 
 // several reads the keys that are read as one, or watched.
-func (s system) several(r *request, kind questionKind, words []string) (rest []string, err error) {
+func (s system) several(r *request, kind listKind, words []string) (rest []string, err error) {
 	keys := keysOf(words[0])
-	r.Op, r.Kind, r.Named, r.Key, r.Count = wire.OpList, kind, kind == ofChanges, keyList(keys), len(s.Workload.allKeys())
+	r.Op, r.Kind, r.Named, r.Key, r.Count = wire.OpList, kind, kind == listChanges, keyList(keys), len(s.Workload.allKeys())
 	for _, key := range keys {
 		if !slices.Contains(s.Workload.allKeys(), key) && !slices.Contains(missingKeys, key) {
 			return nil, fmt.Errorf("%q is no key of the scenario; write several like: read k1,k2", key)
@@ -253,7 +253,7 @@ func (s system) several(r *request, kind questionKind, words []string) (rest []s
 
 // question reads what a client wants to know about the store.
 func (r *request) question(words []string) (rest []string, err error) {
-	at := slices.Index(questionsInWords, words[0])
+	at := slices.Index(queryNames, words[0])
 	if at < 0 {
 		return nil, fmt.Errorf("%q is no question; known are view, shards, shard, members, count and progress", words[0])
 	}
@@ -301,34 +301,34 @@ func (s system) administration(r *request, word string, words []string) (rest []
 	return rest, nil
 }
 
-// copiesInWords are what capsules call the choices.
-func copiesInWords() []string { return []string{"", "majority", "all"} }
+// copiesNames are what capsules call the choices.
+func copiesNames() []string { return []string{"", "majority", "all"} }
 
-// wantedCopies reads how many replicas a write wants in a capsule.
-func wantedCopies(word string) (core.Copies, bool) {
-	at := slices.Index(copiesInWords(), word)
+// parseCopies reads how many replicas a write wants in a capsule.
+func parseCopies(word string) (core.Copies, bool) {
+	at := slices.Index(copiesNames(), word)
 	return core.Copies(max(at, 0)), at > 0
 }
 
-// conditionsInWords are what capsules call them.
-func conditionsInWords() []string { return []string{"", "if-none", "if-seen", "if-any", "if-other"} }
+// conditionNames are what capsules call them.
+func conditionNames() []string { return []string{"", "if-none", "if-seen", "if-any", "if-other"} }
 
-func wantedCondition(word string) (condition, bool) {
-	at := slices.Index(conditionsInWords(), word)
+func parseCondition(word string) (condition, bool) {
+	at := slices.Index(conditionNames(), word)
 	return condition(max(at, 0)), at > 0
 }
 
 // ttlPrefix begins the word of a capsule that says for how many seconds a value is written: for=5s.
 const ttlPrefix = "for="
 
-func ttlInWords(ttl uint32) string {
+func formatTTL(ttl uint32) string {
 	if ttl == 0 {
 		return ""
 	}
 	return fmt.Sprintf("%s%ds", ttlPrefix, ttl)
 }
 
-func wantedTTL(word string) (ttl uint32, ok bool) {
+func parseTTL(word string) (ttl uint32, ok bool) {
 	text, is := strings.CutPrefix(word, ttlPrefix)
 	n, err := strconv.ParseUint(strings.TrimSuffix(text, "s"), 10, 32)
 	return uint32(n), is && err == nil && n > 0

@@ -13,7 +13,7 @@ func (r *run) tally(result *lab.Result) {
 
 // Review implements lab.Reviewed.
 func (s system) Review(seeds uint64, t lab.Tally) lab.Review {
-	return lab.Review{reviewPairs(t, s.promised(), seeds >= scenarioPromise), reviewExcuses(seeds, t), reviewEffort(s.Scenario.Name, seeds, t)}
+	return lab.Review{reviewPairs(t, s.promised(), seeds >= scenarioPairSeeds), reviewExcuses(seeds, t), reviewEffort(s.Scenario.Name, seeds, t)}
 }
 
 // Review implements lab.Reviewed. With additions that every mix has, it promises what a scenario with these does.
@@ -22,5 +22,5 @@ func (w swarm) Review(seeds uint64, t lab.Tally) lab.Review {
 	if len(w.always) > 0 {
 		promised = (&Scenario{Has: w.always}).promised()
 	}
-	return lab.Review{reviewPairs(t, promised, seeds >= swarmPromise), reviewExcuses(seeds, t), reviewEffort(w.Name(), seeds, t)}
+	return lab.Review{reviewPairs(t, promised, seeds >= swarmPairSeeds), reviewExcuses(seeds, t), reviewEffort(w.Name(), seeds, t)}
 }

@@ -17,14 +17,14 @@ import (
 // A person who writes faults can do more to a store than it promises to survive. What that takes away is not
 // demanded any more; everything else is, and the result says so.
 
-// harm is what the faults of a run have taken away, or may.
-type harm struct {
-	schedule netsim.Schedule
-	healed   bool // the faults are over
-	ruinous  bool // they take something away for good
-	repaired bool // an operator deletes the nodes that never come back
-	stuck    bool // too much is lost to decide anything, as the audit found
-	wipes    int  // disks that were lost
+// faultImpact is what the faults of a run have taken away, or may.
+type faultImpact struct {
+	schedule    netsim.Schedule
+	healed      bool // the faults are over
+	destructive bool // they take something away for good
+	repaired    bool // an operator deletes the nodes that never come back
+	stuck       bool // too much is lost to decide anything, as the audit found
+	wipes       int  // disks that were lost
 
 	reports  []netsim.FaultReport // see faults
 	reported uint64               // after so many events
@@ -41,38 +41,38 @@ type harm struct {
 	term     uint64               // of this term
 	explored bool                 // the run is a path of an exploration, whose faults are choices and stand in no schedule
 	slowSync netsim.Time          // records of a node were last seen to wait for long
-	revived  bool                 // see bringsBack
+	revived  bool                 // see resurrectsKey
 	fullSaid netsim.Time          // a node last got a heartbeat that reports a full disk
 	leaseEnd netsim.Time          // until when an earlier lease lasts that is dated ahead of the clock of a candidate
 	expelled bool                 // a deleted member has ended without a handover, for a cause
 	early    []earlyExpiry        // writes that a node alone has given up before their time
 
 	voters, learners []consensus.ID // of the log, as a leader last had them,
-	reseated         netsim.Time    // since then
+	votersChanged    netsim.Time    // since then
 
 	// A crash took back what a disk had called durable. Its node may then give one dot to two writes, lack what it had
 	// revealed, and run a forward again, until it learns of that from others. Trusting rules are not judged any more.
-	betrayed   bool
-	betrayedAt netsim.Time
-	namesakes  []namesake // since then
+	diskLied      bool
+	diskLiedAt    netsim.Time
+	duplicateDots []duplicateDot // since then
 }
 
-func harmOf(s *Scenario, schedule netsim.Schedule) harm {
-	return harm{
-		schedule: schedule, ruinous: takes(schedule, netsim.Kill, netsim.Wipe) || takes(schedule, netsim.FalseSync) && takes(schedule, netsim.Replace),
-		repaired: s.Administration.Clients > 0 || takes(schedule, netsim.Kill),
+func newFaultImpact(s *Scenario, schedule netsim.Schedule) faultImpact {
+	return faultImpact{
+		schedule: schedule, destructive: hasFault(schedule, netsim.Kill, netsim.Wipe) || hasFault(schedule, netsim.FalseSync) && hasFault(schedule, netsim.Replace),
+		repaired: s.Administration.Clients > 0 || hasFault(schedule, netsim.Kill),
 	}
 }
 
-// takes tells whether a schedule has a fault of one of some kinds.
-func takes(schedule netsim.Schedule, kinds ...netsim.FaultKind) bool {
+// hasFault tells whether a schedule has a fault of one of some kinds.
+func hasFault(schedule netsim.Schedule, kinds ...netsim.FaultKind) bool {
 	return slices.ContainsFunc(schedule, func(f netsim.Fault) bool { return slices.Contains(kinds, f.Kind) })
 }
 
-// forgotten tells whether nobody is left who knows of the store that was founded: they are dead, or have lost
+// clusterForgotten tells whether nobody is left who knows of the store that was founded: they are dead, or have lost
 // their memory, be it that a disk lied to the only one who knew yet.
-func (r *run) forgotten() bool {
-	return (r.harm.ruinous || r.harm.betrayed) && r.shadow.founded && !slices.ContainsFunc(r.servers, func(s *server) bool {
+func (r *run) clusterForgotten() bool {
+	return (r.impact.destructive || r.impact.diskLied) && r.oracle.founded && !slices.ContainsFunc(r.servers, func(s *server) bool {
 		return s == nil || s.adopted != nil && !r.dead(s.index) && !s.wiped() && !r.fellBack(s)
 	}) && r.excused(beyondRepair, 0)
 }
@@ -80,14 +80,14 @@ func (r *run) forgotten() bool {
 // fellBack tells whether a disk that lied has taken a server back to a life that has ended. It knows an
 // earlier store then, and may decide its future a second time if no other server is left.
 func (r *run) fellBack(s *server) bool {
-	c := r.shadow.newest
-	return r.harm.betrayed && r.harm.ruinous && c != nil && c.HasEnded(s.life) && r.excusedAt(diskHasLied, 0, netsim.Nodes(s.id()))
+	c := r.oracle.newest
+	return r.impact.diskLied && r.impact.destructive && c != nil && c.HasEnded(s.life) && r.excusedAt(diskHasLied, 0, netsim.Nodes(s.id()))
 }
 
-// takeBack forgets the configurations that only the process before this one knew. The last voter of
+// rollBackConfiguration forgets the configurations that only the process before this one knew. The last voter of
 // a log decides before its disk has the entry, and reveals nothing until then.
-func (r *run) takeBack(s *server) {
-	g, c, voters := &r.shadow, s.adopted, s.machine.LogStatus().Voters
+func (r *run) rollBackConfiguration(s *server) {
+	g, c, voters := &r.oracle, s.adopted, s.machine.LogStatus().Voters
 	lives := func(id consensus.ID) bool { // another voter, which may have the entry
 		other := r.servers[g.serverOf(view.LifeID(id))]
 		return other != s && other != nil && other.life == view.LifeID(id) && !other.wiped()
@@ -100,7 +100,7 @@ func (r *run) takeBack(s *server) {
 	g.newest, g.replicas = c, g.replicas[:min(len(g.replicas), int(c.NextReplica))]
 	known := ofRun[versions](r)
 	*known = slices.DeleteFunc(*known, func(v version) bool { return v.index > c.Index })
-	g.rulings = slices.DeleteFunc(g.rulings, func(made ruling) bool { return made.at.to > c.Index })
+	g.grantedEntries = slices.DeleteFunc(g.grantedEntries, func(made grantedEntry) bool { return made.at.to > c.Index })
 	for a := range each(c.Assignments) {
 		if !a.Fixed {
 			g.replicas[a.Replica].fixed = false
@@ -108,9 +108,9 @@ func (r *run) takeBack(s *server) {
 	}
 }
 
-// gone tells whether the store is forgotten that clients have used. What the nodes do next is another store, which
+// clusterLost tells whether the store is forgotten that clients have used. What the nodes do next is another store, which
 // cannot make anything of their tokens: the run ends.
-func (r *run) gone() bool { return r.forgotten() && len(r.collected) > 0 }
+func (r *run) clusterLost() bool { return r.clusterForgotten() && len(r.withTokens) > 0 }
 
 // isLost tells whether the life of a member is over, though the store does not know.
 func (r *run) isLost(m *view.Member) bool {
@@ -119,8 +119,8 @@ func (r *run) isLost(m *view.Member) bool {
 	return m.Life != 0 && (r.dead(server) || s.life != m.Life || s.wiped())
 }
 
-// unformable tells whether a founder died before anybody who is left knew of the store: forming takes all founders.
-func (r *run) unformable() bool {
+// cannotBootstrap tells whether a founder died before anybody who is left knew of the store: forming takes all founders.
+func (r *run) cannotBootstrap() bool {
 	if r.world.Killed()&netsim.FirstNodes(r.scenario.founders()) == 0 {
 		return false
 	}
@@ -129,11 +129,11 @@ func (r *run) unformable() bool {
 	}) && r.excused(beyondRepair, 0)
 }
 
-// undecidable tells whether too few voters are left to decide anything: who belongs to the store and who owns what
+// lostQuorum tells whether too few voters are left to decide anything: who belongs to the store and who owns what
 // stays as it is.
-func (r *run) undecidable() bool {
-	if r.shadow.newest == nil || r.harm.stuck || r.turns.inOrder {
-		return r.harm.stuck
+func (r *run) lostQuorum() bool {
+	if r.oracle.newest == nil || r.impact.stuck || r.rolling.orderly {
+		return r.impact.stuck
 	}
 	lost, voters, dead, open := r.voters()
 	// Half of them, all together, can take in again those that lost their memory, but no dead, and not while it is
@@ -144,7 +144,7 @@ func (r *run) undecidable() bool {
 // voters counts those who vote in the log, as far as anybody knows who is left. The lives of the lost are over, or
 // they are dead.
 func (r *run) voters() (lost, voters, dead int, open bool) {
-	g := &r.shadow
+	g := &r.oracle
 	over := func(life view.LifeID) bool {
 		server := g.serverOf(life)
 		s := r.servers[server]
@@ -173,33 +173,33 @@ func (r *run) voters() (lost, voters, dead int, open bool) {
 	return lost, len(status.Voters), dead, !status.Settled || status.Lost
 }
 
-// unfinished tells whether a change is under way that cannot end, because it needs what is lost for good.
-func (r *run) unfinished() bool {
-	c := r.shadow.newest
-	return c != nil && slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool { return a.Stage != view.Serving || a.Target }) && r.crippled()
+// changeIsStuck tells whether a change is under way that cannot end, because it needs what is lost for good.
+func (r *run) changeIsStuck() bool {
+	c := r.oracle.newest
+	return c != nil && slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool { return a.Stage != view.Serving || a.Target }) && r.lostQuorumOrShard()
 }
 
-// crippled tells whether something that the store needs is lost for good.
-func (r *run) crippled() bool {
-	return r.undecidable() || r.lacksOwners()
+// lostQuorumOrShard tells whether something that the store needs is lost for good.
+func (r *run) lostQuorumOrShard() bool {
+	return r.lostQuorum() || r.lacksOwners()
 }
 
 // lacksOwners tells whether some shard is abandoned.
 func (r *run) lacksOwners() bool {
-	c := r.shadow.newest
+	c := r.oracle.newest
 	return c != nil && slices.ContainsFunc(c.Shards, func(s view.Shard) bool { return r.abandoned(s.ID) })
 }
 
 // abandoned tells whether everybody is lost for good who serves a shard, or could begin to.
 func (r *run) abandoned(id shard.ID) bool {
-	c := r.shadow.newest
-	if int(id) > len(c.Shards) || id == 0 || r.turns.inOrder {
+	c := r.oracle.newest
+	if int(id) > len(c.Shards) || id == 0 || r.rolling.orderly {
 		return false
 	}
-	undecidable := r.undecidable()
+	undecidable := r.lostQuorum()
 	if len(c.Shards[id-1].Serving) == 0 { // a learner may begin to, if it comes back and that can be decided
 		return undecidable || !slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool {
-			return a.Shard == id && !a.Target && a.Stage != view.Closed && !r.dead(r.shadow.serverOf(a.Life))
+			return a.Shard == id && !a.Target && a.Stage != view.Closed && !r.dead(r.oracle.serverOf(a.Life))
 		}) && r.excused(beyondRepair, 0)
 	}
 	for _, i := range c.Shards[id-1].Serving {
@@ -211,43 +211,43 @@ func (r *run) abandoned(id shard.ID) bool {
 	return r.excused(beyondRepair, 0)
 }
 
-// needsWhatIsLost tells whether a question of the audit needs what is lost for good. status is that of the answer, zero for
+// needsLostState tells whether a question of the audit needs what is lost for good. status is that of the answer, zero for
 // none.
-func (r *run) needsWhatIsLost(number int32, status wire.Status) bool {
-	plan, c := &r.plan[number], r.shadow.newest
+func (r *run) needsLostState(number int32, status wire.Status) bool {
+	plan, c := &r.plan[number], r.oracle.newest
 	switch {
-	case r.unformable():
+	case r.cannotBootstrap():
 		return true
 	case c == nil:
 		return false
-	case r.servers[r.fates[number].asks].reborn && (status == wire.StatusForming || status == wire.StatusRefused):
+	case r.servers[r.opStates[number].target].reborn && (status == wire.StatusForming || status == wire.StatusRefused):
 		return true // the audit itself showed it what its disk had lost
-	case status == wire.StatusOverloaded && r.undecidable():
+	case status == wire.StatusOverloaded && r.lostQuorum():
 		return true // nobody can find out that a question waits in vain: such questions fill the queue
 	case plan.Op == wire.OpKeyCount:
-		return r.unfinished() || r.abandoned(plan.Shard)
+		return r.changeIsStuck() || r.abandoned(plan.Shard)
 	case plan.Op == wire.OpList:
-		return r.unfinished() || slices.ContainsFunc(c.Shards, func(s view.Shard) bool { return r.abandoned(s.ID) }) ||
-			status == wire.StatusRefused && r.undecidable() && r.excused(cannotKnowKeys, 0)
+		return r.changeIsStuck() || slices.ContainsFunc(c.Shards, func(s view.Shard) bool { return r.abandoned(s.ID) }) ||
+			status == wire.StatusRefused && r.lostQuorum() && r.excused(cannotKnowKeys, 0)
 	case !plan.Op.OnKey():
 		return false
 	}
 	if owner := c.Layout.Owner(shard.SlotOf(plan.Key)); r.abandoned(owner) {
 		return true
 	}
-	if !r.undecidable() {
+	if !r.lostQuorum() {
 		return false
 	}
 	// Who came back without a memory stays outside.
-	return status == wire.StatusForming || slices.ContainsFunc(r.fates[number].need.Vector, func(dot causal.Dot) bool {
-		return r.shadow.lost(dot) || r.isUncoverable(shard.SlotOf(plan.Key), dot)
+	return status == wire.StatusForming || slices.ContainsFunc(r.opStates[number].need.Vector, func(dot causal.Dot) bool {
+		return r.oracle.lost(dot) || r.isUncoverable(shard.SlotOf(plan.Key), dot)
 	})
 }
 
 // isUncoverable tells whether the writer of a dot is lost, and no member covers the dot in a slot. The
 // write itself may have survived in another slot, by a copy that was split.
 func (r *run) isUncoverable(slot shard.Slot, dot causal.Dot) bool {
-	c := r.shadow.newest
+	c := r.oracle.newest
 	a := c.Assignment(dot.Replica)
 	if a == nil || !a.Slots.Has(slot) {
 		return false
@@ -260,28 +260,28 @@ func (r *run) isUncoverable(slot shard.Slot, dot causal.Dot) bool {
 	})
 }
 
-// ruin says what the run did to the store beyond what the store promises to survive; "" for nothing.
-func (r *run) ruin() string {
-	c := r.shadow.newest
+// unrecoverable says what the run did to the store beyond what the store promises to survive; "" for nothing.
+func (r *run) unrecoverable() string {
+	c := r.oracle.newest
 	switch {
 	case r.world == nil:
 		return ""
-	case r.gone():
+	case r.clusterLost():
 		return fmt.Sprintf("everybody who knew of the store was dead or had lost its memory at %s: the run ends there, what came before is judged",
 			seconds(r.world.Now()))
-	case r.harm.revived:
+	case r.impact.revived:
 		return fmt.Sprintf("a deleted node was invited again, and its backup brought a deleted key back at %s: the run ends there, what came before is judged",
 			seconds(r.world.Now()))
-	case !r.harm.ruinous:
+	case !r.impact.destructive:
 		return ""
-	case r.unformable():
+	case r.cannotBootstrap():
 		return "a founder died before the store had formed, which takes all of them: nothing is asked of it"
 	case c == nil:
 		return ""
 	}
 	var lost []string
 	switch count, voters, _, _ := r.voters(); {
-	case !r.undecidable():
+	case !r.lostQuorum():
 	case voters == 0:
 		lost = append(lost, "nobody is left who has the configuration log: members and owners stay as they are")
 	default:
@@ -296,10 +296,10 @@ func (r *run) ruin() string {
 	return strings.Join(lost, "; ")
 }
 
-// mourn takes stock of what is left when everything has healed: the writes that only nodes held which never come
+// accountForLosses takes stock of what is left when everything has healed: the writes that only nodes held which never come
 // back are lost, and what only they know of the configuration is not to be had.
-func (r *run) mourn() {
-	g := &r.shadow
+func (r *run) accountForLosses() {
+	g := &r.oracle
 	for i, s := range r.servers {
 		if r.isMember(i) {
 			s.machine.Versions(func(v *store.Version) bool {
@@ -310,10 +310,10 @@ func (r *run) mourn() {
 			})
 		}
 	}
-	if !r.harm.ruinous || g.newest == nil {
+	if !r.impact.destructive || g.newest == nil {
 		return
 	}
-	if r.harm.stuck = r.undecidable(); r.harm.stuck {
+	if r.impact.stuck = r.lostQuorum(); r.impact.stuck {
 		var known *view.Configuration
 		for i, s := range r.servers {
 			if c := s.machine.Configuration(); c != nil && !r.dead(i) && (known == nil || c.Index > known.Index) {
@@ -329,7 +329,7 @@ func (r *run) mourn() {
 
 // neverFound tells whether a server has no place in the store, and cannot find it: all others that its VIEW names are dead, or deleted.
 func (r *run) neverFound(s *server) bool {
-	c := r.shadow.newest
+	c := r.oracle.newest
 	if s == nil || c == nil || slices.ContainsFunc(s.settings.View, func(address string) bool {
 		other := int(r.serverAt(address))
 		return other != s.index && r.isMember(other)
@@ -357,8 +357,8 @@ func (r *run) absent(since netsim.Time) (nodes netsim.NodeSet, calm bool) {
 	return nodes, true
 }
 
-// decides tells whether the store has a leader, and a majority of its voters, without those who are absent.
-func (r *run) decides(absent netsim.NodeSet) bool {
+// hasQuorumWithout tells whether the store has a leader, and a majority of its voters, without those who are absent.
+func (r *run) hasQuorumWithout(absent netsim.NodeSet) bool {
 	return slices.ContainsFunc(r.servers, func(s *server) bool {
 		if s == nil || absent.Has(s.id()) {
 			return false

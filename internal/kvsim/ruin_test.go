@@ -9,8 +9,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// ruined runs a seed of the standard scenario with more faults than it draws.
-func ruined(t *testing.T, r *Runner, seed uint64, faults string) lab.Result {
+// runWithFaults runs a seed of the standard scenario with more faults than it draws.
+func runWithFaults(t *testing.T, r *Runner, seed uint64, faults string) lab.Result {
 	t.Helper()
 	schedule := r.scenario.Schedule(netsim.Seed(seed))
 	added, err := netsim.ParseSchedule(faults, r.scenario.names())
@@ -38,7 +38,7 @@ func TestWhatIsGoneWithEveryCopy(t *testing.T) {
 	} {
 		r := NewRunner(Standard())
 		for seed := range seeds(5) {
-			result := ruined(t, r, seed, test.faults)
+			result := runWithFaults(t, r, seed, test.faults)
 			if result.Verdict != lab.Holds {
 				t.Errorf("seed %d, %s: %s", seed, test.faults, result.Failure.Headline())
 			}
@@ -67,7 +67,7 @@ func TestRuinsThatWereMisjudged(t *testing.T) {
 		{10084, "at 21321ms for 3856ms wipe n1..n3\nat 31145ms for 2406ms wipe n2,n4,n6\nat 39707ms kill n1..n3\nat 43732ms for 3896ms wipe n1,n3",
 			"the last learner of a shard that nobody served is dead"},
 	} {
-		result := ruined(t, NewRunner(Standard()), test.seed, test.faults)
+		result := runWithFaults(t, NewRunner(Standard()), test.seed, test.faults)
 		if result.Verdict != lab.Holds || result.Ruin == "" {
 			t.Errorf("seed %d: %s: %v, %q", test.seed, test.why, result.Failure, result.Ruin)
 		}
@@ -77,8 +77,8 @@ func TestRuinsThatWereMisjudged(t *testing.T) {
 // TestTheDeadAreDeleted: in every scenario somebody deletes the nodes that never come back.
 func TestTheDeadAreDeleted(t *testing.T) {
 	r := NewRunner(Standard())
-	ruined(t, r, 1, "at 40s kill n2")
-	if c := r.run.shadow.newest; c.MemberAt("n2") >= 0 || len(c.Members) != 5 {
+	runWithFaults(t, r, 1, "at 40s kill n2")
+	if c := r.run.oracle.newest; c.MemberAt("n2") >= 0 || len(c.Members) != 5 {
 		t.Errorf("left are %v", r.run.members())
 	}
 	if plain := r.Run(1); StatsOf(&plain).Admin+StatsOf(&plain).AdminWithheld != 0 || r.run.world.Len() != 12 {
@@ -109,10 +109,10 @@ func TestRuinExcusesNothingElse(t *testing.T) {
 		s := Standard()
 		s.Audits = 0 // what the store has is judged as it was when it had settled
 		r := NewRunner(s)
-		if result := ruined(t, r, 1, "at 40s kill n4..n6"); result.Verdict != lab.Holds || result.Ruin == "" {
+		if result := runWithFaults(t, r, 1, "at 40s kill n4..n6"); result.Verdict != lab.Holds || result.Ruin == "" {
 			t.Fatalf("%v, %q", result.Failure, result.Ruin)
 		}
-		if r.run.unfinished() {
+		if r.run.changeIsStuck() {
 			t.Fatal("a change is under way, so that less is judged")
 		}
 		if err := rule.check(r.run, nil); err != nil {
@@ -128,15 +128,15 @@ func TestRuinExcusesNothingElse(t *testing.T) {
 // TestExcusesOfTheAudit: questions are excused where they need what is lost, and nowhere else.
 func TestExcusesOfTheAudit(t *testing.T) {
 	r := NewRunner(Standard())
-	ruined(t, r, 1, "at 40s kill n4..n6")
+	runWithFaults(t, r, 1, "at 40s kill n4..n6")
 	x := r.run
 	excused, judged := 0, 0
 	for number := x.audits; int(number) < len(x.plan); number++ {
 		switch {
-		case x.needsWhatIsLost(number, 0):
+		case x.needsLostState(number, 0):
 			excused++
-		case x.fates[number].ending != succeeded:
-			t.Errorf("question %d (%s) ended as %d and is not excused", number, x.plan[number].Op, x.fates[number].ending)
+		case x.opStates[number].outcome != succeeded:
+			t.Errorf("question %d (%s) ended as %d and is not excused", number, x.plan[number].Op, x.opStates[number].outcome)
 		default:
 			judged++
 		}

@@ -27,10 +27,10 @@ type rule struct {
 	// moment are taken before its checks, also when the rule is not judged any more.
 	notes notes
 
-	only     func(s *Scenario) bool // the scenarios in which it has anything to judge; nil: all
-	weight   weight
-	trusting bool // it is owed only until a crash takes back what a disk had called durable
-	atRest   bool // it is not owed where a change of the configuration cannot end, see unfinished
+	only            func(s *Scenario) bool // the scenarios in which it has anything to judge; nil: all
+	severity        severity
+	needsHonestDisk bool // it is owed only until a crash takes back what a disk had called durable
+	atRest          bool // it is not owed where a change of the configuration cannot end, see unfinished
 
 	promise promise // set by define
 }
@@ -38,14 +38,14 @@ type rule struct {
 // notes say what a rule remembers at which moments.
 type notes map[moment]func(r *run, o *observation)
 
-// weight says what follows from a breach, and with that in which order the rules of a moment are judged.
-type weight int8
+// severity says what follows from a breach, and with that in which order the rules of a moment are judged.
+type severity int8
 
 const (
-	guard  weight = iota - 1 // the run stops; the other rules of the moment rely on this one
-	stop                     // the run stops
-	goesOn                   // the run has failed and goes on: what the sessions see next tells the failure better
-	lesser                   // the run goes on, and the breach is named only if nothing worse follows
+	guard    severity = iota - 1 // the run stops; the other rules of the moment rely on this one
+	stop                         // the run stops
+	nonFatal                     // the run has failed and goes on: what the sessions see next tells the failure better
+	minor                        // the run goes on, and the breach is named only if nothing worse follows
 )
 
 // promise is a group of rules, and the name of their file.
@@ -203,7 +203,7 @@ type Rule struct {
 // Rules describes all rules, promise by promise.
 func Rules() (all []Rule) {
 	for _, r := range rules {
-		all = append(all, Rule{r.name, string(r.promise), r.spec, r.says, cmp.Or(r.scenario, "standard"), r.weight == lesser, r.trusting})
+		all = append(all, Rule{r.name, string(r.promise), r.spec, r.says, cmp.Or(r.scenario, "standard"), r.severity == minor, r.needsHonestDisk})
 	}
 	slices.SortStableFunc(all, func(a, b Rule) int { return strings.Compare(a.Promise, b.Promise) })
 	return all

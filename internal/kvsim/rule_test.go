@@ -94,7 +94,7 @@ func read(t *testing.T, file string) string {
 // TestEveryRuleCanFail plants each breach at the first suitable moment, in the scenario that aims at its rule.
 // The rule has to hold before it, fail with it, and hold again without it.
 func TestEveryRuleCanFail(t *testing.T) {
-	lengthy(t)
+	skipIfShort(t)
 	aimed := map[string]bool{}
 	for _, r := range rules {
 		aimed[cmp.Or(r.scenario, "standard")] = true
@@ -108,7 +108,7 @@ func TestEveryRuleCanFail(t *testing.T) {
 			}
 		}
 		runner := NewRunner(scenarioNamed(name))
-		runner.run.panel = newPanel(&runner.scenario, planted)
+		runner.run.ruleSet = newRuleSet(&runner.scenario, planted)
 		for seed := uint64(0); seed < 200 && len(open) > 0; seed++ {
 			if result := runner.Run(seed); result.Failure != nil {
 				t.Fatalf("%s, seed %d: %s\n%s", name, seed, result.Failure.Headline(), result.Failure.Explanation)
@@ -179,7 +179,7 @@ func TestEveryMomentComes(t *testing.T) {
 	listens := []*rule{{notes: notes{1<<moments - 1: func(_ *run, o *observation) { come |= o.moment }}}}
 	for _, name := range []string{"listing", "restoring", "rolling-two", "abandoned", "membership", "changes"} {
 		runner := NewRunner(scenarioNamed(name))
-		runner.run.panel = newPanel(&runner.scenario, listens)
+		runner.run.ruleSet = newRuleSet(&runner.scenario, listens)
 		for seed := range uint64(4) {
 			runner.Run(seed)
 		}
@@ -191,8 +191,8 @@ func TestEveryMomentComes(t *testing.T) {
 
 // TestWeights: what a breach does to the run, and which one is named.
 func TestWeights(t *testing.T) {
-	fails := func(name string, w weight, at moment) *rule {
-		return &rule{name: name, weight: w, at: at, check: func(*run, *observation) error { return errors.New("it is broken") }}
+	fails := func(name string, w severity, at moment) *rule {
+		return &rule{name: name, severity: w, at: at, check: func(*run, *observation) error { return errors.New("it is broken") }}
 	}
 	for _, test := range []struct {
 		rules   []*rule
@@ -200,13 +200,13 @@ func TestWeights(t *testing.T) {
 		settles bool
 	}{
 		{[]*rule{fails("a", stop, atStep), fails("b", guard, atStep)}, "b", false},
-		{[]*rule{fails("a", goesOn, atStep), fails("b", stop, atMint)}, "a", true},
-		{[]*rule{fails("a", lesser, atStep), fails("b", stop, atMint)}, "b", false},
-		{[]*rule{fails("a", lesser, atStep)}, "a", true},
-		{[]*rule{fails("a", lesser, atHeal)}, "a", true}, // which has no server
+		{[]*rule{fails("a", nonFatal, atStep), fails("b", stop, atMint)}, "a", true},
+		{[]*rule{fails("a", minor, atStep), fails("b", stop, atMint)}, "b", false},
+		{[]*rule{fails("a", minor, atStep)}, "a", true},
+		{[]*rule{fails("a", minor, atHeal)}, "a", true}, // which has no server
 	} {
 		runner := NewRunner(brief())
-		runner.run.panel = newPanel(&runner.scenario, test.rules)
+		runner.run.ruleSet = newRuleSet(&runner.scenario, test.rules)
 		result := runner.Run(1)
 		if settled := runner.run.world.Now() >= runner.scenario.Settled; result.Failure == nil || result.Failure.Name != test.named || settled != test.settles {
 			t.Errorf("want %s, and the run to settle: %t; got %v, %t", test.named, test.settles, result.Failure, settled)
@@ -219,7 +219,7 @@ func TestRuleThatPanics(t *testing.T) {
 	misplaced := *ruleNamed("reply.is_for_clients")
 	misplaced.at = atStep // which has no response
 	runner := NewRunner(brief())
-	runner.run.panel = newPanel(&runner.scenario, []*rule{&misplaced})
+	runner.run.ruleSet = newRuleSet(&runner.scenario, []*rule{&misplaced})
 	if f := runner.Run(1).Failure; f == nil || !strings.HasPrefix(f.Explanation, "the rule at rules_requests.go:") {
 		t.Errorf("%+v", f)
 	}

@@ -58,16 +58,16 @@ var _ = backupsRules.define(rule{
 })
 
 var _ = backupsRules.define(rule{
-	name: "import.beats_nothing_newer", spec: 27, scenario: "restoring", at: atImport, trusting: true,
+	name: "import.beats_nothing_newer", spec: 27, scenario: "restoring", at: atImport, needsHonestDisk: true,
 	says: "An owner imports nothing over a version that is as new. So it makes no import twice.",
 	check: func(r *run, o *observation) error {
 		plan, dot := &r.plan[o.accepted.Request-1], o.accepted.Dot
-		for _, other := range r.shadow.byKey[r.keyIndex(plan.Key)] {
-			w := r.shadow.lookup(other)
-			if w == nil || w.order.clock < plan.Time || w.collected || r.shadow.lost(other) {
+		for _, other := range r.oracle.byKey[r.keyIndex(plan.Key)] {
+			w := r.oracle.lookup(other)
+			if w == nil || w.order.clock < plan.Time || w.collected || r.oracle.lost(other) {
 				continue
 			}
-			if gone := r.vanished(o.server, plan.Key); gone != nil && gone.order.compare(w.order) >= 0 && r.excused(backupRevives, 0) {
+			if gone := r.droppedTombstone(o.server, plan.Key); gone != nil && gone.order.compare(w.order) >= 0 && r.excused(backupRevives, 0) {
 				continue
 			}
 			if other.Replica == dot.Replica || o.server.have.At(w.slot).Covers(other) {
@@ -83,13 +83,13 @@ var _ = backupsRules.define(rule{
 	name: "restore.comes_before_leaving", spec: 27, scenario: "restoring", at: atChange,
 	says: "A member that is up leaves only after it has brought its backup into the store.",
 	check: func(r *run, o *observation) error {
-		c := r.shadow.newest
+		c := r.oracle.newest
 		for m := range each(c.Members) {
 			at := o.before.MemberOf(m.Life)
 			if !m.Unseated || at < 0 || o.before.Members[at].Unseated {
 				continue
 			}
-			leaver := r.servers[r.shadow.serverOf(m.Life)]
+			leaver := r.servers[r.oracle.serverOf(m.Life)]
 			if leaver.life == m.Life && leaver.machine.Figures().ToRestore != 0 && r.leaderHears(m.Life) {
 				return fmt.Errorf("%s may leave, and has keys from a backup that are not in the store yet", m.Address)
 			}
@@ -102,7 +102,7 @@ var _ = backupsRules.define(rule{
 func (r *run) leaderHears(life view.LifeID) bool {
 	return slices.ContainsFunc(r.servers, func(s *server) bool {
 		return s != nil && s.adopted != nil && ofProcess[leadership](s).leads && s.adopted.MemberOf(life) >= 0 && s.machine.Up(s.adopted.MemberOf(life)) &&
-			s.times.stirred+netsim.Second < r.world.Now()
+			s.times.peerChanged+netsim.Second < r.world.Now()
 	})
 }
 
@@ -128,7 +128,7 @@ var _ = backupsRules.define(rule{
 		"disk are not demanded.",
 	notes: notes{atFounding: func(r *run, _ *observation) { // what was imported into an earlier store is gone with it
 		for i := range r.servers {
-			if from, to := r.importsAt(i); from < to && r.harm.wipes > 0 && r.excusedAt(restoreIsLost, 0, netsim.Nodes(netsim.NodeID(i))) {
+			if from, to := r.importsAt(i); from < to && r.impact.wipes > 0 && r.excusedAt(restoreIsLost, 0, netsim.Nodes(netsim.NodeID(i))) {
 				ofRun[interruptedRestores](r).servers |= netsim.Nodes(netsim.NodeID(i))
 			}
 		}
@@ -158,8 +158,8 @@ func (r *run) hasRestored(server int) bool {
 
 // isThere judges what became of an import.
 func (r *run) isThere(o *Operation) error {
-	for _, dot := range r.shadow.byKey[r.keyIndex(o.Key)] {
-		if r.shadow.lost(dot) {
+	for _, dot := range r.oracle.byKey[r.keyIndex(o.Key)] {
+		if r.oracle.lost(dot) {
 			return nil // it may have been what was newer
 		}
 	}
@@ -168,7 +168,7 @@ func (r *run) isThere(o *Operation) error {
 			continue
 		}
 		v := s.machine.Lookup(o.Key)
-		if gone := r.vanished(s, o.Key); v == nil && gone != nil && gone.order.clock >= o.Time {
+		if gone := r.droppedTombstone(s, o.Key); v == nil && gone != nil && gone.order.clock >= o.Time {
 			continue
 		}
 		if v == nil || v.Clock() < o.Time {

@@ -44,8 +44,8 @@ func imported(r *run, o *observation) *Operation {
 
 var _ = breaks("import.beats_nothing_newer", func(r *run, o *observation) func() {
 	plan := &r.plan[o.accepted.Request-1]
-	if !slices.ContainsFunc(r.shadow.byKey[r.keyIndex(plan.Key)], func(dot causal.Dot) bool {
-		return dot.Replica == o.accepted.Dot.Replica && !r.shadow.lost(dot)
+	if !slices.ContainsFunc(r.oracle.byKey[r.keyIndex(plan.Key)], func(dot causal.Dot) bool {
+		return dot.Replica == o.accepted.Dot.Replica && !r.oracle.lost(dot)
 	}) {
 		return nil
 	}
@@ -56,9 +56,9 @@ var _ = breaks("restore.comes_before_leaving", leavesFirst)
 
 // leavesFirst lets a member leave that has something to restore.
 func leavesFirst(r *run, o *observation) func() {
-	for i := range r.shadow.newest.Members {
-		m := &r.shadow.newest.Members[i]
-		server := r.shadow.serverOf(m.Life)
+	for i := range r.oracle.newest.Members {
+		m := &r.oracle.newest.Members[i]
+		server := r.oracle.serverOf(m.Life)
 		if m.Unseated || server < 0 || o.before.MemberOf(m.Life) < 0 || r.servers[server].life != m.Life ||
 			r.servers[server].machine.Figures().ToRestore == 0 || !r.leaderHears(m.Life) {
 			continue
@@ -78,10 +78,10 @@ func restoresStill(t *testing.T, r *run) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	newest := *r.shadow.newest
+	newest := *r.oracle.newest
 	newest.Members = append([]view.Member(nil), newest.Members...)
 	newest.Members[newest.MemberAt(r.names[0])].Life = machine.Life()
-	r.shadow.newest, r.servers[0].machine = &newest, machine
+	r.oracle.newest, r.servers[0].machine = &newest, machine
 }
 
 var _ = wrecks("restore.brings_everything", restoredLater)

@@ -58,7 +58,7 @@ var _ = conditionsRules.define(rule{
 		"condition that allows this, and one that finds a value does not ask for none.",
 	only: func(s *Scenario) bool { return s.Workload.Conditional > 0 },
 	check: func(r *run, o *observation) error {
-		plan, expects, agrees := &r.plan[o.number], r.fates[o.number].expects, true
+		plan, expects, agrees := &r.plan[o.number], r.opStates[o.number].expects, true
 		switch o.response.Status {
 		case wire.StatusUnmet:
 			agrees = plan.If != always && !expects.Holds(string(o.response.Value))
@@ -70,7 +70,7 @@ var _ = conditionsRules.define(rule{
 		}
 		if !agrees {
 			return fmt.Errorf("%s is to take the place of %s, and is answered \"%s\" beside %s", plan.name(), expects, o.response.Status,
-				valueInWords(string(o.response.Value)))
+				formatValue(string(o.response.Value)))
 		}
 		return nil
 	},
@@ -78,32 +78,32 @@ var _ = conditionsRules.define(rule{
 
 // keepsRegisters tells whether all acknowledged writes are left: no quorum has lost its disks.
 func (r *run) keepsRegisters() bool {
-	return !r.harm.betrayed && r.ruin() == "" && !slices.ContainsFunc(r.fates, func(f fate) bool {
-		return f.dot != (causal.Dot{}) && f.ending == succeeded && r.shadow.erased(f.dot)
+	return !r.impact.diskLied && r.unrecoverable() == "" && !slices.ContainsFunc(r.opStates, func(f opState) bool {
+		return f.dot != (causal.Dot{}) && f.outcome == succeeded && r.oracle.erased(f.dot)
 	})
 }
 
 // registers are the keys that were written under conditions only, and for good, as what clients did to them. The reads of the audit come after all that,
 // when the store has settled.
 func (r *run) registers() (all []lab.Access) {
-	for number := range r.fates[:r.backups.first] {
-		plan, f := &r.plan[number], &r.fates[number]
-		if !f.asked || !plan.Op.OnKey() || !r.scenario.Workload.isConditional(plan.Key) || r.scenario.Workload.passes(plan.Key) || plan.Op == wire.OpGet && !r.isAudit(int32(number)) {
+	for number := range r.opStates[:r.backups.first] {
+		plan, f := &r.plan[number], &r.opStates[number]
+		if !f.sent || !plan.Op.OnKey() || !r.scenario.Workload.isConditional(plan.Key) || r.scenario.Workload.isLock(plan.Key) || plan.Op == wire.OpGet && !r.isAudit(int32(number)) {
 			continue
 		}
 		a := lab.Access{
-			Key: plan.Key, Client: plan.Client, Operation: number + 1, Node: r.names[f.asks],
+			Key: plan.Key, Client: plan.Client, Operation: number + 1, Node: r.names[f.target],
 			Invoked: f.invoked, Returned: f.returned,
 		}
 		switch {
-		case f.ending == refused || plan.Op == wire.OpGet && f.ending != succeeded:
+		case f.outcome == refused || plan.Op == wire.OpGet && f.outcome != succeeded:
 			continue
-		case f.ending != succeeded && r.scenario.Workload.Variety && r.shadow.dotOf[number] == (causal.Dot{}):
+		case f.outcome != succeeded && r.scenario.Workload.Variety && r.oracle.dotOf[number] == (causal.Dot{}):
 			continue // it was never made; under conditions that most values meet, such writes make the search too long
-		case f.ending == succeeded && (f.status == wire.StatusUnmet || !plan.Op.Writes() || f.status == wire.StatusNotFound):
-			a.Value = f.met
+		case f.outcome == succeeded && (f.status == wire.StatusUnmet || !plan.Op.Writes() || f.status == wire.StatusNotFound):
+			a.Value = f.observed
 		default:
-			a.Write, a.If, a.Condition, a.Unknown = true, true, f.expects, f.ending != succeeded
+			a.Write, a.If, a.Condition, a.Unknown = true, true, f.expects, f.outcome != succeeded
 			if plan.Op == wire.OpPut {
 				a.Value = plan.Value
 			}
@@ -116,14 +116,14 @@ func (r *run) registers() (all []lab.Access) {
 // takesItsPlace goes through the writes of a key that is written under conditions only, in the order that decides which one stays: each
 // that its client knows to hold has taken the place of the value that it was to replace, or that had expired.
 func (r *run) takesItsPlace(key string) error {
-	dots := slices.Clone(r.shadow.byKey[r.keyIndex(key)])
-	slices.SortFunc(dots, func(a, b causal.Dot) int { return r.shadow.lookup(a).order.compare(r.shadow.lookup(b).order) })
+	dots := slices.Clone(r.oracle.byKey[r.keyIndex(key)])
+	slices.SortFunc(dots, func(a, b causal.Dot) int { return r.oracle.lookup(a).order.compare(r.oracle.lookup(b).order) })
 	var last *write // nil: nothing was there, or nobody knows what held
 	sure := true
 	for _, dot := range dots {
-		w := r.shadow.lookup(dot)
-		f := &r.fates[w.operation]
-		holds := f.ending == succeeded && f.dot == dot
+		w := r.oracle.lookup(dot)
+		f := &r.opStates[w.operation]
+		holds := f.outcome == succeeded && f.dot == dot
 		if holds && sure {
 			there := ""
 			if last != nil {
@@ -132,11 +132,11 @@ func (r *run) takesItsPlace(key string) error {
 			switch ends := r.endsBetween(last, w); {
 			case ends != yes && f.expects.Holds(there), ends != no && f.expects.Holds(""):
 			case f.expects.Holds(there):
-				return fmt.Errorf("%s took the place of %s, which had expired", r.plan[w.operation].name(), valueInWords(there))
+				return fmt.Errorf("%s took the place of %s, which had expired", r.plan[w.operation].name(), formatValue(there))
 			case ends == yes:
-				return fmt.Errorf("%s was to take the place of %s, and %s had expired", r.plan[w.operation].name(), f.expects, valueInWords(there))
+				return fmt.Errorf("%s was to take the place of %s, and %s had expired", r.plan[w.operation].name(), f.expects, formatValue(there))
 			default:
-				return fmt.Errorf("%s was to take the place of %s, and took that of %s", r.plan[w.operation].name(), f.expects, valueInWords(there))
+				return fmt.Errorf("%s was to take the place of %s, and took that of %s", r.plan[w.operation].name(), f.expects, formatValue(there))
 			}
 		}
 		last, sure = w, holds
@@ -176,7 +176,7 @@ type tenure struct {
 }
 
 var _ = conditionsRules.define(rule{
-	name: "write.is_later_than_earlier_mandates", spec: 34, scenario: "contended", at: atMint, trusting: true,
+	name: "write.is_later_than_earlier_mandates", spec: 34, scenario: "contended", at: atMint, needsHonestDisk: true,
 	says: "A write under a later lease beats all writes under earlier leases, also those of a leaseholder that has " +
 		"not noticed the end of its lease.",
 	only: func(s *Scenario) bool { return s.Workload.Conditional > 0 },
@@ -209,7 +209,7 @@ var _ = conditionsRules.define(rule{
 })
 
 var _ = conditionsRules.define(rule{
-	name: "write.anew_changes_nothing", spec: 34, scenario: "contended", at: atImport, trusting: true,
+	name: "write.anew_changes_nothing", spec: 34, scenario: "contended", at: atImport, needsHonestDisk: true,
 	says: "A value that a new leaseholder rewrites is the value of the key, and expires at most a second later.",
 	check: func(r *run, o *observation) error {
 		v := o.accepted.Anew
@@ -217,8 +217,8 @@ var _ = conditionsRules.define(rule{
 			return nil
 		}
 		var was *write // that had this value last
-		for _, dot := range r.shadow.byKey[r.keyIndex(v.Key)] {
-			w := r.shadow.lookup(dot)
+		for _, dot := range r.oracle.byKey[r.keyIndex(v.Key)] {
+			w := r.oracle.lookup(dot)
 			if r.plan[w.operation].Op == wire.OpPut && r.plan[w.operation].Value == string(v.Value) && w.order.compare(o.minted.order) < 0 &&
 				(was == nil || was.order.compare(w.order) < 0) {
 				was = w
@@ -254,7 +254,7 @@ type heldBack struct {
 func (b *ballots) ownersFor(r *run, s *server, number int32) int {
 	owners := s.owners()
 	for _, h := range b.held {
-		if r.plan[number].Copies != core.CopiesOne && h.at >= r.fates[number].invoked {
+		if r.plan[number].Copies != core.CopiesOne && h.at >= r.opStates[number].invoked {
 			owners = min(owners, h.owners)
 		}
 	}
@@ -307,7 +307,7 @@ var _ = conditionsRules.define(rule{
 		},
 	},
 	check: func(r *run, o *observation) error {
-		s, f, plan := o.server, &r.fates[o.number], &r.plan[o.number]
+		s, f, plan := o.server, &r.opStates[o.number], &r.plan[o.number]
 		status := o.response.Status
 		if plan.If == always || f.forwarded || f.proxied || status != wire.StatusUnmet && status != wire.StatusNotFound {
 			return nil
@@ -360,7 +360,7 @@ type voters struct {
 type heardHoldings map[[2]view.LifeID]netsim.Time
 
 var _ = conditionsRules.define(rule{
-	name: "vote.is_of_who_has_everything", spec: 34, scenario: "contended", at: atSendWork, trusting: true,
+	name: "vote.is_of_who_has_everything", spec: 34, scenario: "contended", at: atSendWork, needsHonestDisk: true,
 	says: "A voter has all writes that the other owners had when they became owners, and has heard from them what " +
 		"these are.",
 	only: func(s *Scenario) bool { return s.Workload.Conditional > 0 },
@@ -397,7 +397,7 @@ var _ = conditionsRules.define(rule{
 			since, isNew := ofRun[voters](r).since[electorate{vote.Owners, s.life}]
 			for _, member := range home.Serving {
 				life := c.Members[member].Life
-				if isNew && since > s.often.comeback.at && life != s.life && (*ofProcess[heardHoldings](s))[[2]view.LifeID{s.life, life}] < since {
+				if isNew && since > s.hot.comeback.at && life != s.life && (*ofProcess[heardHoldings](s))[[2]view.LifeID{s.life, life}] < since {
 					return fmt.Errorf("%s votes on who decides, and %s has not told what it holds since both are owners", r.names[s.index], c.Members[member].Address)
 				}
 				for _, p := range ofRun[voters](r).had[electorate{vote.Owners, life}] {

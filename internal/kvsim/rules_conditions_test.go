@@ -14,8 +14,8 @@ var _ = wrecks("write.takes_the_place_it_names", expectsAnother)
 
 // expectsAnother has all conditional writes expect a value that no client has written.
 func expectsAnother(_ *testing.T, r *run) {
-	for number := range r.fates {
-		r.fates[number].expects = expectation{value: `"another"`}
+	for number := range r.opStates {
+		r.opStates[number].expects = expectation{value: `"another"`}
 	}
 }
 
@@ -31,7 +31,7 @@ func expectsAt(status wire.Status, e expectation) breach {
 		if o.response.Status != status || r.plan[o.number].If == always {
 			return nil
 		}
-		return replace(&r.fates[o.number].expects, e)
+		return replace(&r.opStates[o.number].expects, e)
 	}
 }
 
@@ -57,7 +57,7 @@ func livesLonger(_ *run, o *observation) func() {
 }
 
 var _ = breaks("condition.is_judged_with_fresh_votes", func(r *run, o *observation) func() {
-	f := &r.fates[o.number]
+	f := &r.opStates[o.number]
 	if o.response.Status != wire.StatusUnmet || f.forwarded || f.proxied || o.server.owners() < 2 {
 		return nil
 	}

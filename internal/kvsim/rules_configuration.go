@@ -24,8 +24,8 @@ var _ = configurationRules.define(rule{
 	says: "One store forms, and all nodes belong to that one.",
 	check: func(r *run, o *observation) error {
 		c := o.server.machine.Configuration()
-		if c != nil && r.shadow.cluster != c.Cluster {
-			return fmt.Errorf("%s formed the store %016x, others formed %016x", r.names[o.server.index], c.Cluster, r.shadow.cluster)
+		if c != nil && r.oracle.cluster != c.Cluster {
+			return fmt.Errorf("%s formed the store %016x, others formed %016x", r.names[o.server.index], c.Cluster, r.oracle.cluster)
 		}
 		return nil
 	},
@@ -35,7 +35,7 @@ var _ = configurationRules.define(rule{
 type deletion struct{ known bool }
 
 var _ = configurationRules.define(rule{
-	name: "settled.all_formed", spec: 4, at: atSettled, weight: guard,
+	name: "settled.all_formed", spec: 4, at: atSettled, severity: guard,
 	says: "Every node of a settled store serves. A deleted node says that it was deleted.",
 	notes: notes{
 		atAdopt: func(_ *run, o *observation) { ofProcess[deletion](o.server).known = false },
@@ -51,10 +51,10 @@ var _ = configurationRules.define(rule{
 				continue
 			}
 			c, obstacle := s.machine.Configuration(), s.machine.Obstacle()
-			deleted := r.shadow.newest != nil && r.shadow.newest.MemberAt(r.names[i]) < 0
+			deleted := r.oracle.newest != nil && r.oracle.newest.MemberAt(r.names[i]) < 0
 			switch {
 			case obstacle != "" && r.neverFound(s):
-			case !r.isMember(i) && r.undecidable():
+			case !r.isMember(i) && r.lostQuorum():
 				if obstacle == "" || c != nil {
 					return fmt.Errorf("%s is no member of the store any more, cannot become one, and does not say so: it %s", r.names[i], saying(obstacle))
 				}
@@ -69,11 +69,11 @@ var _ = configurationRules.define(rule{
 })
 
 var _ = configurationRules.define(rule{
-	name: "settled.configurations_agree", spec: 17, at: atSettled, weight: guard,
+	name: "settled.configurations_agree", spec: 17, at: atSettled, severity: guard,
 	says: "All members of a settled store have the same configuration. Nothing in it copies, leaves or waits to " +
 		"retire.",
 	check: func(r *run, _ *observation) error {
-		c := r.shadow.newest
+		c := r.oracle.newest
 		if c == nil {
 			return nil // no store has formed, and whoever could form one is gone
 		}
@@ -82,12 +82,12 @@ var _ = configurationRules.define(rule{
 			if !r.isMember(i) || own == nil || own.Index == c.Index {
 				continue
 			}
-			if own.Epoch != c.Epoch || !r.crippled() && !r.excused(reportsDrain, r.world.Now()) {
+			if own.Epoch != c.Epoch || !r.lostQuorumOrShard() && !r.excused(reportsDrain, r.world.Now()) {
 				return fmt.Errorf("the newest configuration is that of index %d, epoch %d; %s has that of index %d, epoch %d",
 					c.Index, c.Epoch, r.names[i], own.Index, own.Epoch)
 			}
 		}
-		if r.undecidable() || r.unfinished() {
+		if r.lostQuorum() || r.changeIsStuck() {
 			return nil
 		}
 		for m := range each(c.Members) {
@@ -96,12 +96,12 @@ var _ = configurationRules.define(rule{
 				continue
 			}
 			if (m.Leaving || r.dead(at) || r.servers[at].machine.Life() != m.Life) && !r.abandoned(m.Shard) {
-				return errors.New(r.memberInWords(m))
+				return errors.New(r.describeMember(m))
 			}
 		}
 		for i := range c.Assignments {
 			if a := &c.Assignments[i]; a.Stage != view.Serving || a.Target {
-				return errors.New(r.assignmentInWords(a))
+				return errors.New(r.describeAssignment(a))
 			}
 		}
 		for i := range c.Shards {
@@ -119,7 +119,7 @@ var _ = configurationRules.define(rule{
 	check: func(r *run, o *observation) error {
 		c := o.server.adopted
 		for i := range c.Assignments {
-			if a, of := &c.Assignments[i], r.shadow.replica(c.Assignments[i].Replica); c == r.shadow.newest && of.life != a.Life {
+			if a, of := &c.Assignments[i], r.oracle.replica(c.Assignments[i].Replica); c == r.oracle.newest && of.life != a.Life {
 				return fmt.Errorf("replica id %d was that of life %s and is given to life %s", a.Replica, of.life, a.Life)
 			}
 		}
@@ -128,12 +128,12 @@ var _ = configurationRules.define(rule{
 })
 
 var _ = configurationRules.define(rule{
-	name: "configuration.is_the_same_everywhere", spec: 17, at: atAdopt, trusting: true,
+	name: "configuration.is_the_same_everywhere", spec: 17, at: atAdopt, needsHonestDisk: true,
 	says: "Configurations of one index are equal byte by byte. Those of one epoch have the same members, layout and " +
 		"owners.",
 	notes: notes{atFounding: func(r *run, _ *observation) { *ofRun[versions](r) = nil }},
 	check: func(r *run, o *observation) error {
-		if o.server.adopted.Cluster != r.shadow.cluster {
+		if o.server.adopted.Cluster != r.oracle.cluster {
 			return nil // form.one_founding says so
 		}
 		return ofRun[versions](r).add(o.server.adopted, &r.buffers.scratch)
@@ -141,7 +141,7 @@ var _ = configurationRules.define(rule{
 })
 
 var _ = configurationRules.define(rule{
-	name: "configuration.follows_from_its_log", spec: 17, scenario: "membership", at: atReplay, trusting: true,
+	name: "configuration.follows_from_its_log", spec: 17, scenario: "membership", at: atReplay, needsHonestDisk: true,
 	says: "The entries of the log, applied one by one, lead to the configuration that a node has in force.",
 	check: func(r *run, o *observation) error {
 		if !bytes.Equal(view.AppendConfiguration(nil, o.after), view.AppendConfiguration(nil, o.server.adopted)) {
@@ -187,7 +187,7 @@ var _ = configurationRules.define(rule{
 	name: "log.is_shortened", spec: 18, at: atStep,
 	says: "A configuration log that has grown too long is compacted in the next step.",
 	check: func(r *run, o *observation) error {
-		s, now, kept := o.server, &o.server.log, &o.server.often.logBefore
+		s, now, kept := o.server, &o.server.log, &o.server.hot.logBefore
 		before := *kept
 		*kept = logBefore{len(now.Voters) > 0, s.input.Full, now.Applied, now.Snapshot}
 		if s.input.Full || s.adopted == nil || !before.open || now.Snapshot != before.snapshot {
@@ -228,7 +228,7 @@ var _ = configurationRules.define(rule{
 			if life == 0 || life == o.server.life || !o.server.machine.Up(i) || r.received != nil && r.received.From == life {
 				continue // that one may have been heard again in this very step, after the answer
 			}
-			s := r.servers[r.shadow.serverOf(life)]
+			s := r.servers[r.oracle.serverOf(life)]
 			if s == nil || s.life != life || s.adopted == nil {
 				continue
 			}
@@ -311,7 +311,7 @@ var _ = configurationRules.define(rule{
 		}
 	}},
 	check: func(r *run, o *observation) error {
-		if o.response.Status != wire.StatusUnknown || o.response.Outcome.Result != view.Done || ofProcess[skippedEntries](o.server).at >= r.fates[o.number].invoked {
+		if o.response.Status != wire.StatusUnknown || o.response.Outcome.Result != view.Done || ofProcess[skippedEntries](o.server).at >= r.opStates[o.number].invoked {
 			return nil
 		}
 		return fmt.Errorf("%s has seen all that became of %s, and does not say how it ended", r.names[o.server.index], r.plan[o.number].name())
@@ -323,7 +323,7 @@ var _ = configurationRules.define(rule{
 	says: "The view of a healed node lists exactly the members.",
 	check: func(r *run, o *observation) error {
 		if r.plan[o.number].Op == wire.OpView && o.status().Succeeded() && !slices.Equal(o.response.Members, r.members()) {
-			return fmt.Errorf("the view of %s is %s; members are %s", r.names[r.fates[o.number].asks], words.List(o.response.Members), words.List(r.members()))
+			return fmt.Errorf("the view of %s is %s; members are %s", r.names[r.opStates[o.number].target], words.List(o.response.Members), words.List(r.members()))
 		}
 		return nil
 	},
@@ -331,8 +331,8 @@ var _ = configurationRules.define(rule{
 
 // members lists the addresses of all who belong to the store and are not lost: what a view shows.
 func (r *run) members() (addresses []string) {
-	for i := range r.shadow.newest.Members {
-		if m := &r.shadow.newest.Members[i]; !r.isLost(m) && (m.Life != 0 || !r.harm.stuck && !r.neverFound(r.servers[r.serverAt(m.Address)])) {
+	for i := range r.oracle.newest.Members {
+		if m := &r.oracle.newest.Members[i]; !r.isLost(m) && (m.Life != 0 || !r.impact.stuck && !r.neverFound(r.servers[r.serverAt(m.Address)])) {
 			addresses = append(addresses, m.Address)
 		}
 	}

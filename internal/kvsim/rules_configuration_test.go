@@ -15,7 +15,7 @@ var _ = breaks("form.one_founding", func(r *run, o *observation) func() {
 	if o.server.adopted == nil {
 		return nil
 	}
-	return replace(&r.shadow.cluster, r.shadow.cluster+1)
+	return replace(&r.oracle.cluster, r.oracle.cluster+1)
 })
 
 var _ = wrecks("settled.all_formed", func(t *testing.T, r *run) {
@@ -27,13 +27,13 @@ var _ = wrecks("settled.all_formed", func(t *testing.T, r *run) {
 })
 
 var _ = wrecks("settled.configurations_agree", func(_ *testing.T, r *run) {
-	newer := *r.shadow.newest
+	newer := *r.oracle.newest
 	newer.Index, newer.Epoch = newer.Index+1, newer.Epoch+1
-	r.shadow.newest = &newer
+	r.oracle.newest = &newer
 })
 
 var _ = breaks("replica.has_one_life", func(r *run, o *observation) func() {
-	if o.server.adopted != r.shadow.newest {
+	if o.server.adopted != r.oracle.newest {
 		return nil
 	}
 	a := &o.server.adopted.Assignments[0]
@@ -65,7 +65,7 @@ var _ = breaks("entry.counts_once", func(_ *run, o *observation) func() {
 })
 
 var _ = breaks("log.is_shortened", func(_ *run, o *observation) func() {
-	before := &o.server.often.logBefore
+	before := &o.server.hot.logBefore
 	if o.server.adopted == nil || o.server.input.Full || !before.open {
 		return nil
 	}
@@ -73,9 +73,9 @@ var _ = breaks("log.is_shortened", func(_ *run, o *observation) func() {
 })
 
 var _ = wrecks("administration", func(_ *testing.T, r *run) {
-	last := *r.shadow.newest
+	last := *r.oracle.newest
 	last.Shards = append(slices.Clone(last.Shards), make([]view.Shard, 3)...)
-	r.shadow.newest = &last
+	r.oracle.newest = &last
 })
 
 var _ = breaks("change.is_known_to_all", nobodyKnows)
@@ -128,7 +128,7 @@ var _ = breaks("change.outcome_is_known", forgetsOutcome)
 
 // forgetsOutcome has a node not know how a change ended that it has seen end.
 func forgetsOutcome(r *run, o *observation) func() {
-	if o.response.Outcome.Result != view.Done || ofProcess[skippedEntries](o.server).at >= r.fates[o.number].invoked {
+	if o.response.Outcome.Result != view.Done || ofProcess[skippedEntries](o.server).at >= r.opStates[o.number].invoked {
 		return nil
 	}
 	return replace(&o.response.Status, wire.StatusUnknown)

@@ -18,7 +18,7 @@ const deedsRules promise = "deeds"
 
 // ofBooks defines a rule that judges the books when the store has settled: only then is it known which writes are lost.
 func (p promise) ofBooks(r rule) *rule {
-	r.scenario, r.at, r.only, r.trusting = "changes", atSettled, hasDeeds, true
+	r.scenario, r.at, r.only, r.needsHonestDisk = "changes", atSettled, hasTxns, true
 	return p.define(r)
 }
 
@@ -28,15 +28,15 @@ func (r *run) blame(number int32, format string, args ...any) error {
 		return fmt.Errorf("the settled store "+format, args...)
 	}
 	return r.atItsClient(&lab.Failure{
-		Kind: lab.KindInvariant, Name: r.panel.rules[r.panel.judging].name, At: r.world.Now(), Operation: int(number) + 1,
+		Kind: lab.KindInvariant, Name: r.ruleSet.rules[r.ruleSet.running].name, At: r.world.Now(), Operation: int(number) + 1,
 		Explanation: "the answer to " + r.plan[number].name() + " " + fmt.Sprintf(format, args...),
 	})
 }
 
 // settledSight is what the first owner of each key has in the end; it speaks of no key if the store cannot come to rest.
-func (r *run) settledSight() sight {
-	s := sight{number: -1, values: make([]string, len(deedKeys))}
-	for _, key := range deedKeys {
+func (r *run) settledSight() txnRead {
+	s := txnRead{number: -1, values: make([]string, len(txnKeys))}
+	for _, key := range txnKeys {
 		if owners := r.ownersOf(key); len(owners) > 0 {
 			s.show(key, liveValue(owners[0].machine.Lookup(key)))
 		}
@@ -46,7 +46,7 @@ func (r *run) settledSight() sight {
 
 // ownersOf are the members that serve a key in a store that has come to rest.
 func (r *run) ownersOf(key string) (owners []*server) {
-	if r.crippled() {
+	if r.lostQuorumOrShard() {
 		return nil
 	}
 	for i, s := range r.servers {
@@ -65,8 +65,8 @@ func liveValue(v *store.Version) string {
 }
 
 // wholeSights yields all sights but torn pages. The last one is that of the settled store.
-func (r *run) wholeSights(yield func(*sight) bool) {
-	for s := range each(r.books.sights) {
+func (r *run) wholeSights(yield func(*txnRead) bool) {
+	for s := range each(r.clientLog.reads) {
 		if !s.torn && !yield(s) {
 			return
 		}
@@ -74,8 +74,8 @@ func (r *run) wholeSights(yield func(*sight) bool) {
 }
 
 // settledValue is what the settled store has of a key.
-func (b *books) settledValue(key string) (value string, ok bool) {
-	return b.sights[len(b.sights)-1].shows(key)
+func (b *clientLog) settledValue(key string) (value string, ok bool) {
+	return b.reads[len(b.reads)-1].shows(key)
 }
 
 var _ = deedsRules.ofBooks(rule{
@@ -83,7 +83,7 @@ var _ = deedsRules.ofBooks(rule{
 	says: "The accounts of a bank add up to zero: on each page that is not torn, in each read of several keys, after each " +
 		"step of a subscriber, and in the end.",
 	notes: notes{
-		atSettled: func(r *run, _ *observation) { r.books.sights = append(r.books.sights, r.settledSight()) },
+		atSettled: func(r *run, _ *observation) { r.clientLog.reads = append(r.clientLog.reads, r.settledSight()) },
 		atAdopt: func(r *run, o *observation) {
 			few := ofRun[fewOwners](r)
 			*few = *few || fewOwners(slices.ContainsFunc(o.server.adopted.Shards, func(s view.Shard) bool { return len(s.Serving) < 2 }))
@@ -98,7 +98,7 @@ var _ = deedsRules.ofBooks(rule{
 					sum, whole = sum+sumOf(value), whole && ok
 				}
 				if whole && sum != 0 && !r.mayBeLost(true) {
-					return r.blame(s.number, "has accounts %s… that add up to %s: %s", bank[0][:2], amountInWords(sum), s)
+					return r.blame(s.number, "has accounts %s… that add up to %s: %s", bank[0][:2], formatAmount(sum), s)
 				}
 			}
 		}
@@ -119,11 +119,11 @@ var _ = deedsRules.ofBooks(rule{
 	},
 })
 
-func (r *run) showsTransfersWhole(s *sight) error {
-	in := make(map[string][]*act)
+func (r *run) showsTransfersWhole(s *txnRead) error {
+	in := make(map[string][]*txn)
 	for _, key := range slices.Concat(banks...) {
 		if value, ok := s.shows(key); ok {
-			in[key], _ = r.books.actsIn(key, value)
+			in[key], _ = r.clientLog.txnsIn(key, value)
 		}
 	}
 	for _, key := range slices.Concat(banks...) {
@@ -138,12 +138,12 @@ func (r *run) showsTransfersWhole(s *sight) error {
 	return nil
 }
 
-func (r *run) showsGroupWhole(s *sight) error {
+func (r *run) showsGroupWhole(s *txnRead) error {
 	for i, key := range groupKeys {
 		other := groupKeys[(i+1)%len(groupKeys)]
 		value, ok := s.shows(key)
 		if otherValue, also := s.shows(other); ok && also && value != otherValue && !r.mayBeLost(false) {
-			return r.blame(s.number, "has %s at %s and %s at %s, which are only written together", sumInWords(value), key, sumInWords(otherValue), other)
+			return r.blame(s.number, "has %s at %s and %s at %s, which are only written together", formatSum(value), key, formatSum(otherValue), other)
 		}
 	}
 	return nil
@@ -154,28 +154,28 @@ var _ = deedsRules.ofBooks(rule{
 	says: "A session that has made an addition or a transfer finds it in every later read. So does a session that has seen " +
 		"a transfer in either account, or an addition that needs no quorum.",
 	check: func(r *run, _ *observation) error {
-		b, known := &r.books, make([][]*act, len(r.history.sessions))
+		b, known := &r.clientLog, make([][]*txn, len(r.history.sessions))
 		for _, e := range b.entries {
 			knows := &known[e.session]
-			if e.act != nil {
-				if e.act.succeeded() && e.act.plan.Deed.Amount != 0 {
-					*knows = append(*knows, e.act)
+			if e.txn != nil {
+				if e.txn.succeeded() && e.txn.plan.Deed.Amount != 0 {
+					*knows = append(*knows, e.txn)
 				}
 				continue
 			}
-			s, before := &b.sights[e.sight], *knows
-			for _, key := range deedKeys {
+			s, before := &b.reads[e.read], *knows
+			for _, key := range txnKeys {
 				value, ok := s.shows(key)
-				if !ok || s.torn || len(b.terms[key]) == 0 {
+				if !ok || s.torn || len(b.addends[key]) == 0 {
 					continue
 				}
-				in, _ := b.actsIn(key, value)
-				for _, t := range b.terms[key] {
-					switch has := slices.Contains(in, t.act); {
-					case !has && slices.Contains(before, t.act) && !r.mayBeLost(t.act.isDecided()):
-						return r.blame(e.number, "lacks %s in %s, and its session has made or seen that", t.act.plan.name(), key)
-					case has && !t.act.mayVanish() && !slices.Contains(*knows, t.act):
-						*knows = append(*knows, t.act)
+				in, _ := b.txnsIn(key, value)
+				for _, t := range b.addends[key] {
+					switch has := slices.Contains(in, t.txn); {
+					case !has && slices.Contains(before, t.txn) && !r.mayBeLost(t.txn.isDecided()):
+						return r.blame(e.number, "lacks %s in %s, and its session has made or seen that", t.txn.plan.name(), key)
+					case has && !t.txn.mayVanish() && !slices.Contains(*knows, t.txn):
+						*knows = append(*knows, t.txn)
 					}
 				}
 			}
@@ -199,33 +199,33 @@ var _ = deedsRules.ofBooks(rule{
 
 // transactions is the history of the tangled keys. of has the operation of the plan for each of its operations.
 func (r *run) transactions() (h checker.History, of []int32) {
-	b := &r.books
+	b := &r.clientLog
 	h = checker.History{Sessions: slices.Clone(r.history.sessions), Exact: true}
 	add := func(number int32, o checker.Operation) {
-		f := &r.fates[number]
-		o.Transaction, o.Invoked, o.Returned, o.Node = int(number)+1, int64(f.invoked), int64(f.returned), r.names[f.asks]
+		f := &r.opStates[number]
+		o.Transaction, o.Invoked, o.Returned, o.Node = int(number)+1, int64(f.invoked), int64(f.returned), r.names[f.target]
 		h.Operations, of = append(h.Operations, o), append(of, number)
 	}
 	sights := make(map[int32]entry)
 	for _, e := range b.entries {
-		if e.act == nil && !b.sights[e.sight].torn {
+		if e.txn == nil && !b.reads[e.read].torn {
 			sights[e.number] = e
 		}
 	}
 	for number := range r.repairs { // in the order of each client
 		if e, ok := sights[number]; ok {
-			for _, key := range tangledKeys {
-				if value, shown := b.sights[e.sight].shows(key); shown {
+			for _, key := range overlappingKeys {
+				if value, shown := b.reads[e.read].shows(key); shown {
 					add(number, checker.Operation{Session: e.session, Kind: checker.Read, Outcome: checker.Acknowledged, Key: key, Version: value})
 				}
 			}
 		}
-		a := b.actOf[number]
-		if a == nil || a.requests[0] != number || !slices.Contains(tangledKeys, a.Changes[0].Key) || r.wasRefused(a) {
+		a := b.txnOf[number]
+		if a == nil || a.requests[0] != number || !slices.Contains(overlappingKeys, a.Changes[0].Key) || r.wasRefused(a) {
 			continue
 		}
 		o := checker.Operation{Session: a.sessions[0], Kind: checker.Write, Outcome: checker.Indeterminate, Version: a.plan.Value}
-		switch first := r.fates[number].ending == succeeded; {
+		switch first := r.opStates[number].outcome == succeeded; {
 		case !first && slices.Max(a.sessions) != o.Session: // a request without the past of that session may have made it
 			o.Session, h.Sessions = len(h.Sessions), append(h.Sessions, a.plan.name())
 		case a.succeeded() && !slices.ContainsFunc(r.plan[number:a.answers[0].number], func(o Operation) bool { return o.Op != a.plan.Op }):
@@ -243,11 +243,11 @@ var _ = deedsRules.ofBooks(rule{
 	name: "settled.deeds_agree", spec: 38,
 	says: "The owners of a counter, a set or a key that is written with others have the same value in the end.",
 	check: func(r *run, _ *observation) error {
-		for _, key := range deedKeys {
-			want, _ := r.books.settledValue(key)
+		for _, key := range txnKeys {
+			want, _ := r.clientLog.settledValue(key)
 			for _, s := range r.ownersOf(key) {
 				if v := s.machine.Lookup(key); liveValue(v) != want && key != leaseKeys[0] { // which expires by each clock
-					return fmt.Errorf("%s has %s at %s, and another owner has %s", r.names[s.index], sumInWords(liveValue(v)), key, sumInWords(want))
+					return fmt.Errorf("%s has %s at %s, and another owner has %s", r.names[s.index], formatSum(liveValue(v)), key, formatSum(want))
 				}
 			}
 		}
@@ -260,12 +260,12 @@ var _ = deedsRules.ofBooks(rule{
 	says: "A settled store has no intent, and no decision that is still to be finished.",
 	check: func(r *run, _ *observation) (err error) {
 		for i, s := range r.servers {
-			if !r.isMember(i) || r.crippled() {
+			if !r.isMember(i) || r.lostQuorumOrShard() {
 				continue
 			}
 			s.machine.Versions(func(v *store.Version) bool {
 				if shard.IsHidden(v.Key) && !v.Deleted && v.TTL == 0 {
-					err = fmt.Errorf("%s still has %s, written as %s", r.names[i], hiddenInWords(v), v.Dot)
+					err = fmt.Errorf("%s still has %s, written as %s", r.names[i], describeSystemVersion(v), v.Dot)
 				}
 				return err == nil
 			})

@@ -12,12 +12,12 @@ import (
 
 // ofSight falsifies the first value of a key that a whole sight shows, and of which falsify makes another one. The
 // sight is that of a client, or that of the settled store.
-func ofSight(settled bool, key string, falsify func(r *run, s *sight, value string) string) breach {
+func ofSight(settled bool, key string, falsify func(r *run, s *txnRead, value string) string) breach {
 	return func(r *run, _ *observation) func() {
 		for s := range r.wholeSights {
 			if value, ok := s.shows(key); ok && settled == (s.number < 0) {
 				if wrong := falsify(r, s, value); wrong != value {
-					return replace(&s.values[slices.Index(deedKeys, key)], wrong)
+					return replace(&s.values[slices.Index(txnKeys, key)], wrong)
 				}
 			}
 		}
@@ -26,11 +26,11 @@ func ofSight(settled bool, key string, falsify func(r *run, s *sight, value stri
 }
 
 // counting counts an act so many times more in a sum: the first one for which something holds.
-func counting(more int64, key string, such func(r *run, a *act, has bool) bool) func(*run, *sight, string) string {
-	return func(r *run, _ *sight, value string) string {
-		in, _ := r.books.actsIn(key, value)
-		for _, t := range r.books.terms[key] {
-			if such(r, t.act, slices.Contains(in, t.act)) {
+func counting(more int64, key string, such func(r *run, a *txn, has bool) bool) func(*run, *txnRead, string) string {
+	return func(r *run, _ *txnRead, value string) string {
+		in, _ := r.clientLog.txnsIn(key, value)
+		for _, t := range r.clientLog.addends[key] {
+			if such(r, t.txn, slices.Contains(in, t.txn)) {
 				return strconv.FormatInt(sumOf(value)+more*t.amount, 10)
 			}
 		}
@@ -38,11 +38,11 @@ func counting(more int64, key string, such func(r *run, a *act, has bool) bool) 
 	}
 }
 
-func isIn(_ *run, a *act, has bool) bool { return has && a.succeeded() }
+func isIn(_ *run, a *txn, has bool) bool { return has && a.succeeded() }
 
 // showingAll falsifies only sights that speak of all of some keys.
-func showingAll(keys []string, falsify func(*run, *sight, string) string) func(*run, *sight, string) string {
-	return func(r *run, s *sight, value string) string {
+func showingAll(keys []string, falsify func(*run, *txnRead, string) string) func(*run, *txnRead, string) string {
+	return func(r *run, s *txnRead, value string) string {
 		if slices.ContainsFunc(keys, func(key string) bool { _, ok := s.shows(key); return !ok }) {
 			return value
 		}
@@ -54,37 +54,37 @@ func halfTransfer(settled bool, bank []string) breach {
 	return ofSight(settled, bank[0], showingAll(bank, counting(-1, bank[0], isIn)))
 }
 
-func nothing(*run, *sight, string) string { return "" }
+func nothing(*run, *txnRead, string) string { return "" }
 
 var _ = breaks("transfer.keeps_the_sum", halfTransfer(false, addedAccounts), halfTransfer(true, swappedAccounts))
 
 var _ = breaks("joint.is_seen_whole", halfTransfer(false, mixedAccounts), ofSight(false, groupKeys[1], showingAll(groupKeys, nothing)))
 
 // forgetting takes an act out of a GET, if the answer before it in its session has something to do with the act.
-func forgetting(key string, knows func(b *books, before entry, a *act) bool) breach {
-	return ofSight(false, key, func(r *run, s *sight, value string) string {
-		b := &r.books
+func forgetting(key string, knows func(b *clientLog, before entry, a *txn) bool) breach {
+	return ofSight(false, key, func(r *run, s *txnRead, value string) string {
+		b := &r.clientLog
 		at := slices.IndexFunc(b.entries, func(e entry) bool { return e.number == s.number })
-		return counting(-1, key, func(_ *run, a *act, has bool) bool {
+		return counting(-1, key, func(_ *run, a *txn, has bool) bool {
 			return has && slices.ContainsFunc(b.entries[:at], func(e entry) bool { return e.session == b.entries[at].session && knows(b, e, a) })
 		})(r, s, value)
 	})
 }
 
 var _ = breaks("session.keeps_its_additions",
-	forgetting(counterKeys[1], func(_ *books, before entry, a *act) bool { return before.act == a && a.succeeded() }),
-	forgetting(addedAccounts[0], func(b *books, before entry, a *act) bool { // it has seen the other account
+	forgetting(counterKeys[1], func(_ *clientLog, before entry, a *txn) bool { return before.txn == a && a.succeeded() }),
+	forgetting(addedAccounts[0], func(b *clientLog, before entry, a *txn) bool { // it has seen the other account
 		other := a.Changes[1].Key
-		if before.act != nil || other == addedAccounts[0] || b.sights[before.sight].torn {
+		if before.txn != nil || other == addedAccounts[0] || b.reads[before.read].torn {
 			return false
 		}
-		value, _ := b.sights[before.sight].shows(other)
-		in, _ := b.actsIn(other, value)
+		value, _ := b.reads[before.read].shows(other)
+		in, _ := b.txnsIn(other, value)
 		return slices.Contains(in, a)
 	}))
 
-var _ = breaks("transactions.are_causal", ofSight(false, tangledKeys[0], func(_ *run, s *sight, value string) string {
-	if other, _ := s.shows(tangledKeys[1]); other != value {
+var _ = breaks("transactions.are_causal", ofSight(false, overlappingKeys[0], func(_ *run, s *txnRead, value string) string {
+	if other, _ := s.shows(overlappingKeys[1]); other != value {
 		return value
 	}
 	return "" // of two keys that one write has made
@@ -95,7 +95,7 @@ var _ = breaks("settled.deeds_agree", ofSight(true, setKeys[0], nothing))
 // A node begins a write of keys of both shards, behind the back of the world, and nobody answers it.
 var _ = wrecks("settled.nothing_is_open", func(_ *testing.T, r *run) {
 	write := wire.Write{Alone: true}
-	for _, key := range tangledKeys {
+	for _, key := range overlappingKeys {
 		write.Changes = append(write.Changes, wire.Change{Key: key, Action: wire.Put, Value: []byte("1")})
 	}
 	requestOf(r, 0, core.Request{ID: 1, Op: wire.OpChange, Value: wire.AppendWrite(nil, &write)})
@@ -111,14 +111,14 @@ func TestPlainOnlyNamesRules(t *testing.T) {
 
 // TestFamiliesSpanShards: keys that are written together do not all have the same owners.
 func TestFamiliesSpanShards(t *testing.T) {
-	layout := finished(t).shadow.newest.Layout
-	for _, family := range append(slices.Clone(banks), groupKeys, tangledKeys, leaseKeys) {
+	layout := finished(t).oracle.newest.Layout
+	for _, family := range append(slices.Clone(banks), groupKeys, overlappingKeys, leaseKeys) {
 		first := layout.Owner(shard.SlotOf(family[0]))
 		if !slices.ContainsFunc(family, func(key string) bool { return layout.Owner(shard.SlotOf(key)) != first }) {
 			t.Errorf("%v are all in shard %s", family, first)
 		}
 	}
-	if !slices.IsSorted(deedKeys) {
-		t.Errorf("the keys are not in the order of a page: %v", deedKeys)
+	if !slices.IsSorted(txnKeys) {
+		t.Errorf("the keys are not in the order of a page: %v", txnKeys)
 	}
 }

@@ -20,12 +20,12 @@ import (
 const durabilityRules promise = "durability"
 
 var _ = durabilityRules.define(rule{
-	name: "settled.nothing_lost", spec: 24, at: atSettled, trusting: true, atRest: true,
+	name: "settled.nothing_lost", spec: 24, at: atSettled, needsHonestDisk: true, atRest: true,
 	says: "Every acknowledged write is there in the end, or a later write of its key.",
 	check: func(r *run, _ *observation) error {
 		final := r.final()
 		r.complete()
-		operations, _ := r.judged()
+		operations, _ := r.checkedHistory()
 		history := checker.History{Operations: operations, Sessions: r.history.sessions}
 		losses, err := checker.CheckNothingLost(history, final)
 		if err != nil {
@@ -39,11 +39,11 @@ var _ = durabilityRules.define(rule{
 })
 
 var _ = durabilityRules.define(rule{
-	name: "crash.keeps_its_life", spec: 10, at: atBoot, trusting: true,
+	name: "crash.keeps_its_life", spec: 10, at: atBoot, needsHonestDisk: true,
 	says: "A node that restarts with its disk is the same life, once another node has seen that life.",
 	check: func(r *run, o *observation) error {
-		old, life := r.shadow.lives[o.server.index], o.server.machine.Life()
-		if old == life || !r.shadow.lifeShown[o.server.index] {
+		old, life := r.oracle.lives[o.server.index], o.server.machine.Life()
+		if old == life || !r.oracle.lifeShown[o.server.index] {
 			return nil
 		}
 		return fmt.Errorf("%s was life %s and restarts as life %s", r.names[o.server.index], old, life)
@@ -51,16 +51,16 @@ var _ = durabilityRules.define(rule{
 })
 
 var _ = durabilityRules.define(rule{
-	name: "crash.keeps_what_was_shown", spec: 3, at: atRestored, trusting: true,
+	name: "crash.keeps_what_was_shown", spec: 3, at: atRestored, needsHonestDisk: true,
 	says: "A restarted node has all state that other nodes have seen of it.",
 	check: func(r *run, o *observation) error {
-		s, g := o.server, &r.shadow
+		s, g := o.server, &r.oracle
 		if g.newest != nil && g.newest.HasEnded(s.life) {
 			return nil // the store has given up what it held
 		}
 		c, have := s.machine.Configuration(), s.machine.Have()
-		if err := keeps(s.machine, g.shown[s.index], have); err != nil {
-			return fmt.Errorf("after its crash %s covers %s, but it had shown that it covers %s: %w", r.names[s.index], inWords(have), inWords(g.shown[s.index]), err)
+		if err := checkRetained(s.machine, g.shown[s.index], have); err != nil {
+			return fmt.Errorf("after its crash %s covers %s, but it had shown that it covers %s: %w", r.names[s.index], formatCoverage(have), formatCoverage(g.shown[s.index]), err)
 		}
 		for id := range g.replicas {
 			of, own := &g.replicas[id], causal.ReplicaID(id)
@@ -79,17 +79,17 @@ var _ = durabilityRules.define(rule{
 })
 
 var _ = durabilityRules.define(rule{
-	name: "crash.keeps_what_was_answered", spec: 2, at: atRestored, trusting: true,
+	name: "crash.keeps_what_was_answered", spec: 2, at: atRestored, needsHonestDisk: true,
 	says: "A restarted node has every version that it has answered with.",
 	check: func(r *run, o *observation) error {
 		s := o.server
-		for _, dot := range r.shadow.answers[s.index] {
-			w := r.shadow.lookup(dot)
+		for _, dot := range r.oracle.answers[s.index] {
+			w := r.oracle.lookup(dot)
 			if w == nil || s.machine.Have().At(w.slot) == nil && !holds(s.machine, w.slot) {
 				continue // said elsewhere; or it is in charge of other slots now
 			}
 			dropped := slices.ContainsFunc(r.output.Collected, func(c core.Collected) bool { // in this very step: see collects
-				gone := r.shadow.lookup(c.Dot)
+				gone := r.oracle.lookup(c.Dot)
 				return gone != nil && gone.key == w.key && gone.order.compare(w.order) >= 0
 			})
 			if !dropped && !r.hasAtLeast(s, w) {
@@ -139,12 +139,12 @@ var _ = durabilityRules.define(rule{
 		if err := s.configurationWaits(response.After, 0); err != nil {
 			return err
 		}
-		if own := !r.fates[o.number].forwarded; own && plan.Op == wire.OpKeyCount && response.Status == wire.StatusAnswered {
+		if own := !r.opStates[o.number].forwarded; own && plan.Op == wire.OpKeyCount && response.Status == wire.StatusAnswered {
 			return s.everythingWaits(response.After, "the number of its keys")
 		}
-		own := r.shadow.replica(response.Dot.Replica)
+		own := r.oracle.replica(response.Dot.Replica)
 		confirmed := (plan.Copies != core.CopiesOne || plan.Op == wire.OpChange) && own != nil && own.life != s.life // its owner answered long ago
-		if response.Dot == (causal.Dot{}) || r.relays(response.Dot) || r.fates[o.number].vanished || confirmed {
+		if response.Dot == (causal.Dot{}) || r.relays(response.Dot) || r.opStates[o.number].tombstoneDropped || confirmed {
 			return nil
 		}
 		return s.versionWaits(r, response.After, response.Dot)
@@ -161,7 +161,7 @@ var _ = durabilityRules.define(rule{
 				continue
 			}
 			if err := o.server.messageWaits(r, send.After, send.Message); err != nil {
-				return fmt.Errorf("%s sends %s to %s too early: %w", r.names[o.server.index], bodyInWords(send.Message.Body), send.To, err)
+				return fmt.Errorf("%s sends %s to %s too early: %w", r.names[o.server.index], describeBody(send.Message.Body), send.To, err)
 			}
 		}
 		return nil
@@ -217,7 +217,7 @@ func (r *run) onlyReserves(s *server) bool {
 }
 
 var _ = durabilityRules.define(rule{
-	name: "disk.is_blamed_rightly", spec: 8, at: atSituation, trusting: true,
+	name: "disk.is_blamed_rightly", spec: 8, at: atSituation, needsHonestDisk: true,
 	says: "A node gives up its data for a disk that lost durable records only if that disk has lied.",
 	check: func(r *run, o *observation) error {
 		if slices.Contains(r.output.Probes, core.ProbeRollback) {
@@ -275,7 +275,7 @@ type hanging struct {
 }
 
 var _ = durabilityRules.define(rule{
-	name: "hang.others_serve", spec: 3, scenario: "hanging", at: atEnding, weight: lesser,
+	name: "hang.others_serve", spec: 3, scenario: "hanging", at: atEnding, severity: minor,
 	says: "While a disk hangs, requests at other nodes are answered within 5 s. They succeed once the disk has hung " +
 		"for 5 s.",
 	only: func(s *Scenario) bool { return s.Hanging > 0 },
@@ -288,8 +288,8 @@ var _ = durabilityRules.define(rule{
 		}
 	}},
 	check: func(r *run, o *observation) error {
-		f, plan, most := &r.fates[o.number], &r.plan[o.number], r.scenario.Hanging
-		if !r.shadow.witnessed || !plan.Op.OnKey() || f.ending == succeeded || f.waited { // forming takes the disks of all founders
+		f, plan, most := &r.opStates[o.number], &r.plan[o.number], r.scenario.Hanging
+		if !r.oracle.witnessed || !plan.Op.OnKey() || f.outcome == succeeded || f.waited { // forming takes the disks of all founders
 			return nil
 		}
 		hangs, known := false, false
@@ -309,9 +309,9 @@ var _ = durabilityRules.define(rule{
 			hangs = true
 		}
 		switch name := r.names[f.server]; {
-		case hangs && f.ending == expired && f.returned-f.invoked > most:
+		case hangs && f.outcome == timedOut && f.returned-f.invoked > most:
 			return fmt.Errorf("%s had no answer to %s for %s, though only the disk of another node hangs", name, plan.name(), seconds(f.returned-f.invoked))
-		case hangs && known && f.ending != expired:
+		case hangs && known && f.outcome != timedOut:
 			return fmt.Errorf("%s answers %s with \"%s\", though the disk of another node has hung for more than %s", name, plan.name(), o.status(), seconds(most))
 		}
 		return nil
@@ -328,7 +328,7 @@ func (s *server) looksInside() bool {
 }
 
 var _ = durabilityRules.define(rule{
-	name: "machine.agrees_with_itself", spec: 3, at: atSample, weight: lesser,
+	name: "machine.agrees_with_itself", spec: 3, at: atSample, severity: minor,
 	says: "The counts, heaps and lists of a machine follow from the rest of its state. One step in 128 is tried.",
 	check: func(r *run, o *observation) error {
 		if err := o.server.machine.Check(); err != nil {
@@ -355,7 +355,7 @@ func (r *run) restarts(s *server) bool {
 }
 
 var _ = durabilityRules.define(rule{
-	name: "machine.agrees_with_its_records", spec: 10, at: atSample | atReplies, weight: lesser,
+	name: "machine.agrees_with_its_records", spec: 10, at: atSample | atReplies, severity: minor,
 	says: "A process that starts from the records of a node has its durable state, field by field. One step in " +
 		"1,024 is tried.",
 	check: func(r *run, o *observation) error {
@@ -383,7 +383,7 @@ var _ = durabilityRules.define(rule{
 type dropped []causal.Dot
 
 var _ = durabilityRules.define(rule{
-	name: "part.is_of_who_had_room", spec: 28, scenario: "roomless", at: atSendWork | atReplies, trusting: true,
+	name: "part.is_of_who_had_room", spec: 28, scenario: "roomless", at: atSendWork | atReplies, needsHonestDisk: true,
 	says: "An owner that has dropped a write for want of room lists no keys until it has that write.",
 	only: func(s *Scenario) bool { return s.Workload.Listing.Num > 0 },
 	notes: notes{
@@ -407,8 +407,8 @@ var _ = durabilityRules.define(rule{
 			return nil
 		}
 		*lacks = slices.DeleteFunc(*lacks, func(dot causal.Dot) bool {
-			w := r.shadow.lookup(dot)
-			return w == nil || !holdsAs(s.adopted, s.life, w.slot, view.Serving) || s.machine.Have().At(w.slot).Covers(dot) || r.shadow.lost(dot)
+			w := r.oracle.lookup(dot)
+			return w == nil || !holdsAs(s.adopted, s.life, w.slot, view.Serving) || s.machine.Have().At(w.slot).Covers(dot) || r.oracle.lost(dot)
 		})
 		if len(*lacks) > 0 && s.lists() {
 			return fmt.Errorf("%s lists keys, and lacks the write %s, for which it had no room", r.names[s.index], (*lacks)[0])
@@ -433,7 +433,7 @@ func (s *server) lists() bool {
 }
 
 var _ = durabilityRules.define(rule{
-	name: "forward.avoids_full_disks", spec: 9, scenario: "disks", at: atSendForward, weight: lesser,
+	name: "forward.avoids_full_disks", spec: 9, scenario: "disks", at: atSendForward, severity: minor,
 	says: "No new forward of a write goes to an owner whose disk is known to be full.",
 	check: func(r *run, o *observation) error {
 		s := o.server

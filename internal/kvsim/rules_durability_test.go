@@ -19,23 +19,23 @@ var _ = wrecks("settled.nothing_lost", func(_ *testing.T, r *run) {
 })
 
 var _ = breaks("crash.keeps_its_life", func(r *run, o *observation) func() {
-	if !r.shadow.lifeShown[o.server.index] {
+	if !r.oracle.lifeShown[o.server.index] {
 		return nil
 	}
-	return replace(&r.shadow.lives[o.server.index], o.server.machine.Life()+1)
+	return replace(&r.oracle.lives[o.server.index], o.server.machine.Life()+1)
 })
 
 var _ = breaks("crash.keeps_what_was_shown", func(r *run, o *observation) func() {
 	if o.server.adopted == nil {
 		return nil
 	}
-	return replace(&r.shadow.shown[o.server.index], more(o))
+	return replace(&r.oracle.shown[o.server.index], more(o))
 }, func(r *run, o *observation) func() {
 	own := o.server.machine.Replica()
 	if own == 0 {
 		return nil
 	}
-	return replace(&r.shadow.replicas[own].shown, r.shadow.made(own)+1)
+	return replace(&r.oracle.replicas[own].shown, r.oracle.made(own)+1)
 })
 
 var _ = breaks("crash.keeps_what_was_answered", func(r *run, o *observation) func() {
@@ -43,11 +43,11 @@ var _ = breaks("crash.keeps_what_was_answered", func(r *run, o *observation) fun
 	if !ok {
 		return nil
 	}
-	undo := replace(&r.shadow.lookup(dot).order.clock, 1<<62)
-	r.shadow.answers[o.server.index] = append(r.shadow.answers[o.server.index], dot)
+	undo := replace(&r.oracle.lookup(dot).order.clock, 1<<62)
+	r.oracle.answers[o.server.index] = append(r.oracle.answers[o.server.index], dot)
 	return func() {
 		undo()
-		r.shadow.answers[o.server.index] = r.shadow.answers[o.server.index][:len(r.shadow.answers[o.server.index])-1]
+		r.oracle.answers[o.server.index] = r.oracle.answers[o.server.index][:len(r.oracle.answers[o.server.index])-1]
 	}
 })
 
@@ -55,7 +55,7 @@ var _ = breaks("crash.keeps_what_was_answered", func(r *run, o *observation) fun
 func anyWrite(r *run, o *observation) (dot causal.Dot, ok bool) {
 	for _, p := range o.server.machine.Have() {
 		for _, last := range p.Vector {
-			if w := r.shadow.lookup(last); w != nil && p.Slots.Has(w.slot) {
+			if w := r.oracle.lookup(last); w != nil && p.Slots.Has(w.slot) {
 				return last, true
 			}
 		}
@@ -85,7 +85,7 @@ var _ = breaks("order.answer_waits_for_what_it_tells", func(_ *run, o *observati
 	}
 	return replace(&o.response.After, 0)
 }, func(r *run, o *observation) func() {
-	if r.plan[o.number].Op != wire.OpKeyCount || r.fates[o.number].forwarded || o.response.After == 0 {
+	if r.plan[o.number].Op != wire.OpKeyCount || r.opStates[o.number].forwarded || o.response.After == 0 {
 		return nil
 	}
 	return replace(&o.response.After, 0)
@@ -177,7 +177,7 @@ func wasFull(r *run, o *observation) func() {
 }
 
 var _ = breaks("hang.others_serve", func(r *run, o *observation) func() {
-	return ifJudged("hang.others_serve", r, o, replace(&r.fates[o.number].ending, refused))
+	return ifJudged("hang.others_serve", r, o, replace(&r.opStates[o.number].outcome, refused))
 })
 
 var _ = breaks("machine.agrees_with_itself", coversNothing)
@@ -197,23 +197,23 @@ func TestHangingDisks(t *testing.T) {
 	r, _ := stopsOf(t, "at 20s for 10s slow-sync 10s n1")
 	r.scenario.Hanging = 5 * netsim.Second
 	ofProcess[hanging](r.servers[0]).since = 20 * netsim.Second
-	f := &r.fates[1]
+	f := &r.opStates[1]
 	for _, test := range []struct {
 		server          int
 		invoked, lasted netsim.Time
-		ending          ending
+		ending          opOutcome
 		complains       bool
 	}{
 		{1, 26 * netsim.Second, netsim.Second, unknown, true},
 		{1, 26 * netsim.Second, netsim.Second, refused, true},
 		{1, 26 * netsim.Second, netsim.Second, succeeded, false},
-		{1, 26 * netsim.Second, netsim.Second, expired, false}, // an impatient client
-		{1, 21 * netsim.Second, 6 * netsim.Second, expired, true},
-		{1, 21 * netsim.Second, 3 * netsim.Second, unknown, false}, // nobody could know
-		{0, 26 * netsim.Second, 6 * netsim.Second, expired, false}, // its own disk
-		{1, 40 * netsim.Second, 6 * netsim.Second, expired, false}, // no disk hangs any more
+		{1, 26 * netsim.Second, netsim.Second, timedOut, false}, // an impatient client
+		{1, 21 * netsim.Second, 6 * netsim.Second, timedOut, true},
+		{1, 21 * netsim.Second, 3 * netsim.Second, unknown, false},  // nobody could know
+		{0, 26 * netsim.Second, 6 * netsim.Second, timedOut, false}, // its own disk
+		{1, 40 * netsim.Second, 6 * netsim.Second, timedOut, false}, // no disk hangs any more
 	} {
-		f.server, f.invoked, f.returned, f.ending = test.server, test.invoked, test.invoked+test.lasted, test.ending
+		f.server, f.invoked, f.returned, f.outcome = test.server, test.invoked, test.invoked+test.lasted, test.ending
 		err := ruleNamed("hang.others_serve").check(r, &observation{number: 1, response: &core.Response{Status: wire.StatusUnknown}})
 		if (err != nil) != test.complains {
 			t.Errorf("%+v: %v", test, err)
@@ -223,7 +223,7 @@ func TestHangingDisks(t *testing.T) {
 
 var _ = breaks("part.is_of_who_had_room", func(r *run, o *observation) func() { // it has dropped any write that it lacks
 	var every dropped
-	for dot := range r.shadow.all {
+	for dot := range r.oracle.all {
 		every = append(every, dot)
 	}
 	return ifJudged("part.is_of_who_had_room", r, o, replace(ofProcess[dropped](o.server), every))

@@ -43,7 +43,7 @@ func (s *server) stoodStill(since time.Duration) bool {
 	w := &s.waits
 	ahead := time.Duration(s.input.Wall)*time.Millisecond - s.input.Mono
 	return w.awake != 0 && w.awake+s.settings.HeartbeatInterval/4 >= since ||
-		w.wake != 0 && (s.input.Mono-w.wake > noticed || ahead-w.ahead > time.Second/2)
+		w.wake != 0 && (s.input.Mono-w.wake > pauseThreshold || ahead-w.ahead > time.Second/2)
 }
 
 // sendsAny tells whether the step sends a kind of body.
@@ -71,16 +71,16 @@ func (d *debt) owe(s *server) {
 
 // isOverdue tells whether a process has run for some heartbeat intervals with the debt.
 func (d *debt) isOverdue(s *server, intervals time.Duration) bool {
-	return d.since != 0 && s.input.Mono-d.since > intervals*s.settings.HeartbeatInterval+noticed && !s.stoodStill(d.since)
+	return d.since != 0 && s.input.Mono-d.since > intervals*s.settings.HeartbeatInterval+pauseThreshold && !s.stoodStill(d.since)
 }
 
 type holdingsOwed struct{ debt }
 
 var _ = dutiesRules.define(rule{
-	name: "holdings.are_sent_while_wanted", spec: 29, scenario: "collecting", at: atTimer, weight: lesser,
+	name: "holdings.are_sent_while_wanted", spec: 29, scenario: "collecting", at: atTimer, severity: minor,
 	says: "A member that hears of tombstones at another one sends its holdings with its next heartbeat.",
 	notes: notes{atStep: func(r *run, o *observation) {
-		s, d := o.server, &o.server.often.holdingsOwed
+		s, d := o.server, &o.server.hot.holdingsOwed
 		if said, ok := received[*wire.Holdings](r); ok && said.Wanted && s.sender() >= 0 && r.received.Epoch == s.adopted.Epoch {
 			d.owe(s)
 		}
@@ -89,7 +89,7 @@ var _ = dutiesRules.define(rule{
 		}
 	}},
 	check: func(r *run, o *observation) error {
-		if o.server.often.holdingsOwed.isOverdue(o.server, 1) {
+		if o.server.hot.holdingsOwed.isOverdue(o.server, 1) {
 			return fmt.Errorf("%s has heard that a member has tombstones, and sends its heartbeat without its holdings", r.names[o.server.index])
 		}
 		return nil
@@ -100,7 +100,7 @@ var _ = dutiesRules.define(rule{
 type handedAt map[view.LifeID]time.Duration
 
 var _ = dutiesRules.define(rule{
-	name: "configuration.is_handed_on", spec: 18, scenario: "membership", at: atOtherEpoch, weight: lesser,
+	name: "configuration.is_handed_on", spec: 18, scenario: "membership", at: atOtherEpoch, severity: minor,
 	says: "A member answers a heartbeat of an older epoch with its configuration, unless it has just sent it. It " +
 		"adopts a later configuration that it is sent.",
 	notes: notes{atSendWork: func(r *run, o *observation) {
@@ -135,7 +135,7 @@ var _ = dutiesRules.define(rule{
 func (s *server) hasFollower() bool {
 	return slices.ContainsFunc(s.log.Voters, func(id consensus.ID) bool {
 		life := view.LifeID(id)
-		return life != s.life && s.adopted.MemberOf(life) >= 0 && slices.Contains(s.run.shadow.lives, life)
+		return life != s.life && s.adopted.MemberOf(life) >= 0 && slices.Contains(s.run.oracle.lives, life)
 	})
 }
 
@@ -146,11 +146,11 @@ type logTimes struct {
 }
 
 var _ = dutiesRules.define(rule{
-	name: "log.keeps_its_times", spec: 18, at: atStep, weight: lesser,
+	name: "log.keeps_its_times", spec: 18, at: atStep, severity: minor,
 	says: "The leader sends to its followers every heartbeat interval. Only the voter with the lowest life starts " +
 		"an election before it has waited for a leader.",
 	notes: notes{atStep: func(r *run, o *observation) {
-		s, t := o.server, &o.server.often.logTimes
+		s, t := o.server, &o.server.hot.logTimes
 		if _, ok := received[*wire.Raft](r); ok {
 			t.heard = true
 		}
@@ -161,7 +161,7 @@ var _ = dutiesRules.define(rule{
 		}
 	}},
 	check: func(r *run, o *observation) error {
-		s, t := o.server, &o.server.often.logTimes
+		s, t := o.server, &o.server.hot.logTimes
 		if t.heartbeat.isOverdue(s, 1) {
 			return fmt.Errorf("%s leads the log, and has sent nothing for %s", r.names[s.index], seconds(netsim.Time(s.input.Mono-t.heartbeat.since)))
 		}
@@ -183,10 +183,10 @@ type firstForward struct {
 }
 
 var _ = dutiesRules.define(rule{
-	name: "forward.is_tried_again", spec: 9, at: atTimer, weight: lesser,
+	name: "forward.is_tried_again", spec: 9, at: atTimer, severity: minor,
 	says: "A node that hears nothing of a forwarded plain read or write sends it again after RetryInterval.",
 	notes: notes{atStep: func(r *run, o *observation) {
-		s, open := o.server, &o.server.often.unanswered
+		s, open := o.server, &o.server.hot.unanswered
 		if len(*open) > 0 {
 			reply, replied := received[*wire.Reply](r)
 			*open = slices.DeleteFunc(*open, func(f firstForward) bool {
@@ -202,8 +202,8 @@ var _ = dutiesRules.define(rule{
 	}},
 	check: func(r *run, o *observation) error {
 		s := o.server
-		for _, f := range s.often.unanswered {
-			if waited := s.input.Mono - f.sent; waited > s.settings.RetryInterval+noticed && r.fates[f.number].replies == 0 && !s.stoodStill(f.sent) {
+		for _, f := range s.hot.unanswered {
+			if waited := s.input.Mono - f.sent; waited > s.settings.RetryInterval+pauseThreshold && r.opStates[f.number].replies == 0 && !s.stoodStill(f.sent) {
 				return fmt.Errorf("%s has forwarded %s once, and has heard nothing for %s", r.names[s.index], r.plan[f.number].name(), seconds(netsim.Time(waited)))
 			}
 		}
@@ -241,13 +241,13 @@ func (p *mending) note(r *run, s *server) {
 }
 
 var _ = dutiesRules.define(rule{
-	name: "gap.starts_a_repair", spec: 8, at: atReceiveBatch, weight: lesser,
+	name: "gap.starts_a_repair", spec: 8, at: atReceiveBatch, severity: minor,
 	says:  "An owner that finds a gap in the stream of another owner pulls the missing writes, unless a repair is under way.",
-	notes: notes{atReceiveWork | atSendWork: func(r *run, o *observation) { o.server.often.mending.note(r, o.server) }},
+	notes: notes{atReceiveWork | atSendWork: func(r *run, o *observation) { o.server.hot.mending.note(r, o.server) }},
 	check: func(r *run, o *observation) error {
 		s := o.server
 		b, ok := received[*wire.Batch](r)
-		if !ok || s.input.Mono-s.often.mending.asked <= 2*s.settings.RetryInterval || s.sender() < 0 ||
+		if !ok || s.input.Mono-s.hot.mending.asked <= 2*s.settings.RetryInterval || s.sender() < 0 ||
 			s.input.Memory == core.MemoryFull || r.received.Epoch != s.adopted.Epoch || !s.adopted.Settled() {
 			return nil
 		}
@@ -256,7 +256,7 @@ var _ = dutiesRules.define(rule{
 			return nil
 		}
 		// Earlier batches may wait in the buffer for writes of other replicas. Then the gap does not show yet.
-		if has := s.machine.Have().At(slot).Get(b.Replica); has < b.From && s.often.mending.came[b.Replica] <= has {
+		if has := s.machine.Have().At(slot).Get(b.Replica); has < b.From && s.hot.mending.came[b.Replica] <= has {
 			return fmt.Errorf("%s has %d writes of replica %d, gets those after %d, and asks for nothing", r.names[s.index], has, b.Replica, b.From)
 		}
 		return nil
@@ -295,7 +295,7 @@ var _ = dutiesRules.define(rule{
 })
 
 var _ = dutiesRules.define(rule{
-	name: "ready.is_prompt", spec: 32, scenario: "rolling", at: atUnready, weight: lesser,
+	name: "ready.is_prompt", spec: 32, scenario: "rolling", at: atUnready, severity: minor,
 	says: "With no fault near, a restarted node does not wait for a time-out to be sure of its clock, or to take " +
 		"part in conditional writes.",
 	check: func(r *run, o *observation) error {
@@ -335,7 +335,7 @@ var _ = dutiesRules.define(rule{
 	name: "clock.jump_is_confirmed", spec: 31, scenario: "clocks", at: atStep,
 	says: "The time of a ready node that knows the clock of another member jumps only when a notice comes.",
 	notes: notes{atStep: func(r *run, o *observation) {
-		s, t := o.server, &o.server.often.timeKept
+		s, t := o.server, &o.server.hot.timeKept
 		ahead := s.machine.Wall() - s.input.Mono.Milliseconds()
 		if t.ahead, t.jump = ahead, ahead-t.ahead; !t.knows {
 			t.jump = 0
@@ -347,7 +347,7 @@ var _ = dutiesRules.define(rule{
 		}
 	}},
 	check: func(r *run, o *observation) error {
-		t := &o.server.often.timeKept
+		t := &o.server.hot.timeKept
 		if _, notice := received[*wire.Notice](r); max(t.jump, -t.jump) > 2*farOff && t.knows && !notice {
 			return fmt.Errorf("the time of %s jumps by %d s, and no member has confirmed that", r.names[o.server.index], t.jump/1000)
 		}
@@ -417,7 +417,7 @@ func (t *abdication) note(r *run, s *server) {
 }
 
 var _ = dutiesRules.define(rule{
-	name: "mandate.is_handed_over", spec: 34, scenario: "contended", at: atSendWork | atMint, weight: lesser,
+	name: "mandate.is_handed_over", spec: 34, scenario: "contended", at: atSendWork | atMint, severity: minor,
 	says: "A candidate asks for votes when the other owners have answered its announcement, or after RetryInterval. " +
 		"A leaseholder decides nothing more once it has heard an announcement, or is told to stop.",
 	only: func(s *Scenario) bool { return s.Workload.Conditional > 0 },
@@ -441,7 +441,7 @@ var _ = dutiesRules.define(rule{
 })
 
 var _ = dutiesRules.define(rule{
-	name: "stop.is_agreed", spec: 32, scenario: "rolling", at: atSendWork, weight: lesser,
+	name: "stop.is_agreed", spec: 32, scenario: "rolling", at: atSendWork, severity: minor,
 	says: "A node that stops asks the members to confirm that. A member that knows of the stop hands it no new request.",
 	check: func(r *run, o *observation) error {
 		s := o.server
@@ -476,20 +476,20 @@ type numbering struct{ needs, blocks int }
 const leastBlock = 500
 
 var _ = dutiesRules.define(rule{
-	name: "counters.come_in_blocks", spec: 9, at: atRecord, weight: lesser,
+	name: "counters.come_in_blocks", spec: 9, at: atRecord, severity: minor,
 	says: "A node reserves the counters of its forwards in large blocks, so that few forwards wait for its disk.",
 	only: func(s *Scenario) bool { return !s.Varies },
 	notes: notes{
-		atSendWork: func(r *run, o *observation) { o.server.often.numbering.needs += len(r.output.Sends) },
-		atNewLife:  func(_ *run, o *observation) { o.server.often.numbering.blocks = 0 },
+		atSendWork: func(r *run, o *observation) { o.server.hot.numbering.needs += len(r.output.Sends) },
+		atNewLife:  func(_ *run, o *observation) { o.server.hot.numbering.blocks = 0 },
 		atRecord: func(r *run, o *observation) {
 			if s := o.server; s.adopted != nil && s.former != nil && r.records(recordCounters) { // a first configuration brings a block
-				s.often.numbering.blocks++
+				s.hot.numbering.blocks++
 			}
 		},
 	},
 	check: func(r *run, o *observation) error {
-		if n := &o.server.often.numbering; n.blocks > 2+n.needs/leastBlock {
+		if n := &o.server.hot.numbering; n.blocks > 2+n.needs/leastBlock {
 			return fmt.Errorf("%s has reserved counters %d times, and has sent %d messages that may need one", r.names[o.server.index], n.blocks, n.needs)
 		}
 		return nil
@@ -500,11 +500,11 @@ var _ = dutiesRules.define(rule{
 type closings map[int32]bool
 
 var _ = dutiesRules.define(rule{
-	name: "page.is_torn_as_a_last_resort", spec: 35, scenario: "paging", at: atPage, weight: lesser,
+	name: "page.is_torn_as_a_last_resort", spec: 35, scenario: "paging", at: atPage, severity: minor,
 	says: "A page is torn only if its node has asked a shard for the changes, or its time is over.",
 	notes: notes{atBusy: func(r *run, o *observation) {
 		for _, l := range o.server.shell.listings {
-			if l.closes != 0 || netsim.Time(o.server.input.Mono) >= l.since+pagePatience {
+			if l.closes != 0 || netsim.Time(o.server.input.Mono) >= l.since+pageTimeout {
 				put(ofRun[closings](r), l.number, true)
 			}
 		}
@@ -518,7 +518,7 @@ var _ = dutiesRules.define(rule{
 })
 
 var _ = dutiesRules.define(rule{
-	name: "situation.is_true", spec: 25, at: atSituation, weight: lesser,
+	name: "situation.is_true", spec: 25, at: atSituation, severity: minor,
 	says: "A node counts no greeting or pledge as a foreign message, nor a request to enter that is meant for it. It " +
 		"reports a changed founder only when it pledges anew.",
 	check: func(r *run, o *observation) error {

@@ -31,7 +31,7 @@ func alsoMeets(probe core.Probe) breach {
 }
 
 var _ = breaksWhereJudged("holdings.are_sent_while_wanted", func(_ *run, o *observation) func() {
-	return replace(&o.server.often.holdingsOwed.since, 1)
+	return replace(&o.server.hot.holdingsOwed.since, 1)
 })
 
 var _ = breaksWhereJudged("configuration.is_handed_on", sendsNothing, func(r *run, o *observation) func() {
@@ -42,8 +42,8 @@ var _ = breaksWhereJudged("configuration.is_handed_on", sendsNothing, func(r *ru
 })
 
 var _ = breaksWhereJudged("log.keeps_its_times",
-	func(_ *run, o *observation) func() { return replace(&o.server.often.logTimes.heartbeat.since, 1) },
-	func(_ *run, o *observation) func() { return replace(&o.server.often.logTimes.heard, false) },
+	func(_ *run, o *observation) func() { return replace(&o.server.hot.logTimes.heartbeat.since, 1) },
+	func(_ *run, o *observation) func() { return replace(&o.server.hot.logTimes.heard, false) },
 )
 
 var _ = breaksWhereJudged("forward.is_tried_again", func(_ *run, o *observation) func() {
@@ -51,7 +51,7 @@ var _ = breaksWhereJudged("forward.is_tried_again", func(_ *run, o *observation)
 })
 
 var _ = breaksWhereJudged("gap.starts_a_repair", func(_ *run, o *observation) func() {
-	return replace(&o.server.often.mending.asked, 0)
+	return replace(&o.server.hot.mending.asked, 0)
 })
 
 var _ = breaksWhereJudged("write.waits_for_siblings", func(r *run, o *observation) func() {
@@ -64,7 +64,7 @@ var _ = breaksWhereJudged("ready.is_prompt", func(_ *run, o *observation) func()
 })
 
 var _ = breaksWhereJudged("clock.jump_is_confirmed", func(_ *run, o *observation) func() {
-	return replace(&o.server.often.timeKept.jump, -3*farOff)
+	return replace(&o.server.hot.timeKept.jump, -3*farOff)
 })
 
 var _ = breaksWhereJudged("mandate.is_handed_over",
@@ -99,7 +99,7 @@ var _ = breaksWhereJudged("stop.is_agreed",
 )
 
 var _ = breaks("counters.come_in_blocks", func(_ *run, o *observation) func() {
-	return replace(&o.server.often.numbering, numbering{needs: 10, blocks: 10})
+	return replace(&o.server.hot.numbering, numbering{needs: 10, blocks: 10})
 })
 
 var _ = breaksWhereJudged("page.is_torn_as_a_last_resort", func(_ *run, o *observation) func() { return replace(&o.response.Reason, tornPage) })

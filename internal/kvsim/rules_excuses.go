@@ -23,12 +23,12 @@ func unexcused(e *excuse, format string, args ...any) error {
 }
 
 var _ = excusesRules.define(rule{
-	name: "loss.has_a_cause", spec: 20, scenario: "membership", at: atSettled, weight: guard,
+	name: "loss.has_a_cause", spec: 20, scenario: "membership", at: atSettled, severity: guard,
 	says: "A write that a client was told of is given up only if a disk or a node was lost, or a member was deleted " +
 		"while a fault kept it from handing over.",
 	check: func(r *run, _ *observation) error {
-		for dot, w := range r.shadow.all {
-			if w.told && r.shadow.lost(dot) && !r.bereaved() {
+		for dot, w := range r.oracle.all {
+			if w.told && r.oracle.lost(dot) && !r.bereaved() {
 				return unexcused(lostForGood, "the write %s of %s counts as lost", dot, w.key)
 			}
 		}
@@ -37,7 +37,7 @@ var _ = excusesRules.define(rule{
 })
 
 // bereaved tells whether the run may have lost writes.
-func (r *run) bereaved() bool { return r.harm.expelled || r.excused(lostForGood, 0) }
+func (r *run) bereaved() bool { return r.impact.expelled || r.excused(lostForGood, 0) }
 
 var _ = excusesRules.define(rule{
 	name: "life.ends_for_a_cause", spec: 19, scenario: "membership", at: atChange,
@@ -45,10 +45,10 @@ var _ = excusesRules.define(rule{
 		"deleted it during a fault.",
 	check: func(r *run, o *observation) error {
 		for life := range r.died(o.before) {
-			server := r.shadow.serverOf(life)
+			server := r.oracle.serverOf(life)
 			switch asked := r.deletionAsked(server); {
 			case r.excusedAt(lifeIsOver, 0, netsim.Nodes(netsim.NodeID(server))):
-			case r.harm.betrayed && r.excused(diskHasLied, 0): // a lie may take back what the log of another node has applied
+			case r.impact.diskLied && r.excused(diskHasLied, 0): // a lie may take back what the log of another node has applied
 			case asked == 0:
 				return unexcused(lifeIsOver, "the store ends the life of %s, which no operator has deleted", r.names[server])
 			case !r.excused(deletedAway, asked):
@@ -62,11 +62,11 @@ var _ = excusesRules.define(rule{
 // noteExpelled notes whether a deleted member has just ended without a handover, for a cause.
 func (r *run) noteExpelled(before *view.Configuration) {
 	for m := range each(before.Members) {
-		if m.Life == 0 || !r.shadow.newest.HasEnded(m.Life) {
+		if m.Life == 0 || !r.oracle.newest.HasEnded(m.Life) {
 			continue
 		}
-		if asked := r.deletionAsked(r.shadow.serverOf(m.Life)); asked != 0 && len(before.AssignmentsOf(m.Life)) > 0 && r.excused(deletedAway, asked) {
-			r.harm.expelled = true
+		if asked := r.deletionAsked(r.oracle.serverOf(m.Life)); asked != 0 && len(before.AssignmentsOf(m.Life)) > 0 && r.excused(deletedAway, asked) {
+			r.impact.expelled = true
 		}
 	}
 }
@@ -74,14 +74,14 @@ func (r *run) noteExpelled(before *view.Configuration) {
 // died yields the owners whose lives have ended since a configuration, with their writes still in question.
 func (r *run) died(before *view.Configuration) func(yield func(view.LifeID) bool) {
 	return func(yield func(view.LifeID) bool) {
-		now := r.shadow.newest
+		now := r.oracle.newest
 		for a := range each(before.Assignments) {
 			if !now.HasEnded(a.Life) || before.HasEnded(a.Life) {
 				continue
 			}
 			// An assignment that is gone already has retired in the same step: with or without a handover.
 			after, m := now.Assignment(a.Replica), &before.Members[before.MemberOf(a.Life)]
-			if (after != nil && after.Dead || after == nil && !m.Leaving && r.deletionAsked(r.shadow.serverOf(a.Life)) == 0) && !yield(a.Life) {
+			if (after != nil && after.Dead || after == nil && !m.Leaving && r.deletionAsked(r.oracle.serverOf(a.Life)) == 0) && !yield(a.Life) {
 				return
 			}
 		}
@@ -90,10 +90,10 @@ func (r *run) died(before *view.Configuration) func(yield func(view.LifeID) bool
 
 // deletionAsked is when an operator first asked to delete the present member at a server; zero: none has.
 func (r *run) deletionAsked(server int) (first netsim.Time) {
-	for number := range r.fates[:r.audits] {
-		f := &r.fates[number]
-		over := f.ending == refused && f.status != wire.StatusRolledBack || f.ending == succeeded && f.returned < r.world.Now()-r.aftermath()
-		if r.plan[number].Op == wire.OpRemove && f.delivered && f.about == r.names[server] && !over && (first == 0 || f.invoked < first) {
+	for number := range r.opStates[:r.audits] {
+		f := &r.opStates[number]
+		over := f.outcome == refused && f.status != wire.StatusRolledBack || f.outcome == succeeded && f.returned < r.world.Now()-r.aftermath()
+		if r.plan[number].Op == wire.OpRemove && f.delivered && f.member == r.names[server] && !over && (first == 0 || f.invoked < first) {
 			first = f.invoked
 		}
 	}
@@ -123,7 +123,7 @@ var _ = excusesRules.define(rule{
 	name: "join.has_a_cause", spec: 19, scenario: "membership", at: atEntry,
 	says: "A deleted node comes back only by an invitation, unless it has lost the disk that knew of its deletion.",
 	notes: notes{atChange: func(r *run, o *observation) { // the log may lack the entries by now
-		ofRun[deleted](r).note(r, o.before, r.shadow.newest)
+		ofRun[deleted](r).note(r, o.before, r.oracle.newest)
 	}},
 	check: func(r *run, o *observation) error {
 		if o.server != nil {
@@ -165,11 +165,11 @@ func excuseFor(op core.Op, status wire.Status) *excuse {
 }
 
 var _ = excusesRules.define(rule{
-	name: "failure.has_a_cause", spec: 2, at: atEnding | atReply, weight: lesser,
+	name: "failure.has_a_cause", spec: 2, at: atEnding | atReply, severity: minor,
 	says: "A member refuses a request, leaves it in doubt or lets it wait in vain only for a cause in this run. That " +
 		"is judged where the client hears it, whichever node has said it first.",
 	check: func(r *run, o *observation) error {
-		plan, f, s := &r.plan[o.number], &r.fates[o.number], o.server
+		plan, f, s := &r.plan[o.number], &r.opStates[o.number], o.server
 		e := excuseFor(plan.Op, o.status())
 		switch {
 		case e == nil, plan.Op.Administers() != (o.moment == atReply), r.isAudit(o.number):
@@ -205,7 +205,7 @@ var _ = excusesRules.define(rule{
 
 // noteHearsay notes what a server has just heard of a full disk, or of a lease that lasts longer than any that begins now.
 func (r *run) noteHearsay(s *server) {
-	h, now := &r.harm, r.world.Now()
+	h, now := &r.impact, r.world.Now()
 	if beat, ok := received[*wire.Heartbeat](r); ok && beat.Full {
 		h.fullSaid = now
 	}
@@ -223,19 +223,19 @@ const longestLead = 60 * second
 func (r *run) awaitsClock(o *observation) bool {
 	fits := o.response == nil || o.status() == wire.StatusUnknown ||
 		o.status() == wire.StatusNoMajority && strings.HasPrefix(o.response.Reason, "An earlier lease")
-	return fits && r.plan[o.number].If != always && r.harm.leaseEnd > r.fates[o.number].invoked && r.excused(leaseIsAhead, 0)
+	return fits && r.plan[o.number].If != always && r.impact.leaseEnd > r.opStates[o.number].invoked && r.excused(leaseIsAhead, 0)
 }
 
 // heardFullEcho tells whether a write was refused right after an echo of a disk that was full before.
 func (r *run) heardFullEcho(o *observation) bool {
-	since := r.fates[o.number].invoked
-	return o.status() == wire.StatusFull && r.harm.fullSaid >= max(1, since-2*netsim.Time(r.scenario.Core.HeartbeatInterval)) &&
+	since := r.opStates[o.number].invoked
+	return o.status() == wire.StatusFull && r.impact.fullSaid >= max(1, since-2*netsim.Time(r.scenario.Core.HeartbeatInterval)) &&
 		r.excused(fullEchoes, since) && r.excused(noRoom, 0)
 }
 
 // isOutside tells whether the server of an operation has not joined the store, or an operator's deletion has taken effect on it.
-func (r *run) isOutside(s *server, f *fate) bool {
-	c := r.shadow.newest
+func (r *run) isOutside(s *server, f *opState) bool {
+	c := r.oracle.newest
 	if c == nil {
 		return s.adopted == nil
 	}
@@ -245,7 +245,7 @@ func (r *run) isOutside(s *server, f *fate) bool {
 
 // outwaited tells whether a server has given up on a conditional write that waits for the lease, for a cause.
 func (r *run) outwaited(s *server, number int32) bool {
-	f := &r.fates[number]
+	f := &r.opStates[number]
 	return r.scenario.Varies && r.plan[number].If != always && f.returned-f.invoked >= netsim.Time(s.settings.ForwardTimeout) &&
 		(r.excusedAt(unavailable, f.invoked, r.concerned(number)) || r.excused(leaseMisfits, f.invoked)) && r.excused(senderIsShorter, f.invoked)
 }
@@ -253,7 +253,7 @@ func (r *run) outwaited(s *server, number int32) bool {
 // madeTooLate tells whether a leaseholder has waited all its time for a conditional write, and has made it so late that a
 // slowness may have kept the votes away. These take two round trips, as a question may be under way, and four syncs.
 func (r *run) madeTooLate(number int32) bool {
-	f, w := &r.fates[number], r.shadow.lookup(r.shadow.dotOf[number])
+	f, w := &r.opStates[number], r.oracle.lookup(r.oracle.dotOf[number])
 	if w == nil || r.plan[number].If == always {
 		return false
 	}
@@ -272,7 +272,7 @@ const noticeEvery = 16
 // concerned are the nodes that an operation needs: the one that is asked, and the owners of its key. Once
 // owners have changed, or if a time to live has to be known to all, that may be any node.
 func (r *run) concerned(number int32) netsim.NodeSet {
-	plan, f, c := &r.plan[number], &r.fates[number], r.shadow.newest
+	plan, f, c := &r.plan[number], &r.opStates[number], r.oracle.newest
 	if !plan.Op.OnKey() || plan.TTL != 0 || c == nil || c.Epoch > 1 {
 		return anywhere
 	}
@@ -320,7 +320,7 @@ var suspicions = map[core.Probe]struct {
 }
 
 var _ = excusesRules.define(rule{
-	name: "suspicion.has_a_cause", spec: 4, at: atSituation, weight: lesser,
+	name: "suspicion.has_a_cause", spec: 4, at: atSituation, severity: minor,
 	says: "A node takes a member for down, its clock for wrong, its disk for hanging, a write for late or a reshard " +
 		"for stuck only for a cause in this run.",
 	check: func(r *run, o *observation) error {
@@ -347,10 +347,10 @@ type (
 )
 
 var _ = excusesRules.define(rule{
-	name: "unready.has_a_cause", spec: 32, at: atTimer, weight: lesser,
+	name: "unready.has_a_cause", spec: 32, at: atTimer, severity: minor,
 	says: "A member is ready, unless a cause in this run is a few seconds old at most.",
 	check: func(r *run, o *observation) error {
-		s, now, asked := o.server, r.world.Now(), &o.server.often.readinessAsked
+		s, now, asked := o.server, r.world.Now(), &o.server.hot.readinessAsked
 		if now < netsim.Time(*asked)+second {
 			return nil
 		}
@@ -363,17 +363,17 @@ var _ = excusesRules.define(rule{
 })
 
 var _ = excusesRules.define(rule{
-	name: "change.goes_on", spec: 21, scenario: "membership", at: atTimer, weight: lesser,
+	name: "change.goes_on", spec: 21, scenario: "membership", at: atTimer, severity: minor,
 	says: "While members or owners change, the configuration or a copy makes progress every few seconds, unless a " +
 		"fault is in the way.",
 	check: func(r *run, _ *observation) error {
-		c, now, asked := r.shadow.newest, r.world.Now(), ofRun[progressAsked](r)
-		if c == nil || now < netsim.Time(*asked)+second || now < r.harm.changed+2*r.aftermath() {
+		c, now, asked := r.oracle.newest, r.world.Now(), ofRun[progressAsked](r)
+		if c == nil || now < netsim.Time(*asked)+second || now < r.impact.changed+2*r.aftermath() {
 			return nil
 		}
 		open := slices.IndexFunc(c.Assignments, func(a view.Assignment) bool { return a.Stage != view.Serving })
 		if open >= 0 && !r.excused(standsStill, now-r.aftermath()) {
-			return unexcused(standsStill, "nothing has moved for %s: %s", seconds(now-r.harm.changed), r.assignmentInWords(&c.Assignments[open]))
+			return unexcused(standsStill, "nothing has moved for %s: %s", seconds(now-r.impact.changed), r.describeAssignment(&c.Assignments[open]))
 		}
 		*asked = progressAsked(now)
 		return nil
@@ -381,12 +381,12 @@ var _ = excusesRules.define(rule{
 })
 
 var _ = excusesRules.define(rule{
-	name: "refusal.is_passed_on", spec: 3, scenario: "roomless", at: atReply, weight: lesser,
+	name: "refusal.is_passed_on", spec: 3, scenario: "roomless", at: atReply, severity: minor,
 	says: "An owner that is short of memory refuses a write for good. The sender does not turn that into a doubt.",
 	check: func(r *run, o *observation) error {
 		reply, ok := received[*wire.Reply](r)
 		if !ok || reply.Status != wire.StatusFull || reply.Reason == "" || o.response.Status != wire.StatusUnknown || o.server.adopted != o.server.former ||
-			r.fates[o.number].counter != reply.Counter || slices.Contains(r.output.Probes, core.ProbeForwardUnknown) {
+			r.opStates[o.number].counter != reply.Counter || slices.Contains(r.output.Probes, core.ProbeForwardUnknown) {
 			return nil // or it has just given the forward up by its timer
 		}
 		return fmt.Errorf("%s hears that %s was refused, and answers \"%s\"", r.names[o.server.index], r.plan[o.number].name(), o.response.Status)

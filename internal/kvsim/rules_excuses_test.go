@@ -13,14 +13,14 @@ import (
 // withoutCause takes the faults of a run away, and its changes, at a moment at which a rule has needed them.
 func withoutCause(name string) bool {
 	return breaks(name, func(r *run, o *observation) func() {
-		quiet := r.harm
+		quiet := r.impact
 		quiet.reports, quiet.reported = []netsim.FaultReport{}, r.world.Events()
 		quiet.expelled, quiet.changed, quiet.formed = false, -r.scenario.End, -r.scenario.End
 		asks := func() func() { return replace(ofRun[progressAsked](r), 0) }
 		if name == "unready.has_a_cause" {
-			asks = func() func() { return replace(&o.server.often.readinessAsked, 0) }
+			asks = func() func() { return replace(&o.server.hot.readinessAsked, 0) }
 		}
-		return ifJudged(name, r, o, all(asks(), replace(&r.harm, quiet)))
+		return ifJudged(name, r, o, all(asks(), replace(&r.impact, quiet)))
 	})
 }
 

@@ -24,32 +24,32 @@ var _ = expiryRules.define(rule{
 		"and half of all clocks are past that time, nor after it has called the key expired.",
 	only: func(s *Scenario) bool { return s.Tolerance == 0 },
 	check: func(r *run, o *observation) error {
-		w := r.shadow.lookup(o.response.Dot)
+		w := r.oracle.lookup(o.response.Dot)
 		if w == nil || r.expires(w) == 0 {
 			return nil
 		}
 		s, at := o.server, r.expires(w)
 		switch shown(o.response.Status, o.response.Value) {
 		case wire.StatusFound:
-			if f := &r.fates[o.number]; f.forwarded || f.proxied || o.response.Status == wire.StatusUnmet {
+			if f := &r.opStates[o.number]; f.forwarded || f.proxied || o.response.Status == wire.StatusUnmet {
 				return nil // the owner goes by what it knows, and others have to confirm that first
 			}
 			// Whoever has just come back is not sure what time it is.
 			unsure := s.waits.now < s.waits.first+s.settings.SuspectAfter+s.settings.HeartbeatInterval
 			// A node goes by the last clock that a member has told, and one that has stopped tells no correction.
 			misled := func() bool {
-				return hlc.At(s.machine.Wall()) < at && !r.allCount(nil) &&
+				return hlc.At(s.machine.Wall()) < at && !r.allReadyExcept(nil) &&
 					(r.excused(clockLooksWrong, r.world.Now()-toldWithin) || r.jumpedAlone(s))
 			}
 			if !unsure && hlc.At(min(s.input.Wall, r.earlierHalf())) >= at && !misled() {
 				return fmt.Errorf("%s answers with %s at %d ms of its clock, which expired at %d ms", r.names[s.index], w.order.dot, s.input.Wall, at.Millis())
 			}
-			if slices.Contains(r.shadow.expired[s.index], w.order.dot) && !r.expiresTooFarAhead(s, at) {
+			if slices.Contains(r.oracle.expired[s.index], w.order.dot) && !r.expiresTooFarAhead(s, at) {
 				return fmt.Errorf("%s answers with %s, and had answered that it has expired", r.names[s.index], w.order.dot)
 			}
 		case wire.StatusNotFound:
-			if at.Millis() > r.shadow.clock {
-				return fmt.Errorf("%s answers that %s has expired, %d ms before any clock says so", r.names[s.index], w.order.dot, at.Millis()-r.shadow.clock)
+			if at.Millis() > r.oracle.clock {
+				return fmt.Errorf("%s answers that %s has expired, %d ms before any clock says so", r.names[s.index], w.order.dot, at.Millis()-r.oracle.clock)
 			}
 		default:
 		}
@@ -81,10 +81,10 @@ func (r *run) expiresTooFarAhead(s *server, at hlc.Time) bool {
 // foundExpiredPlainly tells whether a request without a condition has heard that a key has expired at a time. What only conditional
 // requests have heard holds for all.
 func (r *run) foundExpiredPlainly(at hlc.Time) bool {
-	for number := range r.fates {
-		f := &r.fates[number]
+	for number := range r.opStates {
+		f := &r.opStates[number]
 		heard := core.Response{ID: core.RequestID(number + 1), Status: f.status, Dot: f.dot}
-		if r.plan[number].If == always && r.hasExpired(&heard) && r.expires(r.shadow.lookup(f.dot)) == at {
+		if r.plan[number].If == always && r.hasExpired(&heard) && r.expires(r.oracle.lookup(f.dot)) == at {
 			return true
 		}
 	}
@@ -105,11 +105,11 @@ func (r *run) earlierHalf() int64 {
 }
 
 var _ = expiryRules.define(rule{
-	name: "key.stays_expired", spec: 30, scenario: "expiring", at: atAnswer, weight: goesOn,
+	name: "key.stays_expired", spec: 30, scenario: "expiring", at: atAnswer, severity: nonFatal,
 	says: "A key does not come back for a client whose token has passed the time of its expiry.",
 	check: func(r *run, o *observation) error {
-		w := r.shadow.lookup(o.response.Dot)
-		if w == nil || shown(o.response.Status, o.response.Value) != wire.StatusFound || r.expires(w) == 0 || r.expires(w) > r.fates[o.number].need.Clock {
+		w := r.oracle.lookup(o.response.Dot)
+		if w == nil || shown(o.response.Status, o.response.Value) != wire.StatusFound || r.expires(w) == 0 || r.expires(w) > r.opStates[o.number].need.Clock {
 			return nil
 		}
 		return fmt.Errorf("a read of %s returned %s, and its token knows a time at which that has expired", w.key, w.order.dot)
@@ -120,11 +120,11 @@ var _ = expiryRules.define(rule{
 	name: "key.says_when_it_expires", spec: 30, scenario: "expiring", at: atAnswer,
 	says: "An answer about a value says when that value expires, whatever the key had before.",
 	check: func(r *run, o *observation) error {
-		w, status := r.shadow.lookup(o.response.Dot), o.response.Status
+		w, status := r.oracle.lookup(o.response.Dot), o.response.Status
 		if w == nil || status != wire.StatusFound && status != wire.StatusCreated && status != wire.StatusReplaced {
 			return nil
 		}
-		if r.harm.betrayed && w.order.clock != o.response.Clock && r.excused(diskHasLied, 0) {
+		if r.impact.diskLied && w.order.clock != o.response.Clock && r.excused(diskHasLied, 0) {
 			return nil // another write has the same dot
 		}
 		if w.order.clock == 0 { // it was replaced in the step that made it, and its answer has waited
@@ -160,7 +160,7 @@ var _ = expiryRules.define(rule{
 		put(&m.writes, o.accepted.Dot, wrong || now < m.until || o.moment == atImport) // which has its time of long ago
 	}},
 	check: func(r *run, o *observation) error {
-		w := r.shadow.lookup(o.response.Dot)
+		w := r.oracle.lookup(o.response.Dot)
 		if w == nil || ofRun[misdated](r).writes[o.response.Dot] || r.plan[w.operation].TTL == 0 {
 			return nil
 		}
@@ -199,12 +199,12 @@ var _ = expiryRules.define(rule{
 		"heartbeat interval.",
 	notes: notes{atReceiveWork: func(r *run, o *observation) {
 		if _, ok := received[*wire.Notice](r); ok {
-			o.server.often.timeKnown.heard = true
+			o.server.hot.timeKnown.heard = true
 		}
 	}},
 	check: func(r *run, o *observation) error {
 		s := o.server
-		if s.often.timeKnown.heard || s.adopted == nil || r.world.Now()-s.times.entered >= netsim.Time(s.settings.HeartbeatInterval)/2 {
+		if s.hot.timeKnown.heard || s.adopted == nil || r.world.Now()-s.times.entered >= netsim.Time(s.settings.HeartbeatInterval)/2 {
 			return nil
 		}
 		for i := range s.adopted.Members {
@@ -220,7 +220,7 @@ var _ = expiryRules.define(rule{
 	name: "clock.is_sure_in_time", spec: 31, at: atStep,
 	says: "A node that is back decides what time it is, also if no member tells it.",
 	check: func(r *run, o *observation) error {
-		s, known := o.server, &o.server.often.timeKnown
+		s, known := o.server, &o.server.hot.timeKnown
 		since := r.world.Now() - max(s.times.entered, netsim.Time(s.waits.awake))
 		if known.sure || s.adopted == nil || s.times.gap > netsim.Time(s.settings.HeartbeatInterval) || since <= netsim.Time(s.settings.SuspectAfter+s.settings.HeartbeatInterval*5/4) {
 			return nil
@@ -242,7 +242,7 @@ func (r *run) clockWasSet(s *server) bool {
 }
 
 var _ = expiryRules.define(rule{
-	name: "tombstone.did_its_work", spec: 29, scenario: "confirming", at: atCollect, trusting: true,
+	name: "tombstone.did_its_work", spec: 29, scenario: "confirming", at: atCollect, needsHonestDisk: true,
 	says: "A tombstone is dropped only when all owners of its slot have it, and all writes that it beats.",
 	check: func(r *run, o *observation) error {
 		c, gone := o.server.machine.Configuration(), o.minted
@@ -250,15 +250,15 @@ var _ = expiryRules.define(rule{
 			if a.Stage != view.Serving || !a.Slots.Has(gone.slot) {
 				continue
 			}
-			s := r.servers[r.shadow.serverOf(a.Life)]
-			if s == nil || s.life != a.Life || s.wiped() || r.dead(s.index) || r.shadow.newest.HasEnded(a.Life) || !r.keepsSlot(s, gone.slot) {
+			s := r.servers[r.oracle.serverOf(a.Life)]
+			if s == nil || s.life != a.Life || s.wiped() || r.dead(s.index) || r.oracle.newest.HasEnded(a.Life) || !r.keepsSlot(s, gone.slot) {
 				continue
 			}
-			for _, dot := range r.shadow.byKey[r.keyIndex(gone.key)] {
+			for _, dot := range r.oracle.byKey[r.keyIndex(gone.key)] {
 				if c.Assignment(dot.Replica) == nil {
 					continue // it has retired: see servingHoldsRetired
 				}
-				if w := r.shadow.lookup(dot); w.order.compare(gone.order) <= 0 && !r.shadow.lost(dot) &&
+				if w := r.oracle.lookup(dot); w.order.compare(gone.order) <= 0 && !r.oracle.lost(dot) &&
 					!s.ledger.have.At(w.slot).Covers(dot) && !r.survives(s, w, dot) {
 					return fmt.Errorf("%s drops the tombstone %s of %s, though %s may lack %s",
 						r.names[o.server.index], gone.order.dot, gone.key, r.names[s.index], dot)
@@ -282,17 +282,17 @@ var _ = expiryRules.define(rule{
 })
 
 var _ = expiryRules.define(rule{
-	name: "write.is_later_than_what_was_dropped", spec: 29, scenario: "confirming", at: atMint | atMade, trusting: true,
+	name: "write.is_later_than_what_was_dropped", spec: 29, scenario: "confirming", at: atMint | atMade, needsHonestDisk: true,
 	says: "No member makes a write that a dropped tombstone would have beaten.",
 	check: func(r *run, o *observation) error {
-		if r.shadow.newest.HasEnded(o.server.life) {
+		if r.oracle.newest.HasEnded(o.server.life) {
 			return nil // it does not know that it serves no more
 		}
 		if o.minted.order.clock == 0 {
 			return nil // it was replaced in the same step, and nobody was told when it was made
 		}
-		for _, dot := range r.shadow.collected[r.keyIndex(o.minted.key)] {
-			if gone := r.shadow.lookup(dot); gone != nil && o.minted.order.compare(gone.order) < 0 {
+		for _, dot := range r.oracle.collected[r.keyIndex(o.minted.key)] {
+			if gone := r.oracle.lookup(dot); gone != nil && o.minted.order.compare(gone.order) < 0 {
 				return fmt.Errorf("%s writes %s as %s, dated before the deletion %s, whose tombstone has been dropped",
 					r.names[o.server.index], o.minted.key, o.accepted.Dot, dot)
 			}
@@ -310,7 +310,7 @@ var _ = expiryRules.define(rule{
 		if !ok {
 			return nil
 		}
-		from, own := r.servers[r.shadow.serverOf(r.received.From)], o.server.machine.Watermark()
+		from, own := r.servers[r.oracle.serverOf(r.received.From)], o.server.machine.Watermark()
 		if pull.Cursor != 0 || pull.Boot != 0 || from == nil || from.life != r.received.From || o.server.adopted == nil ||
 			pull.Full && from.machine.Watermark().Clock >= own.Clock || !pull.Full && !lacksDropped(o.server.adopted, pull, own.Vector) {
 			return nil
@@ -334,7 +334,7 @@ func lacksDropped(c *view.Configuration, pull *wire.Pull, vector causal.Vector) 
 }
 
 var _ = expiryRules.define(rule{
-	name: "promise.waits_for_restores", spec: 29, scenario: "collecting-restoring", at: atSendWork, trusting: true,
+	name: "promise.waits_for_restores", spec: 29, scenario: "collecting-restoring", at: atSendWork, needsHonestDisk: true,
 	says: "No member promises later times for its writes while another member restores a backup.",
 	only: func(s *Scenario) bool { return s.Restores.Num > 0 },
 	check: func(r *run, o *observation) error {

@@ -16,8 +16,8 @@ var _ = breaks("key.expires_on_time", expiryBreaches()...)
 func expiryBreaches() []breach {
 	on := func(status wire.Status, falsify func(r *run, o *observation, w *write) func()) breach {
 		return func(r *run, o *observation) func() {
-			w := r.shadow.lookup(o.response.Dot)
-			if w == nil || o.response.Status != status || r.expires(w) == 0 || r.fates[o.number].forwarded || r.fates[o.number].proxied {
+			w := r.oracle.lookup(o.response.Dot)
+			if w == nil || o.response.Status != status || r.expires(w) == 0 || r.opStates[o.number].forwarded || r.opStates[o.number].proxied {
 				return nil
 			}
 			return falsify(r, o, w)
@@ -31,10 +31,10 @@ func expiryBreaches() []breach {
 			return replace(&w.order.clock, hlc.At(o.server.input.Wall-3*time.Hour.Milliseconds()))
 		}),
 		on(wire.StatusFound, func(r *run, o *observation, w *write) func() { // it comes back
-			return replace(&r.shadow.expired[o.server.index], []causal.Dot{w.order.dot})
+			return replace(&r.oracle.expired[o.server.index], []causal.Dot{w.order.dot})
 		}),
 		on(wire.StatusNotFound, func(r *run, _ *observation, w *write) func() { // its time has not come
-			return replace(&r.shadow.clock, r.expires(w).Millis()-1)
+			return replace(&r.oracle.clock, r.expires(w).Millis()-1)
 		}),
 	}
 }
@@ -43,18 +43,18 @@ var _ = breaks("key.stays_expired", knowsBetter)
 
 // knowsBetter has a client know a time at which what it reads has expired.
 func knowsBetter(r *run, o *observation) func() {
-	w := r.shadow.lookup(o.response.Dot)
+	w := r.oracle.lookup(o.response.Dot)
 	if w == nil || o.response.Status != wire.StatusFound || r.expires(w) == 0 {
 		return nil
 	}
-	return replace(&r.fates[o.number].need.Clock, r.expires(w))
+	return replace(&r.opStates[o.number].need.Clock, r.expires(w))
 }
 
 var _ = breaks("key.says_when_it_expires", endsLater)
 
 // endsLater has an answer name another end of a key.
 func endsLater(r *run, o *observation) func() {
-	if r.shadow.lookup(o.response.Dot) == nil || o.response.Status != wire.StatusFound {
+	if r.oracle.lookup(o.response.Dot) == nil || o.response.Status != wire.StatusFound {
 		return nil
 	}
 	return replace(&o.response.Expires, o.response.Expires+1)
@@ -65,7 +65,7 @@ var _ = breaks("key.lives_its_time", livesFor(wire.StatusFound, -3*3600*netsim.S
 // livesFor has a value be made some time from now on, and answered about with a status.
 func livesFor(status wire.Status, in netsim.Time) breach {
 	return func(r *run, o *observation) func() {
-		w := r.shadow.lookup(o.response.Dot)
+		w := r.oracle.lookup(o.response.Dot)
 		if w == nil || o.response.Status != status || r.plan[w.operation].TTL == 0 {
 			return nil
 		}
@@ -78,7 +78,7 @@ var _ = breaks("write.waits_for_the_time", func(r *run, o *observation) func() {
 	if s.adopted == nil || !s.machine.Up((s.adopted.MemberOf(s.life)+1)%len(s.adopted.Members)) {
 		return nil
 	}
-	back := replace(&s.often.timeKnown.heard, false)
+	back := replace(&s.hot.timeKnown.heard, false)
 	undo := replace(&s.times.entered, r.world.Now())
 	return func() {
 		undo()
@@ -88,7 +88,7 @@ var _ = breaks("write.waits_for_the_time", func(r *run, o *observation) func() {
 
 var _ = breaks("clock.is_sure_in_time", func(r *run, o *observation) func() {
 	s := o.server
-	undo := all(replace(&s.often.timeKnown.sure, false), replace(&s.times.entered, -3600*netsim.Second), replace(&s.waits.awake, -time.Hour), replace(&s.settings.HeartbeatInterval, time.Minute))
+	undo := all(replace(&s.hot.timeKnown.sure, false), replace(&s.times.entered, -3600*netsim.Second), replace(&s.waits.awake, -time.Hour), replace(&s.settings.HeartbeatInterval, time.Minute))
 	return ifJudged("clock.is_sure_in_time", r, o, undo)
 })
 
@@ -100,9 +100,9 @@ func isUnderWay(r *run, o *observation) func() {
 	if a := o.server.machine.Configuration().Assignment(owner); a == nil || !a.Slots.Has(o.minted.slot) {
 		return nil
 	}
-	key, dot := r.keyIndex(o.minted.key), causal.Dot{Replica: owner, Seq: r.shadow.made(owner) + 1}
-	forget := replace(&r.shadow.writes[owner], append(r.shadow.writes[owner], write{key: o.minted.key, slot: o.minted.slot, order: order{clock: 1, dot: dot}}))
-	unlist := replace(&r.shadow.byKey[key], append(r.shadow.byKey[key], dot))
+	key, dot := r.keyIndex(o.minted.key), causal.Dot{Replica: owner, Seq: r.oracle.made(owner) + 1}
+	forget := replace(&r.oracle.writes[owner], append(r.oracle.writes[owner], write{key: o.minted.key, slot: o.minted.slot, order: order{clock: 1, dot: dot}}))
+	unlist := replace(&r.oracle.byKey[key], append(r.oracle.byKey[key], dot))
 	return func() {
 		unlist()
 		forget()
@@ -123,7 +123,7 @@ var _ = breaks("write.is_later_than_what_was_dropped", datedBefore)
 
 // datedBefore has a write of a key that was deleted, and forgotten, dated before everything.
 func datedBefore(r *run, o *observation) func() {
-	if len(r.shadow.collected[r.keyIndex(o.minted.key)]) == 0 {
+	if len(r.oracle.collected[r.keyIndex(o.minted.key)]) == 0 {
 		return nil
 	}
 	return replace(&o.minted.order.clock, 1)

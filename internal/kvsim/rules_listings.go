@@ -47,7 +47,7 @@ var _ = listingsRules.define(rule{
 })
 
 var _ = listingsRules.define(rule{
-	name: "listing.tells_the_truth", spec: 28, scenario: "listing", at: atPage, trusting: true,
+	name: "listing.tells_the_truth", spec: 28, scenario: "listing", at: atPage, needsHonestDisk: true,
 	says: "Every value on a page was written, with that time to live, and has not expired by the token of the request. " +
 		"A page of keys alone has no value.",
 	check: func(r *run, o *observation) error {
@@ -56,7 +56,7 @@ var _ = listingsRules.define(rule{
 			if l.w == nil {
 				return fmt.Errorf("a page shows a value of %q that nobody wrote, or another end of it", l.key)
 			}
-			if at := r.expires(l.w); at != 0 && at <= r.fates[o.number].need.Clock && r.plan[o.number].Kind != ofChanges && !r.plan[o.number].Bare {
+			if at := r.expires(l.w); at != 0 && at <= r.opStates[o.number].need.Clock && r.plan[o.number].Kind != listChanges && !r.plan[o.number].Bare {
 				return fmt.Errorf("a page shows %s, and the token of its request knows a time at which that has expired", l.key)
 			}
 		}
@@ -65,11 +65,11 @@ var _ = listingsRules.define(rule{
 })
 
 var _ = listingsRules.define(rule{
-	name: "listing.follows_its_token", spec: 28, scenario: "listing", at: atPage, trusting: true,
+	name: "listing.follows_its_token", spec: 28, scenario: "listing", at: atPage, needsHonestDisk: true,
 	says: "A page shows at least what the token of its request covers.",
 	check: func(r *run, o *observation) error {
-		need := r.fates[o.number].need.Vector
-		err := r.eachOnPage(o, func(key int) *write { return r.shadow.latest(key, need) }, notOlder)
+		need := r.opStates[o.number].need.Vector
+		err := r.eachOnPage(o, func(key int) *write { return r.oracle.latest(key, need) }, notOlder)
 		if err != nil {
 			return fmt.Errorf("a page does not have what its token covers: %w", err)
 		}
@@ -81,7 +81,7 @@ var _ = listingsRules.define(rule{
 type floors map[int32][]order
 
 var _ = listingsRules.define(rule{
-	name: "listing.leaves_nothing_out", spec: 28, scenario: "listing", at: atPage, trusting: true,
+	name: "listing.leaves_nothing_out", spec: 28, scenario: "listing", at: atPage, needsHonestDisk: true,
 	says: "A page shows at least what all owners had when it was requested. So a key that exists throughout is " +
 		"listed.",
 	notes: notes{atAsk: func(r *run, o *observation) {
@@ -104,7 +104,7 @@ func (r *run) floor() []order {
 	for i, key := range r.keys {
 		slot, first := shard.SlotOf(key), true
 		for _, s := range r.servers {
-			if s == nil || !holdsAs(s.machine.Configuration(), s.life, slot, view.Learning) && !holdsAs(r.shadow.newest, s.life, slot, view.Learning) {
+			if s == nil || !holdsAs(s.machine.Configuration(), s.life, slot, view.Learning) && !holdsAs(r.oracle.newest, s.life, slot, view.Learning) {
 				continue
 			}
 			if has := r.newestOf(s, key); first || has.compare(floor[i]) < 0 {
@@ -120,10 +120,10 @@ func (r *run) floorOf(number int32) func(key int) *write {
 	floor := (*ofRun[floors](r))[number]
 	return func(key int) *write {
 		dot := floor[key].dot
-		if r.shadow.lost(dot) {
+		if r.oracle.lost(dot) {
 			return nil
 		}
-		return r.shadow.lookup(dot)
+		return r.oracle.lookup(dot)
 	}
 }
 
@@ -135,36 +135,36 @@ func (r *run) newestOf(s *server, key string) order {
 		}
 		return order{}
 	}
-	if gone := r.vanished(s, key); gone != nil {
+	if gone := r.droppedTombstone(s, key); gone != nil {
 		return gone.order
 	}
 	return order{}
 }
 
 var _ = listingsRules.define(rule{
-	name: "token.covers_its_page", spec: 28, scenario: "listing", at: atPage, trusting: true,
+	name: "token.covers_its_page", spec: 28, scenario: "listing", at: atPage, needsHonestDisk: true,
 	says: "The token of a page covers all of the page, also the deletions of the keys that it leaves out.",
 	check: func(r *run, o *observation) error {
 		covers := func(w *write) bool {
-			return o.token.Vector.Covers(w.order.dot) || r.shadow.newest.Retired(w.order.dot.Replica, o.token.Epoch)
+			return o.token.Vector.Covers(w.order.dot) || r.oracle.newest.Retired(w.order.dot.Replica, o.token.Epoch)
 		}
-		need := &r.fates[o.number].need
+		need := &r.opStates[o.number].need
 		if o.token.Epoch < need.Epoch || o.token.Clock < need.Clock {
 			return fmt.Errorf("the token of a page means epoch %d, %s; that of its request meant epoch %d, %s",
 				o.token.Epoch, o.token.Clock, need.Epoch, need.Clock)
 		}
 		return r.eachOnPage(o, r.floorOf(o.number), func(key string, least, shown, _ *write) error {
 			// Imports and leaseholders write a value again, and a page does not say which of these writes it shows.
-			if shown != nil && !slices.ContainsFunc(r.shadow.byKey[r.keyIndex(key)], func(dot causal.Dot) bool {
-				w := r.shadow.lookup(dot)
+			if shown != nil && !slices.ContainsFunc(r.oracle.byKey[r.keyIndex(key)], func(dot causal.Dot) bool {
+				w := r.oracle.lookup(dot)
 				written := &r.plan[w.operation]
 				return (written.Value == r.plan[shown.operation].Value || r.plan[o.number].Bare && written.Op == wire.OpPut) && covers(w)
 			}) {
 				return fmt.Errorf("a page shows %s of %s, and its token does not cover that", shown.order.dot, key)
 			}
-			if at := r.keyIndex(key); shown == nil && least != nil && len(r.shadow.collected[at]) == 0 &&
-				!slices.ContainsFunc(r.shadow.byKey[at], func(dot causal.Dot) bool {
-					w := r.shadow.lookup(dot)
+			if at := r.keyIndex(key); shown == nil && least != nil && len(r.oracle.collected[at]) == 0 &&
+				!slices.ContainsFunc(r.oracle.byKey[at], func(dot causal.Dot) bool {
+					w := r.oracle.lookup(dot)
 					gone := r.plan[w.operation].Op == wire.OpDelete || r.expires(w) != 0 && r.expires(w) <= o.token.Clock
 					return gone && w.order.compare(least.order) >= 0 && covers(w)
 				}) {
@@ -176,13 +176,13 @@ var _ = listingsRules.define(rule{
 })
 
 var _ = listingsRules.define(rule{
-	name: "listing.is_closed", spec: 35, scenario: "listing", at: atPage, trusting: true,
+	name: "listing.is_closed", spec: 35, scenario: "listing", at: atPage, needsHonestDisk: true,
 	says: "A page shows the writes that its values follow, in any shard, or says that it is torn.",
 	check: func(r *run, o *observation) error {
 		if o.response.Reason == tornPage {
 			return nil
 		}
-		err := r.eachOnPage(o, func(key int) *write { return r.shadow.latest(key, o.token.Vector) }, notOlder)
+		err := r.eachOnPage(o, func(key int) *write { return r.oracle.latest(key, o.token.Vector) }, notOlder)
 		if err != nil {
 			return fmt.Errorf("a page lacks what another key on it follows: %w", err)
 		}
@@ -194,15 +194,15 @@ var _ = listingsRules.define(rule{
 	name: "watch.tells_what_expired", spec: 35, scenario: "listing", at: atPage,
 	says: "A subscriber hears of every key that expires, unless the key was written again or is lost.",
 	check: func(r *run, o *observation) error {
-		if r.plan[o.number].Kind != ofChanges {
+		if r.plan[o.number].Kind != listChanges {
 			return nil
 		}
 		list, _, _ := r.listed(o.response)
 		for _, l := range list {
-			if l.w == nil && r.harm.betrayed && r.excused(diskHasLied, 0) {
+			if l.w == nil && r.impact.diskLied && r.excused(diskHasLied, 0) {
 				continue // a crash has taken the write back
 			}
-			if at := r.expires(l.w); at != 0 && at <= o.response.Clock && !r.isReplaced(l.key, l.w) && !r.shadow.lost(l.w.order.dot) {
+			if at := r.expires(l.w); at != 0 && at <= o.response.Clock && !r.isReplaced(l.key, l.w) && !r.oracle.lost(l.w.order.dot) {
 				return fmt.Errorf("nobody has told that %s expired at %s, and it is told what did until %s", l.key, at, hlc.Time(o.response.Clock))
 			}
 		}
@@ -212,13 +212,13 @@ var _ = listingsRules.define(rule{
 
 // isReplaced tells whether a key was written again.
 func (r *run) isReplaced(key string, w *write) bool {
-	return slices.ContainsFunc(r.shadow.byKey[r.keyIndex(key)], func(dot causal.Dot) bool {
-		return r.shadow.lookup(dot).order.compare(w.order) > 0
+	return slices.ContainsFunc(r.oracle.byKey[r.keyIndex(key)], func(dot causal.Dot) bool {
+		return r.oracle.lookup(dot).order.compare(w.order) > 0
 	})
 }
 
 var _ = listingsRules.define(rule{
-	name: "part.has_what_is_wanted", spec: 35, scenario: "listing", at: atPart, weight: lesser,
+	name: "part.has_what_is_wanted", spec: 35, scenario: "listing", at: atPart, severity: minor,
 	says: "An owner sends no more keys than requested, and no change that the subscriber knows. It ends a wait for " +
 		"a change early only when it stops.",
 	check: func(r *run, o *observation) error {
@@ -232,9 +232,9 @@ var _ = listingsRules.define(rule{
 			if since == nil {
 				continue
 			}
-			w := r.shadow.lookup(e.Dot)
+			w := r.oracle.lookup(e.Dot)
 			switch {
-			case !since.Vector.Covers(e.Dot) && !r.shadow.newest.Retired(e.Dot.Replica, since.Epoch):
+			case !since.Vector.Covers(e.Dot) && !r.oracle.newest.Retired(e.Dot.Replica, since.Epoch):
 				fresh++
 			case w != nil && w.version == nil && r.expires(w) <= since.Expired: // a joined version has several dots
 				return fmt.Errorf("%s is told of %s, %s, and has known that", r.names[o.server.index], e.Key, e.Dot)
@@ -257,7 +257,7 @@ var _ = listingsRules.define(rule{
 // answerer is the server that has made the part that a server has just got. All processes of a server have the same settings.
 func (r *run) answerer(s *server) *server {
 	if _, passed := received[*wire.Reply](r); passed {
-		return r.servers[r.shadow.serverOf(r.received.From)]
+		return r.servers[r.oracle.serverOf(r.received.From)]
 	}
 	return s
 }
@@ -272,7 +272,7 @@ func (r *run) answererStops(s *server, asked netsim.Time) bool {
 }
 
 var _ = listingsRules.define(rule{
-	name: "refusal.is_true", spec: 28, at: atReplies, weight: lesser,
+	name: "refusal.is_true", spec: 28, at: atReplies, severity: minor,
 	says: "No refusal says falsely that a node runs an earlier release, or that no other node can list the keys.",
 	check: func(r *run, o *observation) error {
 		s := o.server
@@ -312,9 +312,9 @@ func (r *run) eachOnPage(o *observation, least func(key int) *write, judge func(
 		if at := slices.IndexFunc(list, func(l listed) bool { return l.key == key }); at >= 0 {
 			shown = list[at].w
 		} else {
-			for _, dot := range r.shadow.byKey[i] {
-				w := r.shadow.lookup(dot)
-				deleted := r.plan[w.operation].Op == wire.OpDelete || r.expires(w) != 0 && r.expires(w).Millis() <= r.shadow.clock
+			for _, dot := range r.oracle.byKey[i] {
+				w := r.oracle.lookup(dot)
+				deleted := r.plan[w.operation].Op == wire.OpDelete || r.expires(w) != 0 && r.expires(w).Millis() <= r.oracle.clock
 				if deleted && (gone == nil || gone.order.compare(w.order) < 0) {
 					gone = w
 				}

@@ -15,10 +15,10 @@ func pageBreaches() []breach {
 		ofPages(func(r *run, o *observation) func() { return replace(&r.plan[o.number].Count, 0) }),
 		ofPages(func(r *run, o *observation) func() { return replace(&r.plan[o.number].Key, "x") }),
 		ofPages(func(r *run, o *observation) func() {
-			if r.plan[o.number].Kind != ofRange { // the others begin at no key
+			if r.plan[o.number].Kind != listRange { // the others begin at no key
 				return nil
 			}
-			return replace(&r.asks[o.number].request.Value, []byte("x"))
+			return replace(&r.requests[o.number].request.Value, []byte("x"))
 		}),
 	}
 }
@@ -41,7 +41,7 @@ func namesNoWrite(r *run, _ *observation) func() { return replace(&r.keys, nil) 
 var _ = breaks("listing.follows_its_token", emptiesPage(ofToken))
 
 func ofToken(r *run, o *observation) func(key int) *write {
-	return func(key int) *write { return r.shadow.latest(key, r.fates[o.number].need.Vector) }
+	return func(key int) *write { return r.oracle.latest(key, r.opStates[o.number].need.Vector) }
 }
 
 // emptiesPage takes all keys from a page that is to have one which nobody deletes.
@@ -52,8 +52,8 @@ func emptiesPage(least func(r *run, o *observation) func(key int) *write) breach
 			if w == nil || r.keys[i] <= r.pageAfter(o.number) || !strings.HasPrefix(r.keys[i], r.plan[o.number].Key) {
 				continue
 			}
-			if !slices.ContainsFunc(r.shadow.byKey[i], func(dot causal.Dot) bool {
-				by := &r.plan[r.shadow.lookup(dot).operation]
+			if !slices.ContainsFunc(r.oracle.byKey[i], func(dot causal.Dot) bool {
+				by := &r.plan[r.oracle.lookup(dot).operation]
 				return by.Op == wire.OpDelete || by.TTL != 0
 			}) {
 				return replace(&o.response.Value, wire.AppendEnd(nil, "", true))
@@ -72,7 +72,7 @@ var _ = breaks("token.covers_its_page", ofPages(forgetsPage))
 // forgetsPage takes from a token what its page shows.
 func forgetsPage(r *run, o *observation) func() {
 	list, _, _ := r.listed(o.response)
-	if r.shadow.newest.Retired(list[0].w.order.dot.Replica, o.token.Epoch) {
+	if r.oracle.newest.Retired(list[0].w.order.dot.Replica, o.token.Epoch) {
 		return nil
 	}
 	return replace(&o.token.Vector, nil)
@@ -81,7 +81,7 @@ func forgetsPage(r *run, o *observation) func() {
 var _ = breaks("listing.is_closed", emptiesPage(ofItsToken))
 
 func ofItsToken(r *run, o *observation) func(key int) *write {
-	return func(key int) *write { return r.shadow.latest(key, o.token.Vector) }
+	return func(key int) *write { return r.oracle.latest(key, o.token.Vector) }
 }
 
 var _ = breaks("watch.tells_what_expired", ofPages(keepsExpired))
@@ -89,7 +89,7 @@ var _ = breaks("watch.tells_what_expired", ofPages(keepsExpired))
 // keepsExpired has a client be told of all that expires, and hold a key that does.
 func keepsExpired(r *run, o *observation) func() {
 	list, _, _ := r.listed(o.response)
-	if r.plan[o.number].Kind != ofChanges || !slices.ContainsFunc(list, func(l listed) bool { return r.expires(l.w) != 0 }) {
+	if r.plan[o.number].Kind != listChanges || !slices.ContainsFunc(list, func(l listed) bool { return r.expires(l.w) != 0 }) {
 		return nil
 	}
 	return replace(&o.response.Clock, 1<<63)
@@ -113,7 +113,7 @@ func partBreaches() []breach {
 		return replace(&r.plan[o.number].Count, 0)
 	}, func(r *run, o *observation) func() {
 		list := entries(o)
-		if o.question.Since == nil || len(list) == 0 || r.shadow.lookup(list[0].Dot) == nil {
+		if o.question.Since == nil || len(list) == 0 || r.oracle.lookup(list[0].Dot) == nil {
 			return nil
 		}
 		known := *o.question.Since

@@ -179,7 +179,7 @@ var _ = membersRules.define(rule{
 	says: "A deletion is over within 15 s though a member is absent, if the others hold everything.",
 	only: func(s *Scenario) bool { return s.Replaces },
 	notes: notes{atChange: func(r *run, _ *observation) {
-		kept, c := ofRun[leavers](r), r.shadow.newest
+		kept, c := ofRun[leavers](r), r.oracle.newest
 		before := *kept
 		*kept = nil
 		for i := range c.Members {
@@ -189,9 +189,9 @@ var _ = membersRules.define(rule{
 		}
 	}},
 	check: func(r *run, _ *observation) error {
-		since, c := r.scenario.ChaosEnd-leaverPatience, r.shadow.newest
+		since, c := r.scenario.ChaosEnd-leaverPatience, r.oracle.newest
 		absent, calm := r.absent(since)
-		if !calm || c == nil || !r.decides(absent) {
+		if !calm || c == nil || !r.hasQuorumWithout(absent) {
 			return nil
 		}
 		serves := func(member int) bool { return !absent.Has(r.serverAt(c.Members[member].Address)) }
@@ -205,16 +205,16 @@ var _ = membersRules.define(rule{
 })
 
 var _ = membersRules.define(rule{
-	name: "final.is_the_last_write", spec: 20, scenario: "membership", at: atChange, trusting: true,
+	name: "final.is_the_last_write", spec: 20, scenario: "membership", at: atChange, needsHonestDisk: true,
 	says: "The final of a closed replica id is the number of its last write. The final of a dead one is no higher.",
 	check: func(r *run, o *observation) error {
-		c := r.shadow.newest
+		c := r.oracle.newest
 		for a := range each(c.Assignments) {
 			was := o.before.Assignment(a.Replica)
 			if a.Stage != view.Closed || !a.Fixed || was != nil && was.Fixed {
 				continue
 			}
-			made := r.shadow.made(a.Replica)
+			made := r.oracle.made(a.Replica)
 			if a.Dead {
 				for k := range a.Finals {
 					if a.Finals[k].Seq > made {
@@ -233,10 +233,10 @@ var _ = membersRules.define(rule{
 })
 
 var _ = membersRules.define(rule{
-	name: "final.counts_all_copies", spec: 20, scenario: "membership", at: atChange, trusting: true,
+	name: "final.counts_all_copies", spec: 20, scenario: "membership", at: atChange, needsHonestDisk: true,
 	says: "The final of a dead replica id includes every write that a member holds.",
 	check: func(r *run, o *observation) error {
-		c := r.shadow.newest
+		c := r.oracle.newest
 		for a := range each(c.Assignments) {
 			was := o.before.Assignment(a.Replica)
 			if !a.Dead || !a.Fixed || was != nil && was.Fixed {
@@ -262,7 +262,7 @@ var _ = membersRules.define(rule{
 })
 
 var _ = membersRules.define(rule{
-	name: "have.within_finals", spec: 20, scenario: "membership", at: atCover, trusting: true,
+	name: "have.within_finals", spec: 20, scenario: "membership", at: atCover, needsHonestDisk: true,
 	says: "No node covers more writes of a dead replica id than its final.",
 	check: func(r *run, o *observation) error {
 		c, have := o.server.machine.Configuration(), o.server.machine.Have()
@@ -296,9 +296,9 @@ var _ = membersRules.define(rule{
 			}
 			var err error
 			if a.Dead {
-				err = finalOfTheDead(o, a)
+				err = checkDeadFinal(o, a)
 			} else {
-				err = finalOfTheLiving(o, a)
+				err = checkLiveFinal(o, a)
 			}
 			if err != nil {
 				return fmt.Errorf("entry %d settles what replica id %d wrote: %w", o.after.Index, a.Replica, err)
@@ -338,10 +338,10 @@ var _ = membersRules.define(rule{
 	name: "slot.begins_with_all_that_is_left", spec: 20, scenario: "forgetting", at: atSituation,
 	says: "The first owner of a slot that no member serves has asked all members that may hold some of it.",
 	notes: notes{
-		atInput: func(_ *run, o *observation) { o.server.often.sources.complete = o.server.machine.Complete() },
+		atInput: func(_ *run, o *observation) { o.server.hot.sources.complete = o.server.machine.Complete() },
 		atReceiveState: func(r *run, o *observation) {
 			if state, ok := received[*wire.State](r); ok && state.Last {
-				put(&o.server.often.sources.gave, r.received.From, r.received.Epoch)
+				put(&o.server.hot.sources.gave, r.received.From, r.received.Epoch)
 			}
 		},
 	},
@@ -350,7 +350,7 @@ var _ = membersRules.define(rule{
 		if s.adopted == nil || !slices.Contains(r.output.Probes, core.ProbeStartedEmpty) {
 			return nil
 		}
-		known, complete := &s.often.sources, s.machine.Complete()
+		known, complete := &s.hot.sources, s.machine.Complete()
 		begun := complete.Minus(&known.complete)
 		for a := range each(s.adopted.Assignments) {
 			member := s.adopted.MemberOf(a.Life)

@@ -63,8 +63,8 @@ func finalBreaches() []breach {
 	return []breach{
 		func(r *run, o *observation) func() { // it wrote once more
 			for _, a := range settled(r, o, false) {
-				if int(a.Replica) < len(r.shadow.writes) { // else nobody has written under it yet
-					return replace(&r.shadow.writes[a.Replica], append(r.shadow.writes[a.Replica], write{}))
+				if int(a.Replica) < len(r.oracle.writes) { // else nobody has written under it yet
+					return replace(&r.oracle.writes[a.Replica], append(r.oracle.writes[a.Replica], write{}))
 				}
 			}
 			return nil
@@ -72,7 +72,7 @@ func finalBreaches() []breach {
 		func(r *run, o *observation) func() { // what is left of a dead one is more than it wrote
 			for _, a := range settled(r, o, true) {
 				if len(a.Finals) > 0 {
-					return replace(&a.Finals[0].Seq, r.shadow.made(a.Replica)+1)
+					return replace(&a.Finals[0].Seq, r.oracle.made(a.Replica)+1)
 				}
 			}
 			return nil
@@ -147,9 +147,9 @@ var _ = breaks("slot.begins_with_all_that_is_left", func(r *run, o *observation)
 		return nil
 	}
 	for i, m := range s.adopted.Members {
-		if a := s.adopted.Assignment(m.Replica); a != nil && m.Life != s.life && !s.machine.Up(i) && a.Slots == s.often.sources.complete {
+		if a := s.adopted.Assignment(m.Replica); a != nil && m.Life != s.life && !s.machine.Up(i) && a.Slots == s.hot.sources.complete {
 			undo := replace(&r.output.Probes, []core.Probe{core.ProbeStartedEmpty})
-			s.often.sources.complete = shard.Set{}
+			s.hot.sources.complete = shard.Set{}
 			return undo
 		}
 	}

@@ -67,12 +67,12 @@ var _ = messagesRules.define(rule{
 })
 
 var _ = messagesRules.define(rule{
-	name: "message.has_one_encoding", spec: 11, at: atDamage, weight: lesser,
+	name: "message.has_one_encoding", spec: 11, at: atDamage, severity: minor,
 	says: "A damaged message is refused, or encodes to exactly the damaged bytes. So do the entries and " +
 		"configurations inside. One message in 32 is tried.",
 	check: func(r *run, o *observation) error {
 		draw := netsim.Seed(o.server.chance).Stream("damage")
-		again := messageAgain
+		again := reencodeMessage
 		if instead := ofRun[decoding](r).again; instead != nil {
 			again = instead
 		}
@@ -81,27 +81,27 @@ var _ = messagesRules.define(rule{
 			to = release.V030
 		}
 		r.buffers.scratch = wire.AppendFor(r.buffers.scratch[:0], r.received, to)
-		noticed := oneEncoding(&draw, r.buffers.scratch, again, 2)
-		if nonsense := senseless(&draw, r.received); nonsense != nil {
+		noticed := isCanonical(&draw, r.buffers.scratch, again, 2)
+		if nonsense := invalidMessage(&draw, r.received); nonsense != nil {
 			if _, ok := again(wire.AppendFor(r.buffers.scratch[:0], nonsense, to)); ok {
 				return fmt.Errorf("%s would take a message that says what nobody means, such as a write that does not follow itself", r.names[o.server.index])
 			}
 		}
 		switch b := r.received.Body.(type) {
 		case *wire.Propose:
-			noticed = noticed && oneEncoding(&draw, b.Entry, func(data []byte) ([]byte, bool) {
+			noticed = noticed && isCanonical(&draw, b.Entry, func(data []byte) ([]byte, bool) {
 				reader := codec.NewReader(data)
 				entry := view.ReadEntry(&reader)
 				if reader.Close() != nil {
 					return nil, false
 				}
 				return view.AppendEntry(nil, entry), true
-			}, damagedInside)
+			}, innerCorruptions)
 		case *wire.Configuration:
-			noticed = noticed && oneEncoding(&draw, b.Encoded, configurationAgain, damagedInside)
+			noticed = noticed && isCanonical(&draw, b.Encoded, reencodeConfiguration, innerCorruptions)
 		case *wire.Welcome:
 			if b.Formed {
-				noticed = noticed && oneEncoding(&draw, b.Store, configurationAgain, damagedInside)
+				noticed = noticed && isCanonical(&draw, b.Store, reencodeConfiguration, innerCorruptions)
 			}
 		default:
 		}
@@ -113,7 +113,7 @@ var _ = messagesRules.define(rule{
 })
 
 var _ = messagesRules.define(rule{
-	name: "message.is_for_somebody_else", spec: 8, at: atSend, weight: lesser,
+	name: "message.is_for_somebody_else", spec: 8, at: atSend, severity: minor,
 	says: "No message between members is addressed to its sender, or to no life.",
 	check: func(r *run, o *observation) error {
 		for i := range r.output.Sends {
@@ -140,7 +140,7 @@ func (r *run) answersWelcomes(m *wire.Message) bool {
 // letter counts the messages of a kind.
 type letter struct {
 	epoch uint64
-	asking
+	messagePurpose
 	count int
 }
 
@@ -152,13 +152,13 @@ type mail struct {
 
 // count finds the counter of a message; nil if it is not counted.
 func (m *mail) count(s *server, send *core.Send) *letter {
-	kind := askingOf(send.Message, s.adopted)
+	kind := purposeOf(send.Message, s.adopted)
 	if kind.what == "" {
 		return nil
 	}
 	sent := &m.sent[s.run.serverAt(send.To)]
 	for i := range *sent {
-		if l := &(*sent)[i]; l.most == kind.most && l.epoch == send.Message.Epoch && l.asking == kind {
+		if l := &(*sent)[i]; l.most == kind.most && l.epoch == send.Message.Epoch && l.messagePurpose == kind {
 			return l
 		}
 	}
@@ -167,11 +167,11 @@ func (m *mail) count(s *server, send *core.Send) *letter {
 }
 
 var _ = messagesRules.define(rule{
-	name: "message.is_asked_seldom", spec: 8, at: atSend, weight: lesser,
+	name: "message.is_asked_seldom", spec: 8, at: atSend, severity: minor,
 	says: "A node sends another node a bounded number of questions of each kind within a heartbeat interval, and " +
 		"one greeting in a step.",
 	check: func(r *run, o *observation) error {
-		m := &o.server.often.mail
+		m := &o.server.hot.mail
 		if now := r.world.Now() / netsim.Time(o.server.settings.HeartbeatInterval); m.sent == nil || now != m.interval {
 			m.interval, m.sent = now, emptied(m.sent, len(r.servers))
 		}
@@ -202,7 +202,7 @@ type part struct{ transfer, cursor uint64 }
 type partsCame map[part]netsim.Time
 
 var _ = messagesRules.define(rule{
-	name: "message.serves_a_purpose", spec: 8, scenario: "membership", at: atSendWork, weight: lesser,
+	name: "message.serves_a_purpose", spec: 8, scenario: "membership", at: atSendWork, severity: minor,
 	says: "A node sends requests and writes only to members that it takes for up. It proposes no entry without " +
 		"effect, asks for no part of a copy twice, and begins one full copy at a time.",
 	notes: notes{atReceiveState: func(r *run, o *observation) {
@@ -279,7 +279,7 @@ func (s *echo) add(line string, now netsim.Time, beat time.Duration) {
 }
 
 var _ = messagesRules.define(rule{
-	name: "log.goes_on", spec: 8, at: atLog, weight: lesser,
+	name: "log.goes_on", spec: 8, at: atLog, severity: minor,
 	says: "No node logs the same line three times in a row, each within one and a half heartbeat intervals.",
 	notes: notes{atLog: func(r *run, o *observation) {
 		said := ofProcess[echo](o.server)
@@ -320,7 +320,7 @@ var _ = messagesRules.define(rule{
 	name: "settled.nodes_sleep", spec: 8, at: atSettled,
 	says: "A settled node wakes up for nothing at most four times within a heartbeat interval.",
 	notes: notes{atTimer: func(r *run, o *observation) {
-		n := &o.server.often.naps
+		n := &o.server.hot.naps
 		if now := r.world.Now() / netsim.Time(o.server.settings.HeartbeatInterval); now != n.interval {
 			n.interval, n.last, n.now = now, n.now, 0
 		}
@@ -329,11 +329,11 @@ var _ = messagesRules.define(rule{
 		}
 	}},
 	check: func(r *run, _ *observation) error {
-		if r.crippled() || r.unfinished() {
+		if r.lostQuorumOrShard() || r.changeIsStuck() {
 			return nil
 		}
 		for i, s := range r.servers {
-			if last := s.often.naps.last; r.isMember(i) && last > mostNaps {
+			if last := s.hot.naps.last; r.isMember(i) && last > mostNaps {
 				return fmt.Errorf("nothing is left to do, and %s wakes up for nothing %s within a heartbeat interval", r.names[i], words.Counted(last, "time"))
 			}
 		}
@@ -360,7 +360,7 @@ var _ = messagesRules.define(rule{
 			}
 			said := beat.Have.Clone().Forget(func(replica causal.ReplicaID) bool { return c.Assignment(replica) == nil })
 			if has := o.server.machine.Have(); !has.CoversAll(said) {
-				return fmt.Errorf("%s says that it has %s, and has %s", r.names[o.server.index], inWords(said), inWords(has))
+				return fmt.Errorf("%s says that it has %s, and has %s", r.names[o.server.index], formatCoverage(said), formatCoverage(has))
 			}
 		}
 		return nil

@@ -92,7 +92,7 @@ func hasAskedOften(r *run, o *observation) func() {
 	if send == nil {
 		return nil
 	}
-	l := o.server.often.mail.count(o.server, send)
+	l := o.server.hot.mail.count(o.server, send)
 	return replace(&l.count, l.most)
 }
 
@@ -140,7 +140,7 @@ var _ = breaks("log.goes_on", func(r *run, o *observation) func() {
 
 var _ = wrecks("world.is_quiet", func(_ *testing.T, r *run) { r.scenario.MaxEvents = 200 })
 
-var _ = wrecks("settled.nodes_sleep", func(_ *testing.T, r *run) { r.servers[0].often.naps.last = mostNaps + 1 })
+var _ = wrecks("settled.nodes_sleep", func(_ *testing.T, r *run) { r.servers[0].hot.naps.last = mostNaps + 1 })
 
 // TestHoldsTogether: a configuration is not taken for one that a log may lead to if its parts disagree.
 func TestHoldsTogether(t *testing.T) {
@@ -154,8 +154,8 @@ func TestHoldsTogether(t *testing.T) {
 		"the finals of an owner": func(c *view.Configuration) { c.Assignments[0].Finals = []view.Extent{{Seq: 1}} },
 	} {
 		c := view.Found(view.Founding{ShardCount: 1, Founders: []view.Founder{{Address: "n1", Life: 1}, {Address: "n2", Life: 2}}})
-		if change(c); holdsTogether(c) != (name == "") {
-			t.Errorf("%q: %v", name, holdsTogether(c))
+		if change(c); isConsistent(c) != (name == "") {
+			t.Errorf("%q: %v", name, isConsistent(c))
 		}
 	}
 }

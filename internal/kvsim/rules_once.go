@@ -18,7 +18,7 @@ var _ = onceRules.ofBooks(rule{
 	name: "repetition.gets_the_first_answer", spec: 36,
 	says: "All answers to a write with an id have the same status, values and expiry. All but the first say that they repeat it.",
 	check: func(r *run, _ *observation) error {
-		for _, a := range r.books.acts {
+		for _, a := range r.clientLog.txns {
 			for i := 1; i < len(a.answers); i++ {
 				first, t := &a.answers[0], &a.answers[i]
 				same := t.Failed == first.Failed && slices.EqualFunc(t.Effects, first.Effects, func(e, f wire.Effect) bool {
@@ -35,15 +35,15 @@ var _ = onceRules.ofBooks(rule{
 
 // mayForget tells whether a repetition may find no receipt. Its time may be over by a clock. That of a write without a
 // quorum spreads with the write, so only the token of the first answer brings it.
-func (r *run) mayForget(a *act, t *told) bool {
+func (r *run) mayForget(a *txn, t *txnResponse) bool {
 	window := 5 * 60 * second
 	if a.Alone {
 		if window = 60 * second; a.sessions[slices.Index(a.requests, t.number)] != a.sessions[0] || a.answers[0].number != a.requests[0] {
 			return true
 		}
 	}
-	return r.shadow.clock-floorDivide(netsim.DefaultEpoch+int64(r.began(a)), int64(milli)) > int64(window/milli) &&
-		(r.fates[t.number].returned-r.began(a) > window || r.excused(idExpires, 0))
+	return r.oracle.clock-floorDivide(netsim.DefaultEpoch+int64(r.began(a)), int64(milli)) > int64(window/milli) &&
+		(r.opStates[t.number].returned-r.began(a) > window || r.excused(idExpires, 0))
 }
 
 var _ = onceRules.ofBooks(rule{
@@ -51,10 +51,10 @@ var _ = onceRules.ofBooks(rule{
 	says: "Every value of a counter or an account is a sum of additions that were asked for, each at most once, and none that " +
 		"was refused. In the end it has all that have succeeded, and none that has failed.",
 	check: func(r *run, _ *observation) error {
-		b := &r.books
-		for s := range each(b.sights) {
-			for _, key := range deedKeys {
-				if value, ok := s.shows(key); ok && len(b.terms[key]) > 0 {
+		b := &r.clientLog
+		for s := range each(b.reads) {
+			for _, key := range txnKeys {
+				if value, ok := s.shows(key); ok && len(b.addends[key]) > 0 {
 					if err := r.isRightSum(s.number, key, value); err != nil {
 						return err
 					}
@@ -66,15 +66,15 @@ var _ = onceRules.ofBooks(rule{
 })
 
 func (r *run) isRightSum(number int32, key, value string) error {
-	in, exact := r.books.actsIn(key, value)
+	in, exact := r.clientLog.txnsIn(key, value)
 	if !exact {
 		if r.mayBeLost(true) || r.clocksRanAhead() {
 			return nil
 		}
-		return r.blame(number, "has %s at %s, which is no sum of different additions", sumInWords(value), key)
+		return r.blame(number, "has %s at %s, which is no sum of different additions", formatSum(value), key)
 	}
-	for _, t := range r.books.terms[key] {
-		switch a, has := t.act, slices.Contains(in, t.act); {
+	for _, t := range r.clientLog.addends[key] {
+		switch a, has := t.txn, slices.Contains(in, t.txn); {
 		case has && r.wasRefused(a):
 			return r.blame(number, "has %s in %s, which was refused", a.plan.name(), key)
 		case has && a.failed() && (number < 0 || !a.mayVanish()) && !r.mayBeLost(true) && !r.clocksRanAhead():
@@ -91,19 +91,19 @@ var _ = onceRules.ofBooks(rule{
 	says: "The sum in the answer to an addition has that addition. With a quorum it also has all additions with a quorum that " +
 		"were answered before it began.",
 	check: func(r *run, _ *observation) error {
-		b := &r.books
-		for _, a := range b.acts {
+		b := &r.clientLog
+		for _, a := range b.txns {
 			for i, change := range a.Changes {
 				if !a.succeeded() || change.Action != wire.Add {
 					continue
 				}
 				t := &a.answers[0]
-				in, exact := b.actsIn(change.Key, string(t.Effects[i].Value))
-				for _, other := range b.terms[change.Key] {
-					before := other.act == a || a.isDecided() && other.act.isDecided() && other.act.succeeded() && r.finished(other.act) < r.began(a)
-					if before && (!exact || !slices.Contains(in, other.act)) && !r.mayBeLost(true) && !r.clocksRanAhead() {
-						return r.blame(t.number, "has %s at %s, a sum without %s, or with something twice", sumInWords(string(t.Effects[i].Value)),
-							change.Key, other.act.plan.name())
+				in, exact := b.txnsIn(change.Key, string(t.Effects[i].Value))
+				for _, other := range b.addends[change.Key] {
+					before := other.txn == a || a.isDecided() && other.txn.isDecided() && other.txn.succeeded() && r.finished(other.txn) < r.began(a)
+					if before && (!exact || !slices.Contains(in, other.txn)) && !r.mayBeLost(true) && !r.clocksRanAhead() {
+						return r.blame(t.number, "has %s at %s, a sum without %s, or with something twice", formatSum(string(t.Effects[i].Value)),
+							change.Key, other.txn.plan.name())
 					}
 				}
 			}
@@ -116,18 +116,18 @@ var _ = onceRules.ofBooks(rule{
 	name: "bound.holds", spec: 38,
 	says: "No view has a key below the bound that all takings from it have asked for. A bound fails only on a sum that it would pass.",
 	check: func(r *run, _ *observation) error {
-		b := &r.books
-		for _, key := range deedKeys {
-			if slices.ContainsFunc(b.terms[key], func(t term) bool { return t.amount < 0 && !t.act.plan.Deed.Bounded }) {
+		b := &r.clientLog
+		for _, key := range txnKeys {
+			if slices.ContainsFunc(b.addends[key], func(t addend) bool { return t.amount < 0 && !t.txn.plan.Deed.Bounded }) {
 				continue
 			}
-			for s := range each(b.sights) {
+			for s := range each(b.reads) {
 				if value, _ := s.shows(key); sumOf(value) < overdraft {
-					return r.blame(s.number, "has %s at %s, which is below its bound", sumInWords(value), key)
+					return r.blame(s.number, "has %s at %s, which is below its bound", formatSum(value), key)
 				}
 			}
 		}
-		for _, a := range b.acts {
+		for _, a := range b.txns {
 			if a.failed() && a.plan.Deed.Bounded {
 				t := &a.answers[0]
 				if change := &a.Changes[t.Failed]; change.Bounds == nil || sumOf(string(t.Effects[0].Value))+change.Amount >= overdraft {
@@ -144,7 +144,7 @@ var _ = onceRules.ofBooks(rule{
 	says: "In the end a set has each element whose insertion has succeeded and that nobody has taken out. It has none that was " +
 		"refused, or that its own session has taken out.",
 	check: func(r *run, _ *observation) error {
-		b := &r.books
+		b := &r.clientLog
 		value, ok := b.settledValue(setKeys[0])
 		var elements []json.RawMessage
 		if !ok {
@@ -153,12 +153,12 @@ var _ = onceRules.ofBooks(rule{
 		if value != "" && json.Unmarshal([]byte(value), &elements) != nil {
 			return r.blame(-1, "has %s at %s, which is no set", value, setKeys[0])
 		}
-		for _, a := range b.acts {
-			if a.plan.Deed.Kind != inserts {
+		for _, a := range b.txns {
+			if a.plan.Deed.Kind != txnInsert {
 				continue
 			}
 			has := slices.ContainsFunc(elements, func(e json.RawMessage) bool { return string(e) == a.plan.Value })
-			at := slices.IndexFunc(b.acts, func(other *act) bool { return other.undoes == a && !r.wasRefused(other) })
+			at := slices.IndexFunc(b.txns, func(other *txn) bool { return other.undoes == a && !r.wasRefused(other) })
 			switch {
 			case has && r.wasRefused(a):
 				return r.blame(-1, "has %s in %s, which was refused", a.plan.Value, setKeys[0])
@@ -166,9 +166,9 @@ var _ = onceRules.ofBooks(rule{
 				if !has && a.succeeded() && !r.mayBeLost(a.isDecided()) {
 					return r.blame(-1, "lacks %s in %s, which nobody has taken out", a.plan.Value, setKeys[0])
 				}
-			case has && a.succeeded() && b.acts[at].succeeded() && a.sessions[0] == slices.Max(b.acts[at].sessions) &&
-				!r.mayBeLost(a.isDecided() && b.acts[at].isDecided()) && !r.clocksRanAhead():
-				return r.blame(-1, "has %s in %s, which %s has taken out", a.plan.Value, setKeys[0], b.acts[at].plan.name())
+			case has && a.succeeded() && b.txns[at].succeeded() && a.sessions[0] == slices.Max(b.txns[at].sessions) &&
+				!r.mayBeLost(a.isDecided() && b.txns[at].isDecided()) && !r.clocksRanAhead():
+				return r.blame(-1, "has %s in %s, which %s has taken out", a.plan.Value, setKeys[0], b.txns[at].plan.name())
 			}
 		}
 		return nil
@@ -180,9 +180,9 @@ var _ = onceRules.ofBooks(rule{
 	says: "Of the writes that are to replace one value, at most one succeeds. No write fails on its own value, and the value " +
 		"of a write that has failed does not last.",
 	check: func(r *run, _ *observation) error {
-		replaced := make(map[string]*act)
-		last, _ := r.books.settledValue(registerKeys[0])
-		for _, a := range r.books.acts {
+		replaced := make(map[string]*txn)
+		last, _ := r.clientLog.settledValue(registerKeys[0])
+		for _, a := range r.clientLog.txns {
 			if !a.plan.Deed.IfSeen || len(a.answers) == 0 {
 				continue
 			}
@@ -206,30 +206,30 @@ var _ = onceRules.ofBooks(rule{
 })
 
 // leases are the acts that have taken a lease.
-func (b *books) leases() []*act {
-	return slices.DeleteFunc(slices.Clone(b.acts), func(a *act) bool { return a.plan.Deed.Kind != acquires || !a.succeeded() })
+func (b *clientLog) leases() []*txn {
+	return slices.DeleteFunc(slices.Clone(b.txns), func(a *txn) bool { return a.plan.Deed.Kind != txnAcquire || !a.succeeded() })
 }
 
 // number is that of the lease that an act has taken.
-func (a *act) number() uint64 { return leaseNumber(string(a.answers[0].Effects[0].Value)) }
+func (a *txn) number() uint64 { return leaseNumber(string(a.answers[0].Effects[0].Value)) }
 
 var _ = onceRules.ofBooks(rule{
 	name: "lease.has_one_holder", spec: 38,
 	says: "No two holders of a lease get the same number, and a later holder gets a greater one. A lease that nobody has released " +
 		"is taken again only after its time.",
 	check: func(r *run, _ *observation) error {
-		leases := r.books.leases()
+		leases := r.clientLog.leases()
 		for _, a := range leases {
 			number := a.number()
-			released := slices.ContainsFunc(r.books.acts, func(other *act) bool { return other.plan.Deed.Kind == releases && other.lease == number })
+			released := slices.ContainsFunc(r.clientLog.txns, func(other *txn) bool { return other.plan.Deed.Kind == txnRelease && other.lease == number })
 			for _, next := range leases {
 				var err error
 				switch t, its := &next.answers[0], next.number(); {
 				case next == a:
 				case its == number, its < number && r.finished(a) < r.began(next):
 					err = r.blame(t.number, "has the number %d, and %s has got %d before", its, a.plan.name(), number)
-				case its > number && !released && t.clock < r.books.endOfLease(a):
-					err = r.blame(t.number, "takes the lease at %s, and that of %s lasts until %s", t.clock, a.plan.name(), r.books.endOfLease(a))
+				case its > number && !released && t.clock < r.clientLog.endOfLease(a):
+					err = r.blame(t.number, "takes the lease at %s, and that of %s lasts until %s", t.clock, a.plan.name(), r.clientLog.endOfLease(a))
 				}
 				if err != nil && !r.mayBeLost(true) {
 					return err
@@ -241,10 +241,10 @@ var _ = onceRules.ofBooks(rule{
 })
 
 // endOfLease is the latest time that the holder of a lease was promised.
-func (b *books) endOfLease(taken *act) hlc.Time {
+func (b *clientLog) endOfLease(taken *txn) hlc.Time {
 	end, number := taken.answers[0].Effects[0].Expires, taken.number()
-	for _, a := range b.acts {
-		if a.plan.Deed.Kind == renews && a.lease == number && a.succeeded() {
+	for _, a := range b.txns {
+		if a.plan.Deed.Kind == txnRenew && a.lease == number && a.succeeded() {
 			end = max(end, a.answers[0].Effects[0].Expires)
 		}
 	}
@@ -255,8 +255,8 @@ var _ = onceRules.ofBooks(rule{
 	name: "lease.fences_earlier_holders", spec: 38,
 	says: "A write that demands a lease never succeeds once a later holder has taken the lease, or has written under it.",
 	check: func(r *run, _ *observation) error {
-		b, leases := &r.books, r.books.leases()
-		for _, a := range b.acts {
+		b, leases := &r.clientLog, r.clientLog.leases()
+		for _, a := range b.txns {
 			if a.lease == 0 || !a.succeeded() {
 				continue
 			}
@@ -266,10 +266,10 @@ var _ = onceRules.ofBooks(rule{
 					return r.blame(t.number, "says that it has the lease %d, and %s has taken %d before", a.lease, later.plan.name(), later.number())
 				}
 			}
-			if a.plan.Deed.Kind != fences {
+			if a.plan.Deed.Kind != txnFencedAdd {
 				continue
 			}
-			before, exact := b.actsIn(a.Changes[1].Key, string(t.Effects[1].Value))
+			before, exact := b.txnsIn(a.Changes[1].Key, string(t.Effects[1].Value))
 			for _, other := range before {
 				if exact && other.lease > a.lease && !r.mayBeLost(true) {
 					return r.blame(t.number, "writes under the lease %d, after %s has written under %d", a.lease, other.plan.name(), other.lease)
@@ -281,11 +281,11 @@ var _ = onceRules.ofBooks(rule{
 })
 
 var _ = onceRules.define(rule{
-	name: "doubt.outlasts_the_repetitions", spec: 36, scenario: "changes", at: atReply, weight: lesser, only: hasDeeds,
+	name: "doubt.outlasts_the_repetitions", spec: 36, scenario: "changes", at: atReply, severity: minor, only: hasTxns,
 	says: "A member calls the outcome of a write with an id unknown only after it has tried for two ForwardTimeouts, or when it stops.",
 	check: func(r *run, o *observation) error {
-		s, f, a := o.server, &r.fates[o.number], r.books.actOf[o.number]
-		if a == nil || a.ID == "" || o.response.Status != wire.StatusUnknown || f.ending != pending || s.stopping.asked || s.machine.Obstacle() != "" {
+		s, f, a := o.server, &r.opStates[o.number], r.clientLog.txnOf[o.number]
+		if a == nil || a.ID == "" || o.response.Status != wire.StatusUnknown || f.outcome != pending || s.stopping.asked || s.machine.Obstacle() != "" {
 			return nil
 		}
 		if waited := s.input.Mono - s.waits.sinceOf(o.number); waited < 2*s.settings.ForwardTimeout {

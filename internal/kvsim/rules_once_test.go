@@ -10,9 +10,9 @@ import (
 )
 
 // ofAct falsifies the first act of a kind that falsify takes.
-func ofAct(kind deedKind, falsify func(r *run, a *act) func()) breach {
+func ofAct(kind txnKind, falsify func(r *run, a *txn) func()) breach {
 	return func(r *run, _ *observation) func() {
-		for _, a := range r.books.acts {
+		for _, a := range r.clientLog.txns {
 			if a.plan.Deed.Kind != kind {
 				continue
 			}
@@ -25,8 +25,8 @@ func ofAct(kind deedKind, falsify func(r *run, a *act) func()) breach {
 }
 
 // ofSuccess is ofAct for one that has succeeded.
-func ofSuccess(kind deedKind, falsify func(r *run, a *act) func()) breach {
-	return ofAct(kind, func(r *run, a *act) func() {
+func ofSuccess(kind txnKind, falsify func(r *run, a *txn) func()) breach {
+	return ofAct(kind, func(r *run, a *txn) func() {
 		if !a.succeeded() {
 			return nil
 		}
@@ -34,8 +34,8 @@ func ofSuccess(kind deedKind, falsify func(r *run, a *act) func()) breach {
 	})
 }
 
-func ofRepetition(kind deedKind, falsify func(t *told) func()) breach {
-	return ofSuccess(kind, func(_ *run, a *act) func() {
+func ofRepetition(kind txnKind, falsify func(t *txnResponse) func()) breach {
+	return ofSuccess(kind, func(_ *run, a *txn) func() {
 		if len(a.answers) < 2 {
 			return nil
 		}
@@ -44,21 +44,21 @@ func ofRepetition(kind deedKind, falsify func(t *told) func()) breach {
 }
 
 var _ = breaks("repetition.gets_the_first_answer",
-	ofRepetition(adds, func(t *told) func() { return replace(&t.Repeated, false) }),
-	ofRepetition(moves, func(t *told) func() { return replace(&t.Effects[1].Value, []byte("1")) }),
-	ofRepetition(acquires, func(t *told) func() { return replace(&t.Effects[0].Expires, 1) }))
+	ofRepetition(txnAdd, func(t *txnResponse) func() { return replace(&t.Repeated, false) }),
+	ofRepetition(txnTransfer, func(t *txnResponse) func() { return replace(&t.Effects[1].Value, []byte("1")) }),
+	ofRepetition(txnAcquire, func(t *txnResponse) func() { return replace(&t.Effects[0].Expires, 1) }))
 
-func isRefused(r *run, a *act, _ bool) bool { return r.wasRefused(a) }
+func isRefused(r *run, a *txn, _ bool) bool { return r.wasRefused(a) }
 
 var _ = breaks("addition.counts_once",
 	ofSight(true, counterKeys[2], counting(-1, counterKeys[2], isIn)),
 	ofSight(false, counterKeys[1], counting(1, counterKeys[1], isIn)),
 	ofSight(false, counterKeys[1], counting(1, counterKeys[1], isRefused)),
-	ofSight(true, counterKeys[0], counting(1, counterKeys[0], func(_ *run, a *act, _ bool) bool { return a.failed() })))
+	ofSight(true, counterKeys[0], counting(1, counterKeys[0], func(_ *run, a *txn, _ bool) bool { return a.failed() })))
 
-var _ = breaks("addition.follows_all_before_it", ofSuccess(moves, func(r *run, a *act) func() {
-	for _, t := range r.books.terms[a.Changes[1].Key] {
-		if e := &a.answers[0].Effects[1]; t.act.succeeded() && r.finished(t.act) < r.began(a) {
+var _ = breaks("addition.follows_all_before_it", ofSuccess(txnTransfer, func(r *run, a *txn) func() {
+	for _, t := range r.clientLog.addends[a.Changes[1].Key] {
+		if e := &a.answers[0].Effects[1]; t.txn.succeeded() && r.finished(t.txn) < r.began(a) {
 			return replace(&e.Value, strconv.AppendInt(nil, sumOf(string(e.Value))-t.amount, 10))
 		}
 	}
@@ -66,8 +66,8 @@ var _ = breaks("addition.follows_all_before_it", ofSuccess(moves, func(r *run, a
 }))
 
 var _ = breaks("bound.holds",
-	ofSight(false, addedAccounts[0], func(*run, *sight, string) string { return strconv.FormatInt(overdraft-1, 10) }),
-	ofAct(moves, func(_ *run, a *act) func() {
+	ofSight(false, addedAccounts[0], func(*run, *txnRead, string) string { return strconv.FormatInt(overdraft-1, 10) }),
+	ofAct(txnTransfer, func(_ *run, a *txn) func() {
 		if !a.failed() {
 			return nil
 		}
@@ -75,9 +75,9 @@ var _ = breaks("bound.holds",
 	}))
 
 // withElement puts the element of an act into the settled set.
-func withElement(such func(r *run, a *act) *act) breach {
-	return ofSight(true, setKeys[0], func(r *run, _ *sight, value string) string {
-		for _, a := range r.books.acts {
+func withElement(such func(r *run, a *txn) *txn) breach {
+	return ofSight(true, setKeys[0], func(r *run, _ *txnRead, value string) string {
+		for _, a := range r.clientLog.txns {
 			if inserted := such(r, a); inserted != nil && len(value) > len("[]") {
 				return strings.Replace(value, "[", "["+inserted.plan.Value+",", 1)
 			}
@@ -87,19 +87,19 @@ func withElement(such func(r *run, a *act) *act) breach {
 }
 
 var _ = breaks("set.loses_no_change",
-	ofSuccess(inserts, func(r *run, a *act) func() {
-		if slices.ContainsFunc(r.books.acts, func(other *act) bool { return other.undoes == a }) {
+	ofSuccess(txnInsert, func(r *run, a *txn) func() {
+		if slices.ContainsFunc(r.clientLog.txns, func(other *txn) bool { return other.undoes == a }) {
 			return nil
 		}
 		return ofSight(true, setKeys[0], nothing)(r, nil)
 	}),
-	withElement(func(r *run, a *act) *act {
-		if a.plan.Deed.Kind == inserts && r.wasRefused(a) {
+	withElement(func(r *run, a *txn) *txn {
+		if a.plan.Deed.Kind == txnInsert && r.wasRefused(a) {
 			return a
 		}
 		return nil
 	}),
-	withElement(func(_ *run, a *act) *act {
+	withElement(func(_ *run, a *txn) *txn {
 		if a.undoes != nil && a.succeeded() && a.undoes.succeeded() && slices.Max(a.sessions) == a.undoes.sessions[0] {
 			return a.undoes
 		}
@@ -107,14 +107,14 @@ var _ = breaks("set.loses_no_change",
 	}))
 
 var _ = breaks("value.is_replaced_once",
-	ofAct(assigns, func(_ *run, a *act) func() {
+	ofAct(txnWrite, func(_ *run, a *txn) func() {
 		if !a.failed() {
 			return nil
 		}
 		return replace(&a.answers[0].Effects[0].Value, []byte(a.plan.Value))
 	}),
-	ofSuccess(assigns, func(r *run, a *act) func() {
-		for _, other := range r.books.acts {
+	ofSuccess(txnWrite, func(r *run, a *txn) func() {
+		for _, other := range r.clientLog.txns {
 			if other != a && other.succeeded() && other.expects != "" && a.plan.Deed.IfSeen {
 				return replace(&a.expects, other.expects)
 			}
@@ -123,9 +123,9 @@ var _ = breaks("value.is_replaced_once",
 	}))
 
 // afterLease falsifies an act that began after a lease was taken.
-func afterLease(kind deedKind, falsify func(r *run, a, earlier *act) func()) breach {
-	return ofSuccess(kind, func(r *run, a *act) func() {
-		for _, earlier := range r.books.leases() {
+func afterLease(kind txnKind, falsify func(r *run, a, earlier *txn) func()) breach {
+	return ofSuccess(kind, func(r *run, a *txn) func() {
+		for _, earlier := range r.clientLog.leases() {
 			if r.finished(earlier) >= r.began(a) {
 				continue
 			}
@@ -138,30 +138,30 @@ func afterLease(kind deedKind, falsify func(r *run, a, earlier *act) func()) bre
 }
 
 func numbered(less uint64) breach {
-	return afterLease(acquires, func(_ *run, a, earlier *act) func() {
+	return afterLease(txnAcquire, func(_ *run, a, earlier *txn) func() {
 		return replace(&a.answers[0].Effects[0].Value, wire.LeaseValue(earlier.number()-less, []byte("0")))
 	})
 }
 
-var _ = breaks("lease.has_one_holder", numbered(0), numbered(1), afterLease(acquires, func(r *run, a, earlier *act) func() {
-	if slices.ContainsFunc(r.books.acts, func(other *act) bool { return other.plan.Deed.Kind == releases && other.lease == earlier.number() }) {
+var _ = breaks("lease.has_one_holder", numbered(0), numbered(1), afterLease(txnAcquire, func(r *run, a, earlier *txn) func() {
+	if slices.ContainsFunc(r.clientLog.txns, func(other *txn) bool { return other.plan.Deed.Kind == txnRelease && other.lease == earlier.number() }) {
 		return nil
 	}
 	return replace(&a.answers[0].clock, earlier.answers[0].clock)
 }))
 
 var _ = breaks("lease.fences_earlier_holders",
-	afterLease(renews, func(_ *run, a, earlier *act) func() { return replace(&a.lease, earlier.number()-1) }),
-	ofSuccess(fences, func(r *run, a *act) func() {
-		before, _ := r.books.actsIn(leaseKeys[1], string(a.answers[0].Effects[1].Value))
-		if at := slices.IndexFunc(before, func(other *act) bool { return other != a }); at >= 0 {
+	afterLease(txnRenew, func(_ *run, a, earlier *txn) func() { return replace(&a.lease, earlier.number()-1) }),
+	ofSuccess(txnFencedAdd, func(r *run, a *txn) func() {
+		before, _ := r.clientLog.txnsIn(leaseKeys[1], string(a.answers[0].Effects[1].Value))
+		if at := slices.IndexFunc(before, func(other *txn) bool { return other != a }); at >= 0 {
 			return replace(&before[at].lease, 1<<53)
 		}
 		return nil
 	}))
 
 var _ = breaks("doubt.outlasts_the_repetitions", func(r *run, o *observation) func() {
-	if a := r.books.actOf[o.number]; a == nil || a.ID == "" {
+	if a := r.clientLog.txnOf[o.number]; a == nil || a.ID == "" {
 		return nil
 	}
 	return ifJudged("doubt.outlasts_the_repetitions", r, o, replace(&o.response, &core.Response{Status: wire.StatusUnknown}))

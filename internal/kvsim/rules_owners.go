@@ -19,7 +19,7 @@ var _ = ownersRules.define(rule{
 	name: "reshard.has_enough_nodes", spec: 21, scenario: "membership", at: atChange,
 	says: "A reshard begins only if each shard gets two nodes that are up, or the store is one node.",
 	check: func(r *run, o *observation) error {
-		c := r.shadow.newest
+		c := r.oracle.newest
 		if c.Reshard.Phase != view.Copying || c.Reshard.Started == o.before.Reshard.Started {
 			return nil
 		}
@@ -35,8 +35,8 @@ var _ = ownersRules.define(rule{
 	says: "A reshard is refused for too few nodes only if the answering node has seen too few since the request " +
 		"came.",
 	check: func(r *run, o *observation) error {
-		s, plan, f := o.server, &r.plan[o.number], &r.fates[o.number]
-		if o.response.Outcome.Result != view.TooFew || s.times.stirred >= f.invoked || s.adopted == nil || s.times.epoch >= f.invoked {
+		s, plan, f := o.server, &r.plan[o.number], &r.opStates[o.number]
+		if o.response.Outcome.Result != view.TooFew || s.times.peerChanged >= f.invoked || s.adopted == nil || s.times.epoch >= f.invoked {
 			return nil
 		}
 		up := 0
@@ -56,7 +56,7 @@ var _ = ownersRules.define(rule{
 	name: "reshard.moves_the_fewest", spec: 21, scenario: "membership", at: atChange,
 	says: "A reshard moves no more slots and members than necessary. The new shards differ by one member at most.",
 	check: func(r *run, o *observation) error {
-		c := r.shadow.newest
+		c := r.oracle.newest
 		if c.Reshard.Phase != view.Copying || c.Reshard.Started == o.before.Reshard.Started {
 			return nil
 		}
@@ -207,7 +207,7 @@ var _ = ownersRules.define(rule{
 			if orphans.IsEmpty() {
 				continue
 			}
-			_, have := said(o, a.Life)
+			_, have := lastReported(o, a.Life)
 			for other := range each(o.after.Assignments) {
 				common := other.Slots.Intersect(&orphans)
 				switch {
@@ -317,10 +317,10 @@ var _ = ownersRules.define(rule{
 })
 
 var _ = ownersRules.define(rule{
-	name: "serving.holds_what_retired", spec: 21, scenario: "membership", at: atChange, trusting: true,
+	name: "serving.holds_what_retired", spec: 21, scenario: "membership", at: atChange, needsHonestDisk: true,
 	says: "The owner of a slot has all writes of retired replica ids there: no token can name them any more.",
 	check: func(r *run, o *observation) error {
-		c := r.shadow.newest
+		c := r.oracle.newest
 		if c.Epoch == o.before.Epoch {
 			return nil
 		}
@@ -330,7 +330,7 @@ var _ = ownersRules.define(rule{
 			if a.Stage != view.Serving || !retired && was != nil && was.Stage == view.Serving {
 				continue
 			}
-			s := r.servers[r.shadow.serverOf(a.Life)]
+			s := r.servers[r.oracle.serverOf(a.Life)]
 			if s == nil || s.life != a.Life || s.wiped() {
 				continue
 			}
@@ -376,19 +376,19 @@ var _ = ownersRules.define(rule{
 	name: "audit.key_counts_are_right", spec: 5, at: atAudit,
 	says: "A healed node counts the keys of a shard rightly, and knows which shards exist.",
 	notes: notes{atSettled: func(r *run, _ *observation) {
-		if r.shadow.newest != nil {
-			*ofRun[census](r) = r.countKeys()
+		if r.oracle.newest != nil {
+			*ofRun[keyCounts](r) = r.countKeys()
 		}
 	}},
 	check: func(r *run, o *observation) error {
-		plan, node, c := &r.plan[o.number], r.names[r.fates[o.number].asks], ofRun[census](r)
+		plan, node, c := &r.plan[o.number], r.names[r.opStates[o.number].target], ofRun[keyCounts](r)
 		switch {
-		case plan.Op != wire.OpKeyCount || o.response == nil || r.needsWhatIsLost(o.number, o.status()):
+		case plan.Op != wire.OpKeyCount || o.response == nil || r.needsLostState(o.number, o.status()):
 		case int(plan.Shard) >= len(c.live):
 			if o.status() != wire.StatusNoShard {
 				return fmt.Errorf("%s answers \"%s\" about shard %s, which does not exist", node, o.status(), plan.Shard)
 			}
-		case o.status().Succeeded() && (o.response.Count > c.live[plan.Shard]+r.mostAdded() || o.response.Count+c.passing[plan.Shard] < c.live[plan.Shard]):
+		case o.status().Succeeded() && (o.response.Count > c.live[plan.Shard]+r.mostAdded() || o.response.Count+c.transient[plan.Shard] < c.live[plan.Shard]):
 			return fmt.Errorf("%s counts %s in shard %s, there are %d", node, words.Counted(int(o.response.Count), "key"), plan.Shard, c.live[plan.Shard])
 		}
 		return nil

@@ -15,7 +15,7 @@ var _ = breaks("reshard.has_enough_nodes", hasFewer)
 
 // hasFewer starts a reshard with one node.
 func hasFewer(r *run, o *observation) func() {
-	c := r.shadow.newest
+	c := r.oracle.newest
 	if c.Reshard.Phase != view.Copying || c.Reshard.Started == o.before.Reshard.Started {
 		return nil
 	}
@@ -26,8 +26,8 @@ var _ = breaks("reshard.is_refused_rightly", seesEnough)
 
 // seesEnough has somebody have asked for fewer shards than are refused.
 func seesEnough(r *run, o *observation) func() {
-	s, f := o.server, &r.fates[o.number]
-	if o.response.Outcome.Result != view.TooFew || s.times.stirred >= f.invoked || s.adopted == nil || s.times.epoch >= f.invoked {
+	s, f := o.server, &r.opStates[o.number]
+	if o.response.Outcome.Result != view.TooFew || s.times.peerChanged >= f.invoked || s.adopted == nil || s.times.epoch >= f.invoked {
 		return nil
 	}
 	return replace(&r.plan[o.number].Count, 0)
@@ -37,7 +37,7 @@ var _ = breaks("reshard.moves_the_fewest", movesMore, crowds)
 
 // crowds puts a member into another shard.
 func crowds(r *run, o *observation) func() {
-	c := r.shadow.newest
+	c := r.oracle.newest
 	if c.Reshard.Phase != view.Copying || c.Reshard.Started == o.before.Reshard.Started || c.Reshard.Count != 2 || len(c.Reshard.Require)%2 != 0 {
 		return nil
 	}
@@ -47,7 +47,7 @@ func crowds(r *run, o *observation) func() {
 
 // movesMore starts a reshard with another layout than the one that is next to that of before.
 func movesMore(r *run, o *observation) func() {
-	c := r.shadow.newest
+	c := r.oracle.newest
 	if c.Reshard.Phase != view.Copying || c.Reshard.Started == o.before.Reshard.Started {
 		return nil
 	}
@@ -124,18 +124,18 @@ var _ = breaks("serving.holds_what_retired", retiredLater)
 
 // retiredLater puts something into the past of an owner that it has never seen.
 func retiredLater(r *run, o *observation) func() {
-	c := r.shadow.newest
+	c := r.oracle.newest
 	if c.Epoch == o.before.Epoch || len(c.Retirements) == len(o.before.Retirements) {
 		return nil
 	}
 	for _, retired := range c.Retirements {
-		for seq := uint64(1); seq <= r.shadow.made(retired.Replica); seq++ {
+		for seq := uint64(1); seq <= r.oracle.made(retired.Replica); seq++ {
 			dot := causal.Dot{Replica: retired.Replica, Seq: seq}
-			w := r.shadow.lookup(dot)
+			w := r.oracle.lookup(dot)
 			for i := range c.Assignments {
 				a := &c.Assignments[i]
-				s := r.servers[r.shadow.serverOf(a.Life)]
-				if a.Stage == view.Serving && a.Slots.Has(w.slot) && !r.shadow.lost(dot) && s.life == a.Life && !s.wiped() {
+				s := r.servers[r.oracle.serverOf(a.Life)]
+				if a.Stage == view.Serving && a.Slots.Has(w.slot) && !r.oracle.lost(dot) && s.life == a.Life && !s.wiped() {
 					return replace(&w.order.clock, 1<<62)
 				}
 			}
@@ -158,9 +158,9 @@ var _ = wrecks("settled.coverage_is_tidy", func(t *testing.T, r *run) {
 })
 
 var _ = breaks("audit.key_counts_are_right", ofAudit(wire.OpKeyCount, func(r *run, o *observation) func() {
-	return replace(&o.response.Count, ofRun[census](r).live[r.plan[o.number].Shard]+r.mostAdded()+1)
+	return replace(&o.response.Count, ofRun[keyCounts](r).live[r.plan[o.number].Shard]+r.mostAdded()+1)
 }), ofAudit(wire.OpKeyCount, func(r *run, o *observation) func() {
-	if live := ofRun[census](r).live[r.plan[o.number].Shard]; live > 0 {
+	if live := ofRun[keyCounts](r).live[r.plan[o.number].Shard]; live > 0 {
 		return replace(&o.response.Count, live-1)
 	}
 	return nil

@@ -34,7 +34,7 @@ var _ = questionsRules.define(rule{
 	check: func(r *run, o *observation) error {
 		plan, status := &r.plan[o.number], o.response.Status
 		if plan.Sends.isWrong() && (status != wire.StatusBadToken && !isObstacle(status) || len(o.response.Token) > 0) {
-			return fmt.Errorf("%s has a %s token, and is answered \"%s\"", plan.name(), sendingsInWords[plan.Sends], status)
+			return fmt.Errorf("%s has a %s token, and is answered \"%s\"", plan.name(), tokenModeNames[plan.Sends], status)
 		}
 		return nil
 	},
@@ -46,7 +46,7 @@ var _ = questionsRules.define(rule{
 		"has them. It knows which shards do not exist.",
 	check: func(r *run, o *observation) error {
 		s, plan, got := o.server, &r.plan[o.number], o.response
-		if !isQuestion(plan.Op) || s.adopted == nil || s.adopted != s.former || isObstacle(got.Status) || r.fates[o.number].forwarded {
+		if !isQuestion(plan.Op) || s.adopted == nil || s.adopted != s.former || isObstacle(got.Status) || r.opStates[o.number].forwarded {
 			return nil
 		}
 		want := answerOf(s.adopted, s.life, plan)
@@ -58,7 +58,7 @@ var _ = questionsRules.define(rule{
 		}
 		if got.Status != want.Status || got.Shard != want.Shard || !slices.Equal(got.Members, want.Members) ||
 			got.Progress.Phase != want.Progress.Phase || got.Progress.Moved > got.Progress.ToMove {
-			return fmt.Errorf("%s is asked for %s, and answers %s; its configuration says %s", r.names[s.index], questionInWords(plan),
+			return fmt.Errorf("%s is asked for %s, and answers %s; its configuration says %s", r.names[s.index], describeQuery(plan),
 				responseInWords(got), responseInWords(&want))
 		}
 		return nil

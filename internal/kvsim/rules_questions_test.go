@@ -15,7 +15,7 @@ var _ = breaks("token.of_nobody_has_no_effect", func(r *run, o *observation) fun
 // ofQuestion falsifies the answer to a question that a node gives by itself, in a step without a new configuration.
 func ofQuestion(op core.Op, status wire.Status, falsify func(*core.Response)) breach {
 	return func(r *run, o *observation) func() {
-		if r.plan[o.number].Op != op || o.response.Status != status || o.server.adopted != o.server.former || r.fates[o.number].forwarded {
+		if r.plan[o.number].Op != op || o.response.Status != status || o.server.adopted != o.server.former || r.opStates[o.number].forwarded {
 			return nil
 		}
 		wrong := *o.response

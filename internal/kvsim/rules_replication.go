@@ -19,11 +19,11 @@ import (
 const replicationRules promise = "replication"
 
 var _ = replicationRules.define(rule{
-	name: "dot.belongs_to_its_minter", spec: 8, at: atMint | atImport | atMade, weight: guard,
+	name: "dot.belongs_to_its_minter", spec: 8, at: atMint | atImport | atMade, severity: guard,
 	says: "A node writes only under its own replica id.",
 	check: func(r *run, o *observation) error {
 		life := o.server.machine.Life()
-		if of := r.shadow.replica(o.accepted.Dot.Replica); of == nil || of.life != life {
+		if of := r.oracle.replica(o.accepted.Dot.Replica); of == nil || of.life != life {
 			return fmt.Errorf("%s, life %s, made the write %s under a replica id that is not its own", r.names[o.server.index], life, o.accepted.Dot)
 		}
 		return nil
@@ -31,7 +31,7 @@ var _ = replicationRules.define(rule{
 })
 
 var _ = replicationRules.define(rule{
-	name: "dot.is_an_owners", spec: 8, at: atMint | atImport | atMade, weight: guard,
+	name: "dot.is_an_owners", spec: 8, at: atMint | atImport | atMade, severity: guard,
 	says: "A node writes only in slots that it owns, by the configuration before or after the step.",
 	check: func(r *run, o *observation) error {
 		dot := o.accepted.Dot
@@ -48,27 +48,27 @@ var _ = replicationRules.define(rule{
 })
 
 var _ = replicationRules.define(rule{
-	name: "dot.follows_a_request", spec: 8, at: atMint, weight: guard,
+	name: "dot.follows_a_request", spec: 8, at: atMint, severity: guard,
 	says: "A write comes from a client's request, at the node that the write names.",
 	check: func(r *run, o *observation) error {
 		number := int(o.accepted.Request) - 1
 		switch {
 		case number < 0 || number >= len(r.plan):
 			return fmt.Errorf("the write %s comes from a request, number %d, that nobody made", o.accepted.Dot, o.accepted.Request)
-		case !r.fates[number].delivered || !r.plan[number].Op.Writes():
+		case !r.opStates[number].delivered || !r.plan[number].Op.Writes():
 			return fmt.Errorf("the write %s comes from %s, which is no write that was delivered", o.accepted.Dot, r.plan[number].name())
-		case r.fates[number].life != o.accepted.Life:
+		case r.opStates[number].life != o.accepted.Life:
 			return fmt.Errorf("the write %s comes from %s as asked of life %s, but it was asked of life %s", o.accepted.Dot, r.plan[number].name(),
-				o.accepted.Life, r.fates[number].life)
+				o.accepted.Life, r.opStates[number].life)
 		}
 		return nil
 	},
 })
 
 var _ = replicationRules.define(rule{
-	name: "dot.is_new", spec: 8, at: atMint | atImport | atMade, trusting: true,
+	name: "dot.is_new", spec: 8, at: atMint | atImport | atMade, needsHonestDisk: true,
 	says:  "A dot names one write, and the writes of a replica id are numbered without gaps.",
-	check: func(r *run, o *observation) error { return r.shadow.admits(o.accepted.Dot) },
+	check: func(r *run, o *observation) error { return r.oracle.checkNextDot(o.accepted.Dot) },
 })
 
 var _ = replicationRules.define(rule{
@@ -127,15 +127,15 @@ var _ = replicationRules.define(rule{
 		if o.server.machine.Configuration() == nil {
 			return nil // its life has ended
 		}
-		if err := keeps(o.server.machine, o.server.have, have); err != nil {
-			return fmt.Errorf("%s covered %s and now covers %s: %w", r.names[o.server.index], inWords(o.server.have), inWords(have), err)
+		if err := checkRetained(o.server.machine, o.server.have, have); err != nil {
+			return fmt.Errorf("%s covered %s and now covers %s: %w", r.names[o.server.index], formatCoverage(o.server.have), formatCoverage(have), err)
 		}
 		return nil
 	},
 })
 
 var _ = replicationRules.define(rule{
-	name: "have.is_applied", spec: 8, at: atCover, trusting: true,
+	name: "have.is_applied", spec: 8, at: atCover, needsHonestDisk: true,
 	says: "A node holds every write that it covers, or a later write of that key.",
 	check: func(r *run, o *observation) error {
 		s := o.server
@@ -175,19 +175,19 @@ var _ = replicationRules.define(rule{
 })
 
 var _ = replicationRules.define(rule{
-	name: "have.own_is_last_write", spec: 8, at: atCover, trusting: true,
+	name: "have.own_is_last_write", spec: 8, at: atCover, needsHonestDisk: true,
 	says: "A node covers exactly its own writes, in every slot of their replica id.",
 	check: func(r *run, o *observation) error {
 		m := o.server.machine
 		c, have := m.Configuration(), m.Have()
-		if c == nil || r.shadow.newest.HasEnded(m.Life()) {
+		if c == nil || r.oracle.newest.HasEnded(m.Life()) {
 			return nil // the store has given up what it held
 		}
 		for a := range each(c.Assignments) {
 			if a.Life != m.Life() {
 				continue
 			}
-			minted := r.shadow.made(a.Replica)
+			minted := r.oracle.made(a.Replica)
 			for j := range have {
 				if own := have[j].Vector.Get(a.Replica); have[j].Slots.Intersects(&a.Slots) && own != minted {
 					return fmt.Errorf("%s covers %d of the %s that it made as replica %d", r.names[o.server.index], own, words.Counted(int(minted), "write"), a.Replica)
@@ -301,7 +301,7 @@ var _ = replicationRules.define(rule{
 })
 
 var _ = replicationRules.define(rule{
-	name: "copy.mends_what_is_complete", spec: 8, at: atSendCopy, trusting: true,
+	name: "copy.mends_what_is_complete", spec: 8, at: atSendCopy, needsHonestDisk: true,
 	says: "A node asks for missing writes only in slots that it has once copied in full.",
 	check: func(r *run, o *observation) error {
 		if o.server.adopted != o.server.former {
@@ -325,7 +325,7 @@ var _ = replicationRules.define(rule{
 			for j, other := range r.servers[:i] {
 				if r.isMember(i) && r.isMember(j) && !equalInCommon(s.machine.Have(), other.machine.Have()) {
 					return fmt.Errorf("%s and %s do not cover the same writes of what both hold: %s covers %s, %s covers %s",
-						r.names[i], r.names[j], r.names[i], inWords(s.machine.Have()), r.names[j], inWords(other.machine.Have()))
+						r.names[i], r.names[j], r.names[i], formatCoverage(s.machine.Have()), r.names[j], formatCoverage(other.machine.Have()))
 				}
 			}
 		}
@@ -334,7 +334,7 @@ var _ = replicationRules.define(rule{
 })
 
 var _ = replicationRules.define(rule{
-	name: "settled.vectors_are_complete", spec: 2, at: atSettled, trusting: true, atRest: true,
+	name: "settled.vectors_are_complete", spec: 2, at: atSettled, needsHonestDisk: true, atRest: true,
 	says: "Every write that counts has reached all holders of its slot.",
 	check: func(r *run, _ *observation) error {
 		for i, s := range r.servers {
@@ -343,10 +343,10 @@ var _ = replicationRules.define(rule{
 			}
 			c, have := s.machine.Configuration(), s.machine.Have()
 			for a := range each(c.Assignments) {
-				if r.undecidable() && c.MemberOf(a.Life) >= 0 && r.isLost(&c.Members[c.MemberOf(a.Life)]) {
+				if r.lostQuorum() && c.MemberOf(a.Life) >= 0 && r.isLost(&c.Members[c.MemberOf(a.Life)]) {
 					continue // nobody can say any more how many of them count
 				}
-				made := r.shadow.made(a.Replica)
+				made := r.oracle.made(a.Replica)
 				for k := range have {
 					common := have[k].Slots.Intersect(&a.Slots)
 					slot, ok := common.First()
@@ -356,7 +356,7 @@ var _ = replicationRules.define(rule{
 					need := c.Need(slot, causal.Dot{Replica: a.Replica, Seq: made})
 					if has := have[k].Vector.Get(a.Replica); has != need {
 						return fmt.Errorf("%s made %s as replica %d, %s has %d of them",
-							r.names[r.shadow.serverOf(a.Life)], words.Counted(int(made), "write"), a.Replica, r.names[i], has)
+							r.names[r.oracle.serverOf(a.Life)], words.Counted(int(made), "write"), a.Replica, r.names[i], has)
 					}
 				}
 			}
@@ -373,11 +373,11 @@ var _ = replicationRules.define(rule{
 		var replicas []checker.Replica
 		for i, s := range r.servers {
 			if r.isMember(i) && s.machine.Shard() != 0 {
-				entries := r.expiredAlike(r.undisputed(r.entries(s)))
+				entries := r.normalizeEarlyExpiries(r.undisputed(r.entries(s)))
 				replicas = append(replicas, checker.Replica{Name: r.names[i], Shard: s.machine.Shard().String(), Entries: entries})
 			}
 		}
-		if len(replicas) == 0 && r.ruin() != "" {
+		if len(replicas) == 0 && r.unrecoverable() != "" {
 			return nil
 		}
 		agreement, err := checker.CheckAgreement(replicas)

@@ -25,7 +25,7 @@ var _ = breaks("dot.follows_a_request", func(_ *run, o *observation) func() {
 }, func(_ *run, o *observation) func() {
 	return replace(&o.accepted.Life, o.accepted.Life+1)
 }, func(r *run, o *observation) func() {
-	return replace(&r.fates[o.accepted.Request-1].delivered, false)
+	return replace(&r.opStates[o.accepted.Request-1].delivered, false)
 }, func(r *run, o *observation) func() {
 	return replace(&r.plan[o.accepted.Request-1].Op, wire.OpGet)
 })
@@ -75,21 +75,21 @@ func coverBreaches() []breach {
 			if !ok {
 				return nil
 			}
-			return replace(&r.shadow.lookup(dot).order.clock, 1<<62)
+			return replace(&r.oracle.lookup(dot).order.clock, 1<<62)
 		},
 		func(r *run, o *observation) func() { // the key holds nothing
 			dot, ok := fresh(r, o)
 			if !ok {
 				return nil
 			}
-			return replace(&r.shadow.lookup(dot).key, "unwritten")
+			return replace(&r.oracle.lookup(dot).key, "unwritten")
 		},
 		func(r *run, o *observation) func() { // nobody wrote it
 			dot, ok := fresh(r, o)
 			if !ok {
 				return nil
 			}
-			return replace(&r.shadow.writes[dot.Replica], r.shadow.writes[dot.Replica][:dot.Seq-1])
+			return replace(&r.oracle.writes[dot.Replica], r.oracle.writes[dot.Replica][:dot.Seq-1])
 		},
 	}
 }
@@ -108,10 +108,10 @@ var _ = breaks("have.own_is_last_write", anotherOwnWrite)
 
 func anotherOwnWrite(r *run, o *observation) func() {
 	replica := o.server.machine.Replica()
-	if replica == 0 || int(replica) >= len(r.shadow.writes) { // nobody has written under it yet
+	if replica == 0 || int(replica) >= len(r.oracle.writes) { // nobody has written under it yet
 		return nil
 	}
-	return replace(&r.shadow.writes[replica], append(r.shadow.writes[replica], write{}))
+	return replace(&r.oracle.writes[replica], append(r.oracle.writes[replica], write{}))
 }
 
 var _ = breaks("copy.brings_nothing_twice", copiesAgain)

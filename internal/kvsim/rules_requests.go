@@ -19,14 +19,14 @@ import (
 const requestsRules promise = "requests"
 
 var _ = requestsRules.define(rule{
-	name: "reply.answers_an_open_request", spec: 11, at: atReply, weight: guard,
+	name: "reply.answers_an_open_request", spec: 11, at: atReply, severity: guard,
 	says: "Each request gets one answer at most, from the process that took it.",
 	check: func(r *run, o *observation) error {
 		number := int(o.response.ID) - 1
 		if number < 0 || number >= len(r.plan) {
 			return fmt.Errorf("%s replies to a request, number %d, that nobody made", r.names[o.server.index], o.response.ID)
 		}
-		f := &r.fates[number]
+		f := &r.opStates[number]
 		if !f.delivered || f.server != o.server.index || f.replies != 0 {
 			return fmt.Errorf("%s replies to %s, which is not open there", r.names[o.server.index], r.plan[number].name())
 		}
@@ -52,7 +52,7 @@ var _ = requestsRules.define(rule{
 	says: "An owner answers at once if it has all that the request depends on. A write may wait after a restart or " +
 		"a pause, at a full disk, or until all members know its time to live.",
 	check: func(r *run, o *observation) error {
-		s, plan, need := o.server, &r.plan[o.number], &r.fates[o.number].need
+		s, plan, need := o.server, &r.plan[o.number], &r.opStates[o.number].need
 		c, slot := s.machine.Configuration(), shard.SlotOf(plan.Key)
 		wakes := s.waits.awake != 0 && s.waits.now < s.waits.awake+s.settings.HeartbeatInterval/4
 		full := c != nil && s.machine.Full(c.MemberOf(s.life)) // also if the disk hangs
@@ -83,7 +83,7 @@ var _ = requestsRules.define(rule{
 // pageWaitsForDisk tells whether a request is for a page, and a slow disk has held a part of it back.
 func (r *run) pageWaitsForDisk(s *server, number int32) bool {
 	return slices.ContainsFunc(s.shell.listings, func(l *listing) bool { return l.number == number && l.after != 0 }) &&
-		r.excusedAt(pageWaits, r.fates[number].invoked, netsim.Nodes(s.id()))
+		r.excusedAt(pageWaits, r.opStates[number].invoked, netsim.Nodes(s.id()))
 }
 
 var _ = requestsRules.define(rule{
@@ -91,9 +91,9 @@ var _ = requestsRules.define(rule{
 	says: "A request is answered before its time-out, and the node asks to be woken by then.",
 	check: func(r *run, o *observation) error {
 		w := &o.server.waits
-		w.open = slices.DeleteFunc(w.open, func(request wait) bool { return r.fates[request.number].replies > 0 })
+		w.open = slices.DeleteFunc(w.open, func(request wait) bool { return r.opStates[request.number].replies > 0 })
 		for _, request := range w.open {
-			most, bounded := patience(&o.server.settings, r.plan[request.number].Op)
+			most, bounded := requestTimeout(&o.server.settings, r.plan[request.number].Op)
 			if r.plan[request.number].Copies != core.CopiesOne {
 				most += o.server.settings.ForwardTimeout
 			}
@@ -112,7 +112,7 @@ var _ = requestsRules.define(rule{
 	says: "A node calls a shard down only if it takes all owners of the key for down.",
 	check: func(r *run, o *observation) error {
 		c := o.server.adopted
-		if o.response.Status != wire.StatusShardDown || r.turns.begun && r.excused(ownerStops, r.fates[o.number].invoked) || c == nil || c != o.server.former || !r.plan[o.number].Op.OnKey() {
+		if o.response.Status != wire.StatusShardDown || r.rolling.begun && r.excused(ownerStops, r.opStates[o.number].invoked) || c == nil || c != o.server.former || !r.plan[o.number].Op.OnKey() {
 			return nil // or it may have gone by the configuration of before
 		}
 		if reply, ok := received[*wire.Reply](r); ok && reply.Status == wire.StatusShardDown {
@@ -170,7 +170,7 @@ var _ = requestsRules.define(rule{
 type reconfigured struct{ at netsim.Time }
 
 var _ = requestsRules.define(rule{
-	name: "reply.is_passed_on", spec: 9, at: atReceiveReply, trusting: true,
+	name: "reply.is_passed_on", spec: 9, at: atReceiveReply, needsHonestDisk: true,
 	says: "The answer to a forward reaches the client in the step that takes it. A page whose slots have moved " +
 		"begins anew at once.",
 	notes: notes{atAdopt: func(_ *run, o *observation) { ofProcess[reconfigured](o.server).at = netsim.Time(o.server.input.Mono) }},
@@ -212,7 +212,7 @@ func (s *server) waitsFor(id core.RequestID) bool {
 		return false
 	}
 	open := slices.ContainsFunc(s.waits.open, func(request wait) bool { return int(request.number) == number })
-	return open && s.run.fates[number].replies == 0 && s.run.plan[number].Copies == core.CopiesOne
+	return open && s.run.opStates[number].replies == 0 && s.run.plan[number].Copies == core.CopiesOne
 }
 
 var _ = requestsRules.define(rule{
@@ -239,10 +239,10 @@ var _ = requestsRules.define(rule{
 })
 
 var _ = requestsRules.define(rule{
-	name: "forward.runs_once", spec: 9, scenario: "restarts", at: atMint, trusting: true,
+	name: "forward.runs_once", spec: 9, scenario: "restarts", at: atMint, needsHonestDisk: true,
 	says: "A request becomes one write at most.",
 	check: func(r *run, o *observation) error {
-		if first := r.shadow.dotOf[o.accepted.Request-1]; first != (causal.Dot{}) {
+		if first := r.oracle.dotOf[o.accepted.Request-1]; first != (causal.Dot{}) {
 			return fmt.Errorf("%s is executed twice: as the write %s and as the write %s", r.plan[o.accepted.Request-1].name(), first, o.accepted.Dot)
 		}
 		return nil
@@ -254,7 +254,7 @@ var _ = requestsRules.define(rule{
 	says: "The step that executes a forwarded write also records that the forward was taken.",
 	check: func(r *run, o *observation) error {
 		s := o.server
-		if o.accepted.Anew != nil || r.fates[o.accepted.Request-1].life == s.life || r.harm.betrayed {
+		if o.accepted.Anew != nil || r.opStates[o.accepted.Request-1].life == s.life || r.impact.diskLied {
 			return nil
 		}
 		for i := range s.ledger.pending {
@@ -294,7 +294,7 @@ var _ = requestsRules.define(rule{
 	says: "No write is made more than 3 s after its client has gone.",
 	only: func(s *Scenario) bool { return s.GivenUp > 0 },
 	check: func(r *run, o *observation) error {
-		left, ok := r.fates[o.minted.operation].left()
+		left, ok := r.opStates[o.minted.operation].left()
 		if late := r.world.Now() - left; ok && late > r.scenario.GivenUp {
 			return fmt.Errorf("%s makes %s the write %s %s after its client has gone", r.names[o.server.index],
 				r.plan[o.minted.operation].name(), o.accepted.Dot, seconds(late))
@@ -308,8 +308,8 @@ var _ = requestsRules.define(rule{
 	says: "An abandoned write never beats a write that was requested long after its client had gone.",
 	only: func(s *Scenario) bool { return s.GivenUp > 0 },
 	check: func(r *run, o *observation) error {
-		for _, dot := range r.shadow.byKey[r.keyIndex(o.minted.key)] {
-			older, newer := r.shadow.lookup(dot), o.minted
+		for _, dot := range r.oracle.byKey[r.keyIndex(o.minted.key)] {
+			older, newer := r.oracle.lookup(dot), o.minted
 			if r.isAfter(older, newer) {
 				older, newer = newer, older
 			}
@@ -323,22 +323,22 @@ var _ = requestsRules.define(rule{
 })
 
 // left is when the client of an operation went away without knowing whether it happened; false: it did not.
-func (f *fate) left() (at netsim.Time, ok bool) {
-	return f.returned, f.ending == expired || f.ending == unknown
+func (f *opState) left() (at netsim.Time, ok bool) {
+	return f.returned, f.outcome == timedOut || f.outcome == unknown
 }
 
 // isAfter tells whether a write was asked for long after the client of another one had gone.
 func (r *run) isAfter(w, other *write) bool {
-	left, ok := r.fates[other.operation].left()
-	return ok && r.fates[w.operation].invoked > left+r.scenario.GivenUp
+	left, ok := r.opStates[other.operation].left()
+	return ok && r.opStates[w.operation].invoked > left+r.scenario.GivenUp
 }
 
 var _ = requestsRules.define(rule{
 	name: "settled.every_operation_ended", spec: 7, at: atSettled,
 	says: "Every operation has an answer, or its client has given up.",
 	check: func(r *run, _ *observation) error {
-		for number := range r.fates[:r.audits] {
-			if r.fates[number].ending == pending {
+		for number := range r.opStates[:r.audits] {
+			if r.opStates[number].outcome == pending {
 				return fmt.Errorf("%s has neither an answer nor been given up", r.plan[number].name())
 			}
 		}
@@ -366,21 +366,21 @@ var _ = requestsRules.define(rule{
 	name: "audit.every_question_is_answered", spec: 6, at: atAudit,
 	says: "A healed store answers every question, with any token that it has ever issued.",
 	check: func(r *run, o *observation) error {
-		plan, node, status := &r.plan[o.number], r.names[r.fates[o.number].asks], o.status()
+		plan, node, status := &r.plan[o.number], r.names[r.opStates[o.number].target], o.status()
 		switch {
-		case status.Succeeded(), r.needsWhatIsLost(o.number, status):
+		case status.Succeeded(), r.needsLostState(o.number, status):
 			return nil
-		case o.response == nil && plan.Op.Writes() && plan.Copies != core.CopiesOne && r.undecidable() && r.mayBeDeclined(plan, wire.StatusUnconfirmed):
+		case o.response == nil && plan.Op.Writes() && plan.Copies != core.CopiesOne && r.lostQuorum() && r.mayBeDeclined(plan, wire.StatusUnconfirmed):
 			return nil // the wait for a lost replica outlasts the run
 		case o.response == nil && !(r.scenario.Varies && r.mayBeDeclined(plan, wire.StatusUnknown)): // or syncs outlast a short RetryInterval
-			waited := r.fates[o.number].returned - r.fates[o.number].invoked
-			return fmt.Errorf("%s does not answer the question for %s within %s, though everything healed", node, questionInWords(plan), seconds(waited))
-		case o.response == nil, plan.Op == wire.OpKeyCount && int(plan.Shard) > len(r.shadow.newest.Shards), plan.Op.Writes() && r.mayBeDeclined(plan, status):
+			waited := r.opStates[o.number].returned - r.opStates[o.number].invoked
+			return fmt.Errorf("%s does not answer the question for %s within %s, though everything healed", node, describeQuery(plan), seconds(waited))
+		case o.response == nil, plan.Op == wire.OpKeyCount && int(plan.Shard) > len(r.oracle.newest.Shards), plan.Op.Writes() && r.mayBeDeclined(plan, status):
 			return nil
 		case r.awaitsClock(o), r.syncsOutlast(o):
 			return nil
 		}
-		return fmt.Errorf("%s answers \"%s\" to the question for %s after everything healed%s", node, status, questionInWords(plan), because(o.response.Reason))
+		return fmt.Errorf("%s answers \"%s\" to the question for %s after everything healed%s", node, status, describeQuery(plan), because(o.response.Reason))
 	},
 })
 
@@ -389,7 +389,7 @@ var _ = requestsRules.define(rule{
 	says: "All clients are done when the run ends, unless they have waited for data that is lost for good.",
 	check: func(r *run, _ *observation) error {
 		for i := range r.clients {
-			if c := &r.clients[i]; (c.waiting || c.next < len(c.operations)) && r.ruin() == "" {
+			if c := &r.clients[i]; (c.waiting || c.next < len(c.operations)) && r.unrecoverable() == "" {
 				return errors.New("client " + clientName(i) + " is not done when the run ends")
 			}
 		}

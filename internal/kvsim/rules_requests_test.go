@@ -14,9 +14,9 @@ import (
 )
 
 var _ = breaks("reply.answers_an_open_request", func(r *run, o *observation) func() {
-	return replace(&r.fates[o.number].replies, 1)
+	return replace(&r.opStates[o.number].replies, 1)
 }, func(r *run, o *observation) func() {
-	return replace(&r.fates[o.number].server, o.server.index+1)
+	return replace(&r.opStates[o.number].server, o.server.index+1)
 }, func(_ *run, o *observation) func() {
 	return replace(&o.response.ID, 1<<40)
 })
@@ -31,7 +31,7 @@ var _ = breaks("answer.needs_nobody_else", dependsOnNothing)
 
 // dependsOnNothing takes away what a request waits for at an owner.
 func dependsOnNothing(r *run, o *observation) func() {
-	slot, need := shard.SlotOf(r.plan[o.number].Key), &r.fates[o.number].need
+	slot, need := shard.SlotOf(r.plan[o.number].Key), &r.opStates[o.number].need
 	c := o.server.machine.Configuration()
 	if c == nil || r.plan[o.number].Op != wire.OpGet || need.Epoch > c.Epoch || o.server.machine.Shard() != c.Layout.Owner(slot) {
 		return nil
@@ -81,11 +81,11 @@ var _ = breaks("forward.ends_at_an_owner", func(r *run, o *observation) func() {
 })
 
 var _ = breaks("forward.runs_once", func(r *run, o *observation) func() {
-	return replace(&r.shadow.dotOf[o.accepted.Request-1], causal.Dot{Replica: 1, Seq: 1})
+	return replace(&r.oracle.dotOf[o.accepted.Request-1], causal.Dot{Replica: 1, Seq: 1})
 })
 
 var _ = breaks("forward.is_marked_with_its_write", func(r *run, o *observation) func() {
-	if r.fates[o.accepted.Request-1].life == o.server.life {
+	if r.opStates[o.accepted.Request-1].life == o.server.life {
 		return nil
 	}
 	return replace(&o.server.ledger.pending, nil)
@@ -106,27 +106,27 @@ var _ = breaks("write.comes_in_time", comesLate)
 
 // comesLate has the client of a write gone a second ago, where half of that is allowed.
 func comesLate(r *run, o *observation) func() {
-	f := &r.fates[o.minted.operation]
-	return all(replace(&r.scenario.GivenUp, netsim.Second/2), replace(&f.ending, expired), replace(&f.returned, r.world.Now()-netsim.Second))
+	f := &r.opStates[o.minted.operation]
+	return all(replace(&r.scenario.GivenUp, netsim.Second/2), replace(&f.outcome, timedOut), replace(&f.returned, r.world.Now()-netsim.Second))
 }
 
 var _ = breaks("write.beats_nothing_newer", beatsNewer)
 
 // beatsNewer has a write lose against one whose client had gone before.
 func beatsNewer(r *run, o *observation) func() {
-	for _, dot := range r.shadow.byKey[r.keyIndex(o.minted.key)] {
-		w := r.shadow.lookup(dot)
-		f := &r.fates[w.operation]
-		return all(replace(&r.scenario.GivenUp, 1), replace(&f.ending, unknown), replace(&f.returned, 0), replace(&w.order.clock, 1<<62))
+	for _, dot := range r.oracle.byKey[r.keyIndex(o.minted.key)] {
+		w := r.oracle.lookup(dot)
+		f := &r.opStates[w.operation]
+		return all(replace(&r.scenario.GivenUp, 1), replace(&f.outcome, unknown), replace(&f.returned, 0), replace(&w.order.clock, 1<<62))
 	}
 	return nil
 }
 
-var _ = wrecks("settled.every_operation_ended", func(_ *testing.T, r *run) { r.fates[7].ending = pending })
+var _ = wrecks("settled.every_operation_ended", func(_ *testing.T, r *run) { r.opStates[7].outcome = pending })
 
 var _ = wrecks("settled.nothing_waits", func(_ *testing.T, r *run) {
 	future := causal.Context{Epoch: 1, Clock: hlc.At(1), Vector: causal.Vector{{Replica: r.servers[1].machine.Replica(), Seq: 1 << 40}}}
-	token, _ := r.shadow.tokens.Append(nil, nil, future)
+	token, _ := r.oracle.tokens.Append(nil, nil, future)
 	requestOf(r, 0, core.Request{ID: 1, Op: wire.OpGet, Key: owned(r, 0), Tokens: string(token)})
 })
 

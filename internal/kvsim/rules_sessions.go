@@ -24,14 +24,14 @@ var _ = sessionsRules.define(rule{
 	says: "The history of all sessions is causally consistent: read your writes, monotonic reads, monotonic writes, " +
 		"writes follow reads, no cycle, no read out of thin air.",
 	check: func(r *run, _ *observation) error {
-		operations, of := r.judged()
+		operations, of := r.checkedHistory()
 		history := checker.History{Operations: operations, Sessions: r.history.sessions, Exact: true}
 		return r.atItsClient(lab.CheckCausal(history, func(operation int) int { return int(of[operation]) + 1 }))
 	},
 })
 
 var _ = sessionsRules.define(rule{
-	name: "read.follows_its_token", spec: 2, at: atAnswer, weight: goesOn, trusting: true,
+	name: "read.follows_its_token", spec: 2, at: atAnswer, severity: nonFatal, needsHonestDisk: true,
 	says: "A read returns at least the newest write that its token covers.",
 	check: func(r *run, o *observation) error {
 		plan := &r.plan[o.number]
@@ -40,7 +40,7 @@ var _ = sessionsRules.define(rule{
 		if !read || !plan.Op.OnKey() {
 			return nil
 		}
-		newest := r.shadow.latest(r.keyIndex(plan.Key), r.fates[o.number].need.Vector)
+		newest := r.oracle.latest(r.keyIndex(plan.Key), r.opStates[o.number].need.Vector)
 		if newest == nil || newest.order.compare(order{o.response.Clock, o.response.Dot}) <= 0 {
 			return nil
 		}
@@ -49,10 +49,10 @@ var _ = sessionsRules.define(rule{
 })
 
 var _ = sessionsRules.define(rule{
-	name: "answer.has_what_it_depends_on", spec: 7, at: atReply, weight: goesOn,
+	name: "answer.has_what_it_depends_on", spec: 7, at: atReply, severity: nonFatal,
 	says: "The answering node has all writes that the request depends on in the slot of the key, under any layout.",
 	check: func(r *run, o *observation) error {
-		s, f, plan := o.server, &r.fates[o.number], &r.plan[o.number]
+		s, f, plan := o.server, &r.opStates[o.number], &r.plan[o.number]
 		late := plan.Copies != core.CopiesOne && plan.Op.Writes() // it was made before others had it, and the node may own the key no more
 		if late || !plan.Op.OnKey() || !o.response.Status.Succeeded() || f.forwarded || f.proxied || s.adopted != s.former || s.adopted == nil || r.isImport(o.number) {
 			return nil
@@ -74,9 +74,9 @@ var _ = sessionsRules.define(rule{
 })
 
 var _ = sessionsRules.define(rule{
-	name: "token.is_readable", spec: 6, at: atAnswer, weight: guard,
+	name: "token.is_readable", spec: 6, at: atAnswer, severity: guard,
 	says:  "The token of an answer is a token of this store.",
-	check: func(r *run, o *observation) error { return r.fates[o.number].unreadable },
+	check: func(r *run, o *observation) error { return r.opStates[o.number].tokenErr },
 })
 
 var _ = sessionsRules.define(rule{
@@ -101,13 +101,13 @@ var _ = sessionsRules.define(rule{
 		if !ok {
 			return nil
 		}
-		knows := r.shadow.tokens.Knows
+		knows := r.oracle.tokens.Knows
 		if instead := ofRun[forgeries](r).knows; instead != nil {
 			knows = instead
 		}
-		text := []byte(r.fates[o.number].token)
+		text := []byte(r.opStates[o.number].token)
 		for range 4 {
-			forged := damage(&draw, nil, text)
+			forged := corrupt(&draw, nil, text)
 			last := min(len(forged), len(text)) - 1 // of the last letter some bits say nothing
 			if same := len(forged) == len(text) && string(forged[:last]) == string(text[:last]); !same && knows(string(forged)) {
 				return fmt.Errorf("%s is taken for a token of the store, and none has made it: that was %s", forged, text)
@@ -120,11 +120,11 @@ var _ = sessionsRules.define(rule{
 // forges draws whether the token of an answer is looked at, and what is wrong with it then.
 func (r *run) forges(number int32) (draw netsim.Stream, ok bool) {
 	draw = r.seed.Stream("forged", uint64(number))
-	return draw, r.fates[number].token != "" && draw.Below(damagedEvery) == 0
+	return draw, r.opStates[number].token != "" && draw.Below(corruptEvery) == 0
 }
 
 var _ = sessionsRules.define(rule{
-	name: "answer.tells_the_truth", spec: 2, at: atAnswer, trusting: true,
+	name: "answer.tells_the_truth", spec: 2, at: atAnswer, needsHonestDisk: true,
 	says: "The version that an answer names exists, and has the key, the value and the time that the answer says.",
 	check: func(r *run, o *observation) error {
 		plan, response := &r.plan[o.number], o.response
@@ -138,7 +138,7 @@ var _ = sessionsRules.define(rule{
 			}
 			return fmt.Errorf("the answer to %s, %s, names no version", plan.name(), response.Status)
 		}
-		w := r.shadow.lookup(response.Dot)
+		w := r.oracle.lookup(response.Dot)
 		switch {
 		case w == nil:
 			return fmt.Errorf("the answer to %s names %s, which nobody wrote or which a crash took back", plan.name(), response.Dot)
@@ -151,11 +151,11 @@ var _ = sessionsRules.define(rule{
 		switch status {
 		case wire.StatusFound:
 			if written.Op != wire.OpPut || !bytes.Equal([]byte(written.Value), response.Value) {
-				return fmt.Errorf("the write %s was of %s, the answer is of %s", response.Dot, valueInWords(written.Value), valueInWords(string(response.Value)))
+				return fmt.Errorf("the write %s was of %s, the answer is of %s", response.Dot, formatValue(written.Value), formatValue(string(response.Value)))
 			}
 		case wire.StatusNotFound:
 			if written.Op != wire.OpDelete && written.TTL == 0 {
-				return fmt.Errorf("the answer says that the write %s deleted the key, but it was of %s", response.Dot, valueInWords(written.Value))
+				return fmt.Errorf("the answer says that the write %s deleted the key, but it was of %s", response.Dot, formatValue(written.Value))
 			}
 		default:
 			if w.operation != o.number {
@@ -167,10 +167,10 @@ var _ = sessionsRules.define(rule{
 })
 
 var _ = sessionsRules.define(rule{
-	name: "answer.refused_did_not_run", spec: 2, at: atAnswer | atLateAnswer, trusting: true,
+	name: "answer.refused_did_not_run", spec: 2, at: atAnswer | atLateAnswer, needsHonestDisk: true,
 	says: "A refused request has not become a write, even if the refusal reaches its client too late.",
 	check: func(r *run, o *observation) error {
-		if dot := r.shadow.dotOf[o.number]; outcomeOf(o.response.Status) == refused && dot != (causal.Dot{}) {
+		if dot := r.oracle.dotOf[o.number]; outcomeOf(o.response.Status) == refused && dot != (causal.Dot{}) {
 			return fmt.Errorf("%s is answered \"%s\", but it became the write %s", r.plan[o.number].name(), o.response.Status, dot)
 		}
 		return nil
@@ -178,10 +178,10 @@ var _ = sessionsRules.define(rule{
 })
 
 var _ = sessionsRules.define(rule{
-	name: "refusal.is_final", spec: 2, at: atMint, trusting: true,
+	name: "refusal.is_final", spec: 2, at: atMint, needsHonestDisk: true,
 	says: "A refused request does not become a write later.",
 	check: func(r *run, o *observation) error {
-		if f := &r.fates[o.accepted.Request-1]; f.ending == refused || f.denied {
+		if f := &r.opStates[o.accepted.Request-1]; f.outcome == refused || f.denied {
 			return fmt.Errorf("%s was refused and becomes the write %s all the same", r.plan[o.accepted.Request-1].name(), o.accepted.Dot)
 		}
 		return nil
@@ -189,20 +189,20 @@ var _ = sessionsRules.define(rule{
 })
 
 var _ = sessionsRules.define(rule{
-	name: "token.is_request_and_version", spec: 6, at: atAnswer, trusting: true,
+	name: "token.is_request_and_version", spec: 6, at: atAnswer, needsHonestDisk: true,
 	says: "The token of an answer is the token of the request, merged with the context of the version.",
 	check: func(r *run, o *observation) error {
 		if !o.response.Status.Tells() || !r.plan[o.number].Op.OnKey() {
 			return nil
 		}
-		want := r.fates[o.number].need
+		want := r.opStates[o.number].need
 		want.Vector = append(r.buffers.vector[:0], want.Vector...)
-		w := r.shadow.lookup(o.response.Dot)
+		w := r.oracle.lookup(o.response.Dot)
 		switch {
-		case w != nil && r.fates[o.number].vanished && o.token.Epoch < w.context.Epoch && w.context.Epoch > 1 && !r.shadow.lost(o.response.Dot):
+		case w != nil && r.opStates[o.number].tombstoneDropped && o.token.Epoch < w.context.Epoch && w.context.Epoch > 1 && !r.oracle.lost(o.response.Dot):
 			return fmt.Errorf("the answer finds nothing where a tombstone of epoch %d was, and its token means epoch %d", w.context.Epoch, o.token.Epoch)
-		case r.fates[o.number].vanished || w == nil && !r.scenario.Core.KeepTombstones: // nothing is there, and it may be that something was
-			want.Epoch = max(want.Epoch, min(o.token.Epoch, r.shadow.newest.Epoch))
+		case r.opStates[o.number].tombstoneDropped || w == nil && !r.scenario.Core.KeepTombstones: // nothing is there, and it may be that something was
+			want.Epoch = max(want.Epoch, min(o.token.Epoch, r.oracle.newest.Epoch))
 		case w != nil:
 			if w.context.IsZero() {
 				return nil // overwritten within its own step and not sent anywhere
@@ -212,7 +212,7 @@ var _ = sessionsRules.define(rule{
 				want.Clock = max(want.Clock, r.expires(w))
 			}
 		}
-		want.Vector = r.shadow.newest.Trim(want.Vector, want.Epoch)
+		want.Vector = r.oracle.newest.Trim(want.Vector, want.Epoch)
 		r.buffers.vector = want.Vector
 		if got := o.token; got.Epoch != want.Epoch || got.Clock != want.Clock || !slices.Equal(got.Vector, want.Vector) {
 			return fmt.Errorf("the token of the answer means epoch %d, %s, %s; request and version make epoch %d, %s, %s",
@@ -223,19 +223,19 @@ var _ = sessionsRules.define(rule{
 })
 
 var _ = sessionsRules.define(rule{
-	name: "clock.above_its_past", spec: 7, at: atMint, trusting: true,
+	name: "clock.above_its_past", spec: 7, at: atMint, needsHonestDisk: true,
 	says: "A write is dated later than every write that it follows.",
 	check: func(r *run, o *observation) error {
 		dot, context := o.minted.order.dot, &o.minted.context
 		if context.IsZero() {
 			return nil // overwritten within its own step and not sent anywhere
 		}
-		need := &r.fates[o.accepted.Request-1].need
+		need := &r.opStates[o.accepted.Request-1].need
 		if context.Clock <= need.Clock {
 			return fmt.Errorf("the write %s is stamped %s, not above its token's %s", dot, context.Clock, need.Clock)
 		}
 		for _, past := range need.Vector {
-			if !context.Vector.Covers(past) && !r.shadow.newest.Retired(past.Replica, context.Epoch) {
+			if !context.Vector.Covers(past) && !r.oracle.newest.Retired(past.Replica, context.Epoch) {
 				return fmt.Errorf("the write %s is said to follow %s, the token of its request covers %s", dot, context.Vector, need.Vector)
 			}
 		}
@@ -243,7 +243,7 @@ var _ = sessionsRules.define(rule{
 			if past == dot {
 				continue
 			}
-			w := r.shadow.lookup(past)
+			w := r.oracle.lookup(past)
 			if w == nil {
 				return fmt.Errorf("the write %s is said to follow %s, which nobody wrote", dot, past)
 			}
@@ -257,7 +257,7 @@ var _ = sessionsRules.define(rule{
 })
 
 var _ = sessionsRules.define(rule{
-	name: "write.replaces_what_was_there", spec: 7, at: atMint | atImport, trusting: true,
+	name: "write.replaces_what_was_there", spec: 7, at: atMint | atImport, needsHonestDisk: true,
 	says: "A node's own write beats the version that the node held.",
 	check: func(r *run, o *observation) error {
 		dot := o.accepted.Dot
@@ -309,19 +309,19 @@ var _ = sessionsRules.define(rule{
 type quorums map[int32]int
 
 var _ = sessionsRules.define(rule{
-	name: "write.has_the_copies_it_wants", spec: 7, scenario: "confirming", at: atReply, trusting: true,
+	name: "write.has_the_copies_it_wants", spec: 7, scenario: "confirming", at: atReply, needsHonestDisk: true,
 	says: "A write with w= is on that many disks when it is answered. So is the deletion that such a DELETE finds.",
 	check: func(r *run, o *observation) error {
 		plan, response := &r.plan[o.number], o.response
-		deletedBefore := response.Status == wire.StatusNotFound && plan.If == always && !r.fates[o.number].vanished && !r.hasExpired(response)
+		deletedBefore := response.Status == wire.StatusNotFound && plan.If == always && !r.opStates[o.number].tombstoneDropped && !r.hasExpired(response)
 		if plan.Copies == core.CopiesOne || !deletedBefore && (response.Status < wire.StatusCreated || response.Status > wire.StatusDeleted) {
 			return nil
 		}
-		w, c := r.shadow.lookup(response.Dot), o.server.machine.Configuration()
+		w, c := r.oracle.lookup(response.Dot), o.server.machine.Configuration()
 		if w == nil || c == nil {
 			return nil
 		}
-		if r.shadow.givenUp(response.Dot, w) && c.Assignment(response.Dot.Replica) == nil && r.harm.wipes+r.world.Killed().Len() < 2 && len(c.Ended) < 2 &&
+		if r.oracle.givenUp(response.Dot, w) && c.Assignment(response.Dot.Replica) == nil && r.impact.wipes+r.world.Killed().Len() < 2 && len(c.Ended) < 2 &&
 			!r.somebodyHas(w, func(s *server) bool { return s != nil }) {
 			return fmt.Errorf("%s is answered as confirmed, and was lost with its writer", plan.name())
 		}
@@ -329,8 +329,8 @@ var _ = sessionsRules.define(rule{
 		have, want := 0, len(replicas)
 		for _, i := range replicas {
 			life := c.Members[i].Life
-			s := r.servers[r.shadow.serverOf(life)]
-			switch own := r.shadow.replica(response.Dot.Replica); {
+			s := r.servers[r.oracle.serverOf(life)]
+			switch own := r.oracle.replica(response.Dot.Replica); {
 			case s == o.server: // the answer waits for it
 				have++
 			case s == nil || s.life != life || s.wiped():
@@ -356,9 +356,9 @@ var _ = sessionsRules.define(rule{
 	name: "write.is_confirmed_when_all_have_it", spec: 7, scenario: "crowded", at: atReply,
 	says: "No write of a retired replica id is called unconfirmed: all owners have it.",
 	check: func(r *run, o *observation) error {
-		c, of := o.server.adopted, r.shadow.replica(o.response.Dot.Replica)
+		c, of := o.server.adopted, r.oracle.replica(o.response.Dot.Replica)
 		if o.response.Status != wire.StatusUnconfirmed || c == nil || of == nil || c.HasEnded(of.life) ||
-			r.plan[o.number].If != always && r.fates[o.number].forwarded { // its node cannot know which owner has made it
+			r.plan[o.number].If != always && r.opStates[o.number].forwarded { // its node cannot know which owner has made it
 			return nil
 		}
 		if id := o.response.Dot.Replica; id >= c.NextReplica || c.Assignment(id) != nil {
@@ -369,16 +369,16 @@ var _ = sessionsRules.define(rule{
 })
 
 var _ = sessionsRules.define(rule{
-	name: "write.outlives_fewer_losses", spec: 7, scenario: "confirming", at: atSettled, trusting: true, atRest: true,
+	name: "write.outlives_fewer_losses", spec: 7, scenario: "confirming", at: atSettled, needsHonestDisk: true, atRest: true,
 	says: "A write survives as long as fewer nodes lose their disks than replicas have confirmed it.",
 	check: func(r *run, _ *observation) error {
-		losses := r.harm.wipes + r.world.Killed().Len()
-		if r.shadow.newest != nil {
-			losses = max(losses, len(r.shadow.newest.Ended))
+		losses := r.impact.wipes + r.world.Killed().Len()
+		if r.oracle.newest != nil {
+			losses = max(losses, len(r.oracle.newest.Ended))
 		}
-		for number := range r.fates[:r.audits] {
-			f, copies := &r.fates[number], (*ofRun[quorums](r))[int32(number)]
-			if w := r.shadow.lookup(f.dot); w != nil && copies > losses && r.shadow.givenUp(f.dot, w) {
+		for number := range r.opStates[:r.audits] {
+			f, copies := &r.opStates[number], (*ofRun[quorums](r))[int32(number)]
+			if w := r.oracle.lookup(f.dot); w != nil && copies > losses && r.oracle.givenUp(f.dot, w) {
 				return fmt.Errorf("%s was confirmed by %s, and is lost after %s", r.plan[number].name(),
 					words.Counted(copies, "replica"), words.Counted(losses, "loss"))
 			}

@@ -16,14 +16,14 @@ var _ = wrecks("causal", func(_ *testing.T, r *run) {
 
 var _ = breaks("read.follows_its_token", func(r *run, o *observation) func() {
 	read := o.response.Status == wire.StatusFound || o.response.Status == wire.StatusNotFound
-	if !read || r.isAudit(o.number) || r.shadow.latest(r.keyIndex(r.plan[o.number].Key), r.fates[o.number].need.Vector) == nil {
+	if !read || r.isAudit(o.number) || r.oracle.latest(r.keyIndex(r.plan[o.number].Key), r.opStates[o.number].need.Vector) == nil {
 		return nil
 	}
 	return replace(&o.response.Clock, 0)
 })
 
 var _ = breaks("answer.has_what_it_depends_on", func(r *run, o *observation) func() {
-	f, s := &r.fates[o.number], o.server
+	f, s := &r.opStates[o.number], o.server
 	if !r.plan[o.number].Op.OnKey() || !o.response.Status.Succeeded() || f.forwarded || f.proxied || s.adopted != s.former || r.isImport(o.number) {
 		return nil
 	}
@@ -35,12 +35,12 @@ var _ = breaks("answer.has_what_it_depends_on", func(r *run, o *observation) fun
 })
 
 var _ = breaks("token.is_readable", func(r *run, o *observation) func() {
-	if !r.shadow.founded {
+	if !r.oracle.founded {
 		return nil
 	}
 	var meant causal.Context
-	_, _, err := r.shadow.tokens.Merge(&meant, r.fates[o.number].token+"x", nil, nil)
-	return replace(&r.fates[o.number].unreadable, err)
+	_, _, err := r.oracle.tokens.Merge(&meant, r.opStates[o.number].token+"x", nil, nil)
+	return replace(&r.opStates[o.number].tokenErr, err)
 })
 
 var _ = breaks("answer.accepts_honest_tokens", func(_ *run, o *observation) func() {
@@ -70,24 +70,24 @@ func truthBreaches() []breach {
 		on(wire.StatusFound, func(_ *run, o *observation) func() { return replace(&o.response.Dot, causal.Dot{}) }),
 		on(wire.StatusFound, func(_ *run, o *observation) func() { return replace(&o.response.Dot.Seq, 1<<40) }),
 		on(wire.StatusFound, func(_ *run, o *observation) func() { return replace(&o.response.Clock, o.response.Clock+1) }),
-		on(wire.StatusFound, func(r *run, o *observation) func() { return replace(&r.shadow.lookup(o.response.Dot).key, "other") }),
+		on(wire.StatusFound, func(r *run, o *observation) func() { return replace(&r.oracle.lookup(o.response.Dot).key, "other") }),
 		on(wire.StatusFound, func(_ *run, o *observation) func() { return replace(&o.response.Status, wire.StatusNotFound) }),
 		on(wire.StatusNotFound, func(_ *run, o *observation) func() { return replace(&o.response.Status, wire.StatusFound) }),
 		on(wire.StatusCreated, func(r *run, o *observation) func() {
-			return replace(&r.shadow.lookup(o.response.Dot).operation, o.number+1)
+			return replace(&r.oracle.lookup(o.response.Dot).operation, o.number+1)
 		}),
 	}
 }
 
 var _ = breaks("answer.refused_did_not_run", func(r *run, o *observation) func() {
-	if r.shadow.dotOf[o.number] == (causal.Dot{}) {
+	if r.oracle.dotOf[o.number] == (causal.Dot{}) {
 		return nil
 	}
 	return replace(&o.response.Status, wire.StatusOverloaded)
 })
 
 var _ = breaks("refusal.is_final", func(r *run, o *observation) func() {
-	return replace(&r.fates[o.accepted.Request-1].ending, refused)
+	return replace(&r.opStates[o.accepted.Request-1].outcome, refused)
 })
 
 var _ = breaks("token.is_request_and_version", tokenBreaches()...)
@@ -104,7 +104,7 @@ func tokenBreaches() []breach {
 	return []breach{
 		on(func(_ *run, o *observation) func() { return replace(&o.token.Clock, o.token.Clock+1) }),
 		on(func(r *run, o *observation) func() {
-			if r.shadow.lookup(o.response.Dot) == nil || r.fates[o.number].vanished { // a later epoch is fine where nothing is
+			if r.oracle.lookup(o.response.Dot) == nil || r.opStates[o.number].tombstoneDropped { // a later epoch is fine where nothing is
 				return nil
 			}
 			return replace(&o.token.Epoch, o.token.Epoch+1)
@@ -118,15 +118,15 @@ var _ = breaks("clock.above_its_past", clockBreaches()...)
 func clockBreaches() []breach {
 	return []breach{
 		func(r *run, o *observation) func() { // not above the token
-			return replace(&r.fates[o.accepted.Request-1].need.Clock, o.minted.context.Clock)
+			return replace(&r.opStates[o.accepted.Request-1].need.Clock, o.minted.context.Clock)
 		},
 		func(r *run, o *observation) func() { // less than the token
-			return replace(&r.fates[o.accepted.Request-1].need.Vector, beyond(o.minted.context.Vector, 1))
+			return replace(&r.opStates[o.accepted.Request-1].need.Vector, beyond(o.minted.context.Vector, 1))
 		},
 		func(r *run, o *observation) func() { // not above what it follows
 			for _, past := range o.minted.context.Vector {
 				if past != o.accepted.Dot {
-					return replace(&r.shadow.lookup(past).order.clock, o.minted.context.Clock)
+					return replace(&r.oracle.lookup(past).order.clock, o.minted.context.Clock)
 				}
 			}
 			return nil
@@ -152,7 +152,7 @@ var _ = breaks("write.has_the_copies_it_wants", isElsewhere)
 
 // isElsewhere has a write that others have confirmed fall into a slot of another shard.
 func isElsewhere(r *run, o *observation) func() {
-	w := r.shadow.lookup(o.response.Dot)
+	w := r.oracle.lookup(o.response.Dot)
 	if w == nil || r.plan[o.number].Copies != core.CopiesMajority || o.response.Status < wire.StatusCreated || o.response.Status > wire.StatusDeleted {
 		return nil
 	}
@@ -169,10 +169,10 @@ var _ = breaks("write.is_confirmed_when_all_have_it", func(r *run, o *observatio
 })
 
 var _ = wrecks("write.outlives_fewer_losses", func(t *testing.T, r *run) {
-	for number := range r.fates[:r.audits] {
-		if f := &r.fates[number]; r.shadow.lookup(f.dot) != nil {
+	for number := range r.opStates[:r.audits] {
+		if f := &r.opStates[number]; r.oracle.lookup(f.dot) != nil {
 			put(ofRun[quorums](r), int32(number), 100)
-			of := r.shadow.replica(f.dot.Replica)
+			of := r.oracle.replica(f.dot.Replica)
 			of.fixed, of.finals = true, nil
 			return
 		}

@@ -24,11 +24,11 @@ var _ = stopsRules.define(rule{
 	name: "stop.loses_nothing", spec: 32, scenario: "rolling-three", at: atSettled,
 	says: "Stops in turns lose no write that a client was told of.",
 	check: func(r *run, _ *observation) error {
-		if !r.turns.inOrder {
+		if !r.rolling.orderly {
 			return nil
 		}
 		var lost []string
-		for dot, w := range r.shadow.all {
+		for dot, w := range r.oracle.all {
 			if w.told && !r.somebodyHas(w, func(s *server) bool { return r.isMember(s.index) }) {
 				lost = append(lost, fmt.Sprintf("%s of %s", dot, w.key))
 			}
@@ -42,7 +42,7 @@ var _ = stopsRules.define(rule{
 })
 
 var _ = stopsRules.define(rule{
-	name: "stop.is_heard", spec: 32, scenario: "rolling-three", at: atExit, weight: lesser,
+	name: "stop.is_heard", spec: 32, scenario: "rolling-three", at: atExit, severity: minor,
 	says: "A process that ends at once has told all members that are up.",
 	check: func(r *run, o *observation) error {
 		s := o.server
@@ -65,19 +65,19 @@ var _ = stopsRules.define(rule{
 })
 
 var _ = stopsRules.define(rule{
-	name: "stop.answers_its_clients", spec: 32, scenario: "rolling-three", at: atExit | atEnding, weight: lesser,
+	name: "stop.answers_its_clients", spec: 32, scenario: "rolling-three", at: atExit | atEnding, severity: minor,
 	says: "A process that stops in order answers all its clients first. It may refuse, but leaves no outcome " +
 		"unknown.",
 	check: func(r *run, o *observation) error {
 		s, name := o.server, r.names[o.server.index]
 		if o.moment == atEnding {
-			if s.stopping.asked && r.fates[o.number].ending == unknown && r.failedInOrder(o.number) {
+			if s.stopping.asked && r.opStates[o.number].outcome == unknown && r.failedInOrder(o.number) {
 				return fmt.Errorf("%s is stopped in order itself, and answers %s with \"%s\"", name, r.plan[o.number].name(), o.status())
 			}
 			return nil
 		}
 		for _, request := range s.waits.open {
-			if f := &r.fates[request.number]; r.turns.inOrder && f.replies == 0 && f.ending == pending {
+			if f := &r.opStates[request.number]; r.rolling.orderly && f.replies == 0 && f.outcome == pending {
 				return fmt.Errorf("%s ends in order, and %s has no answer", name, r.plan[request.number].name())
 			}
 		}
@@ -86,14 +86,14 @@ var _ = stopsRules.define(rule{
 })
 
 var _ = stopsRules.define(rule{
-	name: "stop.leaves_nothing_behind", spec: 32, scenario: "rolling-three", at: atExit, weight: lesser,
+	name: "stop.leaves_nothing_behind", spec: 32, scenario: "rolling-three", at: atExit, severity: minor,
 	says: "When a process ends in order, a ready node has every write that clients were told of.",
 	check: func(r *run, o *observation) error {
-		if !r.turns.inOrder || len(r.servers) == 1 {
+		if !r.rolling.orderly || len(r.servers) == 1 {
 			return nil
 		}
-		for dot, w := range r.shadow.all {
-			if w.told && !r.shadow.lost(dot) && !r.somebodyHas(w, func(other *server) bool { return other != o.server && r.counts(other) }) {
+		for dot, w := range r.oracle.all {
+			if w.told && !r.oracle.lost(dot) && !r.somebodyHas(w, func(other *server) bool { return other != o.server && r.isReady(other) }) {
 				return fmt.Errorf("%s ends in order, and nobody else who is ready has %s, a write of %s that clients know of", r.names[o.server.index], dot, w.key)
 			}
 		}
@@ -114,7 +114,7 @@ var _ = stopsRules.define(rule{
 	says: "A process ends within 10 s of the request to stop, if no fault is in its way.",
 	check: func(r *run, o *observation) error {
 		stop := &o.server.stopping
-		if took := r.world.Now() - stop.since; r.turns.inOrder && stop.asked && took >= stopPatience && !r.disturbed(stop.since) {
+		if took := r.world.Now() - stop.since; r.rolling.orderly && stop.asked && took >= stopPatience && !r.disturbed(stop.since) {
 			return fmt.Errorf("%s was asked to end, had not done so after %s, and was killed", r.names[o.server.index], seconds(took))
 		}
 		return nil
@@ -133,11 +133,11 @@ type service struct {
 
 // noteReplaced notes the shards whose assignments have just changed. Without operators only a lost disk does that.
 func noteReplaced(r *run, o *observation) {
-	if !r.turns.inOrder || r.scenario.Administration.Clients != 0 {
+	if !r.rolling.orderly || r.scenario.Administration.Clients != 0 {
 		return
 	}
 	for a := range each(o.before.Assignments) {
-		if now := r.shadow.newest.Assignment(a.Replica); now == nil || now.Stage != a.Stage {
+		if now := r.oracle.newest.Assignment(a.Replica); now == nil || now.Stage != a.Stage {
 			put(&ofRun[service](r).replaced, a.Shard, r.world.Now())
 		}
 	}
@@ -145,7 +145,7 @@ func noteReplaced(r *run, o *observation) {
 
 // noteShardless notes the members without a shard whose deletion has just begun.
 func noteShardless(r *run, o *observation) {
-	c, known := r.shadow.newest, ofRun[service](r)
+	c, known := r.oracle.newest, ofRun[service](r)
 	for m := range each(o.before.Members) {
 		at := c.MemberOf(m.Life)
 		open := func(a *view.Assignment) bool { return a.Stage != view.Closed }
@@ -156,7 +156,7 @@ func noteShardless(r *run, o *observation) {
 }
 
 var _ = stopsRules.define(rule{
-	name: "stop.disturbs_nobody", spec: 32, scenario: "rolling-three", at: atEnding, weight: lesser,
+	name: "stop.disturbs_nobody", spec: 32, scenario: "rolling-three", at: atEnding, severity: minor,
 	says: "A ready node serves its clients while other nodes stop in order. SPEC lists the refusals that are " +
 		"allowed; none leaves a write in doubt.",
 	notes: notes{
@@ -165,29 +165,29 @@ var _ = stopsRules.define(rule{
 			noteReplaced(r, o)
 		},
 		atRequest: func(r *run, o *observation) {
-			if r.turns.inOrder && r.counts(o.server) && (r.turns.begun || r.allCount(o.server)) {
+			if r.rolling.orderly && r.isReady(o.server) && (r.rolling.begun || r.allReadyExcept(o.server)) {
 				put(&ofRun[service](r).owed, o.number, true)
 			}
 		},
 		atStep: func(r *run, _ *observation) {
-			c := r.shadow.newest
-			if !r.turns.inOrder || c == nil || r.scenario.Workload.Conditional == 0 && !hasDeeds(r.scenario) || r.scenario.Administration.Clients == 0 {
+			c := r.oracle.newest
+			if !r.rolling.orderly || c == nil || r.scenario.Workload.Conditional == 0 && !hasTxns(r.scenario) || r.scenario.Administration.Clients == 0 {
 				return
 			}
 			m := ofRun[service](r)
-			if m.rearranging = !c.Settled() || r.changedSince(r.world.Now()) || m.rearranging && !r.allCount(nil); m.rearranging {
+			if m.rearranging = !c.Settled() || r.changedSince(r.world.Now()) || m.rearranging && !r.allReadyExcept(nil); m.rearranging {
 				m.rearranged = r.world.Now()
 			}
 		},
 	},
 	check: func(r *run, o *observation) error {
-		s, f, plan := o.server, &r.fates[o.number], &r.plan[o.number]
+		s, f, plan := o.server, &r.opStates[o.number], &r.plan[o.number]
 		const others = "others were only stopped in order"
 		switch {
 		case !r.failedInOrder(o.number), s.stopping.asked, !ofRun[service](r).owed[o.number], r.servers[s.index] != s:
-		case f.ending == refused && r.mayRefuse(o.number, o.status()):
-		case f.ending == unknown && s.adopted == nil && slices.Contains(ofRun[service](r).shardless, f.life) && r.excused(goesAtOnce, f.invoked):
-		case f.ending != expired:
+		case f.outcome == refused && r.mayRefuse(o.number, o.status()):
+		case f.outcome == unknown && s.adopted == nil && slices.Contains(ofRun[service](r).shardless, f.life) && r.excused(goesAtOnce, f.invoked):
+		case f.outcome != timedOut:
 			return fmt.Errorf("%s was up all the time, and answers %s with \"%s\"; %s", r.names[s.index], plan.name(), o.status(), others)
 		case plan.Copies == core.CopiesOne && f.returned-f.invoked >= 5*netsim.Second:
 			return fmt.Errorf("%s was up all the time, and had no answer to %s for %s; %s", r.names[s.index], plan.name(), seconds(f.returned-f.invoked), others)
@@ -198,16 +198,16 @@ var _ = stopsRules.define(rule{
 
 // failedInOrder tells whether an operation has failed with nothing in its way but stops in order.
 func (r *run) failedInOrder(number int32) bool {
-	f := &r.fates[number]
-	return r.turns.inOrder && r.plan[number].Op.Follows() && f.ending != succeeded && !r.disturbed(f.invoked) &&
-		!(f.ending == unknown && fewCounters.holds(r, f.invoked) && r.excused(inDoubt, f.invoked)) &&
+	f := &r.opStates[number]
+	return r.rolling.orderly && r.plan[number].Op.Follows() && f.outcome != succeeded && !r.disturbed(f.invoked) &&
+		!(f.outcome == unknown && fewCounters.holds(r, f.invoked) && r.excused(inDoubt, f.invoked)) &&
 		!(r.plan[number].If != always && r.excused(slowVotes, f.invoked))
 }
 
 // mayRefuse tells whether a server that was up all the time may answer that an operation was not done.
 func (r *run) mayRefuse(number int32, status wire.Status) bool {
-	f, plan := &r.fates[number], &r.plan[number]
-	c := r.shadow.newest
+	f, plan := &r.opStates[number], &r.plan[number]
+	c := r.oracle.newest
 	if r.awaitedQuorum(number, status) {
 		return true
 	}
@@ -218,7 +218,7 @@ func (r *run) mayRefuse(number int32, status wire.Status) bool {
 		member := c.MemberOf(f.life)
 		return member < 0 || c.Members[member].Leaving
 	case wire.StatusUncovered: // deletions are forgotten: the client begins with all keys
-		return plan.Kind == ofChanges
+		return plan.Kind == listChanges
 	case wire.StatusMoved, wire.StatusNoShard: // the parts would be of two epochs: the client asks again
 		return plan.Op == wire.OpList && r.changedSince(f.invoked)
 	case wire.StatusUnsatisfied: // the wait for the lease has ended in a wait for new owners
@@ -247,7 +247,7 @@ const (
 // outlastedByReplacement tells whether a conditional write has waited all its time for a lease among the owners
 // that a replaced disk has left, while slowness made the round trips for that take longer.
 func (r *run) outlastedByReplacement(number int32, key string) bool {
-	f, c := &r.fates[number], r.shadow.newest
+	f, c := &r.opStates[number], r.oracle.newest
 	id := c.Layout.Owner(shard.SlotOf(key))
 	changed, ok := ofRun[service](r).replaced[id]
 	if !ok || r.hasDecided(id, changed, f.invoked) {
@@ -270,9 +270,9 @@ func (r *run) outlastedByReplacement(number int32, key string) bool {
 
 // hasDecided tells whether a shard has got and decided a conditional write between two times.
 func (r *run) hasDecided(id shard.ID, from, to netsim.Time) bool {
-	for number := range r.fates {
-		f, plan := &r.fates[number], &r.plan[number]
-		if plan.If != always && !plan.isDeed() && f.ending == succeeded && f.invoked > from && f.returned < to && r.shadow.newest.Layout.Owner(shard.SlotOf(plan.Key)) == id {
+	for number := range r.opStates {
+		f, plan := &r.opStates[number], &r.plan[number]
+		if plan.If != always && !plan.isTxn() && f.outcome == succeeded && f.invoked > from && f.returned < to && r.oracle.newest.Layout.Owner(shard.SlotOf(plan.Key)) == id {
 			return true
 		}
 	}
@@ -282,14 +282,14 @@ func (r *run) hasDecided(id shard.ID, from, to netsim.Time) bool {
 // changedSince tells whether a server has got to another epoch since a time, or is still to get to the newest.
 func (r *run) changedSince(since netsim.Time) bool {
 	return slices.ContainsFunc(r.servers, func(s *server) bool {
-		return s != nil && s.adopted != nil && r.world.Up(s.id()) && (s.times.epoch >= since || s.adopted.Epoch < r.shadow.newest.Epoch)
+		return s != nil && s.adopted != nil && r.world.Up(s.id()) && (s.times.epoch >= since || s.adopted.Epoch < r.oracle.newest.Epoch)
 	})
 }
 
 // awaySince tells whether others could not count on the server at an address, at some moment since a time.
 func (r *run) awaySince(address string, since netsim.Time) bool {
 	s := r.servers[r.serverAt(address)]
-	return !r.counts(s) || s.stopping.readyAt >= since
+	return !r.isReady(s) || s.stopping.readyAt >= since
 }
 
 // comeback is what a process may have missed when it started, or went on after a long pause.
@@ -315,19 +315,19 @@ var _ = stopsRules.define(rule{
 		atStep: func(r *run, o *observation) {
 			if s := o.server; s.times.gap > netsim.Time(s.settings.SuspectAfter+s.settings.HeartbeatInterval) && r.onlyPauses() {
 				comesBack(r, o)
-				s.often.comeback.heeds += netsim.Time(s.settings.HeartbeatInterval) / 4
+				s.hot.comeback.heeds += netsim.Time(s.settings.HeartbeatInterval) / 4
 			}
-			o.server.often.comeback.noteOldHoldings(r)
+			o.server.hot.comeback.noteOldHoldings(r)
 		},
 	},
 	check: func(r *run, o *observation) error {
-		s, back := o.server, &o.server.often.comeback
+		s, back := o.server, &o.server.hot.comeback
 		if back.missed == nil || s.machine.Unready() != "" {
 			return nil
 		}
 		missed, c := back.missed, s.machine.Configuration()
 		back.missed = nil
-		if !r.turns.inOrder && !r.onlyPauses() || s.times.stirred > back.at {
+		if !r.rolling.orderly && !r.onlyPauses() || s.times.peerChanged > back.at {
 			return nil
 		}
 		for _, a := range c.AssignmentsOf(s.life) {
@@ -350,9 +350,9 @@ var _ = stopsRules.define(rule{
 
 // comesBack notes what a process may have missed.
 func comesBack(r *run, o *observation) {
-	back := &o.server.often.comeback
+	back := &o.server.hot.comeback
 	*back = comeback{at: r.world.Now(), heeds: r.world.Now()}
-	if !r.turns.inOrder && !r.onlyPauses() || o.server.machine.Configuration() == nil {
+	if !r.rolling.orderly && !r.onlyPauses() || o.server.machine.Configuration() == nil {
 		return
 	}
 	for _, other := range r.servers {
@@ -382,7 +382,7 @@ func (b *held) hid(r *run, slot shard.Slot, dot causal.Dot) bool {
 
 // onlyPauses tells whether the run has no other faults than pauses.
 func (r *run) onlyPauses() bool {
-	return !slices.ContainsFunc(r.harm.schedule, func(f netsim.Fault) bool { return f.Kind != netsim.Pause })
+	return !slices.ContainsFunc(r.impact.schedule, func(f netsim.Fault) bool { return f.Kind != netsim.Pause })
 }
 
 // presentVoters were all found to be members in a configuration.
@@ -399,7 +399,7 @@ var _ = stopsRules.define(rule{
 		if s.adopted == nil {
 			return nil
 		}
-		voters, known := s.log.Voters, &s.often.presentVoters
+		voters, known := s.log.Voters, &s.hot.presentVoters
 		if known.in == s.adopted && slices.Equal(known.voters, voters) {
 			return nil
 		}
@@ -418,7 +418,7 @@ var _ = stopsRules.define(rule{
 	says: "In a settled store all members say that they are ready, that all voters are up, and that others have " +
 		"their writes.",
 	check: func(r *run, _ *observation) error {
-		if r.crippled() || r.unfinished() {
+		if r.lostQuorumOrShard() || r.changeIsStuck() {
 			return nil
 		}
 		for i, s := range r.servers {
@@ -458,15 +458,15 @@ func (r *run) complains(s *server) string {
 }
 
 var _ = stopsRules.define(rule{
-	name: "stop.hands_over", spec: 32, scenario: "situations", at: atExit, weight: lesser, trusting: true,
+	name: "stop.hands_over", spec: 32, scenario: "situations", at: atExit, severity: minor, needsHonestDisk: true,
 	says: "Whatever faults there are, a process ends only when another node has each of its writes, or no other owner " +
 		"is up that has room.",
 	check: func(r *run, o *observation) error {
 		s, c := o.server, o.server.adopted
-		if c == nil || c != r.shadow.newest {
+		if c == nil || c != r.oracle.newest {
 			return nil // others may have given up what it takes them to hold
 		}
-		for dot, w := range r.shadow.all {
+		for dot, w := range r.oracle.all {
 			if !s.machine.Have().At(w.slot).Covers(dot) || r.somebodyHas(w, func(other *server) bool { return other != nil && other != s }) {
 				continue
 			}

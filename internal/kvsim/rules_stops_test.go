@@ -10,13 +10,13 @@ import (
 )
 
 var _ = wrecks("stop.loses_nothing", func(_ *testing.T, r *run) {
-	r.turns.inOrder = true
+	r.rolling.orderly = true
 	loseOne(r)
 })
 
 // loseOne makes a write that clients know of later than all that anybody has.
 func loseOne(r *run) {
-	for _, w := range r.shadow.all {
+	for _, w := range r.oracle.all {
 		if w.told {
 			w.order.clock = 1 << 62
 			return
@@ -27,20 +27,20 @@ func loseOne(r *run) {
 var _ = wrecks("stop.is_heard", func(_ *testing.T, r *run) { r.servers[0].stopping.since = r.world.Now() })
 
 var _ = breaks("stop.answers_its_clients", func(r *run, o *observation) func() {
-	if o.moment != atExit || !r.turns.inOrder {
+	if o.moment != atExit || !r.rolling.orderly {
 		return nil
 	}
-	f := &r.fates[0]
-	return all(replace(&o.server.waits.open, []wait{{number: 0}}), replace(&f.replies, 0), replace(&f.ending, pending))
+	f := &r.opStates[0]
+	return all(replace(&o.server.waits.open, []wait{{number: 0}}), replace(&f.replies, 0), replace(&f.outcome, pending))
 }, endsInOrder(unknown, func(_ *run, o *observation) func() { return replace(&o.server.stopping.asked, true) }))
 
 // endsInOrder has an operation end otherwise, at a ready node of a run that is in order.
-func endsInOrder(how ending, more breach) breach {
+func endsInOrder(how opOutcome, more breach) breach {
 	return func(r *run, o *observation) func() {
-		if o.moment != atEnding || !r.turns.inOrder || !ofRun[service](r).owed[o.number] || o.server.stopping.asked || r.plan[o.number].Op != wire.OpGet {
+		if o.moment != atEnding || !r.rolling.orderly || !ofRun[service](r).owed[o.number] || o.server.stopping.asked || r.plan[o.number].Op != wire.OpGet {
 			return nil
 		}
-		return all(replace(&r.fates[o.number].ending, how), more(r, o))
+		return all(replace(&r.opStates[o.number].outcome, how), more(r, o))
 	}
 }
 
@@ -51,8 +51,8 @@ var _ = wrecks("stop.ends_in_time", func(_ *testing.T, r *run) {
 })
 
 var _ = breaks("stop.disturbs_nobody", endsInOrder(unknown, answersWith(wire.StatusUnknown)), endsInOrder(refused, answersWith(wire.StatusShardDown)),
-	endsInOrder(expired, func(r *run, o *observation) func() {
-		f := &r.fates[o.number]
+	endsInOrder(timedOut, func(r *run, o *observation) func() {
+		f := &r.opStates[o.number]
 		return replace(&f.returned, f.invoked+6*netsim.Second)
 	}))
 
@@ -72,7 +72,7 @@ func missedMore(r *run, o *observation) func() {
 		for i := range have {
 			have[i].Vector = have[i].Vector.Raise(causal.Dot{Replica: other.machine.Replica(), Seq: 1 << 40})
 		}
-		return all(replace(&s.often.comeback.missed, []held{{by: other, have: have}}), replace(&r.turns.inOrder, true), replace(&s.times.stirred, 0))
+		return all(replace(&s.hot.comeback.missed, []held{{by: other, have: have}}), replace(&r.rolling.orderly, true), replace(&s.times.peerChanged, 0))
 	}
 	return nil
 }
@@ -104,8 +104,8 @@ func TestOrder(t *testing.T) {
 		"at 20s for 1s replace n1\nat 19s for 5s pause n1":                                       false, // killed, as it did not hear
 		"at 20s for 1s replace n1\nat 19s for 5s slow-sync 5s n1\nat 19s for 500ms skew +1ms n1": true,
 	} {
-		if r, result := stopsOf(t, faults); r.turns.inOrder != inOrder {
-			t.Errorf("%q: in order is %t: %v", faults, r.turns.inOrder, result.Failure)
+		if r, result := stopsOf(t, faults); r.rolling.orderly != inOrder {
+			t.Errorf("%q: in order is %t: %v", faults, r.rolling.orderly, result.Failure)
 		}
 	}
 }

@@ -43,13 +43,13 @@ func (r *run) longest(o *Operation) netsim.Time {
 }
 
 var _ = timingRules.define(rule{
-	name: "answer.is_prompt", spec: 7, at: atEnding, weight: lesser,
+	name: "answer.is_prompt", spec: 7, at: atEnding, severity: minor,
 	says: "With no fault near, a request takes a few messages and syncs. Only conditional writes and those with w= may wait for a timer.",
 	check: func(r *run, o *observation) error {
-		plan, f := &r.plan[o.number], &r.fates[o.number]
+		plan, f := &r.plan[o.number], &r.opStates[o.number]
 		took, most := f.returned-f.invoked, r.longest(plan)
 		// An unconfirmed write has timed out. The rule failure.has_a_cause checks whether it was allowed to.
-		if f.ending != succeeded || o.status() == wire.StatusUnconfirmed || plan.Waits || took <= most || r.excusedAt(slowAnswer, f.invoked, r.concerned(o.number)) {
+		if f.outcome != succeeded || o.status() == wire.StatusUnconfirmed || plan.Waits || took <= most || r.excusedAt(slowAnswer, f.invoked, r.concerned(o.number)) {
 			return nil
 		}
 		return unexcused(slowAnswer, "%s takes %s at %s, and its messages and syncs take %s at most", plan.name(), seconds(took), r.names[f.server], seconds(most))
@@ -57,14 +57,14 @@ var _ = timingRules.define(rule{
 })
 
 var _ = timingRules.define(rule{
-	name: "watch.is_prompt", spec: 35, scenario: "watching", at: atEnding, weight: lesser,
+	name: "watch.is_prompt", spec: 35, scenario: "watching", at: atEnding, severity: minor,
 	says: "With no fault near, a subscriber that waits for a change hears of the next write within a few messages and syncs.",
 	check: func(r *run, o *observation) error {
-		plan, f := &r.plan[o.number], &r.fates[o.number]
+		plan, f := &r.plan[o.number], &r.opStates[o.number]
 		if !plan.Waits {
 			return nil
 		}
-		for dot, w := range r.shadow.all {
+		for dot, w := range r.oracle.all {
 			if late := f.returned - w.made; w.version == nil && w.made > f.invoked && late > r.longest(plan) && plan.isAbout(w.key) && !r.excused(slowAnswer, f.invoked) && !r.deletesNothing(w) {
 				return unexcused(slowAnswer, "%s waits for a change at %s, and for %s has not heard of %s, a write of %s", plan.name(), r.names[f.server], seconds(late), dot, w.key)
 			}
@@ -77,7 +77,7 @@ var _ = timingRules.define(rule{
 type assured map[uint64]uint64
 
 var _ = timingRules.define(rule{
-	name: "wait.is_not_cut_short", spec: 9, at: atReply, weight: lesser,
+	name: "wait.is_not_cut_short", spec: 9, at: atReply, severity: minor,
 	says: "A node that gives a request up by its own timer has waited for the time-out, or has just missed a member. " +
 		"An owner's word that the request waits makes that time-out DependencyWait.",
 	notes: notes{
@@ -85,14 +85,14 @@ var _ = timingRules.define(rule{
 			reply, ok := received[*wire.Reply](r)
 			if ok && reply.Status == wire.StatusWaiting && r.received.To == o.server.life {
 				request := r.forwards[forward{o.server.life, reply.Counter}].request
-				if request > 0 && request <= uint64(len(r.fates)) && r.fates[request-1].counter == reply.Counter {
+				if request > 0 && request <= uint64(len(r.opStates)) && r.opStates[request-1].counter == reply.Counter {
 					put(ofProcess[assured](o.server), request, reply.Counter)
 				}
 			}
 		},
 	},
 	check: func(r *run, o *observation) error {
-		s, f, status := o.server, &r.fates[o.number], o.response.Status
+		s, f, status := o.server, &r.opStates[o.number], o.response.Status
 		if s.input.Kind != core.InputWake || s.stopping.asked || s.adopted == nil || s.adopted != s.former || s.input.Full ||
 			!r.plan[o.number].Op.OnKey() || slices.Contains(r.output.Probes, core.ProbePeerDown) {
 			return nil
@@ -137,7 +137,7 @@ var _ = timingRules.define(rule{
 	}},
 	check: func(r *run, o *observation) error {
 		came := (*ofProcess[arrivals](o.server))[uint64(o.accepted.Request)]
-		if waited := r.world.Now() - came; came > 0 && waited > netsim.Time(o.server.settings.RetryInterval+noticed) {
+		if waited := r.world.Now() - came; came > 0 && waited > netsim.Time(o.server.settings.RetryInterval+pauseThreshold) {
 			return fmt.Errorf("%s makes the forwarded write %s, which has waited there for %s", r.names[o.server.index], r.plan[o.minted.operation].name(), seconds(waited))
 		}
 		return nil
@@ -151,10 +151,10 @@ type hearing struct {
 }
 
 var _ = timingRules.define(rule{
-	name: "view.follows_what_is_heard", spec: 4, at: atSituation, weight: lesser,
+	name: "view.follows_what_is_heard", spec: 4, at: atSituation, severity: minor,
 	says: "A node takes a member for down only after it has listened for SuspectAfter, and no heartbeat of that member has come.",
 	notes: notes{atInput: func(r *run, o *observation) {
-		s, h := o.server, &o.server.often.hearing
+		s, h := o.server, &o.server.hot.hearing
 		if s.adopted == nil {
 			return
 		}
@@ -172,7 +172,7 @@ var _ = timingRules.define(rule{
 		}
 	}},
 	check: func(r *run, o *observation) error {
-		s, h := o.server, &o.server.often.hearing
+		s, h := o.server, &o.server.hot.hearing
 		if !slices.Contains(r.output.Probes, core.ProbePeerDown) || s.adopted == nil || s.adopted != s.former {
 			return nil
 		}
@@ -202,10 +202,10 @@ func saysItStops(r *run, life view.LifeID) bool {
 const tidyAfter = 10 * second
 
 var _ = timingRules.define(rule{
-	name: "settled.memory_is_freed", spec: 29, at: atSettled, weight: lesser, trusting: true,
+	name: "settled.memory_is_freed", spec: 29, at: atSettled, severity: minor, needsHonestDisk: true,
 	says: "A settled store has dropped its old tombstones, unless it is to keep them, and holds no value that has long expired.",
 	check: func(r *run, _ *observation) (err error) {
-		if r.crippled() || r.unfinished() || r.harm.changed > r.world.Now()-tidyAfter {
+		if r.lostQuorumOrShard() || r.changeIsStuck() || r.impact.changed > r.world.Now()-tidyAfter {
 			return nil
 		}
 		for i, s := range r.servers {
@@ -213,7 +213,7 @@ var _ = timingRules.define(rule{
 				continue
 			}
 			s.machine.Versions(func(v *store.Version) bool {
-				switch w := r.shadow.lookup(v.Dot); {
+				switch w := r.oracle.lookup(v.Dot); {
 				case w == nil || w.made > r.world.Now()-tidyAfter:
 				case v.TTL != 0 && v.Expires().Millis() > s.input.Wall-tidyAfter.Duration().Milliseconds():
 				case v.TTL != 0 && !v.Deleted:

@@ -14,39 +14,39 @@ import (
 // run is the state of one run outside of its nodes. It is reset and used again for the next seed.
 // What one rule needs alone is not here: see ofRun.
 type run struct {
-	scenario *Scenario
-	names    []string // of the nodes of the world
-	keys     []string
-	world    *netsim.World[Packet]
-	seed     netsim.Seed
-	inside   netsim.Seed // draws what is looked at now and then only
-	disk     netsim.DiskModel
+	scenario   *Scenario
+	names      []string // of the nodes of the world
+	keys       []string
+	world      *netsim.World[Packet]
+	seed       netsim.Seed
+	sampleSeed netsim.Seed // draws what is looked at now and then only
+	disk       netsim.DiskModel
 
-	plan      []Operation // the workload, the repairs, the audit, the imports
-	repairs   int32       // where the repairs begin in plan
-	audits    int32       // where the audit does
-	backups   backups
-	fates     []fate    // by operation
-	asks      []ask     // likewise
-	answers   []answer  // likewise, the first one of each
-	servers   []*server // the current processes
-	clients   []client
-	removing  []bool  // by server: a deletion of it was asked for and not declined
-	collected []int32 // operations whose tokens the audit may use
-	settled   bool    // the audit has begun
+	plan       []Operation // the workload, the repairs, the audit, the imports
+	repairs    int32       // where the repairs begin in plan
+	audits     int32       // where the audit does
+	backups    backups
+	opStates   []opState        // by operation
+	requests   []clientRequest  // likewise
+	responses  []clientResponse // likewise, the first one of each
+	servers    []*server        // the current processes
+	clients    []client
+	removing   []bool  // by server: a deletion of it was asked for and not declined
+	withTokens []int32 // operations whose tokens the audit may use
+	settled    bool    // the audit has begun
 
-	shadow   shadow
-	forwards map[forward]route
-	history  history
-	books    books
-	harm     harm
-	turns    turns
-	telling  telling
+	oracle    oracle
+	forwards  map[forward]route
+	history   history
+	clientLog clientLog
+	impact    faultImpact
+	rolling   rollingRestart
+	trace     traceState
 
-	panel    panel
+	ruleSet  ruleSet
 	memory   memory
 	findings findings
-	meetings meetings
+	activity activity
 	effort   effort
 
 	received *wire.Message // by the current step, nil for other input
@@ -68,7 +68,7 @@ type buffers struct {
 // newRun prepares what all seeds of a scenario share.
 func newRun(s *Scenario) *run {
 	return &run{
-		scenario: s, names: append(s.names(), "repairer"), keys: s.Workload.keys(), panel: newPanel(s, rules),
+		scenario: s, names: append(s.names(), "repairer"), keys: s.Workload.keys(), ruleSet: newRuleSet(s, rules),
 		servers: make([]*server, s.Servers), removing: make([]bool, s.Servers),
 		clients:  make([]client, s.Workload.Clients+max(1, s.Administration.Clients)),
 		forwards: make(map[forward]route), buffers: buffers{encoder: wire.Encoder{To: release.Current}, decoders: make([]wire.Decoder, s.Servers)},
@@ -77,8 +77,8 @@ func newRun(s *Scenario) *run {
 
 // reset makes the run ready for a seed and its faults. A nil plan means the one that the seed draws.
 func (r *run) reset(seed netsim.Seed, plan []Operation, schedule netsim.Schedule) {
-	r.seed, r.inside, r.world = seed, seed.Key("inside"), nil
-	r.harm, r.turns = harmOf(r.scenario, schedule), turnsOf(schedule)
+	r.seed, r.sampleSeed, r.world = seed, seed.Key("inside"), nil
+	r.impact, r.rolling = newFaultImpact(r.scenario, schedule), newRollingRestart(schedule)
 	r.disk = r.diskModel()
 	if plan == nil {
 		r.plan = r.scenario.Plan(seed, r.plan[:0])
@@ -88,10 +88,10 @@ func (r *run) reset(seed netsim.Seed, plan []Operation, schedule netsim.Schedule
 	r.repairs = int32(len(r.plan))
 	r.plan = r.planRepairs(r.plan)
 	r.audits = int32(len(r.plan))
-	r.plan = r.planMade(r.planAnew(r.planImports(r.planAudit(r.plan))))
-	r.fates, r.asks, r.answers = resize(r.fates, len(r.plan)), resize(r.asks, len(r.plan)), resize(r.answers, len(r.plan))
-	for f := range each(r.fates) {
-		*f = fate{need: causal.Context{Vector: f.need.Vector[:0]}, got: causal.Context{Vector: f.got.Vector[:0]}}
+	r.plan = r.planTxnVersions(r.planRewrites(r.planImports(r.planAudit(r.plan))))
+	r.opStates, r.requests, r.responses = resize(r.opStates, len(r.plan)), resize(r.requests, len(r.plan)), resize(r.responses, len(r.plan))
+	for f := range each(r.opStates) {
+		*f = opState{need: causal.Context{Vector: f.need.Vector[:0]}, got: causal.Context{Vector: f.got.Vector[:0]}}
 	}
 	clear(r.servers)
 	clear(r.removing)
@@ -103,11 +103,11 @@ func (r *run) reset(seed netsim.Seed, plan []Operation, schedule netsim.Schedule
 		c := &r.clients[r.plan[number].Client]
 		c.operations = append(c.operations, int32(number))
 	}
-	r.shadow.reset(r.scenario.Servers, len(r.keys), len(r.plan))
+	r.oracle.reset(r.scenario.Servers, len(r.keys), len(r.plan))
 	r.history.reset(r.scenario.Workload.Clients)
-	r.collected, r.settled = r.collected[:0], false
-	r.telling, r.memory, r.findings, r.books = telling{}, nil, findings{}, books{}
-	r.meetings, r.effort = meetings{at: make([]presence, len(parties))}, effort{}
+	r.withTokens, r.settled = r.withTokens[:0], false
+	r.trace, r.memory, r.findings, r.clientLog = traceState{}, nil, findings{}, clientLog{}
+	r.activity, r.effort = activity{at: make([]presence, len(factors))}, effort{}
 	r.buffers.arena.release()
 }
 
@@ -119,10 +119,10 @@ func (r *run) boot(boot netsim.Boot[Packet]) netsim.Node[Packet] {
 	return &r.clients[int(boot.ID)-r.scenario.Servers]
 }
 
-// inhabitants names the nodes of the world: those of the scenario, and who repairs the store if its faults
+// nodeNames names the nodes of the world: those of the scenario, and who repairs the store if its faults
 // ask for that and nobody administers it anyway.
-func (r *run) inhabitants() []string {
-	if count := len(r.names) - 1; !r.harm.repaired || r.scenario.Administration.Clients > 0 {
+func (r *run) nodeNames() []string {
+	if count := len(r.names) - 1; !r.impact.repaired || r.scenario.Administration.Clients > 0 {
 		return r.names[:count]
 	}
 	return r.names
@@ -147,7 +147,7 @@ func (r *run) keyIndex(key string) int {
 		return i
 	}
 	if !isPlain(key) {
-		return r.shadow.indexOfOther(key)
+		return r.oracle.indexOfOther(key)
 	}
 	panic(fmt.Errorf("key %q is not one of the scenario's", key))
 }
@@ -158,5 +158,5 @@ func (r *run) dead(server int) bool { return r.world.Killed().Has(netsim.NodeID(
 // isMember tells whether the life of a server belongs to the store.
 func (r *run) isMember(server int) bool {
 	s := r.servers[server]
-	return s != nil && !r.dead(server) && r.shadow.newest != nil && r.shadow.newest.MemberOf(s.machine.Life()) >= 0
+	return s != nil && !r.dead(server) && r.oracle.newest != nil && r.oracle.newest.MemberOf(s.machine.Life()) >= 0
 }

@@ -23,9 +23,9 @@ func TestAuditIsAsked(t *testing.T) {
 	r := finished(t)
 	reads, tokens := 0, 0
 	for number := r.audits; int(number) < len(r.plan); number++ {
-		f := &r.fates[number]
-		if f.ending != succeeded {
-			t.Errorf("question %d ended as %d", number, f.ending)
+		f := &r.opStates[number]
+		if f.outcome != succeeded {
+			t.Errorf("question %d ended as %d", number, f.outcome)
 		}
 		if r.plan[number].Op == wire.OpGet {
 			reads++
@@ -37,19 +37,19 @@ func TestAuditIsAsked(t *testing.T) {
 	if want := r.scenario.Audits * r.scenario.Workload.Clients; reads != want || tokens < want*9/10 {
 		t.Errorf("%d reads, %d of them with a token; want %d", reads, tokens, want)
 	}
-	if live := ofRun[census](r).live; len(live) != r.scenario.Shards+1 || live[1]+live[2] == 0 {
+	if live := ofRun[keyCounts](r).live; len(live) != r.scenario.Shards+1 || live[1]+live[2] == 0 {
 		t.Errorf("live keys by shard: %v", live)
 	}
 }
 
 func TestShadowRefusesDots(t *testing.T) {
-	var g shadow
+	var g oracle
 	g.reset(6, 2, 10)
 	for seq := uint64(1); seq <= 3; seq++ {
-		g.mint(causal.Dot{Replica: 2, Seq: seq}, write{operation: int32(seq)}, 0)
+		g.addWrite(causal.Dot{Replica: 2, Seq: seq}, write{operation: int32(seq)}, 0)
 	}
 	for _, dot := range []causal.Dot{{Replica: 2, Seq: 3}, {Replica: 2, Seq: 5}, {Replica: 0, Seq: 1}, {Replica: 2, Seq: 0}} {
-		if g.admits(dot) == nil {
+		if g.checkNextDot(dot) == nil {
 			t.Errorf("dot %s is accepted", dot)
 		}
 	}
@@ -58,7 +58,7 @@ func TestShadowRefusesDots(t *testing.T) {
 	if g.lookup(causal.Dot{Replica: 2, Seq: 3}) != nil || g.dotOf[3] != (causal.Dot{}) || len(g.byKey[0]) != 2 {
 		t.Error("what a crash took is remembered")
 	}
-	if err := g.admits(causal.Dot{Replica: 2, Seq: 3}); err != nil {
+	if err := g.checkNextDot(causal.Dot{Replica: 2, Seq: 3}); err != nil {
 		t.Errorf("a dot that nobody saw cannot be used again: %v", err)
 	}
 }
@@ -68,7 +68,7 @@ func TestNothingToFind(t *testing.T) {
 	abandoned := scenarioNamed("abandoned")
 	abandoned.GivenUp = 30 * netsim.Second // longer than any pause
 	rolling := scenarioNamed("rolling")
-	rolling.More = []disturber{stopsNobody} // clients are judged as if somebody were stopped
+	rolling.More = []faultGenerator{stopsNobody} // clients are judged as if somebody were stopped
 	scenarios := []Scenario{abandoned, rolling}
 	for _, s := range []Scenario{scenarioNamed("abandoned"), scenarioNamed("clocks"), scenarioNamed("hanging")} {
 		s.More = nil

@@ -58,9 +58,9 @@ func (r *Runner) RunWith(seed uint64, options Options) lab.Result {
 				schedule = s.Schedule(netsim.Seed(seed))
 			}
 			run.reset(netsim.Seed(seed), options.Plan, schedule)
-			run.telling.wanted, run.harm.explored = options.Tell, options.walk != nil
+			run.trace.wanted, run.impact.explored = options.Tell, options.walk != nil
 			return netsim.Config[Packet]{
-				Seed: netsim.Seed(seed), Branches: options.Branches, Names: run.inhabitants(), Boot: run.boot,
+				Seed: netsim.Seed(seed), Branches: options.Branches, Names: run.nodeNames(), Boot: run.boot,
 				Network: s.Network, Disk: run.disk, Schedule: schedule,
 				StartWithin: s.StartWithin, StartAt: s.startAt(netsim.Seed(seed)), Stored: run.disks(), ChaosEnd: s.ChaosEnd, End: s.End,
 				Encode: encodePacket, Frozen: true, Describe: describePacket, Invariant: run.afterEvent,
@@ -71,13 +71,13 @@ func (r *Runner) RunWith(seed uint64, options Options) lab.Result {
 			return options.walk != nil && options.walk(w) && w.Violation() == nil && run.findings.failure == nil
 		},
 		Judge: func(_ *netsim.World[Packet], violation error) *lab.Failure {
-			return legibleFailure(run.conclude(violation))
+			return printableFailure(run.conclude(violation))
 		},
 		Tell: func(_ *netsim.World[Packet], result *lab.Result) {
-			result.Ruin, result.Details, result.Recovery = run.ruin(), run.stats(result.Faults), run.recovery()
+			result.Ruin, result.Details, result.Recovery = run.unrecoverable(), run.stats(result.Faults), run.recovery()
 			run.tally(result)
 			if options.Tell {
-				result.Story = run.story(result)
+				result.Story = run.failureTrace(result)
 			}
 		},
 	}, options.Options)

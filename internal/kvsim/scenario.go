@@ -61,7 +61,7 @@ type Scenario struct {
 	// Hanging is how long nodes may take to do without one whose disk hangs; zero: nobody looks at that.
 	Hanging netsim.Time
 	// More draw further faults.
-	More []disturber
+	More []faultGenerator
 	// Turns is the share of the seeds that have stops in turns, and slowness, in the place of all other faults.
 	Turns netsim.Ratio
 	// FewFaults has a run keep two of its other faults at most.
@@ -131,7 +131,7 @@ func Standard() Scenario {
 		SlowDisk:    netsim.DiskModel{Sync: within(2*milli, 400*milli)},
 		SlowDisks:   share(2, 5),
 		StartWithin: 2 * second,
-		Faults:      netsim.Swarm{Count: 16, Kinds: kindsOfStandard(), Situations: ofExchanges()},
+		Faults:      netsim.Swarm{Count: 16, Kinds: standardFaultKinds(), Situations: exchangeTriggers()},
 		Lags: netsim.Swarm{
 			Count: 4, Kinds: []netsim.FaultKind{netsim.Delay, netsim.Reorder, netsim.Clog},
 			Longest: 30 * second, Strongest: 3 * second,
@@ -149,8 +149,8 @@ func Standard() Scenario {
 	}
 }
 
-// kindsOfStandard are all that nodes get over, but those of disks, which have a scenario of their own.
-func kindsOfStandard() []netsim.FaultKind {
+// standardFaultKinds are all that nodes get over, but those of disks, which have a scenario of their own.
+func standardFaultKinds() []netsim.FaultKind {
 	return slices.DeleteFunc(netsim.Recoverable(), func(k netsim.FaultKind) bool {
 		return k == netsim.Tear || k == netsim.FailDisk || k == netsim.FillDisk
 	})
@@ -194,8 +194,8 @@ func (s *Scenario) Plan(seed netsim.Seed, into []Operation) []Operation {
 	into = s.Workload.Plan(seed, s.Servers, s.Workload.keys(), into)
 	into = s.Administration.Plan(seed, s.Workload.Clients, s.Servers, into)
 	s.diversify(seed, into[first:])
-	if hasDeeds(s) {
-		into = append(into[:first], s.planDeeds(seed, into[first:])...)
+	if hasTxns(s) {
+		into = append(into[:first], s.planTxns(seed, into[first:])...)
 	}
 	return s.planForgetting(seed, s.planReplacement(seed, into))
 }

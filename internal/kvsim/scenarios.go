@@ -52,11 +52,11 @@ var rows = []Row{
 		s.Reaches = []core.Probe{probeCrashUnsynced, probeTailKept, core.ProbeForwardDuplicate, core.ProbePullRestarted, core.ProbePeerReturned}
 	}},
 	{"lying", "standard+lying-disk", 90, "what holds even after a disk has lied", func(s *Scenario) {
-		s.Lags.Count, s.Reaches = 2, []core.Probe{probeBetrayed, core.ProbeRollback, core.ProbeStartedOver}
+		s.Lags.Count, s.Reaches = 2, []core.Probe{probeDiskLied, core.ProbeRollback, core.ProbeStartedOver}
 	}},
 	{"membership", "standard+administration+turns", 150, "joins, deaths and reshards", nil},
 	{"disks-membership", "standard+administration+disk-faults", 0, "what the configuration log must not forget", func(s *Scenario) {
-		s.Faults.Count, s.Faults.Situations, s.Losses = 40, slices.Concat(netsim.DiskPoints(), ofConfigurations()), Losses{}
+		s.Faults.Count, s.Faults.Situations, s.Losses = 40, slices.Concat(netsim.DiskPoints(), configurationTriggers()), Losses{}
 		s.Reaches = []core.Probe{
 			probeCrashUnsynced, probeTailKept, probeReshardStarted, probeReshardSwitched, probeReshardAborted, probeMemberJoined,
 			probeMemberLeft, probeLearns, probeServes, probeRetired,
@@ -72,7 +72,7 @@ var rows = []Row{
 	{"limited", "standard+administration+limits", 40, "limits that are reached, little memory, and memory that is used again", func(s *Scenario) {
 		s.Workload.Keys, s.Workload.Confirmed, s.Workload.Expiring = 16, share(1, 4), share(1, 4)
 		s.Faults.Count, s.Faults.Strongest, s.Losses.Share.Num, s.MaxEvents = 16, 3*second, 1, 400_000
-		s.Faults.Kinds = append(kindsOfStandard(), netsim.FillDisk, netsim.ShortMemory, netsim.FillMemory)
+		s.Faults.Kinds = append(standardFaultKinds(), netsim.FillDisk, netsim.ShortMemory, netsim.FillMemory)
 		s.Reaches = []core.Probe{core.ProbeForwardTooOld, core.ProbeOverloaded, core.ProbeStreamOverflow, probeCompacted, probeLongCopy}
 	}},
 	{"forgetting", "standard+administration", 0, "all founders of a shard lose their disks while others copy it; or all founders are deleted and die", func(s *Scenario) {
@@ -84,7 +84,7 @@ var rows = []Row{
 			core.ProbeStartedEmpty, probeCopyingSource, probeShardForgot, probeViewGone, probeMemberJoined, probeMemberLeft, probeServes, core.ProbeExcluded,
 		}
 	}},
-	{"collecting", "standard+administration+deletions", 0, "what only a tombstone holds back", func(s *Scenario) { s.reach(core.ProbeCopyWithheld) }},
+	{"collecting", "standard+administration+deletions", 0, "what only a tombstone holds back", func(s *Scenario) { s.requireProbes(core.ProbeCopyWithheld) }},
 	{"collecting-disks", "disks-membership+deletions", 0, "tombstones, with crashes at any write", nil},
 	{"collecting-lying", "lying+deletions", 0, "a disk loses a tombstone that no other node keeps any more", nil},
 	{"collecting-forgetting", "forgetting+deletions", 0, "less is left of a shard than all had when tombstones were dropped", nil},
@@ -94,7 +94,7 @@ var rows = []Row{
 	}},
 	{"expiring", "standard+administration+deletions+expiry", 0, "when a key is gone, and for which client, on nodes whose clocks differ", nil},
 	{"rolling", "standard", 0, "updates and new volumes: all nodes are stopped in turns, and may lose their disks", func(s *Scenario) {
-		s.More, s.Faults, s.Lags, s.Planned = []disturber{restartsInTurns}, s.slowness(), netsim.Swarm{}, true
+		s.More, s.Faults, s.Lags, s.Planned = []faultGenerator{rollingRestartFaults}, s.slowdowns(), netsim.Swarm{}, true
 		s.Core.MaxWaiting, s.Core.MaxBuffered = 0, 0          // a request should fail for one reason only
 		s.Core.ChunkBytes, s.Core.CopyPause = 60, time.Second // a copy takes its time
 		s.Workload.Keys, s.Workload.To, s.Workload.MinTimeout, s.Workload.Confirmed = 40, 108*second, 6*second, share(1, 4)
@@ -106,7 +106,7 @@ var rows = []Row{
 		s.Servers, s.Shards, s.Workload.Confirmed = 2, 1, netsim.Ratio{}
 	}},
 	{"abandoned", "standard", 90, "writes that come too late: nodes are paused, clients hang up, others write the same keys", func(s *Scenario) {
-		s.GivenUp, s.More, s.Faults, s.Lags = 3*second, []disturber{pauses}, netsim.Swarm{}, netsim.Swarm{} // clocks agree
+		s.GivenUp, s.More, s.Faults, s.Lags = 3*second, []faultGenerator{pauses}, netsim.Swarm{}, netsim.Swarm{} // clocks agree
 		s.Workload.Keys, s.Workload.Gets, s.Workload.Puts = 4, share(35, 100), share(60, 100)
 		s.Workload.MinTimeout, s.Workload.MaxTimeout = 300*milli, 3*second
 		s.Core.MaxWaiting, s.Core.MaxBuffered = 0, 0
@@ -114,7 +114,7 @@ var rows = []Row{
 	}},
 	{"clocks", "standard+expiry+wrong-clock", 90, "when a key is gone if one clock is wrong and all others agree", clocks},
 	{"hanging", "standard", 60, "disks hang for 3 to 15 s, one at a time, and the other nodes do without them", func(s *Scenario) {
-		s.Hanging, s.More, s.Lags, s.SlowDisks = 5*second, []disturber{hangs}, netsim.Swarm{}, netsim.Ratio{}
+		s.Hanging, s.More, s.Lags, s.SlowDisks = 5*second, []faultGenerator{hangs}, netsim.Swarm{}, netsim.Ratio{}
 		s.Workload.MinTimeout, s.Core.MaxWaiting, s.Core.MaxBuffered = 6*second, 0, 0
 		s.Faults = netsim.Swarm{Count: 6, Strongest: 200 * milli, Kinds: kinds{netsim.Delay, netsim.Reorder, netsim.Duplicate, netsim.Slow}}
 		s.Reaches = []core.Probe{core.ProbeForwardRetried}
@@ -132,7 +132,7 @@ var rows = []Row{
 		s.Reaches = []core.Probe{core.ProbeCollected, core.ProbeExpired, core.ProbeConfirming, core.ProbeUnconfirmed, probeReshardSwitched, probeNextPage}
 	}},
 	{"sparse", "standard+administration+deletions", 0, "reshards with too few nodes, and an invited node that never starts", func(s *Scenario) {
-		s.Founders, s.More, s.Losses = 5, []disturber{neverStarts}, Losses{}
+		s.Founders, s.More, s.Losses = 5, []faultGenerator{neverStarts}, Losses{}
 		s.Administration.Operations, s.Administration.LeastMembers = 40, 4
 		s.Reaches = []core.Probe{probeReshardStarted, probeReshardSwitched, probeMemberJoined, probeMemberLeft, probeInvitedInVain, probeTooFew}
 	}},
@@ -149,7 +149,7 @@ var rows = []Row{
 	}},
 	{"clocks-forgetting", "standard+expiry", 0, "a node loses its disk while its clock is slow: no record tells it the time", func(s *Scenario) {
 		clocks(s)
-		s.More, s.Faults.Count, s.Core.KeepTombstones = []disturber{slowAmnesiac}, 3, false
+		s.More, s.Faults.Count, s.Core.KeepTombstones = []faultGenerator{slowClockAndWipe}, 3, false
 		s.Reaches = []core.Probe{core.ProbeExpired, probeKilled, probeServes}
 	}},
 	{"restoring", "standard+expiry+backups", 60, "what becomes of a backup, and of what clients write meanwhile, while nodes are deleted or wiped", func(s *Scenario) {
@@ -173,7 +173,7 @@ var rows = []Row{
 		s.Core.HeartbeatInterval, s.Core.SuspectAfter, s.Core.RetryInterval = 400*time.Millisecond, 1200*time.Millisecond, 2*time.Second
 		s.Lags.Longest, s.SlowDisk.Sync.Max = 10*second, 100*milli
 		s.Faults = netsim.Swarm{
-			Count: 40, Longest: 6 * second, Strongest: 2 * second, Situations: ofLeases(), Triggered: share(1, 2),
+			Count: 40, Longest: 6 * second, Strongest: 2 * second, Situations: leaseTriggers(), Triggered: share(1, 2),
 			Kinds: kinds{netsim.Isolate, netsim.Block, netsim.Clog, netsim.Pause, netsim.Crash, netsim.Skew, netsim.Delay, netsim.Reorder, netsim.Duplicate},
 		}
 		s.Reaches = slices.DeleteFunc(s.Reaches, func(p core.Probe) bool { return p == core.ProbeProxyUncovered })
@@ -181,7 +181,7 @@ var rows = []Row{
 	{"conditional-membership", "membership+deletions+conditions", 0, "conditional writes while owners change and lose their disks", nil},
 	{"conditional-disks", "disks-membership+deletions+conditions", 0, "conditional writes, with crashes at any write", nil},
 	{"contended", "standard+deletions+conditions+haste+turns", 300, "two of three nodes both take themselves for the leaseholder of two keys", func(s *Scenario) {
-		s.Servers, s.Shards, s.Faults.Situations, s.Faults.Triggered = 3, 1, ofLeases(), share(1, 2)
+		s.Servers, s.Shards, s.Faults.Situations, s.Faults.Triggered = 3, 1, leaseTriggers(), share(1, 2)
 		w := &s.Workload
 		w.Clients, w.Keys, w.Conditional, s.Core.Limits.Contended = 5, 2, 2, 1
 		w.Gets, w.Puts, w.Hot, w.InStep = share(15, 100), share(75, 100), share(90, 100), share(3, 4)
@@ -211,14 +211,14 @@ var rows = []Row{
 		c.DependencyWait, c.ForwardTimeout, c.RetryInterval = 2*time.Second, time.Second, 300*time.Millisecond
 		c.AdministrationWait, c.ReshardPatience, c.CopyPause = 3*time.Second, 1500*time.Millisecond, 50*time.Millisecond
 		a.Operations, a.LeastMembers, a.From, a.To, a.MinTimeout, a.MaxTimeout = 40, 4, 3*second, 19*second, 500*milli, 5*second
-		s.Faults.Count, s.Faults.Situations, s.Faults.Triggered = 30, ofConfigurations(), share(1, 2)
+		s.Faults.Count, s.Faults.Situations, s.Faults.Triggered = 30, configurationTriggers(), share(1, 2)
 		s.Faults.Kinds = kinds{netsim.Isolate, netsim.Block, netsim.Clog, netsim.Pause, netsim.Crash, netsim.Delay, netsim.Reorder}
 		s.Reaches = []core.Probe{core.ProbeCollected, core.ProbeForeignMessage, probeReshardSwitched, probeMemberJoined, probeMemberLeft, probeKilled}
 	}},
 	{"changes", "standard+deletions+changes", 60, "ids, counters, sets, leases and writes of several keys, with all faults of standard", func(s *Scenario) {
 		s.Workload.Operations, s.Workload.Deeds, s.Core.MaxWaiting = 30, 120, 30
-		s.Faults.Situations, s.Faults.Triggered = ofDeeds(), share(1, 3)
-		s.Reaches = slices.Concat(probesOfDeeds, []core.Probe{core.ProbeJointAlone, core.ProbeCollected})
+		s.Faults.Situations, s.Faults.Triggered = txnTriggers(), share(1, 3)
+		s.Reaches = slices.Concat(txnProbes, []core.Probe{core.ProbeJointAlone, core.ProbeCollected})
 	}},
 	{"transfers", "standard+administration+haste+changes", 100, "20 clients move money between shards, while nodes are killed, resharded and cut off", func(s *Scenario) {
 		w, c, a := &s.Workload, &s.Core, &s.Administration
@@ -230,11 +230,11 @@ var rows = []Row{
 		s.Servers, s.Founders, s.StartWithin, s.Losses = 6, 0, second/2, Losses{}
 		a.Clients, a.Operations, a.From, a.To = 1, 6, 2*second, 8*second
 		s.Faults = netsim.Swarm{
-			Count: 10, Longest: 3 * second, Strongest: 500 * milli, Situations: ofDeeds(), Triggered: share(1, 2),
+			Count: 10, Longest: 3 * second, Strongest: 500 * milli, Situations: txnTriggers(), Triggered: share(1, 2),
 			Kinds: kinds{netsim.Crash, netsim.Crash, netsim.Partition, netsim.Isolate, netsim.Block, netsim.Pause, netsim.Delay},
 		}
 		s.Phases = phases(9, 18, 23)
-		s.Reaches = slices.Concat(probesOfDeeds, []core.Probe{probeReshardSwitched, probeCrashUnsynced})
+		s.Reaches = slices.Concat(txnProbes, []core.Probe{probeReshardSwitched, probeCrashUnsynced})
 	}},
 	{"changes-membership", "changes+administration+turns", 0, "such writes while owners change, lose their disks, or are stopped in turns", nil},
 	{"changes-disks", "changes+disk-faults", 0, "such writes with crashes at any write, and full disks", nil},
@@ -262,7 +262,7 @@ func scenarioAmong(rows []Row, name string) (Scenario, error) {
 	parts := strings.Split(name, "+")
 	at := slices.IndexFunc(rows, func(row Row) bool { return row.Name == parts[0] })
 	switch {
-	case at < 0 && slices.ContainsFunc(additions, func(a Addition) bool { return a.Name == parts[0] }):
+	case at < 0 && slices.ContainsFunc(modifiers, func(a Addition) bool { return a.Name == parts[0] }):
 		return Scenario{}, fmt.Errorf("kvsim: %s is an addition; write it like: standard+%s", parts[0], name)
 	case at < 0:
 		return Scenario{}, fmt.Errorf("kvsim: no scenario is named %q; known are: %s, %s", parts[0], strings.Join(ScenarioNames()[:len(rows)], ", "), SwarmName)

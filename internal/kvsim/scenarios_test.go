@@ -57,12 +57,12 @@ func TestNamesOfMixes(t *testing.T) {
 // TestAdditionsMix runs each pair of additions, and all of them at once: the run holds, and differs
 // from that of the first addition alone.
 func TestAdditionsMix(t *testing.T) {
-	lengthy(t)
+	skipIfShort(t)
 	all := "standard"
-	for i, first := range additions {
+	for i, first := range modifiers {
 		all += "+" + first.Name
 		alone := NewRunner(scenarioNamed("standard+" + first.Name))
-		for _, second := range additions[i+1:] {
+		for _, second := range modifiers[i+1:] {
 			name := "standard+" + first.Name + "+" + second.Name
 			for seed := uint64(1); holdsAsMix(t, name, seed) == alone.Run(seed).Digest; seed++ {
 				if seed == 12 {
@@ -77,10 +77,10 @@ func TestAdditionsMix(t *testing.T) {
 
 // TestRowsTakeAdditions runs each row with every third addition that it accepts.
 func TestRowsTakeAdditions(t *testing.T) {
-	lengthy(t)
+	skipIfShort(t)
 	for i, row := range rows {
-		for k := i % 3; k < len(additions); k += 3 {
-			if s, err := ScenarioNamed(row.Name + "+" + additions[k].Name); err == nil {
+		for k := i % 3; k < len(modifiers); k += 3 {
+			if s, err := ScenarioNamed(row.Name + "+" + modifiers[k].Name); err == nil {
 				holdsAsMix(t, s.Name, 1)
 			}
 		}

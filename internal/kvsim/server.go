@@ -17,15 +17,15 @@ import (
 // server is one process of a store node: the shell around a core.Machine, as httpnode is in the real
 // world. What one rule needs alone is not here: see ofProcess.
 type server struct {
-	run      *run
-	index    int // of the node; also its netsim.NodeID
-	settings core.Config
-	machine  *core.Machine
-	shell    shell
-	waits    waits
-	stopping stopping
-	memory   memory
-	itself   observation // of nothing but the server
+	run             *run
+	index           int // of the node; also its netsim.NodeID
+	settings        core.Config
+	machine         *core.Machine
+	shell           shell
+	waits           waits
+	stopping        stopping
+	memory          memory
+	selfObservation observation // of nothing but the server
 
 	// The latest step.
 	stepped    bool
@@ -48,19 +48,19 @@ type server struct {
 	synced      causal.Coverage     // of what the machine covers, that surely is on the disk
 	syncedUnder *view.Configuration // in force then
 
-	often often
+	hot hotState
 }
 
 // times say when things last happened to a process.
 type times struct {
-	started  netsim.Time
-	unsynced netsim.Time // since when it has had records that are not durable; zero: it has none
-	ready    netsim.Time // for the first time; zero: not yet
-	stepped  netsim.Time
-	gap      netsim.Time // between that step and the one before
-	entered  netsim.Time // it came to belong to the store
-	epoch    netsim.Time // it got to its epoch
-	stirred  netsim.Time // a member fell silent, or was heard again
+	started     netsim.Time
+	unsynced    netsim.Time // since when it has had records that are not durable; zero: it has none
+	ready       netsim.Time // for the first time; zero: not yet
+	stepped     netsim.Time
+	gap         netsim.Time // between that step and the one before
+	entered     netsim.Time // it came to belong to the store
+	epoch       netsim.Time // it got to its epoch
+	peerChanged netsim.Time // a member fell silent, or was heard again
 }
 
 var (
@@ -81,14 +81,14 @@ func (r *run) bootServer(boot netsim.Boot[Packet]) netsim.Node[Packet] {
 			config.View = r.names[:r.scenario.founders()]
 		}
 	}
-	if !r.turns.heedsReady { // see settings
+	if !r.rolling.awaitsReady { // see settings
 		r.scenario.vary(r.seed, int(boot.ID), &config)
 	}
 	if r.scenario.Workload.Variety && config.MaxWaitingBytes != 0 {
 		config.MaxWaitingBytes += 2 * longestKey // or no request about that key could ever wait
 	}
-	if hasDeeds(r.scenario) {
-		makeRoomForDeeds(&config)
+	if hasTxns(r.scenario) {
+		raiseLimitsForTxns(&config)
 	}
 	for i := range 4 {
 		word := netsim.Seed(boot.Random).At(uint64(i))
@@ -106,7 +106,7 @@ func (r *run) bootServer(boot netsim.Boot[Packet]) netsim.Node[Packet] {
 		run: r, index: int(boot.ID), machine: machine, life: machine.Life(),
 		durable: core.Position(boot.Position), position: core.Position(boot.Position), settings: config,
 	}
-	s.itself.server, s.ledger.have = s, s.ledger.have.Join(machine.Have())
+	s.selfObservation.server, s.ledger.have = s, s.ledger.have.Join(machine.Have())
 	r.booted(s, r.servers[s.index], &boot)
 	return s
 }
@@ -114,7 +114,7 @@ func (r *run) bootServer(boot netsim.Boot[Packet]) netsim.Node[Packet] {
 // Start implements netsim.Node.
 func (s *server) Start(now netsim.Clock, out *netsim.Outbox[Packet]) {
 	s.times.started = s.run.world.Now()
-	s.run.planTurn()
+	s.run.planNextStop()
 	for _, probe := range *ofProcess[crash](s) {
 		out.Probe(string(probe))
 	}
@@ -124,7 +124,7 @@ func (s *server) Start(now netsim.Clock, out *netsim.Outbox[Packet]) {
 // Wake implements netsim.Node.
 func (s *server) Wake(now netsim.Clock, out *netsim.Outbox[Packet]) {
 	s.step(now, core.Input{Kind: core.InputWake}, out)
-	s.run.tell(atTimer, &s.itself)
+	s.run.dispatch(atTimer, &s.selfObservation)
 }
 
 // Synced implements netsim.Syncer.
@@ -139,8 +139,8 @@ func (s *server) Synced(now netsim.Clock, upTo netsim.Position, out *netsim.Outb
 
 // Receive implements netsim.Node.
 func (s *server) Receive(now netsim.Clock, from netsim.NodeID, packet Packet, out *netsim.Outbox[Packet]) {
-	if packet.ask != nil {
-		s.receiveAsk(now, packet.ask, out)
+	if packet.request != nil {
+		s.receiveRequest(now, packet.request, out)
 		return
 	}
 	if packet.cancelled != 0 {
@@ -152,25 +152,25 @@ func (s *server) Receive(now netsim.Clock, from netsim.NodeID, packet Packet, ou
 		panic(fmt.Errorf("a peer sent what does not decode: %w", err))
 	}
 	s.run.effort.bytes += uint64(len(packet.frame))
-	s.run.shadow.overhear(int(from), message)
-	if b, ok := message.Body.(*wire.Batch); ok && s.run.harm.betrayed {
-		s.run.noteNamesakes(b)
+	s.run.oracle.observeMessage(int(from), message)
+	if b, ok := message.Body.(*wire.Batch); ok && s.run.impact.diskLied {
+		s.run.noteDuplicateDots(b)
 	}
 	s.receives(message, packet.frame)
 	s.step(now, core.Input{Kind: core.InputMessage, Message: message}, out)
 }
 
-// receiveAsk takes a client's request. It came over a connection of its own, so a copy of it is an
+// receiveRequest takes a client's request. It came over a connection of its own, so a copy of it is an
 // artefact of the simulated network and not delivered.
-func (s *server) receiveAsk(now netsim.Clock, ask *ask, out *netsim.Outbox[Packet]) {
+func (s *server) receiveRequest(now netsim.Clock, ask *clientRequest, out *netsim.Outbox[Packet]) {
 	number := int32(ask.request.ID) - 1
-	f := &s.run.fates[number]
+	f := &s.run.opStates[number]
 	if f.delivered {
 		return
 	}
 	f.delivered, f.server, f.life = true, s.index, s.machine.Life()
 	f.process = s
-	s.run.judge(atRequest, observation{server: s, number: number})
+	s.run.checkRules(atRequest, observation{server: s, number: number})
 	waiting := s.machine.Waiting()
 	s.run.explainToken(number)
 	if ask.request.Op == wire.OpList {
@@ -181,12 +181,12 @@ func (s *server) receiveAsk(now netsim.Clock, ask *ask, out *netsim.Outbox[Packe
 	f.waited = f.replies == 0 && !f.forwarded && s.machine.Waiting() > waiting
 	if f.waited && s.run.explains(number) {
 		s.explainWait(number)
-		s.run.tellReasons(out)
+		s.run.emitReasons(out)
 	}
 	if f.replies == 0 {
 		s.waits.begin(number)
 		out.DiskFull() // a full disk has touched the request that waits, and digests count that
-		s.run.judge(atWait, observation{server: s, number: number})
+		s.run.checkRules(atWait, observation{server: s, number: number})
 	}
 	if f.hungUp {
 		s.receiveCancel(now, ask.request.ID, out)
@@ -195,7 +195,7 @@ func (s *server) receiveAsk(now netsim.Clock, ask *ask, out *netsim.Outbox[Packe
 
 // receiveCancel takes note of a client that is gone.
 func (s *server) receiveCancel(now netsim.Clock, id core.RequestID, out *netsim.Outbox[Packet]) {
-	f, number := &s.run.fates[id-1], int32(id)-1
+	f, number := &s.run.opStates[id-1], int32(id)-1
 	f.hungUp = s.run.scenario.GivenUp > 0 // a connection keeps its order: the request is read before its end
 	if !f.delivered || f.server != s.index || f.replies > 0 {
 		return
@@ -214,14 +214,14 @@ func (s *server) step(now netsim.Clock, input core.Input, outbox *netsim.Outbox[
 	input.Wall, input.Mono = floorDivide(now.Wall, int64(netsim.Millisecond)), now.Mono.Duration()
 	input.Durable, input.Full, input.Memory = s.durable, outbox.DiskFull(), memoryOf(outbox)
 	s.input, r.received = input, input.Message
-	r.tell(atInput, &s.itself)
+	r.dispatch(atInput, &s.selfObservation)
 	s.machine.Step(input, out)
 	s.store(out, outbox)
 	s.observe(outbox)
 	s.carryOut(now, out, outbox)
-	s.turnPages(now, outbox)
+	s.advancePages(now, outbox)
 	s.judgeWaits()
-	s.takeTurn(now, outbox)
+	s.advanceRestart(now, outbox)
 }
 
 // memoryOf is what a node is told of its memory.
@@ -257,12 +257,12 @@ func (s *server) store(out *core.Output, outbox *netsim.Outbox[Packet]) {
 func (s *server) carryOut(now netsim.Clock, out *core.Output, outbox *netsim.Outbox[Packet]) {
 	r := s.run
 	s.waits.step(now, out)
-	s.report(ofAnswers, outbox)
+	s.report(beforeSends, outbox)
 	s.shell.frames = s.shell.frames[:0]
 	for i := range out.Sends {
 		s.send(now, &out.Sends[i], outbox)
 		r.noteRoute(s, out.Sends[i].Message)
-		if r.telling.wanted {
+		if r.trace.wanted {
 			s.explainSend(out.Sends[i].To, out.Sends[i].Message)
 		}
 	}
@@ -274,39 +274,39 @@ func (s *server) carryOut(now netsim.Clock, out *core.Output, outbox *netsim.Out
 		s.explainAnswer(int32(out.Replies[i].ID)-1, out.Replies[i].Status, out.Replies[i].Reason)
 		s.reply(&out.Replies[i], outbox)
 	}
-	r.tellReasons(outbox)
-	s.report(ofLeaders, outbox)
+	r.emitReasons(outbox)
+	s.report(beforeProbes, outbox)
 	for _, probe := range out.Probes {
 		outbox.Probe(string(probe))
 	}
-	s.report(ofSteps, outbox)
+	s.report(afterProbes, outbox)
 	s.reuse(out.Records)
-	outbox.WakeAt(s.depart(now, netsim.Time(out.WakeAt), outbox))
+	outbox.WakeAt(s.flushBatches(now, netsim.Time(out.WakeAt), outbox))
 }
 
 // reply sends an answer to the client that asked.
 func (s *server) reply(response *core.Response, outbox *netsim.Outbox[Packet]) {
 	r := s.run
-	s.standsFor(response)
+	s.attachTombstone(response)
 	number := int32(response.ID) - 1
-	if !r.judge(atReply, observation{server: s, response: response, number: number}) {
+	if !r.checkRules(atReply, observation{server: s, response: response, number: number}) {
 		return
 	}
-	f := &r.fates[number]
+	f := &r.opStates[number]
 	f.replies++
-	if w := r.shadow.lookup(response.Dot); w != nil {
+	if w := r.oracle.lookup(response.Dot); w != nil {
 		w.told = true
 	}
-	kept := &r.answers[number]
+	kept := &r.responses[number]
 	if f.replies > 1 { // the first one may be under way
-		kept = new(answer)
+		kept = new(clientResponse)
 	}
-	*kept = answer{response: *response, own: !f.forwarded && !f.proxied && r.plan[number].Op != wire.OpChange, full: outbox.DiskFull(), life: s.life}
+	*kept = clientResponse{response: *response, own: !f.forwarded && !f.proxied && r.plan[number].Op != wire.OpChange, full: outbox.DiskFull(), life: s.life}
 	if s.adopted != nil {
 		kept.epoch = s.adopted.Epoch
 	}
 	kept.response.Token = r.buffers.arena.keep(response.Token)
-	outbox.Send(r.clientNode(r.plan[number].Client), Packet{answer: kept}, netsim.Position(response.After))
+	outbox.Send(r.clientNode(r.plan[number].Client), Packet{response: kept}, netsim.Position(response.After))
 }
 
 // noteSynced notes that all of the state of the machine is on the disk.

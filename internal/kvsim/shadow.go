@@ -49,8 +49,8 @@ func (o order) compare(p order) int {
 	)
 }
 
-// shadow is knowledge that no node has: all writes ever minted, and what was shown to anyone.
-type shadow struct {
+// oracle is knowledge that no node has: all writes ever minted, and what was shown to anyone.
+type oracle struct {
 	writes    [][]write      // by replica id, then by sequence number - 1
 	byKey     [][]causal.Dot // by index of the key
 	others    map[string]int // the indexes of the keys that are not plain
@@ -58,39 +58,39 @@ type shadow struct {
 	shown     []causal.Coverage
 	// shown[server] is what the present life of the server claimed in messages that somebody
 	// received: a crash must not take it back.
-	left    []departure    // by server: slots that it was not in charge of all the time
+	left    []droppedSlots // by server: slots that it was not in charge of all the time
 	answers [][]causal.Dot // by server: versions of its own that its present life answered with
 	expired [][]causal.Dot // by server: versions that its present life has called expired
 	dotOf   []causal.Dot   // by operation: the write it became, zero for none
 
-	// overheard is, by server, its heartbeat that arrived last. That goes to all, and says nothing new the
+	// lastHeartbeat is, by server, its heartbeat that arrived last. That goes to all, and says nothing new the
 	// second time. What lowers the knowledge of the shadow, or adds lives or replicas, clears this.
-	overheard []wire.Message
+	lastHeartbeat []wire.Message
 
-	clock     int64               // the latest time that a server has gone by, or its clock has shown, in milliseconds
-	lives     []view.LifeID       // by server: the present one
-	lifeShown []bool              // by server: somebody received a message of that life
-	births    []birth             // of all lives, in the order in which they began
-	replicas  []replica           // by replica id: every one that ever was assigned
-	newest    *view.Configuration // of all that any server has put in force
-	rulings   []ruling            // in the order in which they were seen
-	reshards  []reshardSeen       // changes of the last reshard, likewise
-	lowered   bool                // the newest one takes back what was said of the writes of a dead replica
-	founded   bool
-	founder   int  // the server that was formed first
-	witnessed bool // somebody else knows of the founding: a crash must not take it back
-	cluster   token.ClusterID
-	tokens    token.Codec
+	clock          int64               // the latest time that a server has gone by, or its clock has shown, in milliseconds
+	lives          []view.LifeID       // by server: the present one
+	lifeShown      []bool              // by server: somebody received a message of that life
+	incarnations   []incarnation       // of all lives, in the order in which they began
+	replicas       []replica           // by replica id: every one that ever was assigned
+	newest         *view.Configuration // of all that any server has put in force
+	grantedEntries []grantedEntry      // in the order in which they were seen
+	reshards       []reshardSeen       // changes of the last reshard, likewise
+	lowered        bool                // the newest one takes back what was said of the writes of a dead replica
+	founded        bool
+	founder        int  // the server that was formed first
+	witnessed      bool // somebody else knows of the founding: a crash must not take it back
+	cluster        token.ClusterID
+	tokens         token.Codec
 }
 
-// departure says until when what a server says of some slots means nothing for later.
-type departure struct {
+// droppedSlots says until when what a server says of some slots means nothing for later.
+type droppedSlots struct {
 	slots shard.Set
 	epoch uint64
 }
 
-// birth says where a life began.
-type birth struct {
+// incarnation says where a life began.
+type incarnation struct {
 	life   view.LifeID
 	server int
 	joined span // where the log made it a member; the zero value: nowhere, or the store was founded with it
@@ -106,28 +106,28 @@ type replica struct {
 	finals []view.Extent
 }
 
-func (g *shadow) reset(servers, keys, operations int) {
+func (g *oracle) reset(servers, keys, operations int) {
 	g.writes, g.byKey, g.collected = emptied(g.writes, servers+1), emptied(g.byKey, keys), emptied(g.collected, keys)
 	g.shown, g.others = resize(g.shown, servers), nil
 	g.answers, g.expired, g.left = resize(g.answers, servers), resize(g.expired, servers), resize(g.left, servers)
-	g.lifeShown, g.overheard = resize(g.lifeShown, servers), resize(g.overheard, servers)
+	g.lifeShown, g.lastHeartbeat = resize(g.lifeShown, servers), resize(g.lastHeartbeat, servers)
 	for i := range g.shown {
-		g.unsee(i)
+		g.resetShown(i)
 	}
 	g.dotOf = resize(g.dotOf, operations)
 	clear(g.dotOf)
 	g.lives = resize(g.lives, servers)
 	clear(g.lives)
-	g.births, g.replicas, g.newest = g.births[:0], g.replicas[:0], nil
-	g.clock, g.rulings, g.reshards, g.lowered = 0, g.rulings[:0], g.reshards[:0], false
+	g.incarnations, g.replicas, g.newest = g.incarnations[:0], g.replicas[:0], nil
+	g.clock, g.grantedEntries, g.reshards, g.lowered = 0, g.grantedEntries[:0], g.reshards[:0], false
 	g.founded, g.founder, g.witnessed, g.cluster, g.tokens = false, 0, false, 0, token.Codec{}
 }
 
-// unsee forgets what a server has shown: it begins a new life.
-func (g *shadow) unsee(server int) {
+// resetShown forgets what a server has shown: it begins a new life.
+func (g *oracle) resetShown(server int) {
 	g.shown[server], g.answers[server], g.lifeShown[server] = g.shown[server][:0], g.answers[server][:0], false
-	g.expired[server], g.left[server] = g.expired[server][:0], departure{}
-	clear(g.overheard)
+	g.expired[server], g.left[server] = g.expired[server][:0], droppedSlots{}
+	clear(g.lastHeartbeat)
 }
 
 // resize returns s with length n, old elements and their memory kept.
@@ -145,7 +145,7 @@ func emptied[T any](lists [][]T, n int) [][]T {
 }
 
 // all yields every write that was made.
-func (g *shadow) all(yield func(causal.Dot, *write) bool) {
+func (g *oracle) all(yield func(causal.Dot, *write) bool) {
 	for id := range g.writes {
 		for i := range g.writes[id] {
 			if !yield(causal.Dot{Replica: causal.ReplicaID(id), Seq: uint64(i + 1)}, &g.writes[id][i]) {
@@ -155,27 +155,27 @@ func (g *shadow) all(yield func(causal.Dot, *write) bool) {
 	}
 }
 
-// born notes that a server lives a life.
-func (g *shadow) born(life view.LifeID, server int) {
+// addIncarnation notes that a server lives a life.
+func (g *oracle) addIncarnation(life view.LifeID, server int) {
 	g.lives[server] = life
-	clear(g.overheard)
+	clear(g.lastHeartbeat)
 	if g.serverOf(life) < 0 {
-		g.births = append(g.births, birth{life: life, server: server})
+		g.incarnations = append(g.incarnations, incarnation{life: life, server: server})
 	}
 }
 
 // serverOf is the server that lives or lived a life, -1 if there is none.
-func (g *shadow) serverOf(life view.LifeID) int {
-	for i := range g.births {
-		if g.births[i].life == life {
-			return g.births[i].server
+func (g *oracle) serverOf(life view.LifeID) int {
+	for i := range g.incarnations {
+		if g.incarnations[i].life == life {
+			return g.incarnations[i].server
 		}
 	}
 	return -1
 }
 
-// founds begins anew if a server forms a store, and tells whether it does.
-func (g *shadow) founds(server int, c *view.Configuration) bool {
+// noteBootstrap begins anew if a server forms a store, and tells whether it does.
+func (g *oracle) noteBootstrap(server int, c *view.Configuration) bool {
 	if g.founded && (server != g.founder || g.witnessed || c.Cluster == g.cluster) {
 		return false
 	}
@@ -183,16 +183,16 @@ func (g *shadow) founds(server int, c *view.Configuration) bool {
 	for id := range g.writes { // of a store that no node knows any more: its ids begin anew
 		g.forget(causal.ReplicaID(id), 0)
 	}
-	g.replicas, g.newest, g.rulings, g.reshards = g.replicas[:0], nil, g.rulings[:0], g.reshards[:0]
-	for i := range g.births {
-		g.births[i].joined, g.births[i].unseen = span{}, false
+	g.replicas, g.newest, g.grantedEntries, g.reshards = g.replicas[:0], nil, g.grantedEntries[:0], g.reshards[:0]
+	for i := range g.incarnations {
+		g.incarnations[i].joined, g.incarnations[i].unseen = span{}, false
 	}
 	return true
 }
 
 // adopted notes what a configuration says that a server has put in force.
-func (g *shadow) adopted(server int, c *view.Configuration) {
-	clear(g.overheard)
+func (g *oracle) adopted(server int, c *view.Configuration) {
+	clear(g.lastHeartbeat)
 	g.witnessed = g.witnessed || server != g.founder
 	if c.Cluster != g.cluster || g.newest != nil && c.Index <= g.newest.Index {
 		return
@@ -209,7 +209,7 @@ func (g *shadow) adopted(server int, c *view.Configuration) {
 }
 
 // replica returns the history of a replica id, nil if nobody was ever assigned it.
-func (g *shadow) replica(id causal.ReplicaID) *replica {
+func (g *oracle) replica(id causal.ReplicaID) *replica {
 	if int(id) >= len(g.replicas) || g.replicas[id].life == 0 {
 		return nil
 	}
@@ -217,7 +217,7 @@ func (g *shadow) replica(id causal.ReplicaID) *replica {
 }
 
 // made is the number of writes that were made under a replica id.
-func (g *shadow) made(id causal.ReplicaID) uint64 {
+func (g *oracle) made(id causal.ReplicaID) uint64 {
 	if int(id) >= len(g.writes) {
 		return 0
 	}
@@ -225,15 +225,15 @@ func (g *shadow) made(id causal.ReplicaID) uint64 {
 }
 
 // lookup returns the write that a dot names, nil if nobody minted it.
-func (g *shadow) lookup(dot causal.Dot) *write {
+func (g *oracle) lookup(dot causal.Dot) *write {
 	if int(dot.Replica) >= len(g.writes) || dot.Seq == 0 || dot.Seq > uint64(len(g.writes[dot.Replica])) {
 		return nil
 	}
 	return &g.writes[dot.Replica][dot.Seq-1]
 }
 
-// admits tells why a dot cannot be that of the next write.
-func (g *shadow) admits(dot causal.Dot) error {
+// checkNextDot tells why a dot cannot be that of the next write.
+func (g *oracle) checkNextDot(dot causal.Dot) error {
 	switch made := g.made(dot.Replica); {
 	case dot.Replica == 0 || dot.Seq == 0:
 		return fmt.Errorf("a write is named %s, which is no name", dot)
@@ -245,8 +245,8 @@ func (g *shadow) admits(dot causal.Dot) error {
 	return nil
 }
 
-// mint notes a write whose dot is admitted.
-func (g *shadow) mint(dot causal.Dot, w write, key int) {
+// addWrite notes a write whose dot is admitted.
+func (g *oracle) addWrite(dot causal.Dot, w write, key int) {
 	for int(dot.Replica) >= len(g.writes) {
 		g.writes = append(g.writes, nil)
 	}
@@ -254,7 +254,7 @@ func (g *shadow) mint(dot causal.Dot, w write, key int) {
 }
 
 // forget drops the writes of a replica beyond seq: a crash took them before anybody saw them.
-func (g *shadow) forget(replica causal.ReplicaID, seq uint64) {
+func (g *oracle) forget(replica causal.ReplicaID, seq uint64) {
 	if int(replica) >= len(g.writes) || uint64(len(g.writes[replica])) <= seq {
 		return
 	}
@@ -273,7 +273,7 @@ func (g *shadow) forget(replica causal.ReplicaID, seq uint64) {
 }
 
 // latest is the last of the writes of a key that a vector covers; nil if it covers none.
-func (g *shadow) latest(key int, covered causal.Vector) *write {
+func (g *oracle) latest(key int, covered causal.Vector) *write {
 	var best *write
 	for _, dot := range g.byKey[key] {
 		if !covered.Covers(dot) || g.lost(dot) {
@@ -288,7 +288,7 @@ func (g *shadow) latest(key int, covered causal.Vector) *write {
 }
 
 // see notes what a server showed to somebody at an epoch: all that a coverage of its own covers.
-func (g *shadow) see(server int, epoch uint64, claim causal.Coverage) {
+func (g *oracle) see(server int, epoch uint64, claim causal.Coverage) {
 	if left := &g.left[server]; epoch < left.epoch {
 		slots := claim.Slots()
 		slots = slots.Minus(&left.slots)
@@ -300,30 +300,30 @@ func (g *shadow) see(server int, epoch uint64, claim causal.Coverage) {
 }
 
 // seeContext notes that somebody saw names of writes: each was durable where it was made before.
-func (g *shadow) seeContext(dots causal.Vector) {
+func (g *oracle) seeContext(dots causal.Vector) {
 	for _, dot := range dots {
 		g.seeDot(dot)
 	}
 }
 
-func (g *shadow) seeDot(dot causal.Dot) {
+func (g *oracle) seeDot(dot causal.Dot) {
 	if of := g.replica(dot.Replica); of != nil {
 		of.shown = max(of.shown, dot.Seq)
 	}
 }
 
 // seePacked is seeContext for the context of a version.
-func (g *shadow) seePacked(context causal.Packed) {
+func (g *oracle) seePacked(context causal.Packed) {
 	for dot := range context.Dots {
 		g.seeDot(dot)
 	}
 }
 
-// overhear notes what a message that arrived says about its sender. One that an earlier life sent says
+// observeMessage notes what a message that arrived says about its sender. One that an earlier life sent says
 // nothing about the present one.
-func (g *shadow) overhear(from int, m *wire.Message) {
+func (g *oracle) observeMessage(from int, m *wire.Message) {
 	if beat, ok := m.Body.(*wire.Heartbeat); ok {
-		last := &g.overheard[from]
+		last := &g.lastHeartbeat[from]
 		if same, _ := last.Body.(*wire.Heartbeat); same == beat && last.From == m.From && last.Epoch == m.Epoch && last.Cluster == m.Cluster {
 			return
 		}

@@ -16,19 +16,19 @@ import (
 const (
 	// gatherTime is how long a write waits for others to travel with.
 	gatherTime = 20 * netsim.Millisecond
-	// mostJoined writes travel together. A receiver holds few, see core.Config.MaxBuffered.
-	mostJoined = 4
+	// maxBatched writes travel together. A receiver holds few, see core.Config.MaxBuffered.
+	maxBatched = 4
 )
 
 // shell is what the shell of one process has under way.
 type shell struct {
 	gathered []core.Send // a batch for a peer at most
-	leave    netsim.Time // when they do, at the latest
+	flushAt  netsim.Time // when they do, at the latest
 	frames   []framed    // of the latest step
 
-	listings []*listing
-	parted   uint64 // questions for parts of listings so far
-	turning  bool   // it goes on with its listings
+	listings     []*listing
+	partRequests uint64 // questions for parts of listings so far
+	advancing    bool   // it goes on with its listings
 }
 
 // framed is a message as it was when the machine gave it away.
@@ -95,7 +95,7 @@ func (s *server) send(now netsim.Clock, send *core.Send, outbox *netsim.Outbox[P
 		return
 	}
 	if len(s.shell.gathered) == 0 {
-		s.shell.leave = now.Mono + gatherTime
+		s.shell.flushAt = now.Mono + gatherTime
 	}
 	s.shell.gathered = append(s.shell.gathered, *send)
 }
@@ -111,13 +111,13 @@ func (s *server) transmit(send *core.Send, outbox *netsim.Outbox[Packet]) {
 	outbox.Send(r.serverAt(send.To), Packet{frame: r.buffers.arena.keep(r.buffers.scratch)}, netsim.Position(send.After))
 }
 
-// depart sends what has been gathered for long enough, and tells when that is to be looked at again: not after next.
-func (s *server) depart(now netsim.Clock, next netsim.Time, outbox *netsim.Outbox[Packet]) netsim.Time {
+// flushBatches sends what has been gathered for long enough, and tells when that is to be looked at again: not after next.
+func (s *server) flushBatches(now netsim.Clock, next netsim.Time, outbox *netsim.Outbox[Packet]) netsim.Time {
 	if len(s.shell.gathered) == 0 {
 		return next
 	}
-	if now.Mono < s.shell.leave {
-		return min(next, s.shell.leave)
+	if now.Mono < s.shell.flushAt {
+		return min(next, s.shell.flushAt)
 	}
 	for i := range s.shell.gathered {
 		s.transmit(&s.shell.gathered[i], outbox)
@@ -131,7 +131,7 @@ func join(waiting, next *core.Send) bool {
 	first, m := waiting.Message, next.Message
 	a, ok := first.Body.(*wire.Batch)
 	b, also := m.Body.(*wire.Batch)
-	if !ok || !also || a.Replica != b.Replica || a.To != b.From || a.Slots != b.Slots || len(a.Writes)+len(b.Writes) > mostJoined ||
+	if !ok || !also || a.Replica != b.Replica || a.To != b.From || a.Slots != b.Slots || len(a.Writes)+len(b.Writes) > maxBatched ||
 		first.Cluster != m.Cluster || first.Epoch != m.Epoch || first.From != m.From || first.To != m.To {
 		return false
 	}
@@ -170,7 +170,7 @@ func (s *Scenario) vary(seed netsim.Seed, node int, c *core.Config) {
 	}{
 		{&c.MaxWaiting, 3, uint64(c.MaxWaiting)},
 		{&c.MaxWaitingBytes, 20, 400},
-		{&c.MaxBuffered, mostJoined, 3 * mostJoined},
+		{&c.MaxBuffered, maxBatched, 3 * maxBatched},
 		{&c.MaxBufferedSize, 1, 200},
 		{&c.ChunkBytes, 1, 300},
 		{&c.Limits.Growth, 4, 40},

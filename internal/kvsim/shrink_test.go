@@ -105,8 +105,8 @@ func TestStory(t *testing.T) {
 	}
 }
 
-// hurried are phases that leave nobody the time to delete a node that never comes back.
-func hurried() lab.Phases {
+// shortSettling are phases that leave nobody the time to delete a node that never comes back.
+func shortSettling() lab.Phases {
 	p := Standard().Phases
 	p.Settled = p.ChaosEnd + 5*netsim.Second
 	return p
@@ -117,7 +117,7 @@ func hurried() lab.Phases {
 func TestShrinkWhatNoSessionSees(t *testing.T) {
 	s := Standard()
 	c := lab.Capsule{System: s.System(), Case: s.System().Draw(3)}
-	c.Phases = hurried()
+	c.Phases = shortSettling()
 	c.Faults = append(c.Faults, netsim.Fault{Kind: netsim.Kill, At: 30 * netsim.Second, Nodes: netsim.Nodes(1, 2)})
 	expectRun(t, &c, "settled.configurations_agree")
 	shrunk, err := lab.Shrink(c, lab.ShrinkOptions{Workers: 2})
@@ -145,7 +145,7 @@ func expectRun(t *testing.T, c *lab.Capsule, rule string) {
 
 // TestShrinkWhatWaitsForASituation: the situation stays, what else was said about it goes as far as it can.
 func TestShrinkWhatWaitsForASituation(t *testing.T) {
-	lengthy(t)
+	skipIfShort(t)
 	s := Standard()
 	faults, err := netsim.ParseSchedule(`when 2nd lww.concurrent_loser_dropped at n1..n6 then after 20s kill n1,n2,met
 		when what.never.happens then pause met for 1s`, s.names())
@@ -153,7 +153,7 @@ func TestShrinkWhatWaitsForASituation(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := lab.Capsule{System: s.System(), Case: s.System().Draw(2)}
-	c.Phases, c.Faults = hurried(), faults
+	c.Phases, c.Faults = shortSettling(), faults
 	expectRun(t, &c, "settled.configurations_agree")
 	shrunk, err := lab.Shrink(c, lab.ShrinkOptions{Workers: 2, Events: 4_000_000})
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 const (
 	probeCrashUnsynced = "crash.with_unsynced_applied"
 	probeTailKept      = "crash.with_more_than_known"
-	probeBetrayed      = "crash.betrayed"
+	probeDiskLied      = "crash.betrayed"
 
 	// Of the configuration, met by the first node that puts it in force: mostly the leader of the log.
 	probeEpoch           = "configuration.epoch_begins"
@@ -57,22 +57,22 @@ const (
 	probeLeft  = "node.left_in_order"
 )
 
-// ofExchanges are situations that faults wait for: an exchange between nodes has begun and is not over,
+// exchangeTriggers are situations that faults wait for: an exchange between nodes has begun and is not over,
 // or something was lost just now.
-func ofExchanges() []string {
+func exchangeTriggers() []string {
 	return probeNames(probeCrashUnsynced, core.ProbeForwardWaiting, core.ProbeForwardRetried, core.ProbeReplyUnexpected,
 		core.ProbeParked, core.ProbeProxied, core.ProbeStreamGap, core.ProbeStreamHeld, core.ProbePullOverwritten,
 		core.ProbePullRestarted, core.ProbePullOtherSource, core.ProbeInstallOvertaken, core.ProbePeerReturned)
 }
 
-// ofConfigurations are those of members and shards.
-func ofConfigurations() []string {
+// configurationTriggers are those of members and shards.
+func configurationTriggers() []string {
 	return probeNames(probeEpoch, probeReshardStarted, probeReshardSwitched, probeReshardAborted, probeMemberJoined,
 		probeMemberLeft, probeLearns, probeServes, probeRetired, probeKilled, probeRoundComplete, probeLeads)
 }
 
-// ofLeases are those of conditional writes.
-func ofLeases() []string {
+// leaseTriggers are those of conditional writes.
+func leaseTriggers() []string {
 	return probeNames(core.ProbeMandateSought, core.ProbeConditionHandedOn, core.ProbeConditionUnmet, core.ProbePeerDown)
 }
 
@@ -93,7 +93,7 @@ func probesOfCrash(old, s *server, boot *netsim.Boot[Packet]) (met crash) {
 		met = append(met, probeCrashUnsynced)
 	}
 	if boot.Synced > boot.Position {
-		met = append(met, probeBetrayed)
+		met = append(met, probeDiskLied)
 	}
 	if old.durable < s.position {
 		met = append(met, probeTailKept)
@@ -101,35 +101,35 @@ func probesOfCrash(old, s *server, boot *netsim.Boot[Packet]) (met crash) {
 	return met
 }
 
-// sighting is a situation that shows in a step.
-type sighting struct {
+// probeDetector is a situation that shows in a step.
+type probeDetector struct {
 	probe core.Probe
-	turn  int
+	phase int
 	times func(s *server, out *core.Output) int // that the step meets it
 }
 
 // The turns in which sightings are reported among the outputs of a step. Digests cover that order.
 const (
-	ofAnswers = iota // before the messages
-	ofLeaders        // before the situations that the machine names
-	ofSteps          // after them
-	sightingTurns
+	beforeSends  = iota // before the messages
+	beforeProbes        // before the situations that the machine names
+	afterProbes         // after them
+	detectorPhases
 )
 
-// sightings are looked for in the scenarios that have to reach them; leaders, wherever a store is administered.
-var sightings = []sighting{
-	{probeTooFew, ofAnswers, eachReply(func(_ *run, response *core.Response) bool { return response.Outcome.Result == view.TooFew })},
-	{probeInvitedInVain, ofAnswers, eachReply(func(r *run, response *core.Response) bool {
+// probeDetectors are looked for in the scenarios that have to reach them; leaders, wherever a store is administered.
+var probeDetectors = []probeDetector{
+	{probeTooFew, beforeSends, eachReply(func(_ *run, response *core.Response) bool { return response.Outcome.Result == view.TooFew })},
+	{probeInvitedInVain, beforeSends, eachReply(func(r *run, response *core.Response) bool {
 		return response.ID <= core.RequestID(len(r.plan)) && r.plan[response.ID-1].Op == wire.OpInvite &&
-			response.Status == wire.StatusAnswered && r.dead(int(r.serverAt(r.fates[response.ID-1].about)))
+			response.Status == wire.StatusAnswered && r.dead(int(r.serverAt(r.opStates[response.ID-1].member)))
 	})},
-	{probeLeads, ofLeaders, once(func(s *server, _ *core.Output) bool {
+	{probeLeads, beforeProbes, once(func(s *server, _ *core.Output) bool {
 		l := ofProcess[leadership](s)
 		before := l.leads
 		l.leads = view.LifeID(s.log.Leader) == s.life
 		return l.leads && !before
 	})},
-	{probeCompacted, ofSteps, once(func(_ *server, out *core.Output) bool {
+	{probeCompacted, afterProbes, once(func(_ *server, out *core.Output) bool {
 		snapshot, dropped := false, false
 		for _, record := range out.Records {
 			log := len(record.Key) > 1 && record.Key[0] == recordLog
@@ -138,19 +138,19 @@ var sightings = []sighting{
 		}
 		return snapshot && dropped
 	})},
-	{probeShardForgot, ofSteps, once(func(s *server, _ *core.Output) bool {
+	{probeShardForgot, afterProbes, once(func(s *server, _ *core.Output) bool {
 		return s.adopted != nil && s.adopted != s.former && slices.ContainsFunc(s.adopted.Shards, func(now view.Shard) bool {
 			return len(now.Serving) == 0 && (s.former == nil || s.former.Shard(now.ID) == nil || len(s.former.Shard(now.ID).Serving) > 0)
 		})
 	})},
-	{probeViewGone, ofSteps, once(func(s *server, _ *core.Output) bool {
+	{probeViewGone, afterProbes, once(func(s *server, _ *core.Output) bool {
 		type begun struct{ life view.LifeID }
 		b := ofProcess[begun](s)
 		before := b.life
 		b.life = s.life
 		return before != s.life && s.knowsNobody()
 	})},
-	{probeLongCopy, ofSteps, once(func(s *server, _ *core.Output) bool {
+	{probeLongCopy, afterProbes, once(func(s *server, _ *core.Output) bool {
 		type counted struct{ transfer, parts uint64 }
 		part, ok := received[*wire.State](s.run)
 		if !ok {
@@ -163,14 +163,14 @@ var sightings = []sighting{
 		c.parts++
 		return part.Last && c.parts > 4
 	})},
-	{probeCopyingSource, ofSteps, once(func(s *server, out *core.Output) bool {
+	{probeCopyingSource, afterProbes, once(func(s *server, out *core.Output) bool {
 		pull, ok := received[*wire.Pull](s.run)
 		return ok && pull.Full && slices.ContainsFunc(out.Sends, func(send core.Send) bool {
 			part, ok := send.Message.Body.(*wire.State)
 			return ok && part.First && !part.Whole.Contains(&pull.Slots)
 		})
 	})},
-	{probeRestores, ofSteps, once(func(s *server, _ *core.Output) bool { return s.restores() })},
+	{probeRestores, afterProbes, once(func(s *server, _ *core.Output) bool { return s.restores() })},
 }
 
 // leadership is whether a process led the configuration log after its latest step.
@@ -196,11 +196,11 @@ func eachReply(meets func(r *run, response *core.Response) bool) func(*server, *
 	}
 }
 
-// sightingsOf picks those that a scenario looks for, by turn.
-func sightingsOf(s *Scenario) (picked [sightingTurns][]sighting) {
-	for _, sight := range sightings {
+// detectorsOf picks those that a scenario looks for, by turn.
+func detectorsOf(s *Scenario) (picked [detectorPhases][]probeDetector) {
+	for _, sight := range probeDetectors {
 		if slices.Contains(s.Reaches, sight.probe) || sight.probe == probeLeads && s.Administration.Clients > 0 {
-			picked[sight.turn] = append(picked[sight.turn], sight)
+			picked[sight.phase] = append(picked[sight.phase], sight)
 		}
 	}
 	return picked
@@ -208,12 +208,12 @@ func sightingsOf(s *Scenario) (picked [sightingTurns][]sighting) {
 
 // report tells the world which situations of a turn the step has met.
 func (s *server) report(turn int, outbox *netsim.Outbox[Packet]) {
-	if sightings := s.run.panel.sightings[turn]; len(sightings) > 0 { // small enough to be inlined
+	if sightings := s.run.ruleSet.detectors[turn]; len(sightings) > 0 { // small enough to be inlined
 		s.look(sightings, outbox)
 	}
 }
 
-func (s *server) look(sightings []sighting, outbox *netsim.Outbox[Packet]) {
+func (s *server) look(sightings []probeDetector, outbox *netsim.Outbox[Packet]) {
 	for _, sight := range sightings {
 		for range sight.times(s, &s.run.output) {
 			outbox.Probe(string(sight.probe))
@@ -229,8 +229,8 @@ func (s *server) knowsNobody() bool {
 	})
 }
 
-// meet tells the world which situations a new configuration is.
-func (r *run) meet(before, now *view.Configuration, outbox *netsim.Outbox[Packet]) {
+// reportConfigurationProbes tells the world which situations a new configuration is.
+func (r *run) reportConfigurationProbes(before, now *view.Configuration, outbox *netsim.Outbox[Packet]) {
 	when := func(met bool, probe string) {
 		if met {
 			r.metWhileDown(probe)
@@ -268,14 +268,14 @@ func (r *run) meet(before, now *view.Configuration, outbox *netsim.Outbox[Packet
 	when(sealed, probeKilledSealed)
 	when(complete, probeRoundComplete)
 	when(below, probeFinalBelow)
-	when(r.shadow.lowered, probeFinalLowered)
-	r.shadow.lowered = false
+	when(r.oracle.lowered, probeFinalLowered)
+	r.oracle.lowered = false
 }
 
 // someLost tells whether writes of a dead replica do not count.
 func (r *run) someLost(a *view.Assignment) bool {
-	for seq := uint64(1); seq <= r.shadow.made(a.Replica); seq++ {
-		if r.shadow.lost(causal.Dot{Replica: a.Replica, Seq: seq}) {
+	for seq := uint64(1); seq <= r.oracle.made(a.Replica); seq++ {
+		if r.oracle.lost(causal.Dot{Replica: a.Replica, Seq: seq}) {
 			return true
 		}
 	}

@@ -10,8 +10,8 @@ import (
 
 // Keys of any bytes and long values as words of a capsule: k%FF, "A-3~{500}", and "" for no bytes.
 
-// mostPadding bounds the memory that a word of a capsule can ask for.
-const mostPadding = 1 << 20
+// maxPadding bounds the memory that a word of a capsule can ask for.
+const maxPadding = 1 << 20
 
 // folded writes each long run of padding as ~{N}.
 func folded(text string) string {
@@ -28,7 +28,7 @@ func unfolded(word string) string {
 	before, after, _ := strings.Cut(word, padding+"{")
 	count, rest, closed := strings.Cut(after, "}")
 	n, err := strconv.Atoi(count)
-	if !closed || err != nil || n < 0 || n > mostPadding {
+	if !closed || err != nil || n < 0 || n > maxPadding {
 		return word
 	}
 	return before + strings.Repeat(padding, n) + unfolded(rest)
@@ -89,8 +89,8 @@ func keysOf(list string) []string {
 	return keys
 }
 
-// legible is a text for people: padding is folded, and bytes that no terminal shows are escaped.
-func legible(text string) string {
+// printable is a text for people: padding is folded, and bytes that no terminal shows are escaped.
+func printable(text string) string {
 	var b strings.Builder
 	for text = folded(text); text != ""; {
 		c, size := utf8.DecodeRuneInString(text)

@@ -70,21 +70,21 @@ func (r *run) stats(faults []netsim.FaultReport) Stats {
 			s.Idle++
 		}
 	}
-	for number := range r.fates[:r.audits] {
-		f := &r.fates[number]
+	for number := range r.opStates[:r.audits] {
+		f := &r.opStates[number]
 		if r.plan[number].Op.Administers() {
 			s.countAdministration(f)
 		}
-		if !f.asked || !r.plan[number].Op.Follows() {
+		if !f.sent || !r.plan[number].Op.Follows() {
 			continue
 		}
 		s.Operations++
 		switch {
-		case f.ending == refused:
+		case f.outcome == refused:
 			s.Refused++
-		case f.ending == unknown:
+		case f.outcome == unknown:
 			s.Unknown++
-		case f.ending != succeeded:
+		case f.outcome != succeeded:
 			s.Unanswered++
 		case f.proxied:
 			s.Proxied++
@@ -100,27 +100,27 @@ func (r *run) stats(faults []netsim.FaultReport) Stats {
 			s.Overlapping++
 		}
 	}
-	for dot := range r.shadow.all {
-		if s.Writes++; r.shadow.lost(dot) {
+	for dot := range r.oracle.all {
+		if s.Writes++; r.oracle.lost(dot) {
 			s.Lost++
 		}
 	}
-	s.Tokens, s.Session = uint64(len(r.collected)), uint64(len(r.history.sessions))
+	s.Tokens, s.Session = uint64(len(r.withTokens)), uint64(len(r.history.sessions))
 	return s
 }
 
-func (s *Stats) countAdministration(f *fate) {
-	if f.asked {
+func (s *Stats) countAdministration(f *opState) {
+	if f.sent {
 		s.Admin++
 	}
 	switch {
-	case !f.asked:
+	case !f.sent:
 		s.AdminWithheld++
-	case f.ending == succeeded:
+	case f.outcome == succeeded:
 		s.AdminDone++
 	case f.status == wire.StatusDeclined:
 		s.AdminDeclined++
-	case f.ending == refused && f.status != wire.StatusRolledBack:
+	case f.outcome == refused && f.status != wire.StatusRolledBack:
 		s.AdminRefused++
 	default:
 		s.AdminUnknown++
@@ -128,7 +128,7 @@ func (s *Stats) countAdministration(f *fate) {
 }
 
 // overlaps tells whether an operation was under way while a fault was in effect that touched something.
-func overlaps(f *fate, faults []netsim.FaultReport) bool {
+func overlaps(f *opState, faults []netsim.FaultReport) bool {
 	for fault := range each(faults) {
 		ended := f.invoked <= fault.Ended || fault.Effect.Kind == netsim.Kill // which never ends
 		if fault.Touched > 0 && fault.Began <= f.returned && ended {
@@ -140,8 +140,8 @@ func overlaps(f *fate, faults []netsim.FaultReport) bool {
 
 // recovery is how long after the end of all faults the last client had the answer to what it had asked before.
 func (r *run) recovery() (longest netsim.Time) {
-	for number := range r.fates[:r.repairs] {
-		if f := &r.fates[number]; f.asked && f.ending == succeeded && f.invoked < r.scenario.ChaosEnd {
+	for number := range r.opStates[:r.repairs] {
+		if f := &r.opStates[number]; f.sent && f.outcome == succeeded && f.invoked < r.scenario.ChaosEnd {
 			longest = max(longest, f.returned-r.scenario.ChaosEnd)
 		}
 	}

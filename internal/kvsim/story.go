@@ -16,13 +16,13 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// telling is what a run keeps for its story.
-type telling struct {
+// traceState is what a run keeps for its story.
+type traceState struct {
 	wanted   bool
 	arrivals []arrival
 	reasons  []reason
-	told     int         // of the reasons, by the nodes
-	matters  netsim.Time // the story tells where writes were at this time
+	emitted  int         // of the reasons, by the nodes
+	cutoff   netsim.Time // the story tells where writes were at this time
 }
 
 // arrival is the moment at which a server came to cover a write.
@@ -33,8 +33,8 @@ type arrival struct {
 	at     netsim.Time
 }
 
-// story tells what the sessions did, what the faults did and where it went wrong, in the order of time.
-func (r *run) story(result *lab.Result) []lab.Sentence {
+// failureTrace tells what the sessions did, what the faults did and where it went wrong, in the order of time.
+func (r *run) failureTrace(result *lab.Result) []lab.Sentence {
 	var told []lab.Sentence
 	for i := range result.Faults {
 		if f := &result.Faults[i]; f.Effect.Kind != 0 {
@@ -42,20 +42,20 @@ func (r *run) story(result *lab.Result) []lab.Sentence {
 		}
 	}
 	culprit := int32(-1)
-	r.telling.matters = r.scenario.Settled
+	r.trace.cutoff = r.scenario.Settled
 	if failure := result.Failure; failure != nil {
 		if culprit = int32(failure.Operation) - 1; culprit >= 0 {
-			r.telling.matters = r.fates[culprit].invoked
+			r.trace.cutoff = r.opStates[culprit].invoked
 		} else if failure.At != 0 {
-			r.telling.matters = failure.At
+			r.trace.cutoff = failure.At
 		}
 	}
-	for number := range r.fates {
-		f := &r.fates[number]
-		if !f.asked || r.isAudit(int32(number)) && int32(number) != culprit {
+	for number := range r.opStates {
+		f := &r.opStates[number]
+		if !f.sent || r.isAudit(int32(number)) && int32(number) != culprit {
 			continue
 		}
-		s := lab.Sentence{At: f.invoked, Text: r.operationInWords(int32(number)), Why: r.why(int32(number))}
+		s := lab.Sentence{At: f.invoked, Text: r.describeOperation(int32(number)), Why: r.why(int32(number))}
 		if int32(number) == culprit {
 			s.At, s.Mark = f.returned, "violates "+result.Failure.Rule()
 		}
@@ -70,15 +70,15 @@ func (r *run) story(result *lab.Result) []lab.Sentence {
 	if culprit < 0 && result.Failure != nil {
 		told = append(told, r.lastSentence(result.Failure))
 	}
-	makeLegible(told)
+	makePrintable(told)
 	return told
 }
 
-// makeLegible escapes the keys in sentences, and in their reasons.
-func makeLegible(told []lab.Sentence) {
+// makePrintable escapes the keys in sentences, and in their reasons.
+func makePrintable(told []lab.Sentence) {
 	for s := range each(told) {
-		if s.Text = legible(s.Text); s.Why != nil {
-			makeLegible(*s.Why)
+		if s.Text = printable(s.Text); s.Why != nil {
+			makePrintable(*s.Why)
 		}
 	}
 }
@@ -99,17 +99,17 @@ func (r *run) lastSentence(f *lab.Failure) lab.Sentence {
 	return s
 }
 
-func (r *run) operationInWords(number int32) string {
-	plan, f := &r.plan[number], &r.fates[number]
-	if plan.isDeed() {
-		return r.deedInWords(number)
+func (r *run) describeOperation(number int32) string {
+	plan, f := &r.plan[number], &r.opStates[number]
+	if plan.isTxn() {
+		return r.describeTxn(number)
 	}
-	who, node := clientName(plan.Client), r.names[f.asks]
+	who, node := clientName(plan.Client), r.names[f.target]
 	if plan.Fresh && f.need.IsZero() {
 		who += " begins a new session and"
 	}
-	if plan.Sends != itsToken {
-		node += " (tokens: " + sendingsInWords[plan.Sends] + ")"
+	if plan.Sends != lastToken {
+		node += " (tokens: " + tokenModeNames[plan.Sends] + ")"
 	}
 	if plan.If != always && r.scenario.Workload.Variety {
 		node += " in place of " + f.expects.String()
@@ -120,7 +120,7 @@ func (r *run) operationInWords(number int32) string {
 		if len(f.need.Vector) > 0 {
 			token = "with its token"
 		}
-		return fmt.Sprintf("%s reads %s at %s %s: %s", who, plan.Key, node, token, r.readInWords(f))
+		return fmt.Sprintf("%s reads %s at %s %s: %s", who, plan.Key, node, token, r.describeRead(f))
 	case wire.OpPut:
 		value := plan.Value
 		if plan.TTL > math.MaxInt32 {
@@ -128,88 +128,88 @@ func (r *run) operationInWords(number int32) string {
 		} else if plan.TTL != 0 {
 			value += " for " + words.Counted(int(plan.TTL), "second")
 		}
-		return fmt.Sprintf("%s puts %s = %s at %s%s", who, plan.Key, value, node, r.writeInWords(number))
+		return fmt.Sprintf("%s puts %s = %s at %s%s", who, plan.Key, value, node, r.describeWrite(number))
 	case wire.OpDelete:
-		return fmt.Sprintf("%s deletes %s at %s%s", who, plan.Key, node, r.writeInWords(number))
+		return fmt.Sprintf("%s deletes %s at %s%s", who, plan.Key, node, r.describeWrite(number))
 	case wire.OpList:
-		return fmt.Sprintf("%s lists %s at %s: %s", who, questionInWords(plan), node, pageInWords(f))
+		return fmt.Sprintf("%s lists %s at %s: %s", who, describeQuery(plan), node, describePage(f))
 	case wire.OpInvite, wire.OpRemove, wire.OpAddMember, wire.OpReshard:
-		return fmt.Sprintf("%s asks %s to %s: %s", who, node, r.administrationInWords(number), answerInWords(f))
+		return fmt.Sprintf("%s asks %s to %s: %s", who, node, r.describeAdminRequest(number), describeAdminResponse(f))
 	default: // about the store
-		return fmt.Sprintf("%s asks %s for %s", who, node, questionInWords(plan))
+		return fmt.Sprintf("%s asks %s for %s", who, node, describeQuery(plan))
 	}
 }
 
-// administrationInWords is what somebody asks for who runs the store.
-func (r *run) administrationInWords(number int32) string {
-	plan, f := &r.plan[number], &r.fates[number]
+// describeAdminRequest is what somebody asks for who runs the store.
+func (r *run) describeAdminRequest(number int32) string {
+	plan, f := &r.plan[number], &r.opStates[number]
 	switch plan.Op {
 	case wire.OpInvite:
-		return "add " + f.about + " to the view"
+		return "add " + f.member + " to the view"
 	case wire.OpRemove:
-		return "delete " + f.about + " from the view"
+		return "delete " + f.member + " from the view"
 	case wire.OpAddMember:
-		return fmt.Sprintf("put %s into shard %s", f.about, plan.Shard)
+		return fmt.Sprintf("put %s into shard %s", f.member, plan.Shard)
 	default:
 		return "reshard to " + words.Counted(plan.Count, "shard")
 	}
 }
 
-// answerInWords is how an administrative request ended.
-func answerInWords(f *fate) string {
+// describeAdminResponse is how an administrative request ended.
+func describeAdminResponse(f *opState) string {
 	switch {
-	case f.ending == succeeded && f.result == view.Already:
+	case f.outcome == succeeded && f.result == view.Already:
 		return "it is there already"
-	case f.ending == succeeded:
+	case f.outcome == succeeded:
 		return "done"
 	case f.status == wire.StatusDeclined:
 		return "declined (" + f.result.String() + ")"
 	case f.status == wire.StatusUnfinished:
 		return "it goes on"
 	}
-	return endingInWords(f)
+	return describeOutcome(f)
 }
 
-func (r *run) readInWords(f *fate) string {
+func (r *run) describeRead(f *opState) string {
 	switch f.status {
 	case wire.StatusFound:
-		if w := r.shadow.lookup(f.dot); w != nil {
+		if w := r.oracle.lookup(f.dot); w != nil {
 			return r.plan[w.operation].Value
 		}
 		return "what nobody wrote"
 	case wire.StatusNotFound:
-		if w := r.shadow.lookup(f.dot); w != nil && r.expires(w) != 0 {
+		if w := r.oracle.lookup(f.dot); w != nil && r.expires(w) != 0 {
 			return r.plan[w.operation].Value + " has expired"
 		}
 		return "nothing there"
 	default:
-		return endingInWords(f)
+		return describeOutcome(f)
 	}
 }
 
-// writeInWords tells what became of a write, and where it was by the time that matters.
-func (r *run) writeInWords(number int32) string {
-	f := &r.fates[number]
+// describeWrite tells what became of a write, and where it was by the time that matters.
+func (r *run) describeWrite(number int32) string {
+	f := &r.opStates[number]
 	text := ""
-	if f.ending != succeeded {
-		text = ": " + endingInWords(f)
+	if f.outcome != succeeded {
+		text = ": " + describeOutcome(f)
 	} else if f.status == wire.StatusNotFound {
 		return ": nothing there"
 	} else if f.status == wire.StatusUnmet && r.scenario.Workload.Variety {
-		return ": not met by " + cmp.Or(f.met, "nothing")
+		return ": not met by " + cmp.Or(f.observed, "nothing")
 	}
-	dot := r.shadow.dotOf[number]
+	dot := r.oracle.dotOf[number]
 	if dot == (causal.Dot{}) {
 		return text
 	}
 	var at, elsewhere []string
 	slot := shard.SlotOf(r.plan[number].Key)
-	for a := range each(r.telling.arrivals) {
-		if !a.slots.Has(slot) || a.dot.Replica != dot.Replica || a.dot.Seq < dot.Seq || a.at > r.telling.matters {
+	for a := range each(r.trace.arrivals) {
+		if !a.slots.Has(slot) || a.dot.Replica != dot.Replica || a.dot.Seq < dot.Seq || a.at > r.trace.cutoff {
 			continue
 		}
 		name := r.names[a.server]
-		if r.shadow.replicas[dot.Replica].server == a.server {
+		if r.oracle.replicas[dot.Replica].server == a.server {
 			at = []string{name}
 		} else if !slices.Contains(elsewhere, name) {
 			elsewhere = append(elsewhere, name)
@@ -220,43 +220,43 @@ func (r *run) writeInWords(number int32) string {
 	if len(elsewhere) > 0 {
 		reaches = words.List(elsewhere)
 	}
-	if len(at) > 0 && at[0] != r.names[f.asks] {
+	if len(at) > 0 && at[0] != r.names[f.target] {
 		return fmt.Sprintf("%s; %s takes it, it reaches %s", text, at[0], reaches)
 	}
 	return text + "; it reaches " + reaches
 }
 
-func endingInWords(f *fate) string {
-	switch f.ending {
+func describeOutcome(f *opState) string {
+	switch f.outcome {
 	case refused:
 		return "refused (" + f.status.String() + ")"
 	case unknown:
 		return "outcome unknown"
-	case expired:
+	case timedOut:
 		return "no answer within " + seconds(f.returned-f.invoked)
-	case pending, succeeded, withheld:
+	case pending, succeeded, skipped:
 	}
 	return "no answer yet"
 }
 
 // noteArrivals notes what a step came to cover.
 func (r *run) noteArrivals(server int, before, now causal.Coverage) {
-	if !r.telling.wanted {
+	if !r.trace.wanted {
 		return
 	}
 	for p := range each(now) {
 		for _, dot := range p.Vector {
 			if leastBefore(before, &p.Slots, dot.Replica) < dot.Seq {
-				r.telling.arrivals = append(r.telling.arrivals, arrival{dot: dot, slots: p.Slots, server: server, at: r.world.Now()})
+				r.trace.arrivals = append(r.trace.arrivals, arrival{dot: dot, slots: p.Slots, server: server, at: r.world.Now()})
 			}
 		}
 	}
 }
 
-// pageInWords says what a client got.
-func pageInWords(f *fate) string {
-	if f.ending != succeeded {
-		return endingInWords(f)
+// describePage says what a client got.
+func describePage(f *opState) string {
+	if f.outcome != succeeded {
+		return describeOutcome(f)
 	}
 	return words.Counted(f.keys, "key")
 }

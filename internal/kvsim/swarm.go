@@ -47,7 +47,7 @@ func newSwarm(always []string) (swarm, error) {
 	for i, row := range rows {
 		s, _ := ScenarioNamed(row.Name)
 		// A row without values of its own is a mix, which the swarm draws anyway.
-		if (i == 0 || row.tune != nil) && !slices.ContainsFunc(w.always, func(name string) bool { return s.refuses(name) != nil }) {
+		if (i == 0 || row.tune != nil) && !slices.ContainsFunc(w.always, func(name string) bool { return s.checkModifier(name) != nil }) {
 			w.bases = append(w.bases, row.Name)
 		}
 	}
@@ -61,9 +61,9 @@ func (w swarm) mix(seed uint64) Scenario {
 	s, _ := ScenarioNamed(w.bases[draw.Below(uint64(len(w.bases)))])
 	density := uint32(1 + draw.Below(3))
 	var names []string
-	for _, a := range additions {
-		drawn := share(density*a.often, 24).Hits(netsim.Seed(seed).Draw("mixes in " + a.Name))
-		if (drawn || slices.Contains(w.always, a.Name)) && !slices.Contains(s.Has, a.Name) && s.refuses(a.Name) == nil {
+	for _, a := range modifiers {
+		drawn := share(density*a.frequency, 24).Hits(netsim.Seed(seed).Draw("mixes in " + a.Name))
+		if (drawn || slices.Contains(w.always, a.Name)) && !slices.Contains(s.Has, a.Name) && s.checkModifier(a.Name) == nil {
 			names = append(names, a.Name)
 		}
 	}
@@ -87,7 +87,7 @@ func (w swarm) Toward(t lab.Tally) lab.System {
 		return int(t.At(a.row, inRuns)) - int(t.At(b.row, inRuns))
 	})
 	always := slices.Clone(w.always)
-	for _, name := range []string{rarest.one.by, rarest.other.by} {
+	for _, name := range []string{rarest.one.modifier, rarest.other.modifier} {
 		if name != "" && !slices.Contains(always, name) {
 			always = append(always, name)
 		}
@@ -106,7 +106,7 @@ func (w swarm) Name() string { return strings.Join(append([]string{SwarmName}, w
 // String describes the swarm in a line, for people.
 func (w swarm) String() string {
 	return fmt.Sprintf("%s: each seed draws one of %s, and some of %s", w.Name(),
-		words.Counted(len(w.bases), "scenario"), words.Counted(len(additions), "addition"))
+		words.Counted(len(w.bases), "scenario"), words.Counted(len(modifiers), "addition"))
 }
 
 // Cast implements lab.System. Each mix has a cast of its own; the swarm promises pairs instead of situations.

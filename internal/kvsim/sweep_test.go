@@ -120,7 +120,7 @@ func TestOverlap(t *testing.T) {
 		if !test.ended {
 			r.Ended = 0
 		}
-		f := fate{invoked: test.from * netsim.Second, returned: test.to * netsim.Second}
+		f := opState{invoked: test.from * netsim.Second, returned: test.to * netsim.Second}
 		if got := overlaps(&f, []netsim.FaultReport{r}); got != test.overlap {
 			t.Errorf("%+v: overlaps %t", test, got)
 		}

@@ -92,14 +92,14 @@ func TestTokensDoNotGrow(t *testing.T) {
 	if n := probes(probeReshardSwitched); n != churnReshards {
 		t.Errorf("%d reshards came into force, want %d", n, churnReshards)
 	}
-	if n := len(r.shadow.newest.Ended); n != churnWipes {
+	if n := len(r.oracle.newest.Ended); n != churnWipes {
 		t.Errorf("%d lives have ended, want %d", n, churnWipes)
 	}
 	longest := func(numbers []int32) (characters, dots int) {
 		for _, number := range numbers {
-			f := &r.fates[number]
-			if f.ending != succeeded {
-				t.Fatalf("operation %d ended as %d, %s", number+1, f.ending, f.status)
+			f := &r.opStates[number]
+			if f.outcome != succeeded {
+				t.Fatalf("operation %d ended as %d, %s", number+1, f.outcome, f.status)
 			}
 			characters, dots = max(characters, len(f.token)), max(dots, len(f.got.Vector))
 		}
@@ -108,7 +108,7 @@ func TestTokensDoNotGrow(t *testing.T) {
 	first, firstDots := longest(before)
 	last, lastDots := longest(after)
 	t.Logf("tokens have %d characters and %d dots at first, %d and %d after %d replica ids; %d tokens were collected",
-		first, firstDots, last, lastDots, r.shadow.newest.NextReplica-1, len(r.collected))
+		first, firstDots, last, lastDots, r.oracle.newest.NextReplica-1, len(r.withTokens))
 	if firstDots != s.Servers || lastDots > s.Servers {
 		t.Errorf("the last token names %d of %d nodes at first, %d replica ids in the end", firstDots, s.Servers, lastDots)
 	}
@@ -116,13 +116,13 @@ func TestTokensDoNotGrow(t *testing.T) {
 		t.Errorf("a token has %d characters, want %d at most", last, longestToken)
 	}
 	for _, number := range after {
-		for _, dot := range r.fates[number].got.Vector {
-			if r.shadow.newest.Assignment(dot.Replica) == nil {
+		for _, dot := range r.opStates[number].got.Vector {
+			if r.oracle.newest.Assignment(dot.Replica) == nil {
 				t.Errorf("the token of %s names replica id %d, which has retired", r.names[r.plan[number].Node], dot.Replica)
 			}
 		}
 	}
-	if asked := s.Audits * s.Workload.Clients; len(r.collected) < asked {
-		t.Errorf("the audit asks %d times with %d tokens", asked, len(r.collected))
+	if asked := s.Audits * s.Workload.Clients; len(r.withTokens) < asked {
+		t.Errorf("the audit asks %d times with %d tokens", asked, len(r.withTokens))
 	}
 }

@@ -52,10 +52,10 @@ func (s *Scenario) diversify(seed netsim.Seed, plan []Operation) {
 			s.diversifyWrite(&w, &draw, o)
 		}
 		if draw.Below(5) == 0 {
-			o.Sends = sending(1 + draw.Below(uint64(len(sendingsInWords)-1)))
+			o.Sends = tokenMode(1 + draw.Below(uint64(len(tokenModeNames)-1)))
 		}
-		if o.Kind == ofChanges && o.Sends.isWrong() { // the shell refuses such a subscriber itself
-			o.Sends = itsToken
+		if o.Kind == listChanges && o.Sends.isWrong() { // the shell refuses such a subscriber itself
+			o.Sends = lastToken
 		}
 	}
 }
@@ -97,7 +97,7 @@ func (s *Scenario) diversifyWrite(w *Workload, draw *netsim.Stream, o *Operation
 	if o.Op != wire.OpPut {
 		return
 	}
-	if (o.If == always || w.passes(o.Key)) && draw.Below(6) == 0 { // a register never expires
+	if (o.If == always || w.isLock(o.Key)) && draw.Below(6) == 0 { // a register never expires
 		o.TTL = oneOf[uint32](draw, 86_400, math.MaxInt32+1, math.MaxUint32)
 	}
 	switch size := draw.Below(64); {
@@ -114,18 +114,18 @@ func (s *Scenario) diversifyWrite(w *Workload, draw *netsim.Stream, o *Operation
 // diversifyListing draws for a whole train, so that its pages follow each other. A subscriber keeps
 // to two topics, so that it has a copy to bring up to date.
 func (w *Workload) diversifyListing(seed netsim.Seed, draw *netsim.Stream, o *Operation) {
-	train := seed.Stream("variety of a train", uint64(o.Client), uint64(o.Number/trainLength))
+	train := seed.Stream("variety of a train", uint64(o.Client), uint64(o.Number/burstLength))
 	prefixes := []string{"", "", "k", "k", "k1", "k\xff", "\xff", "none", oneOf(&train, w.Names...)}
 	switch o.Kind {
-	case ofRange:
+	case listRange:
 		o.Key, o.Bare = oneOf(&train, prefixes...), train.Below(3) == 0
 		o.Count = oneOf(&train, o.Count, o.Count, 1, 2, longestPage)
 		o.Bytes = oneOf(&train, 0, 0, 1, 40, 2000)
-		if o.Number%trainLength == 0 && draw.Below(2) == 0 {
+		if o.Number%burstLength == 0 && draw.Below(2) == 0 {
 			key := oneOf(draw, w.Names...)
 			o.After = oneOf(draw, key, key, key+"\x00", o.Key, "a", "\xff\xff")
 		}
-	case ofSeveral:
+	case listKeys:
 		keys := o.named()
 		switch draw.Below(4) {
 		case 0:
@@ -134,7 +134,7 @@ func (w *Workload) diversifyListing(seed netsim.Seed, draw *netsim.Stream, o *Op
 			keys = append(keys, oneOf(draw, missingKeys...))
 		}
 		o.Key = keyList(keys)
-	case ofChanges:
+	case listChanges:
 		topic := seed.Stream("topic", uint64(o.Client), train.Below(2))
 		o.Key, o.Bare = oneOf(&topic, prefixes[:len(prefixes)-1]...), topic.Below(3) == 0
 		if o.Named = topic.Below(4) == 0; o.Named {
@@ -163,5 +163,5 @@ func (r *Runner) Listen(hear func(*core.Request)) {
 			hear(&o.server.input.Request)
 		}
 	}}}
-	r.run.panel = newPanel(&r.scenario, append(slices.Clone(rules), listener))
+	r.run.ruleSet = newRuleSet(&r.scenario, append(slices.Clone(rules), listener))
 }

@@ -33,7 +33,7 @@ func TestVarietyIsReadBack(t *testing.T) {
 func TestKeysAsWords(t *testing.T) {
 	keys := slices.Concat(oddKeys, []string{"", `""`, "%41", "~{3}", "~~~~{2}~~~~~", "#"})
 	for _, key := range keys {
-		if word := keyWord(key); keyOf(word) != key || legible(word) != word {
+		if word := keyWord(key); keyOf(word) != key || printable(word) != word {
 			t.Errorf("%q is written %s, and read as %q", key, word, keyOf(word))
 		}
 	}

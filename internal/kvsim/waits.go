@@ -28,8 +28,8 @@ type wait struct {
 	since, slept time.Duration
 }
 
-// noticed is how long a process stands still before it notices.
-const noticed = 250 * time.Millisecond
+// pauseThreshold is how long a process stands still before it notices.
+const pauseThreshold = 250 * time.Millisecond
 
 // begin notes a request that was not answered in the step that took it.
 func (w *waits) begin(number int32) {
@@ -63,7 +63,7 @@ func (w *waits) step(now netsim.Clock, output *core.Output) {
 	ahead := time.Duration(now.Wall) - now.Mono.Duration()
 	if late := now.Mono.Duration() - w.wake; w.wake != 0 {
 		w.slept += max(0, late)
-		if late > noticed || ahead-w.ahead > time.Second {
+		if late > pauseThreshold || ahead-w.ahead > time.Second {
 			w.awake = now.Mono.Duration()
 		}
 	} else {
@@ -75,16 +75,16 @@ func (w *waits) step(now netsim.Clock, output *core.Output) {
 // judgeWaits judges what still waits after a step: what it waited for may have come.
 func (s *server) judgeWaits() {
 	for _, request := range s.waits.open {
-		if f := &s.run.fates[request.number]; f.replies == 0 && !f.forwarded && !f.hungUp {
-			s.run.judge(atWait, observation{server: s, number: request.number})
+		if f := &s.run.opStates[request.number]; f.replies == 0 && !f.forwarded && !f.hungUp {
+			s.run.checkRules(atWait, observation{server: s, number: request.number})
 		}
 	}
 }
 
-// patience is how long a request may wait at a node: for an owner to take it, for what it depends on, and for the answer. A
+// requestTimeout is how long a request may wait at a node: for an owner to take it, for what it depends on, and for the answer. A
 // change waits to be decided, and then for the rest of it. False: there is no bound, as for a reshard, which copies for as long
 // as that takes.
-func patience(c *core.Config, op core.Op) (time.Duration, bool) {
+func requestTimeout(c *core.Config, op core.Op) (time.Duration, bool) {
 	switch {
 	case op == wire.OpReshard:
 		return 0, false
@@ -93,7 +93,7 @@ func patience(c *core.Config, op core.Op) (time.Duration, bool) {
 	case op == wire.OpChange: // the answer to a commit waits a while for its keys
 		return c.DependencyWait + 2*c.ForwardTimeout + c.RetryInterval, true
 	case op == wire.OpList: // the last part is asked for by then
-		return pagePatience.Duration() + c.DependencyWait + 2*c.ForwardTimeout, true
+		return pageTimeout.Duration() + c.DependencyWait + 2*c.ForwardTimeout, true
 	default:
 		return c.DependencyWait + 2*c.ForwardTimeout, true
 	}

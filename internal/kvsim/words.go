@@ -13,8 +13,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// memberInWords says why a member should not be one any more.
-func (r *run) memberInWords(m *view.Member) string {
+// describeMember says why a member should not be one any more.
+func (r *run) describeMember(m *view.Member) string {
 	server := int(r.serverAt(m.Address))
 	why := ""
 	switch {
@@ -30,8 +30,8 @@ func (r *run) memberInWords(m *view.Member) string {
 	return fmt.Sprintf("%s is still a member, %s", m.Address, why)
 }
 
-// assignmentInWords says what is left to do with an assignment.
-func (r *run) assignmentInWords(a *view.Assignment) string {
+// describeAssignment says what is left to do with an assignment.
+func (r *run) describeAssignment(a *view.Assignment) string {
 	what := ""
 	switch {
 	case a.Target:
@@ -45,11 +45,11 @@ func (r *run) assignmentInWords(a *view.Assignment) string {
 	default:
 		what = "does not write any more, and has not retired yet, though everybody knows which of its writes count"
 	}
-	return fmt.Sprintf("%s, as replica %d of shard %s, %s", r.names[r.shadow.serverOf(a.Life)], a.Replica, a.Shard, what)
+	return fmt.Sprintf("%s, as replica %d of shard %s, %s", r.names[r.oracle.serverOf(a.Life)], a.Replica, a.Shard, what)
 }
 
-// questionInWords is what an operation asks for that changes nothing.
-func questionInWords(o *Operation) string {
+// describeQuery is what an operation asks for that changes nothing.
+func describeQuery(o *Operation) string {
 	switch o.Op {
 	case wire.OpKeyCount:
 		return "the number of keys in shard " + o.Shard.String()
@@ -65,47 +65,47 @@ func questionInWords(o *Operation) string {
 		return "the progress of a reshard"
 	case wire.OpList:
 		switch o.Kind {
-		case ofSeveral:
+		case listKeys:
 			return o.Key + " as one"
-		case ofChanges:
+		case listChanges:
 			if o.Key != "k" {
-				return "what has changed of " + o.keysInWords()
+				return "what has changed of " + o.formatKeys()
 			}
 			return "what has changed"
-		case ofRange:
+		case listRange:
 		}
-		return words.Counted(o.Count, "key") + " that begin with " + o.keysInWords()
+		return words.Counted(o.Count, "key") + " that begin with " + o.formatKeys()
 	default:
 		return o.Key
 	}
 }
 
-// keysInWords is the key, the prefix or the keys of an operation, as a capsule has them.
-func (o *Operation) keysInWords() string {
-	if o.Kind == ofSeveral || o.Named {
+// formatKeys is the key, the prefix or the keys of an operation, as a capsule has them.
+func (o *Operation) formatKeys() string {
+	if o.Kind == listKeys || o.Named {
 		return o.Key
 	}
 	return keyWord(o.Key)
 }
 
-// legibleFailure escapes the keys in the explanation of a failure, which may be nil.
-func legibleFailure(f *lab.Failure) *lab.Failure {
+// printableFailure escapes the keys in the explanation of a failure, which may be nil.
+func printableFailure(f *lab.Failure) *lab.Failure {
 	if f != nil {
-		f.Explanation = legible(f.Explanation)
+		f.Explanation = printable(f.Explanation)
 	}
 	return f
 }
 
-// valueInWords is a value of a key in quotes, or nothing.
-func valueInWords(value string) string {
+// formatValue is a value of a key in quotes, or nothing.
+func formatValue(value string) string {
 	if value == "" {
 		return "nothing"
 	}
 	return strconv.Quote(value)
 }
 
-// inWords is what somebody covers: "1.4 and 2.1" or, where slots differ, "1.4 in 512 slots, 2.1 in 512 slots".
-func inWords(c causal.Coverage) string {
+// formatCoverage is what somebody covers: "1.4 and 2.1" or, where slots differ, "1.4 in 512 slots, 2.1 in 512 slots".
+func formatCoverage(c causal.Coverage) string {
 	parts := make([]string, len(c))
 	for i := range c {
 		dots := make([]string, len(c[i].Vector))

@@ -22,7 +22,7 @@ func plainWords(t *testing.T, text string) {
 // TestWhatIsLeftInWords: what keeps a store from being at rest.
 func TestWhatIsLeftInWords(t *testing.T) {
 	r := finished(t)
-	c := r.shadow.newest
+	c := r.oracle.newest
 	a, m := c.Assignments[0], c.Members[0]
 	says := func(what, text, want string) {
 		t.Helper()
@@ -43,26 +43,26 @@ func TestWhatIsLeftInWords(t *testing.T) {
 		{view.Closed, false, true, "does not write any more, and has not retired yet, though everybody knows which of its writes count"},
 	} {
 		a.Stage, a.Target, a.Fixed = test.stage, test.target, test.fixed
-		says("assignment", r.assignmentInWords(&a), "n1, as replica 1 of shard 1, "+test.want)
+		says("assignment", r.describeAssignment(&a), "n1, as replica 1 of shard 1, "+test.want)
 	}
 	m.Leaving = true
-	says("leaving", r.memberInWords(&m), "n1 is still a member, though it was deleted")
+	says("leaving", r.describeMember(&m), "n1 is still a member, though it was deleted")
 	m.Life++
-	says("amnesiac", r.memberInWords(&m), "n1 is still a member, with the life that ended when it lost its memory, and not with the one that it has begun since")
+	says("amnesiac", r.describeMember(&m), "n1 is still a member, with the life that ended when it lost its memory, and not with the one that it has begun since")
 	m.Life = 0
-	says("invited", r.memberInWords(&m), "n1 is still a member, of which the store has heard nothing yet, though it was added to the view")
+	says("invited", r.describeMember(&m), "n1 is still a member, of which the store has heard nothing yet, though it was added to the view")
 
 	coverage := causal.Coverage{{Vector: causal.Vector{{Replica: 1, Seq: 4}, {Replica: 2, Seq: 1}}}}
-	says("coverage", inWords(coverage), "1.4 and 2.1")
-	says("no coverage", inWords(nil), "nothing")
-	says("parts", inWords(append(coverage, causal.Part{})), "1.4 and 2.1 in 0 slots, nothing in 0 slots")
+	says("coverage", formatCoverage(coverage), "1.4 and 2.1")
+	says("no coverage", formatCoverage(nil), "nothing")
+	says("parts", formatCoverage(append(coverage, causal.Part{})), "1.4 and 2.1 in 0 slots, nothing in 0 slots")
 
-	one := succession{count: 1}
-	one.nodes[0], one.nodes[1] = place{present: true, shard: 1}, place{present: true}
-	says("state", one.inWords(r.names), "1 shard, n1 in shard 1, n2 in no shard")
+	one := adminState{count: 1}
+	one.nodes[0], one.nodes[1] = adminNode{present: true, shard: 1}, adminNode{present: true}
+	says("state", one.describe(r.names), "1 shard, n1 in shard 1, n2 in no shard")
 
 	killed := NewRunner(Standard())
-	ruined(t, killed, 1, "at 40s kill n1..n3")
-	says("dead", killed.run.memberInWords(&killed.run.shadow.newest.Members[0]), "n1 is still a member, though it never comes back")
+	runWithFaults(t, killed, 1, "at 40s kill n1..n3")
+	says("dead", killed.run.describeMember(&killed.run.oracle.newest.Members[0]), "n1 is still a member, though it never comes back")
 	says("quiet", seconds(1500*netsim.Millisecond), "1.5 s")
 }
