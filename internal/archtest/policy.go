@@ -1,43 +1,40 @@
 //go:build !js && !wasip1
 
-// Package archtest guards the architecture: who may import whom, and what the
-// deterministic packages may not contain. Its test runs inside go test ./...
+// Package archtest enforces the architecture: which packages may import which,
+// and what the deterministic packages may not contain. Its test runs as part of
+// go test ./...
 //
 // # Reading order
 //
-//	policy.go   the law, as data; the other files only apply it
-//	check.go    applying the law to a tree; a breach
-//	load.go     reading a tree
-//	imports.go  who may import whom
-//	purity.go   what pure code may not contain: typeset.go, address.go, globals.go, mutation.go
+//	policy.go   the policy, as data; the other files only apply it
+//	check.go    checking a source tree against the policy; violations
+//	load.go     loading a source tree
+//	imports.go  the import rules
+//	purity.go   the rules for pure code, with typeset.go, address.go, globals.go, mutation.go
 //
-// It has a build constraint because it runs the go command, which WebAssembly cannot.
+// It has a build constraint because it runs the go command, which WebAssembly cannot do.
 package archtest
 
-// A row is the law for the packages that its pattern matches. The first row
-// of the table that matches a package decides alone.
+// A row is the policy for the packages that its pattern matches. Only the first matching row of the table applies.
 //
-// Patterns are those of the go command: "x/..." is x and all below it. One
-// that starts with "./" is relative to the root of the module, any other names
-// a third-party module or, in never, a standard package.
+// Patterns are those of the go command: "x/..." is x and everything below it. A pattern that starts with "./" is
+// relative to the module root. Any other names a third-party module or, in never, a standard package.
 type row struct {
 	packages string
 
-	// pure forbids everything that makes two runs with the same input differ,
-	// and limits the standard library to pureStd and std.
+	// pure forbids all sources of nondeterminism, and limits the standard library to pureStd and std.
 	pure bool
 
-	// std extends pureStd in a pure row. Other rows use all of the standard
-	// library.
+	// std extends pureStd in a pure row. Other rows may use the whole standard library.
 	std []string
 
-	// allow lists all other direct imports, except wins over it.
+	// allow lists all other permitted direct imports. except overrides allow.
 	allow, except []string
 
 	// testAllow extends allow in test files, like testLibraries.
 	testAllow []string
 
-	// never lists what the package may not even reach through others.
+	// never lists packages that may not be imported even indirectly.
 	never []string
 }
 
@@ -55,7 +52,7 @@ const (
 )
 
 var (
-	// terminal is what a command may use to talk to a person.
+	// terminal lists the libraries that commands may use for their user interface.
 	terminal = []string{
 		"github.com/spf13/cobra",
 		"github.com/vbauerster/mpb/v8/...",
@@ -72,7 +69,7 @@ var (
 		"go.uber.org/goleak",
 	}
 
-	// portable is out of reach for everything that also runs as WebAssembly.
+	// portable lists the packages forbidden to code that also runs as WebAssembly.
 	portable = []string{"./httpnode/...", "net/http", metrics, pebble, wazero}
 )
 
@@ -83,19 +80,19 @@ var table = []row{
 		never: portable,
 	},
 	{
-		// It makes the library pure: see its package comment.
+		// Wraps the Raft library to make it deterministic; see its package comment.
 		packages: "./core/consensus", pure: true,
 		allow: []string{"./core/codec", raft, protobuf},
 		never: portable,
 	},
 	{
-		// Addresses are text that is compared; nothing is looked up.
+		// Addresses are only compared, never resolved.
 		packages: "./core/...", pure: true, std: []string{"net/netip"},
 		allow: []string{"./core/...", xxhash, siphash}, except: []string{"./core"},
 		never: portable,
 	},
 	{
-		// What a program says to its simulation.
+		// The API through which a program talks to its simulator.
 		packages: "./netsim/program/sim",
 		never:    portable,
 	},
@@ -122,14 +119,14 @@ var table = []row{
 		testAllow: []string{"./netsim", "./netsim/lab"},
 	},
 	{
-		// Ordinary programs, which their tests simulate.
+		// Ordinary programs, which only their tests run under simulation.
 		packages:  "./netsim/program/example/...",
 		allow:     []string{"./netsim/program/sim"},
 		testAllow: []string{"./netsim", "./netsim/lab", "./netsim/netsimtest", "./netsim/program", "./netsim/program/programtest"},
 		never:     []string{"./netsim", wazero},
 	},
 	{
-		// Nothing else runs WebAssembly, so who simulates no programs does not pay for it.
+		// The only package that runs WebAssembly, so that only users who simulate programs depend on the runtime.
 		packages:  "./netsim/program",
 		allow:     []string{"./netsim", "./netsim/program/races", "./netsim/program/rewrite", wazero, "golang.org/x/sys/unix"},
 		testAllow: []string{"./netsim/program/compile"},
@@ -145,19 +142,19 @@ var table = []row{
 		never:    portable,
 	},
 	{
-		// It speaks to a page.
+		// Communicates with a web page.
 		packages: "./netsim/lab/tab",
 		allow:    []string{"./netsim", "./netsim/lab", "./netsim/picture"},
 		never:    portable,
 	},
 	{
-		// It runs worlds on all processors; each of them is pure.
+		// Not pure, because it runs simulations in parallel. Each simulation is deterministic.
 		packages: "./netsim/lab",
 		allow:    []string{"./netsim", "./netsim/explore", "./netsim/picture", "./checker", "./internal/bounded", "./internal/words", porcupine, xxhash},
 		never:    portable,
 	},
 	{
-		// Simulated and real nodes let out by it what waited for their disks.
+		// Holds outputs until the disk has synced, for both simulated and real nodes.
 		packages: "./internal/held", pure: true,
 		never: portable,
 	},
@@ -192,25 +189,25 @@ var table = []row{
 		never: portable,
 	},
 	{
-		// It embeds its page, and what it writes is looked at, not simulated.
+		// Not pure: it embeds its web page, and its output is for display only.
 		packages: "./netsim/picture",
 		allow:    []string{"./netsim"},
 		never:    portable,
 	},
 	{
-		// A panic becomes a finding that shows its stack; no digest covers that.
+		// A panic is reported with its stack trace, which no digest includes.
 		packages: "./netsim/...", pure: true, std: []string{"runtime/debug"},
 		allow:     []string{"./internal/held", xxhash},
 		testAllow: []string{"./netsim/..."},
 		never:     portable,
 	},
 	{
-		// It reads files, also packed ones.
+		// Reads files, including compressed ones.
 		packages: "./checker/format",
 		allow:    []string{"./checker", "./internal/lines", "./internal/words", "github.com/klauspost/compress/zstd"},
 	},
 	{
-		// It reads the clock, for many goroutines.
+		// Reads the clock and is used concurrently.
 		packages: "./checker/record",
 		allow:    []string{"./checker"}, testAllow: []string{"./checker/linear"},
 		never: portable,
@@ -221,14 +218,14 @@ var table = []row{
 		never:    portable,
 	},
 	{
-		// It is apart from the checker, which needs nothing but the standard library.
+		// Separate from the checker, which depends only on the standard library.
 		packages: "./checker/linear",
 		allow:    []string{"./checker", "./checker/internal/timetext", "./internal/bounded", porcupine},
 		never:    portable,
 	},
 	{packages: "./checker/corpus", testAllow: []string{"./checker", "./checker/format", "./checker/linear"}},
 	{
-		// The reference for the checker's tests.
+		// The reference implementation for the checker's tests.
 		packages: "./checker/internal/oracle", pure: true,
 		allow: []string{"./checker"},
 		never: portable,
@@ -256,7 +253,7 @@ var table = []row{
 		never:    portable,
 	},
 	{
-		// A program of a few megabytes has it, and so has one for WebAssembly.
+		// Linked into a binary of a few megabytes and into a WebAssembly build.
 		packages: "./internal/judging",
 		allow:    []string{"./checker/...", "./internal/words", "github.com/spf13/cobra", "github.com/klauspost/compress/zstd"},
 		never:    portable,
@@ -265,7 +262,7 @@ var table = []row{
 	{packages: "./cmd/tab/store", allow: []string{"./internal/kvsim", "./netsim/lab/tab"}, testAllow: []string{"./netsim/lab"}},
 	{packages: "./cmd/tab"},
 	{
-		// It is a program of its own, since it runs WebAssembly.
+		// A separate program, because it runs WebAssembly.
 		packages: "./cmd/try/...",
 		allow:    append([]string{"./netsim", "./netsim/lab", "./netsim/program/...", "./cmd/try/...", "./internal/secret", "./internal/version", "./internal/words", "go.yaml.in/yaml/v3"}, terminal...),
 	},
@@ -277,7 +274,7 @@ var table = []row{
 	{
 		packages: "./httpnode",
 		allow:    []string{"./core/...", "./httpnode/backup", "./internal/budget", "./internal/door", "./internal/held", "./internal/jar", "./internal/peers", "./internal/recording", "./internal/shortcut", "./internal/socket", "./internal/spool", "./internal/words", router, metrics},
-		// Its tests cut the power of nodes, and read openapi.yaml and recordings.
+		// Its tests simulate power failures, and read openapi.yaml and recordings.
 		testAllow: []string{"./httpnode/disk", pebble, "./internal/apitest", "go.yaml.in/yaml/v3", s2},
 	},
 	{
@@ -295,17 +292,17 @@ var table = []row{
 		testAllow: []string{"./internal/apitest", "./internal/recording"},
 	},
 	{
-		// It measures programs, not packages, and judges what they answered.
+		// Benchmarks binaries, not packages, and checks their responses.
 		packages: "./internal/loadtest",
 		allow:    []string{"./checker", "./core/release", "./internal/earlier", "./internal/words", router, "google.golang.org/protobuf/encoding/protowire"},
 	},
 	{
-		// A test compares what the rows ask of real nodes with what simulated clients ask.
+		// A test compares the requests sent to real nodes with those of simulated clients.
 		packages:  "./internal/apitest",
 		testAllow: []string{"./core/...", "./httpnode", "./internal/apitest", "./internal/kvsim", "./internal/recording"},
 	},
 	{
-		// The whole shell in the simulator, which only a test may put together.
+		// Runs the real shell in the simulator. Only a test may combine the two.
 		packages:  "./internal/shelltest",
 		testAllow: []string{"./cmd/simulate/planted", "./netsim", "./netsim/lab", "./netsim/netsimtest", "./netsim/program", "./netsim/program/programtest"},
 	},
@@ -321,8 +318,8 @@ var table = []row{
 	{packages: "./internal/seeded", allow: []string{"pgregory.net/rapid"}},
 }
 
-// pureStd is the part of the standard library whose results depend on nothing
-// but the arguments. What purity.go forbids within a package stays forbidden.
+// pureStd is the part of the standard library whose results depend only on the arguments. The restrictions of
+// purity.go still apply within these packages.
 var pureStd = []string{
 	"bufio", "bytes", "cmp", "container/heap", "container/list",
 	"crypto/hmac", "crypto/sha256", "crypto/subtle",
@@ -336,8 +333,7 @@ var pureStd = []string{
 // as WebAssembly too.
 var pureTestNever = []string{"net/...", "os/exec/...", "os/signal", "plugin", "syscall"}
 
-// A vocabulary says which package-level names of an imported package pure code
-// may not use, and why.
+// A vocabulary specifies which package-level names of an imported package pure code may not use, and why.
 type vocabulary struct {
 	rule   string
 	except bool // names lists what is allowed; all else is forbidden

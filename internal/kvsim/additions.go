@@ -12,21 +12,21 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// Addition is a feature, or a kind of faults, that any scenario can have.
+// Addition is a scenario modifier: a feature or a class of faults that can be added to any scenario.
 type Addition struct {
 	Name      string `json:"name"`
 	Says      string `json:"says"`
-	faultFree bool   // it brings no faults, so a base keeps the rules that count on having no other ones
-	frequency uint32 // the swarm draws it in so many of 12 seeds
+	faultFree bool   // adds no faults, so rules that depend on the base scenario's faults still apply
+	frequency uint32 // the swarm picks it in this many of 12 seeds
 	apply     func(s *Scenario)
 }
 
-// modifiers are applied in this order, whatever the order in which they are named.
+// modifiers are applied in this order, regardless of the order in which they are named.
 var modifiers = []Addition{
 	{"administration", "two operators add and delete nodes, and reshard; a node joins late; nodes lose their disks or never come back", false, 3, func(s *Scenario) {
 		s.Servers, s.Founders, s.Late = 7, 6, within(4*second, 30*second)
 		s.Core.MaxWaiting, s.Core.MaxBuffered, s.Core.ReshardPatience = 30, 8, 6*time.Second
-		s.Core.Limits.AdminRequests = 2 // so that it is met
+		s.Core.Limits.AdminRequests = 2 // low enough to be reached
 		s.Administration = Administration{
 			Clients: 2, Operations: 28, From: 4 * second, To: 58 * second, MinTimeout: second, MaxTimeout: 20 * second,
 			InStep: share(1, 3), MostShards: 3, LeastMembers: 5,
@@ -59,7 +59,7 @@ var modifiers = []Addition{
 	}},
 	{"deletions", "clients delete more, and nodes drop tombstones; without it they keep them for ever", true, 4, func(s *Scenario) {
 		s.Core.KeepTombstones = false
-		s.Core.ChunkBytes, s.Core.CopyBytes = 100, 500 // copies are split
+		s.Core.ChunkBytes, s.Core.CopyBytes = 100, 500 // forces state transfers to be split
 		s.Workload.Puts = share(28, 100)
 		s.requireProbes(core.ProbeCollected)
 	}},
@@ -82,7 +82,7 @@ var modifiers = []Addition{
 		s.requireProbes(probeNextPage)
 	}},
 	{"watches", "half of the time clients follow the changes, or wait for the next one", true, 3, func(s *Scenario) {
-		s.Workload.Watches = s.Workload.Listing.Num == 0 // beside listings, a quarter of those
+		s.Workload.Watches = s.Workload.Listing.Num == 0 // with listings, only a quarter are watches
 		s.Workload.Listing, s.Workload.Waiting = share(1, 2), share(1, 2)
 		s.MaxEvents *= 2
 		s.requireProbes(probePageCloses, probeWaitsForChange)
@@ -100,7 +100,7 @@ var modifiers = []Addition{
 		s.Workload.Operations, s.Workload.To, s.Workload.MaxTimeout = 500, 18*second, 3*second
 		s.Workload.MinTimeout = min(s.Workload.MinTimeout, second)
 		s.Core.HeartbeatInterval, s.Core.SuspectAfter = 100*time.Millisecond, 300*time.Millisecond
-		if s.Workload.Waiting.Num > 0 { // no owner waits for a change any more when all must be settled
+		if s.Workload.Waiting.Num > 0 { // no watch may still be waiting when the cluster must be settled
 			s.Core.DependencyWait = 2 * time.Second
 		}
 		s.SlowDisk.Sync.Max, s.Lags = 30*milli, netsim.Swarm{}
@@ -152,7 +152,7 @@ var modifiers = []Addition{
 	}},
 }
 
-// Shorthands of the tables.
+// Shorthands for the scenario tables.
 const (
 	second = netsim.Second
 	milli  = netsim.Millisecond
@@ -164,19 +164,20 @@ func share(num, den uint32) netsim.Ratio { return netsim.Ratio{Num: num, Den: de
 
 func within(least, most netsim.Time) netsim.Range { return netsim.Range{Min: least, Max: most} }
 
-// phases takes seconds.
+// phases returns the phases that end at the given times, in seconds.
 func phases(heals, settles, ends netsim.Time) lab.Phases {
 	return lab.Phases{ChaosEnd: heals * second, Settled: settles * second, End: ends * second}
 }
 
-// shortenPhases gives a scenario the short phases of haste, and has operators and late nodes keep to them.
+// shortenPhases gives s the short phases of the haste modifier, and fits operator requests and late starts into them.
 func (s *Scenario) shortenPhases() {
 	s.Phases, s.MaxEvents = phases(20, 34, 42), max(s.MaxEvents, 200_000)
 	a := &s.Administration
 	a.To, a.MaxTimeout, s.Late.Max = min(a.To, 19*second), min(a.MaxTimeout, 5*second), min(s.Late.Max, 8*second)
 }
 
-// setFaults takes the place of the faults of standard. Any other faults stay among the new ones, at their pace if that is faster.
+// setFaults replaces the standard faults. If s has non-standard faults, they are merged with the new ones, and their
+// pace is kept if it is faster.
 func (s *Scenario) setFaults(with netsim.Swarm) {
 	if old := s.Faults; old.Count > 0 && !slices.Equal(old.Kinds, standardFaultKinds()) {
 		with.Kinds, with.Situations = slices.Concat(with.Kinds, old.Kinds), slices.Concat(with.Situations, old.Situations)
@@ -188,7 +189,7 @@ func (s *Scenario) setFaults(with netsim.Swarm) {
 	s.Faults = with
 }
 
-// requireProbes adds situations that sweeps have to reach.
+// requireProbes adds coverage probes that a sweep must reach.
 func (s *Scenario) requireProbes(probes ...core.Probe) {
 	for _, probe := range probes {
 		if !slices.Contains(s.Reaches, probe) {
@@ -197,7 +198,7 @@ func (s *Scenario) requireProbes(probes ...core.Probe) {
 	}
 }
 
-// add applies additions, and appends their names to that of the scenario.
+// add applies the named modifiers and appends their names to the scenario's name.
 func (s *Scenario) add(names []string) error {
 	var known []string
 	for _, a := range modifiers {
@@ -228,7 +229,7 @@ func (s *Scenario) add(names []string) error {
 	return nil
 }
 
-// checkModifier says why a scenario does not take an addition; nil if it does.
+// checkModifier returns an error if the named modifier cannot be applied to s.
 func (s *Scenario) checkModifier(name string) error {
 	switch {
 	case s.Servers == 1 && slices.Contains([]string{"quorums", "turns", "lying-disk", "losses"}, name):
@@ -241,7 +242,8 @@ func (s *Scenario) checkModifier(name string) error {
 	return nil
 }
 
-// Unjudged names the rules that the row of a mix judges, and the mix does not: they count on the faults of the row alone.
+// Unjudged returns the names of the rules that are checked in the base scenario but not in this mix, because they
+// assume that only the base scenario's faults occur.
 func (s *Scenario) Unjudged() (names []string) {
 	name, _, _ := strings.Cut(s.Name, "+")
 	row, err := ScenarioNamed(name)
@@ -256,5 +258,5 @@ func (s *Scenario) Unjudged() (names []string) {
 	return names
 }
 
-// Additions is the table of the additions.
+// Additions returns all scenario modifiers.
 func Additions() []Addition { return slices.Clone(modifiers) }

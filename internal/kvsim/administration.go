@@ -8,26 +8,25 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Administration says how the administrative requests of a scenario are drawn. They come from clients of
-// their own, which follow those of the workload. The zero value: there are none.
+// Administration configures the admin requests of a scenario. They are sent by separate clients, numbered after those
+// of the workload. The zero value generates no requests.
 type Administration struct {
 	Clients    int
-	Operations int         // of all these clients together
-	From, To   netsim.Time // when they are due
+	Operations int         // total over all admin clients
+	From, To   netsim.Time // interval in which requests are due
 	MinTimeout netsim.Time
 	MaxTimeout netsim.Time
-	InStep     netsim.Ratio // share of the requests that all clients make at the same moment
+	InStep     netsim.Ratio // fraction of requests that all clients send at the same time
 
-	MostShards   int // that a reshard asks for
-	LeastMembers int // a deletion that would leave fewer is withheld
+	MostShards   int // largest shard count that a reshard requests
+	LeastMembers int // a removal that would leave fewer members is skipped
 }
 
-// deadNode as Operation.Member stands for the nodes that never come back: the request is made for one of
-// them that is still a member, and withheld if there is none.
+// deadNode, as Operation.Member, selects a permanently dead node that is still a member. The request is skipped if
+// there is none.
 const deadNode = -1
 
-// Plan appends the requests of a seed, sorted by client and then by time. The clients are numbered from
-// first on.
+// Plan appends the requests for a seed, sorted by client and then by time. Clients are numbered starting at first.
 func (w *Administration) Plan(seed netsim.Seed, first, servers int, into []Operation) []Operation {
 	for client := range w.Clients {
 		count := w.Operations / w.Clients
@@ -64,15 +63,15 @@ func (w *Administration) draw(seed netsim.Seed, client, number, count, servers i
 	return o
 }
 
-// Repairs are the last administrative requests: once the world has healed, whoever runs the store deletes
-// the nodes that never come back. A scenario without administration has somebody who does that alone.
+// Repairs are the last admin requests of a run: after the faults end, an operator removes the permanently dead nodes.
+// A scenario without admin clients gets an extra client for this.
 const (
 	repairs       = 5
 	repairEvery   = 6 * netsim.Second
 	repairTimeout = 5 * netsim.Second
 )
 
-// planRepairs appends them.
+// planRepairs appends the repair requests to plan.
 func (r *run) planRepairs(plan []Operation) []Operation {
 	if !r.impact.repaired {
 		return plan
@@ -91,11 +90,11 @@ func (r *run) planRepairs(plan []Operation) []Operation {
 	return plan
 }
 
-// repairNumber is more than any number of an operation.
+// repairNumber is the number of the first repair. It exceeds the number of any other operation.
 const repairNumber = 1 << 20
 
-// address is that of the node which an administrative request is about; false: the request is withheld,
-// because the world is not as it would have to be.
+// address returns the address of the node that an admin request refers to. If ok is false, the request does not apply
+// to the current state of the cluster and is skipped.
 func (r *run) address(o *Operation) (address string, ok bool) {
 	if o.Op == wire.OpReshard {
 		return "", true
@@ -114,13 +113,13 @@ func (r *run) address(o *Operation) (address string, ok bool) {
 	return r.names[o.Member], true
 }
 
-// removable tells whether a node may be deleted without putting at risk what the scenario takes for
-// granted: a majority, and a shard that outlives one more loss. A deletion whose outcome is not known may
-// have happened, or happen yet.
+// removable reports whether a node can be removed without violating the scenario's assumptions: a majority remains,
+// and its shard can survive one more loss. A removal with an unknown outcome is counted, since it may have taken
+// effect or may still do so.
 func (r *run) removable(server int) bool {
 	c := r.oracle.newest
 	if c == nil || c.MemberAt(r.names[server]) < 0 {
-		return true // nothing to delete
+		return true // not a member
 	}
 	left := 0
 	serving := make([]int, len(c.Shards)+1)
@@ -142,8 +141,8 @@ func (r *run) removable(server int) bool {
 	return left >= r.scenario.Administration.LeastMembers && (own == 0 || serving[own] >= 2)
 }
 
-// target is the server that an operation is for: the planned one, but after the world has healed the next
-// one that belongs to the store.
+// target returns the server to which an operation is sent. This is the planned server, except that repairs and audit
+// requests move on to the next server that is a member.
 func (r *run) target(number int32) int {
 	node := r.plan[number].Node
 	if number < r.repairs || r.oracle.newest == nil {
@@ -157,7 +156,7 @@ func (r *run) target(number int32) int {
 	return node
 }
 
-// recordAdminResponse notes how an administrative request ended.
+// recordAdminResponse records the outcome of an admin request.
 func (r *run) recordAdminResponse(number int32, response *core.Response) {
 	f := &r.opStates[number]
 	f.status, f.result, f.index = response.Status, response.Outcome.Result, response.Outcome.Index

@@ -14,10 +14,10 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// endOfLog is after all entries of the log.
+// endOfLog is an index beyond all log entries.
 const endOfLog uint64 = 1 << 40
 
-// initialAdminState is the state that the store begins with.
+// initialAdminState returns the state of the cluster after bootstrap.
 func (r *run) initialAdminState() (first adminState) {
 	first.count = r.scenario.Shards
 	sizes, more := r.scenario.founders()/r.scenario.Shards, r.scenario.founders()%r.scenario.Shards
@@ -35,7 +35,7 @@ func (r *run) initialAdminState() (first adminState) {
 	return first
 }
 
-// finalAdminState is the state that the store has in the end.
+// finalAdminState returns the state of the cluster at the end of the run.
 func (r *run) finalAdminState() (s adminState) {
 	c := r.oracle.newest
 	s.count = len(c.Shards)
@@ -45,9 +45,10 @@ func (r *run) finalAdminState() (s adminState) {
 	return s
 }
 
-// adminHistory is the administration up to an entry of the log. What may have happened later may not have happened at all.
+// adminHistory returns the admin history up to the log index until. Events that may have happened after that index
+// are marked as optional.
 func (r *run) adminHistory(until uint64) (history []adminOp) {
-	// Entries are moments: what is over with one of them comes before all that begins after it.
+	// Log indexes serve as time: an event that ends at an index precedes all events that begin after it.
 	put := func(e adminEvent, f adminOutput, at span) {
 		o := adminOp{event: e, output: f, from: 2*at.from + 1, to: 2 * at.to}
 		if at.to > until {
@@ -64,7 +65,7 @@ func (r *run) adminHistory(until uint64) (history []adminOp) {
 		}
 		e := adminEvent{kind: decision, op: plan.Op, number: int32(number + 1), shard: int8(plan.Shard), count: plan.Count}
 		if plan.Op == wire.OpAddMember && (plan.Shard == 0 || plan.Shard > math.MaxInt8) {
-			e.shard = math.MaxInt8 // no run has such a shard
+			e.shard = math.MaxInt8 // a shard that no run has
 		}
 		if f.member != "" {
 			e.server = int(r.serverAt(f.member))
@@ -74,7 +75,7 @@ func (r *run) adminHistory(until uint64) (history []adminOp) {
 		switch {
 		case f.index != 0:
 			if plan.Op == wire.OpRemove && f.status == wire.StatusAnswered {
-				e.mark = 1 << (len(history) % 64) // more of them at once there are not
+				e.mark = 1 << (len(history) % 64) // at most 64 are pending at once
 				over.mark = e.mark
 				put(over, adminOutput{}, span{f.index - 1, max(f.index, f.known)})
 			}
@@ -82,14 +83,14 @@ func (r *run) adminHistory(until uint64) (history []adminOp) {
 			if at, ok := r.oracle.reshardEnd(f.index); ok && plan.Op == wire.OpReshard && f.result == view.Done {
 				put(over, adminOutput{aborted: f.status == wire.StatusRolledBack, either: f.outcome == unknown}, at)
 			}
-		case !f.delivered, f.outcome == refused: // nothing happened
+		case !f.delivered, f.outcome == refused: // had no effect
 		default:
 			at, ended := r.possibleSpans(f)
 			if at == (span{}) {
-				continue // it explains nothing, and costs much
+				continue // cannot explain anything, and is expensive to search
 			}
 			put(e, adminOutput{result: view.Done, maybe: true}, at)
-			if plan.Op == wire.OpReshard && ended != (span{}) { // a node that is leaving may be gone at any time anyway
+			if plan.Op == wire.OpReshard && ended != (span{}) { // a leaving node may depart at any time anyway
 				put(over, adminOutput{maybe: true, either: true}, ended)
 			}
 		}
@@ -105,16 +106,16 @@ func (r *run) adminHistory(until uint64) (history []adminOp) {
 	return history
 }
 
-// linearizeAdmin judges the administration up to a moment. Undecided means that the budget did not suffice.
+// linearizeAdmin checks the admin history up to a log index. It returns Undecided if the search exceeds its budget.
 func (r *run) linearizeAdmin(until uint64) lab.Verdict {
 	s := search{all: r.adminHistory(until), budget: administrationBudget}
 	return s.run(r.initialAdminState())
 }
 
-// checkAdministration judges all of it; nil if it is linearizable.
+// checkAdministration checks the whole admin history. It returns nil if the history is linearizable.
 func (r *run) checkAdministration() *lab.Failure {
 	if r.oracle.newest == nil {
-		return nil // there was nothing to administer
+		return nil // the cluster never bootstrapped
 	}
 	order := r.decided()
 	for i, number := range order {
@@ -126,7 +127,7 @@ func (r *run) checkAdministration() *lab.Failure {
 		}
 	}
 	until := endOfLog
-	if r.unrecoverable() != "" || r.impact.diskLied && r.lostQuorum() { // then it need not come to rest
+	if r.unrecoverable() != "" || r.impact.diskLied && r.lostQuorum() { // the cluster may never settle
 		until = r.oracle.newest.Index
 	}
 	switch r.linearizeAdmin(until) {
@@ -154,7 +155,7 @@ func (r *run) checkAdministration() *lab.Failure {
 	return failure
 }
 
-// decided lists the requests whose answers name the entries of the log that decided them, in that order.
+// decided returns the requests whose responses name the deciding log entry, in log order.
 func (r *run) decided() (order []int32) {
 	for number := range r.plan {
 		if f := &r.opStates[number]; r.plan[number].Op.Administers() && f.sent && f.index != 0 {
@@ -165,7 +166,7 @@ func (r *run) decided() (order []int32) {
 	return order
 }
 
-// misplaced is the failure of an answer that names what cannot have decided its request.
+// misplaced returns the failure for a response that names a log entry which cannot have decided the request.
 func (r *run) misplaced(number int32, entry string) *lab.Failure {
 	return &lab.Failure{
 		Kind: lab.KindLinearizability, Name: "administration", Operation: int(number) + 1,
@@ -173,9 +174,9 @@ func (r *run) misplaced(number int32, entry string) *lab.Failure {
 	}
 }
 
-// administrationUntil lists what was asked and decided until an entry of the log, a line each.
+// administrationUntil formats the requests and their outcomes up to a log index, one per line.
 func (r *run) administrationUntil(until uint64) string {
-	place := func(number int32) uint64 { // of what was not decided: after all that was known when it was asked
+	place := func(number int32) uint64 { // an undecided request sorts after the entries known when it was sent
 		f := &r.opStates[number]
 		return cmp.Or(2*f.index, 2*f.since+1)
 	}
@@ -194,7 +195,7 @@ func (r *run) administrationUntil(until uint64) string {
 	return b.String()
 }
 
-// describe lists the nodes with their shards.
+// describe lists the nodes and their shards.
 func (s adminState) describe(names []string) string {
 	text := words.Counted(s.count, "shard")
 	for i := range s.nodes {
@@ -209,28 +210,28 @@ func (s adminState) describe(names []string) string {
 	return text
 }
 
-// The log orders what happens to the administration of a store: an answer names the entry that decided its request,
-// and every configuration says of each member which entry decided its last one. So the harness needs no moments to
-// know what came before what, and a server that applies several entries in one step hides nothing.
+// The configuration log orders all admin events: a response names the entry that decided its request, and each
+// configuration records, per member, the entry that decided that member's last request. The harness therefore needs
+// no timestamps to order events, and loses nothing when a server applies several entries in one step.
 
-// span is where in the log something happened: in an entry after from, and not after to.
+// span is the range (from, to] of log indexes in which an event happened.
 type span struct{ from, to uint64 }
 
-// grantedEntry is an entry of the log that granted a request.
+// grantedEntry is a log entry that granted a request.
 type grantedEntry struct {
-	by    view.LifeID // that was asked
+	by    view.LifeID // the incarnation that received the request
 	at    span
-	exact bool // else it is not known whether there is one
+	exact bool // if false, such an entry may or may not exist
 }
 
-// reshardSeen is what one step showed of the last reshard.
+// reshardSeen is the state of the latest reshard as observed in one step.
 type reshardSeen struct {
 	at      span
-	started uint64 // the entry that started it
+	started uint64 // index of the entry that started it
 	copying bool
 }
 
-// observe notes what has happened between two configurations, one the newest after the other.
+// observe records the admin events between two successive values of the newest configuration.
 func (g *oracle) observe(before, now *view.Configuration) {
 	at := span{before.Index, now.Index}
 	for m := range each(now.Members) {
@@ -242,7 +243,7 @@ func (g *oracle) observe(before, now *view.Configuration) {
 		if m.LastRequest == last {
 			continue
 		}
-		if before.Index < o.Index-1 { // one that it gave up waiting for may have gone before
+		if before.Index < o.Index-1 { // an earlier request that timed out may precede it
 			g.grantedEntries = append(g.grantedEntries, grantedEntry{by: m.Life, at: span{before.Index, o.Index - 1}})
 		}
 		if o.Result == view.Done {
@@ -251,7 +252,7 @@ func (g *oracle) observe(before, now *view.Configuration) {
 	}
 	for i := range before.Members {
 		if life := before.Members[i].Life; life != 0 && now.MemberOf(life) < 0 {
-			g.grantedEntries = append(g.grantedEntries, grantedEntry{by: life, at: at}) // nobody says what it asked for in the end
+			g.grantedEntries = append(g.grantedEntries, grantedEntry{by: life, at: at}) // its last request is no longer recorded
 		}
 	}
 	if is, was := &now.Reshard, &before.Reshard; is.Started != was.Started || is.Phase != was.Phase {
@@ -264,7 +265,7 @@ func (g *oracle) observe(before, now *view.Configuration) {
 	}
 }
 
-// index is that of the newest configuration, zero if there is none.
+// index returns the index of the newest configuration, or zero if there is none.
 func (g *oracle) index() uint64 {
 	if g.newest == nil {
 		return 0
@@ -272,8 +273,8 @@ func (g *oracle) index() uint64 {
 	return g.newest.Index
 }
 
-// possibleSpans tells where the log decided a request whose outcome its client does not know, and where the reshard ended
-// that it may have started: in some entry that no answer names. The zero value: nowhere.
+// possibleSpans returns where the log may have decided a request with an unknown outcome, and where a reshard started
+// by that request may have ended. Only entries that no response names are considered. A zero span means nowhere.
 func (r *run) possibleSpans(f *opState) (at, ended span) {
 	g := &r.oracle
 	for _, d := range g.grantedEntries {
@@ -287,7 +288,7 @@ func (r *run) possibleSpans(f *opState) (at, ended span) {
 			}
 			continue
 		}
-		ended = ended.union(d.at) // within that step all may have begun and ended
+		ended = ended.union(d.at) // the reshard may have started and ended within that step
 		for _, seen := range g.reshards {
 			if over, ok := g.reshardEnd(seen.started); ok && seen.started > d.at.from && seen.started <= d.at.to {
 				ended = ended.union(over)
@@ -297,7 +298,7 @@ func (r *run) possibleSpans(f *opState) (at, ended span) {
 	return at, ended
 }
 
-// union is where both spans are.
+// union returns the smallest span that contains s and t.
 func (s span) union(t span) span {
 	if s == (span{}) {
 		return t
@@ -305,12 +306,12 @@ func (s span) union(t span) span {
 	return span{min(s.from, t.from), max(s.to, t.to)}
 }
 
-// answeredWith tells whether the answer to a request names an entry of the log.
+// answeredWith reports whether any response names the given log index.
 func (r *run) answeredWith(index uint64) bool {
 	return slices.ContainsFunc(r.opStates, func(f opState) bool { return f.index == index })
 }
 
-// reshardEnd tells where the reshard ended that an entry started. False: it goes on.
+// reshardEnd returns where the reshard started by the given entry ended. ok is false if it is still running.
 func (g *oracle) reshardEnd(started uint64) (at span, ok bool) {
 	i := slices.IndexFunc(g.reshards, func(r reshardSeen) bool {
 		return r.at.to >= started && (r.started != started || !r.copying)

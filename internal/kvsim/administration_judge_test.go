@@ -12,20 +12,20 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// asked is an administrative request with its answer, for tests. from, at and to are entries of the log: the newest
-// one when it was asked, that which decided it, and the newest one when it was answered.
+// asked is an admin request and its response. from, at and to are log indexes: the newest when the request was sent,
+// the one that decided it, and the newest when the response arrived.
 type asked struct {
 	op           core.Op
-	node         int // that it is about, from 1
+	node         int // the node it refers to, from 1
 	id           shard.ID
 	count        int
 	from, at, to uint64
-	status       wire.Status // zero: the client gave up
+	status       wire.Status // zero if the client timed out
 	result       view.Result
 }
 
-// administered makes a run of the six founders whose administration is given. What is left of it in the
-// end is that nothing of the first layout has changed, unless leaves says which node is gone.
+// administered returns a run of six initial members with the given admin history. The final configuration equals the
+// initial one, except that node gone, if not zero, is missing.
 func administered(requests []asked, gone int) *run {
 	s := scenarioNamed("membership")
 	r := newRun(&s)
@@ -71,7 +71,7 @@ func TestAdministrationIsLinearizable(t *testing.T) {
 		name     string
 		requests []asked
 		gone     int
-		culprit  int32 // counted from 1; zero: linearizable; -1: only the end does not fit
+		culprit  int32 // from 1; 0 if linearizable; -1 if only the final state is wrong
 	}{
 		{"nothing", nil, 0, 0},
 		{"deleted, and added again unseen", []asked{{op: wire.OpRemove, node: 3, from: 1, at: 2, to: 2, status: yes, result: view.Done}}, 3, 0},
@@ -147,8 +147,7 @@ func TestAdministrationIsLinearizable(t *testing.T) {
 	}
 }
 
-// TestAdministrationCanFail is the negative control on real runs: an answer that is turned around does not
-// go unnoticed.
+// TestAdministrationCanFail is the negative control on real runs: the check must detect an inverted response.
 func TestAdministrationCanFail(t *testing.T) {
 	runner := NewRunner(scenarioNamed("membership"))
 	turned, noticed := 0, 0
@@ -178,7 +177,7 @@ func TestAdministrationCanFail(t *testing.T) {
 	}
 }
 
-// TestMembershipBites: those who run the store get everything done, and what they do hits the sessions.
+// TestMembershipBites checks that admin requests reach every kind of outcome and that they affect client sessions.
 func TestMembershipBites(t *testing.T) {
 	s := sweep(t, scenarioNamed("membership"), seeds(30))
 	x := s.Stats
@@ -193,8 +192,8 @@ func TestMembershipBites(t *testing.T) {
 	}
 }
 
-// TestObservesWhatOneStepHides: a server that applies several entries of the log in one step shows only what they
-// lead to. What each member asked for last is part of that.
+// TestObservesWhatOneStepHides checks what the oracle infers when a server applies several log entries in one step.
+// Only the resulting configuration is visible, which includes each member's last request.
 func TestObservesWhatOneStepHides(t *testing.T) {
 	var g oracle
 	founding := view.Founding{ShardCount: 1}
@@ -209,9 +208,9 @@ func TestObservesWhatOneStepHides(t *testing.T) {
 	g.incarnations = []incarnation{{life: 2}, {life: 9}, {life: 4}}
 	g.observe(before, now)
 	want := []grantedEntry{
-		{by: 1, at: span{1, 4}}, {by: 1, at: span{4, 5}, exact: true}, // only the last one of n1 shows
+		{by: 1, at: span{1, 4}}, {by: 1, at: span{4, 5}, exact: true}, // only n1's last request is visible
 		{by: 2, at: span{1, 2}}, {by: 2, at: span{2, 3}, exact: true},
-		{by: 3, at: span{1, 5}}, // nothing says what n3 asked for before it was gone
+		{by: 3, at: span{1, 5}}, // n3's last request left with n3
 	}
 	if !slices.Equal(g.grantedEntries, want) {
 		t.Errorf("observed are %v, want %v", g.grantedEntries, want)
@@ -235,7 +234,7 @@ func TestObservesWhatOneStepHides(t *testing.T) {
 	}
 }
 
-// TestSeedsThatFoundMistakes: what these runs showed is mended.
+// TestSeedsThatFoundMistakes reruns seeds that once exposed bugs in the store.
 func TestSeedsThatFoundMistakes(t *testing.T) {
 	for _, test := range []struct {
 		seed uint64
@@ -249,14 +248,15 @@ func TestSeedsThatFoundMistakes(t *testing.T) {
 	}
 }
 
-// TestManyUnknownOutcomes has a run in which so much may have happened, or not, that only few of all orders can be tried.
+// TestManyUnknownOutcomes runs a seed with so many unknown outcomes that the search can try only a small fraction of
+// all orders.
 func TestManyUnknownOutcomes(t *testing.T) {
 	if result := NewRunner(scenarioNamed("expiring")).Run(5012078); result.Verdict != lab.Holds {
 		t.Error(result.Failure.Headline())
 	}
 }
 
-// TestSeedsThatWereMisjudged: what these runs do was taken for a mistake of the store, or could not be judged.
+// TestSeedsThatWereMisjudged reruns seeds that once produced a false alarm or an undecided verdict.
 func TestSeedsThatWereMisjudged(t *testing.T) {
 	for _, test := range []struct {
 		seed uint64

@@ -8,67 +8,68 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// The administration of a store is linearizable: there is an order of all requests that explains all
-// answers, in which each takes effect at one moment between question and answer. An answer names that moment:
-// it is an entry of the log. A request whose outcome the client does not know took effect in an entry after it
-// was made that no answer names, or never. What the store does by itself (a deleted node is gone when it has
-// handed over, a reshard ends, a life joins) is part of that order, too, but nobody is told when.
+// Admin requests are linearizable: some order of all requests explains all responses, and each request takes effect
+// at one point between its invocation and its response. The response names that point, which is a log entry. A
+// request with an unknown outcome either never took effect, or did so in a later entry that no response names.
+// Changes that the cluster makes by itself (a removed node departs after its handover, a reshard ends, an incarnation
+// joins) are part of the order too, but no response says when they happened.
 
-// administrationBudget is how many steps the search may take.
+// administrationBudget is the maximum number of search steps.
 const administrationBudget = 3_000_000
 
-// maxAdminNodes is the number of nodes that a state has room for.
+// maxAdminNodes is the number of nodes that an adminState can hold.
 const maxAdminNodes = 9
 
-// adminNode is what the answers so far say of a node.
+// adminNode is the state of one node, as implied by the responses so far.
 type adminNode struct {
 	present, seen, leaving bool
-	copies                 bool // it takes part in the reshard that copies
-	shard                  int8 // that it belongs to, 0 for none; or somewhere
+	copies                 bool // takes part in the running reshard
+	shard                  int8 // its shard, 0 for none, or unknownShard
 }
 
-// unknownShard: the node belongs to a shard, but no answer has told to which since the last reshard.
+// unknownShard means that the node belongs to a shard, but no response since the last reshard has said which.
 const unknownShard int8 = -1
 
-// adminState is the state of the store as those who run it can know it.
+// adminState is the state of the cluster as far as operators can know it.
 type adminState struct {
-	count           int   // of shards
-	copying         int32 // the request for the reshard that copies, counted from 1; zero: none
+	count           int   // number of shards
+	copying         int32 // request that started the running reshard, from 1; zero if none
 	nodes           [maxAdminNodes]adminNode
-	pendingRemovals uint64 // deletions that are decided and not known to be over: a bit for each, see event.mark
+	pendingRemovals uint64 // bit set of removals that are decided but not known to be complete; see adminEvent.mark
 }
 
-// adminEventKind says what an event of the administration is.
+// adminEventKind is the kind of an adminEvent.
 type adminEventKind uint8
 
 const (
 	decision   adminEventKind = iota // a request is decided
-	conclusion                       // what it set off is over
-	joining                          // a life becomes a member
-	finalState                       // the state in the end
+	conclusion                       // the change that a request started completes
+	joining                          // an incarnation becomes a member
+	finalState                       // the state at the end of the run
 )
 
-// adminEvent is one moment in the administration. It is what porcupine calls an input.
+// adminEvent is one event of the admin history. It corresponds to an input in Porcupine.
 type adminEvent struct {
 	kind   adminEventKind
 	op     core.Op
-	number int32 // of the request, counted from 1
+	number int32 // request number, from 1
 	server int
 	shard  int8
 	count  int
-	mark   uint64     // a bit of its own for a deletion that is answered when it is over
-	state  adminState // standing
+	mark   uint64     // unique bit for a removal whose response reports completion
+	state  adminState // for finalState
 }
 
-// adminOutput is what is known of an event: porcupine's output.
+// adminOutput is the known result of an event. It corresponds to an output in Porcupine.
 type adminOutput struct {
-	result  view.Result // decision: of the request
-	maybe   bool        // it need not have happened
-	aborted bool        // ending of a reshard: the old layout stays
-	either  bool        // ending of a reshard: aborted or not
+	result  view.Result // for a decision
+	maybe   bool        // the event may not have happened
+	aborted bool        // the reshard was rolled back
+	either  bool        // the reshard may or may not have been rolled back
 }
 
-// after lists the states that an event with a finding can lead to; none: it cannot happen in this state.
+// after returns the states that can follow s by event e with output f. The result is empty if the event is impossible
+// in s.
 func (s adminState) after(e *adminEvent, f *adminOutput) (next []adminState) {
 	for _, from := range s.afterDepartures() {
 		if f.maybe {
@@ -97,7 +98,7 @@ func add(list []adminState, s adminState) []adminState {
 	return append(list, s)
 }
 
-// afterDepartures lists the states that s may have become by itself: each node that was leaving may be gone.
+// afterDepartures returns the states that s can reach without a request: any leaving node may have departed.
 func (s adminState) afterDepartures() []adminState {
 	list := []adminState{s}
 	for i := range s.nodes {
@@ -112,7 +113,7 @@ func (s adminState) afterDepartures() []adminState {
 	return list
 }
 
-// decide adds the states that a request leads to when it is decided as the finding says.
+// decide appends to next the states that follow when request e is decided with output f.
 func (s adminState) decide(e *adminEvent, f *adminOutput, next []adminState) []adminState {
 	n := &s.nodes[e.server]
 	if f.result != view.Done {
@@ -158,12 +159,12 @@ func (s adminState) decide(e *adminEvent, f *adminOutput, next []adminState) []a
 			m.copies = m.present && m.seen && !m.leaving
 		}
 		next = add(next, s)
-	default: // asks, and changes nothing
+	default: // a query, which changes nothing
 	}
 	return next
 }
 
-// declines tells whether a request can be declined in this state for a reason.
+// declines reports whether request e can be declined with the given result in this state.
 func (s *adminState) declines(e *adminEvent, result view.Result) bool {
 	n := &s.nodes[e.server]
 	switch result {
@@ -194,7 +195,7 @@ func (s *adminState) declines(e *adminEvent, result view.Result) bool {
 	}
 }
 
-// end adds the states that follow when what a request set off is over.
+// end appends to next the states that follow when the change started by a request completes.
 func (s adminState) end(e *adminEvent, f *adminOutput, next []adminState) []adminState {
 	if e.op == wire.OpRemove {
 		if s.pendingRemovals&e.mark != 0 && !s.nodes[e.server].leaving {
@@ -203,7 +204,7 @@ func (s adminState) end(e *adminEvent, f *adminOutput, next []adminState) []admi
 		}
 		return next
 	}
-	if s.copying != e.number { // given up before, with one of those who took part
+	if s.copying != e.number { // already aborted, along with one of its participants
 		if f.aborted || f.either {
 			next = add(next, s)
 		}
@@ -231,10 +232,10 @@ func (s adminState) end(e *adminEvent, f *adminOutput, next []adminState) []admi
 	return add(next, s)
 }
 
-// join adds the states in which a life has become a member, or taken the place of one.
+// join appends to next the states that follow when an incarnation joins or replaces a member.
 func (s adminState) join(e *adminEvent, next []adminState) []adminState {
 	n := &s.nodes[e.server]
-	if n.copies { // who takes part is another life now
+	if n.copies { // a participant in the reshard was replaced
 		given := s
 		given.copying = 0
 		next = add(next, given)
@@ -246,7 +247,7 @@ func (s adminState) join(e *adminEvent, next []adminState) []adminState {
 	return add(next, s)
 }
 
-// agrees tells whether a state is what was found.
+// agrees reports whether s is consistent with the observed final state.
 func (s *adminState) agrees(found *adminState) bool {
 	for i := range s.nodes {
 		n, is := &s.nodes[i], &found.nodes[i]

@@ -8,33 +8,33 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// adminOp is an event with what is known of it, and of when it happened: after one moment and before another. One that
-// need not have happened may have no end.
+// adminOp is an event with its output and the interval in which it happened. An optional event may have no end, in
+// which case to is zero.
 type adminOp struct {
 	event    adminEvent
 	output   adminOutput
 	from, to uint64
 }
 
-// endpoint is when an occurrence can begin to have happened, or cannot any more.
+// endpoint is the start or the end of an adminOp's interval.
 type endpoint struct {
 	at   uint64
 	over bool
 	of   int
 }
 
-// searchState is where an order of the occurrences so far can lead: a state, with those among the open ones that have happened and have
-// to.
+// searchState is the result of one order of the operations so far: a model state, and the bit set of open mandatory
+// operations that have already taken effect.
 type searchState struct {
 	state adminState
 	done  uint64
 }
 
-// frontier is all that can have been reached, each with the occurrences that need not have happened and have: a bit for each. Of two
-// such sets, one of which has all of the other, the other one says more.
+// frontier is the set of reachable search states. Each has the bit sets of optional operations that were used to
+// reach it. Only minimal sets are kept, because a subset leaves more choices open.
 type frontier struct {
 	used  map[searchState][]uint64
-	order []searchState // in which they were found, so that each search takes the same steps
+	order []searchState // in order of discovery, to keep the search deterministic
 }
 
 func newFrontier() *frontier { return &frontier{used: map[searchState][]uint64{}} }
@@ -51,11 +51,12 @@ func (f *frontier) add(at searchState, used uint64) bool {
 	return true
 }
 
-// search looks for an order of occurrences that leads from a state through all that has to happen. What is open is put in order when
-// one of it ends, and not before: so what may never have happened costs little. Undecided means that the budget did not suffice.
+// search looks for an order of operations that is legal from an initial state and includes all mandatory operations.
+// Open operations are ordered only when one of them ends, so those that may never have happened cost little. The
+// verdict is Undecided if the budget runs out.
 type search struct {
 	all    []adminOp
-	bit    []uint64 // of each that is open
+	bit    []uint64 // bit assigned to each open operation
 	open   []int
 	taken  uint64
 	budget int
@@ -69,7 +70,7 @@ func (s *search) run(first adminState) lab.Verdict {
 			turns = append(turns, endpoint{to, true, i})
 		}
 	}
-	slices.SortFunc(turns, func(a, b endpoint) int { return cmp.Compare(a.at, b.at) }) // a beginning and an end are never at once
+	slices.SortFunc(turns, func(a, b endpoint) int { return cmp.Compare(a.at, b.at) }) // a start and an end never coincide
 	s.bit = make([]uint64, len(s.all))
 	now := newFrontier()
 	now.add(searchState{state: first}, 0)
@@ -94,7 +95,7 @@ func (s *search) run(first adminState) lab.Verdict {
 	return lab.Holds
 }
 
-// pass returns what can be reached once an occurrence is over.
+// pass returns the frontier after the operation with index over has ended.
 func (s *search) pass(now *frontier, over int) *frontier {
 	bit, next := s.bit[over], newFrontier()
 	type step struct {
@@ -119,7 +120,7 @@ func (s *search) pass(now *frontier, over int) *frontier {
 			next.add(at.searchState, at.used)
 		}
 		if !slices.Contains(now.used[at.searchState], at.used) {
-			continue // something that says more was found since
+			continue // a subset has been found since
 		}
 		for _, i := range s.open {
 			o := &s.all[i]
@@ -128,7 +129,7 @@ func (s *search) pass(now *frontier, over int) *frontier {
 			}
 			s.budget--
 			finding := o.output
-			finding.maybe = false // not to happen is not to be put in order
+			finding.maybe = false // only the case in which it happens needs ordering
 			for _, state := range at.state.after(&o.event, &finding) {
 				then := step{searchState{state, at.done}, at.used}
 				switch {

@@ -1,10 +1,10 @@
 package kvsim
 
-// arena hands out memory that lives until the end of a run: frames and disk records are many, small
-// and all die together, so they cost no garbage collection. The zero value is ready to use.
+// arena allocates memory that lives until the end of a run. Frames and disk records are numerous, small and freed
+// together, so this spares the garbage collector. The zero value is ready to use.
 type arena struct {
 	blocks [][]byte
-	used   int // blocks that are full or being filled
+	used   int // number of blocks in use
 	rest   []byte
 }
 
@@ -28,5 +28,5 @@ func (a *arena) keep(data []byte) []byte {
 	return kept
 }
 
-// release takes everything back.
+// release frees all allocations.
 func (a *arena) release() { a.used, a.rest = 0, nil }

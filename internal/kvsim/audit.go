@@ -12,20 +12,21 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// The audit is what a healed store owes: nothing waits, replicas and views are equal, nothing
-// acknowledged is lost, and every token that the store gave is honoured by any node. Half of it looks
-// into the machines at one moment, the other half asks the nodes as any client does.
+// The audit checks a cluster after the faults have ended: no request is waiting, replicas and views agree, no
+// acknowledged write is lost, and every node accepts every token that the cluster issued. One half inspects the
+// machines at a single instant; the other sends ordinary client requests.
 
-// auditTimeout is how long a question of the audit may take: no fault is left.
+// auditTimeout is the timeout of audit reads. No faults are active by then.
 const auditTimeout = 2 * netsim.Second
 
-// writeGap is the same for its writes, which may take until the run is nearly over: some disks are slow.
+// writeGap is the delay between the clients' audit writes. Because some disks are slow, these writes time out only
+// writeGap before the end of the run.
 const writeGap = 50 * netsim.Millisecond
 
-// longSync is what a sync must not take if the mandate to decide on a conditional write is to be had in time.
+// longSync is the sync time above which the leader lease for a conditional write may not be acquired in time.
 const longSync = 200 * netsim.Millisecond
 
-// auditGap is how long after another client the next one begins.
+// auditGap returns the delay between the starts of successive clients' audits.
 func (s *Scenario) auditGap() netsim.Time {
 	if s.Workload.Clients > 10 {
 		return second / 10
@@ -33,13 +34,13 @@ func (s *Scenario) auditGap() netsim.Time {
 	return second
 }
 
-// planAudit appends the questions of the audit, each client's share in turn.
+// planAudit appends the audit requests, client by client.
 func (r *run) planAudit(plan []Operation) []Operation {
 	s := r.scenario
 	for client := range s.Workload.Clients {
 		asked := 0
 		ask := func(o Operation) {
-			// One client after the other: together they might overload a node.
+			// Clients run one after another, because together they might overload a node.
 			o.Number, asked = asked, asked+1
 			o.Client, o.At, o.Timeout = client, s.Settled+netsim.Time(client)*s.auditGap(), auditTimeout
 			plan = append(plan, o)
@@ -67,7 +68,8 @@ func (r *run) planAudit(plan []Operation) []Operation {
 	return plan
 }
 
-// auditWrite is the last operation of a client: a store that has healed takes writes of every kind, at any node.
+// auditWrite returns a client's last operation. It checks that a healed cluster accepts every kind of write at any
+// node.
 func (r *run) auditWrite(client int) Operation {
 	s, draw := r.scenario, r.seed.Stream("audit write", uint64(client))
 	o := Operation{
@@ -84,14 +86,14 @@ func (r *run) auditWrite(client int) Operation {
 
 func (r *run) isAudit(number int32) bool { return number >= r.audits && !r.isImport(number) }
 
-// auditTokenSource picks the operation whose token a read of the audit uses; -1 for none.
+// auditTokenSource picks the operation whose token an audit read sends, or returns -1.
 func (r *run) auditTokenSource(number int32) int32 {
 	if r.plan[number].Op != wire.OpGet || len(r.withTokens) == 0 {
 		return -1
 	}
 	audit := &r.plan[number]
 	key := netsim.Seed(r.seed.Draw("audited", uint64(audit.Client), uint64(audit.Number)))
-	// The highest score wins, so that an operation left out disturbs only the question that used it.
+	// The highest score wins, so that removing an operation affects only the reads that used its token.
 	best, score := int32(-1), uint64(0)
 	for _, candidate := range r.withTokens {
 		o := &r.plan[candidate]
@@ -102,13 +104,13 @@ func (r *run) auditTokenSource(number int32) int32 {
 	return best
 }
 
-// beginAudit judges the settled machines, once.
+// beginAudit checks the settled machines. Only the first call has an effect.
 func (r *run) beginAudit() {
 	if r.settled {
 		return
 	}
 	r.settled = true
-	r.findings.nonFatal = false // a run that has failed already has shown what it can
+	r.findings.nonFatal = false // a run that has already failed stops here
 	if r.cannotBootstrap() {
 		return
 	}
@@ -116,13 +118,13 @@ func (r *run) beginAudit() {
 	r.checkRules(atSettled, observation{})
 }
 
-// mayBeDeclined tells whether a write may end like that, though everything has healed.
+// mayBeDeclined reports whether an audit write may end with the given status although all faults have ended.
 func (r *run) mayBeDeclined(o *Operation, status wire.Status) bool {
 	switch status {
 	case wire.StatusUnmet:
 		return o.If != always
 	case wire.StatusUnconfirmed:
-		return (r.lostQuorum() || r.scenario.Varies) && r.excused(auditDeclined, 0) || // a node may be too impatient
+		return (r.lostQuorum() || r.scenario.Varies) && r.excused(auditDeclined, 0) || // a node's timeout may be too short
 			r.excused(cannotWait, o.At)
 	case wire.StatusOverloaded:
 		return (r.scenario.Varies || r.overloadsNode(o)) && r.excused(overloaded, 0)
@@ -134,11 +136,12 @@ func (r *run) mayBeDeclined(o *Operation, status wire.Status) bool {
 	}
 }
 
-// forwardSyncs is how many syncs a forwarded write may wait for. Its number waits at the sender and its
-// answer at the owner, each for the sync that runs and for the next one.
+// forwardSyncs is the number of syncs that a forwarded write may wait for. Its counter waits at the sender and its
+// response at the owner, each for the running sync and the next.
 const forwardSyncs = 4
 
-// syncsOutlast tells whether a forwarded write has ended in doubt after a time-out that its syncs alone may take.
+// syncsOutlast reports whether a forwarded write ended with an unknown outcome after a timeout that its syncs alone
+// could exceed.
 func (r *run) syncsOutlast(o *observation) bool {
 	f := &r.opStates[o.number]
 	if o.status() != wire.StatusUnknown || !f.forwarded {
@@ -148,14 +151,14 @@ func (r *run) syncsOutlast(o *observation) bool {
 	return r.world.Now()-f.invoked >= timeout && forwardSyncs*r.disk.Sync.Max > timeout && r.excused(forwardOutlasted, f.invoked)
 }
 
-// awaitsVote tells whether a member only lacks its vote, while a slow log still replaces the voters that were lost.
+// awaitsVote reports whether a member lacks only its vote, while a slow log is still replacing lost voters.
 func (r *run) awaitsVote(complaint string) bool {
 	since := r.world.Now() - r.aftermath()
 	return strings.HasPrefix(complaint, "This node has no vote yet") && r.impact.votersChanged >= since && throttled.holds(r, since) &&
 		r.excused(voteIsLate, 0)
 }
 
-// normalizeEarlyExpiries turns the values that a replica has given up early into the tombstones that they will be.
+// normalizeEarlyExpiries replaces the values that some replica expired early with the tombstones they will become.
 func (r *run) normalizeEarlyExpiries(list []checker.Entry) []checker.Entry {
 	for _, e := range r.impact.early {
 		at := slices.IndexFunc(list, func(held checker.Entry) bool { return held.Key == e.key && held.Version == e.dot.String() })
@@ -166,8 +169,8 @@ func (r *run) normalizeEarlyExpiries(list []checker.Entry) []checker.Entry {
 	return list
 }
 
-// overloadsNode tells whether more clients than may wait there send their last write to a node that one waits at.
-// The leaseholder gets all conditional writes, and may be any owner.
+// overloadsNode reports whether more than MaxWaiting audit writes may queue at a node where last waits. All
+// conditional writes go to the leaseholder, which can be any owner.
 func (r *run) overloadsNode(last *Operation) bool {
 	together, owner := 0, r.oracle.newest.Layout.Owner(shard.SlotOf(last.Key))
 	mayDecide := func(node int) bool {
@@ -181,13 +184,13 @@ func (r *run) overloadsNode(last *Operation) bool {
 	return together > r.scenario.Core.MaxWaiting
 }
 
-// keyCounts is how many keys the settled shards have, by shard.
+// keyCounts holds the number of keys in each shard of the settled cluster.
 type keyCounts struct {
 	live      []uint64
-	transient []uint64 // of those: keys that may be gone at any time
+	transient []uint64 // live keys that may disappear at any time
 }
 
-// countKeys counts the keys that the settled shards hold.
+// countKeys counts the keys in each shard of the settled cluster.
 func (r *run) countKeys() keyCounts {
 	size := len(r.oracle.newest.Shards) + 1
 	c := keyCounts{make([]uint64, size), make([]uint64, size)}
@@ -210,7 +213,7 @@ func (r *run) countKeys() keyCounts {
 	return c
 }
 
-// mostAdded is how many keys the writes of the audit can have added.
+// mostAdded returns the maximum number of keys that the audit writes can have added.
 func (r *run) mostAdded() (n uint64) {
 	for number := r.audits; number < r.backups.first; number++ {
 		if r.plan[number].Op.Writes() && r.opStates[number].sent {

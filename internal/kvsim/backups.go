@@ -12,13 +12,13 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Backups are parts of one store of long ago, so that some have the same writes.
+// All backups are taken from the same earlier cluster, so several may contain the same write.
 const (
 	savedWrites = 60
-	savedSince  = 60 * netsim.Second // before the run
+	savedSince  = 60 * netsim.Second // maximum age at the start of the run
 )
 
-// saved draws a write of the store that the backups come from.
+// saved generates a write of the cluster that the backups come from.
 func (s *Scenario) saved(seed netsim.Seed, number int, keys []string) Operation {
 	draw := seed.Stream("saved", uint64(number))
 	o := Operation{Op: wire.OpPut, Key: keys[draw.Below(uint64(len(keys)))], Value: fmt.Sprintf(`"saved-%d"`, number)}
@@ -26,7 +26,7 @@ func (s *Scenario) saved(seed netsim.Seed, number int, keys []string) Operation 
 	if draw.Below(2) == 0 {
 		at = draw.Between(0, s.Late.Max)
 	}
-	// The count tells writes of one millisecond apart.
+	// The logical counter distinguishes writes within one millisecond.
 	o.Time = hlc.At((netsim.DefaultEpoch+int64(at))/int64(netsim.Millisecond)) + hlc.Time(number)
 	switch draw.Below(5) {
 	case 0:
@@ -37,16 +37,16 @@ func (s *Scenario) saved(seed netsim.Seed, number int, keys []string) Operation 
 	return o
 }
 
-// backups is what a run knows of those that its nodes import.
+// backups tracks the imports of a run.
 type backups struct {
-	first        int32   // number of the first import in the plan; all of them come last
-	of           []int32 // by server, and one more: number of its first import; empty: nobody imports anything
+	first        int32   // plan index of the first import; imports follow all client operations
+	of           []int32 // plan index of each server's first import, plus an end index; empty without imports
 	recorded     map[causal.Dot]bool
-	firstRewrite int32 // number of the first write that a node makes by itself, see noteRewrite
-	rewrites     int32 // of these
+	firstRewrite int32 // plan index of the first rewrite; see noteRewrite
+	rewrites     int32 // number of rewrites so far
 }
 
-// planImports appends what the nodes are to import, node by node. A node has nothing that is newer than its start.
+// planImports appends the imports of each node. No import is newer than the start of its node.
 func (r *run) planImports(plan []Operation) []Operation {
 	s, b := r.scenario, &r.backups
 	*b = backups{first: int32(len(plan))}
@@ -55,11 +55,11 @@ func (r *run) planImports(plan []Operation) []Operation {
 	}
 	b.recorded = make(map[causal.Dot]bool)
 	starts := s.startAt(r.seed)
-	keys := r.keys[s.Workload.Conditional:] // an import has no condition
+	keys := r.keys[s.Workload.Conditional:] // imports are unconditional
 	for node := range s.Servers {
 		b.of = append(b.of, int32(len(plan)))
 		draw := r.seed.Stream("backup", uint64(node))
-		late := node >= s.founders() && !s.Core.KeepTombstones // its import could bring back what was deleted and dropped
+		late := node >= s.founders() && !s.Core.KeepTombstones // its import could resurrect a key whose tombstone was collected
 		if late || len(keys) == 0 || !draw.Chance(s.Restores) && r.seed.Draw("restores")%uint64(s.Servers) != uint64(node) {
 			continue
 		}
@@ -70,7 +70,7 @@ func (r *run) planImports(plan []Operation) []Operation {
 		newest := hlc.At((netsim.DefaultEpoch + int64(start)) / int64(netsim.Millisecond))
 		count := 1 + draw.Below(12)
 		if draw.Below(3) == 0 {
-			count *= 20 // more than are under way at a time
+			count *= 20 // more than a node imports at a time
 		}
 		for number := range count {
 			o := s.saved(r.seed, int(draw.Below(savedWrites)), keys)
@@ -84,11 +84,11 @@ func (r *run) planImports(plan []Operation) []Operation {
 	return plan
 }
 
-// isImport tells whether an operation of the plan comes from a backup.
+// isImport reports whether a planned operation is an import or a rewrite, not a client request.
 func (r *run) isImport(number int32) bool { return number >= r.backups.first }
 
-// resurrectsKey tells whether an import brings back a key whose tombstone was dropped while its node was deleted
-// (SPEC §27). Sessions that saw the deletion are promised nothing after that.
+// resurrectsKey reports whether an import restores a key whose tombstone was collected while the importing node was
+// removed from the cluster (SPEC §27). Sessions that saw the deletion have no guarantees after that.
 func (r *run) resurrectsKey(s *server, w *write) bool {
 	if r.isRewrite(w.operation) || !ofRun[deleted](r).servers.Has(netsim.NodeID(r.plan[w.operation].Node)) {
 		return false
@@ -97,7 +97,7 @@ func (r *run) resurrectsKey(s *server, w *write) bool {
 	return gone != nil && gone.order.clock > w.order.clock && r.excused(backupRevives, 0)
 }
 
-// importsAt are the numbers of the imports of a server: from the first up to the second one.
+// importsAt returns the range [from, to) of plan indexes of a server's imports.
 func (r *run) importsAt(server int) (from, to int32) {
 	if len(r.backups.of) == 0 {
 		return 0, 0
@@ -105,7 +105,7 @@ func (r *run) importsAt(server int) (from, to int32) {
 	return r.backups.of[server], r.backups.of[server+1]
 }
 
-// restores tells whether a server belongs to the store, and has keys left to import.
+// restores reports whether s is a member and still has keys to import.
 func (s *server) restores() bool {
 	type done bool
 	if from, to := s.run.importsAt(s.index); from == to || s.adopted == nil || bool(*ofProcess[done](s)) {
@@ -115,7 +115,8 @@ func (s *server) restores() bool {
 	return !bool(*ofProcess[done](s))
 }
 
-// stored is what "kvnode restore" leaves on the disk of a server, step by step; nil if it has no backup.
+// stored returns the records that "kvnode restore" leaves on a server's disk, grouped by step, or nil if the server
+// has no backup.
 func (r *run) stored(server int) (steps [][]core.Record) {
 	from, to := r.importsAt(server)
 	if from == to {
@@ -135,7 +136,7 @@ func (r *run) stored(server int) (steps [][]core.Record) {
 	return append(steps, end(uint64(to-from)))
 }
 
-// disks are what the nodes find at their first start.
+// disks returns the initial contents of the nodes' disks.
 func (r *run) disks() (disks [][][]byte) {
 	if r.scenario.Restores.Num == 0 {
 		return nil
@@ -150,11 +151,11 @@ func (r *run) disks() (disks [][][]byte) {
 	return disks
 }
 
-// importMark tells the requests of imports from those of clients, see core.RequestID.
+// importMark distinguishes the request IDs of imports from those of clients; see core.RequestID.
 const importMark = 1 << 63
 
-// origin is the request that a node of a life means by a number: that of an operation of the plan, counted from 1. It is
-// zero if there is none.
+// origin maps a request ID used by an incarnation to the plan index of its operation plus one. It returns zero if
+// there is no such operation.
 func (r *run) origin(life view.LifeID, request uint64) uint64 {
 	if request < importMark {
 		return request
@@ -170,10 +171,12 @@ func (r *run) origin(life view.LifeID, request uint64) uint64 {
 	return 0
 }
 
-// maxRewrites is how many writes nodes may make anew in a run, so that others can rely on the values that a mandate began with.
+// maxRewrites is the maximum number of rewrites in a run. A new leaseholder rewrites a value so that others can rely
+// on the value with which its leader lease began.
 const maxRewrites = 400
 
-// planRewrites leaves room in the plan for them. They are told like what comes from a backup: as writes of somebody who has seen nothing.
+// planRewrites reserves plan entries for rewrites. Like imports, they appear in the history as writes of sessions
+// that have read nothing.
 func (r *run) planRewrites(plan []Operation) []Operation {
 	if r.backups.firstRewrite = int32(len(plan)); r.scenario.Workload.Conditional == 0 {
 		return plan
@@ -184,10 +187,10 @@ func (r *run) planRewrites(plan []Operation) []Operation {
 	return append(plan, make([]Operation, maxRewrites)...)
 }
 
-// isRewrite tells whether an operation is one of those.
+// isRewrite reports whether a planned operation is a rewrite.
 func (r *run) isRewrite(number int32) bool { return number >= r.backups.firstRewrite }
 
-// noteRewrite notes a write that a node has made by itself, and returns its number in the plan.
+// noteRewrite records a write that a node made on its own, and returns its plan index.
 func (r *run) noteRewrite(s *server, v *store.Version) int32 {
 	b := &r.backups
 	number := b.firstRewrite + min(b.rewrites, maxRewrites-1)

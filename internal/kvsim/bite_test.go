@@ -8,7 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// seeds is how many seeds a test runs: fewer where each takes ten times as long, or if time is short.
+// seeds returns how many of n seeds a test should run: fewer on slow builds and with -short.
 func seeds(n uint64) uint64 {
 	if slow || testing.Short() {
 		return n / 5
@@ -16,7 +16,7 @@ func seeds(n uint64) uint64 {
 	return n
 }
 
-// skipIfShort leaves a test of some seconds out where time is short; make test-all runs it.
+// skipIfShort skips a test that takes several seconds when -short is set. "make test-all" runs it.
 func skipIfShort(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
@@ -34,11 +34,11 @@ func sweep(t *testing.T, s Scenario, seeds uint64) Sweep {
 	return swept
 }
 
-// TestStandardBites: the world hits the operations, and situations are met.
+// TestStandardBites checks that faults affect operations and that the coverage probes are reached.
 func TestStandardBites(t *testing.T) {
 	s := sweep(t, Standard(), seeds(300))
 	x := s.Stats
-	if planned := 300 * s.Seeds; x.Operations*1000 < planned*999 { // a client that has waited for long leaves its last ones out
+	if planned := 300 * s.Seeds; x.Operations*1000 < planned*999 { // a client that falls far behind skips its last operations
 		t.Errorf("%d operations were asked, want nearly all %d", x.Operations, planned)
 	}
 	if x.Overlapping*100 < x.Operations*30 {
@@ -62,7 +62,7 @@ func TestStandardBites(t *testing.T) {
 	}
 }
 
-// TestWithoutFaults: it is the faults that make operations wait, not the workload.
+// TestWithoutFaults checks that it is the faults, not the workload, that make operations wait.
 func TestWithoutFaults(t *testing.T) {
 	calm := Standard()
 	calm.Faults.Count, calm.Lags.Count = 0, 0

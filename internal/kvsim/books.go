@@ -13,16 +13,17 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// clientLog are what clients have asked for and seen of the keys of deeds. The rules judge them when the store has settled.
+// clientLog records the clients' transactions and their reads of transaction keys. The rules check it once the
+// cluster has settled.
 type clientLog struct {
 	txns    []*txn
-	txnOf   map[int32]*txn // by operation, also by one that repeats
-	reads   []txnRead      // in the order of their answers
-	entries []entry        // likewise
+	txnOf   map[int32]*txn // by plan index, including retries
+	reads   []txnRead      // in response order
+	entries []entry        // in response order
 	addends map[string][]addend
 }
 
-// entry is an answer that a session has got: to an act, or with a sight.
+// entry is one response that a session received, either to a transaction or to a read.
 type entry struct {
 	number  int32
 	session int
@@ -30,20 +31,20 @@ type entry struct {
 	read    int
 }
 
-// txn is a write, with all requests that ask for it.
+// txn is a transaction together with all requests that submitted it.
 type txn struct {
 	wire.Write
-	plan     *Operation // of the first request
+	plan     *Operation // the first request
 	requests []int32
-	sessions []int // of these
+	sessions []int // session of each request
 	answers  []txnResponse
 
-	lease   uint64 // that it renews, releases or demands
-	expects string // the value that it is to replace, if it has a condition
-	undoes  *txn   // the insertion whose element it takes out
+	lease   uint64 // fencing token that it renews, releases or requires
+	expects string // value that it must replace, if conditional
+	undoes  *txn   // the insertion whose element it removes
 }
 
-// txnResponse is an answer that says what became of an act.
+// txnResponse is a response that reports the outcome of a transaction.
 type txnResponse struct {
 	wire.Outcome
 	number int32
@@ -51,17 +52,17 @@ type txnResponse struct {
 	clock  hlc.Time
 }
 
-// addend is what an act adds to a key.
+// addend is the amount that a transaction adds to a key.
 type addend struct {
 	amount int64
 	txn    *txn
 }
 
-// txnRead is what one answer shows of the keys of deeds.
+// txnRead is what one response shows of the transaction keys.
 type txnRead struct {
-	number int32    // of the operation; -1: it is what the settled store has
-	about  uint64   // a bit for each of txnKeys that it speaks of
-	values []string // by txnKeys; "": none
+	number int32    // plan index, or -1 for the state of the settled cluster
+	about  uint64   // bit set of the txnKeys that the response covers
+	values []string // indexed like txnKeys; "" if absent
 	torn   bool
 }
 
@@ -75,28 +76,29 @@ func (s *txnRead) show(key, value string) {
 	s.values[at], s.about = value, s.about|1<<at
 }
 
-// succeeded tells whether a client has heard that the act was made, and failed whether that it was not.
+// succeeded reports whether the client learned that the transaction was applied; failed, that it was not.
 func (a *txn) succeeded() bool { return len(a.answers) > 0 && !a.failed() }
 func (a *txn) failed() bool {
 	return len(a.answers) > 0 && (a.answers[0].status == wire.StatusUnmet || a.answers[0].status == wire.StatusUnfit)
 }
 
-// isDecided tells whether a quorum has had the act by the time of its answer.
+// isDecided reports whether a quorum holds the transaction by the time of its response.
 func (a *txn) isDecided() bool { return a.NeedsQuorum() || a.ID != "" && !a.Alone }
 
-// mayVanish tells whether a reader may see the act, and then lose it: a leaseholder has made it, and has not got its quorum.
+// mayVanish reports whether a reader may see the transaction and later not see it, which happens when a leaseholder
+// applies it but fails to reach a quorum.
 func (a *txn) mayVanish() bool { return a.isDecided() && len(a.Changes) == 1 }
 
-// wasRefused tells whether all requests for an act have been answered with "nothing happened".
+// wasRefused reports whether every request for a transaction was rejected without effect.
 func (r *run) wasRefused(a *txn) bool {
 	return !slices.ContainsFunc(a.requests, func(number int32) bool { return r.opStates[number].outcome != refused })
 }
 
-// began is when an act was first asked for, and finished when it was first answered.
+// began returns when a transaction was first sent; finished, when its first response arrived.
 func (r *run) began(a *txn) netsim.Time    { return r.opStates[a.requests[0]].invoked }
 func (r *run) finished(a *txn) netsim.Time { return r.opStates[a.answers[0].number].returned }
 
-// keysOf are the keys that an operation is about.
+// keysOf returns the keys of an operation.
 func (r *run) keysOf(number int32) []string {
 	if a := r.clientLog.txnOf[number]; a != nil {
 		return a.plan.changedKeys()
@@ -104,18 +106,19 @@ func (r *run) keysOf(number int32) []string {
 	return []string{r.plan[number].Key}
 }
 
-// txnState is what a client remembers for its deeds.
+// txnState is what a client remembers between transactions.
 type txnState struct {
 	seen     map[string]string
-	last     *txn // with an id
+	last     *txn // last transaction with an idempotency key
 	inserted *txn
-	lease    string // its value
+	lease    string // value of the last acquired lease
 }
 
-// txnLinger is how long a node may go on with a write whose client has gone.
+// txnLinger is how long a node may keep working on a write after its client has gone.
 const txnLinger = 5 * second
 
-// skipsTxn tells whether a client leaves a deed out: it has nothing to repeat, to take out or to renew.
+// skipsTxn reports whether the client skips a planned transaction, because it could outlast the settling phase or
+// because there is nothing to retry, remove or renew.
 func (c *client) skipsTxn(plan *Operation, now netsim.Time) bool {
 	switch kind, g := plan.Deed.Kind, &c.txnState; {
 	case kind == 0:
@@ -131,7 +134,7 @@ func (c *client) skipsTxn(plan *Operation, now netsim.Time) bool {
 	}
 }
 
-// fillTxnRequest puts the write of a deed into its request.
+// fillTxnRequest encodes a planned transaction into its request.
 func (c *client) fillTxnRequest(number int32) {
 	r, b := c.run, &c.run.clientLog
 	plan, a := &r.plan[number], c.txnState.last
@@ -148,7 +151,7 @@ func (c *client) fillTxnRequest(number int32) {
 	request.Key, request.If, request.Value = "", core.Condition{}, wire.AppendWrite(nil, &write)
 }
 
-// newTxn makes the write of a deed, from what the client knows now.
+// newTxn builds the transaction for plan from the client's current state.
 func (g *txnState) newTxn(plan *Operation) *txn {
 	d := &plan.Deed
 	a := &txn{plan: plan, Write: wire.Write{Alone: d.Alone}}
@@ -191,7 +194,7 @@ func (g *txnState) newTxn(plan *Operation) *txn {
 	return a
 }
 
-// amountAt is what a deed adds to one of its keys.
+// amountAt returns the amount that a transaction adds to its key with the given index.
 func amountAt(plan *Operation, key int) int64 {
 	switch kind := plan.Deed.Kind; {
 	case key > 0 || kind == txnAdd:
@@ -203,7 +206,7 @@ func amountAt(plan *Operation, key int) int64 {
 	}
 }
 
-// ifValue is the condition that a key has a value; "": that it has none.
+// ifValue returns the condition that a key has the given value, or no value if value is "".
 func ifValue(value string) wire.Condition {
 	if value == "" {
 		return wire.Condition{Asked: true, Not: true}
@@ -211,7 +214,7 @@ func ifValue(value string) wire.Condition {
 	return wire.Condition{Asked: true, Tags: []wire.Tag{wire.TagOf([]byte(value))}}
 }
 
-// sumOf reads a counter; a missing one is 0.
+// sumOf parses a counter. A missing counter is 0.
 func sumOf(value string) int64 {
 	sum, _ := strconv.ParseInt(value, 10, 64)
 	return sum
@@ -219,13 +222,13 @@ func sumOf(value string) int64 {
 
 func leaseNumber(value string) uint64 {
 	var lease struct{ Number uint64 }
-	_ = json.Unmarshal([]byte(value), &lease) // zero is the number of no lease
+	_ = json.Unmarshal([]byte(value), &lease) // zero means no lease
 	return lease.Number
 }
 
 func lowestBit(amount int64) int { return bits.TrailingZeros64(uint64(amount)) }
 
-// noteAddends keeps the amounts of each key in the order of their lowest bits.
+// noteAddends records the amounts of a transaction, keeping each key's addends sorted by lowest set bit.
 func (b *clientLog) noteAddends(a *txn) {
 	for i := range a.Changes {
 		if key, amount := a.Changes[i].Key, amountAt(a.plan, i); amount != 0 {
@@ -235,7 +238,7 @@ func (b *clientLog) noteAddends(a *txn) {
 	}
 }
 
-// txnsIn finds the acts whose amounts make the value of a key. exact is false if no choice of them does.
+// txnsIn returns the transactions whose amounts add up to the value of a key. exact is false if no subset does.
 func (b *clientLog) txnsIn(key, value string) (acts []*txn, exact bool) {
 	sum, err := strconv.ParseInt(value, 10, 64)
 	for _, t := range b.addends[key] {
@@ -246,7 +249,7 @@ func (b *clientLog) txnsIn(key, value string) (acts []*txn, exact bool) {
 	return acts, sum == 0 && (err == nil || value == "")
 }
 
-// recordTxnResponse notes an answer that tells something of the keys of deeds.
+// recordTxnResponse logs the response to a transaction or to a read of transaction keys.
 func (c *client) recordTxnResponse(number int32, response *core.Response) {
 	r, b := c.run, &c.run.clientLog
 	if a := b.txnOf[number]; a != nil {
@@ -270,7 +273,7 @@ func (c *client) recordTxnResponse(number int32, response *core.Response) {
 	b.entries, b.reads = append(b.entries, entry{number: number, session: c.session, read: len(b.reads)}), append(b.reads, s)
 }
 
-// decodeRead reads the answer to a GET, a page, or the copy of a subscriber.
+// decodeRead decodes the response to a GET, a listing page, or a watcher's replica.
 func (r *run) decodeRead(number int32, response *core.Response) txnRead {
 	plan := &r.plan[number]
 	s := txnRead{number: number, values: make([]string, len(txnKeys)), torn: response.Reason == tornPage}

@@ -13,9 +13,9 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// What the breaches of several promises share.
+// Helpers shared by the breaches of several rule groups.
 
-// stopsOf runs a world of few operations with faults.
+// stopsOf runs a few writes with the given fault schedule.
 func stopsOf(t *testing.T, faults string) (*run, lab.Result) {
 	t.Helper()
 	s := Standard()
@@ -24,7 +24,7 @@ func stopsOf(t *testing.T, faults string) (*run, lab.Result) {
 		t.Fatal(err)
 	}
 	var plan []Operation
-	for i := range 20 { // long before anybody is stopped
+	for i := range 20 { // well before any node is stopped
 		plan = append(plan, Operation{
 			Number: i, At: netsim.Time(5+i/4) * netsim.Second, Node: i % s.Servers, Op: wire.OpPut, Key: Keys(10)[i%10],
 			Value: `"` + Keys(20)[i] + `"`, Timeout: 6 * netsim.Second,
@@ -34,14 +34,14 @@ func stopsOf(t *testing.T, faults string) (*run, lab.Result) {
 	return r.run, r.RunWith(3, Options{Plan: plan, Schedule: schedule})
 }
 
-// replace sets a variable and returns how to restore it.
+// replace sets a variable and returns a function that restores it.
 func replace[T any](place *T, value T) (undo func()) {
 	old := *place
 	*place = value
 	return func() { *place = old }
 }
 
-// all undoes several breaches.
+// all combines several undo functions.
 func all(undos ...func()) func() {
 	return func() {
 		for _, undo := range undos {
@@ -50,7 +50,7 @@ func all(undos ...func()) func() {
 	}
 }
 
-// ofChanged falsifies an assignment that is there before an entry and after it.
+// ofChanged returns a breach that corrupts an assignment which exists both before and after a log entry.
 func ofChanged(falsify func(was, a *view.Assignment) func()) breach {
 	return func(_ *run, o *observation) func() {
 		for i := range o.after.Assignments {
@@ -65,12 +65,12 @@ func ofChanged(falsify func(was, a *view.Assignment) func()) breach {
 	}
 }
 
-// retiredIn is the place of an assignment that an entry has retired, -1 for none.
+// retiredIn returns the index of an assignment that the log entry retired, or -1.
 func retiredIn(o *observation) int {
 	return slices.IndexFunc(o.before.Assignments, func(a view.Assignment) bool { return assignmentOf(o.after, a.Replica) == nil })
 }
 
-// owned is a key of the shard of a server.
+// owned returns a key in the server's shard.
 func owned(r *run, server int) string {
 	layout := r.servers[server].machine.Configuration().Layout
 	for _, key := range r.keys {
@@ -81,7 +81,8 @@ func owned(r *run, server int) string {
 	panic("a shard without a key")
 }
 
-// requestOf asks a server's machine behind the back of the world, when it has noticed that it stood still.
+// requestOf sends a request directly to a server's machine, bypassing the simulator, after letting the machine notice
+// that it was paused.
 func requestOf(r *run, server int, request core.Request) {
 	const after = 1 << 40
 	s := r.servers[server]
@@ -90,7 +91,7 @@ func requestOf(r *run, server int, request core.Request) {
 	s.machine.Step(core.Input{Kind: core.InputRequest, Mono: awake, Durable: s.durable, Request: request}, &r.output)
 }
 
-// unheardWrite lets a server write something that no other replica hears of.
+// unheardWrite makes a server accept a write that is never replicated.
 func unheardWrite(_ *testing.T, r *run) {
 	requestOf(r, 0, core.Request{ID: 1, Op: wire.OpPut, Key: owned(r, 0), Value: []byte("1")})
 }
@@ -104,18 +105,18 @@ func finishedOf(t *testing.T, s Scenario) *run {
 	return r.run
 }
 
-// finished is a run after its end, as the audit left it.
+// finished returns a completed run, as the audit left it.
 func finished(t *testing.T) *run {
 	t.Helper()
 	return finishedOf(t, Standard())
 }
 
-// beyond is a vector that covers one more write of a replica.
+// beyond returns a copy of v that covers one more write of a replica.
 func beyond(v causal.Vector, replica causal.ReplicaID) causal.Vector {
 	return v.Clone().Raise(causal.Dot{Replica: replica, Seq: v.Get(replica) + 1})
 }
 
-// fresh finds a dot that a step newly covers.
+// fresh returns a dot that the current step newly covers.
 func fresh(r *run, o *observation) (causal.Dot, bool) {
 	for _, p := range o.server.machine.Have() {
 		for _, dot := range p.Vector {
@@ -127,7 +128,7 @@ func fresh(r *run, o *observation) (causal.Dot, bool) {
 	return causal.Dot{}, false
 }
 
-// settled finds the assignments of which it is known since the last change what counts.
+// settled returns the closed assignments whose final sequence numbers were fixed by the last change.
 func settled(r *run, o *observation, dead bool) (list []*view.Assignment) {
 	for i := range r.oracle.newest.Assignments {
 		a := &r.oracle.newest.Assignments[i]
@@ -139,7 +140,7 @@ func settled(r *run, o *observation, dead bool) (list []*view.Assignment) {
 	return list
 }
 
-// sent finds a message of a kind among those of a step, which waits for more than what is durable; nil for none.
+// sent returns a message of the current step that has body type B and waits for a position beyond durable, or nil.
 func sent[B wire.Body](r *run, durable int) *core.Send {
 	for i := range r.output.Sends {
 		if _, ok := r.output.Sends[i].Message.Body.(B); ok && int(r.output.Sends[i].After) > durable {
@@ -149,7 +150,7 @@ func sent[B wire.Body](r *run, durable int) *core.Send {
 	return nil
 }
 
-// more is what a machine has and one more write of a replica that is assigned some of the slots.
+// more returns the machine's applied vector, extended by one write of a replica that is assigned some of its slots.
 func more(o *observation) causal.Coverage {
 	c := o.server.machine.Have().Clone()
 	for i := range c {
@@ -162,7 +163,7 @@ func more(o *observation) causal.Coverage {
 	return c
 }
 
-// coversNothing empties the vector that covers a version which a machine holds.
+// coversNothing clears the vector that covers one of the machine's versions.
 func coversNothing(r *run, o *observation) func() {
 	s := o.server
 	for _, key := range r.keys {
@@ -179,7 +180,7 @@ func coversNothing(r *run, o *observation) func() {
 	return nil
 }
 
-// ifJudged takes a breach back at once where its rule has nothing to say.
+// ifJudged undoes a breach and returns nil if the named rule does not detect it here.
 func ifJudged(name string, r *run, o *observation, undo func()) func() {
 	if ruleNamed(name).check(r, o) == nil {
 		undo()
@@ -188,12 +189,12 @@ func ifJudged(name string, r *run, o *observation, undo func()) func() {
 	return undo
 }
 
-// answersWith gives a response another status.
+// answersWith returns a breach that changes the status of a response.
 func answersWith(status wire.Status) breach {
 	return func(_ *run, o *observation) func() { return replace(&o.response, &core.Response{Status: status}) }
 }
 
-// ofAudit falsifies the answer to a kind of question.
+// ofAudit returns a breach that corrupts successful responses to the given operation.
 func ofAudit(op core.Op, falsify breach) breach {
 	return func(r *run, o *observation) func() {
 		if r.plan[o.number].Op != op || !o.status().Succeeded() {

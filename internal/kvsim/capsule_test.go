@@ -12,7 +12,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// TestCapsuleIsTheSeed: what is written runs as the seed did, and reads back as it was.
+// TestCapsuleIsTheSeed checks that a capsule survives formatting and parsing, and reproduces the run of its seed.
 func TestCapsuleIsTheSeed(t *testing.T) {
 	for _, name := range ScenarioNames() {
 		scenario, err := ScenarioNamed(name)
@@ -39,7 +39,7 @@ func TestCapsuleIsTheSeed(t *testing.T) {
 	}
 }
 
-// TestBranchIsInTheCapsule: a capsule with a branch is a run like any other, and another one than without.
+// TestBranchIsInTheCapsule checks that a capsule with a branch is reproducible and differs from the run without it.
 func TestBranchIsInTheCapsule(t *testing.T) {
 	result := NewRunner(Standard()).Run(3)
 	c := lab.Record(Standard().System(), &result)
@@ -97,7 +97,7 @@ func TestCapsuleIsEasyToWrite(t *testing.T) {
 	}
 }
 
-// TestCapsuleOfAnEditor reads what editors make of a capsule.
+// TestCapsuleOfAnEditor parses capsules with the encodings and line endings that editors produce.
 func TestCapsuleOfAnEditor(t *testing.T) {
 	want, err := ParseCapsule(smallCapsule)
 	if err != nil {
@@ -190,7 +190,7 @@ func TestCapsuleOfAdministration(t *testing.T) {
 	}
 }
 
-// FuzzCapsule: no text makes the parser panic, and what it takes is written so that it reads back equal.
+// FuzzCapsule checks that the parser never panics and that every accepted capsule round-trips.
 func FuzzCapsule(f *testing.F) {
 	f.Add(smallCapsule)
 	f.Add("capsule 1\nscenario single\nseed 1\njudge linearizability\nheals 2s\nsettles 3s\nends 4s\nexpect undecided x y\ndigest ff\nfaults\noperations\n")
@@ -214,5 +214,5 @@ func FuzzCapsule(f *testing.F) {
 	})
 }
 
-// sameFaultGenerator compares functions, which cmp takes for different otherwise.
+// sameFaultGenerator compares functions by address. By default cmp treats non-nil functions as unequal.
 var sameFaultGenerator = cmp.Comparer(func(a, b faultGenerator) bool { return reflect.ValueOf(a).Pointer() == reflect.ValueOf(b).Pointer() })

@@ -11,67 +11,66 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// opOutcome says how an operation ended for its client. The zero value: not yet.
+// opOutcome is how an operation ended, from its client's point of view. The zero value is pending.
 type opOutcome uint8
 
 const (
 	pending opOutcome = iota
 	succeeded
-	refused  // nothing happened, and nothing will
-	unknown  // the answer says that the outcome is unknown
+	refused  // had no effect, and never will
+	unknown  // the response says that the outcome is unknown
 	timedOut // the client gave up waiting
-	skipped  // never asked: the client thought better of it
+	skipped  // never sent
 )
 
-// opState is what became of an operation of the plan.
+// opState is the progress and result of one planned operation.
 type opState struct {
 	sent          bool
 	delivered     bool
-	hungUp        bool // the connection has ended
+	hungUp        bool // the client closed the connection
 	replies       int
-	forwarded     bool   // sent on to an owner of the key
-	counter       uint64 // of the latest forward of the server that is asked
-	target        int32  // the server that is asked
-	member        string // address that an administrative request is about
+	forwarded     bool   // forwarded to an owner of the key
+	counter       uint64 // counter of the target's latest forward
+	target        int32  // server to which the request is sent
+	member        string // address that an admin request refers to
 	proxied       bool   // a read that an owner passed to a sibling
-	denied        bool   // an answer that nobody waited for says that it did not run
-	waited        bool   // parked until its dependencies came
-	waitExplained bool   // it was explained why it waits
+	denied        bool   // a late response says that it had no effect
+	waited        bool   // parked until its dependencies arrived
+	waitExplained bool   // the trace already says why it waits
 
-	server  int         // that got the request
-	life    view.LifeID // of that server then
-	process *server     // of that server then
+	server  int         // server that received the request
+	life    view.LifeID // its incarnation at that time
+	process *server     // its process at that time
 
 	invoked, returned netsim.Time
 	outcome           opOutcome
 	status            wire.Status
-	result            view.Result    // of an administrative request
-	index             uint64         // of the entry of the log that decided it, as its answer says
-	since, known      uint64         // index of the newest configuration when it was asked, and when it was answered
-	dot               causal.Dot     // that the answer names
-	need              causal.Context // what the tokens of the request meant
-	token             string         // of the answer
-	got               causal.Context // what that token means
-	tokenErr          error          // why the token means nothing
-	tombstoneDropped  bool           // the answer found nothing, where there had been a deletion
-	expects           expectation    // of a conditional write
-	observed          string         // value that the answer shows the key to have; "": none
-	keys              int            // on a page
+	result            view.Result    // result of an admin request
+	index             uint64         // log entry that decided it, according to the response
+	since, known      uint64         // newest configuration index at invocation and at response
+	dot               causal.Dot     // version named by the response
+	need              causal.Context // causal context of the request's tokens
+	token             string         // token of the response
+	got               causal.Context // causal context of that token
+	tokenErr          error          // why the token could not be decoded
+	tombstoneDropped  bool           // not found, where a deletion's tombstone was collected
+	expects           expectation    // condition of a conditional write
+	observed          string         // the key's value according to the response; "" if none
+	keys              int            // number of keys on a page
 }
 
-// client is one client of the store: a sequence of sessions, one operation after the other. Faults do
-// not reach it.
+// client is a simulated client. It runs a sequence of sessions, one operation at a time. Faults do not affect it.
 type client struct {
 	run        *run
 	index      int
-	operations []int32 // of run.plan, in order
-	next       int     // in operations
-	waiting    bool    // for the answer to operations[next]
+	operations []int32 // indexes into run.plan, in order
+	next       int     // index into operations
+	waiting    bool    // for the response to operations[next]
 	deadline   netsim.Time
 
-	session      int               // of the history
-	last, before int32             // operations whose tokens it keeps, -1 for none
-	seen         map[string]string // values of keys that it writes under conditions
+	session      int               // current session in the history
+	last, before int32             // operations whose tokens it keeps, or -1
+	seen         map[string]string // last seen values, for conditional writes
 	cursor       listCursor
 	txnState     txnState
 	replicas     map[topic]watchReplica
@@ -88,13 +87,13 @@ func (c *client) Receive(now netsim.Clock, from netsim.NodeID, packet Packet, ou
 	response := &packet.response.response
 	if !c.waiting || core.RequestID(c.operations[c.next]+1) != response.ID {
 		c.handleLateResponse(response)
-		return // the client gave up waiting for this one
+		return // the request has already timed out
 	}
 	c.handleResponse(now, int(from), packet.response)
 	c.proceed(now, out)
 }
 
-// proceed does what is due and sets the timer for what comes next.
+// proceed handles a timeout, sends the next operation if it is due, and sets the timer.
 func (c *client) proceed(now netsim.Clock, out *netsim.Outbox[Packet]) {
 	if c.waiting && now.Mono >= c.deadline {
 		c.hangUp(out)
@@ -115,20 +114,20 @@ func (c *client) proceed(now netsim.Clock, out *netsim.Outbox[Packet]) {
 	}
 }
 
-// sendNext sends the next operation; false: it is withheld.
+// sendNext sends the next operation. It returns false if the operation is skipped.
 func (c *client) sendNext(now netsim.Clock, out *netsim.Outbox[Packet]) bool {
 	r := c.run
 	number := c.operations[c.next]
 	plan, f := &r.plan[number], &r.opStates[number]
 	node := r.target(number)
 	f.target = int32(node)
-	// A client that is far behind its plan leaves the rest out; who runs a store that has healed only repairs it.
-	// Where much is lost for good, nodes may wait for it longer than the client.
+	// A client that is far behind its plan skips the rest, and after the faults end operators send only repairs.
+	// After unrecoverable losses, nodes may wait longer than the client does.
 	wait := plan.Timeout
 	if r.unrecoverable() != "" {
 		wait = max(wait, netsim.Time(r.scenario.Core.DependencyWait+r.scenario.Core.ForwardTimeout)+netsim.Second)
 	}
-	if r.scenario.Workload.Conditional > 0 { // which takes longer: others are to have heard of the last write
+	if r.scenario.Workload.Conditional > 0 { // these take longer, because other replicas must learn of the last write
 		wait += 3 * netsim.Second
 	}
 	late := now.Mono+wait >= r.scenario.Settled || plan.Op.Administers() && now.Mono >= r.scenario.ChaosEnd
@@ -160,7 +159,7 @@ func (c *client) sendNext(now netsim.Clock, out *netsim.Outbox[Packet]) bool {
 	}
 	if plan.Op == wire.OpList {
 		c.fillListRequest(number)
-		if r.isAudit(number) && r.lostQuorum() { // a value may follow a write that nobody can declare lost: the page ends torn
+		if r.isAudit(number) && r.lostQuorum() { // a value may depend on a write that cannot be declared lost, so the page ends torn
 			c.deadline += completionTimeout
 		}
 	}
@@ -172,13 +171,13 @@ func (c *client) sendNext(now netsim.Clock, out *netsim.Outbox[Packet]) bool {
 	return true
 }
 
-// newSession forgets the tokens, and begins a new session.
+// newSession discards the client's tokens and starts a new session.
 func (c *client) newSession() {
 	c.session = c.run.history.begin(sessionName(c.index, len(c.run.history.sessions)))
 	c.last, c.before = -1, -1
 }
 
-// administer sends an administrative request; false: it is withheld.
+// administer sends an admin request. It returns false if the request is skipped.
 func (c *client) administer(now netsim.Clock, number int32, out *netsim.Outbox[Packet]) bool {
 	r := c.run
 	plan, f := &r.plan[number], &r.opStates[number]
@@ -201,7 +200,7 @@ func (c *client) administer(now netsim.Clock, number int32, out *netsim.Outbox[P
 	return true
 }
 
-// sessionName tells the sessions of one client apart by the number that the history gives them.
+// sessionName names a session of a client, using the session's number in the history.
 func sessionName(client, session int) string {
 	if client == session {
 		return clientName(client)
@@ -209,7 +208,7 @@ func sessionName(client, session int) string {
 	return clientName(client) + strconv.Itoa(session)
 }
 
-// expire gives up on the current operation.
+// expire times out the current operation.
 func (c *client) expire(now netsim.Clock) {
 	number := c.finish(now, timedOut)
 	c.run.ended(number, nil)
@@ -220,7 +219,7 @@ func (c *client) expire(now netsim.Clock) {
 	}
 }
 
-// current is the operation whose answer the client waits for.
+// current returns the operation that the client is waiting for, or -1.
 func (c *client) current() int32 {
 	if !c.waiting {
 		return -1
@@ -237,7 +236,7 @@ func (c *client) finish(now netsim.Clock, how opOutcome) int32 {
 	return number
 }
 
-// outcomeOf is how an operation ended that is answered so.
+// outcomeOf maps a response status to an outcome.
 func outcomeOf(status wire.Status) opOutcome {
 	switch {
 	case status.Tells():
@@ -249,7 +248,7 @@ func outcomeOf(status wire.Status) opOutcome {
 	}
 }
 
-// handleResponse takes the answer to the current operation.
+// handleResponse processes the response to the current operation.
 func (c *client) handleResponse(now netsim.Clock, server int, answer *clientResponse) {
 	r := c.run
 	response := &answer.response
@@ -259,7 +258,7 @@ func (c *client) handleResponse(now netsim.Clock, server int, answer *clientResp
 		r.recordAdminResponse(number, response)
 		return
 	}
-	if !r.isAudit(number) && r.plan[number].Op.OnKey() { // before it is judged: the history tells a failure best
+	if !r.isAudit(number) && r.plan[number].Op.OnKey() { // record before checking, since the history explains a failure best
 		switch how {
 		case succeeded:
 			r.record(c.session, number, response, checker.Acknowledged)
@@ -290,19 +289,20 @@ func (c *client) handleResponse(now netsim.Clock, server int, answer *clientResp
 	}
 }
 
-// hangsUp tells whether clients close their connections.
+// hangsUp reports whether clients close their connection on a timeout.
 func (s *Scenario) hangsUp() bool {
 	return s.Varies || s.GivenUp > 0 || s.Workload.Listing.Num > 0 || s.Workload.Conditional > 0 || hasTxns(s)
 }
 
-// hangUp tells the server that is asked that nobody waits for the answer.
+// hangUp notifies the target server that the client is no longer waiting.
 func (c *client) hangUp(out *netsim.Outbox[Packet]) {
 	if number := c.operations[c.next]; c.run.scenario.hangsUp() {
 		out.Send(netsim.NodeID(c.run.opStates[number].target), Packet{cancelled: core.RequestID(number + 1)}, 0)
 	}
 }
 
-// handleLateResponse takes an answer that comes when its client has hung up. It is as true as any.
+// handleLateResponse processes a response that arrives after the client has hung up. It must be as correct as any
+// other.
 func (c *client) handleLateResponse(response *core.Response) {
 	r, number := c.run, int32(response.ID)-1
 	if r.scenario.hangsUp() {
@@ -311,8 +311,8 @@ func (c *client) handleLateResponse(response *core.Response) {
 	}
 }
 
-// ended tells the rules that an operation is over; the response is nil if the client gave up.
-// Nobody owes a service to a wrong token, or to a question about a shard that does not exist.
+// ended runs the rules for a completed operation. response is nil if the client timed out. Requests with an invalid
+// token and queries about a nonexistent shard are skipped, since they have no service guarantee.
 func (r *run) ended(number int32, response *core.Response) {
 	if plan := &r.plan[number]; plan.Sends.isWrong() || isQuestion(plan.Op) && response != nil && response.Status == wire.StatusNoShard {
 		return

@@ -7,29 +7,29 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// condition says what must hold for a planned write to be made.
+// condition is the precondition of a planned write.
 type condition uint8
 
 const (
 	always    condition = iota
 	ifNone              // the key has no value
-	ifSeen              // it has the value that the client saw there last, or none if it saw none
+	ifSeen              // it has the value that the client last saw, or none if it saw none
 	ifAny               // it has a value
-	ifOther             // it has another value than the client saw there last, or none
-	ifDecided           // of a deed: a leaseholder decides on it, with or without a condition
+	ifOther             // it has no value, or not the one that the client last saw
+	ifDecided           // a transaction that a leaseholder decides, with or without a condition
 )
 
-// tagList says that a condition names several tags. All but one are the tags of no value.
+// tagList describes a condition that lists several tags. At most one is the tag of a real value.
 type tagList struct {
-	Count int // zero: the condition names the tag of the value that was seen, and no other
-	Place int // of that tag, from 1; zero: it is not among them
+	Count int // if zero, only the tag of the last seen value is sent
+	Place int // position of that tag, from 1; zero if it is not in the list
 }
 
-// expectation is what a condition means, in terms of values. The rules judge by it, and never by tags.
+// expectation is the meaning of a condition in terms of values. The rules use it instead of tags.
 type expectation struct {
-	not   bool   // the opposite of what follows must hold
-	any   bool   // the key has a value
-	value string // or it has this one; "": that is never so
+	not   bool   // negates the condition
+	any   bool   // the key has any value
+	value string // otherwise, the key has this value; "" never matches
 }
 
 // Holds implements lab.Condition.
@@ -80,7 +80,7 @@ func (c *client) fillCondition(number int32) {
 	r.requests[number].request.If = when
 }
 
-// around makes the tags of a list. The others differ from the right one in a single byte.
+// around builds the tag list. Each wrong tag differs from the right one in a single byte.
 func (l tagList) around(right wire.Tag) []wire.Tag {
 	tags := make([]wire.Tag, max(1, l.Count))
 	for i := range tags {
@@ -91,7 +91,7 @@ func (l tagList) around(right wire.Tag) []wire.Tag {
 	return tags
 }
 
-// tagsForm is a list in a capsule: tags=2/5 has the right tag as the second of five.
+// tagsForm is the capsule syntax of a tagList. In tags=2/5 the right tag is the second of five.
 const tagsForm = "tags=%d/%d"
 
 func (l tagList) word() string {

@@ -9,28 +9,28 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// Costs says where the time of some seeds goes. Times are sums over the seeds.
+// Costs is a time profile of the rules. Times are summed over all seeds.
 type Costs struct {
 	Scenario string        `json:"scenario"`
 	Seeds    uint64        `json:"seeds"`
-	Failed   uint64        `json:"failed"` // of the seeds; such a run may have ended early
-	Time     time.Duration `json:"ns"`     // of the whole runs, with no clock in the rules
-	Rules    []Cost        `json:"rules"`  // those that were called, the most expensive first
+	Failed   uint64        `json:"failed"` // seeds that failed, and so may have ended early
+	Time     time.Duration `json:"ns"`     // total run time, without timing the rules
+	Rules    []Cost        `json:"rules"`  // rules that were called, most expensive first
 }
 
-// Cost is the price of a rule: of its check and its notes together.
+// Cost is the time spent in one rule's check and notes.
 type Cost struct {
 	Name  string        `json:"name"`
 	Calls uint64        `json:"calls"`
 	Time  time.Duration `json:"ns"`
 }
 
-// costRounds is how often a seed is timed. Each round does the same work, so the shortest one
-// is the one that other processes have disturbed least.
+// costRounds is how many times each seed is timed. All rounds do the same work, so the shortest is the one least
+// disturbed by other processes.
 const costRounds = 3
 
-// MeasureRules times the rules in the seeds from first to last of a system that Find has returned.
-// now reads a monotonic clock. The measurement ends with the context, but not before its first seed.
+// MeasureRules times the rules over the seeds first to last of a system returned by Find. now reads a monotonic
+// clock. The measurement stops when ctx is done, but always completes the first seed.
 func MeasureRules(ctx context.Context, of lab.System, first, last uint64, now func() time.Duration) Costs {
 	return measure(ctx, of, rules, first, last, now)
 }
@@ -62,13 +62,13 @@ func measure(ctx context.Context, of lab.System, all []*rule, first, last uint64
 	}
 	costs.Rules = slices.DeleteFunc(costs.Rules, func(c Cost) bool { return c.Calls == 0 })
 	for c := range each(costs.Rules) {
-		c.Time = max(0, c.Time) // a rule may be cheaper than the error of the clock
+		c.Time = max(0, c.Time) // a rule may cost less than the measurement error
 	}
 	slices.SortStableFunc(costs.Rules, func(a, b Cost) int { return cmp.Compare(b.Time, a.Time) })
 	return costs
 }
 
-// add counts a seed.
+// add adds the measurements of one seed.
 func (c *Costs) add(verdict lab.Verdict, whole time.Duration, meters []meter) {
 	c.Seeds++
 	c.Time += whole
@@ -81,7 +81,7 @@ func (c *Costs) add(verdict lab.Verdict, whole time.Duration, meters []meter) {
 	}
 }
 
-// scenarioOf is the scenario that a system runs with a seed.
+// scenarioOf returns the scenario that a system runs for a seed.
 func scenarioOf(of lab.System, seed uint64) Scenario {
 	if w, ok := of.(swarm); ok {
 		return w.mix(seed)
@@ -89,21 +89,21 @@ func scenarioOf(of lab.System, seed uint64) Scenario {
 	return of.(system).Scenario
 }
 
-// runnerWith makes a runner that judges by some rules.
+// runnerWith returns a runner that checks only the given rules.
 func runnerWith(s Scenario, all []*rule) *Runner {
 	r := NewRunner(s)
 	r.run.ruleSet = newRuleSet(&r.scenario, all)
 	return r
 }
 
-// meter times the calls of a rule in one run. A reading of the clock takes longer than most
-// calls, so each call is followed by a measurement of nothing: the tare.
+// meter times the calls of a rule in one run. Reading the clock takes longer than most calls, so each call is
+// followed by an empty measurement that estimates this overhead.
 type meter struct {
 	calls           uint64
 	gross, overhead time.Duration
 }
 
-// around returns a copy of a rule whose calls the meter counts.
+// around returns a copy of a rule whose calls are timed by m.
 func (m *meter) around(original *rule, now func() time.Duration) *rule {
 	count := func(begin, end, again time.Duration) {
 		m.calls++
@@ -128,7 +128,7 @@ func (m *meter) around(original *rule, now func() time.Duration) *rule {
 	return &timed
 }
 
-// minMeters lowers the readings of earlier rounds, nil for none, to those of another one.
+// minMeters returns the element-wise minimum of least and round. least is nil in the first round.
 func minMeters(least, round []meter) []meter {
 	if least == nil {
 		return slices.Clone(round)

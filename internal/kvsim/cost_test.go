@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// TestCosts: with a clock that only rules and its own readings move, each price is exact.
+// TestCosts uses a clock that only the rules and its own readings advance, so every cost is exact.
 func TestCosts(t *testing.T) {
 	var clock time.Duration
 	now := func() time.Duration { clock += 25; return clock }
@@ -21,7 +21,7 @@ func TestCosts(t *testing.T) {
 		{name: "idle", at: atOverrun, check: takes(1000, nil)},
 		{name: "broken", at: atSettled, severity: minor, check: takes(7, errors.New("it is broken"))},
 		{name: "noting", at: atHeal, check: takes(10, nil), notes: notes{atSettled: func(*run, *observation) {
-			if clock += 100; noted < 2 { // in the first round, as if another process had run
+			if clock += 100; noted < 2 { // simulate interference in the first round
 				clock += time.Second
 			}
 			noted++
@@ -39,7 +39,8 @@ func TestCosts(t *testing.T) {
 	}
 }
 
-// TestCallsOfRules: a rule that looks at every step slows every sweep. Narrower moments are in rule.go.
+// TestCallsOfRules limits the rule calls per event, because a rule that runs on every step slows every sweep. See
+// rule.go for narrower moments.
 func TestCallsOfRules(t *testing.T) {
 	const most = 35
 	var calls uint64

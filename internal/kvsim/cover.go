@@ -10,9 +10,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// checkRetained tells what a machine lacks of an earlier coverage. It may have given up slots that nothing in
-// its configuration charges it with, and replica ids that have retired by then; of the writes of a dead
-// replica it needs those that count.
+// checkRetained returns an error if a machine lacks part of an earlier coverage (an applied vector per set of slots).
+// The machine may have dropped slots that its configuration no longer assigns to it, and replica ids that have since
+// retired. Of a dead replica it needs only the writes that still count.
 func checkRetained(m *core.Machine, before, now causal.Coverage) error {
 	if now.CoversAll(before) {
 		return nil
@@ -47,14 +47,14 @@ func checkPartRetained(m *core.Machine, before *causal.Part, now causal.Coverage
 	return nil
 }
 
-// holds tells whether the configuration of a machine charges it with a slot.
+// holds reports whether a machine's configuration assigns a slot to it.
 func holds(m *core.Machine, slot shard.Slot) bool {
 	c := m.Configuration()
 	return c != nil && slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool { return a.Life == m.Life() && a.Slots.Has(slot) })
 }
 
-// leastOf is the number of writes of the replica of an assignment that are covered wherever any of its
-// slots are held; false if none is.
+// leastOf returns how many writes of an assignment's replica are covered in each of its slots that the coverage
+// includes. held is false if it includes none of them.
 func leastOf(have causal.Coverage, a *view.Assignment) (least uint64, held bool) {
 	for i := range have {
 		if have[i].Slots.Intersects(&a.Slots) {
@@ -66,15 +66,15 @@ func leastOf(have causal.Coverage, a *view.Assignment) (least uint64, held bool)
 	return least, held
 }
 
-// leastBefore is the number of writes of a replica that a coverage has at every one of the slots.
+// leastBefore returns how many writes of a replica are covered in all the given slots.
 func leastBefore(have causal.Coverage, slots *shard.Set, of causal.ReplicaID) uint64 {
-	if len(have) == 1 && have[0].Slots == *slots { // almost always
+	if len(have) == 1 && have[0].Slots == *slots { // the common case
 		return have[0].Vector.Get(of)
 	}
 	return have.Least(slots).Get(of)
 }
 
-// equalInCommon tells whether two coverages cover the same at the slots that both hold.
+// equalInCommon reports whether two coverages agree on the slots that both hold.
 func equalInCommon(a, b causal.Coverage) bool {
 	for i := range a {
 		for j := range b {
@@ -86,7 +86,7 @@ func equalInCommon(a, b causal.Coverage) bool {
 	return true
 }
 
-// holdsAs tells whether a life holds a slot and has come to a stage, as a configuration says.
+// holdsAs reports whether, in configuration c, an incarnation holds a slot and has reached at least the given stage.
 func holdsAs(c *view.Configuration, life view.LifeID, slot shard.Slot, from view.Stage) bool {
 	if c == nil {
 		return false
@@ -99,7 +99,7 @@ func holdsAs(c *view.Configuration, life view.LifeID, slot shard.Slot, from view
 	return false
 }
 
-// holdsAllOf tells which of the writes of a replica that count a server does not hold in its slots.
+// holdsAllOf returns an error if a server lacks a write of replica id that is not lost and falls into the slots of a.
 func (r *run) holdsAllOf(s *server, a *view.Assignment, id causal.ReplicaID) error {
 	for seq := uint64(1); seq <= r.oracle.made(id); seq++ {
 		dot := causal.Dot{Replica: id, Seq: seq}
@@ -115,7 +115,8 @@ func (r *run) holdsAllOf(s *server, a *view.Assignment, id causal.ReplicaID) err
 	return nil
 }
 
-// isApplied judges the writes of a replica beyond from up to a dot that fall into some slots.
+// isApplied returns an error unless s has applied the writes of dot's replica in (from, dot.Seq] that fall into the
+// given slots.
 func (r *run) isApplied(s *server, slots *shard.Set, from uint64, dot causal.Dot) error {
 	for seq := from + 1; seq <= dot.Seq; seq++ {
 		covered := causal.Dot{Replica: dot.Replica, Seq: seq}

@@ -13,16 +13,17 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// corruptEvery is how many messages arrive for one that is looked at with something wrong in it.
+// corruptEvery is the sampling rate of corruption tests: one in this many received messages is tested.
 const corruptEvery = 32
 
-// innerCorruptions is how often what travels inside of such a message is damaged: it has many parts, and there is little of it.
+// innerCorruptions is how many times the encoded payload of such a message is corrupted. These payloads are rare and
+// have many fields.
 const innerCorruptions = 20
 
-// decoding is how a message is read and written anew, if a test puts something else in the place of reencodeMessage.
+// decoding lets a test substitute another function for reencodeMessage.
 type decoding struct{ again func([]byte) ([]byte, bool) }
 
-// corrupts draws whether the message of a step is looked at.
+// corrupts reports whether the message of the current step is sampled for a corruption test.
 func (s *server) corrupts() bool { return s.chance>>32%corruptEvery == 0 }
 
 func reencodeMessage(data []byte) ([]byte, bool) {
@@ -31,13 +32,13 @@ func reencodeMessage(data []byte) ([]byte, bool) {
 		return nil, false
 	}
 	buf := wire.AppendFor(make([]byte, 0, len(data)), m, release.Current)
-	if bytes.Equal(buf, data) { // a message has two forms
+	if bytes.Equal(buf, data) { // a message has two valid encodings
 		return buf, true
 	}
 	if early := wire.Append(nil, m); !hasSystemKey(m) || len(buf) != len(data)+1 && len(early) != len(data)+1 {
 		return early, true
 	}
-	return nil, false // an earlier release writes any key without the mark of a hidden one, which takes a byte
+	return nil, false // an earlier release omits the byte that marks a system key
 }
 
 func reencodeConfiguration(data []byte) ([]byte, bool) {
@@ -47,13 +48,13 @@ func reencodeConfiguration(data []byte) ([]byte, bool) {
 		return nil, false
 	}
 	if !isConsistent(c) {
-		return nil, true // which is no encoding
+		return nil, true // matches no encoding
 	}
 	return view.AppendConfiguration(make([]byte, 0, len(data)), c), true
 }
 
-// isConsistent tells whether the parts of a configuration agree, so that some log may lead to it: who has retired is known for that, and
-// only an assignment that has closed is dead, or has finals.
+// isConsistent reports whether some log could produce c: every retirement is recognized as one, and only closed
+// assignments are dead or have finals.
 func isConsistent(c *view.Configuration) bool {
 	return !slices.ContainsFunc(c.Retirements, func(r view.Retirement) bool { return !c.Retired(r.Replica, r.Epoch) }) &&
 		!slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool {
@@ -61,7 +62,8 @@ func isConsistent(c *view.Configuration) bool {
 		})
 }
 
-// isCanonical damages some data some times, and tells whether it is refused, or written again as it is now. again reads what it is given and writes that anew; false: it refuses it.
+// isCanonical corrupts data the given number of times, and reports whether each result is either rejected or
+// re-encoded to the same bytes. again decodes and re-encodes its input, and returns false if it rejects it.
 func isCanonical(draw *netsim.Stream, data []byte, again func([]byte) ([]byte, bool), times int) bool {
 	var damaged []byte
 	for range times {
@@ -73,7 +75,7 @@ func isCanonical(draw *netsim.Stream, data []byte, again func([]byte) ([]byte, b
 	return true
 }
 
-// corrupt appends a copy with a part missing, a byte changed, or one too many.
+// corrupt appends to buf a copy of data that is truncated, or has one byte removed, changed or inserted.
 func corrupt(draw *netsim.Stream, buf, data []byte) []byte {
 	at := int(draw.Below(uint64(len(data) + 1)))
 	buf = append(slices.Grow(buf, len(data)+1), data[:at]...)
@@ -88,8 +90,8 @@ func corrupt(draw *netsim.Stream, buf, data []byte) []byte {
 	return append(buf, data[at+1:]...)
 }
 
-// invalidMessage returns a message with one thing changed to what nobody ever says: a number that names nothing, or two things that do not go
-// together. It is nil if there is nothing to change.
+// invalidMessage returns a copy of m with one change that no node would send, such as an undefined number or an
+// incompatible pair of fields. It returns nil if it has no such change for m's type.
 func invalidMessage(draw *netsim.Stream, m *wire.Message) *wire.Message {
 	changed := *m
 	switch b := m.Body.(type) {
@@ -135,7 +137,7 @@ func invalidMessage(draw *netsim.Stream, m *wire.Message) *wire.Message {
 	return &changed
 }
 
-// invalidWrites has one of some writes name none, or another one than it says it follows.
+// invalidWrites returns a copy of writes in which one write has an invalid or out-of-sequence dot.
 func invalidWrites(draw *netsim.Stream, writes []store.Version) []store.Version {
 	if len(writes) == 0 {
 		return []store.Version{{Key: "k"}}

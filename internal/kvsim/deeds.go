@@ -10,22 +10,24 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Deeds are the writes of docs/changes.md, and the reads of their keys. They have keys of their own.
-// Each addition to a key has another lowest bit, so a sum tells exactly which additions are in it.
+// In this package, a transaction (txn; "deed" in exported names and rule names) is any of the writes of
+// docs/changes.md: idempotent writes, multi-key writes, counters, sets and leases. Transactions use their own keys,
+// and reads of those keys are checked with them. Each amount added to a key has a different lowest set bit, so a sum
+// identifies exactly which additions it includes.
 
-// txnPrefix begins all keys of deeds. The next letter names their family.
+// txnPrefix is the prefix of all transaction keys. The next letter names the key family.
 const txnPrefix = "x"
 
-// The families of keys.
+// The key families.
 var (
-	addedAccounts   = []string{"xa0", "xa1", "xa2", "xa3"} // transfers add to them, with a bound
-	swappedAccounts = []string{"xb0", "xb1", "xb2"}        // transfers read them, and write them if they are unchanged
-	mixedAccounts   = []string{"xm0", "xm4", "xm5"}        // transfers do either
-	counterKeys     = []string{"xc0", "xc1", "xc2"}        // with bounds; with ids or without; without
-	groupKeys       = []string{"xg0", "xg1", "xg2"}        // are written and deleted together
+	addedAccounts   = []string{"xa0", "xa1", "xa2", "xa3"} // transfers by bounded addition
+	swappedAccounts = []string{"xb0", "xb1", "xb2"}        // transfers by read and compare-and-swap
+	mixedAccounts   = []string{"xm0", "xm4", "xm5"}        // both kinds of transfer
+	counterKeys     = []string{"xc0", "xc1", "xc2"}        // bounded; with or without idempotency keys; without
+	groupKeys       = []string{"xg0", "xg1", "xg2"}        // written and deleted together
 	overlappingKeys = []string{"xt0", "xt1", "xt2", "xt3"} // any two or three are written together
 	leaseKeys       = []string{"xl0", "xl1"}               // a lease, and a counter that only its holder adds to
-	registerKeys    = []string{"xr0", "xr1"}               // written by leaseholders only; also by any owner
+	registerKeys    = []string{"xr0", "xr1"}               // written only by leaseholders; also by any owner
 	setKeys         = []string{"xs0"}
 
 	banks   = [][]string{addedAccounts, swappedAccounts, mixedAccounts}
@@ -33,57 +35,57 @@ var (
 )
 
 const (
-	// coin is the unit of amounts. The bits below it tell the additions to a key apart.
+	// coin is the unit of amounts. The bits below it identify the additions to a key.
 	coin = 1 << 44
-	// overdraft is the least sum that an addition with a bound may lead to.
+	// overdraft is the lowest sum that a bounded addition may produce.
 	overdraft = -6 * coin
-	// leaseSeconds is how long a lease lasts.
+	// leaseSeconds is the time to live of a lease.
 	leaseSeconds = 2
-	// firstTxnNumber is the number of a client's first deed, far from those of its other operations.
+	// firstTxnNumber is the number of a client's first transaction, well above those of its other operations.
 	firstTxnNumber = 2000
 )
 
-// txnKind is what a deed writes. The zero value is that of all other operations, and of reads.
+// txnKind is the kind of a transaction. It is zero for reads and all other operations.
 type txnKind uint8
 
 const (
-	txnTransfer  txnKind = iota + 1 // takes Amount from the first key, and adds it to the second
-	txnSwap                         // does the same with values, if both keys have those that the client saw last
+	txnTransfer  txnKind = iota + 1 // moves Amount from the first key to the second
+	txnSwap                         // does the same by compare-and-swap on the last seen values
 	txnAdd                          // adds Amount
-	txnInsert                       // puts Value into a set
-	txnRemove                       // removes the element that the client has inserted last
-	txnWrite                        // gives Value to all keys
+	txnInsert                       // inserts Value into a set
+	txnRemove                       // removes the element that the client inserted last
+	txnWrite                        // writes Value to all keys
 	txnDelete                       // deletes all keys
-	txnAcquire                      // takes a lease
-	txnRenew                        // renews the lease that the client has taken last
-	txnRelease                      // ends that lease
-	txnFencedAdd                    // adds Amount to the second key, if the first is that lease
-	txnRetry                        // sends the client's last write with an id again, if that has no answer yet
+	txnAcquire                      // acquires a lease
+	txnRenew                        // renews the client's last lease
+	txnRelease                      // releases that lease
+	txnFencedAdd                    // adds Amount to the second key if the first still holds that lease
+	txnRetry                        // resends the client's last idempotent write if it has no response yet
 )
 
-// txnSpec is what an operation with wire.OpChange does to its keys.
+// txnSpec describes what a wire.OpChange operation does to its keys.
 type txnSpec struct {
 	Kind    txnKind
 	Amount  int64
-	ID      bool // the write has an id
+	ID      bool // has an idempotency key
 	Alone   bool // see wire.Write
-	Bounded bool // what is taken must not lead below overdraft
-	IfSeen  bool // the key must have the value that the client saw last
-	Anyway  bool // repeats: also after an answer
+	Bounded bool // a withdrawal must not go below overdraft
+	IfSeen  bool // the key must have the value that the client last saw
+	Anyway  bool // for txnRetry: retry even after a response
 }
 
-// txnProbes are the situations of all writes with quorums.
+// txnProbes are the coverage probes of writes that use a quorum.
 var txnProbes = []core.Probe{
 	core.ProbeWriteRepeated, core.ProbeWriteReplayed, core.ProbeKeyLocked, core.ProbeJointAgain, core.ProbeJointFenced,
 	core.ProbeJointRecovered, core.ProbeIntentMet, core.ProbeIntentHelped,
 }
 
-// txnTriggers are the situations that faults wait for, to hit such writes half way.
+// txnTriggers returns the probes that trigger faults in the middle of such writes.
 func txnTriggers() []string { return slices.Concat(probeNames(txnProbes...), leaseTriggers()) }
 
 func hasTxns(s *Scenario) bool { return s.Workload.Deeds > 0 }
 
-// allKeys are the plain keys, and those of deeds if there are any.
+// allKeys returns the plain keys, plus the transaction keys if the workload has transactions.
 func (w *Workload) allKeys() []string {
 	if w.Deeds == 0 {
 		return w.keys()
@@ -93,13 +95,14 @@ func (w *Workload) allKeys() []string {
 
 func isTxnKey(key string) bool { return strings.HasPrefix(key, txnPrefix) }
 
-// isTxn tells whether an operation writes or reads keys of deeds.
+// isTxn reports whether an operation writes or reads transaction keys.
 func (o *Operation) isTxn() bool { return o.Op == wire.OpChange || isTxnKey(o.Key) }
 
-// changedKeys are those of a deed that writes, in the order of its changes.
+// changedKeys returns the keys of a transaction, in the order of its changes.
 func (o *Operation) changedKeys() []string { return strings.Split(o.Key, ",") }
 
-// setTxn makes an operation a deed that writes. Leaseholders may decide on all but those that are made alone.
+// setTxn turns o into a transaction. A leaseholder may decide it, unless it is marked Alone or is an unbounded
+// counter or set update without an idempotency key.
 func (o *Operation) setTxn(d txnSpec, keys ...string) {
 	o.Op, o.Deed, o.Key, o.If = wire.OpChange, d, strings.Join(keys, ","), ifDecided
 	if d.Alone || !d.ID && !d.Bounded && (d.Kind == txnAdd || d.Kind == txnInsert || d.Kind == txnRemove) {
@@ -107,15 +110,15 @@ func (o *Operation) setTxn(d txnSpec, keys ...string) {
 	}
 }
 
-// txnGenerator draws a train of deeds.
+// txnGenerator generates bursts of transactions.
 type txnGenerator struct {
 	netsim.Stream
 	workload *Workload
-	taken    map[string]uint64 // by key: the lowest bits of all amounts so far
+	taken    map[string]uint64 // by key, the lowest bits of all amounts so far
 	burst    []Operation
 }
 
-// planTxns puts the deeds of a seed among the operations of each client, by their times.
+// planTxns merges the transactions for a seed into each client's operations, in time order.
 func (s *Scenario) planTxns(seed netsim.Seed, plain []Operation) (plan []Operation) {
 	w := &s.Workload
 	d := txnGenerator{workload: w, taken: make(map[string]uint64)}
@@ -150,7 +153,7 @@ func (s *Scenario) planTxns(seed netsim.Seed, plain []Operation) (plan []Operati
 	return append(plan, plain...)
 }
 
-// drawBurst draws what a client does within moments: it writes and looks at a family of keys, or only looks.
+// drawBurst generates one burst: writes to a key family followed by reads of it, or reads only.
 func (d *txnGenerator) drawBurst() {
 	kinds := []func() []string{d.transfer, d.transfer, d.transfer, d.count, d.count, d.updateSet, d.group, d.overlapping, d.overlapping, d.register, d.lease, d.lease}
 	if d.workload.OnlyTransfers {
@@ -172,7 +175,7 @@ func (d *txnGenerator) drawBurst() {
 	}
 }
 
-// write adds a deed that writes, and its repetitions.
+// write appends a transaction and its retries.
 func (d *txnGenerator) write(what txnSpec, keys ...string) {
 	var o Operation
 	o.setTxn(what, keys...)
@@ -183,7 +186,7 @@ func (d *txnGenerator) write(what txnSpec, keys ...string) {
 		used := d.taken[keys[0]] | d.taken[keys[len(keys)-1]]
 		bit := uint64(1) << bits.TrailingZeros64(^used)
 		if bit >= coin {
-			return // the keys have all the additions that a sum can tell apart
+			return // no bit is left to identify another addition
 		}
 		o.Deed.Amount = what.Amount*coin + int64(bit)
 		d.taken[keys[0]] |= bit
@@ -197,7 +200,7 @@ func (d *txnGenerator) write(what txnSpec, keys ...string) {
 	}
 }
 
-// read adds a read of a family of keys.
+// read appends a read of a key family.
 func (d *txnGenerator) read(family []string) {
 	o := Operation{Op: wire.OpList, Key: family[0][:2], Count: len(d.workload.allKeys()), Fresh: d.Below(4) == 0}
 	switch d.Below(6) {
@@ -217,7 +220,7 @@ func (d *txnGenerator) read(family []string) {
 	d.burst = append(d.burst, o)
 }
 
-// pickKeys draws different keys of a family.
+// pickKeys returns count distinct random keys of a family.
 func (d *txnGenerator) pickKeys(family []string, count int) []string {
 	keys := slices.Clone(family)
 	for i := range count {
@@ -257,7 +260,8 @@ func (d *txnGenerator) updateSet() []string {
 	return setKeys
 }
 
-// randomMode is a write that needs no quorum, unless it has an id.
+// randomMode returns a transaction that has an idempotency key, or is marked Alone, or neither, with equal
+// probability.
 func (d *txnGenerator) randomMode(kind txnKind) txnSpec {
 	how := d.Below(3)
 	return txnSpec{Kind: kind, ID: how == 0, Alone: how == 1}

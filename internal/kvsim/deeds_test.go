@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// TestDeedsAreNotHollow: each kind of deed succeeds, some fail or are repeated, views have something to compare, and few pages are torn.
+// TestDeedsAreNotHollow checks that the transaction workload is not vacuous: every kind succeeds, some transactions
+// fail or are replayed, reads return balances to compare, and few pages are torn.
 func TestDeedsAreNotHollow(t *testing.T) {
 	for name, kinds := range map[string][]txnKind{
 		"transfers": {txnTransfer, txnSwap},
@@ -21,7 +22,7 @@ func TestDeedsAreNotHollow(t *testing.T) {
 				switch {
 				case a.failed():
 					failed++
-				case a.succeeded() && a.answers[0].Repeated: // the first answer was lost
+				case a.succeeded() && a.answers[0].Repeated: // the first response was lost
 					replayed++
 					fallthrough
 				case a.succeeded():
@@ -30,7 +31,7 @@ func TestDeedsAreNotHollow(t *testing.T) {
 			}
 			for s := range each(r.clientLog.reads) {
 				if s.number < 0 || r.plan[s.number].Kind == listRange && s.about&(s.about-1) == 0 {
-					continue // no page
+					continue // not a page
 				}
 				if pages++; s.torn {
 					torn++

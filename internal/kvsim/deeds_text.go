@@ -15,12 +15,12 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// Deeds that write, as the lines of a capsule and as sentences.
+// This file formats and parses transactions, for capsules and traces.
 
-// txnSyntax is how a capsule writes a kind of deed.
+// txnSyntax is the capsule syntax of one kind of transaction.
 type txnSyntax struct {
 	word          string
-	keys          int // how many it takes; zero: any number
+	keys          int // number of keys; zero for any number
 	amount, value bool
 }
 
@@ -32,12 +32,12 @@ var txnSyntaxes = []txnSyntax{
 	txnFencedAdd: {"fence", 2, true, false}, txnRetry: {word: "repeat"},
 }
 
-// txnKindNamed is the kind of deed that a word of a capsule names; zero: none.
+// txnKindNamed returns the kind of transaction that a capsule word names, or zero.
 func txnKindNamed(word string) txnKind {
 	return txnKind(max(0, slices.IndexFunc(txnSyntaxes, func(f txnSyntax) bool { return f.word == word })))
 }
 
-// txnFlag is a word of a capsule that sets a field.
+// txnFlag is a capsule word that sets a boolean field.
 type txnFlag struct {
 	word  string
 	field *bool
@@ -48,7 +48,7 @@ func (r *request) txnFlags() []txnFlag {
 	return []txnFlag{{"id", &d.ID}, {"alone", &d.Alone}, {"bounded", &d.Bounded}, {"if-seen", &d.IfSeen}, {"fresh", &r.Fresh}}
 }
 
-// txnText is Text for a deed that writes.
+// txnText implements Text for a transaction.
 func (r request) txnText() (ask, flags string) {
 	form := txnSyntaxes[r.Deed.Kind]
 	ask = form.word + " " + r.Key + wordIf(form.amount, " "+formatAmount(r.Deed.Amount)) + wordIf(form.value, " "+r.Value)
@@ -68,7 +68,7 @@ func retryModeName(anyway bool) string {
 	return "unanswered"
 }
 
-// formatAmount writes the coins of an amount, and the bits that tell additions apart: 3+0x10.
+// formatAmount formats an amount as coins plus identifying bits, such as 3+0x10.
 func formatAmount(amount int64) string {
 	return fmt.Sprintf("%d+%#x", floorDivide(amount, coin), amount&(coin-1))
 }
@@ -81,7 +81,7 @@ func parseAmount(word string) (amount int64, ok bool) {
 	return amount, rest != 0 && formatAmount(amount) == word
 }
 
-// simplerTxns is Simpler for a deed that writes.
+// simplerTxns implements Simpler for a transaction.
 func (r request) simplerTxns() []lab.Request {
 	simpler := make([]lab.Request, 2)
 	if less := r; r.Fresh {
@@ -95,7 +95,7 @@ func (r request) simplerTxns() []lab.Request {
 	return simpler
 }
 
-// parseTxn is ParseRequest for a deed that writes. The words follow its name.
+// parseTxn implements ParseRequest for a transaction. words are the words after its name.
 func (s system) parseTxn(kind txnKind, words, flags []string) (lab.Request, error) {
 	r, form, keys, rest := request{Deed: txnSpec{Kind: kind}}, txnSyntaxes[kind], strings.Split(words[0], ","), words[1:]
 	unknownKey := func(key string) bool { return !slices.Contains(txnKeys, key) }
@@ -137,7 +137,7 @@ func (s system) parseTxn(kind txnKind, words, flags []string) (lab.Request, erro
 	return r, nil
 }
 
-// describeTxn tells what a deed asked for, and what it got.
+// describeTxn describes the request and result of an operation on transaction keys.
 func (r *run) describeTxn(number int32) string {
 	plan, f, b := &r.plan[number], &r.opStates[number], &r.clientLog
 	ask, flags := request(*plan).Text()
@@ -152,7 +152,7 @@ func (r *run) describeTxn(number int32) string {
 	return text + a.answers[slices.IndexFunc(a.answers, func(t txnResponse) bool { return t.number == number })].String()
 }
 
-// String is the status of an answer, and the values that it shows.
+// String returns the status of the response and the values in it.
 func (t txnResponse) String() string {
 	text := t.status.String() + wordIf(t.Repeated, ", as before")
 	for _, e := range t.Effects {
@@ -161,7 +161,7 @@ func (t txnResponse) String() string {
 	return text
 }
 
-// String is the keys that a reader has found.
+// String returns the keys and values that the read found.
 func (s txnRead) String() string {
 	var found []string
 	for i, key := range txnKeys {
@@ -172,7 +172,7 @@ func (s txnRead) String() string {
 	return strings.Join(found, ", ") + wordIf(len(found) == 0, "nothing") + wordIf(s.torn, " (torn)")
 }
 
-// formatSum is a value, as an amount if it is a number.
+// formatSum formats a value, as an amount if it is a number.
 func formatSum(value string) string {
 	if sum, err := strconv.ParseInt(value, 10, 64); err == nil {
 		return formatAmount(sum)
@@ -180,9 +180,9 @@ func formatSum(value string) string {
 	return formatValue(value)
 }
 
-// describeTxnRequest names the keys and the id of an encoded wire.Write, for traces.
+// describeTxnRequest describes the keys and idempotency key of an encoded wire.Write, for traces.
 func describeTxnRequest(encoded []byte) string {
-	write, _ := wire.ReadWrite(encoded) // a client has encoded it
+	write, _ := wire.ReadWrite(encoded) // encoded by a simulated client, so valid
 	var keys []string
 	for change := range each(write.Changes) {
 		keys = append(keys, change.Key)
@@ -190,7 +190,7 @@ func describeTxnRequest(encoded []byte) string {
 	return "change " + strings.Join(keys, ",") + wordIf(write.ID != "", " with id "+write.ID) + wordIf(write.Alone, ", alone")
 }
 
-// describePhase is what the forward of a step asks for, for traces.
+// describePhase describes a forwarded transaction phase, for traces.
 func describePhase(f *wire.Forward) string {
 	step, err := hidden.ReadStep(f.Value)
 	if err != nil {
@@ -228,7 +228,7 @@ func describeDecision(d *hidden.Decision) string {
 	return fmt.Sprintf("%s of attempt %x%s", verdict, d.Attempt.Nonce, wordIf(d.Final, " (final)"))
 }
 
-// describeSystemVersion is what a version of a hidden key says.
+// describeSystemVersion describes a version of a system key.
 func describeSystemVersion(v *store.Version) string {
 	switch name, kind := describeSystemKey(v.Key), store.KindOf(v.Key); {
 	case v.Deleted:

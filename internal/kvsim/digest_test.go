@@ -13,7 +13,7 @@ var update = flag.Bool("update", false, "write testdata/digests.txt anew")
 
 const goldenFile = "testdata/digests.txt"
 
-// golden computes the table of digests: a run exchanges every kind of message and uses every part of the machine.
+// golden computes the table of digests. These runs exchange every kind of message and use every part of the machine.
 func golden() string {
 	var b strings.Builder
 	b.WriteString("# scenario, seed and digest, the same on every platform\n")
@@ -56,7 +56,7 @@ func TestSameSeedSameRun(t *testing.T) {
 	one, other := NewRunner(Standard()), NewRunner(Standard())
 	for seed := range seeds(40) {
 		first := one.Run(seed)
-		one.Run(seed + 1000) // what a runner did before leaves no trace in what it does next
+		one.Run(seed + 1000) // an earlier run must not affect the next one
 		again, elsewhere := one.Run(seed), other.Run(seed)
 		if first.Digest != again.Digest || first.Digest != elsewhere.Digest || first.Events != again.Events {
 			t.Errorf("seed %d: digests %016x, %016x and %016x", seed, first.Digest, again.Digest, elsewhere.Digest)
@@ -64,7 +64,7 @@ func TestSameSeedSameRun(t *testing.T) {
 	}
 }
 
-// TestDigestsAreNotHollow changes one constant of the core by very little: nearly all digests change.
+// TestDigestsAreNotHollow checks that a tiny change to one setting of the core changes nearly all digests.
 func TestDigestsAreNotHollow(t *testing.T) {
 	runner := NewRunner(Standard())
 	before := make([]uint64, seeds(100))

@@ -7,7 +7,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// TestDisksBite: processes end at each point of a disk's work, and find more on their disks than they knew of.
+// TestDisksBite checks that processes crash at every disk point, and that some restart with more on disk than they
+// knew to be durable.
 func TestDisksBite(t *testing.T) {
 	r := NewRunner(scenarioNamed("disks"))
 	met, kinds := make(map[string]int), make(map[netsim.FaultKind]int)

@@ -18,22 +18,22 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// A store may keep every rule and yet take ten times the messages, or an election for each step. So
-// sweeps measure effort and time beside the last release, and a figure that doubles is a failure.
+// A cluster can satisfy every rule and still send ten times as many messages, or hold an election at every step.
+// Sweeps therefore measure work and latency against the last release, and fail if a metric doubles.
 
 const (
-	effortPrefix = "effort " // of rows of a tally: a sum, and the number of its samples
-	timePrefix   = "time "   // of figures that are geometric means: a few long waits must not decide them
+	effortPrefix = "effort " // prefix of tally rows that hold a sum and a sample count
+	timePrefix   = "time "   // prefix of geometric means, which a few long waits do not dominate
 	steps        = "steps per operation"
 	perOperation = " per operation"
-	minSeeds     = 30 // of a sweep that judges any figure
-	logUnit      = 64 // parts of a doubling
+	minSeeds     = 30 // minimum sweep size for checking any metric
+	logUnit      = 64 // fixed-point units per doubling
 )
 
-// effort is what a run has cost so far.
+// effort accumulates the work done in a run.
 type effort struct {
 	sent                []traffic
-	heartbeats          uint64 // are half of all messages, and not in sent until the run is over
+	heartbeats          uint64 // half of all messages; added to sent at the end of the run
 	steps, syncs, bytes uint64
 	elections, leases   uint64
 	times               lab.Tally
@@ -45,7 +45,7 @@ type traffic struct {
 	count uint64
 }
 
-// step counts what a server has just done.
+// step counts the work of a server's latest step.
 func (e *effort) step(s *server) {
 	out := &s.run.output
 	e.steps++
@@ -77,7 +77,7 @@ func (e *effort) step(s *server) {
 	}
 }
 
-// count counts a message. Frequent types move to the front, where the search begins.
+// count counts a message. Frequent types move to the front, to shorten the search.
 func (e *effort) count(kind reflect.Type) {
 	at := slices.IndexFunc(e.sent, func(s traffic) bool { return s.kind == kind })
 	if at < 0 {
@@ -88,15 +88,15 @@ func (e *effort) count(kind reflect.Type) {
 	}
 }
 
-// took notes how long something has taken. Less than a millisecond counts as one.
+// took records a duration, rounded up to at least one millisecond.
 func (e *effort) took(what string, long netsim.Time) {
 	e.times.Count(what, uint64(math.Round(logUnit*math.Log2(float64(max(long, milli))/float64(milli)))), 1)
 }
 
-// tallyEffort counts the effort of a run that has held: any other one has ended early.
+// tallyEffort adds a run's effort to its tally. Runs that did not pass are skipped, since they ended early.
 func (r *run) tallyEffort(result *lab.Result) {
 	if result.Verdict != lab.Holds || hasTxns(r.scenario) && strings.Contains(r.scenario.Name, "+") {
-		return // deeds take many steps, and would drown the figures of the swarm
+		return // transactions take many steps and would dominate the swarm's metrics
 	}
 	e, t := &r.effort, &result.Tally
 	var asked, failed, forwarded uint64
@@ -142,7 +142,8 @@ func (r *run) tallyEffort(result *lab.Result) {
 	t.Count(effortPrefix+"failures per operation", failed)
 }
 
-// timedAs names the time of an operation that has succeeded; "": it says nothing of the store.
+// timedAs returns the name of the latency metric for a successful operation, or "" if its latency says nothing about
+// the cluster.
 func timedAs(o *Operation, f *opState) string {
 	switch {
 	case o.Op.Administers() && f.index == 0, o.Waits:
@@ -168,7 +169,7 @@ func timedAs(o *Operation, f *opState) string {
 	}
 }
 
-// metricsOf turns a tally into figures by name: times in milliseconds.
+// metricsOf computes the metrics of a tally, by name. Times are in milliseconds.
 func metricsOf(t lab.Tally) map[string]float64 {
 	figures := make(map[string]float64)
 	for name := range t {
@@ -182,7 +183,7 @@ func metricsOf(t lab.Tally) map[string]float64 {
 	return figures
 }
 
-// samplesOf is what the sum of a figure is divided by. The row of the steps counts the operations for all.
+// samplesOf returns the divisor of a metric. All per-operation metrics use the operation count of the steps row.
 func samplesOf(t lab.Tally, figure string) uint64 {
 	if strings.Contains(figure, perOperation) {
 		figure = steps
@@ -193,14 +194,14 @@ func samplesOf(t lab.Tally, figure string) uint64 {
 //go:embed effort.txt
 var baseline string
 
-// bound is a figure of the last release.
+// bound is the value of a metric in the last release.
 type bound struct {
 	metric string
 	value  float64
-	seeds  uint64 // from which on chance does not double it
+	seeds  uint64 // sweep size from which chance alone does not double it
 }
 
-// boundsOf reads the figures of a scenario, and the release that they are of.
+// boundsOf returns the baseline metrics of a scenario and the release in which they were measured.
 func boundsOf(scenario string) (release string, all []bound) {
 	ours := false
 	for line := range strings.Lines(baseline) {
@@ -212,7 +213,7 @@ func boundsOf(scenario string) (release string, all []bound) {
 		case ours && word != "":
 			seeds, figure, _ := strings.Cut(strings.TrimSpace(rest), " ")
 			b := bound{metric: figure}
-			b.value, _ = strconv.ParseFloat(word, 64) // a test reads the file more strictly
+			b.value, _ = strconv.ParseFloat(word, 64) // a test validates the file
 			b.seeds, _ = strconv.ParseUint(seeds, 10, 64)
 			all = append(all, b)
 		}
@@ -220,7 +221,7 @@ func boundsOf(scenario string) (release string, all []bound) {
 	return release, all
 }
 
-// reviewEffort compares the figures of a sweep with those of the last release.
+// reviewEffort compares the metrics of a sweep with those of the last release.
 func reviewEffort(scenario string, seeds uint64, t lab.Tally) lab.Chapter {
 	chapter, figures := lab.Chapter{Name: "effort", Unsteered: true}, metricsOf(t)
 	release, bounds := boundsOf(scenario)
@@ -264,7 +265,7 @@ func reviewEffort(scenario string, seeds uint64, t lab.Tally) lab.Chapter {
 	return chapter
 }
 
-// digits writes three digits of a figure, or all before the point.
+// digits formats x with three significant digits, or with all digits before the decimal point.
 func digits(x float64) string {
 	if x >= 100 {
 		return strconv.FormatFloat(x, 'f', 0, 64)

@@ -18,7 +18,7 @@ import (
 
 var effortOf = flag.String("effort", "", "measure this tree, and write effort.txt anew as the figures of this `release`")
 
-// TestWriteEffort is part of a release.
+// TestWriteEffort regenerates effort.txt. It is run when making a release.
 func TestWriteEffort(t *testing.T) {
 	if *effortOf == "" {
 		t.Skip("only with -effort")
@@ -36,8 +36,8 @@ func TestWriteEffort(t *testing.T) {
 	}
 }
 
-// measured is the part of effort.txt about a system. A figure is judged from so many seeds on that twice its
-// value is eight standard errors away, and left out if that takes more seeds than anybody runs.
+// measured returns the section of effort.txt for a system. A metric is checked from the number of seeds at which
+// twice its value is eight standard errors away, and is omitted if that number is impractically large.
 func measured(system lab.System, seeds uint64) string {
 	var runs []lab.Tally
 	swept := lab.Sweep(context.Background(), system, lab.SweepOptions{
@@ -65,7 +65,8 @@ func measured(system lab.System, seeds uint64) string {
 	return text
 }
 
-// TestEffortHasBounds: each scenario of "make seeds" has figures of the release, and most are judged there.
+// TestEffortHasBounds checks that every scenario of "make seeds" has baseline metrics, and that enough of them are
+// checked there.
 func TestEffortHasBounds(t *testing.T) {
 	for _, row := range append(Rows(), Row{Name: SwarmName, Seeds: SwarmSeeds}) {
 		release, bounds := boundsOf(row.Name)
@@ -79,7 +80,7 @@ func TestEffortHasBounds(t *testing.T) {
 	}
 }
 
-// TestWhatDoublesFails takes a real sweep, and makes one figure after the other cost three times as much.
+// TestWhatDoublesFails triples each of several metrics of a real sweep and expects a violation.
 func TestWhatDoublesFails(t *testing.T) {
 	system := Standard().System()
 	swept := lab.Sweep(t.Context(), system, lab.SweepOptions{First: 1, Last: 40, Workers: 2})
@@ -88,7 +89,7 @@ func TestWhatDoublesFails(t *testing.T) {
 	}
 	for figure, more := range map[string]func(row []uint64) uint64{
 		"messages per operation: Batch": func(row []uint64) uint64 { return 2 * row[0] },
-		"messages per operation: Enter": func([]uint64) uint64 { return 20_000 }, // which is rare in the release
+		"messages per operation: Enter": func([]uint64) uint64 { return 20_000 }, // rare in the baseline
 		"tries per forwarded operation": func(row []uint64) uint64 { return 2 * row[0] },
 		"time of a request that waits":  func(row []uint64) uint64 { return row[1] * logUnit * 8 / 5 },
 	} {

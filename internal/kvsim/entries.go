@@ -13,11 +13,11 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// A configuration is what the entries of the log have led to, one after the other. So the harness goes through them as the nodes do,
-// and judges what each one leads to: of a step that applies several, a node shows the outcome only.
+// A configuration is the result of applying the log entries in order. A node that applies several entries in one step
+// exposes only the final result, so the harness replays the entries and checks each intermediate configuration.
 
-// followLog judges the entries between two configurations, the first of which led to the second at a server. It gives up where that one
-// has not all of them any more.
+// followLog checks the log entries that took a server from configuration before to now. It stops if the server no
+// longer has one of them.
 func (r *run) followLog(s *server, before, now *view.Configuration) {
 	c := before
 	for index := before.Index + 1; index <= now.Index; index++ {
@@ -44,7 +44,8 @@ func (r *run) followLog(s *server, before, now *view.Configuration) {
 	}
 }
 
-// lateEntry has an entry of before come once more, or as it would be of a life that has come and gone in between.
+// lateEntry returns the observation for a redelivered earlier entry. An Enter entry may be changed to that of an
+// incarnation that came and went in the meantime.
 func (r *run) lateEntry(s *server, c *view.Configuration, logged []view.Entry) observation {
 	draw := netsim.Seed(r.sampleSeed.At(c.Index)).Stream("late entry")
 	entry := logged[draw.Below(uint64(len(logged)))]
@@ -59,7 +60,7 @@ func (r *run) lateEntry(s *server, c *view.Configuration, logged []view.Entry) o
 	return observation{server: s, before: c, after: after, entry: entry}
 }
 
-// stale says why an entry is of no effect, "" if it may have one.
+// stale returns the reason why an entry must have no effect, or "" if it may have one.
 func stale(c *view.Configuration, entry view.Entry) string {
 	leaving := func(life view.LifeID) bool {
 		i := c.MemberOf(life)
@@ -94,17 +95,17 @@ func stale(c *view.Configuration, entry view.Entry) string {
 	return ""
 }
 
-// version is a configuration that a server has put in force.
+// version identifies a configuration that a server has adopted.
 type version struct {
 	index, epoch    uint64
 	content, owners uint32 // hashes
 }
 
-// versions are the configurations that servers have put in force, by index.
+// versions holds the adopted configurations, sorted by index.
 type versions []version
 
-// add notes a configuration that a server has put in force. The error says where two differ that
-// should not: those of one index are the same, those of one epoch have the same members and owners.
+// add records an adopted configuration. It returns an error if two configurations with the same index differ, if two
+// of the same epoch have different members or owners, or if epochs decrease.
 func (all *versions) add(c *view.Configuration, scratch *[]byte) error {
 	*scratch = view.AppendConfiguration((*scratch)[:0], c)
 	v := version{index: c.Index, epoch: c.Epoch, content: crc32.ChecksumIEEE(*scratch)}
@@ -135,7 +136,7 @@ func (all *versions) add(c *view.Configuration, scratch *[]byte) error {
 	return nil
 }
 
-// appendOwners appends who belongs to the store and who owns what.
+// appendOwners appends an encoding of the members and the slot ownership.
 func appendOwners(buf []byte, c *view.Configuration) []byte {
 	for m := range each(c.Members) {
 		buf = codec.AppendString(buf, m.Address)
@@ -153,24 +154,25 @@ func appendOwners(buf []byte, c *view.Configuration) []byte {
 	return buf
 }
 
-// A run has few of the orders in which entries can come. So the harness goes on from some of its configurations by entries that nobody has
-// made, and judges each like any other. In the end everybody tells what the log waits for, and the configuration has to come to rest.
+// A run produces only a few of the possible orders of log entries. The harness therefore extends some configurations
+// with random synthetic entries, and checks each like a real one. Finally all members report what the log is waiting
+// for, and the configuration must settle.
 
 const (
-	fuzzEvery = 16 // changes of the configuration
+	fuzzEvery = 16 // one in this many configuration changes is fuzzed
 	fuzzSteps = 40
 )
 
-// logFuzzer is who makes such entries up.
+// logFuzzer generates synthetic log entries.
 type logFuzzer struct {
 	run   *run
 	draw  netsim.Stream
 	c     *view.Configuration
 	wrote map[causal.ReplicaID]uint64
-	born  view.LifeID // the last life that was made up
+	born  view.LifeID // the last synthetic incarnation
 }
 
-// fuzzLog goes on from a configuration.
+// fuzzLog applies synthetic entries to a sample of configurations.
 func (r *run) fuzzLog(c *view.Configuration) {
 	w := logFuzzer{run: r, draw: netsim.Seed(r.sampleSeed.At(c.Index)).Stream("walk"), c: c, wrote: make(map[causal.ReplicaID]uint64), born: 1 << 40}
 	if w.draw.Below(fuzzEvery) != 0 {
@@ -184,7 +186,7 @@ func (r *run) fuzzLog(c *view.Configuration) {
 	w.quiesce()
 }
 
-// step applies an entry and judges what it leads to; false: the run is to stop.
+// step applies an entry and checks the result. It returns false if the run must stop.
 func (w *logFuzzer) step(entry view.Entry) bool {
 	if entry == nil {
 		return true
@@ -198,7 +200,7 @@ func (w *logFuzzer) step(entry view.Entry) bool {
 	return ok
 }
 
-// quiesce has everybody tell what is waited for, until nothing is.
+// quiesce applies the reports that the configuration is waiting for, until it waits for none.
 func (w *logFuzzer) quiesce() {
 	for range 40 {
 		before := w.c
@@ -228,7 +230,8 @@ func (w *logFuzzer) quiesce() {
 	w.run.checkRules(atWalk, observation{after: w.c})
 }
 
-// unsettled says what is open in a configuration, "" if nothing is, or nobody is left who could end it.
+// unsettled describes a pending change in a configuration. It returns "" if there is none, or if no member is left to
+// complete it.
 func unsettled(c *view.Configuration) string {
 	var kept shard.Set
 	for i := range c.Assignments {
@@ -250,7 +253,7 @@ func unsettled(c *view.Configuration) string {
 	return ""
 }
 
-// entry makes one up, nil for none.
+// entry returns a random entry, or nil.
 func (w *logFuzzer) entry() view.Entry {
 	m := &w.c.Members[w.draw.Below(uint64(len(w.c.Members)))]
 	switch w.draw.Below(24) {
@@ -300,7 +303,7 @@ func (w *logFuzzer) operation() view.Operation {
 	return view.StartReshard{Count: int(1 + w.draw.Below(3)), Up: up}
 }
 
-// last is how many writes a replica id has made, and was ever to make.
+// last returns the total number of writes that a replica id makes in the synthetic history.
 func (w *logFuzzer) last(a *view.Assignment) uint64 {
 	if n, ok := w.wrote[a.Replica]; ok {
 		return n
@@ -323,7 +326,8 @@ func (w *logFuzzer) last(a *view.Assignment) uint64 {
 	return n
 }
 
-// report is what a life could tell: all that there is, or some of it, perhaps before it has heard of the last change.
+// report returns a plausible report of an incarnation. Unless all is set, the report may be partial or predate the
+// last change.
 func (w *logFuzzer) report(life view.LifeID, all bool) view.Report {
 	e := view.Report{Life: life, Epoch: w.c.Epoch}
 	if last := reportOf(w.c, life); !all && w.draw.Below(4) == 0 && (last == nil || last.Epoch < e.Epoch) {

@@ -13,21 +13,22 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// Why an operation on a key was answered as it was: what its client had seen, what the node had, and what it did about that.
+// This file explains the response to an operation on a key: what the client had seen, what the node held, and what
+// the node did.
 
-// reason is a part of it.
+// reason is one sentence of an explanation.
 type reason struct {
-	number int32 // of the operation
+	number int32 // plan index of the operation
 	at     netsim.Time
 	text   string
 }
 
-// explains tells whether somebody wants to hear why an operation is answered as it is.
+// explains reports whether an explanation is wanted for an operation.
 func (r *run) explains(number int32) bool {
 	return r.trace.wanted && number >= 0 && number < r.repairs && r.plan[number].Op.OnKey() && !r.plan[number].isTxn()
 }
 
-// explain notes a reason, if it is a new one.
+// explain records a reason, unless it is a duplicate.
 func (r *run) explain(number int32, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	if !slices.ContainsFunc(r.trace.reasons, func(other reason) bool { return other.number == number && other.text == text }) {
@@ -35,7 +36,7 @@ func (r *run) explain(number int32, format string, args ...any) {
 	}
 }
 
-// why are the reasons for the answer to an operation, in the order of time.
+// why returns the reasons recorded for an operation, in time order.
 func (r *run) why(number int32) *[]lab.Sentence {
 	var all []lab.Sentence
 	for i := range r.trace.reasons {
@@ -49,14 +50,14 @@ func (r *run) why(number int32) *[]lab.Sentence {
 	return &all
 }
 
-// emitReasons has a node tell what was noted during its step.
+// emitReasons writes the reasons recorded during the current step to the node's outbox.
 func (r *run) emitReasons(outbox *netsim.Outbox[Packet]) {
 	for ; r.trace.emitted < len(r.trace.reasons); r.trace.emitted++ {
 		outbox.Tell(r.trace.reasons[r.trace.emitted].text)
 	}
 }
 
-// explainToken says what the token of a request stands for, of the key that it is about.
+// explainToken records what a request's token implies about its key.
 func (r *run) explainToken(number int32) {
 	if !r.explains(number) {
 		return
@@ -75,7 +76,7 @@ func (r *run) explainToken(number int32) {
 	}
 }
 
-// describeEffect is what a write made of its key.
+// describeEffect describes the effect of a write on its key.
 func (r *run) describeEffect(w *write) string {
 	if plan := &r.plan[w.operation]; plan.Op == wire.OpPut {
 		return plan.Key + " = " + plan.Value
@@ -83,7 +84,7 @@ func (r *run) describeEffect(w *write) string {
 	return w.key + " deleted"
 }
 
-// describeKey is what a server has at a key.
+// describeKey describes what a server holds for a key.
 func (s *server) describeKey(key string) string {
 	switch v := s.machine.Lookup(key); {
 	case v == nil:
@@ -95,7 +96,7 @@ func (s *server) describeKey(key string) string {
 	}
 }
 
-// explainWait says, once, why a server lets an operation wait.
+// explainWait records, once, why a server parks an operation.
 func (s *server) explainWait(number int32) {
 	r, name := s.run, s.run.names[s.index]
 	plan, f := &r.plan[number], &r.opStates[number]
@@ -113,7 +114,7 @@ func (s *server) explainWait(number int32) {
 	}
 }
 
-// explainSend says what a server passes on of an operation, and why.
+// explainSend records why a server forwards an operation or replies to a forward.
 func (s *server) explainSend(to string, m *wire.Message) {
 	r, name := s.run, s.run.names[s.index]
 	switch b := m.Body.(type) {
@@ -138,7 +139,7 @@ func (s *server) explainSend(to string, m *wire.Message) {
 	}
 }
 
-// explainAnswer says what a server answers with.
+// explainAnswer records how a server responds to an operation.
 func (s *server) explainAnswer(number int32, status wire.Status, why string) {
 	r := s.run
 	if !r.explains(number) {
@@ -160,7 +161,7 @@ func (s *server) explainAnswer(number int32, status wire.Status, why string) {
 	}
 }
 
-// String is what a server has, for those who watch it.
+// String describes the server's keys and values, for visualizations.
 func (s *server) String() string {
 	var has []string
 	for _, key := range s.run.keys {
@@ -171,7 +172,7 @@ func (s *server) String() string {
 	return strings.Join(has, ", ")
 }
 
-// String is what the client has seen, as its token says, for those who watch it.
+// String describes what the client has seen according to its token, for visualizations.
 func (c *client) String() string {
 	if c.last < 0 {
 		return ""

@@ -12,23 +12,23 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// resharding is a reshard of which every order is tried from a situation on.
+// resharding is a reshard scenario in which every order of events is explored, starting at a coverage probe.
 type resharding struct {
 	kind string
 	Scenario
 	from string
 }
 
-// The kinds. A merge makes one shard of two: every slot has two owners that had it and two new ones. A split
-// makes two of one: of four owners of a slot, two leave.
+// The kinds of reshard. A merge turns two shards into one, so every slot has two old owners and two new ones. A split
+// turns one shard into two, so two of a slot's four owners leave.
 const (
 	merge = "merge"
 	split = "split"
 )
 
-// Reshards are small worlds of four nodes that can be explored: one session writes and reads a key of slots that
-// move, at one node after the other, while layouts change. At any place a node may crash, or lose its memory, for
-// five seconds.
+// Reshards returns small four-node scenarios for exhaustive exploration. One session writes and reads a key whose
+// slot moves, at each node in turn, while the layout changes. At any point one node may crash or lose its data, and
+// stay down for five seconds.
 func Reshards() []lab.Explorable {
 	return []lab.Explorable{resharding{kind: merge}, resharding{kind: split}}
 }
@@ -36,12 +36,12 @@ func Reshards() []lab.Explorable {
 // Name implements lab.Explorable.
 func (x resharding) Name() string { return x.kind }
 
-// Situations implements lab.Explorable: in the order in which a reshard comes to them.
+// Situations implements lab.Explorable. The probes are in the order in which a reshard reaches them.
 func (x resharding) Situations() []string {
 	return []string{probeReshardStarted, probeReshardSwitched, probeRetired}
 }
 
-// exploredSeed decides everything that is not explored.
+// exploredSeed determines all choices that are not explored.
 const exploredSeed = 1
 
 // Explore implements lab.Explorable.
@@ -83,8 +83,8 @@ func (x resharding) Explore(from string, depth, departures int) lab.Exploration 
 	return orders
 }
 
-// plan is what is asked, if the exploration begins at a time. Of two shards, k0 belongs to that of n1 and n2,
-// k1 to that of n3 and n4.
+// plan returns the operations for an exploration that starts at the given time. With two shards, k0 belongs to the
+// shard of n1 and n2, and k1 to that of n3 and n4.
 func (x *resharding) plan(begins netsim.Time) []Operation {
 	const patience = 8 * netsim.Second
 	key, shards := "k0", 1
@@ -108,7 +108,7 @@ func (x *resharding) plan(begins netsim.Time) []Operation {
 	})
 }
 
-// planned is the plan of all paths: what the session asks in the end begins when the exploration does.
+// planned returns the plan shared by all paths. The session's last operations start when the exploration does.
 func (x *resharding) planned() []Operation {
 	begins := x.Scenario.ChaosEnd
 	r := NewRunner(x.Scenario)
@@ -123,7 +123,7 @@ func (x *resharding) planned() []Operation {
 	return x.plan(begins)
 }
 
-// begin brings a world to the situation with which the exploration begins.
+// begin advances the simulation to the probe at which the exploration starts.
 func (x *resharding) begin(w *netsim.World[Packet]) {
 	for w.Met(x.from) == 0 && w.Step() {
 	}
@@ -139,10 +139,10 @@ func (x *resharding) walk(r *Runner, e *explore.Explorer, plan []Operation, path
 	return done
 }
 
-// outages are the situations of the configuration that were met while a node was down.
+// outages lists the configuration probes that were reached while a node was down.
 type outages []string
 
-// metWhileDown notes a situation for each node that is down.
+// metWhileDown records a probe once for each node that is down.
 func (r *run) metWhileDown(probe string) {
 	for i := range r.servers {
 		if r.world.Up(netsim.NodeID(i)) {

@@ -11,19 +11,19 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// reshard makes an exploration, a smaller one where it would take long.
+// reshard returns an exploration, with a reduced depth on slow builds and with -short.
 func reshard(kind, from string, depth, departures int) lab.Exploration {
 	return resharding{kind: kind}.Explore(from, int(seeds(uint64(depth))), departures)
 }
 
-// TestReshardInEveryOrder: whatever comes first while two shards become one, and whoever crashes, nothing is
-// lost and the session reads what it wrote. simulate explore goes further.
+// TestReshardInEveryOrder checks that no write is lost and the session reads its writes during a reshard, for any
+// order of events and any crash. "simulate explore" searches deeper.
 func TestReshardInEveryOrder(t *testing.T) {
 	for _, test := range []struct {
 		name, kind, from  string
 		depth, departures int
 		calm              bool
-		states            uint64 // at least
+		states            uint64 // minimum
 		reached           []string
 	}{
 		{
@@ -70,7 +70,8 @@ func TestReshardInEveryOrder(t *testing.T) {
 	}
 }
 
-// TestExplorationRepeats: any number of workers finds the same, and a path is the same run again.
+// TestExplorationRepeats checks that the result is independent of the number of workers, and that a path is
+// reproducible.
 func TestExplorationRepeats(t *testing.T) {
 	x := reshard(merge, probeReshardSwitched, 15, 0)
 	one := lab.Explore(context.Background(), x, lab.ExploreOptions{Workers: 1, Budget: 100})
@@ -92,7 +93,7 @@ func TestExplorationRepeats(t *testing.T) {
 	}
 }
 
-// TestUnfinishedExplorations are undecided.
+// TestUnfinishedExplorations checks that an incomplete exploration is undecided.
 func TestUnfinishedExplorations(t *testing.T) {
 	x := reshard(merge, probeReshardStarted, 30, 0)
 	short := lab.Explore(context.Background(), x, lab.ExploreOptions{Budget: 10})

@@ -7,7 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Schedule draws the faults of a seed.
+// Schedule generates the fault schedule for a seed.
 func (s *Scenario) Schedule(seed netsim.Seed) netsim.Schedule {
 	if s.Turns.Hits(seed.Draw("in turns")) {
 		return s.drawRollingRestart(seed)
@@ -35,7 +35,7 @@ func (s *Scenario) drawAll(seed netsim.Seed) netsim.Schedule {
 	if s.Lags.Count == 0 {
 		return schedule
 	}
-	// Shards are filled with contiguous groups of the founders, the larger ones first.
+	// The initial members are assigned to shards in contiguous groups, larger groups first.
 	small, more := s.founders()/s.Shards, s.founders()%s.Shards
 	first := 0
 	for shard := range s.Shards {
@@ -60,10 +60,10 @@ func (s *Scenario) drawFaults(swarm netsim.Swarm, seed netsim.Seed, targets nets
 	return swarm.Draw(seed)
 }
 
-// faultGenerator draws the faults that a scenario is about.
+// faultGenerator generates the faults specific to a scenario.
 type faultGenerator func(s *Scenario, seed netsim.Seed) netsim.Schedule
 
-// pauses are longer than clients wait, of one node after the other or of two at a time.
+// pauses generates node pauses that can outlast client timeouts. They may overlap.
 func pauses(s *Scenario, seed netsim.Seed) (schedule netsim.Schedule) {
 	for i := range 6 {
 		draw := seed.Stream("pause", uint64(i))
@@ -75,7 +75,7 @@ func pauses(s *Scenario, seed netsim.Seed) (schedule netsim.Schedule) {
 	return schedule
 }
 
-// stalls are pauses or hangs.
+// stalls generates either pauses or disk hangs.
 func stalls(s *Scenario, seed netsim.Seed) netsim.Schedule {
 	if seed.Draw("stalls")%2 == 0 {
 		return hangs(s, seed)
@@ -83,7 +83,8 @@ func stalls(s *Scenario, seed netsim.Seed) netsim.Schedule {
 	return pauses(s, seed)
 }
 
-// stops come at any time, or when a node is in the middle of something. The last one may take the disk along.
+// stops generates graceful shutdowns, at random times or while a node is in the middle of a task. The last one may
+// also replace the disk.
 func stops(s *Scenario, seed netsim.Seed) netsim.Schedule {
 	schedule := s.drawFaults(netsim.Swarm{
 		Count: 6, Kinds: kinds{netsim.Stop}, Triggered: share(1, 2),
@@ -95,7 +96,8 @@ func stops(s *Scenario, seed netsim.Seed) netsim.Schedule {
 	return schedule
 }
 
-// targetedFaults wait for what the features of a scenario bring about. Where there are losses, the last one may be one.
+// targetedFaults generates faults triggered by the scenario's required probes. If the scenario has losses, the last
+// fault may be a loss.
 func targetedFaults(s *Scenario, seed netsim.Seed) netsim.Schedule {
 	schedule := s.drawFaults(netsim.Swarm{
 		Count: 12, Longest: s.ChaosEnd / 8, Situations: probeNames(s.Reaches...), Triggered: share(1, 1),
@@ -112,7 +114,7 @@ func targetedFaults(s *Scenario, seed netsim.Seed) netsim.Schedule {
 	return schedule
 }
 
-// memoryFaults take the memory of nodes.
+// memoryFaults generates memory shortages.
 func memoryFaults(s *Scenario, seed netsim.Seed) netsim.Schedule {
 	return s.drawFaults(netsim.Swarm{
 		Count: 8, Longest: s.ChaosEnd / 8, Kinds: kinds{netsim.ShortMemory, netsim.FillMemory}, Triggered: share(1, 2),
@@ -120,7 +122,8 @@ func memoryFaults(s *Scenario, seed netsim.Seed) netsim.Schedule {
 	}, netsim.Seed(seed.Draw("shortages")), netsim.FirstNodes(s.Servers))
 }
 
-// hangs have one disk after the other finish nothing. Each sync is to take as long as the fault: so it ends with it.
+// hangs makes one disk at a time hang. Each sync is delayed by the length of the fault, so it completes when the
+// fault ends.
 func hangs(s *Scenario, seed netsim.Seed) (schedule netsim.Schedule) {
 	draw := seed.Stream("hangs")
 	for at := draw.Between(5*netsim.Second, 10*netsim.Second); ; {
@@ -133,7 +136,7 @@ func hangs(s *Scenario, seed netsim.Seed) (schedule netsim.Schedule) {
 	}
 }
 
-// echoes have messages arrive again when much has changed: one fault after the other, each on all links between servers.
+// echoes generates consecutive faults that redeliver messages much later, on all links between servers.
 func echoes(s *Scenario, seed netsim.Seed) (schedule netsim.Schedule) {
 	draw := seed.Stream("echoes")
 	all := netsim.FirstNodes(s.Servers)
@@ -148,7 +151,7 @@ func echoes(s *Scenario, seed netsim.Seed) (schedule netsim.Schedule) {
 	return schedule
 }
 
-// wrongClock sets the clock of one node wrong: once or twice, or from its start.
+// wrongClock skews the clock of one node once or twice, possibly from its start.
 func wrongClock(s *Scenario, seed netsim.Seed) (schedule netsim.Schedule) {
 	draw := seed.Stream("wrong clock")
 	node := netsim.Nodes(netsim.NodeID(draw.Below(uint64(s.Servers))))
@@ -158,7 +161,7 @@ func wrongClock(s *Scenario, seed netsim.Seed) (schedule netsim.Schedule) {
 		if draw.Below(3) == 0 {
 			f.Amount = -f.Amount
 		}
-		// One after the other: together they would be another amount.
+		// The faults must not overlap, or their offsets would add up.
 		half := s.ChaosEnd / 2
 		f.For = min(f.For, half)
 		f.At = half*netsim.Time(i) + draw.Between(0, half-f.For)
@@ -170,7 +173,8 @@ func wrongClock(s *Scenario, seed netsim.Seed) (schedule netsim.Schedule) {
 	return schedule
 }
 
-// slowClockAndWipe takes the disk of a node whose clock is slow, until the node may be an owner again or longer.
+// slowClockAndWipe wipes the disk of a node whose clock is behind. The skew lasts at least until the node can be an
+// owner again.
 func slowClockAndWipe(s *Scenario, seed netsim.Seed) netsim.Schedule {
 	draw := seed.Stream("slow amnesiac")
 	node := netsim.Nodes(netsim.NodeID(draw.Below(uint64(s.Servers))))
@@ -182,12 +186,12 @@ func slowClockAndWipe(s *Scenario, seed netsim.Seed) netsim.Schedule {
 	return netsim.Schedule{slow, loss}
 }
 
-// neverStarts keeps the last node from ever running.
+// neverStarts prevents the last node from ever running.
 func neverStarts(s *Scenario, _ netsim.Seed) netsim.Schedule {
 	return netsim.Schedule{{Kind: netsim.Kill, Nodes: netsim.Nodes(netsim.NodeID(s.Servers - 1))}}
 }
 
-// interruptions wait for a restore to be under way.
+// interruptions generates faults that are triggered during a restore.
 func interruptions(s *Scenario, seed netsim.Seed) netsim.Schedule {
 	return s.drawFaults(netsim.Swarm{
 		Count: 6, Longest: 6 * netsim.Second,
@@ -198,7 +202,7 @@ func interruptions(s *Scenario, seed netsim.Seed) netsim.Schedule {
 	}, netsim.Seed(seed.Draw("interruptions")), netsim.FirstNodes(s.Servers))
 }
 
-// drawFalseSyncs draws the faults of the one node whose disk lies.
+// drawFalseSyncs generates the faults of the one node whose disk falsely reports syncs.
 func (s *Scenario) drawFalseSyncs(seed netsim.Seed) netsim.Schedule {
 	draw := seed.Stream("liar")
 	liar := netsim.Nodes(netsim.NodeID(draw.Below(uint64(s.Servers))))
@@ -206,7 +210,7 @@ func (s *Scenario) drawFalseSyncs(seed netsim.Seed) netsim.Schedule {
 	if s.Liar.Count == 0 || !draw.Chance(netsim.Ratio{Num: 1, Den: 4}) {
 		return schedule
 	}
-	// The disk of a new life lies while that takes its place, and so keeps little more than which life it is.
+	// The disk of a new incarnation lies while the node rejoins, so it keeps little more than the incarnation's ID.
 	wipe := netsim.Fault{Kind: netsim.Wipe, Nodes: liar, At: draw.Between(4*netsim.Second, s.ChaosEnd/2), For: draw.Between(netsim.Millisecond, netsim.Second)}
 	lie := netsim.Fault{Kind: netsim.FalseSync, Nodes: liar, At: wipe.At + wipe.For + draw.Between(10*netsim.Millisecond, 2*netsim.Second)}
 	lie.For = draw.Between(100*netsim.Millisecond, 5*netsim.Second)
@@ -214,16 +218,16 @@ func (s *Scenario) drawFalseSyncs(seed netsim.Seed) netsim.Schedule {
 	return append(schedule, wipe, lie, tear)
 }
 
-// Losses are faults that nothing undoes. A run has those of one kind at most, and few: what the store
-// promises ends where a majority of its members has lost its memory.
+// Losses configures irreversible faults. A run has only a few, all of one kind, because the store's guarantees end
+// when a majority of the members has lost its data.
 type Losses struct {
-	Wipes int          // at most so many nodes lose their disks and restart with an empty memory
-	Share netsim.Ratio // of the runs that have them
-	Kills netsim.Ratio // share of the other runs in which one node never comes back
-	Alone netsim.Ratio // share of the losses that hit a node which has been cut off for a while: it takes writes along
+	Wipes int          // maximum number of nodes that lose their disk and restart empty
+	Share netsim.Ratio // fraction of runs with wipes
+	Kills netsim.Ratio // fraction of the other runs in which one node dies permanently
+	Alone netsim.Ratio // fraction of losses preceded by a partition, so that unreplicated writes are lost
 }
 
-// draw draws the losses of a seed.
+// draw generates the losses for a seed.
 func (l *Losses) draw(seed netsim.Seed, s *Scenario) (schedule netsim.Schedule) {
 	choice := seed.Stream("losses")
 	switch {
@@ -243,7 +247,7 @@ func (l *Losses) draw(seed netsim.Seed, s *Scenario) (schedule netsim.Schedule) 
 			schedule = append(schedule, f)
 		}
 	case choice.Chance(l.Kills):
-		// Not before the store has formed, which needs all of its founders.
+		// Not before bootstrap, which needs all initial members.
 		draw := seed.Stream("kill")
 		f := netsim.Fault{Kind: netsim.Kill, Nodes: netsim.Nodes(netsim.NodeID(draw.Below(uint64(s.Servers))))}
 		l.trigger(&draw, &f)
@@ -252,7 +256,7 @@ func (l *Losses) draw(seed netsim.Seed, s *Scenario) (schedule netsim.Schedule) 
 	return schedule
 }
 
-// isolateBefore may cut nodes off for a while before a loss: they still serve their clients.
+// isolateBefore may partition nodes from their peers for a while before a loss. They keep serving their clients.
 func (l *Losses) isolateBefore(draw *netsim.Stream, s *Scenario, nodes netsim.NodeSet, loss netsim.Time) netsim.Schedule {
 	before := min(loss, draw.Between(100*netsim.Millisecond, 4*netsim.Second))
 	if !draw.Chance(l.Alone) || before == 0 {
@@ -262,8 +266,8 @@ func (l *Losses) isolateBefore(draw *netsim.Stream, s *Scenario, nodes netsim.No
 	return netsim.Schedule{{Kind: netsim.Partition, At: loss - before, For: before + netsim.Millisecond, Groups: []netsim.NodeSet{nodes, rest}}}
 }
 
-// pair takes the memory of two nodes of a shard that have been cut off together: of the second one when
-// it has just said what it holds of the first one's writes.
+// pair wipes two nodes of a shard that may have been partitioned off together. The second is wiped just after it has
+// reported which of the first node's writes it holds.
 func (l *Losses) pair(draw *netsim.Stream, s *Scenario) (schedule netsim.Schedule) {
 	size := s.founders() / s.Shards
 	first := size * int(draw.Below(uint64(s.Shards)))
@@ -288,7 +292,7 @@ func (l *Losses) pair(draw *netsim.Stream, s *Scenario) (schedule netsim.Schedul
 	return schedule
 }
 
-// trigger makes a loss wait for a change of the configuration, and sometimes hit the node that met it.
+// trigger makes a loss wait for a configuration change, and sometimes aims it at the node that reached the probe.
 func (l *Losses) trigger(draw *netsim.Stream, f *netsim.Fault) {
 	situations := configurationTriggers()
 	f.At = 0

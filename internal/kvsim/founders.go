@@ -7,23 +7,24 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Two plans take the founders of a store away: see the scenarios forgetting and replaced.
+// This file plans the scenarios "forgetting" and "replaced", which take away the initial members of a cluster.
 
-// forgets tells whether a shard forgets in a seed, and which; else the founders go.
+// forgets reports whether a shard loses all its data in this seed, and which. If not, the initial members are removed
+// instead.
 func (s *Scenario) forgets(seed netsim.Seed) (id shard.ID, ok bool) {
 	draw := seed.Stream("forgets")
 	ok = draw.Below(2) == 0
 	return shard.ID(1 + draw.Below(uint64(s.Shards))), ok
 }
 
-// foundersOf are the founders that serve a shard in the beginning: contiguous groups of equal size.
+// foundersOf returns the initial members of a shard. Shards get contiguous groups of equal size.
 func (s *Scenario) foundersOf(id shard.ID) netsim.NodeSet {
 	size := s.founders() / s.Shards
 	return netsim.FirstNodes(size*int(id)) &^ netsim.FirstNodes(size*int(id-1))
 }
 
-// planForgetting appends the requests: nodes that came later take part, then the founders are deleted, or the shards change.
-// Each is made several times, at any node: some come too early.
+// planForgetting appends the admin requests: late nodes are added to shards, and then the initial members are removed
+// or the cluster is resharded. Requests are repeated, at random nodes, because some come too early.
 func (s *Scenario) planForgetting(seed netsim.Seed, into []Operation) []Operation {
 	if !s.Forgets {
 		return into
@@ -63,8 +64,8 @@ func (s *Scenario) planForgetting(seed netsim.Seed, into []Operation) []Operatio
 	return into
 }
 
-// drawForgetting draws the faults that take a memory, or a founder that has learned that it was deleted. One node that came
-// later is away meanwhile, in some seeds.
+// drawForgetting generates the faults that wipe a shard, or that kill each initial member once it learns of its
+// removal. In some seeds one late node is down meanwhile.
 func (s *Scenario) drawForgetting(seed netsim.Seed) (schedule netsim.Schedule) {
 	if !s.Forgets {
 		return nil
@@ -81,7 +82,7 @@ func (s *Scenario) drawForgetting(seed netsim.Seed) (schedule netsim.Schedule) {
 				Kind: netsim.Wipe, When: when, Nodes: netsim.Nodes(node), For: draw.Between(700*netsim.Millisecond, 4*netsim.Second),
 			})
 		}
-		if draw.Below(2) == 0 { // so is one that may have copied some of it
+		if draw.Below(2) == 0 { // also crash a node that may have copied part of the shard
 			when.After = draw.Between(0, 600*netsim.Millisecond)
 			away := netsim.NodeID(s.founders() + int(draw.Below(uint64(s.Servers-s.founders()))))
 			schedule = append(schedule, netsim.Fault{
@@ -104,11 +105,11 @@ func (s *Scenario) drawForgetting(seed netsim.Seed) (schedule netsim.Schedule) {
 	return schedule
 }
 
-// replacement says who of the founders is away, and how the others go.
+// replacement specifies which initial member is absent, and how the others disappear.
 type replacement struct {
 	away   int
 	others []int
-	way    uint64 // 0: deleted, 1: they lose their memory, 2: they never come back
+	way    uint64 // 0: removed, 1: wiped, 2: killed
 }
 
 func (s *Scenario) replacement(seed netsim.Seed) replacement {
@@ -122,8 +123,8 @@ func (s *Scenario) replacement(seed netsim.Seed) replacement {
 	return r
 }
 
-// planReplacement appends the requests that put the others to work, and delete the founders that are to go. Each is made
-// several times, at any node: some come too early.
+// planReplacement appends the requests that add the late nodes to the shard and, depending on the seed, remove the
+// other initial members. Requests are repeated, at random nodes, because some come too early.
 func (s *Scenario) planReplacement(seed netsim.Seed, into []Operation) []Operation {
 	if !s.Replaces {
 		return into
@@ -144,8 +145,8 @@ func (s *Scenario) planReplacement(seed netsim.Seed, into []Operation) []Operati
 	return into
 }
 
-// spread gives the requests of an administrator their times, one after the other, from when the late nodes are there until
-// end, and each a node that it asks.
+// spread assigns each admin request a random target node and a time. The times increase from the start of the late
+// nodes until end.
 func (s *Scenario) spread(requests []Operation, seed netsim.Seed, stream string, end netsim.Time) {
 	begin := s.Late.Min + 2*netsim.Second
 	length := (end - begin) / netsim.Time(len(requests))
@@ -158,7 +159,8 @@ func (s *Scenario) spread(requests []Operation, seed netsim.Seed, stream string,
 	}
 }
 
-// drawReplacement draws the faults that take a founder away, until the world heals, and those that take the others.
+// drawReplacement generates the fault that keeps one initial member away until the chaos phase ends, and those that
+// wipe or kill the others.
 func (s *Scenario) drawReplacement(seed netsim.Seed) (schedule netsim.Schedule) {
 	if !s.Replaces {
 		return nil
@@ -167,7 +169,7 @@ func (s *Scenario) drawReplacement(seed netsim.Seed) (schedule netsim.Schedule) 
 	draw := seed.Stream("away")
 	away := netsim.Nodes(netsim.NodeID(r.away))
 	f := netsim.Fault{Kind: netsim.Crash, Nodes: away, At: draw.Between(4*netsim.Second, s.Late.Min)}
-	if draw.Below(2) == 0 { // it serves its clients meanwhile
+	if draw.Below(2) == 0 { // it keeps serving its clients
 		f.Kind, f.Peers = netsim.Isolate, netsim.FirstNodes(s.Servers)&^away
 	}
 	f.For = s.ChaosEnd - f.At

@@ -14,16 +14,16 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// history is what the sessions saw, as the checker takes it.
+// history is the history of all sessions, in the checker's format.
 type history struct {
 	operations []checker.Operation
-	of         []int32      // by entry of operations: the operation of the plan
-	versions   []causal.Dot // likewise: the version that it names
+	of         []int32      // plan index of each operation
+	versions   []causal.Dot // version named by each operation
 	sessions   []string
-	expiries   []causal.Dot // writes of which it tells that they have expired
+	expiries   []causal.Dot // writes whose expiry is in the history
 }
 
-// reset begins with a session for each client.
+// reset clears the history and starts one session per client.
 func (h *history) reset(clients int) {
 	*h = history{h.operations[:0], h.of[:0], h.versions[:0], h.sessions[:0], h.expiries[:0]}
 	for i := range clients {
@@ -45,7 +45,7 @@ func (h *history) add(o checker.Operation, number int32, version causal.Dot) {
 func (r *run) record(session int, number int32, response *core.Response, outcome checker.Outcome) {
 	plan, f := &r.plan[number], &r.opStates[number]
 	if plan.isTxn() {
-		return // see books
+		return // transactions go to the clientLog
 	}
 	o := checker.Operation{
 		Session: session, Key: plan.Key, Value: plan.Value, Outcome: outcome,
@@ -53,7 +53,7 @@ func (r *run) record(session int, number int32, response *core.Response, outcome
 	}
 	switch {
 	case plan.Op == wire.OpGet || response != nil && (shown(response.Status, response.Value) == wire.StatusNotFound || r.oracle.dotOf[number] != response.Dot):
-		o.Kind, o.Value = checker.Read, "" // deleting what does not exist is a read
+		o.Kind, o.Value = checker.Read, "" // deleting a missing key is a read
 	case plan.Op == wire.OpPut:
 		o.Kind = checker.Write
 	default:
@@ -75,8 +75,8 @@ func (r *run) record(session int, number int32, response *core.Response, outcome
 	r.history.add(o, number, version)
 }
 
-// checkedHistory is the history without the writes that are lost and what read them, and up to the crash that showed a disk
-// to have lied: of all else nothing is promised any more. of says which operations are left.
+// checkedHistory returns the part of the history to which the guarantees apply. It omits lost writes and reads of
+// them, and ends at the crash that exposed a false sync. of holds the plan indexes of the remaining operations.
 func (r *run) checkedHistory() (kept []checker.Operation, of []int32) {
 	if !r.impact.diskLied && !r.oracle.anyLost() {
 		return r.history.operations, r.history.of
@@ -87,7 +87,7 @@ func (r *run) checkedHistory() (kept []checker.Operation, of []int32) {
 			version = r.oracle.dotOf[r.history.of[i]]
 		}
 		o := r.history.operations[i]
-		if r.impact.diskLied && o.Returned >= int64(r.impact.diskLiedAt) { // nothing is promised of what was seen since
+		if r.impact.diskLied && o.Returned >= int64(r.impact.diskLiedAt) { // no guarantees after that crash
 			if o.Invoked >= int64(r.impact.diskLiedAt) || o.Kind == checker.Read {
 				continue
 			}
@@ -104,7 +104,8 @@ func stampOf(o order) checker.Stamp {
 	return checker.Stamp{Clock: uint64(o.clock), Tie: 2 * uint64(o.dot.Replica)} // see expiredStamp
 }
 
-// complete names the writes of the history whose clients never learned their dots.
+// complete adds the imports to the history, and fills in the versions of writes whose clients never learned their
+// dots.
 func (r *run) complete() {
 	r.recordImports()
 	for i := range r.history.operations {
@@ -118,7 +119,7 @@ func (r *run) complete() {
 	}
 }
 
-// closeHistory adds the writes that are under way when a run ends: they may have happened.
+// closeHistory adds the writes that are in flight at the end of the run, since they may have taken effect.
 func (r *run) closeHistory() {
 	for c := range each(r.clients) {
 		if number := c.current(); number >= 0 && !r.isAudit(number) && r.plan[number].Op.Writes() {
@@ -128,7 +129,7 @@ func (r *run) closeHistory() {
 	r.complete()
 }
 
-// recordImports has the history tell which writes come from backups: each is that of somebody who has seen nothing.
+// recordImports adds the imported writes to the history, each in a new session that has read nothing.
 func (r *run) recordImports() {
 	if r.backups.recorded == nil {
 		return
@@ -160,17 +161,18 @@ func (r *run) recordImport(dot causal.Dot, w *write) {
 	r.history.add(o, w.operation, dot)
 }
 
-// expiredName is what the history calls the deletion that a write becomes when it expires.
+// expiredName returns the version name of the deletion that represents a write's expiry.
 func expiredName(dot causal.Dot) string { return dot.String() + " expired" }
 
-// expiredStamp puts it between the write and all that are later.
+// expiredStamp orders that deletion after the write and before all later writes.
 func expiredStamp(o order) checker.Stamp {
 	stamp := stampOf(o)
 	stamp.Tie++
 	return stamp
 }
 
-// noteExpiry has the history tell that a write has expired: somebody who has read it alone deletes the key.
+// noteExpiry adds the expiry of a write to the history, as a new session that reads the write and then deletes the
+// key.
 func (r *run) noteExpiry(dot causal.Dot) {
 	w := r.oracle.lookup(dot)
 	if w == nil || slices.Contains(r.history.expiries, dot) {
@@ -188,7 +190,7 @@ func (r *run) noteExpiry(dot causal.Dot) {
 	r.history.add(gone, w.operation, dot)
 }
 
-// entries lists what a server holds, sorted by key, with the tombstones that it has dropped.
+// entries returns a server's plain keys in sorted order, including the tombstones that it has collected.
 func (r *run) entries(s *server) []checker.Entry {
 	var list []checker.Entry
 	for _, key := range r.keys {
@@ -213,7 +215,7 @@ func (r *run) entries(s *server) []checker.Entry {
 	return list
 }
 
-// deletion is the entry of a key that was deleted by a write, or by itself.
+// deletion returns the entry for a key that was deleted or has expired.
 func (r *run) deletion(key string, o order, expired bool) checker.Entry {
 	if !expired {
 		return checker.Entry{Key: key, Version: o.dot.String(), Stamp: stampOf(o), Deleted: true}
@@ -222,11 +224,11 @@ func (r *run) deletion(key string, o order, expired bool) checker.Entry {
 	return checker.Entry{Key: key, Version: expiredName(o.dot), Stamp: expiredStamp(o), Deleted: true}
 }
 
-// final is what the shards hold in the end, sorted by key.
+// final returns the final contents of all shards, sorted by key.
 func (r *run) final() (final []checker.Final) {
 	for dot, w := range r.oracle.all {
 		if w.collected && r.expires(w) != 0 && r.oracle.lost(dot) {
-			r.noteExpiry(dot) // no server may be left whose entries tell of that
+			r.noteExpiry(dot) // no remaining server may have an entry for it
 		}
 	}
 	seen := make([]bool, len(r.oracle.newest.Shards)+1)
@@ -238,7 +240,7 @@ func (r *run) final() (final []checker.Final) {
 		seen[id] = true
 		for _, e := range r.entries(s) {
 			if gone := r.droppedTombstone(s, e.Key); e.Deleted && gone != nil && r.oracle.erased(gone.order.dot) {
-				continue // of what was there before, nobody has anything
+				continue // no node has any earlier version either
 			}
 			if v := s.machine.Lookup(e.Key); !e.Deleted && slices.Contains(r.history.expiries, v.Dot) && r.expiresTooFarAhead(s, v.Expires()) {
 				e = r.deletion(e.Key, orderOf(v), true)
@@ -250,7 +252,7 @@ func (r *run) final() (final []checker.Final) {
 	return final
 }
 
-// accesses is the history as what was done to registers.
+// accesses returns the history as register accesses, for the linearizability check.
 func (r *run) accesses() (all []lab.Access) {
 	for i := range r.history.operations {
 		o := &r.history.operations[i]
@@ -266,10 +268,10 @@ func (r *run) accesses() (all []lab.Access) {
 		if o.Kind == checker.Delete {
 			a.Value = ""
 		}
-		if w := r.oracle.lookup(r.history.versions[i]); o.Node == "" && o.Invoked == 0 && w != nil { // no client has asked for it
+		if w := r.oracle.lookup(r.history.versions[i]); o.Node == "" && o.Invoked == 0 && w != nil { // not a client request
 			a.Invoked, a.Returned = w.made, w.made
 		}
-		if o.Node == "" && o.Invoked != 0 { // an expiry, which was noticed then and may be as old as its write
+		if o.Node == "" && o.Invoked != 0 { // an expiry, which may have happened any time between its write and its observation
 			if o.Kind == checker.Read {
 				continue
 			}
@@ -288,8 +290,7 @@ func (r *run) clientNames() []string {
 	return names
 }
 
-// Visualize writes an HTML page of the history of a seed, by porcupine, with the faults that touched something
-// as annotations.
+// Visualize writes Porcupine's HTML visualization of a seed's history, annotated with the faults that had an effect.
 func Visualize(w io.Writer, s lab.System, seed uint64) error {
 	r := s.Runner().(*Runner)
 	result := r.Run(seed)

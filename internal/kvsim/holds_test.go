@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// TestHolds replays the runs in testdata/holds. Each once broke a rule, which its name tells of.
+// TestHolds replays the capsules in testdata/holds. Each once violated a rule, and is named after the cause.
 func TestHolds(t *testing.T) {
 	files, err := filepath.Glob("testdata/holds/*.capsule")
 	if err != nil || len(files) == 0 {
@@ -32,15 +32,15 @@ func TestHolds(t *testing.T) {
 	}
 }
 
-// TestReplaced: whoever was away while everybody else was replaced finds the store again, and half of the voters are enough
-// though most of them are unknown to the new lives.
+// TestReplaced checks that a node which was absent while all others were replaced finds the cluster again, and that
+// half of the voters suffice although the new incarnations know few of them.
 func TestReplaced(t *testing.T) {
 	if s := sweep(t, scenarioNamed("replaced"), seeds(150)); s.Stats.Operations == 0 {
 		t.Error("nobody uses the store")
 	}
 }
 
-// replayed is a runner that has just run a capsule of testdata/holds.
+// replayed returns a runner that has just run a capsule from testdata/holds.
 func replayed(t *testing.T, name string, s Scenario) *Runner {
 	t.Helper()
 	text, err := os.ReadFile("testdata/holds/" + name + ".capsule")
@@ -56,7 +56,8 @@ func replayed(t *testing.T, name string, s Scenario) *Runner {
 	return runner
 }
 
-// TestExpiredAheadNeedsAPlainRequest: a key that only a conditional request has found expired must not come back.
+// TestExpiredAheadNeedsAPlainRequest checks that a key must not reappear if only conditional requests found it
+// expired.
 func TestExpiredAheadNeedsAPlainRequest(t *testing.T) {
 	r := replayed(t, "expired-for-one-token", scenarioNamed("standard+expiry+wrong-clock")).run
 	read := slices.IndexFunc(r.plan, func(o Operation) bool { return o.name() == "A-1" })
@@ -72,7 +73,8 @@ func TestExpiredAheadNeedsAPlainRequest(t *testing.T) {
 	}
 }
 
-// TestWhatAReplacementExcuses: only a write that has waited all its time, in the shard of that disk, and on slow links.
+// TestWhatAReplacementExcuses checks that a disk replacement exempts only a write that waited its full timeout, in
+// the shard of that disk, over slow links.
 func TestWhatAReplacementExcuses(t *testing.T) {
 	r := replayed(t, "replacing-outlasts-the-wait", scenarioNamed("hanging+conditions+turns+stops")).run
 	f := &r.opStates[0]
@@ -92,7 +94,7 @@ func TestWhatAReplacementExcuses(t *testing.T) {
 	}
 }
 
-// TestDisputedKeysAreFew: replicas may differ in the keys of two writes of one name, and in no others.
+// TestDisputedKeysAreFew checks that replicas may differ only in the keys of two writes with the same dot.
 func TestDisputedKeysAreFew(t *testing.T) {
 	disputed := func(r *run) (keys []string) {
 		for _, key := range r.keys {
@@ -103,7 +105,7 @@ func TestDisputedKeysAreFew(t *testing.T) {
 		return keys
 	}
 	s := scenarioNamed("collecting-lying")
-	s.Audits = 0 // which writes these keys anew
+	s.Audits = 0 // the audit would overwrite these keys
 	runner := replayed(t, "name-given-twice-under-way", s)
 	if keys := disputed(runner.run); !slices.Equal(keys, []string{"k0", "k2"}) {
 		t.Errorf("disputed are %v, want the keys of both deletions", keys)

@@ -8,8 +8,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// primaryFields are the fields that follow from nothing else in a machine, by their types: what happened, or what others told. A new
-// field needs a line here, or a check beside its type.
+// primaryFields lists, by type, the fields of a machine that cannot be derived from other fields, because they record
+// events or information from peers. A new field needs either an entry here or a consistency check next to its type.
 var primaryFields = map[string][]string{
 	"place":   {"env", "configuration", "adoptedAt", "detector"},
 	"waiting": nil,
@@ -20,9 +20,10 @@ var primaryFields = map[string][]string{
 	"shelf":   {"floor", "gone"},
 }
 
-// disturb changes a variable a little, or one part of it after the other, until a check notices, and takes that back.
+// disturb slightly changes v, or each of its parts in turn, and reports whether notices detects a change. It restores
+// v before returning.
 func disturb(v reflect.Value, notices func() bool) bool {
-	v = reflect.NewAt(v.Type(), v.Addr().UnsafePointer()).Elem() // or a field of another package could not be set
+	v = reflect.NewAt(v.Type(), v.Addr().UnsafePointer()).Elem() // makes unexported fields settable
 	old := reflect.New(v.Type()).Elem()
 	old.Set(v)
 	defer v.Set(old)
@@ -57,7 +58,7 @@ func disturb(v reflect.Value, notices func() bool) bool {
 	return notices()
 }
 
-// partsOf finds the variables of the types in facts that a value leads to.
+// partsOf calls found for each value reachable from v whose type is in primaryFields.
 func partsOf(v reflect.Value, found func(reflect.Value)) {
 	switch v.Kind() {
 	case reflect.Pointer:
@@ -81,7 +82,7 @@ func partsOf(v reflect.Value, found func(reflect.Value)) {
 	}
 }
 
-// TestDerivedFieldsAreChecked disturbs every field of the parts of real machines: what is no fact has to be noticed.
+// TestDerivedFieldsAreChecked corrupts every derived field of real machines and expects Machine.Check to detect it.
 func TestDerivedFieldsAreChecked(t *testing.T) {
 	open := map[string]bool{}
 	look := func(_ *run, o *observation) error {
@@ -120,7 +121,7 @@ func TestDerivedFieldsAreChecked(t *testing.T) {
 	}
 }
 
-// contradicts tells whether a machine fails its check, or cannot be checked.
+// contradicts reports whether a machine's check fails or panics.
 func contradicts(m *core.Machine) (yes bool) {
 	defer func() { yes = recover() != nil || yes }()
 	return m.Check() != nil

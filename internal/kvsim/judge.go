@@ -13,20 +13,20 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// ruleSet are the rules of a scenario, by moment, and the situations that it looks for.
+// ruleSet holds the rules of a scenario, indexed by moment, and its probe detectors.
 type ruleSet struct {
 	notes     [moments][]func(r *run, o *observation)
 	checks    [moments][]check
 	detectors [detectorPhases][]probeDetector
 	observed  observation
-	rules     []*rule // by the numbers of their checks; the first is nil
-	running   int     // the number of the check that runs, zero for none; a pointer would cost a write barrier
+	rules     []*rule // by check number; the first is nil
+	running   int     // number of the running check, or zero; a pointer would cost a write barrier
 }
 
-// check is that of a rule, with the excuses that the rule has.
+// check is the check function of a rule, wrapped in the rule's preconditions.
 type check struct {
 	call   func(r *run, o *observation) error
-	number int // of its rule in the panel
+	number int // index into ruleSet.rules
 }
 
 func checkOf(rule *rule, number int) check {
@@ -41,7 +41,7 @@ func checkOf(rule *rule, number int) check {
 	}, number}
 }
 
-// newRuleSet picks the rules that have something to judge in a scenario.
+// newRuleSet selects the rules that apply to a scenario.
 func newRuleSet(s *Scenario, all []*rule) (p ruleSet) {
 	p.detectors, all = detectorsOf(s), slices.Clone(all)
 	slices.SortStableFunc(all, func(a, b *rule) int { return cmp.Compare(a.severity, b.severity) })
@@ -69,20 +69,20 @@ func newRuleSet(s *Scenario, all []*rule) (p ruleSet) {
 	return p
 }
 
-// findings are what the rules have found in a run.
+// findings holds the rule violations of a run.
 type findings struct {
-	failure  *lab.Failure // the first one
-	nonFatal bool         // it does not stop the run
-	minor    *lab.Failure // the first breach of a lesser rule
+	failure  *lab.Failure // the first violation
+	nonFatal bool         // the run continues despite failure
+	minor    *lab.Failure // the first violation of a minor rule
 }
 
-// checkRules tells the rules of some moments, one moment after the other; false: the run is to stop.
+// checkRules runs the rules for each moment in when, in order. It returns false if the run must stop.
 func (r *run) checkRules(when moment, seen observation) bool {
 	r.ruleSet.observed = seen
 	return r.dispatch(when, &r.ruleSet.observed)
 }
 
-// dispatch is judge for an observation that has its place already.
+// dispatch is like checkRules, but uses an existing observation instead of a copy.
 func (r *run) dispatch(when moment, o *observation) bool {
 	for ; when != 0; when &= when - 1 {
 		i := bits.TrailingZeros64(uint64(when))
@@ -106,7 +106,7 @@ func (r *run) dispatch(when moment, o *observation) bool {
 	return !r.stopped()
 }
 
-// recordViolation notes that a rule does not hold. A check that knows more than an explanation returns a *lab.Failure.
+// recordViolation records that a rule failed. A check that has more details than a message returns a *lab.Failure.
 func (r *run) recordViolation(rule *rule, o *observation, err error) {
 	f := &lab.Failure{Kind: lab.KindInvariant, Name: rule.name, Explanation: err.Error()}
 	if r.settled {
@@ -126,7 +126,7 @@ func (r *run) recordViolation(rule *rule, o *observation, err error) {
 	}
 }
 
-// asError is a failure as the result of a check.
+// asError converts a failure to an error, mapping nil to nil.
 func asError(f *lab.Failure) error {
 	if f == nil {
 		return nil
@@ -134,7 +134,7 @@ func asError(f *lab.Failure) error {
 	return f
 }
 
-// atItsClient is asError for a failure that may name an operation.
+// atItsClient is like asError, but attributes a failure that names an operation to its client.
 func (r *run) atItsClient(f *lab.Failure) error {
 	if f != nil && f.Operation > 0 {
 		f.Where = r.names[r.clientNode(r.plan[f.Operation-1].Client)]
@@ -142,7 +142,7 @@ func (r *run) atItsClient(f *lab.Failure) error {
 	return asError(f)
 }
 
-// explained turns an explanation into an error.
+// explained returns the output of explain as an error.
 func explained(explain func(w io.Writer) error) error {
 	var b strings.Builder
 	if err := explain(&b); err != nil {
@@ -151,10 +151,10 @@ func explained(explain func(w io.Writer) error) error {
 	return errors.New(strings.TrimSpace(b.String()))
 }
 
-// stopped tells whether a failure stops the run.
+// stopped reports whether a failure has stopped the run.
 func (r *run) stopped() bool { return r.findings.failure != nil && !r.findings.nonFatal }
 
-// afterEvent stops the world at the first failure.
+// afterEvent runs after every event and stops the simulation at the first fatal failure.
 func (r *run) afterEvent(w *netsim.World[Packet]) error {
 	if w.Events() > r.scenario.MaxEvents {
 		r.findings.nonFatal = false
@@ -173,13 +173,14 @@ func (r *run) afterEvent(w *netsim.World[Packet]) error {
 	return nil
 }
 
-// conclude is the verdict on a run that is over: what stopped it, else what its history shows.
+// conclude returns the failure of a finished run: the violation that stopped it, or else one found in its history. It
+// returns nil if the run passed.
 func (r *run) conclude(violation error) *lab.Failure {
 	first := r.located(violation)
 	r.closeHistory()
 	r.findings.failure = nil
 	r.checkRules(atHistory, observation{})
-	// What the sessions saw says more to a person than the inner rule that broke on the way.
+	// An anomaly that a session saw is easier to understand than the internal invariant that failed before it.
 	if seen := r.findings.failure; first != nil && (seen == nil || first.Kind == lab.KindPanic || seen.Kind != lab.KindCausal) {
 		r.findings.failure = first
 	}
@@ -188,7 +189,7 @@ func (r *run) conclude(violation error) *lab.Failure {
 	return cmp.Or(r.findings.failure, r.findings.minor)
 }
 
-// located is the failure of a run, with the event and the node at which the world has stopped.
+// located returns the failure of a run, with the event and the node at which the simulation stopped.
 func (r *run) located(violation error) *lab.Failure {
 	f := r.findings.failure
 	var stopped *netsim.Violation
@@ -204,7 +205,7 @@ func (r *run) located(violation error) *lab.Failure {
 	} else if f == nil {
 		f = &lab.Failure{Kind: lab.KindInvariant, Name: "world", Explanation: strings.TrimPrefix(stopped.Err.Error(), "netsim: ")}
 	}
-	if f.At == stopped.At || f.At == 0 { // else the run went on for a while
+	if f.At == stopped.At || f.At == 0 { // otherwise the run continued after the failure
 		f.At, f.Event = stopped.At, stopped.Event
 		if stopped.Node != netsim.NoNode {
 			f.Where = r.names[stopped.Node]

@@ -11,10 +11,10 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// What a client knows of keys: the values that its conditions name, how far it has come with a listing,
-// and the copy that it keeps as a subscriber.
+// This file holds a client's state about keys: the values that its conditions refer to, its position in a listing,
+// and the replica that it maintains from watch events.
 
-// recordValue notes what a client has learned of a key.
+// recordValue records the value of a key that a response reveals.
 func (c *client) recordValue(number int32, response *core.Response) {
 	plan, f := &c.run.plan[number], &c.run.opStates[number]
 	switch response.Status {
@@ -32,7 +32,8 @@ func (c *client) recordValue(number int32, response *core.Response) {
 	c.seen[plan.Key] = f.observed
 }
 
-// shown is the status of a read that shows the same as an answer: a write whose condition does not hold tells what the key has.
+// shown returns the status of the read that is equivalent to a response. A write with an unmet condition reveals the
+// key's value, like a read.
 func shown(status wire.Status, value []byte) wire.Status {
 	switch {
 	case status != wire.StatusUnmet:
@@ -44,12 +45,13 @@ func shown(status wire.Status, value []byte) wire.Status {
 	}
 }
 
-// listCursor is how far a client has come with a listing.
+// listCursor is a client's position in a listing.
 type listCursor struct {
-	prefix, up string // of the pages so far
+	prefix, up string // the prefix, and the end of the last page
 }
 
-// fillListRequest has a request ask for the next page, or the first one if the last one is over or was about other keys.
+// fillListRequest makes a request ask for the next page, or for the first if the previous listing ended or had
+// another prefix.
 func (c *client) fillListRequest(number int32) {
 	r := c.run
 	switch r.requests[number].request.Count = r.plan[number].Count; r.plan[number].Kind {
@@ -71,7 +73,7 @@ func (c *client) fillListRequest(number int32) {
 	r.requests[number].request.Value = []byte(c.cursor.up)
 }
 
-// recordPage takes a page: the next one begins where it ends.
+// recordPage advances the cursor to the end of a page.
 func (c *client) recordPage(number int32, response *core.Response) {
 	list, up, last := c.run.listed(response)
 	c.run.opStates[number].keys = len(list)
@@ -84,7 +86,7 @@ func (c *client) recordPage(number int32, response *core.Response) {
 	}
 }
 
-// topic is what a subscriber follows.
+// topic identifies what a client watches.
 type topic struct {
 	key         string
 	named, bare bool
@@ -92,16 +94,17 @@ type topic struct {
 
 func topicOf(o *Operation) topic { return topic{o.Key, o.Named, o.Bare} }
 
-// watchReplica is the copy that a client keeps of a topic.
+// watchReplica is a client's replica of the keys of a topic.
 type watchReplica struct {
-	token   string   // of the last changes; "": it begins anew
-	expired hlc.Time // up to when they tell which keys have expired
+	token   string   // token of the last events; "" to start over
+	expired hlc.Time // time up to which expiries have been reported
 	entries map[string]wire.Entry
 }
 
-// applyWatchEvents brings the copy up to date. The answer then has all of it, as if it were a page.
+// applyWatchEvents applies the events in response to the client's replica. It then rewrites response to contain the
+// whole replica, so that it can be checked like a page.
 func (c *client) applyWatchEvents(of topic, response *core.Response) {
-	if response.Status == wire.StatusUncovered { // what was deleted is forgotten
+	if response.Status == wire.StatusUncovered { // the deletions since the token are no longer known
 		delete(c.replicas, of)
 	}
 	if response.Status != wire.StatusAnswered {
@@ -132,13 +135,13 @@ func (c *client) applyWatchEvents(of topic, response *core.Response) {
 	response.Value = wire.AppendEnd(response.Value, "", true)
 }
 
-// listed is what a page says of a key.
+// listed is one entry of a page.
 type listed struct {
 	key string
-	w   *write // nil: nobody wrote that
+	w   *write // nil if no such write exists
 }
 
-// listed reads a page, with the writes that it shows.
+// listed decodes a page and looks up the write behind each entry.
 func (r *run) listed(response *core.Response) (list []listed, up string, last bool) {
 	p, err := wire.ReadPart(response.Value)
 	if err != nil {
@@ -154,7 +157,7 @@ func (r *run) listed(response *core.Response) (list []listed, up string, last bo
 	return list, p.Up, p.Last
 }
 
-// writeOf finds the newest write of a value. On a bare page no value stands for any.
+// writeOf returns the newest write of a value. On a page without values, any value matches.
 func (r *run) writeOf(key, value string, expires hlc.Time, bare bool) (found *write) {
 	at := slices.Index(r.keys, key)
 	if at < 0 || bare && value != "" {
@@ -170,7 +173,7 @@ func (r *run) writeOf(key, value string, expires hlc.Time, bare bool) (found *wr
 	return found
 }
 
-// pageAfter is the key after which the page of an operation begins.
+// pageAfter returns the key after which an operation's page begins.
 func (r *run) pageAfter(number int32) string {
 	if r.plan[number].Kind != listRange {
 		return ""

@@ -15,10 +15,11 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// The order of writing: an output waits for all that it reveals. The harness reads the records, so it finds an
-// output that leaves too early in the step that makes it, without a crash that would prove it.
+// This file checks write-ahead ordering: an output must wait until everything it reveals is durable. The harness
+// decodes the disk records, so it detects a premature output in the step that produces it, without needing a crash to
+// expose it.
 
-// The first bytes of the keys of records.
+// The first byte of a record's key gives its type.
 const (
 	recordLife          = 'l'
 	recordPledge        = 'p'
@@ -38,23 +39,23 @@ type unsynced struct {
 	value []byte
 }
 
-// ledger is what the process of a server has put on record since its boot.
+// ledger tracks the records that a process has written since it started.
 type ledger struct {
-	pending  []unsynced      // in their order
-	before   core.Position   // of the disk, before the latest step
-	have     causal.Coverage // all that was ever durable in this boot
-	reserved uint64          // durably, of the counters of forwards
-	taken    []unsynced      // the durable marks of forwards, at position 0
+	pending  []unsynced      // in write order
+	before   core.Position   // disk position before the latest step
+	have     causal.Coverage // all coverage that has been durable in this process
+	reserved uint64          // highest durably reserved forward counter
+	taken    []unsynced      // durable markers of executed forwards, at position 0
 }
 
-// append notes the records of a step; their memory stays.
+// append records the disk records of a step. It retains their memory.
 func (l *ledger) append(at core.Position, records []core.Record) {
 	for i := range records {
 		l.pending = append(l.pending, unsynced{at: at, key: records[i].Key, value: records[i].Value})
 	}
 }
 
-// synced notes up to where all is durable.
+// synced marks all records up to a position as durable.
 func (l *ledger) synced(upTo core.Position) {
 	count, last := 0, -1
 	join := func() {
@@ -66,7 +67,7 @@ func (l *ledger) synced(upTo core.Position) {
 		switch p := &l.pending[count]; p.key[0] {
 		case recordState:
 			last = count
-		case recordConfiguration: // from here on less may be covered
+		case recordConfiguration: // coverage may shrink from here on
 			join()
 		case recordCounters:
 			l.reserved = max(l.reserved, p.counter())
@@ -79,7 +80,7 @@ func (l *ledger) synced(upTo core.Position) {
 	l.pending = append(l.pending[:0], l.pending[count:]...)
 }
 
-// coveredAt is what is covered durably once the log is durable up to a position.
+// coveredAt returns the coverage that is durable once the log is durable up to a position.
 func (l *ledger) coveredAt(after core.Position) causal.Coverage {
 	have := l.have
 	for i := range l.pending {
@@ -90,7 +91,8 @@ func (l *ledger) coveredAt(after core.Position) causal.Coverage {
 	return have
 }
 
-// waits tells which record of those that are meant an output that waits for a position leaves before.
+// waits returns an error if an output that waits for position after would leave before a record selected by means is
+// durable.
 func (l *ledger) waits(after core.Position, what string, means func(p *unsynced) bool) error {
 	for i := range l.pending {
 		if p := &l.pending[i]; p.at > after && means(p) {
@@ -116,7 +118,7 @@ func (p *unsynced) counter() uint64 {
 	return r.Uint()
 }
 
-// version is the dot of the version on record, which stands behind its key; zero if it is none.
+// version returns the dot of a version record, which follows the key in its encoding, or zero for any other record.
 func (p *unsynced) version() causal.Dot {
 	if p.key[0] != recordVersion || len(p.value) == 0 {
 		return causal.Dot{}
@@ -126,7 +128,7 @@ func (p *unsynced) version() causal.Dot {
 	return causal.Dot{Replica: causal.ReplicaID(r.Uint()), Seq: r.Uint()}
 }
 
-// relays tells whether a step hands on what another node, which had it on disk, has answered of a version.
+// relays reports whether the current step relays another node's reply about a version. That node had it on disk.
 func (r *run) relays(dot causal.Dot) bool {
 	b, ok := received[*wire.Reply](r)
 	return ok && b.Dot == dot
@@ -163,7 +165,7 @@ func describeBody(b wire.Body) string {
 
 func (s *server) messageWaits(r *run, after core.Position, m *wire.Message) error {
 	if m.From != s.life {
-		return nil // it ended within this step, and what it was is over
+		return nil // the sending incarnation ended within this step
 	}
 	l := &s.ledger
 	if err := l.waits(after, "its life", func(p *unsynced) bool { return p.key[0] == recordLife }); err != nil {
@@ -186,7 +188,7 @@ func (s *server) messageWaits(r *run, after core.Position, m *wire.Message) erro
 		return s.everythingWaits(after, "its watermark")
 	case *wire.Pull:
 		if b.Boot != 0 {
-			return nil // it goes on with a copy, from what the source itself has told
+			return nil // continues a state transfer from a position that the source supplied
 		}
 		return s.coverageWaits(after, causal.Coverage{{Slots: b.Slots, Vector: b.Have}})
 	case *wire.Batch:
@@ -207,7 +209,7 @@ func (s *server) messageWaits(r *run, after core.Position, m *wire.Message) erro
 		return s.everythingWaits(after, "what it holds")
 	case *wire.Forward:
 		if b.Counter>>63 != 0 && !b.Op.Writes() {
-			return nil // of a node whose disk is full: it reserves nothing, and a read may run twice
+			return nil // a node with a full disk reserves no counters, and a read may run twice
 		}
 		return l.reserves(after, b.Counter)
 	case *wire.Reply:
@@ -224,14 +226,15 @@ func (s *server) messageWaits(r *run, after core.Position, m *wire.Message) erro
 	return nil
 }
 
-// replyWaits: what a node answers another about a write waits for the mark that the forward may not run any more.
+// replyWaits checks a reply to a forward. The reply to a write must wait for the marker that prevents the forward
+// from running again.
 func (s *server) replyWaits(r *run, after core.Position, m *wire.Message, b *wire.Reply) error {
-	if b.Status == wire.StatusWaiting || b.Status == wire.StatusFull { // which promise nothing
+	if b.Status == wire.StatusWaiting || b.Status == wire.StatusFull { // these guarantee nothing
 		return nil
 	}
-	if r.forwards[forward{m.To, b.Counter}].op.Writes() && !r.impact.diskLied { // else two forwards may have that number
+	if r.forwards[forward{m.To, b.Counter}].op.Writes() && !r.impact.diskLied { // after a false sync, two forwards may share a counter
 		from := codec.AppendFixed64([]byte{recordExecuted}, uint64(m.To))
-		taken := func(p *unsynced) bool { // or one that makes it too old
+		taken := func(p *unsynced) bool { // its own marker, or one that makes it too old
 			return p.at > s.ledger.before && bytes.HasPrefix(p.key, from) && (p.counter() == b.Counter || p.counter() >= b.Counter+s.window())
 		}
 		err := s.ledger.waits(after, "a forward that was taken", taken)
@@ -251,8 +254,8 @@ func (s *server) replyWaits(r *run, after core.Position, m *wire.Message, b *wir
 	return s.versionWaits(r, after, b.Dot)
 }
 
-// wasMarkedAtDecision tells whether an earlier step has recorded the forward of a conditional write as taken,
-// and its answer waits for that record.
+// wasMarkedAtDecision reports whether an earlier step marked the forward of a conditional write as executed, and the
+// reply waits for that record.
 func (s *server) wasMarkedAtDecision(r *run, after core.Position, f forward) bool {
 	if !r.forwards[f].decided {
 		return false
@@ -264,7 +267,7 @@ func (s *server) wasMarkedAtDecision(r *run, after core.Position, f forward) boo
 	return slices.ContainsFunc(s.ledger.pending, marks) || slices.ContainsFunc(s.ledger.taken, marks)
 }
 
-// window is how many counters of forwards of one life the node tells apart.
+// window returns how many forward counters per incarnation the node tracks for deduplication.
 func (s *server) window() uint64 {
 	if n := s.settings.Limits.Executed; n > 0 {
 		return uint64(n)
@@ -272,7 +275,7 @@ func (s *server) window() uint64 {
 	return 1 << 16
 }
 
-// versionWaits: of a version that the node puts on record, or of a write of its own.
+// versionWaits checks that an output waits for a version that the node is persisting, or for one of its own writes.
 func (s *server) versionWaits(r *run, after core.Position, dot causal.Dot) error {
 	own := r.oracle.replica(dot.Replica)
 	if w := r.oracle.lookup(dot); w != nil && own != nil && own.life == s.life && w.at > max(after, s.durable) && !r.impact.diskLied {
@@ -293,7 +296,8 @@ func (s *server) durableBy(after core.Position, dot causal.Dot) bool {
 	return w != nil && s.ledger.coveredAt(after).At(w.slot).Covers(dot)
 }
 
-// notesExpiry tells whether a record says that a value is over: it may be lost, since the time of that is on record.
+// notesExpiry reports whether a record marks a value as expired. Such a record may be lost, because the expiry time
+// is already persisted.
 func (r *run) notesExpiry(p *unsynced) bool {
 	w := r.oracle.lookup(p.version())
 	if w == nil || r.expires(w) == 0 {
@@ -304,9 +308,9 @@ func (r *run) notesExpiry(p *unsynced) bool {
 	return v.Deleted
 }
 
-// coverageWaits: of what a node says that it covers.
+// coverageWaits checks that an output waits until the coverage it claims is durable.
 func (s *server) coverageWaits(after core.Position, claim causal.Coverage) error {
-	if s.ledger.have.CoversAll(claim) { // nearly always
+	if s.ledger.have.CoversAll(claim) { // the common case
 		return nil
 	}
 	if have := s.ledger.coveredAt(after); !have.CoversAll(claim) {
@@ -315,7 +319,7 @@ func (s *server) coverageWaits(after core.Position, claim causal.Coverage) error
 	return nil
 }
 
-// everythingWaits: of all that the node had before this step.
+// everythingWaits checks that an output waits for all records written before this step.
 func (s *server) everythingWaits(after core.Position, what string) error {
 	if after < s.ledger.before {
 		return fmt.Errorf("it waits for position %d and tells of %s, and the log ended at %d before this step", after, what, s.ledger.before)
@@ -323,8 +327,8 @@ func (s *server) everythingWaits(after core.Position, what string) error {
 	return nil
 }
 
-// configurationWaits: of the configuration in force, if an output is made with it; epoch says so for those of this
-// step.
+// configurationWaits checks that an output waits for the configuration under which it was made. For a configuration
+// adopted in this step, epoch shows whether the output used it.
 func (s *server) configurationWaits(after core.Position, epoch uint64) error {
 	switched := s.adopted != nil && s.adopted.Epoch == epoch && (s.former == nil || s.former.Epoch != epoch)
 	return s.ledger.waits(after, "its configuration", func(p *unsynced) bool {
@@ -332,7 +336,7 @@ func (s *server) configurationWaits(after core.Position, epoch uint64) error {
 	})
 }
 
-// reserves: no counter of a forward is used before its reservation is durable.
+// reserves checks that a forward counter is not used before its reservation is durable.
 func (l *ledger) reserves(after core.Position, counter uint64) error {
 	reserved := l.reserved
 	for i := range l.pending {
@@ -346,7 +350,8 @@ func (l *ledger) reserves(after core.Position, counter uint64) error {
 	return nil
 }
 
-// listingWaits: of the versions of the keys that a part tells of, and of the tombstones that it leaves out.
+// listingWaits checks that a part of a listing waits for the versions that it shows and for the tombstones of the
+// keys that it omits.
 func (s *server) listingWaits(after core.Position, question *wire.Listing, part []byte) error {
 	if question.Since != nil && !question.Decisions {
 		return s.everythingWaits(after, "what has changed")
@@ -361,7 +366,7 @@ func (s *server) listingWaits(after core.Position, question *wire.Listing, part 
 		shown[string(e.Key)] = string(e.Value)
 	}
 	return s.ledger.waits(after, "a key", func(p *unsynced) bool {
-		if p.key[0] != recordVersion || len(p.value) == 0 { // or a tombstone is dropped
+		if p.key[0] != recordVersion || len(p.value) == 0 { // an empty value drops a tombstone
 			return false
 		}
 		key, w := string(p.key[1:]), r.oracle.lookup(p.version())
@@ -371,14 +376,14 @@ func (s *server) listingWaits(after core.Position, question *wire.Listing, part 
 		case r.notesExpiry(p), shard.IsHidden(key), p.at > s.ledger.before && isTxnKey(key):
 			return false
 		case p.at > s.ledger.before && (w == nil || r.plan[w.operation].Op == wire.OpDelete || shown[key] != r.plan[w.operation].Value):
-			return false // it came in the same step, and later than the part; of a deletion nobody can tell
+			return false // written in the same step, after the part; for a deletion the order is unknown
 		}
 		return key > question.After && (told.Last || key <= told.Up) && question.Asks(key) &&
 			holdsAs(s.machine.Configuration(), s.life, shard.SlotOf(key), view.Serving)
 	})
 }
 
-// onDisk tells whether a server's disk has a write, whether the process knows that or not.
+// onDisk reports whether a write is durable on a server's disk, whether or not the process knows it.
 func (s *server) onDisk(slot shard.Slot, dot causal.Dot) bool {
 	return s.ledger.coveredAt(core.Position(s.run.world.Durable(s.id()))).At(slot).Covers(dot)
 }

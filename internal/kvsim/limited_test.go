@@ -8,8 +8,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// TestNodesDiffer: a node has the same settings at each start, others than the next one, and some founder says how many shards
-// there are to be.
+// TestNodesDiffer checks that a node's settings are the same at each start and differ from its neighbor's, and that
+// at least one initial member has the shard count set.
 func TestNodesDiffer(t *testing.T) {
 	s := scenarioNamed("limited")
 	names := s.names()[:s.founders()]
@@ -41,14 +41,14 @@ func TestNodesDiffer(t *testing.T) {
 	}
 }
 
-// TestLimited: little is enough.
+// TestLimited checks that the cluster works with very low limits.
 func TestLimited(t *testing.T) {
 	if s := sweep(t, scenarioNamed("limited"), seeds(40)); s.Seeds >= 40 && len(s.Unreached) > 1 {
 		t.Errorf("situations never reached: %v", s.Unreached)
 	}
 }
 
-// TestForgetting: what is left goes on.
+// TestForgetting checks that the remaining nodes keep working after the initial members are lost.
 func TestForgetting(t *testing.T) {
 	if s := sweep(t, scenarioNamed("forgetting"), seeds(40)); s.Seeds >= 40 && len(s.Unreached) > 2 {
 		t.Errorf("situations never reached: %v", s.Unreached)

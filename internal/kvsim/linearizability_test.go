@@ -16,8 +16,8 @@ func TestSingleNodeIsLinearizable(t *testing.T) {
 	}
 }
 
-// TestReplicasAreNotLinearizable is the negative control: replicas that accept writes without asking each
-// other cannot be, and the judge has to notice within few seeds.
+// TestReplicasAreNotLinearizable is the negative control. Replicas that accept writes without coordination cannot be
+// linearizable, and the checker must detect that within a few seeds.
 func TestReplicasAreNotLinearizable(t *testing.T) {
 	s := Standard()
 	s.Linearizable = true

@@ -11,9 +11,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// Which writes count no more, and which deletions are there without a tombstone.
+// This file tracks lost writes, and deletions whose tombstones have been collected.
 
-// noteFinals notes what a configuration says of the writes of dead replicas.
+// noteFinals records which writes of dead replicas count, according to a configuration.
 func (g *oracle) noteFinals(c *view.Configuration) {
 	for a := range each(c.Assignments) {
 		if !a.Dead || !a.Fixed {
@@ -27,8 +27,8 @@ func (g *oracle) noteFinals(c *view.Configuration) {
 	}
 }
 
-// noteRetiredDead notes what counts of the writes of dead replicas that have retired, for those where it was
-// settled and acted on at once, so that no configuration says it: what the members held.
+// noteRetiredDead handles dead replicas whose finals were fixed and retired at once, so that no observed
+// configuration contains them. The writes that count are those that the members held.
 func (r *run) noteRetiredDead(before, now *view.Configuration) {
 	for i := range before.Assignments {
 		id := before.Assignments[i].Replica
@@ -47,14 +47,14 @@ func (r *run) noteRetiredDead(before, now *view.Configuration) {
 	}
 }
 
-// lost tells whether a write counts no more: the store has found out that nobody who is left holds it, or
-// the world has destroyed every copy.
+// lost reports whether a write no longer counts, either because the cluster has determined that no remaining node
+// holds it, or because faults destroyed every copy.
 func (g *oracle) lost(dot causal.Dot) bool {
 	w := g.lookup(dot)
 	return w != nil && (w.destroyed || g.givenUp(dot, w))
 }
 
-// givenUp tells whether the store has found out that nobody who is left holds a write.
+// givenUp reports whether the cluster has determined that no remaining node holds a write.
 func (g *oracle) givenUp(dot causal.Dot, w *write) bool {
 	of := g.replica(dot.Replica)
 	if of == nil || !of.fixed {
@@ -68,11 +68,11 @@ func (g *oracle) givenUp(dot causal.Dot, w *write) bool {
 	return true
 }
 
-// erased tells whether the history is judged without a write: it is lost, and was no deletion that has done its work. What such a
-// one has removed stays away, whoever loses the memory of it later.
+// erased reports whether a write is omitted from the checked history. That applies to lost writes, except for
+// deletions whose tombstones were collected: the data they removed stays removed, even if the deletion is lost later.
 func (g *oracle) erased(dot causal.Dot) bool { return g.lost(dot) && !g.lookup(dot).collected }
 
-// anyLost tells whether there are writes that count no more.
+// anyLost reports whether any write is lost.
 func (g *oracle) anyLost() bool {
 	for dot := range g.all {
 		if g.lost(dot) {
@@ -82,8 +82,8 @@ func (g *oracle) anyLost() bool {
 	return false
 }
 
-// noteDestroyed marks the writes of which no durable copy is left. It is called when a memory has been
-// lost: by a fault, or because its node was deleted.
+// noteDestroyed marks the writes that have no durable copy left. It is called when a node loses its data, through a
+// fault or through its removal.
 func (r *run) noteDestroyed() {
 	if !r.bereaved() {
 		return
@@ -93,7 +93,7 @@ func (r *run) noteDestroyed() {
 	}
 }
 
-// survives tells whether a server surely holds a write, or what beats it, for as long as it lives.
+// survives reports whether a server is certain to hold a write, or a newer one, for the rest of its incarnation.
 func (r *run) survives(s *server, w *write, dot causal.Dot) bool {
 	if s == nil || r.dead(s.index) || r.oracle.newest == nil || r.oracle.newest.HasEnded(s.life) || !r.keepsSlot(s, w.slot) {
 		return false
@@ -102,13 +102,14 @@ func (r *run) survives(s *server, w *write, dot causal.Dot) bool {
 		return true
 	}
 	if of := r.oracle.replica(dot.Replica); of != nil && of.life == s.life && r.world.Up(s.id()) && s.machine.Have().At(w.slot).Covers(dot) {
-		return true // just made: if a crash takes it, nobody has seen it
+		return true // just written; if a crash loses it, it was never revealed
 	}
 	c := s.syncedUnder
 	if c == nil || dot.Replica >= c.NextReplica || c.Assignment(dot.Replica) != nil {
 		return false
 	}
-	// It has retired: whoever is ready has it all. Of what is closed nobody can tell whether it ever was.
+	// The replica id has retired, so every ready owner has all its writes. Whether a closed assignment was ever ready
+	// is unknown.
 	for _, a := range c.AssignmentsOf(s.life) {
 		if a.Slots.Has(w.slot) && (a.Stage == view.Serving || a.Stage == view.Prepared) {
 			return true
@@ -117,17 +118,18 @@ func (r *run) survives(s *server, w *write, dot causal.Dot) bool {
 	return false
 }
 
-// keepsSlot tells whether a server goes on holding a slot when it learns of the newest configuration. What has retired
-// there it gives up, though it does not know yet: who serves the slot has said that it has all of it, and may have
-// lost its memory since.
+// keepsSlot reports whether a server will still hold a slot after it learns of the newest configuration. It will drop
+// the slots of assignments that have retired there, even though it does not know that yet: the serving owner reported
+// that it has all their data, and may have lost it since.
 func (r *run) keepsSlot(s *server, slot shard.Slot) bool {
 	return s.adopted != nil && slices.ContainsFunc(r.oracle.newest.AssignmentsOf(s.life), func(a *view.Assignment) bool {
 		return a.Slots.Has(slot) && s.adopted.Assignment(a.Replica) != nil
 	})
 }
 
-// droppedTombstone is the deletion that it stands for when a server has nothing for a key: the last one whose tombstone it has dropped,
-// or has not got from somebody who had. It is nil if there is none.
+// droppedTombstone returns the deletion that a server's missing entry for a key represents: the latest one whose
+// tombstone the server collected, or never received because its source had collected it. It returns nil if there is
+// none.
 func (r *run) droppedTombstone(s *server, key string) (last *write) {
 	if r.scenario.Core.KeepTombstones {
 		return nil
@@ -141,16 +143,16 @@ func (r *run) droppedTombstone(s *server, key string) (last *write) {
 	return last
 }
 
-// hasApplied tells whether a machine holds a write, or what beats it, as far as it says itself.
+// hasApplied reports whether a machine claims to hold a write or a newer one.
 func hasApplied(m *core.Machine, w *write, dot causal.Dot) bool {
 	c := m.Configuration()
-	if c == nil { // it does not belong to the store any more, and says nothing
+	if c == nil { // no longer a member, so it claims nothing
 		return true
 	}
 	return m.Have().At(w.slot).Covers(dot) || dot.Replica < c.NextReplica && c.Assignment(dot.Replica) == nil && holds(m, w.slot)
 }
 
-// hasAtLeast tells whether a server holds a write, or what beats it.
+// hasAtLeast reports whether a server holds a write or a newer one.
 func (r *run) hasAtLeast(s *server, w *write) bool {
 	if w.version != nil {
 		return r.hasTxnVersion(s, w)
@@ -163,13 +165,13 @@ func (r *run) hasAtLeast(s *server, w *write) bool {
 	return gone != nil && gone.order.compare(w.order) >= 0 && (v == nil || r.revives(v.Dot, gone))
 }
 
-// revives tells whether a write is an import that was made after a deletion whose tombstone is dropped.
+// revives reports whether a write is an import made after a deletion whose tombstone has been collected.
 func (r *run) revives(dot causal.Dot, gone *write) bool {
 	w := r.oracle.lookup(dot)
 	return w != nil && r.isImport(w.operation) && w.made > gone.made && r.excused(backupRevives, 0)
 }
 
-// attachTombstone notes which deletion an answer stands for that says "nothing": what the server that ran the request would say, had it
+// attachTombstone fills in the deletion behind a "not found" response, as the executing server would have if it had
 // kept the tombstone.
 func (s *server) attachTombstone(response *core.Response) {
 	r := s.run
@@ -194,7 +196,7 @@ func (s *server) setTombstone(response *core.Response, gone causal.Dot) {
 	}
 }
 
-// noteReply is attachTombstone for what a server answers another one.
+// noteReply is like attachTombstone, for a reply to another server.
 func (s *server) noteReply(m *wire.Message, b *wire.Reply) {
 	r := s.run
 	if shown(b.Status, b.Value) != wire.StatusNotFound || b.Dot != (causal.Dot{}) {
@@ -203,7 +205,7 @@ func (s *server) noteReply(m *wire.Message, b *wire.Reply) {
 	at := forward{m.To, b.Counter}
 	f := r.forwards[at]
 	if f.request == 0 {
-		return // of an errand
+		return // an internal request
 	}
 	if gone := r.droppedTombstone(s, r.plan[f.request-1].Key); gone != nil {
 		f.gone = gone.order.dot
@@ -211,7 +213,7 @@ func (s *server) noteReply(m *wire.Message, b *wire.Reply) {
 	}
 }
 
-// expires is when a write expires; zero: never.
+// expires returns the expiry time of a write, or zero if it never expires.
 func (r *run) expires(w *write) hlc.Time {
 	if w.version != nil {
 		return w.version.Expires()
@@ -222,8 +224,8 @@ func (r *run) expires(w *write) hlc.Time {
 	return 0
 }
 
-// hasExpired tells whether an answer that finds nothing names a value: one that has expired. Who deletes a key may also hear that few
-// replicas know of that.
+// hasExpired reports whether a "not found" response names a value that has expired. For a deletion, the status may
+// also be "unconfirmed".
 func (r *run) hasExpired(response *core.Response) bool {
 	w := r.oracle.lookup(response.Dot)
 	if w == nil || r.expires(w) == 0 {

@@ -12,10 +12,12 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// The steps of deeds make versions that no single request has asked for: hidden keys, parts of commits, states
-// that join. The shadow has them like all writes, so the rules about dots, copies and disks watch them too.
+// The phases of a transaction create versions that correspond to no single request: system keys, parts of commits,
+// and merged CRDT states. The oracle tracks them like other writes, so the rules about dots, state transfers and
+// disks cover them too.
 
-// plainOnly names the rules that count on one request, one key and one write. They leave deeds to rules_deeds.go.
+// plainOnly names the rules that assume one key and one write per request. They skip transactions, which
+// rules_deeds.go checks.
 var plainOnly = []string{
 	"read.follows_its_token", "answer.tells_the_truth", "token.is_request_and_version", "write.has_the_copies_it_wants",
 	"write.is_confirmed_when_all_have_it", "answer.needs_nobody_else", "answer.is_prompt", "watch.is_prompt",
@@ -24,7 +26,7 @@ var plainOnly = []string{
 	"watch.tells_what_expired",
 }
 
-// skippingTxns is a rule as a scenario with deeds has it.
+// skippingTxns wraps a rule listed in plainOnly so that it ignores transactions. Other rules are returned unchanged.
 func skippingTxns(original *rule) *rule {
 	if !slices.Contains(plainOnly, original.name) {
 		return original
@@ -39,8 +41,8 @@ func skippingTxns(original *rule) *rule {
 	return &spares
 }
 
-// raiseLimitsForTxns raises the limits that a scenario has lowered for plain writes. A deed makes some ten versions, and larger
-// ones: replicas that copy them one by one would never catch up.
+// raiseLimitsForTxns raises the limits that a scenario has lowered for plain writes. A transaction creates about ten
+// versions, and larger ones, so replicas that transfer them one at a time would never catch up.
 func raiseLimitsForTxns(c *core.Config) {
 	for _, limit := range []*int{&c.MaxWaitingBytes, &c.MaxBufferedSize, &c.ChunkBytes, &c.CopyBytes} {
 		if *limit != 0 {
@@ -50,7 +52,8 @@ func raiseLimitsForTxns(c *core.Config) {
 	c.MaxBuffered, c.Limits.Changes = 8*c.MaxBuffered, 8*c.Limits.Changes
 }
 
-// fitLeases makes disks fast enough for a vote to come within the shortest lease. Without a lease no intent ever ends.
+// fitLeases caps the sync time in scenarios with transactions, so that a vote arrives within the shortest leader
+// lease. Without a lease no intent is ever resolved.
 func (s *Scenario) fitLeases(disk netsim.DiskModel) netsim.DiskModel {
 	lease := netsim.Time(s.Core.RetryInterval)
 	if s.Varies {
@@ -62,10 +65,10 @@ func (s *Scenario) fitLeases(disk netsim.DiskModel) netsim.DiskModel {
 	return disk
 }
 
-// isPlain tells whether a key is one of the scenario's, and neither hidden nor one of deeds.
+// isPlain reports whether a key is neither a system key nor a transaction key.
 func isPlain(key string) bool { return !isTxnKey(key) && !shard.IsHidden(key) }
 
-// hasSystemKey tells whether a message brings a version of a hidden key.
+// hasSystemKey reports whether a message carries a version of a system key.
 func hasSystemKey(m *wire.Message) bool {
 	var versions []store.Version
 	switch b := m.Body.(type) {
@@ -78,7 +81,7 @@ func hasSystemKey(m *wire.Message) bool {
 	return slices.ContainsFunc(versions, func(v store.Version) bool { return shard.IsHidden(v.Key) })
 }
 
-// planTxnVersions ends the plan with the operation that stands for all steps of deeds.
+// planTxnVersions appends a placeholder operation to which all versions created by transactions are attributed.
 func (r *run) planTxnVersions(plan []Operation) []Operation {
 	if !hasTxns(r.scenario) {
 		return plan
@@ -86,7 +89,7 @@ func (r *run) planTxnVersions(plan []Operation) []Operation {
 	return append(plan, Operation{})
 }
 
-// txnVersion is the version that a step of a deed has made; nil for a write of a plain key.
+// txnVersion returns the version that a transaction phase created, or nil for a write to a plain key.
 func txnVersion(a *core.Accepted) *store.Version {
 	if a.Anew != nil && !isPlain(a.Anew.Key) {
 		return a.Anew
@@ -94,7 +97,7 @@ func txnVersion(a *core.Accepted) *store.Version {
 	return a.Made
 }
 
-// noteTxnVersion is minted for such a version.
+// noteTxnVersion is like noteWrite, for a version created by a transaction.
 func (r *run) noteTxnVersion(s *server, a *core.Accepted, made *store.Version) {
 	v := *made
 	v.Value, v.Notes = bytes.Clone(v.Value), bytes.Clone(v.Notes)
@@ -106,14 +109,14 @@ func (r *run) noteTxnVersion(s *server, a *core.Accepted, made *store.Version) {
 	if !r.checkRules(atMade, observation{server: s, accepted: a, minted: w}) {
 		return
 	}
-	if r.oracle.checkNextDot(a.Dot) != nil { // after a disk has lied
+	if r.oracle.checkNextDot(a.Dot) != nil { // possible after a false sync
 		r.noteDuplicateDot(w.key, w.order)
 		return
 	}
 	r.oracle.addWrite(a.Dot, *w, r.keyIndex(w.key))
 }
 
-// indexOfOther is keyIndex for a key that is not plain. The shadow makes room for it when it first meets it.
+// indexOfOther is keyIndex for a key that is not plain. It allocates an index on first use.
 func (g *oracle) indexOfOther(key string) int {
 	at, known := g.others[key]
 	if !known {
@@ -124,13 +127,13 @@ func (g *oracle) indexOfOther(key string) int {
 	return at
 }
 
-// hasTxnVersion is hasAtLeast for a version that a step has made.
+// hasTxnVersion is hasAtLeast for a version created by a transaction.
 func (r *run) hasTxnVersion(s *server, w *write) bool {
 	v, made := s.machine.Lookup(w.key), w.version
 	switch gone := r.droppedTombstone(s, w.key); {
 	case gone != nil && gone.order.clock >= w.order.clock:
 		return true
-	case v == nil: // a machine does not tell when it drops what is left of a hidden key
+	case v == nil: // machines do not report collecting the tombstones of system keys
 		return shard.IsHidden(w.key) && slices.ContainsFunc(r.oracle.byKey[r.keyIndex(w.key)], func(dot causal.Dot) bool {
 			end := r.oracle.lookup(dot).version
 			return end.Compare(made) >= 0 && (end.Deleted || end.TTL != 0 && end.Expires().Millis() <= r.oracle.clock)

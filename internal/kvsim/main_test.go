@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestMain has the collector run as seldom as cmd/simulate does: runs need few megabytes, and make many.
+// TestMain makes garbage collection as infrequent as in cmd/simulate. Runs have a small live heap but allocate a lot.
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(800)
 	os.Exit(m.Run())

@@ -1,9 +1,9 @@
 package kvsim
 
-// memory holds one value of each type that is asked for.
+// memory holds the private state of rules: at most one value of each type.
 type memory []any
 
-// stateOf finds the value of a type; at first it is the zero value.
+// stateOf returns the value of type T in m, creating a zero value on first use.
 func stateOf[T any](m *memory) *T {
 	for _, kept := range *m {
 		if value, ok := kept.(*T); ok {
@@ -15,14 +15,14 @@ func stateOf[T any](m *memory) *T {
 	return value
 }
 
-// ofRun is the memory of a rule that lasts as long as the run.
+// ofRun returns rule state that lasts for the whole run.
 func ofRun[T any](r *run) *T { return stateOf[T](&r.memory) }
 
-// ofProcess is the memory of a rule that ends with the process of a server.
+// ofProcess returns rule state that lasts as long as a server's process.
 func ofProcess[T any](s *server) *T { return stateOf[T](&s.memory) }
 
-// hotState is the memory of the rules that look at most steps of a process. Fields spare them the search
-// of ofProcess, so none of these types is asked for there.
+// hotState holds the per-process state of rules that run on most steps. Fields avoid the linear search of ofProcess,
+// which must not be used with these types.
 type hotState struct {
 	logBefore      logBefore
 	holdingsOwed   holdingsOwed
@@ -41,7 +41,7 @@ type hotState struct {
 	hearing        hearing
 }
 
-// put sets an element of a map that may be nil.
+// put sets a map element, allocating the map if it is nil.
 func put[M ~map[K]V, K comparable, V any](m *M, key K, value V) {
 	if *m == nil {
 		*m = make(M)

@@ -9,7 +9,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// TestMemoryIsInOnePlace: ofProcess would make a second value of a type that often has, and no rule would keep that one.
+// TestMemoryIsInOnePlace checks that ofProcess is not used with a type in hotState. That would create a second value,
+// which no rule updates.
 func TestMemoryIsInOnePlace(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	if err != nil || len(files) == 0 {
@@ -25,7 +26,8 @@ func TestMemoryIsInOnePlace(t *testing.T) {
 	}
 }
 
-// TestReportsOfFaultsAreKeptUp: the list that excuses look at is made once, and says what a new one says.
+// TestReportsOfFaultsAreKeptUp checks that the fault reports used by exemptions are allocated once and stay equal to
+// freshly built ones.
 func TestReportsOfFaultsAreKeptUp(t *testing.T) {
 	var kept []netsim.FaultReport
 	follows := &rule{notes: notes{atTimer: func(r *run, _ *observation) {

@@ -7,23 +7,23 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A node whose disk lied may give the name of one write to another, while the first is under way or where the node cannot ask. Who
-// has taken the one never takes the other, and nobody can know. Of the keys of both the replicas may keep different versions, until
-// somebody writes these keys again.
+// After a false sync, a node may reuse the dot of a lost write, while that write is still in flight or while the node
+// cannot reach its peers. A replica that has applied one of the two writes never applies the other, and no node can
+// detect this. Replicas may then disagree on the keys of both writes until those keys are written again.
 
-// duplicateDot is a write whose name the shadow knows, if at all, as that of another one.
+// duplicateDot is a write whose dot the oracle attributes to another write, or to none.
 type duplicateDot struct {
 	key   string
 	order order
 }
 
-// isDuplicateDot tells whether a write is not the one that the shadow knows by its name.
+// isDuplicateDot reports whether a write differs from the one that the oracle has recorded for its dot.
 func (g *oracle) isDuplicateDot(key string, o order) bool {
 	w := g.lookup(o.dot)
 	return w == nil || w.key != key || w.order != o
 }
 
-// noteDuplicateDots notes the writes of a stream that a crash of their node has taken back.
+// noteDuplicateDots records the writes in a batch that their node has since lost in a crash.
 func (r *run) noteDuplicateDots(b *wire.Batch) {
 	for i := range b.Writes {
 		if v := &b.Writes[i]; r.oracle.isDuplicateDot(v.Key, orderOf(v)) {
@@ -38,19 +38,19 @@ func (r *run) noteDuplicateDot(key string, o order) {
 	}
 }
 
-// isDisputed tells whether replicas may hold different versions of a key: one of its writes has the name of another write, and
-// nobody holds a later one.
+// isDisputed reports whether replicas may disagree on a key: one of its writes shares a dot with another write, and
+// no member holds a later one.
 func (r *run) isDisputed(key string) bool {
 	return slices.ContainsFunc(r.impact.duplicateDots, func(n duplicateDot) bool {
 		other := r.oracle.lookup(n.order.dot)
 		if other == nil || !r.oracle.isDuplicateDot(n.key, n.order) {
-			return false // nobody else has that name
+			return false // the dot is not shared
 		}
 		return n.key == key && !r.isOutdated(key, n.order) || other.key == key && !r.isOutdated(key, other.order)
 	})
 }
 
-// isOutdated tells whether a member holds a later write of a key, which all are to have.
+// isOutdated reports whether a member holds a later write of a key, which all replicas must then converge on.
 func (r *run) isOutdated(key string, o order) bool {
 	return slices.ContainsFunc(r.servers, func(s *server) bool {
 		if !r.isMember(s.index) {
@@ -64,7 +64,7 @@ func (r *run) isOutdated(key string, o order) bool {
 	})
 }
 
-// undisputed leaves out what replicas may hold different versions of.
+// undisputed removes the entries on which replicas may disagree.
 func (r *run) undisputed(list []checker.Entry) []checker.Entry {
 	return slices.DeleteFunc(list, func(e checker.Entry) bool { return r.isDisputed(e.Key) })
 }

@@ -13,10 +13,10 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// What the harness takes from the steps of machines and the answers of clients: it keeps the shadow
-// up to date, and tells the rules the moments.
+// This file observes machine steps and client responses. It updates the oracle and runs the rules at the matching
+// moments.
 
-// observe looks at the step that a server has just made.
+// observe examines the step that a server has just taken.
 func (s *server) observe(outbox *netsim.Outbox[Packet]) {
 	r, out, o := s.run, &s.run.output, &s.selfObservation
 	r.oracle.clock = max(r.oracle.clock, s.input.Wall, s.machine.Wall())
@@ -59,7 +59,7 @@ func (s *server) observe(outbox *netsim.Outbox[Packet]) {
 	}
 }
 
-// momentsOfStep are the moments from atStep to atLog that the latest step has brought.
+// momentsOfStep returns the moments from atStep to atLog that apply to the latest step.
 func (s *server) momentsOfStep() moment {
 	out := &s.run.output
 	return atStep | atSample.when(s.looksInside()) | atUnready.when(s.adopted == nil || s.times.ready == 0) |
@@ -68,7 +68,7 @@ func (s *server) momentsOfStep() moment {
 		atLog.when(len(out.Logs)+len(out.Alarms) > 0)
 }
 
-// momentsOfReceipt are the moments of a step that has taken a message; none for nil.
+// momentsOfReceipt returns the moments of a step that received m, or none if m is nil.
 func (s *server) momentsOfReceipt(m *wire.Message) moment {
 	if m == nil {
 		return 0
@@ -76,7 +76,7 @@ func (s *server) momentsOfReceipt(m *wire.Message) moment {
 	when := atDamage.when(s.corrupts()) | atOtherEpoch.when(s.adopted != s.former || s.adopted != nil && m.Epoch != s.adopted.Epoch)
 	work := when | atReceiveWork
 	switch m.Body.(type) {
-	case *wire.Heartbeat, *wire.Raft: // which a quiet store sends all the time
+	case *wire.Heartbeat, *wire.Raft: // an idle cluster sends these constantly
 		return when
 	case *wire.Batch:
 		return work | atReceiveBatch
@@ -91,7 +91,7 @@ func (s *server) momentsOfReceipt(m *wire.Message) moment {
 	}
 }
 
-// momentsOfSends are the moments of a step that sends messages.
+// momentsOfSends returns the moments of a step that sends messages.
 func momentsOfSends(sends []core.Send) moment {
 	when := atSend
 	for i := range sends {
@@ -108,7 +108,7 @@ func momentsOfSends(sends []core.Send) moment {
 	return when
 }
 
-// when is the moment if it has come, else none.
+// when returns m if come is true, and no moment otherwise.
 func (m moment) when(come bool) moment {
 	if come {
 		return m
@@ -116,11 +116,11 @@ func (m moment) when(come bool) moment {
 	return 0
 }
 
-// booted notes that a process takes the place of an old one, nil for none.
+// booted records that process s replaces old, which is nil at the first start.
 func (r *run) booted(s, old *server, boot *netsim.Boot[Packet]) {
 	g, wiped := &r.oracle, false
 	if old != nil {
-		if wiped = boot.Wiped && (old.durable > 0 || g.lifeShown[s.index]); wiped { // else no node knows of what was there
+		if wiped = boot.Wiped && (old.durable > 0 || g.lifeShown[s.index]); wiped { // otherwise no node knew of the disk's contents
 			r.checkRules(atWipe, observation{server: old})
 		}
 		if !boot.Ended {
@@ -136,11 +136,11 @@ func (r *run) booted(s, old *server, boot *netsim.Boot[Packet]) {
 		}
 		g.resetShown(s.index)
 	}
-	if wiped { // a new life by intention: nothing of the old one is demanded of it
+	if wiped { // a deliberate new incarnation, which need not retain anything
 		r.impact.wipes++
 		g.resetShown(s.index)
 		if r.clusterForgotten() && !r.clusterLost() {
-			g.founded = false // the nodes that heard of the store could make nothing of it
+			g.founded = false // the nodes that heard of the cluster cannot use that knowledge
 		}
 	}
 	if r.checkRules(atBoot, observation{server: s}) {
@@ -151,8 +151,8 @@ func (r *run) booted(s, old *server, boot *netsim.Boot[Packet]) {
 	}
 }
 
-// noteNewIncarnation notes that a machine has begun a new life, with an empty memory: its old one had been ended by
-// the store.
+// noteNewIncarnation records that a machine has started over with no data, because the cluster ended its previous
+// incarnation.
 func (r *run) noteNewIncarnation(s *server) {
 	r.oracle.resetShown(s.index)
 	s.life, s.reborn = s.machine.Life(), r.settled && r.impact.diskLied
@@ -163,15 +163,16 @@ func (r *run) noteNewIncarnation(s *server) {
 	r.noteDestroyed()
 }
 
-// restored compares what a process went on with, in its first step, with what the world saw of the one
-// before it.
+// restored runs in the first step of a process. It compares the recovered state with what the previous process
+// revealed.
 func (r *run) restored(s *server) {
 	if !r.checkRules(atRestored, observation{server: s}) {
 		return
 	}
 	c, have := s.machine.Configuration(), s.machine.Have()
 	r.rollBackConfiguration(s)
-	// Nobody knows of the store: its founder had not written it down, or who had heard of it is wiped by now.
+	// No node knows of the cluster: its first member had not persisted it, or all nodes that heard of it have been
+	// wiped.
 	if g := &r.oracle; c == nil && (s.index == g.founder && !g.witnessed || r.clusterForgotten() && !r.clusterLost()) {
 		g.founded = false
 	}
@@ -184,16 +185,16 @@ func (r *run) restored(s *server) {
 		if c != nil && own < c.NextReplica {
 			kept, _ = leastOf(have, c.Assignment(own))
 		}
-		for i := range r.output.Accepted { // made in this very step: by imports that go on
+		for i := range r.output.Accepted { // created in this step, by resumed imports
 			if dot := r.output.Accepted[i].Dot; dot.Replica == own {
 				kept = min(kept, dot.Seq-1)
 			}
 		}
-		r.oracle.forget(own, max(kept, r.oracle.replicas[id].shown)) // of a life that has ended others may know more
+		r.oracle.forget(own, max(kept, r.oracle.replicas[id].shown)) // peers may hold more writes of an ended incarnation
 	}
 }
 
-// noteAdopted notes the configuration that a server has put in force.
+// noteAdopted records the configuration that a server has adopted.
 func (r *run) noteAdopted(s *server, outbox *netsim.Outbox[Packet]) {
 	g, c, before := &r.oracle, s.adopted, r.oracle.newest
 	if s.former == nil {
@@ -205,7 +206,7 @@ func (r *run) noteAdopted(s *server, outbox *netsim.Outbox[Packet]) {
 	}
 	g.adopted(s.index, c)
 	if !r.checkRules(atAdopt, observation{server: s}) || g.newest != c || before == nil || before.Cluster != c.Cluster {
-		return // nothing new; or founded, if need be a second time
+		return // nothing new, or a (possibly second) bootstrap
 	}
 	r.markConfiguration(before)
 	g.noteFinals(c)
@@ -223,8 +224,8 @@ func (r *run) noteAdopted(s *server, outbox *netsim.Outbox[Packet]) {
 	}
 }
 
-// slotsLeft are the slots that a server was not in charge of all the time since its former configuration:
-// it may have given them up and begun anew, within one step.
+// slotsLeft returns the slots that a server has not been assigned continuously since its previous configuration. It
+// may have dropped and reacquired them within one step.
 func (s *server) slotsLeft() (left shard.Set) {
 	if s.former == nil {
 		return left
@@ -240,7 +241,7 @@ func (s *server) slotsLeft() (left shard.Set) {
 	return left.Minus(&kept)
 }
 
-// leaveSlots forgets what the server covered there.
+// leaveSlots forgets the server's coverage of the slots returned by slotsLeft.
 func (s *server) leaveSlots() {
 	g, left := &s.run.oracle, s.slotsLeft()
 	if left.IsEmpty() {
@@ -254,7 +255,7 @@ func (s *server) leaveSlots() {
 	})
 }
 
-// noteWrite notes a write that a step made.
+// noteWrite records a write that a step accepted.
 func (r *run) noteWrite(s *server, a *core.Accepted) {
 	if made := txnVersion(a); made != nil {
 		r.noteTxnVersion(s, a, made)
@@ -278,7 +279,7 @@ func (r *run) noteWrite(s *server, a *core.Accepted) {
 	if !r.checkRules(when, observation{server: s, accepted: a, minted: w}) {
 		return
 	}
-	if r.oracle.checkNextDot(a.Dot) != nil { // after a disk has lied
+	if r.oracle.checkNextDot(a.Dot) != nil { // possible after a false sync
 		r.noteDuplicateDot(w.key, w.order)
 		return
 	}
@@ -286,8 +287,8 @@ func (r *run) noteWrite(s *server, a *core.Accepted) {
 	r.oracle.dotOf[w.operation] = a.Dot
 }
 
-// mintedVersion finds what a step made of a dot: stored, or overwritten within the same step and
-// then perhaps among what the step sends.
+// mintedVersion returns the context and order of a write made in this step. The version is in the local store, unless
+// it was overwritten in the same step, in which case it may be in the outgoing messages.
 func (r *run) mintedVersion(m *core.Machine, dot causal.Dot, key string) (causal.Context, order) {
 	if v := m.Lookup(key); v != nil && v.Dot == dot {
 		return v.Context.Unpack(), orderOf(v)
@@ -301,7 +302,8 @@ func (r *run) mintedVersion(m *core.Machine, dot causal.Dot, key string) (causal
 	return causal.Context{}, order{clock, dot}
 }
 
-// answerOf is what a step answers about a write that it has made, to a client or a node; zero: nothing yet.
+// answerOf returns the status and timestamp that the current step sends to a client or peer about a write, or zeros
+// if there is no response yet.
 func (r *run) answerOf(dot causal.Dot) (wire.Status, hlc.Time) {
 	for response := range each(r.output.Replies) {
 		if response.Dot == dot {
@@ -316,15 +318,15 @@ func (r *run) answerOf(dot causal.Dot) (wire.Status, hlc.Time) {
 	return 0, 0
 }
 
-// noteCollected notes which tombstones a step dropped.
+// noteCollected records the tombstones that a step collected.
 func (r *run) noteCollected(s *server, dropped []core.Collected) {
 	for i := range dropped {
 		dot := dropped[i].Dot
 		w := r.oracle.lookup(dot)
 		if w == nil {
-			continue // of a disk that lied
+			continue // lost to a false sync
 		}
-		w.destroyed = false // a message that was under way had saved it
+		w.destroyed = false // it survived in an in-flight message
 		w.collected = true
 		key := r.keyIndex(w.key)
 		r.oracle.collected[key] = append(r.oracle.collected[key], dot)
@@ -334,24 +336,24 @@ func (r *run) noteCollected(s *server, dropped []core.Collected) {
 	}
 }
 
-// forward names a forward, as its executor does.
+// forward identifies a forwarded request, in the same way as the node that executes it.
 type forward struct {
 	life    view.LifeID
 	counter uint64
 }
 
-// route is what is known of a forward.
+// route holds the details of a forwarded request.
 type route struct {
 	op      core.Op
-	decided bool       // by the leaseholder
-	request uint64     // at the node that forwarded it
-	gone    causal.Dot // the deletion that its answer "nothing" stands for
+	decided bool       // decided by the leaseholder
+	request uint64     // request ID at the forwarding node
+	gone    causal.Dot // the deletion behind a "not found" reply
 	listing *wire.Listing
 	sent    netsim.Time
 	to      view.LifeID
 }
 
-// noteRoute notes what a message that a server sends tells about the way of a request.
+// noteRoute records what an outgoing message shows about the route of a request.
 func (r *run) noteRoute(s *server, m *wire.Message) {
 	switch b := m.Body.(type) {
 	case *wire.Forward:
@@ -362,7 +364,7 @@ func (r *run) noteRoute(s *server, m *wire.Message) {
 			}
 		}
 		if first := r.forwards[forward{m.From, b.Counter}]; first.request == way.request {
-			way.gone = first.gone // it is sent once more, and may have been answered
+			way.gone = first.gone // a retransmission, which may already have a reply
 		}
 		r.forwards[forward{m.From, b.Counter}] = way
 		if number := int(way.request) - 1; number >= 0 && number < len(r.opStates) {
@@ -381,7 +383,7 @@ func (r *run) noteRoute(s *server, m *wire.Message) {
 	}
 }
 
-// answered judges an answer that its client waited for.
+// answered checks a response that its client was waiting for.
 func (r *run) answered(server int, number int32, a *clientResponse) {
 	f, response := &r.opStates[number], &a.response
 	f.token, f.status, f.dot = string(response.Token), response.Status, response.Dot
@@ -392,7 +394,7 @@ func (r *run) answered(server int, number int32, a *clientResponse) {
 	if !r.checkRules(atAnswer|atPage.when(page), observation{response: response, number: number, token: &f.got}) {
 		return
 	}
-	if response.Status.Succeeded() { // which needs a founding
+	if response.Status.Succeeded() { // success implies that the cluster has bootstrapped
 		r.oracle.witnessed = true
 	}
 	r.oracle.seeContext(f.got.Vector)
@@ -400,7 +402,7 @@ func (r *run) answered(server int, number int32, a *clientResponse) {
 		(a.epoch >= left.epoch || !left.slots.Has(shard.SlotOf(r.plan[number].Key))) {
 		r.oracle.answers[server] = append(r.oracle.answers[server], response.Dot)
 	}
-	if a.own && !a.full && a.life == r.oracle.lives[server] && r.hasExpired(response) { // a full disk does not note the time
+	if a.own && !a.full && a.life == r.oracle.lives[server] && r.hasExpired(response) { // a node with a full disk does not persist the time
 		r.oracle.expired[server] = append(r.oracle.expired[server], response.Dot)
 	}
 	if r.isAudit(number) {

@@ -13,77 +13,77 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Operation is one planned request of a client. Plans are data: a run can be repeated with some of
-// them left out, and those that stay do what they did before.
+// Operation is one planned client request. Plans are data: a run can be repeated with some operations removed, and
+// the others stay the same.
 type Operation struct {
 	Client  int         // index of the client, from 0
-	Number  int         // among the operations that the client had at first: a name that stays when others are left out
-	At      netsim.Time // not before this moment, and not before the client's previous operation ended
-	Node    int         // index of the server that is asked, from 0
-	Op      core.Op     // on a key, an administrative one, or a question about the store
-	Key     string      // OpList: that the keys begin with, or several as keyList writes them
+	Number  int         // position in the client's original plan; stable when others are removed
+	At      netsim.Time // earliest start; it also waits for the client's previous operation
+	Node    int         // index of the target server, from 0
+	Op      core.Op     // a key operation, an admin request, or a cluster query
+	Key     string      // for OpList, a prefix or several keys in keyList format
 	Kind    listKind    // OpList
-	Waits   bool        // OpList of changes: for the next one, if there is none yet
-	Named   bool        // OpList of changes: of the keys that Key names
-	Bare    bool        // OpList: without values
-	After   string      // OpList of a range: the page begins behind it; "": behind the last page
-	Bytes   int         // OpList of a range: of keys and values, beyond which the page ends; 0: no limit
+	Waits   bool        // watch: wait for the next event if there is none yet
+	Named   bool        // watch: Key is a list of keys, not a prefix
+	Bare    bool        // OpList: omit values
+	After   string      // range listing: start after this key; "" continues from the last page
+	Bytes   int         // range listing: size limit for keys and values; 0 for none
 	Shard   shard.ID    // OpKeyCount, OpShardMembers, OpAddMember
-	Member  int         // OpInvite, OpRemove, OpAddMember: index of the server that it is about, or deadNode
-	Count   int         // OpReshard: number of shards; OpList: keys on a page
+	Member  int         // OpInvite, OpRemove, OpAddMember: index of the affected server, or deadNode
+	Count   int         // OpReshard: number of shards; OpList: keys per page
 	Value   string      // OpPut: JSON text, unique in the run
-	Timeout netsim.Time // when the client gives up
-	Fresh   bool        // forget the token first: a new session begins
-	Both    bool        // send the token of the answer before the last along with the last one
-	Sends   tokenMode   // further tokens, or other ones
-	Copies  core.Copies // OpPut, OpDelete: that the client wants before the answer
-	TTL     uint32      // OpPut: seconds for which the value is written; 0: for good
-	If      condition   // OpPut, OpDelete: that must hold
-	Tags    tagList     // that ifSeen and ifOther name
-	Deed    txnSpec     // OpChange; Key has its keys, with commas between them
-	Time    hlc.Time    // of a write that a node imports from a backup; zero: a client asks for it
+	Timeout netsim.Time // how long the client waits
+	Fresh   bool        // discard the token first, starting a new session
+	Both    bool        // send the tokens of the last two responses
+	Sends   tokenMode   // additional or different tokens to send
+	Copies  core.Copies // OpPut, OpDelete: replicas required before the response
+	TTL     uint32      // OpPut: time to live in seconds; 0 for no expiry
+	If      condition   // OpPut, OpDelete: precondition
+	Tags    tagList     // tags sent with ifSeen and ifOther
+	Deed    txnSpec     // OpChange: the transaction; Key holds its keys, separated by commas
+	Time    hlc.Time    // timestamp of an imported write; zero for client requests
 }
 
-// Workload says how the operations of a scenario are drawn.
+// Workload configures how the operations of a scenario are generated.
 type Workload struct {
 	Clients    int
-	Operations int         // of all clients together
-	Keys       int         // few, so that sessions meet
-	Names      []string    // of these keys, the two hottest first; nil: see Keys
-	From, To   netsim.Time // when operations are due
+	Operations int         // total over all clients
+	Keys       int         // few, so that sessions conflict
+	Names      []string    // key names, the two hottest first; if nil, see Keys
+	From, To   netsim.Time // interval in which operations are due
 	MinTimeout netsim.Time
 	MaxTimeout netsim.Time
 
 	Gets, Puts   netsim.Ratio // the rest are deletions
-	AtFavourite  netsim.Ratio // share that goes to the client's favourite node
-	Hot          netsim.Ratio // share that goes to one of the two hottest keys
-	InStep       netsim.Ratio // share of the trains that all clients start at the same moment
-	Follows      netsim.Ratio // share of the reads that look at the client's last key, somewhere else
+	AtFavourite  netsim.Ratio // fraction sent to the client's preferred node
+	Hot          netsim.Ratio // fraction on one of the two hottest keys
+	InStep       netsim.Ratio // fraction of bursts that all clients start at the same time
+	Follows      netsim.Ratio // fraction of reads that read the client's last key at a random node
 	ForgetsToken netsim.Ratio
 	SendsBoth    netsim.Ratio
-	Confirmed    netsim.Ratio // share of the writes that more than one replica is to have
-	Expiring     netsim.Ratio // share of the values that are written for some seconds only
-	Lasting      netsim.Ratio // share of these that are written for an hour or so instead
-	Listing      netsim.Ratio // share of the trains that list keys, and then do one thing else
-	Watches      bool         // these follow the changes, all of them
-	Forgetful    bool         // these forget what they know when a train begins
-	Waiting      netsim.Ratio // share of those who follow the changes that wait for the next one
-	Conditional  int          // so many of the keys, the hottest first, are written under conditions only
-	Variety      bool         // requests have all shapes, see diversify
+	Confirmed    netsim.Ratio // fraction of writes that wait for more than one replica
+	Expiring     netsim.Ratio // fraction of values with a time to live, usually seconds
+	Lasting      netsim.Ratio // fraction of those that live for about an hour
+	Listing      netsim.Ratio // fraction of bursts that list keys and then do one other operation
+	Watches      bool         // all listings are watches
+	Forgetful    bool         // watchers discard their state at the start of a burst
+	Waiting      netsim.Ratio // fraction of watches that wait for the next event
+	Conditional  int          // number of keys, hottest first, that get only conditional writes
+	Variety      bool         // generate every request shape; see diversify
 
-	Deeds         int  // trains of deeds of all clients together, beside the operations
-	OnlyTransfers bool // these write nothing else
+	Deeds         int  // total bursts of transactions, in addition to Operations
+	OnlyTransfers bool // all transactions are transfers
 }
 
-// A client acts burstLength times in a row, with up to burstGap in between: about the time that a
-// write takes to its other replicas, so that sessions outrun them and race each other.
+// A client sends bursts of burstLength operations, up to burstGap apart. That is about the replication delay, so
+// sessions outrun replication and race each other.
 const (
 	burstLength = 4
 	burstGap    = 12 * netsim.Millisecond
 )
 
-// Plan appends the operations of a seed, sorted by client and then by time. Each is drawn from
-// (seed, client, number) alone.
+// Plan appends the operations for a seed, sorted by client and then by time. Each depends only on (seed, client,
+// number).
 func (w *Workload) Plan(seed netsim.Seed, servers int, keys []string, into []Operation) []Operation {
 	each, extra := w.Operations/w.Clients, w.Operations%w.Clients
 	for client := range w.Clients {
@@ -103,8 +103,8 @@ func (w *Workload) draw(seed netsim.Seed, client, number, count, favourite, serv
 	s := seed.Stream("operation", uint64(client), uint64(number))
 	o := Operation{Client: client, Number: number, Node: favourite, Op: wire.OpDelete}
 
-	// Operations come in trains: a client acts several times within moments, then is silent. Half of the
-	// trains start at a moment that is common to all clients.
+	// Operations come in bursts, with silence in between. Some bursts (InStep) start at the same time for all
+	// clients.
 	train := number / burstLength
 	length := (w.To - w.From) / netsim.Time((count+burstLength-1)/burstLength)
 	start := seed.Stream("train", uint64(client), uint64(train))
@@ -122,7 +122,7 @@ func (w *Workload) draw(seed netsim.Seed, client, number, count, favourite, serv
 	switch {
 	case w.Gets.Hits(kind):
 		o.Op = wire.OpGet
-		if number%burstLength > 0 && s.Chance(w.Follows) { // before the write can have reached all
+		if number%burstLength > 0 && s.Chance(w.Follows) { // before the write can have reached all replicas
 			o.Key = w.key(seed, client, number-1, keys)
 			o.Node = int(s.Below(uint64(servers)))
 		}
@@ -130,7 +130,7 @@ func (w *Workload) draw(seed netsim.Seed, client, number, count, favourite, serv
 		o.Op = wire.OpPut
 		o.Value = `"` + clientName(client) + "-" + strconv.Itoa(number) + `"`
 	}
-	// Most clients are patient, some are not: the square of a uniform draw favours short waits.
+	// Bias the timeouts towards short ones: half of the time, take the smaller of two uniform values.
 	wait := s.Between(0, w.MaxTimeout-w.MinTimeout)
 	if s.Chance(netsim.Ratio{Num: 1, Den: 2}) {
 		wait = min(wait, s.Between(0, w.MaxTimeout-w.MinTimeout))
@@ -159,7 +159,7 @@ func (w *Workload) draw(seed netsim.Seed, client, number, count, favourite, serv
 	return o
 }
 
-// key draws the key of an operation.
+// key picks the key of an operation.
 func (w *Workload) key(seed netsim.Seed, client, number int, keys []string) string {
 	s := seed.Stream("key", uint64(client), uint64(number))
 	if s.Chance(w.Hot) {
@@ -168,7 +168,7 @@ func (w *Workload) key(seed netsim.Seed, client, number int, keys []string) stri
 	return keys[s.Below(uint64(len(keys)))]
 }
 
-// name is what people call an operation: the client and its number there.
+// name returns the display name of an operation, made of its client and number.
 func (o *Operation) name() string {
 	if o.Time != 0 {
 		return fmt.Sprintf("import %d of n%d", o.Number, o.Node+1)
@@ -176,7 +176,7 @@ func (o *Operation) name() string {
 	return fmt.Sprintf("%s-%d", clientName(o.Client), o.Number)
 }
 
-// clientName is what people call a client: A, B, …, Z, S26, …
+// clientName returns the display name of a client: A, B, …, Z, S26, …
 func clientName(client int) string {
 	if client < 26 {
 		return string(rune('A' + client))
@@ -184,7 +184,7 @@ func clientName(client int) string {
 	return "S" + strconv.Itoa(client)
 }
 
-// keys lists the names of the keys.
+// keys returns the names of the plain keys.
 func (w *Workload) keys() []string {
 	if w.Names != nil {
 		return w.Names
@@ -196,7 +196,7 @@ func (w *Workload) keys() []string {
 	return keys
 }
 
-// Keys returns count short names of keys, k0 the hottest.
+// Keys returns count short key names. k0 is the hottest.
 func Keys(count int) []string {
 	keys := make([]string, count)
 	for i := range keys {
@@ -205,7 +205,7 @@ func Keys(count int) []string {
 	return keys
 }
 
-// copiesOf draws how many replicas an operation wants.
+// copiesOf picks how many replicas a write waits for.
 func (w *Workload) copiesOf(seed netsim.Seed, client, number int) core.Copies {
 	draw := seed.Stream("copies", uint64(client), uint64(number))
 	if !draw.Chance(w.Confirmed) {
@@ -217,7 +217,7 @@ func (w *Workload) copiesOf(seed netsim.Seed, client, number int) core.Copies {
 	return core.CopiesMajority
 }
 
-// ttlOf draws for how many seconds a value is written; 0: for good.
+// ttlOf picks the time to live of a value in seconds, or 0 for no expiry.
 func (w *Workload) ttlOf(seed netsim.Seed, client, number int) uint32 {
 	draw := seed.Stream("time to live", uint64(client), uint64(number))
 	if !draw.Chance(w.Expiring) {
@@ -226,15 +226,15 @@ func (w *Workload) ttlOf(seed netsim.Seed, client, number int) uint32 {
 	if w.Lasting.Num > 0 && draw.Chance(w.Lasting) {
 		return uint32(1000 + draw.Below(6000))
 	}
-	return uint32(1 + draw.Below(1+draw.Below(15))) // most for a short time
+	return uint32(1 + draw.Below(1+draw.Below(15))) // mostly short
 }
 
-// isConditional tells whether a key is written under conditions only.
+// isConditional reports whether a key gets only conditional writes.
 func (w *Workload) isConditional(key string) bool {
 	return w.Conditional > 0 && slices.Contains(w.keys()[:w.Conditional], key)
 }
 
-// conditionOf draws the condition of a write.
+// conditionOf picks the condition of a write.
 func (w *Workload) conditionOf(seed netsim.Seed, client, number int) condition {
 	if draw := seed.Stream("condition", uint64(client), uint64(number)); draw.Below(4) == 0 {
 		return ifNone
@@ -242,25 +242,26 @@ func (w *Workload) conditionOf(seed netsim.Seed, client, number int) condition {
 	return ifSeen
 }
 
-// isLock tells whether values of a key that is written under conditions are written for some seconds, as locks are: of every other one.
+// isLock reports whether a conditional key is used as a lock, whose values expire after a few seconds. Every other
+// conditional key is.
 func (w *Workload) isLock(key string) bool { return slices.Index(w.keys()[:w.Conditional], key)%2 == 1 }
 
-// lockFor draws for how many seconds such a value is written; 0: for good.
+// lockFor picks the time to live of a lock in seconds, or 0 for no expiry.
 func (w *Workload) lockFor(seed netsim.Seed, client, number int) uint32 {
 	draw := seed.Stream("lock", uint64(client), uint64(number))
 	return uint32(draw.Below(8))
 }
 
-// listKind says what an operation that lists keys wants of them.
+// listKind is the kind of an OpList operation.
 type listKind uint8
 
 const (
-	listRange   listKind = iota // the next page
-	listKeys                    // the keys that are named, and nothing else
-	listChanges                 // what has changed
+	listRange   listKind = iota // the next page of a range
+	listKeys                    // exactly the named keys
+	listChanges                 // a watch
 )
 
-// drawListing makes an operation one that lists keys, if its train does that.
+// drawListing turns o into a listing if its burst is a listing burst.
 func (w *Workload) drawListing(seed netsim.Seed, client, train int, o *Operation) {
 	draw := seed.Stream("listing", uint64(client), uint64(train))
 	if !draw.Chance(w.Listing) {
@@ -274,7 +275,7 @@ func (w *Workload) drawListing(seed netsim.Seed, client, train int, o *Operation
 	o.Count = int(1 + draw.Below(12))
 }
 
-// drawListKind makes an operation that lists keys one of the other kinds.
+// drawListKind may turn a range listing into a watch or a multi-key read.
 func (w *Workload) drawListKind(seed netsim.Seed, client, train, number int, keys []string, o *Operation) {
 	draw := seed.Stream("watching", uint64(client), uint64(train))
 	switch kind := draw.Below(4); {
@@ -294,7 +295,7 @@ func (w *Workload) drawListKind(seed netsim.Seed, client, train, number int, key
 	}
 }
 
-// named are the keys that a listing names; nil: it is about a prefix.
+// named returns the keys that a listing names, or nil if it lists a prefix.
 func (o *Operation) named() []string {
 	if o.Kind != listKeys && !o.Named {
 		return nil
@@ -302,7 +303,7 @@ func (o *Operation) named() []string {
 	return keysOf(o.Key)
 }
 
-// isAbout tells whether a page says something of a key that is in its range.
+// isAbout reports whether a listing selects key, by name or by prefix.
 func (o *Operation) isAbout(key string) bool {
 	if named := o.named(); named != nil {
 		return slices.Contains(named, key)

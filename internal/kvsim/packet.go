@@ -11,32 +11,32 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// Packet is what travels between the nodes of the world: one of a frame between servers, a question
-// of a client, an answer to one, the end of a connection. Immutable. The zero value is not sent.
+// Packet is a message on the simulated network: a frame between servers, a client request, a response, or a
+// connection close. Packets are immutable. The zero value is never sent.
 type Packet struct {
-	frame    []byte // as wire.Append made it
+	frame    []byte // encoded by wire.Append
 	request  *clientRequest
 	response *clientResponse
-	// cancelled is a request whose client is gone.
+	// cancelled is the ID of a request whose client has disconnected.
 	cancelled core.RequestID
 }
 
-// clientRequest is a request on its way to a server.
+// clientRequest is a request in flight to a server.
 type clientRequest struct {
 	request core.Request
 }
 
-// clientResponse is a response on its way to a client; its token is a copy.
+// clientResponse is a response in flight to a client. Its token is a copy.
 type clientResponse struct {
 	response core.Response
-	// own: the answer shows what the answering node itself holds, in this life.
+	// own is set if the response shows data that the responding incarnation itself holds.
 	own   bool
-	full  bool // its disk was
+	full  bool // the node's disk was full
 	life  view.LifeID
 	epoch uint64
 }
 
-// encodePacket appends the content of a packet for the world's digest.
+// encodePacket appends the content of a packet, for the run's digest.
 func encodePacket(buf []byte, p Packet) []byte {
 	if p.frame != nil {
 		return append(buf, p.frame...)
@@ -44,7 +44,7 @@ func encodePacket(buf []byte, p Packet) []byte {
 	return encodeClientPacket(buf, &p)
 }
 
-// encodeClientPacket is encodePacket for what a client sends or gets.
+// encodeClientPacket is encodePacket for packets to or from a client.
 func encodeClientPacket(buf []byte, p *Packet) []byte {
 	switch {
 	case p.request != nil:
@@ -79,7 +79,7 @@ func encodeClientPacket(buf []byte, p *Packet) []byte {
 	}
 }
 
-// describePacket puts a packet into words, for traces.
+// describePacket describes a packet, for traces.
 func describePacket(p Packet) string {
 	switch {
 	case p.request != nil:
@@ -108,7 +108,7 @@ func describePacket(p Packet) string {
 	return printable(describeMessage(m))
 }
 
-// describeMessage puts a peer message into words, for traces.
+// describeMessage describes a peer message, for traces.
 func describeMessage(m *wire.Message) string {
 	switch b := m.Body.(type) {
 	case *wire.Heartbeat:
@@ -158,7 +158,7 @@ func describeMessage(m *wire.Message) string {
 	return fmt.Sprintf("%T", m.Body)
 }
 
-// describeFirstWrite is what the first of some writes says, and a comma.
+// describeFirstWrite describes the first of writes, followed by a comma.
 func describeFirstWrite(writes []store.Version) string {
 	if len(writes) == 0 {
 		return ""
@@ -172,20 +172,20 @@ func describeFirstWrite(writes []store.Version) string {
 	return fmt.Sprintf("%s = %s, ", writes[0].Key, writes[0].Value)
 }
 
-// messagePurpose is what a message asks for, or tells without having been asked.
+// messagePurpose classifies a request or unsolicited message, for checking message rates.
 type messagePurpose struct {
-	what string // "": it is not counted
-	of   uint64 // which one, if there are several at a time
-	most int    // from one node to another within a heartbeat interval, in one epoch: two or three times what is usual under faults
+	what string // "" if the message is not counted
+	of   uint64 // distinguishes concurrent instances
+	most int    // limit per link, heartbeat interval and epoch; two or three times the usual rate under faults
 }
 
-// purposeOf tells what a message is for.
+// purposeOf classifies a message.
 func purposeOf(m *wire.Message, c *view.Configuration) messagePurpose {
 	switch b := m.Body.(type) {
 	case *wire.Hello:
 		return messagePurpose{what: "who it is", most: 8}
 	case *wire.Enter:
-		return messagePurpose{what: "to be let in", most: 40} // each welcome is answered, and many may have been held back
+		return messagePurpose{what: "to be let in", most: 40} // every Welcome gets a reply, and many may have been delayed
 	case *wire.Pledge:
 		return messagePurpose{what: "to form the store", most: 40}
 	case *wire.Heartbeat:

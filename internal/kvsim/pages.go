@@ -12,42 +12,42 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// The machine tells keys part by part. The shell of the node that a client asks joins them to a page, with the same code as in a
-// real node.
+// The machine returns listings in parts. The shell of the node that received the request assembles them into a page,
+// with the same code as a real node.
 
 const (
-	// firstPart is where the numbers of the questions for parts begin: far from those of requests.
+	// firstPart is the first request ID used for parts, well above the IDs of client requests.
 	firstPart core.RequestID = 1 << 40
-	// pageTimeout is after how long a page ends with what it has.
+	// pageTimeout is the time after which a page is returned with the keys collected so far.
 	pageTimeout = 500 * netsim.Millisecond
-	// movedPause is how long the store may take to agree on who owns what before a page is begun anew.
+	// movedPause is the delay before a page restarts, to let the nodes agree on slot ownership.
 	movedPause = 25 * netsim.Millisecond
-	// completionTimeout is how long a page waits for what its values follow.
+	// completionTimeout is how long a page waits for the writes that its values depend on.
 	completionTimeout = 2 * netsim.Second
-	// maxPageIterations is far more than a page takes that gets all its parts at once.
+	// maxPageIterations is far more than a page needs when all its parts are available at once.
 	maxPageIterations = 1000
-	// maxPageRounds is how often a page asks for what has changed at most, with the addition limits.
+	// maxPageRounds is the maximum number of rounds in which a page fetches later changes, under the limits modifier.
 	maxPageRounds = 2
-	// tornPage is the reason of an answer that does without.
+	// tornPage is the Reason of a page that is not causally complete.
 	tornPage = "torn"
 )
 
-// listing is a page that a server makes.
+// listing is a page that a server is assembling.
 type listing struct {
-	number  int32 // of the operation
+	number  int32 // plan index of the operation
 	request *core.Request
 	since   netsim.Time
 	page    *page.Page
-	asked   []core.RequestID // by source of the page: for the part that is under way; zero: none is
-	closes  netsim.Time      // when it waits no longer for what has changed since; zero: it has all its keys to come
+	asked   []core.RequestID // by page source, the request in flight; zero if none
+	closes  netsim.Time      // deadline for causal completion; zero while still collecting keys
 	after   core.Position
-	resumes netsim.Time // when it begins anew; zero: it goes on
+	resumes netsim.Time // when the page restarts; zero if no restart is pending
 	failed  *core.Response
-	waits   []core.RequestID // questions for a change, one at each shard: the page begins when one of them is answered
-	changed bool             // one is
+	waits   []core.RequestID // watch requests, one per shard; the page starts when one returns
+	changed bool             // one of them has returned
 }
 
-// receiveListing takes the question of a client for a page.
+// receiveListing handles a client's request for a page.
 func (s *server) receiveListing(now netsim.Clock, number int32, request *core.Request, out *netsim.Outbox[Packet]) {
 	l := &listing{number: number, request: request, since: now.Mono}
 	s.restart(l)
@@ -55,13 +55,13 @@ func (s *server) receiveListing(now netsim.Clock, number int32, request *core.Re
 	if len(request.Value) > 0 {
 		out.Probe(probeNextPage)
 	}
-	if s.run.plan[number].Waits && request.Member != "" && s.machine.Configuration() != nil { // else there is something to tell
+	if s.run.plan[number].Waits && request.Member != "" && s.machine.Configuration() != nil { // otherwise there is already something to return
 		s.awaitChange(now, l, out)
 	}
 	s.advancePages(now, out)
 }
 
-// restart begins a page, or begins it anew.
+// restart starts or restarts a page.
 func (s *server) restart(l *listing) {
 	c := s.machine.Configuration()
 	q := l.query(&s.run.plan[l.number])
@@ -76,7 +76,7 @@ func (s *server) restart(l *listing) {
 	l.asked, l.closes, l.resumes = make([]core.RequestID, len(l.page.Sources)), 0, 0
 }
 
-// advancePages goes on with all pages, as far as that is possible without waiting.
+// advancePages advances all pages as far as possible without waiting.
 func (s *server) advancePages(now netsim.Clock, out *netsim.Outbox[Packet]) {
 	if s.shell.advancing || len(s.shell.listings) == 0 {
 		return
@@ -93,7 +93,7 @@ func (s *server) advancePages(now netsim.Clock, out *netsim.Outbox[Packet]) {
 	wake := netsim.Time(s.waits.wake)
 	for _, l := range s.shell.listings {
 		if l.after > s.durable {
-			continue // until the disk has written
+			continue // waiting for a sync
 		}
 		if l.resumes != 0 {
 			wake = min(wake, l.resumes)
@@ -105,17 +105,17 @@ func (s *server) advancePages(now netsim.Clock, out *netsim.Outbox[Packet]) {
 	out.WakeAt(s.flushBatches(now, wake, out))
 }
 
-// awaitChange asks all shards at once to tell when something changes, as a real node does for those who watch.
+// awaitChange asks all shards to report their next change, as a real node does for watchers.
 func (s *server) awaitChange(now netsim.Clock, l *listing, out *netsim.Outbox[Packet]) {
 	for i := range l.page.Sources {
-		if l.waits = append(l.waits, 0); l.page.Sources[i].Lacks() { // else it has none of the keys
+		if l.waits = append(l.waits, 0); l.page.Sources[i].Lacks() { // otherwise the shard has none of the keys
 			l.waits[i] = firstPart + core.RequestID(s.shell.partRequests)
 			s.shell.partRequests++
 		}
 	}
 	for i, id := range slices.Clone(l.waits) {
 		if l.changed {
-			return // a node that knows of a change answers at once
+			return // a node that knows of a change responds at once
 		}
 		if id == 0 {
 			continue
@@ -130,7 +130,7 @@ func (s *server) awaitChange(now netsim.Clock, l *listing, out *netsim.Outbox[Pa
 	}
 }
 
-// cancelParts forgets what has been asked of the shards.
+// cancelParts cancels requests to the shards.
 func (s *server) cancelParts(now netsim.Clock, asked []core.RequestID, out *netsim.Outbox[Packet]) {
 	for _, id := range asked {
 		if id != 0 {
@@ -139,7 +139,7 @@ func (s *server) cancelParts(now netsim.Clock, asked []core.RequestID, out *nets
 	}
 }
 
-// advancePage goes on with a page, and tells whether that is over.
+// advancePage advances a page and reports whether it is finished.
 func (s *server) advancePage(now netsim.Clock, l *listing, out *netsim.Outbox[Packet]) (over bool) {
 	if len(l.waits) > 0 {
 		if !l.changed {
@@ -154,12 +154,12 @@ func (s *server) advancePage(now netsim.Clock, l *listing, out *netsim.Outbox[Pa
 		s.restart(l)
 	}
 	for range maxPageIterations {
-		late := now.Mono >= l.since+pageTimeout && l.page.MayEndEarly() && s.run.plan[l.number].Kind != listChanges // which are whole, or none
+		late := now.Mono >= l.since+pageTimeout && l.page.MayEndEarly() && s.run.plan[l.number].Kind != listChanges // watch events are all or nothing
 		if l.closes != 0 && now.Mono >= l.closes {
 			s.stopCompleting(now, l, out)
 		}
 		if l.after > s.durable && l.failed == nil {
-			return false // what this node has told of is on its disk before another one hears of it
+			return false // what this node returned must be durable before another node hears of it
 		}
 		for i := range l.asked {
 			if l.resumes == 0 && l.failed == nil && l.asked[i] == 0 && l.page.Sources[i].Lacks() && (!late || l.closes != 0) {
@@ -172,9 +172,9 @@ func (s *server) advancePage(now netsim.Clock, l *listing, out *netsim.Outbox[Pa
 		if l.resumes != 0 || slices.ContainsFunc(l.asked, func(id core.RequestID) bool { return id != 0 }) {
 			return false
 		}
-		follows := s.run.plan[l.number].Kind == listChanges // then a real node goes on after each part, too
+		follows := s.run.plan[l.number].Kind == listChanges // for watches, a real node also proceeds after each part
 		if !late && !follows && slices.ContainsFunc(l.page.Sources, func(s page.Source) bool { return s.Lacks() }) {
-			continue // the part that came had no key
+			continue // the last part had no keys
 		}
 		if !l.page.Proceed(late) {
 			return true
@@ -183,7 +183,7 @@ func (s *server) advancePage(now netsim.Clock, l *listing, out *netsim.Outbox[Pa
 	panic("a page asks for parts without end, though each is there at once")
 }
 
-// stopCompleting does without what has changed where nobody tells it.
+// stopCompleting gives up on the shards that have not returned their later changes.
 func (s *server) stopCompleting(now netsim.Clock, l *listing, out *netsim.Outbox[Packet]) {
 	for i, id := range l.asked {
 		if id != 0 {
@@ -210,7 +210,7 @@ func (s *server) askForPart(now netsim.Clock, l *listing, source int, out *netsi
 	}}, out)
 }
 
-// takePart takes a part from the machine.
+// takePart handles a part returned by the machine.
 func (s *server) takePart(now netsim.Clock, response *core.Response) {
 	for _, l := range s.shell.listings {
 		if at := slices.Index(l.waits, response.ID); at >= 0 {
@@ -254,7 +254,7 @@ func (s *server) takePart(now netsim.Clock, response *core.Response) {
 	}
 }
 
-// finish answers the client with a page.
+// finish sends the page to the client.
 func (s *server) finish(l *listing, out *netsim.Outbox[Packet]) {
 	response := core.Response{ID: core.RequestID(l.number) + 1, Status: wire.StatusAnswered, After: l.after}
 	if l.failed != nil {
@@ -284,18 +284,18 @@ func (s *server) finish(l *listing, out *netsim.Outbox[Packet]) {
 	out.Send(s.run.clientNode(s.run.plan[l.number].Client), Packet{response: &clientResponse{response: response, life: s.life}}, netsim.Position(response.After))
 }
 
-// dropListing forgets a page whose client is gone.
+// dropListing discards a page whose client has disconnected.
 func (s *server) dropListing(now netsim.Clock, number int32, out *netsim.Outbox[Packet]) {
 	at := slices.IndexFunc(s.shell.listings, func(l *listing) bool { return l.number == number })
 	if at < 0 {
-		return // a process before this one was asked
+		return // an earlier process received the request
 	}
 	l := s.shell.listings[at]
 	s.shell.listings = slices.Delete(s.shell.listings, at, at+1)
 	s.cancelParts(now, slices.Concat(l.asked, l.waits), out)
 }
 
-// query is what the page of an operation is to have.
+// query returns the page query for an operation.
 func (l *listing) query(o *Operation) page.Query {
 	q := page.Query{Prefix: l.request.Key, After: string(l.request.Value), Limit: l.request.Count, Bytes: o.Bytes, Values: !o.Bare}
 	if q.Keys = o.named(); q.Keys != nil {

@@ -15,20 +15,20 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// Two features meet when both are at work at the same time, as the run shows it. That a scenario
-// has both is not enough.
+// This file measures pairwise coverage. Two features meet when both are active at the same time in a run. It is not
+// enough that the scenario enables both.
 
-// factor is a feature, or a kind of faults. One of its last fields tells when it is at work.
+// factor is a feature or a fault kind. One of the fields from operation on determines when it is active.
 type factor struct {
 	name     string
-	modifier string // the addition that brings it; "": standard has it
+	modifier string // the modifier that enables it; "" if standard has it
 	says     string
 
-	operation     func(o *Operation, f *opState) bool // while such an operation is under way
-	configuration func(c *view.Configuration) bool    // while the newest configuration is so
-	moment        moment                              // in a step that brings it
-	importing     func(s *server) bool                // in such a step of a run with backups
-	probes        []core.Probe                        // when a node meets one of these situations
+	operation     func(o *Operation, f *opState) bool // while a matching operation is in flight
+	configuration func(c *view.Configuration) bool    // while the newest configuration matches
+	moment        moment                              // in a step with this moment
+	importing     func(s *server) bool                // in a matching step of a run with backups
+	probes        []core.Probe                        // when a node reaches one of these probes
 	fault         func(r *run, kind netsim.FaultKind) bool
 }
 
@@ -69,7 +69,8 @@ var features = []factor{
 	}},
 }
 
-// factors are the features, then the kinds of faults. A fault is at work while it lasts, if it touches anything.
+// factors lists the features, then the fault kinds. A fault is active for its whole duration, provided that it has an
+// effect.
 var factors = func() []factor {
 	all := slices.Clone(features)
 	for _, group := range []struct {
@@ -91,25 +92,25 @@ var factors = func() []factor {
 	return all
 }()
 
-// impossiblePairs says why a pair cannot meet. All other pairs are promised.
+// impossiblePairs gives the reason why a pair cannot meet. All other pairs are required.
 var impossiblePairs = map[string]string{
 	"collection × restore": "since no tombstone goes while a founder imports, unless a disk lies; late nodes get no backup where tombstones go",
 }
 
-// pair is a feature with another feature, or with a kind of faults.
+// pair is a feature combined with another feature or with a fault kind.
 type pair struct {
 	one, other    *factor
-	first, second int // in parties
+	first, second int // indexes into factors
 	name, row     string
 }
 
-// The columns of a pair in a tally. The operations are those that ended while the two met.
+// The tally columns of a pair. The operations counted are those that ended while both factors were active.
 const (
 	inRuns = iota
 	inFailedRuns
 	ofSucceeded
 	ofRefused
-	ofDoubtful // unknown, or unanswered
+	ofDoubtful // unknown outcome or timeout
 )
 
 var pairs = func() (all []*pair) {
@@ -122,16 +123,16 @@ var pairs = func() (all []*pair) {
 	return all
 }()
 
-// windows is into how many parts a run is divided: one is a tenth of a second or so.
+// windows is the number of time windows in a run. Each is about a tenth of a second.
 const windows = 1024
 
-// presence has a bit for each window in which a party is at work.
+// presence is the bit set of windows in which a factor is active.
 type presence [windows / 64]uint64
 
-// activity is what a run has seen of the parties.
+// activity records when each factor was active in a run.
 type activity struct {
-	at    []presence  // by party
-	since netsim.Time // the newest configuration is in force
+	at    []presence  // by factor
+	since netsim.Time // when the newest configuration was adopted
 }
 
 func (r *run) window(t netsim.Time) int { return int(min(t*windows/max(1, r.scenario.End), windows-1)) }
@@ -143,7 +144,8 @@ func (r *run) markActive(party int, from, to netsim.Time) {
 	}
 }
 
-// stepFactors and probeFactors are the features that show in steps, so that a step need not look at all.
+// stepFactors and probeFactors index the features that are detected in steps, so that a step need not test all
+// features.
 var stepFactors, probeFactors = func() (steps []int, probes map[core.Probe]int) {
 	probes = make(map[core.Probe]int)
 	for i := range features {
@@ -157,7 +159,7 @@ var stepFactors, probeFactors = func() (steps []int, probes map[core.Probe]int) 
 	return steps, probes
 }()
 
-// markStep notes the features of the step that a server has just made.
+// markStep marks the features that are active in a server's latest step.
 func (r *run) markStep(s *server, when moment) {
 	now := r.world.Now()
 	for _, i := range stepFactors {
@@ -172,7 +174,7 @@ func (r *run) markStep(s *server, when moment) {
 	}
 }
 
-// markConfiguration notes the features of a configuration that has been the newest one until now.
+// markConfiguration marks the features of c, which was the newest configuration until now.
 func (r *run) markConfiguration(c *view.Configuration) {
 	for i := range features {
 		if is := features[i].configuration; is != nil && c != nil && is(c) {
@@ -182,7 +184,7 @@ func (r *run) markConfiguration(c *view.Configuration) {
 	r.activity.since = r.world.Now()
 }
 
-// tallyPairs counts the pairs that have met in a run that is over.
+// tallyPairs counts the pairs that met in a finished run.
 func (r *run) tallyPairs(result *lab.Result) {
 	r.markConfiguration(r.oracle.newest)
 	for f := range each(result.Faults) {
@@ -231,7 +233,8 @@ func (r *run) tallyPairs(result *lab.Result) {
 	}
 }
 
-// endOf is when a fault has ended; for one that has not, the end of the chaos or of the run.
+// endOf returns when a fault ended. For a fault that did not end, it returns the end of the chaos phase or of the
+// run.
 func (r *run) endOf(f *netsim.FaultReport) netsim.Time {
 	if f.Ended == 0 {
 		return min(r.world.Now(), r.scenario.ChaosEnd)
@@ -239,13 +242,13 @@ func (r *run) endOf(f *netsim.FaultReport) netsim.Time {
 	return f.Ended
 }
 
-// From so many seeds on, a promised pair that has not met leaves a sweep undecided.
+// A sweep of at least this many seeds is undecided if a required pair never met.
 const (
 	scenarioPairSeeds = 500
 	swarmPairSeeds    = 10_000
 )
 
-// promised are the pairs of the features that the additions of a scenario bring.
+// promised returns the required pairs of a scenario: those between the features of its modifiers.
 func (s *Scenario) promised() []*pair {
 	return slices.DeleteFunc(slices.Clone(pairs), func(p *pair) bool {
 		return impossiblePairs[p.name] != "" || p.second >= len(features) || p.one.modifier == p.other.modifier ||
@@ -253,12 +256,12 @@ func (s *Scenario) promised() []*pair {
 	})
 }
 
-// promised are all pairs that can meet.
+// promised returns all pairs that can meet.
 func (swarm) promised() []*pair {
 	return slices.DeleteFunc(slices.Clone(pairs), func(p *pair) bool { return impossiblePairs[p.name] != "" })
 }
 
-// reviewPairs says which pairs have met. due tells whether the sweep was long enough for its promises.
+// reviewPairs reports which pairs met. due is true if the sweep was long enough to demand the promised pairs.
 func reviewPairs(t lab.Tally, promised []*pair, due bool) lab.Chapter {
 	chapter, met := lab.Chapter{Name: "pairs"}, 0
 	var table strings.Builder
@@ -294,14 +297,14 @@ func reviewPairs(t lab.Tally, promised []*pair, due bool) lab.Chapter {
 	return chapter
 }
 
-// Feature describes a feature for people.
+// Feature describes a feature, for display.
 type Feature struct {
 	Name     string `json:"name"`
-	Addition string `json:"addition"` // that brings it; "": every scenario has it
-	Says     string `json:"says"`     // when it is at work
+	Addition string `json:"addition"` // the modifier that enables it; "" if every scenario has it
+	Says     string `json:"says"`     // when it is active
 }
 
-// Features is the table of the features whose meetings are counted.
+// Features returns the features for which pairwise coverage is measured.
 func Features() (all []Feature) {
 	for i := range features {
 		all = append(all, Feature{features[i].name, features[i].modifier, features[i].says})

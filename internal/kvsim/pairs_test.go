@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// TestPairsMeetInTime: two features of a run have met only if they were at work together.
+// TestPairsMeetInTime checks that two features meet only if they are active at the same time.
 func TestPairsMeetInTime(t *testing.T) {
 	for at, want := range map[string]uint64{"5.1s": 1, "9s": 0} {
 		capsule, err := ParseCapsule("capsule 1\nscenario standard+quorums\nseed 1\nexpect holds\n\nfaults\nat 5s for 1s pause n6\n\n" +
@@ -45,7 +45,7 @@ func TestPartiesAreWhole(t *testing.T) {
 	}
 }
 
-// TestPairsArePromised: a sweep that is long enough and lacks a pair is undecided, and names it.
+// TestPairsArePromised checks that a long enough sweep that misses a required pair is undecided and names the pair.
 func TestPairsArePromised(t *testing.T) {
 	var all lab.Tally
 	for _, p := range pairs {
@@ -67,7 +67,8 @@ func TestPairsArePromised(t *testing.T) {
 	}
 }
 
-// TestSwarmDrawsMixes: a seed is the run of its mix, a capsule names that mix, and every addition is drawn.
+// TestSwarmDrawsMixes checks that a swarm seed runs its mix, that its capsule names the mix, and that every modifier
+// gets picked.
 func TestSwarmDrawsMixes(t *testing.T) {
 	result := Swarm().Runner().Run(7)
 	written := lab.Record(Swarm(), &result)

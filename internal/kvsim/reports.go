@@ -11,9 +11,10 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/words"
 )
 
-// What the reports in the configuration log say up to an entry: the evidence for its consequences, SPEC §17.
+// This file evaluates the reports in the configuration log up to an entry. They are the evidence that must justify
+// the entry's effects (SPEC §17).
 
-// reportOf is the last report of a life, nil for none.
+// reportOf returns the last report of an incarnation, or nil.
 func reportOf(c *view.Configuration, life view.LifeID) *view.Reported {
 	if i := slices.IndexFunc(c.Reports, func(r view.Reported) bool { return r.Life == life }); i >= 0 {
 		return &c.Reports[i]
@@ -21,7 +22,7 @@ func reportOf(c *view.Configuration, life view.LifeID) *view.Reported {
 	return nil
 }
 
-// assignmentOf is that of a replica id, nil if it has retired.
+// assignmentOf returns the assignment of a replica id, or nil if it has retired.
 func assignmentOf(c *view.Configuration, replica causal.ReplicaID) *view.Assignment {
 	for i := range c.Assignments {
 		if c.Assignments[i].Replica == replica {
@@ -31,7 +32,7 @@ func assignmentOf(c *view.Configuration, replica causal.ReplicaID) *view.Assignm
 	return nil
 }
 
-// heldSince is the set of the slots that a life has been in charge of since an epoch.
+// heldSince returns the slots that have been assigned to an incarnation since an epoch.
 func heldSince(c *view.Configuration, life view.LifeID, epoch uint64) (held shard.Set) {
 	for i := range c.Assignments {
 		if a := &c.Assignments[i]; a.Life == life && a.Born <= epoch {
@@ -41,7 +42,8 @@ func heldSince(c *view.Configuration, life view.LifeID, epoch uint64) (held shar
 	return held
 }
 
-// lastReported is the last that a life has said, up to and with an entry.
+// lastReported returns the latest epoch and coverage that an incarnation has reported, including in the observed
+// entry.
 func lastReported(o *observation, life view.LifeID) (epoch uint64, have causal.Coverage) {
 	if r := reportOf(o.before, life); r != nil {
 		epoch, have = r.Epoch, r.Have.Clone()
@@ -53,7 +55,7 @@ func lastReported(o *observation, life view.LifeID) (epoch uint64, have causal.C
 	return epoch, have
 }
 
-// covers tells whether somebody has a write in all of some slots.
+// covers reports whether a coverage includes a write in all the given slots.
 func covers(have causal.Coverage, slots shard.Set, dot causal.Dot) bool {
 	for i := range have {
 		if have[i].Vector.Covers(dot) {
@@ -82,7 +84,7 @@ func checkDeadFinal(o *observation, a *view.Assignment) error {
 		if holder.Dead || o.after.HasEnded(holder.Life) || holder.Born >= a.Round || !holder.Slots.Intersects(&a.Slots) {
 			continue
 		}
-		if assignmentOf(o.after, holder.Replica) == nil { // in this entry, perhaps before anybody was asked
+		if assignmentOf(o.after, holder.Replica) == nil { // retired by this entry, possibly before any report was requested
 			retired = true
 			continue
 		}
@@ -104,7 +106,7 @@ func checkDeadFinal(o *observation, a *view.Assignment) error {
 	return nil
 }
 
-// coversFinals tells whether somebody has all that counts of a closed replica id in some slots.
+// coversFinals reports whether a coverage includes, in the given slots, all writes of a closed replica id that count.
 func coversFinals(have causal.Coverage, a *view.Assignment, slots *shard.Set) bool {
 	return !slices.ContainsFunc(a.Finals, func(e view.Extent) bool {
 		return !covers(have, e.Slots.Intersect(slots), causal.Dot{Replica: a.Replica, Seq: e.Seq})
@@ -151,7 +153,8 @@ func inherited(o *observation, a *view.Assignment) error {
 	return nil
 }
 
-// handedOver: an heir has what a life holds in the slots that it leaves, of replica ids that are in force.
+// handedOver checks that a successor has all writes of open replica ids that an incarnation holds in the slots it is
+// leaving.
 func handedOver(o *observation, a *view.Assignment, left causal.Coverage, epoch uint64, have causal.Coverage, common shard.Set) error {
 	for i := range o.after.Assignments {
 		if kept := &o.after.Assignments[i]; kept.Life == a.Life && kept.Stage != view.Closed && kept.Born <= epoch {
@@ -173,7 +176,7 @@ func handedOver(o *observation, a *view.Assignment, left causal.Coverage, epoch 
 	return nil
 }
 
-// endedBy tells whether an entry says that a life is over, or is not to be waited for.
+// endedBy reports whether an entry ends an incarnation, or declares that the cluster must not wait for it.
 func endedBy(entry view.Entry, life view.LifeID, c *view.Configuration) bool {
 	at := c.MemberOf(life)
 	switch e := entry.(type) {
@@ -188,7 +191,7 @@ func endedBy(entry view.Entry, life view.LifeID, c *view.Configuration) bool {
 	return false
 }
 
-// withinFinals tells where a coverage has more writes of a dead replica id than count.
+// withinFinals returns an error if a coverage includes writes of a dead replica id beyond its final sequence numbers.
 func withinFinals(have causal.Coverage, a *view.Assignment) error {
 	for i := range have {
 		beyond := have[i].Slots.Intersect(&a.Slots)

@@ -14,19 +14,19 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// Operations as the lines of a capsule.
+// This file formats and parses operations as capsule lines.
 
-// request is an operation without what every system knows of it: who, when, whom, how long.
+// request is an Operation without the fields common to all systems: client, number, time, node and timeout.
 type request Operation
 
-// planned is an operation as package lab sees it.
+// planned converts o to a lab.Operation.
 func (o *Operation) planned() lab.Operation {
 	r := request(*o)
 	r.Client, r.Number, r.At, r.Node, r.Timeout = 0, 0, 0, 0, 0
 	return lab.Operation{Client: o.Client, Number: o.Number, At: o.At, Node: o.Node, Timeout: o.Timeout, Request: r}
 }
 
-// operations are those of a case.
+// operations returns the plan of a case.
 func operations(c *lab.Case) []Operation {
 	plan := make([]Operation, len(c.Operations))
 	for i := range plan {
@@ -37,7 +37,7 @@ func operations(c *lab.Case) []Operation {
 	return plan
 }
 
-// queryNames are what capsules call the questions about the store: ask view, ask count 2.
+// queryNames are the capsule names of cluster queries, as in "ask view" or "ask count 2".
 var queryNames = []string{
 	wire.OpView: "view", wire.OpShardIDs: "shards", wire.OpNodeShard: "shard", wire.OpShardMembers: "members",
 	wire.OpKeyCount: "count", wire.OpProgress: "progress",
@@ -141,7 +141,7 @@ func (s system) ParseRequest(o *lab.Operation, words, flags []string) (lab.Reque
 	return r, nil
 }
 
-// parseWriteFlag reads a word that says more of a write; false: it is no such word.
+// parseWriteFlag parses a flag of a write, and reports whether word is one.
 func (r *request) parseWriteFlag(word string) bool {
 	if copies, ok := parseCopies(word); ok {
 		r.Copies = copies
@@ -157,7 +157,7 @@ func (r *request) parseWriteFlag(word string) bool {
 	return r.Op.Writes()
 }
 
-// parseListFlag is the same for a listing.
+// parseListFlag parses a flag of a listing, and reports whether word is one.
 func (r *request) parseListFlag(word string) bool {
 	name, value, _ := strings.Cut(word, "=")
 	switch bytes, _ := strconv.Atoi(value); {
@@ -175,7 +175,7 @@ func (r *request) parseListFlag(word string) bool {
 	return r.Op == wire.OpList
 }
 
-// parseTokenFlag is the same for the tokens of a request.
+// parseTokenFlag parses a flag that selects a request's tokens, and reports whether word is one.
 func (r *request) parseTokenFlag(word string) bool {
 	switch at := slices.Index(tokenModeNames, word); {
 	case word == "fresh":
@@ -190,7 +190,7 @@ func (r *request) parseTokenFlag(word string) bool {
 	return true
 }
 
-// onKey reads what a client of the workload asks for.
+// onKey parses the request of a workload client.
 func (s system) onKey(r *request, word string, words []string) (rest []string, err error) {
 	rest = words[1:]
 	switch word {
@@ -227,7 +227,7 @@ func (s system) onKey(r *request, word string, words []string) (rest []string, e
 	return rest, nil
 }
 
-// listing reads how many keys a client wants, and what they begin with.
+// listing parses the prefix and page size of a range listing.
 func (s system) listing(r *request, words []string) (rest []string, err error) {
 	if len(words) < 2 {
 		return nil, errors.New("list how many keys? write it like: list k1 5")
@@ -239,7 +239,7 @@ func (s system) listing(r *request, words []string) (rest []string, err error) {
 	return words[2:], nil
 }
 
-// several reads the keys that are read as one, or watched.
+// several parses the keys of a multi-key read or watch.
 func (s system) several(r *request, kind listKind, words []string) (rest []string, err error) {
 	keys := keysOf(words[0])
 	r.Op, r.Kind, r.Named, r.Key, r.Count = wire.OpList, kind, kind == listChanges, keyList(keys), len(s.Workload.allKeys())
@@ -251,7 +251,7 @@ func (s system) several(r *request, kind listKind, words []string) (rest []strin
 	return words[1:], nil
 }
 
-// question reads what a client wants to know about the store.
+// question parses a cluster query.
 func (r *request) question(words []string) (rest []string, err error) {
 	at := slices.Index(queryNames, words[0])
 	if at < 0 {
@@ -263,7 +263,7 @@ func (r *request) question(words []string) (rest []string, err error) {
 	return words[1:], nil
 }
 
-// shard reads the id of a shard. Zero stands for a text that is no id.
+// shard parses a shard ID. Zero represents a request with a malformed ID.
 func (r *request) shard(words []string, missing string) (rest []string, err error) {
 	if len(words) == 0 {
 		return nil, errors.New(missing)
@@ -275,7 +275,7 @@ func (r *request) shard(words []string, missing string) (rest []string, err erro
 	return words[1:], nil
 }
 
-// administration reads what somebody asks for who runs the store.
+// administration parses an admin request.
 func (s system) administration(r *request, word string, words []string) (rest []string, err error) {
 	servers := s.names()[:s.Servers]
 	rest = words[1:]
@@ -301,16 +301,16 @@ func (s system) administration(r *request, word string, words []string) (rest []
 	return rest, nil
 }
 
-// copiesNames are what capsules call the choices.
+// copiesNames returns the capsule names of the core.Copies values.
 func copiesNames() []string { return []string{"", "majority", "all"} }
 
-// parseCopies reads how many replicas a write wants in a capsule.
+// parseCopies parses the number of replicas that a write waits for.
 func parseCopies(word string) (core.Copies, bool) {
 	at := slices.Index(copiesNames(), word)
 	return core.Copies(max(at, 0)), at > 0
 }
 
-// conditionNames are what capsules call them.
+// conditionNames returns the capsule names of the conditions.
 func conditionNames() []string { return []string{"", "if-none", "if-seen", "if-any", "if-other"} }
 
 func parseCondition(word string) (condition, bool) {
@@ -318,7 +318,7 @@ func parseCondition(word string) (condition, bool) {
 	return condition(max(at, 0)), at > 0
 }
 
-// ttlPrefix begins the word of a capsule that says for how many seconds a value is written: for=5s.
+// ttlPrefix starts the capsule flag for a time to live, as in for=5s.
 const ttlPrefix = "for="
 
 func formatTTL(ttl uint32) string {

@@ -2,9 +2,9 @@ package kvsim
 
 import "github.com/sequitur-kv/sequitur/netsim/lab"
 
-// A review judges what no single run shows: which features have met, what was excused, and the effort.
+// A review checks what no single run can show: pairwise coverage, the use of exemptions, and effort.
 
-// tally counts all that of a run that is over.
+// tally adds the counts of a finished run to its result.
 func (r *run) tally(result *lab.Result) {
 	r.tallyPairs(result)
 	r.tallyExcuses(result)
@@ -16,7 +16,8 @@ func (s system) Review(seeds uint64, t lab.Tally) lab.Review {
 	return lab.Review{reviewPairs(t, s.promised(), seeds >= scenarioPairSeeds), reviewExcuses(seeds, t), reviewEffort(s.Scenario.Name, seeds, t)}
 }
 
-// Review implements lab.Reviewed. With additions that every mix has, it promises what a scenario with these does.
+// Review implements lab.Reviewed. A swarm with fixed modifiers requires the same pairs as a scenario with those
+// modifiers.
 func (w swarm) Review(seeds uint64, t lab.Tally) lab.Review {
 	promised := w.promised()
 	if len(w.always) > 0 {

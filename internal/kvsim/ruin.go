@@ -14,47 +14,48 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// A person who writes faults can do more to a store than it promises to survive. What that takes away is not
-// demanded any more; everything else is, and the result says so.
+// A hand-written fault schedule can do more damage than the store is guaranteed to survive. The rules then stop
+// requiring what is unrecoverable, but still check everything else, and the result says what was lost.
 
-// faultImpact is what the faults of a run have taken away, or may.
+// faultImpact tracks the damage that the faults of a run have done or may do.
 type faultImpact struct {
 	schedule    netsim.Schedule
-	healed      bool // the faults are over
-	destructive bool // they take something away for good
-	repaired    bool // an operator deletes the nodes that never come back
-	stuck       bool // too much is lost to decide anything, as the audit found
-	wipes       int  // disks that were lost
+	healed      bool // the chaos phase is over
+	destructive bool // the faults destroy something permanently
+	repaired    bool // an operator removes permanently dead nodes
+	stuck       bool // the audit found that the log has lost its quorum
+	wipes       int  // number of disks lost
 
 	reports  []netsim.FaultReport // see faults
-	reported uint64               // after so many events
-	grants   []grant              // the excuses that were used
-	changed  netsim.Time          // a node last got a configuration, or a part of a full copy
-	formed   netsim.Time          // a founder last came to know the store
-	tooOld   netsim.Time          // a node last ignored a forward because it tells too few apart
-	crowded  netsim.Time          // a node last had no room for a write that was to wait for replicas
-	backlog  netsim.Time          // the leader of the log last had many entries that were not committed
-	sought   netsim.Time          // an owner last asked for the lease
-	held     netsim.Time          // a reader last waited for a decision
-	locked   netsim.Time          // a write last waited for a locked key
-	elected  netsim.Time          // the log last got a leader,
-	term     uint64               // of this term
-	explored bool                 // the run is a path of an exploration, whose faults are choices and stand in no schedule
-	slowSync netsim.Time          // records of a node were last seen to wait for long
+	reported uint64               // event count at which reports was updated
+	grants   []grant              // the exemptions that were used
+	changed  netsim.Time          // when a node last received a configuration or part of a full state transfer
+	formed   netsim.Time          // when an initial member last learned of the cluster
+	tooOld   netsim.Time          // when a node last ignored a forward as too old for its deduplication window
+	crowded  netsim.Time          // when a node last had no room for a write that waits for replicas
+	backlog  netsim.Time          // when the log's leader last had many uncommitted entries
+	sought   netsim.Time          // when an owner last requested the leader lease
+	held     netsim.Time          // when a reader last waited for a transaction's decision
+	locked   netsim.Time          // when a write last waited for a locked key
+	elected  netsim.Time          // when the log last elected a leader
+	term     uint64               // that leader's term
+	explored bool                 // the run is a path of an exploration, whose faults are in no schedule
+	slowSync netsim.Time          // when a node's records were last seen waiting long for a sync
 	revived  bool                 // see resurrectsKey
-	fullSaid netsim.Time          // a node last got a heartbeat that reports a full disk
-	leaseEnd netsim.Time          // until when an earlier lease lasts that is dated ahead of the clock of a candidate
-	expelled bool                 // a deleted member has ended without a handover, for a cause
-	early    []earlyExpiry        // writes that a node alone has given up before their time
+	fullSaid netsim.Time          // when a node last received a heartbeat that reports a full disk
+	leaseEnd netsim.Time          // end of an earlier leader lease whose timestamp is ahead of a candidate's clock
+	expelled bool                 // a removed member ended without a handover, for a valid cause
+	early    []earlyExpiry        // writes that a single node expired early
 
-	voters, learners []consensus.ID // of the log, as a leader last had them,
-	votersChanged    netsim.Time    // since then
+	voters, learners []consensus.ID // the log's membership, as a leader last saw it
+	votersChanged    netsim.Time    // when that membership last changed
 
-	// A crash took back what a disk had called durable. Its node may then give one dot to two writes, lack what it had
-	// revealed, and run a forward again, until it learns of that from others. Trusting rules are not judged any more.
+	// diskLied is set once a crash has lost records that a disk reported as durable. Until the node learns this from
+	// its peers, it may reuse a dot, lack data that it revealed, and execute a forward twice. Rules with
+	// needsHonestDisk are no longer checked.
 	diskLied      bool
 	diskLiedAt    netsim.Time
-	duplicateDots []duplicateDot // since then
+	duplicateDots []duplicateDot // since diskLiedAt
 }
 
 func newFaultImpact(s *Scenario, schedule netsim.Schedule) faultImpact {
@@ -64,28 +65,28 @@ func newFaultImpact(s *Scenario, schedule netsim.Schedule) faultImpact {
 	}
 }
 
-// hasFault tells whether a schedule has a fault of one of some kinds.
+// hasFault reports whether a schedule has a fault of any of the given kinds.
 func hasFault(schedule netsim.Schedule, kinds ...netsim.FaultKind) bool {
 	return slices.ContainsFunc(schedule, func(f netsim.Fault) bool { return slices.Contains(kinds, f.Kind) })
 }
 
-// clusterForgotten tells whether nobody is left who knows of the store that was founded: they are dead, or have lost
-// their memory, be it that a disk lied to the only one who knew yet.
+// clusterForgotten reports whether no remaining node knows of the bootstrapped cluster. All that knew are dead or
+// have lost their data, possibly through a false sync on the only node that knew.
 func (r *run) clusterForgotten() bool {
 	return (r.impact.destructive || r.impact.diskLied) && r.oracle.founded && !slices.ContainsFunc(r.servers, func(s *server) bool {
 		return s == nil || s.adopted != nil && !r.dead(s.index) && !s.wiped() && !r.fellBack(s)
 	}) && r.excused(beyondRepair, 0)
 }
 
-// fellBack tells whether a disk that lied has taken a server back to a life that has ended. It knows an
-// earlier store then, and may decide its future a second time if no other server is left.
+// fellBack reports whether a false sync has reverted a server to an incarnation that has ended. The server then knows
+// an earlier state of the cluster and, if no other server is left, may decide the following entries a second time.
 func (r *run) fellBack(s *server) bool {
 	c := r.oracle.newest
 	return r.impact.diskLied && r.impact.destructive && c != nil && c.HasEnded(s.life) && r.excusedAt(diskHasLied, 0, netsim.Nodes(s.id()))
 }
 
-// rollBackConfiguration forgets the configurations that only the process before this one knew. The last voter of
-// a log decides before its disk has the entry, and reveals nothing until then.
+// rollBackConfiguration forgets the configurations that only the previous process of s knew. The sole voter of a log
+// commits an entry before it is on disk, but reveals nothing until it is.
 func (r *run) rollBackConfiguration(s *server) {
 	g, c, voters := &r.oracle, s.adopted, s.machine.LogStatus().Voters
 	lives := func(id consensus.ID) bool { // another voter, which may have the entry
@@ -108,18 +109,19 @@ func (r *run) rollBackConfiguration(s *server) {
 	}
 }
 
-// clusterLost tells whether the store is forgotten that clients have used. What the nodes do next is another store, which
-// cannot make anything of their tokens: the run ends.
+// clusterLost reports whether a cluster that clients have used is forgotten. The nodes would go on to form a new
+// cluster that cannot interpret the clients' tokens, so the run ends.
 func (r *run) clusterLost() bool { return r.clusterForgotten() && len(r.withTokens) > 0 }
 
-// isLost tells whether the life of a member is over, though the store does not know.
+// isLost reports whether a member's incarnation has ended without the cluster knowing.
 func (r *run) isLost(m *view.Member) bool {
 	server := int(r.serverAt(m.Address))
 	s := r.servers[server]
 	return m.Life != 0 && (r.dead(server) || s.life != m.Life || s.wiped())
 }
 
-// cannotBootstrap tells whether a founder died before anybody who is left knew of the store: forming takes all founders.
+// cannotBootstrap reports whether an initial member died before any remaining node knew of the cluster. Bootstrap
+// needs all initial members.
 func (r *run) cannotBootstrap() bool {
 	if r.world.Killed()&netsim.FirstNodes(r.scenario.founders()) == 0 {
 		return false
@@ -129,20 +131,20 @@ func (r *run) cannotBootstrap() bool {
 	}) && r.excused(beyondRepair, 0)
 }
 
-// lostQuorum tells whether too few voters are left to decide anything: who belongs to the store and who owns what
-// stays as it is.
+// lostQuorum reports whether too few voters are left to commit log entries, so that membership and ownership can no
+// longer change.
 func (r *run) lostQuorum() bool {
 	if r.oracle.newest == nil || r.impact.stuck || r.rolling.orderly {
 		return r.impact.stuck
 	}
 	lost, voters, dead, open := r.voters()
-	// Half of them, all together, can take in again those that lost their memory, but no dead, and not while it is
-	// open who the voters are.
+	// Exactly half of the voters, acting together, can readmit those that lost their data. That does not work if any
+	// is dead, or while the set of voters is changing.
 	return (2*lost > voters || 2*lost == voters && (dead > 0 || open)) && r.excused(beyondRepair, 0)
 }
 
-// voters counts those who vote in the log, as far as anybody knows who is left. The lives of the lost are over, or
-// they are dead.
+// voters counts the log's voters according to the most up-to-date remaining node. lost counts those that are dead or
+// whose incarnation has ended.
 func (r *run) voters() (lost, voters, dead int, open bool) {
 	g := &r.oracle
 	over := func(life view.LifeID) bool {
@@ -167,37 +169,38 @@ func (r *run) voters() (lost, voters, dead int, open bool) {
 		}
 		lost++
 		if r.dead(g.serverOf(life)) && !g.newest.HasEnded(life) {
-			dead++ // nobody tells the others
+			dead++ // the others are never told
 		}
 	}
 	return lost, len(status.Voters), dead, !status.Settled || status.Lost
 }
 
-// changeIsStuck tells whether a change is under way that cannot end, because it needs what is lost for good.
+// changeIsStuck reports whether a configuration change is in progress that cannot complete, because it needs
+// something that is permanently lost.
 func (r *run) changeIsStuck() bool {
 	c := r.oracle.newest
 	return c != nil && slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool { return a.Stage != view.Serving || a.Target }) && r.lostQuorumOrShard()
 }
 
-// lostQuorumOrShard tells whether something that the store needs is lost for good.
+// lostQuorumOrShard reports whether the log's quorum or all owners of a shard are permanently lost.
 func (r *run) lostQuorumOrShard() bool {
 	return r.lostQuorum() || r.lacksOwners()
 }
 
-// lacksOwners tells whether some shard is abandoned.
+// lacksOwners reports whether any shard is abandoned.
 func (r *run) lacksOwners() bool {
 	c := r.oracle.newest
 	return c != nil && slices.ContainsFunc(c.Shards, func(s view.Shard) bool { return r.abandoned(s.ID) })
 }
 
-// abandoned tells whether everybody is lost for good who serves a shard, or could begin to.
+// abandoned reports whether all nodes that serve a shard, or could start to, are permanently lost.
 func (r *run) abandoned(id shard.ID) bool {
 	c := r.oracle.newest
 	if int(id) > len(c.Shards) || id == 0 || r.rolling.orderly {
 		return false
 	}
 	undecidable := r.lostQuorum()
-	if len(c.Shards[id-1].Serving) == 0 { // a learner may begin to, if it comes back and that can be decided
+	if len(c.Shards[id-1].Serving) == 0 { // a learner can take over if it returns and the log has a quorum
 		return undecidable || !slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool {
 			return a.Shard == id && !a.Target && a.Stage != view.Closed && !r.dead(r.oracle.serverOf(a.Life))
 		}) && r.excused(beyondRepair, 0)
@@ -211,8 +214,8 @@ func (r *run) abandoned(id shard.ID) bool {
 	return r.excused(beyondRepair, 0)
 }
 
-// needsLostState tells whether a question of the audit needs what is lost for good. status is that of the answer, zero for
-// none.
+// needsLostState reports whether an audit request depends on something that is permanently lost. status is the status
+// of the response, or zero if there was none.
 func (r *run) needsLostState(number int32, status wire.Status) bool {
 	plan, c := &r.plan[number], r.oracle.newest
 	switch {
@@ -221,9 +224,9 @@ func (r *run) needsLostState(number int32, status wire.Status) bool {
 	case c == nil:
 		return false
 	case r.servers[r.opStates[number].target].reborn && (status == wire.StatusForming || status == wire.StatusRefused):
-		return true // the audit itself showed it what its disk had lost
+		return true // the audit itself made the node discover its data loss
 	case status == wire.StatusOverloaded && r.lostQuorum():
-		return true // nobody can find out that a question waits in vain: such questions fill the queue
+		return true // requests that wait in vain cannot be detected, and fill the queue
 	case plan.Op == wire.OpKeyCount:
 		return r.changeIsStuck() || r.abandoned(plan.Shard)
 	case plan.Op == wire.OpList:
@@ -238,14 +241,14 @@ func (r *run) needsLostState(number int32, status wire.Status) bool {
 	if !r.lostQuorum() {
 		return false
 	}
-	// Who came back without a memory stays outside.
+	// A node that returned without its data cannot rejoin.
 	return status == wire.StatusForming || slices.ContainsFunc(r.opStates[number].need.Vector, func(dot causal.Dot) bool {
 		return r.oracle.lost(dot) || r.isUncoverable(shard.SlotOf(plan.Key), dot)
 	})
 }
 
-// isUncoverable tells whether the writer of a dot is lost, and no member covers the dot in a slot. The
-// write itself may have survived in another slot, by a copy that was split.
+// isUncoverable reports whether the writer of a dot is lost and no member covers the dot in a slot. The write itself
+// may have survived in another slot, through a state transfer that was split.
 func (r *run) isUncoverable(slot shard.Slot, dot causal.Dot) bool {
 	c := r.oracle.newest
 	a := c.Assignment(dot.Replica)
@@ -260,7 +263,7 @@ func (r *run) isUncoverable(slot shard.Slot, dot causal.Dot) bool {
 	})
 }
 
-// unrecoverable says what the run did to the store beyond what the store promises to survive; "" for nothing.
+// unrecoverable describes the damage in this run that exceeds the store's guarantees, or returns "" if there is none.
 func (r *run) unrecoverable() string {
 	c := r.oracle.newest
 	switch {
@@ -296,14 +299,14 @@ func (r *run) unrecoverable() string {
 	return strings.Join(lost, "; ")
 }
 
-// accountForLosses takes stock of what is left when everything has healed: the writes that only nodes held which never come
-// back are lost, and what only they know of the configuration is not to be had.
+// accountForLosses updates the oracle after the faults have ended. Writes held only by permanently dead nodes are
+// lost, and configurations that only those nodes knew are unavailable.
 func (r *run) accountForLosses() {
 	g := &r.oracle
 	for i, s := range r.servers {
 		if r.isMember(i) {
 			s.machine.Versions(func(v *store.Version) bool {
-				if w := g.lookup(v.Dot); w != nil { // a message that was under way has saved it
+				if w := g.lookup(v.Dot); w != nil { // it survived in an in-flight message
 					w.destroyed = false
 				}
 				return true
@@ -327,7 +330,8 @@ func (r *run) accountForLosses() {
 	}
 }
 
-// neverFound tells whether a server has no place in the store, and cannot find it: all others that its VIEW names are dead, or deleted.
+// neverFound reports whether a server has not joined the cluster and cannot find it, because all other nodes in its
+// VIEW are dead or removed.
 func (r *run) neverFound(s *server) bool {
 	c := r.oracle.newest
 	if s == nil || c == nil || slices.ContainsFunc(s.settings.View, func(address string) bool {
@@ -340,8 +344,8 @@ func (r *run) neverFound(s *server) bool {
 	return (at < 0 || c.Members[at].Life == 0) && s.adopted == nil
 }
 
-// absent tells who has been away since a moment, until the world healed; calm is false if anything else has happened
-// since, as somebody's return, or if somebody is cut off from some only.
+// absent returns the nodes that were unreachable from since until the end of the chaos phase. calm is false if
+// anything else happened in that time, such as a node returning, or if a node was only partly cut off.
 func (r *run) absent(since netsim.Time) (nodes netsim.NodeSet, calm bool) {
 	for _, f := range r.world.Faults() {
 		switch kind := f.Effect.Kind; {
@@ -357,7 +361,7 @@ func (r *run) absent(since netsim.Time) (nodes netsim.NodeSet, calm bool) {
 	return nodes, true
 }
 
-// hasQuorumWithout tells whether the store has a leader, and a majority of its voters, without those who are absent.
+// hasQuorumWithout reports whether the log has a leader and a majority of voters without the absent nodes.
 func (r *run) hasQuorumWithout(absent netsim.NodeSet) bool {
 	return slices.ContainsFunc(r.servers, func(s *server) bool {
 		if s == nil || absent.Has(s.id()) {

@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// runWithFaults runs a seed of the standard scenario with more faults than it draws.
+// runWithFaults runs a seed with the given faults in addition to its own.
 func runWithFaults(t *testing.T, r *Runner, seed uint64, faults string) lab.Result {
 	t.Helper()
 	schedule := r.scenario.Schedule(netsim.Seed(seed))
@@ -20,8 +20,8 @@ func runWithFaults(t *testing.T, r *Runner, seed uint64, faults string) lab.Resu
 	return r.RunWith(seed, Options{Schedule: append(schedule, added...)})
 }
 
-// TestWhatIsGoneWithEveryCopy: what a person takes from a store for good is not the store's fault, and the result
-// says so. What it survives is judged as ever.
+// TestWhatIsGoneWithEveryCopy checks that unrecoverable damage is reported in the result and not as a violation, and
+// that recoverable damage is checked as usual.
 func TestWhatIsGoneWithEveryCopy(t *testing.T) {
 	for _, test := range []struct{ faults, ruin string }{
 		{"at 40s kill n1", ""},
@@ -52,7 +52,7 @@ func TestWhatIsGoneWithEveryCopy(t *testing.T) {
 	}
 }
 
-// TestRuinsThatWereMisjudged: losses one after another, of which more was demanded than can be had.
+// TestRuinsThatWereMisjudged reruns sequences of losses that once caused false alarms.
 func TestRuinsThatWereMisjudged(t *testing.T) {
 	for _, test := range []struct {
 		seed        uint64
@@ -74,7 +74,7 @@ func TestRuinsThatWereMisjudged(t *testing.T) {
 	}
 }
 
-// TestTheDeadAreDeleted: in every scenario somebody deletes the nodes that never come back.
+// TestTheDeadAreDeleted checks that permanently dead nodes are removed even in a scenario without operators.
 func TestTheDeadAreDeleted(t *testing.T) {
 	r := NewRunner(Standard())
 	runWithFaults(t, r, 1, "at 40s kill n2")
@@ -86,28 +86,29 @@ func TestTheDeadAreDeleted(t *testing.T) {
 	}
 }
 
-// TestRuinExcusesNothingElse breaks the rules of a settled store in a run that has lost half of its nodes.
+// TestRuinExcusesNothingElse checks that the rules for a settled cluster still detect violations after half of the
+// nodes are lost.
 func TestRuinExcusesNothingElse(t *testing.T) {
 	for _, rule := range rules {
-		if rule.at != atSettled || rule.scenario == "changes" { // there are no deeds here
+		if rule.at != atSettled || rule.scenario == "changes" { // this scenario has no transactions
 			continue
 		}
 		switch rule.name { // see TestEveryWreckIsNoticed
 		case "settled.all_formed":
-			continue // a node without a memory stays outside of such a store
+			continue // a node without its data cannot rejoin such a cluster
 		case "settled.nodes_say_what_is_so":
-			continue // they rightly say that others are gone
+			continue // nodes correctly report that peers are down
 		case "settled.memory_is_freed":
-			continue // tombstones wait for those who are gone
+			continue // tombstones are kept for the dead nodes
 		case "settled.nodes_sleep":
-			continue // they look for those who are gone
+			continue // nodes keep probing the dead nodes
 		case "loss.has_a_cause":
-			continue // the kills are one
+			continue // the kills are a cause
 		case "restore.ends", "restore.brings_everything":
-			continue // there is no backup here
+			continue // this scenario has no backups
 		}
 		s := Standard()
-		s.Audits = 0 // what the store has is judged as it was when it had settled
+		s.Audits = 0 // check the state as it was when the cluster settled
 		r := NewRunner(s)
 		if result := runWithFaults(t, r, 1, "at 40s kill n4..n6"); result.Verdict != lab.Holds || result.Ruin == "" {
 			t.Fatalf("%v, %q", result.Failure, result.Ruin)
@@ -125,7 +126,7 @@ func TestRuinExcusesNothingElse(t *testing.T) {
 	}
 }
 
-// TestExcusesOfTheAudit: questions are excused where they need what is lost, and nowhere else.
+// TestExcusesOfTheAudit checks that audit requests are exempt only if they depend on lost state.
 func TestExcusesOfTheAudit(t *testing.T) {
 	r := NewRunner(Standard())
 	runWithFaults(t, r, 1, "at 40s kill n4..n6")
@@ -146,7 +147,8 @@ func TestExcusesOfTheAudit(t *testing.T) {
 	}
 }
 
-// TestSavedByAMessage: a write whose maker lost its memory at once is not lost if a message was under way.
+// TestSavedByAMessage checks that a write survives the immediate wipe of its node if a message carrying it is in
+// flight.
 func TestSavedByAMessage(t *testing.T) {
 	s := Standard()
 	s.Audits = 0 // one write is enough

@@ -13,111 +13,112 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// rule is something that must hold in every run. A new rule is one value in the file of its promise,
-// rules_*.go, and a breach in the test of that file, which shows that the rule can fail.
+// rule is a property that must hold in every run. To add one, define it in the rules_*.go file of its group, and add
+// a breach (a deliberate violation) to that file's test to show that the rule can fail.
 type rule struct {
-	name     string // capsules expect it, so it never changes
-	spec     int    // the section of SPEC.md that makes the promise
-	says     string // what must hold, as "simulate rules" prints it
-	scenario string // aims at the rule, and is where its breaches are planted; "": standard
+	name     string // must never change, since capsules refer to it
+	spec     int    // section of SPEC.md that gives the guarantee
+	says     string // the property, as printed by "simulate rules"
+	scenario string // scenario that targets the rule and runs its breaches; "" for standard
 
-	at    moment // when check is called: one moment or several
+	at    moment // the moments at which check is called
 	check func(r *run, o *observation) error
-	// notes keep the memory of the rule, a type of its own that ofRun or ofProcess hold. All notes of a
-	// moment are taken before its checks, also when the rule is not judged any more.
+	// notes update the rule's state, which is a type of its own held by ofRun or ofProcess. At each moment all notes
+	// run before any check, even if the rule is no longer checked.
 	notes notes
 
-	only            func(s *Scenario) bool // the scenarios in which it has anything to judge; nil: all
+	only            func(s *Scenario) bool // selects the scenarios to which the rule applies; nil for all
 	severity        severity
-	needsHonestDisk bool // it is owed only until a crash takes back what a disk had called durable
-	atRest          bool // it is not owed where a change of the configuration cannot end, see unfinished
+	needsHonestDisk bool // not checked after a crash loses records reported as durable
+	atRest          bool // not checked if a configuration change cannot complete; see changeIsStuck
 
 	promise promise // set by define
 }
 
-// notes say what a rule remembers at which moments.
+// notes maps moments to the functions that update a rule's state.
 type notes map[moment]func(r *run, o *observation)
 
-// severity says what follows from a breach, and with that in which order the rules of a moment are judged.
+// severity determines the effect of a violation, and the order in which the rules of a moment are checked.
 type severity int8
 
 const (
-	guard    severity = iota - 1 // the run stops; the other rules of the moment rely on this one
-	stop                         // the run stops
-	nonFatal                     // the run has failed and goes on: what the sessions see next tells the failure better
-	minor                        // the run goes on, and the breach is named only if nothing worse follows
+	guard    severity = iota - 1 // stops the run; the other rules of the moment depend on this one
+	stop                         // stops the run
+	nonFatal                     // fails the run but lets it continue, as the sessions' view explains the failure better
+	minor                        // the run continues; reported only if nothing worse follows
 )
 
-// promise is a group of rules, and the name of their file.
+// promise is the name of a group of rules, and of their file.
 type promise string
 
-// moment is a set of the occasions at which rules look. The comments name the fields of the observation
-// that are set. server is set too, but for the moments of clients (atAsk, atAnswer to atAudit), atWalk, and the last five.
+// moment is a bit set of the points in a run at which rules are checked. The comments list the observation fields
+// that are set. server is also set, except at client moments (atAsk, and atAnswer to atAudit), atWalk and the last
+// five.
 type moment uint64
 
 const (
-	atInput          moment = 1 << iota // a machine is about to take server.input
-	atStep                              // it has made a step,
-	atSample                            // which is drawn for a look inside (looksInside),
-	atUnready                           // outside of a store, or before the process was ever ready,
-	atBusy                              // while requests wait or pages are made there,
-	atDamage                            // which took a message (run.received) that is drawn to be damaged (damages),
-	atOtherEpoch                        // a message of another epoch than is in force, or one that came with a new configuration,
-	atReceiveWork                       // a message other than a heartbeat or one of Raft (few are),
-	atReceiveBatch                      // namely writes of a replica,
-	atReceiveForward                    // a forward,
-	atReceiveReply                      // the answer to one,
-	atReceiveState                      // or a part of a copy,
-	atRecord                            // made records (run.output),
-	atReplies                           // answers,
-	atSituation                         // met situations,
-	atLog                               // wrote lines for the operator,
-	atCover                             // changed what the machine covers (server.have is that of before),
-	atSend                              // sends messages,
-	atSendWork                          // sends such other messages,
-	atSendForward                       // among them a forward,
-	atSendCopy                          // or a question for a copy, or a part of one
-	atTimer                             // the step was one that the machine had asked for
-	atMint                              // a client's write got its dot: accepted, minted
-	atImport                            // so did a write from a backup, or one that a leaseholder made anew
-	atMade                              // so did a version that a step of a deed made
-	atCollect                           // a machine dropped a tombstone: minted
+	atInput          moment = 1 << iota // a machine is about to process server.input
+	atStep                              // it has taken a step; those up to atTimer select kinds of step
+	atSample                            // sampled for an internal consistency check (looksInside)
+	atUnready                           // outside a cluster, or before the process was first ready
+	atBusy                              // while requests are waiting or pages are being assembled
+	atDamage                            // received a message (run.received) sampled for corruption (corrupts)
+	atOtherEpoch                        // received a message of another epoch, or one that brought a new configuration
+	atReceiveWork                       // received a message other than a heartbeat or Raft message (a minority)
+	atReceiveBatch                      // received a batch of writes
+	atReceiveForward                    // received a forward
+	atReceiveReply                      // received the reply to a forward
+	atReceiveState                      // received part of a state transfer
+	atRecord                            // wrote records (run.output)
+	atReplies                           // produced responses
+	atSituation                         // reached coverage probes
+	atLog                               // wrote log lines
+	atCover                             // changed the applied vector (server.have is the old one)
+	atSend                              // sent messages
+	atSendWork                          // sent a message other than a heartbeat or Raft message
+	atSendForward                       // sent a forward
+	atSendCopy                          // sent a request for a state transfer, or part of one
+	atTimer                             // was caused by the machine's timer
+	atMint                              // a client's write was assigned its dot: accepted, minted
+	atImport                            // the same for an import or a leaseholder's rewrite
+	atMade                              // the same for a version created by a transaction
+	atCollect                           // a machine collected a tombstone: minted
 
-	atBoot     // a process was made from what its disk kept
-	atRestored // it made its first step
-	atNewLife  // it began a new life, as the store had ended the old one
-	atExit     // it ends in order
-	atKill     // it was killed or has crashed, and the next one starts
-	atWipe     // it has lost a disk that others knew of, and the next one starts
+	atBoot     // a process was created from its disk
+	atRestored // it took its first step
+	atNewLife  // it started a new incarnation, after the cluster ended the old one
+	atExit     // it shuts down gracefully
+	atKill     // it was killed or crashed, and the next process starts
+	atWipe     // it lost a disk that peers knew of, and the next process starts
 
-	atFounding // the first node forms a store
-	atAdopt    // a node put a configuration in force: server.former, server.adopted
-	atChange   // that one is newer than all before: before, and shadow.newest
-	atEntry    // an entry of the log is applied: before, entry, after; without a server if it is made up
+	atFounding // the first node bootstraps a cluster
+	atAdopt    // a node adopted a configuration: server.former, server.adopted
+	atChange   // that configuration is the newest so far: before, oracle.newest
+	atEntry    // a log entry is applied: before, entry, after; no server if synthetic
 	atReplay   // all entries up to a change were applied: after
-	atWalk     // made-up entries have led to a configuration in which nothing is awaited: after
+	atWalk     // synthetic entries led to a configuration that waits for nothing: after
 
 	atAsk        // a client sends a request: number
-	atRequest    // a server takes it: number
-	atWait       // it has not answered in a step: number
-	atPart       // a machine gives its shell a part of a page: number, question, response, waited
-	atReply      // a machine answers a client: number, response
-	atEnding     // an operation of the workload ends that a server had taken: number; response, unless the client gave up
-	atAnswer     // a client gets the answer that it waits for: number, response, token
-	atPage       // that answer is a page of keys
-	atLateAnswer // a client gets an answer after it has hung up: number, response
-	atAudit      // a question of the audit ends: number; response, unless the client gave up
+	atRequest    // a server receives it: number
+	atWait       // a step left it unanswered: number
+	atPart       // a machine returns part of a page to its shell: number, question, response, waited
+	atReply      // a machine responds to a client: number, response
+	atEnding     // a delivered workload operation ends: number; response, unless it timed out
+	atAnswer     // a client receives the response it is waiting for: number, response, token
+	atPage       // that response is a page of keys
+	atLateAnswer // a client receives a response after hanging up: number, response
+	atAudit      // an audit request ends: number; response, unless it timed out
 
-	atOverrun // the run has had more events than its scenario allows
+	atOverrun // the run has exceeded the scenario's MaxEvents
 	atHeal    // the faults end
-	atSettled // the store has had time to settle, and the audit begins
-	atHistory // the run is over, also by a failure
+	atSettled // the cluster has had time to settle, and the audit begins
+	atHistory // the run is over, whether or not it failed
 	atEnd     // the run is over, and nothing has failed
 
 	moments = iota
 )
 
-// observation is what a rule looks at, beside the run.
+// observation holds the details of a moment, which a rule examines along with the run.
 type observation struct {
 	moment moment
 	server *server
@@ -127,14 +128,14 @@ type observation struct {
 	accepted      *core.Accepted
 	minted        *write
 
-	number   int32 // of the operation in run.plan and run.fates
+	number   int32 // index into run.plan and run.opStates
 	response *core.Response
-	token    *causal.Context // what the token of the response means
+	token    *causal.Context // causal context of the response's token
 	question *wire.Listing
-	waited   netsim.Time // since the part was asked for, at most
+	waited   netsim.Time // upper bound on the time since the part was requested
 }
 
-// status is that of the response, zero for none.
+// status returns the status of the response, or zero if there is none.
 func (o *observation) status() wire.Status {
 	if o.response == nil {
 		return 0
@@ -142,7 +143,7 @@ func (o *observation) status() wire.Status {
 	return o.response.Status
 }
 
-// received is the body of the message that the current step has taken, if it is of that kind.
+// received returns the body of the message that the current step received, if it has type B.
 func received[B wire.Body](r *run) (body B, ok bool) {
 	if r.received != nil {
 		body, ok = r.received.Body.(B)
@@ -150,7 +151,7 @@ func received[B wire.Body](r *run) (body B, ok bool) {
 	return body, ok
 }
 
-// sends yields the messages of the current step that have a kind of body.
+// sends yields the current step's outgoing messages whose body has type B.
 func sends[B wire.Body](r *run) iter.Seq2[*core.Send, B] {
 	return func(yield func(*core.Send, B) bool) {
 		for send := range each(r.output.Sends) {
@@ -161,7 +162,7 @@ func sends[B wire.Body](r *run) iter.Seq2[*core.Send, B] {
 	}
 }
 
-// each yields the addresses of the elements of a slice.
+// each yields pointers to the elements of a slice.
 func each[T any](all []T) iter.Seq[*T] {
 	return func(yield func(*T) bool) {
 		for i := 0; i < len(all) && yield(&all[i]); i++ {
@@ -169,7 +170,7 @@ func each[T any](all []T) iter.Seq[*T] {
 	}
 }
 
-// answers tells whether a step sends such a body to the sender of the message that it has taken.
+// answers reports whether the current step sends a matching body to the sender of the message it received.
 func answers[B wire.Body](r *run, such func(B) bool) bool {
 	for send, body := range sends[B](r) {
 		if send.Message.To == r.received.From && such(body) {
@@ -179,28 +180,28 @@ func answers[B wire.Body](r *run, such func(B) bool) bool {
 	return false
 }
 
-// rules are all rules, in the order of their definitions. Nothing changes them after the start.
+// rules holds all rules in order of definition. It does not change after initialization.
 var rules []*rule
 
-// define adds a rule.
+// define registers a rule in group p.
 func (p promise) define(r rule) *rule {
 	r.promise = p
 	rules = append(rules, &r)
 	return &r
 }
 
-// Rule describes a rule for people.
+// Rule describes a rule, for display.
 type Rule struct {
 	Name     string `json:"name"`
 	Promise  string `json:"promise"`
 	Spec     int    `json:"spec"`
 	Says     string `json:"says"`
 	Scenario string `json:"scenario"`
-	Lesser   bool   `json:"lesser"`   // a breach is named only if nothing worse follows
-	Trusting bool   `json:"trusting"` // not judged after a disk has lied
+	Lesser   bool   `json:"lesser"`   // a violation is reported only if nothing worse follows
+	Trusting bool   `json:"trusting"` // not checked after a disk has falsely reported a sync
 }
 
-// Rules describes all rules, promise by promise.
+// Rules describes all rules, sorted by group.
 func Rules() (all []Rule) {
 	for _, r := range rules {
 		all = append(all, Rule{r.name, string(r.promise), r.spec, r.says, cmp.Or(r.scenario, "standard"), r.severity == minor, r.needsHonestDisk})

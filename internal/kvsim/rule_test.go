@@ -13,14 +13,15 @@ import (
 	"testing"
 )
 
-// breach falsifies what a rule looks at, at a moment of a real run where the rule holds. It returns how
-// to take that back, nil where the moment does not suit it.
+// breach injects a violation into a real run, at a moment when the rule holds. It returns a function that undoes the
+// change, or nil if the moment is unsuitable.
 type breach func(r *run, o *observation) (undo func())
 
-// wreck falsifies a run that is over, for good.
+// wreck permanently injects a violation into a finished run.
 type wreck func(t *testing.T, r *run)
 
-// What shows that a rule can fail, by its name: at least one for each way in which it can.
+// The violations that show that each rule can fail, by rule name. There is at least one for each way in which a rule
+// can fail.
 var (
 	breachesOf = map[string][]breach{}
 	wreckOf    = map[string]wreck{}
@@ -40,7 +41,7 @@ func ruleNamed(name string) *rule {
 	return rules[slices.IndexFunc(rules, func(r *rule) bool { return r.name == name })]
 }
 
-// scenarioNamed is a row or a mix that exists.
+// scenarioNamed returns the named scenario or mix, and panics if there is none.
 func scenarioNamed(name string) Scenario {
 	s, err := ScenarioNamed(name)
 	if err != nil {
@@ -49,7 +50,8 @@ func scenarioNamed(name string) Scenario {
 	return s
 }
 
-// TestRulesAreWhole: each rule has a name of its own, a section of SPEC.md, a sentence, a scenario and a breach.
+// TestRulesAreWhole checks that each rule has a unique name, a section of SPEC.md, a description, a scenario and a
+// breach.
 func TestRulesAreWhole(t *testing.T) {
 	spec, names, covered := read(t, "../../SPEC.md"), map[string]bool{}, map[string]bool{}
 	for _, r := range rules {
@@ -73,7 +75,7 @@ func TestRulesAreWhole(t *testing.T) {
 			t.Errorf("%s has a breach, and is no rule", name)
 		}
 	}
-	// Words are no promises. Tests of httpnode stand for the doors.
+	// §1 only defines terms, and the tests of httpnode cover §33 (TLS and authentication).
 	withoutRules := []string{"1", "33"}
 	for _, section := range regexp.MustCompile(`(?m)^## (\d+)\. `).FindAllStringSubmatch(spec, -1) {
 		if !covered[section[1]] && !slices.Contains(withoutRules, section[1]) {
@@ -91,8 +93,8 @@ func read(t *testing.T, file string) string {
 	return string(text)
 }
 
-// TestEveryRuleCanFail plants each breach at the first suitable moment, in the scenario that aims at its rule.
-// The rule has to hold before it, fail with it, and hold again without it.
+// TestEveryRuleCanFail injects each breach at the first suitable moment of the rule's scenario. The rule must hold
+// before, fail with the breach, and hold again after it is undone.
 func TestEveryRuleCanFail(t *testing.T) {
 	skipIfShort(t)
 	aimed := map[string]bool{}
@@ -120,7 +122,7 @@ func TestEveryRuleCanFail(t *testing.T) {
 	}
 }
 
-// withBreaches is a rule that tries its open breaches whenever it is judged.
+// withBreaches wraps a rule so that every check also tries the rule's remaining breaches.
 func withBreaches(t *testing.T, original *rule, open map[string][]breach) *rule {
 	hooked := *original
 	hooked.check = func(r *run, o *observation) error {
@@ -155,13 +157,13 @@ func mustFail(t *testing.T, rule *rule, r *run, o *observation) {
 	}
 }
 
-// TestEveryWreckIsNoticed breaks a rule in a run that has kept them all.
+// TestEveryWreckIsNoticed applies each wreck to a run that passed, and expects its rule to fail.
 func TestEveryWreckIsNoticed(t *testing.T) {
 	for name, wreck := range wreckOf {
 		t.Run(name, func(t *testing.T) {
 			rule := ruleNamed(name)
 			s := scenarioNamed(cmp.Or(rule.scenario, "standard"))
-			s.Audits = 0 // what the store has is judged as it was when it had settled
+			s.Audits = 0 // check the state as it was when the cluster settled
 			r := finishedOf(t, s)
 			o := &observation{moment: rule.at, server: r.servers[0]}
 			if err := rule.check(r, o); err != nil {
@@ -173,7 +175,7 @@ func TestEveryWreckIsNoticed(t *testing.T) {
 	}
 }
 
-// TestEveryMomentComes: a rule whose moment never comes cannot fail.
+// TestEveryMomentComes checks that every moment occurs, since a rule whose moment never occurs cannot fail.
 func TestEveryMomentComes(t *testing.T) {
 	var come moment
 	listens := []*rule{{notes: notes{1<<moments - 1: func(_ *run, o *observation) { come |= o.moment }}}}
@@ -189,7 +191,7 @@ func TestEveryMomentComes(t *testing.T) {
 	}
 }
 
-// TestWeights: what a breach does to the run, and which one is named.
+// TestWeights checks, for each severity, whether a violation stops the run and which violation is reported.
 func TestWeights(t *testing.T) {
 	fails := func(name string, w severity, at moment) *rule {
 		return &rule{name: name, severity: w, at: at, check: func(*run, *observation) error { return errors.New("it is broken") }}
@@ -203,7 +205,7 @@ func TestWeights(t *testing.T) {
 		{[]*rule{fails("a", nonFatal, atStep), fails("b", stop, atMint)}, "a", true},
 		{[]*rule{fails("a", minor, atStep), fails("b", stop, atMint)}, "b", false},
 		{[]*rule{fails("a", minor, atStep)}, "a", true},
-		{[]*rule{fails("a", minor, atHeal)}, "a", true}, // which has no server
+		{[]*rule{fails("a", minor, atHeal)}, "a", true}, // atHeal has no server
 	} {
 		runner := NewRunner(brief())
 		runner.run.ruleSet = newRuleSet(&runner.scenario, test.rules)
@@ -214,10 +216,10 @@ func TestWeights(t *testing.T) {
 	}
 }
 
-// TestRuleThatPanics: the failure says that a rule is at fault, and which.
+// TestRuleThatPanics checks that the failure identifies the rule that panicked.
 func TestRuleThatPanics(t *testing.T) {
 	misplaced := *ruleNamed("reply.is_for_clients")
-	misplaced.at = atStep // which has no response
+	misplaced.at = atStep // atStep has no response
 	runner := NewRunner(brief())
 	runner.run.ruleSet = newRuleSet(&runner.scenario, []*rule{&misplaced})
 	if f := runner.Run(1).Failure; f == nil || !strings.HasPrefix(f.Explanation, "the rule at rules_requests.go:") {

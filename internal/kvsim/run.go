@@ -11,27 +11,27 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// run is the state of one run outside of its nodes. It is reset and used again for the next seed.
-// What one rule needs alone is not here: see ofRun.
+// run is the state of one run, apart from its nodes. It is reset and reused for the next seed. State that only one
+// rule needs belongs in ofRun.
 type run struct {
 	scenario   *Scenario
-	names      []string // of the nodes of the world
+	names      []string // names of all simulated nodes
 	keys       []string
 	world      *netsim.World[Packet]
 	seed       netsim.Seed
-	sampleSeed netsim.Seed // draws what is looked at now and then only
+	sampleSeed netsim.Seed // seed for sampling the occasional checks
 	disk       netsim.DiskModel
 
-	plan       []Operation // the workload, the repairs, the audit, the imports
-	repairs    int32       // where the repairs begin in plan
-	audits     int32       // where the audit does
+	plan       []Operation // workload, repairs, audit and imports, in that order
+	repairs    int32       // plan index of the first repair
+	audits     int32       // plan index of the first audit request
 	backups    backups
-	opStates   []opState        // by operation
-	requests   []clientRequest  // likewise
-	responses  []clientResponse // likewise, the first one of each
+	opStates   []opState        // by plan index
+	requests   []clientRequest  // by plan index
+	responses  []clientResponse // by plan index; the first response only
 	servers    []*server        // the current processes
 	clients    []client
-	removing   []bool  // by server: a deletion of it was asked for and not declined
+	removing   []bool  // by server: its removal was requested and not declined
 	withTokens []int32 // operations whose tokens the audit may use
 	settled    bool    // the audit has begun
 
@@ -49,23 +49,23 @@ type run struct {
 	activity activity
 	effort   effort
 
-	received *wire.Message // by the current step, nil for other input
-	output   core.Output   // of that step
+	received *wire.Message // message received by the current step, or nil
+	output   core.Output   // output of the current step
 	buffers  buffers
 }
 
-// buffers are working memory that all seeds use.
+// buffers holds scratch memory that is reused across seeds.
 type buffers struct {
 	arena    arena
 	scratch  []byte
 	encoder  wire.Encoder
-	decoders []wire.Decoder // by server that sent
+	decoders []wire.Decoder // by sending server
 	records  []core.Record
 	vector   causal.Vector
 	write    write
 }
 
-// newRun prepares what all seeds of a scenario share.
+// newRun allocates the state that all seeds of a scenario share.
 func newRun(s *Scenario) *run {
 	return &run{
 		scenario: s, names: append(s.names(), "repairer"), keys: s.Workload.keys(), ruleSet: newRuleSet(s, rules),
@@ -75,7 +75,7 @@ func newRun(s *Scenario) *run {
 	}
 }
 
-// reset makes the run ready for a seed and its faults. A nil plan means the one that the seed draws.
+// reset prepares r for a seed and a fault schedule. If plan is nil, it is generated from the seed.
 func (r *run) reset(seed netsim.Seed, plan []Operation, schedule netsim.Schedule) {
 	r.seed, r.sampleSeed, r.world = seed, seed.Key("inside"), nil
 	r.impact, r.rolling = newFaultImpact(r.scenario, schedule), newRollingRestart(schedule)
@@ -111,7 +111,7 @@ func (r *run) reset(seed netsim.Seed, plan []Operation, schedule netsim.Schedule
 	r.buffers.arena.release()
 }
 
-// boot makes the process of a node of the world.
+// boot creates the process of a simulated node.
 func (r *run) boot(boot netsim.Boot[Packet]) netsim.Node[Packet] {
 	if int(boot.ID) < r.scenario.Servers {
 		return r.bootServer(boot)
@@ -119,8 +119,8 @@ func (r *run) boot(boot netsim.Boot[Packet]) netsim.Node[Packet] {
 	return &r.clients[int(boot.ID)-r.scenario.Servers]
 }
 
-// nodeNames names the nodes of the world: those of the scenario, and who repairs the store if its faults
-// ask for that and nobody administers it anyway.
+// nodeNames returns the names of the simulated nodes. They include the repair client if the faults call for repairs
+// and the scenario has no admin clients.
 func (r *run) nodeNames() []string {
 	if count := len(r.names) - 1; !r.impact.repaired || r.scenario.Administration.Clients > 0 {
 		return r.names[:count]
@@ -133,7 +133,7 @@ func (r *run) clientNode(client int) netsim.NodeID {
 }
 
 func (r *run) serverAt(address string) netsim.NodeID {
-	if len(address) == 2 && address[0] == 'n' && int(address[1]-'1') < min(9, len(r.servers)) { // nearly always
+	if len(address) == 2 && address[0] == 'n' && int(address[1]-'1') < min(9, len(r.servers)) { // the common case
 		return netsim.NodeID(address[1] - '1')
 	}
 	if i := slices.Index(r.names[:len(r.servers)], address); i >= 0 {
@@ -152,10 +152,10 @@ func (r *run) keyIndex(key string) int {
 	panic(fmt.Errorf("key %q is not one of the scenario's", key))
 }
 
-// dead tells whether a node never comes back.
+// dead reports whether a node is permanently dead.
 func (r *run) dead(server int) bool { return r.world.Killed().Has(netsim.NodeID(server)) }
 
-// isMember tells whether the life of a server belongs to the store.
+// isMember reports whether a server's current incarnation is a member of the cluster.
 func (r *run) isMember(server int) bool {
 	s := r.servers[server]
 	return s != nil && !r.dead(server) && r.oracle.newest != nil && r.oracle.newest.MemberOf(s.machine.Life()) >= 0

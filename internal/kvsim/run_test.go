@@ -18,7 +18,7 @@ func TestStandardHolds(t *testing.T) {
 	}
 }
 
-// TestAuditIsAsked makes sure that the questions really reach the nodes, with tokens.
+// TestAuditIsAsked checks that the audit requests reach the nodes and carry tokens.
 func TestAuditIsAsked(t *testing.T) {
 	r := finished(t)
 	reads, tokens := 0, 0
@@ -63,12 +63,12 @@ func TestShadowRefusesDots(t *testing.T) {
 	}
 }
 
-// TestNothingToFind: without what they are about, these scenarios hold.
+// TestNothingToFind checks that these scenarios pass without their characteristic faults.
 func TestNothingToFind(t *testing.T) {
 	abandoned := scenarioNamed("abandoned")
 	abandoned.GivenUp = 30 * netsim.Second // longer than any pause
 	rolling := scenarioNamed("rolling")
-	rolling.More = []faultGenerator{stopsNobody} // clients are judged as if somebody were stopped
+	rolling.More = []faultGenerator{stopsNobody} // clients are checked as in a rolling restart
 	scenarios := []Scenario{abandoned, rolling}
 	for _, s := range []Scenario{scenarioNamed("abandoned"), scenarioNamed("clocks"), scenarioNamed("hanging")} {
 		s.More = nil
@@ -84,7 +84,7 @@ func TestNothingToFind(t *testing.T) {
 	}
 }
 
-// stopsNobody waits for what never happens.
+// stopsNobody returns a fault whose trigger never fires.
 func stopsNobody(*Scenario, netsim.Seed) netsim.Schedule {
 	return netsim.Schedule{{Kind: netsim.Replace, When: netsim.Trigger{Probe: "never"}, Nodes: netsim.Nodes(0), For: netsim.Second}}
 }

@@ -5,15 +5,14 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// Runner runs seeds of one scenario, one after the other, in memory that it keeps. It belongs to one
-// goroutine.
+// Runner runs seeds of one scenario sequentially, reusing its memory. It is not safe for concurrent use.
 type Runner struct {
 	scenario Scenario
-	phases   lab.Phases // of the scenario
+	phases   lab.Phases // the scenario's original phases
 	run      *run
 }
 
-// NewRunner makes a runner for a scenario.
+// NewRunner returns a runner for a scenario.
 func NewRunner(s Scenario) *Runner {
 	r := &Runner{scenario: s, phases: s.Phases}
 	r.scenario.Workload.Names = s.Workload.keys()
@@ -21,15 +20,15 @@ func NewRunner(s Scenario) *Runner {
 	return r
 }
 
-// Options change a run. The zero value changes nothing.
+// Options modifies a run. The zero value changes nothing.
 type Options struct {
 	lab.Options
-	Plan     []Operation     // instead of the operations that the seed draws; nil: draw them
-	Schedule netsim.Schedule // instead of the faults that the seed draws; nil: draw them
-	Phases   lab.Phases      // instead of those of the scenario; zero: those
-	Branches []netsim.Branch // from where on chance is another one
+	Plan     []Operation     // if not nil, replaces the generated operations
+	Schedule netsim.Schedule // if not nil, replaces the generated faults
+	Phases   lab.Phases      // if not zero, replaces the scenario's phases
+	Branches []netsim.Branch // points from which random choices use another seed
 
-	// walk runs first; true: it has shown all that there is to see. Nil: nothing does.
+	// walk, if not nil, drives the start of the run. It returns true if the rest of the run can be skipped.
 	walk func(w *netsim.World[Packet]) bool
 }
 
@@ -45,7 +44,7 @@ func (r *Runner) Replay(c *lab.Case, o lab.Options) lab.Result {
 	return r.RunWith(c.Seed, options)
 }
 
-// RunWith runs one seed with changes. The failure of the result belongs to the caller, as all of it.
+// RunWith runs one seed with options. The caller owns the result, including its failure.
 func (r *Runner) RunWith(seed uint64, options Options) lab.Result {
 	s, run := &r.scenario, r.run
 	if s.Phases = r.phases; options.Phases != (lab.Phases{}) {

@@ -10,78 +10,81 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// Scenario is everything about a run but its seed. Scenarios are values: change a copy at will.
+// Scenario is everything that determines a run except the seed. It is a value, so a copy can be modified freely.
 type Scenario struct {
 	Name    string
 	Servers int // store nodes n1, n2, …; the clients follow as c1, c2, …
-	Shards  int // in the beginning
-	// Founders are the first of the servers, which form the store; the others come at a time from Late
-	// and join. Zero: all of them.
+	Shards  int // initial number of shards
+	// Founders is the number of initial members, which are the first servers and bootstrap the cluster. The others
+	// start at a time within Late and join. Zero means all servers.
 	Founders int
 	Late     netsim.Range
 
-	// Core configures the machines; address, view, shards and entropy are filled in per boot.
+	// Core configures the machines. The address, view, shard count and entropy are filled in at each boot.
 	Core           core.Config
 	Workload       Workload
 	Administration Administration
 	Network        netsim.Network
 	Disk           netsim.DiskModel
-	// SlowDisk takes the place of Disk in that share of the seeds.
+	// SlowDisk replaces Disk in the fraction SlowDisks of the seeds.
 	SlowDisk  netsim.DiskModel
 	SlowDisks netsim.Ratio
 
-	// Faults draws the schedule; a Count of zero means none at all. Targets, Begin and End are
-	// filled in.
+	// Faults generates the fault schedule; a Count of zero means no faults. Targets, Begin and End are filled in.
 	Faults netsim.Swarm
-	// Lags draws more of them for the links within each shard: replicas that fall behind although
-	// everybody is up. Targets, Begin and End are filled in.
+	// Lags generates additional faults on the links within each shard, so that replicas fall behind although all
+	// nodes are up. Targets, Begin and End are filled in.
 	Lags netsim.Swarm
 
-	// Liar draws more of them for one node, which the seed draws: its disk says that it wrote what it did not.
-	// Targets, Begin and End are filled in.
+	// Liar generates additional faults for one random node, whose disk reports syncs that it has not done. Targets,
+	// Begin and End are filled in.
 	Liar netsim.Swarm
 
-	// Losses are of the memory of nodes, or of nodes.
+	// Losses configures the permanent loss of disks or nodes.
 	Losses Losses
-	// Restores is the share of the nodes that begin with a backup to import; one does at least, unless it is zero.
+	// Restores is the fraction of nodes that start with a backup to import. Unless it is zero, at least one node
+	// does.
 	Restores netsim.Ratio
-	// Varies has each node differ in its settings, some of them too low for real use, and its shell do what shells may.
+	// Varies gives each node different settings, some too low for production, and makes its shell reuse memory and
+	// batch messages.
 	Varies bool
-	// Forgets has a shard lose all its founders' memory, or all founders go.
+	// Forgets wipes all initial members of one shard, or removes all initial members.
 	Forgets bool
-	// Replaces has all founders replaced but one, which is away meanwhile.
+	// Replaces replaces all initial members but one, which is absent meanwhile.
 	Replaces bool
-	// Planned says that faults or requests are planned for these nodes and times, which no addition may change.
+	// Planned marks a scenario whose faults or requests depend on its exact nodes and times, which no modifier may
+	// change.
 	Planned bool
-	// GivenUp is how long after its client has gone a write may still be made; zero: nobody looks at that, and clients
-	// that give up keep their connections.
+	// GivenUp is how long a write may still take effect after its client has disconnected. If zero, this is not
+	// checked, and clients keep their connections after a timeout unless another setting closes them (see hangsUp).
 	GivenUp netsim.Time
-	// Tolerance is how much earlier or later a key may be gone than its time to live says; zero: hybrid times decide.
+	// Tolerance is how much earlier or later than its time to live a key may expire. If zero, hybrid logical time
+	// decides.
 	Tolerance netsim.Time
-	// Hanging is how long nodes may take to do without one whose disk hangs; zero: nobody looks at that.
+	// Hanging is how long nodes may take to route around a node whose disk hangs. If zero, this is not checked.
 	Hanging netsim.Time
-	// More draw further faults.
+	// More generates additional faults.
 	More []faultGenerator
-	// Turns is the share of the seeds that have stops in turns, and slowness, in the place of all other faults.
+	// Turns is the fraction of seeds in which a rolling restart and slowdowns replace all other faults.
 	Turns netsim.Ratio
-	// FewFaults has a run keep two of its other faults at most.
+	// FewFaults keeps at most two of a run's other faults.
 	FewFaults bool
 
-	StartWithin netsim.Time // how far apart the nodes start
+	StartWithin netsim.Time // interval in which the nodes start
 	lab.Phases
-	// MaxEvents is far more than a healthy run needs: beyond it, messages breed messages.
+	// MaxEvents is far more than a healthy run needs. Exceeding it indicates a message storm.
 	MaxEvents uint64
-	Audits    int // reads with collected tokens per client in the audit, before its writes; zero: neither
+	Audits    int // audit reads with earlier tokens per client; zero also disables audit writes
 
-	Linearizable bool // the history is judged as if there were one copy of everything
+	Linearizable bool // check the history for linearizability
 
-	// Reaches are the situations that a sweep of this scenario must reach, or it decides nothing.
+	// Reaches lists the coverage probes that a sweep must reach, or else be undecided.
 	Reaches []core.Probe
 
-	Has []string // the names of its additions
+	Has []string // names of the applied modifiers
 }
 
-// Standard is the scenario that every change is judged by, and the base of all others.
+// Standard returns the scenario against which every change is tested. It is the base of all others.
 func Standard() Scenario {
 	return Scenario{
 		Name:    "standard",
@@ -93,15 +96,15 @@ func Standard() Scenario {
 			DependencyWait:    8 * time.Second,
 			ForwardTimeout:    3 * time.Second,
 			RetryInterval:     time.Second,
-			// Shorter than what is left between the last repair and the audit.
+			// Shorter than the time between the last repair and the audit.
 			AdministrationWait: 5 * time.Second,
-			// Small, so that the limits are met.
+			// Small, so that the limits are reached.
 			MaxWaiting:  5,
 			MaxBuffered: 4,
 			ChunkBytes:  300,
-			// Long, so that much happens between two parts.
+			// Long, so that much can happen between two parts of a state transfer.
 			CopyPause:      150 * time.Millisecond,
-			KeepTombstones: true, // see the addition deletions
+			KeepTombstones: true, // see the deletions modifier
 		},
 		Workload: Workload{
 			Clients:    6,
@@ -149,14 +152,14 @@ func Standard() Scenario {
 	}
 }
 
-// standardFaultKinds are all that nodes get over, but those of disks, which have a scenario of their own.
+// standardFaultKinds returns all recoverable fault kinds except disk faults, which have their own scenario.
 func standardFaultKinds() []netsim.FaultKind {
 	return slices.DeleteFunc(netsim.Recoverable(), func(k netsim.FaultKind) bool {
 		return k == netsim.Tear || k == netsim.FailDisk || k == netsim.FillDisk
 	})
 }
 
-// names lists the nodes of the world: servers, then clients.
+// names returns the names of the simulated nodes: servers, then clients.
 func (s *Scenario) names() []string {
 	names := make([]string, 0, s.Servers+s.Workload.Clients)
 	for i := range s.Servers {
@@ -168,7 +171,7 @@ func (s *Scenario) names() []string {
 	return names
 }
 
-// founders is the number of the servers that form the store.
+// founders returns the number of initial members.
 func (s *Scenario) founders() int {
 	if s.Founders == 0 {
 		return s.Servers
@@ -176,7 +179,7 @@ func (s *Scenario) founders() int {
 	return s.Founders
 }
 
-// startAt draws when the nodes come that do not form the store.
+// startAt picks the start times of the nodes that join after bootstrap.
 func (s *Scenario) startAt(seed netsim.Seed) (at []netsim.Time) {
 	for i := s.founders(); i < s.Servers; i++ {
 		for len(at) < i {
@@ -188,7 +191,7 @@ func (s *Scenario) startAt(seed netsim.Seed) (at []netsim.Time) {
 	return at
 }
 
-// Plan appends the operations of a seed, sorted by client and then by time.
+// Plan appends the operations for a seed, sorted by client and then by time.
 func (s *Scenario) Plan(seed netsim.Seed, into []Operation) []Operation {
 	first := len(into)
 	into = s.Workload.Plan(seed, s.Servers, s.Workload.keys(), into)
@@ -200,7 +203,7 @@ func (s *Scenario) Plan(seed netsim.Seed, into []Operation) []Operation {
 	return s.planForgetting(seed, s.planReplacement(seed, into))
 }
 
-// disk draws the disks of a seed.
+// disk picks the disk model for a seed.
 func (s *Scenario) disk(seed netsim.Seed) netsim.DiskModel {
 	if s.SlowDisks.Hits(seed.Draw("slow disks")) {
 		return s.fitLeases(s.SlowDisk)

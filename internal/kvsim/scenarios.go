@@ -10,21 +10,21 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Row is a scenario as the table has it. A new scenario is one more row.
+// Row is an entry in the scenario table. To add a scenario, add a row.
 type Row struct {
 	Name    string            `json:"name"`
-	Of      string            `json:"of"`    // the base, an earlier row, and the additions: "standard+deletions"
-	Seeds   int               `json:"seeds"` // that "make seeds" runs, from 1 on; zero: it is left to hunts
+	Of      string            `json:"of"`    // an earlier row plus modifiers, such as "standard+deletions"
+	Seeds   int               `json:"seeds"` // number of seeds that "make seeds" runs; if zero, only hunts run it
 	Purpose string            `json:"purpose"`
-	tune    func(s *Scenario) // after the additions; nil: nothing
+	tune    func(s *Scenario) // applied after the modifiers; may be nil
 }
 
-// Rows is the table of the scenarios.
+// Rows returns the scenario table.
 func Rows() []Row { return slices.Clone(rows) }
 
-// A row has seeds if it finds a planted bug that no other row finds ("make scorecard ROWS=1"), or, as disks
-// does, draws a kind of fault alone. The digests of a released row, and so its capsules,
-// change with any of its values.
+// A row has seeds if it finds a planted bug that no other row finds ("make scorecard ROWS=1") or, like "disks", is
+// the only one with some kind of fault. Changing any value of a released row changes its digests and invalidates its
+// capsules.
 var rows = []Row{
 	{"standard", "", 300, "every change: all faults that nodes get over, but those of disks", nil},
 	{"restarts", "standard", 0, "what a restart must not forget: 60 short crashes, late messages and jumping clocks", func(s *Scenario) {
@@ -39,7 +39,7 @@ var rows = []Row{
 	}},
 	{"single", "standard", 0, "the control of the judge of linearizability: one node has it in every seed", func(s *Scenario) {
 		s.Servers, s.Shards, s.Core.MaxWaiting = 1, 1, 0
-		s.Workload.Operations, s.Workload.MaxTimeout = 200, 4*second // no other node answers while it is down
+		s.Workload.Operations, s.Workload.MaxTimeout = 200, 4*second // no other node can respond while it is down
 		s.Faults.Kinds = kinds{netsim.Pause, netsim.Slow, netsim.Crash, netsim.Stop, netsim.Skew, netsim.Jump, netsim.Freeze, netsim.SlowSync}
 		s.Lags, s.Linearizable = netsim.Swarm{}, true
 		s.Reaches = []core.Probe{probeCrashUnsynced, core.ProbeClockFloor}
@@ -95,8 +95,8 @@ var rows = []Row{
 	{"expiring", "standard+administration+deletions+expiry", 0, "when a key is gone, and for which client, on nodes whose clocks differ", nil},
 	{"rolling", "standard", 0, "updates and new volumes: all nodes are stopped in turns, and may lose their disks", func(s *Scenario) {
 		s.More, s.Faults, s.Lags, s.Planned = []faultGenerator{rollingRestartFaults}, s.slowdowns(), netsim.Swarm{}, true
-		s.Core.MaxWaiting, s.Core.MaxBuffered = 0, 0          // a request should fail for one reason only
-		s.Core.ChunkBytes, s.Core.CopyPause = 60, time.Second // a copy takes its time
+		s.Core.MaxWaiting, s.Core.MaxBuffered = 0, 0          // leave only one reason for a request to fail
+		s.Core.ChunkBytes, s.Core.CopyPause = 60, time.Second // make state transfers slow
 		s.Workload.Keys, s.Workload.To, s.Workload.MinTimeout, s.Workload.Confirmed = 40, 108*second, 6*second, share(1, 4)
 		s.Phases, s.MaxEvents = phases(110, 140, 150), 150_000
 		s.Reaches = []core.Probe{probeReady, probeLeft, probeLearns, probeServes}
@@ -106,7 +106,7 @@ var rows = []Row{
 		s.Servers, s.Shards, s.Workload.Confirmed = 2, 1, netsim.Ratio{}
 	}},
 	{"abandoned", "standard", 90, "writes that come too late: nodes are paused, clients hang up, others write the same keys", func(s *Scenario) {
-		s.GivenUp, s.More, s.Faults, s.Lags = 3*second, []faultGenerator{pauses}, netsim.Swarm{}, netsim.Swarm{} // clocks agree
+		s.GivenUp, s.More, s.Faults, s.Lags = 3*second, []faultGenerator{pauses}, netsim.Swarm{}, netsim.Swarm{} // no clock faults
 		s.Workload.Keys, s.Workload.Gets, s.Workload.Puts = 4, share(35, 100), share(60, 100)
 		s.Workload.MinTimeout, s.Workload.MaxTimeout = 300*milli, 3*second
 		s.Core.MaxWaiting, s.Core.MaxBuffered = 0, 0
@@ -156,7 +156,7 @@ var rows = []Row{
 		s.Founders, s.Late, s.MaxEvents = 5, within(4*second, 30*second), 100_000
 		s.Core.MaxWaiting, s.Core.MaxBuffered, s.Core.RetryInterval, s.Core.ReshardPatience = 0, 0, 2*time.Second, 6*time.Second
 		s.Workload.Puts, s.Workload.Expiring = share(40, 100), share(1, 5)
-		s.Administration = Administration{ // while there is something to import
+		s.Administration = Administration{ // while imports are in progress
 			Clients: 1, Operations: 16, From: 3 * second, To: 30 * second, MinTimeout: second, MaxTimeout: 20 * second, MostShards: 2, LeastMembers: 4,
 		}
 		s.Losses = Losses{Wipes: 1, Share: share(1, 4), Alone: share(2, 3)}
@@ -166,10 +166,10 @@ var rows = []Row{
 		s.Founders, s.Late = 0, netsim.Range{}
 	}},
 	{"conditional", "standard+deletions+conditions", 120, "two writes want to replace the same value, while faults wait for the leaseholder", func(s *Scenario) {
-		s.Servers, s.MaxEvents = 5, 200_000 // shards of three and of two
+		s.Servers, s.MaxEvents = 5, 200_000 // shards of three and two nodes
 		w := &s.Workload
 		w.Conditional, w.Gets, w.Puts, w.Hot, w.InStep = 2, share(25, 100), share(70, 100), share(70, 100), share(3, 4)
-		// Others take over before a lease has ended, on disks that are fast enough for an election.
+		// Other nodes take over before a leader lease ends, on disks fast enough for an election.
 		s.Core.HeartbeatInterval, s.Core.SuspectAfter, s.Core.RetryInterval = 400*time.Millisecond, 1200*time.Millisecond, 2*time.Second
 		s.Lags.Longest, s.SlowDisk.Sync.Max = 10*second, 100*milli
 		s.Faults = netsim.Swarm{
@@ -226,7 +226,7 @@ var rows = []Row{
 		c.HeartbeatInterval, c.SuspectAfter = 400*time.Millisecond, 1200*time.Millisecond
 		c.DependencyWait, c.ForwardTimeout, c.RetryInterval = 2*time.Second, time.Second, 500*time.Millisecond
 		c.AdministrationWait, c.ReshardPatience, c.CopyPause = 3*time.Second, 3*time.Second, 20*time.Millisecond
-		c.KeepTombstones = false // of intents
+		c.KeepTombstones = false // collect the tombstones of intents
 		s.Servers, s.Founders, s.StartWithin, s.Losses = 6, 0, second/2, Losses{}
 		a.Clients, a.Operations, a.From, a.To = 1, 6, 2*second, 8*second
 		s.Faults = netsim.Swarm{
@@ -243,19 +243,20 @@ var rows = []Row{
 	{"changes-limited", "changes+limits", 0, "such writes where few requests may wait, and few intents are recovered at a time", nil},
 }
 
-// clocks has all clocks agree but one, so that the end of each key is known. The tolerance is what nodes
-// need to find out whose clock is wrong.
+// clocks configures a scenario in which all clocks but one agree, so that each key's expiry time is known. The
+// tolerance is the time that nodes need to identify the wrong clock.
 func clocks(s *Scenario) {
 	w := &s.Workload
 	w.Keys, w.Expiring, w.Lasting = 16, share(9, 10), share(1, 2)
-	w.To = 48 * second   // what is written for a short time is over when all must be settled
-	w.Hot = share(1, 10) // else a value is seldom there for as long as it may
+	w.To = 48 * second   // short-lived values expire before the cluster must be settled
+	w.Hot = share(1, 10) // otherwise most values are overwritten before they expire
 	s.Tolerance, s.Lags, s.Core.MaxWaiting, s.Core.MaxBuffered = 10*second, netsim.Swarm{}, 0, 0
 	s.Faults = netsim.Swarm{Count: 4, Strongest: second, Kinds: kinds{netsim.Delay, netsim.Reorder, netsim.Crash, netsim.Isolate}}
 	s.Reaches = []core.Probe{core.ProbeExpired, core.ProbeClockFloor}
 }
 
-// ScenarioNamed returns the scenario of a row, or a mix: a row and additions, as in "lying+conditions+turns".
+// ScenarioNamed returns the scenario for a row or a mix. A mix is a row plus modifiers, such as
+// "lying+conditions+turns".
 func ScenarioNamed(name string) (Scenario, error) { return scenarioAmong(rows, name) }
 
 func scenarioAmong(rows []Row, name string) (Scenario, error) {
@@ -280,7 +281,7 @@ func scenarioAmong(rows []Row, name string) (Scenario, error) {
 	return s, err
 }
 
-// ScenarioNames lists the rows.
+// ScenarioNames returns the names of all rows.
 func ScenarioNames() (names []string) {
 	for _, row := range rows {
 		names = append(names, row.Name)

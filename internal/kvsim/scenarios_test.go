@@ -54,8 +54,8 @@ func TestNamesOfMixes(t *testing.T) {
 	}
 }
 
-// TestAdditionsMix runs each pair of additions, and all of them at once: the run holds, and differs
-// from that of the first addition alone.
+// TestAdditionsMix runs every pair of modifiers, and all of them together. Each run must pass, and a pair must differ
+// from its first modifier alone.
 func TestAdditionsMix(t *testing.T) {
 	skipIfShort(t)
 	all := "standard"
@@ -75,7 +75,7 @@ func TestAdditionsMix(t *testing.T) {
 	holdsAsMix(t, all, 1)
 }
 
-// TestRowsTakeAdditions runs each row with every third addition that it accepts.
+// TestRowsTakeAdditions runs each row with every third modifier that it accepts.
 func TestRowsTakeAdditions(t *testing.T) {
 	skipIfShort(t)
 	for i, row := range rows {
@@ -87,7 +87,7 @@ func TestRowsTakeAdditions(t *testing.T) {
 	}
 }
 
-// holdsAsMix runs a seed by way of its capsule, and returns the digest.
+// holdsAsMix runs a seed through its capsule and returns the digest.
 func holdsAsMix(t *testing.T, name string, seed uint64) uint64 {
 	t.Helper()
 	system := scenarioNamed(name).System()

@@ -14,53 +14,53 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// server is one process of a store node: the shell around a core.Machine, as httpnode is in the real
-// world. What one rule needs alone is not here: see ofProcess.
+// server is one process of a simulated node. It is the shell around a core.Machine, as httpnode is in production.
+// State that only one rule needs belongs in ofProcess.
 type server struct {
 	run             *run
-	index           int // of the node; also its netsim.NodeID
+	index           int // node index, equal to its netsim.NodeID
 	settings        core.Config
 	machine         *core.Machine
 	shell           shell
 	waits           waits
 	stopping        stopping
 	memory          memory
-	selfObservation observation // of nothing but the server
+	selfObservation observation // an observation with only server set
 
 	// The latest step.
 	stepped    bool
 	input      core.Input
 	times      times
-	chance     uint64 // draws what is looked at now and then only: by the time, so that earlier steps do not matter
+	chance     uint64 // samples the occasional checks; derived from the time, so earlier steps do not affect it
 	life       view.LifeID
 	formerLife view.LifeID         // before the step
-	adopted    *view.Configuration // in force after it, nil for none
-	former     *view.Configuration // in force before it
-	have       causal.Coverage     // what the machine covered after it
+	adopted    *view.Configuration // configuration after the step, or nil
+	former     *view.Configuration // configuration before the step
+	have       causal.Coverage     // applied vector after the step
 	log        consensus.Status
-	leads      bool // the configuration log
-	reborn     bool // it has learned only after the world had settled that its disk had lied
+	leads      bool // leads the configuration log
+	reborn     bool // learned of a false sync only after the cluster had settled
 
 	// The disk.
 	position    core.Position
-	durable     core.Position // told to the machine
+	durable     core.Position // as reported to the machine
 	ledger      ledger
-	synced      causal.Coverage     // of what the machine covers, that surely is on the disk
-	syncedUnder *view.Configuration // in force then
+	synced      causal.Coverage     // the part of the applied vector known to be on disk
+	syncedUnder *view.Configuration // configuration at that time
 
 	hot hotState
 }
 
-// times say when things last happened to a process.
+// times records when events last happened to a process.
 type times struct {
 	started     netsim.Time
-	unsynced    netsim.Time // since when it has had records that are not durable; zero: it has none
-	ready       netsim.Time // for the first time; zero: not yet
+	unsynced    netsim.Time // since when it has had unsynced records; zero if it has none
+	ready       netsim.Time // first became ready; zero if not yet
 	stepped     netsim.Time
-	gap         netsim.Time // between that step and the one before
-	entered     netsim.Time // it came to belong to the store
-	epoch       netsim.Time // it got to its epoch
-	peerChanged netsim.Time // a member fell silent, or was heard again
+	gap         netsim.Time // time between the last two steps
+	entered     netsim.Time // joined the cluster
+	epoch       netsim.Time // entered its current epoch
+	peerChanged netsim.Time // a peer went down or returned
 }
 
 var (
@@ -70,7 +70,7 @@ var (
 	_ netsim.Stater          = (*server)(nil)
 )
 
-// bootServer makes the process of a store node from what its disk kept.
+// bootServer creates a node's process from the contents of its disk.
 func (r *run) bootServer(boot netsim.Boot[Packet]) netsim.Node[Packet] {
 	config := r.settings()
 	config.Address = r.names[boot.ID]
@@ -85,7 +85,7 @@ func (r *run) bootServer(boot netsim.Boot[Packet]) netsim.Node[Packet] {
 		r.scenario.vary(r.seed, int(boot.ID), &config)
 	}
 	if r.scenario.Workload.Variety && config.MaxWaitingBytes != 0 {
-		config.MaxWaitingBytes += 2 * longestKey // or no request about that key could ever wait
+		config.MaxWaitingBytes += 2 * longestKey // otherwise no request for the longest key could wait
 	}
 	if hasTxns(r.scenario) {
 		raiseLimitsForTxns(&config)
@@ -160,8 +160,8 @@ func (s *server) Receive(now netsim.Clock, from netsim.NodeID, packet Packet, ou
 	s.step(now, core.Input{Kind: core.InputMessage, Message: message}, out)
 }
 
-// receiveRequest takes a client's request. It came over a connection of its own, so a copy of it is an
-// artefact of the simulated network and not delivered.
+// receiveRequest handles a client's request. Each request has its own connection, so a duplicate is an artifact of
+// the simulated network and is dropped.
 func (s *server) receiveRequest(now netsim.Clock, ask *clientRequest, out *netsim.Outbox[Packet]) {
 	number := int32(ask.request.ID) - 1
 	f := &s.run.opStates[number]
@@ -185,7 +185,7 @@ func (s *server) receiveRequest(now netsim.Clock, ask *clientRequest, out *netsi
 	}
 	if f.replies == 0 {
 		s.waits.begin(number)
-		out.DiskFull() // a full disk has touched the request that waits, and digests count that
+		out.DiskFull() // marks a full-disk fault as having had an effect, which digests include
 		s.run.checkRules(atWait, observation{server: s, number: number})
 	}
 	if f.hungUp {
@@ -193,10 +193,10 @@ func (s *server) receiveRequest(now netsim.Clock, ask *clientRequest, out *netsi
 	}
 }
 
-// receiveCancel takes note of a client that is gone.
+// receiveCancel handles a client's disconnect.
 func (s *server) receiveCancel(now netsim.Clock, id core.RequestID, out *netsim.Outbox[Packet]) {
 	f, number := &s.run.opStates[id-1], int32(id)-1
-	f.hungUp = s.run.scenario.GivenUp > 0 // a connection keeps its order: the request is read before its end
+	f.hungUp = s.run.scenario.GivenUp > 0 // a connection is ordered, so the request is read before the close
 	if !f.delivered || f.server != s.index || f.replies > 0 {
 		return
 	}
@@ -208,7 +208,7 @@ func (s *server) receiveCancel(now netsim.Clock, id core.RequestID, out *netsim.
 	s.step(now, core.Input{Kind: core.InputCancel, Request: core.Request{ID: id}}, out)
 }
 
-// step feeds the machine, has the rules look at what it did, and carries that out.
+// step feeds one input to the machine, runs the rules on its output, and performs the output's effects.
 func (s *server) step(now netsim.Clock, input core.Input, outbox *netsim.Outbox[Packet]) {
 	r, out := s.run, &s.run.output
 	input.Wall, input.Mono = floorDivide(now.Wall, int64(netsim.Millisecond)), now.Mono.Duration()
@@ -224,7 +224,7 @@ func (s *server) step(now netsim.Clock, input core.Input, outbox *netsim.Outbox[
 	s.advanceRestart(now, outbox)
 }
 
-// memoryOf is what a node is told of its memory.
+// memoryOf returns the memory pressure to report to a node.
 func memoryOf(outbox *netsim.Outbox[Packet]) core.Memory {
 	switch {
 	case outbox.MemoryFull():
@@ -245,7 +245,7 @@ func (s *server) store(out *core.Output, outbox *netsim.Outbox[Packet]) {
 	b.scratch = b.scratch[:0]
 	if out.Forget {
 		b.scratch = appendRecords(b.scratch, []core.Record{{}})
-		s.ledger = ledger{before: s.position} // what was before is void, and no output tells of it any more
+		s.ledger = ledger{before: s.position} // all earlier records are void, and no output refers to them
 	}
 	b.scratch = appendRecords(b.scratch, out.Records)
 	s.position = core.Position(outbox.Append(b.scratch))
@@ -253,7 +253,7 @@ func (s *server) store(out *core.Output, outbox *netsim.Outbox[Packet]) {
 	s.ledger.append(s.position, b.records)
 }
 
-// carryOut does what the machine asks for.
+// carryOut performs the effects in a machine's output.
 func (s *server) carryOut(now netsim.Clock, out *core.Output, outbox *netsim.Outbox[Packet]) {
 	r := s.run
 	s.waits.step(now, out)
@@ -284,7 +284,7 @@ func (s *server) carryOut(now netsim.Clock, out *core.Output, outbox *netsim.Out
 	outbox.WakeAt(s.flushBatches(now, netsim.Time(out.WakeAt), outbox))
 }
 
-// reply sends an answer to the client that asked.
+// reply sends a response to its client.
 func (s *server) reply(response *core.Response, outbox *netsim.Outbox[Packet]) {
 	r := s.run
 	s.attachTombstone(response)
@@ -298,7 +298,7 @@ func (s *server) reply(response *core.Response, outbox *netsim.Outbox[Packet]) {
 		w.told = true
 	}
 	kept := &r.responses[number]
-	if f.replies > 1 { // the first one may be under way
+	if f.replies > 1 { // the first response may still be in flight
 		kept = new(clientResponse)
 	}
 	*kept = clientResponse{response: *response, own: !f.forwarded && !f.proxied && r.plan[number].Op != wire.OpChange, full: outbox.DiskFull(), life: s.life}
@@ -309,15 +309,15 @@ func (s *server) reply(response *core.Response, outbox *netsim.Outbox[Packet]) {
 	outbox.Send(r.clientNode(r.plan[number].Client), Packet{response: kept}, netsim.Position(response.After))
 }
 
-// noteSynced notes that all of the state of the machine is on the disk.
+// noteSynced records that the machine's entire state is on disk.
 func (s *server) noteSynced() {
 	s.synced, s.syncedUnder = s.machine.Have().CopyInto(s.synced), s.machine.Configuration()
 }
 
-// id is the server as the world knows it.
+// id returns the server's ID in the simulation.
 func (s *server) id() netsim.NodeID { return netsim.NodeID(s.index) }
 
-// wiped tells whether the disk was lost since the process last ran.
+// wiped reports whether the disk was lost since the process last ran.
 func (s *server) wiped() bool { return s.durable > 0 && s.run.world.Appended(s.id()) == 0 }
 
 // AppendState implements netsim.Stater.
@@ -331,7 +331,8 @@ func appendRecords(buf []byte, records []core.Record) []byte {
 	return buf
 }
 
-// readRecords appends the records of one step as appendRecords wrote them. They share its memory.
+// readRecords decodes the records of one step, as encoded by appendRecords, and appends them to records. They alias
+// step.
 func readRecords(step []byte, records []core.Record) []core.Record {
 	for r := codec.NewReader(step); r.Remaining() > 0; {
 		record := core.Record{Key: r.Bytes(), Value: r.Bytes()}

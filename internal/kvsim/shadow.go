@@ -17,23 +17,23 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// write is what the harness knows of a dot from the moment it was minted.
+// write is the oracle's record of a write, from the time its dot was assigned.
 type write struct {
-	operation int32 // index of the operation that asked for it
+	operation int32 // plan index of the operation that requested it
 	key       string
-	slot      shard.Slot // of the key
+	slot      shard.Slot // slot of the key
 	order     order
-	context   causal.Context // as stored; zero if it was overwritten in its own step, unseen
-	version   *store.Version // of a key that is not plain, see made.go
-	at        core.Position  // of the step that made it, on the disk of its node
-	server    int            // index of its node
-	made      netsim.Time    // when its node made it
-	told      bool           // to a client
-	destroyed bool           // every durable copy was, by intention
-	collected bool           // somebody dropped its tombstone: all who serve its slot have nothing left that it beats
+	context   causal.Context // as stored; zero if it was overwritten in the same step and never visible
+	version   *store.Version // set for keys that are not plain; see txn_versions.go
+	at        core.Position  // disk position of the step that created it
+	server    int            // index of the node that created it
+	made      netsim.Time    // creation time
+	told      bool           // revealed to a client
+	destroyed bool           // faults or removals destroyed every durable copy
+	collected bool           // its tombstone was collected, so no server of its slot has an older version
 }
 
-// order places a write among the writes of its key, as core's versions are ordered.
+// order is the position of a write among the writes of its key, in the order that core uses for versions.
 type order struct {
 	clock hlc.Time
 	dot   causal.Dot
@@ -49,60 +49,62 @@ func (o order) compare(p order) int {
 	)
 }
 
-// oracle is knowledge that no node has: all writes ever minted, and what was shown to anyone.
+// oracle holds global knowledge that no node has: every write ever made, and everything that was revealed to a peer
+// or client.
 type oracle struct {
 	writes    [][]write      // by replica id, then by sequence number - 1
-	byKey     [][]causal.Dot // by index of the key
-	others    map[string]int // the indexes of the keys that are not plain
-	collected [][]causal.Dot // likewise: deletions whose tombstones somebody dropped
+	byKey     [][]causal.Dot // by key index
+	others    map[string]int // indexes of the keys that are not plain
+	collected [][]causal.Dot // by key index: deletions whose tombstones some node collected
 	shown     []causal.Coverage
-	// shown[server] is what the present life of the server claimed in messages that somebody
-	// received: a crash must not take it back.
-	left    []droppedSlots // by server: slots that it was not in charge of all the time
-	answers [][]causal.Dot // by server: versions of its own that its present life answered with
-	expired [][]causal.Dot // by server: versions that its present life has called expired
-	dotOf   []causal.Dot   // by operation: the write it became, zero for none
+	// shown[server] is the coverage that the server's current incarnation claimed in messages that were delivered. It
+	// must survive a crash.
+	left    []droppedSlots // by server: slots that were not continuously assigned to it
+	answers [][]causal.Dot // by server: local versions that its current incarnation returned to clients
+	expired [][]causal.Dot // by server: versions that its current incarnation reported as expired
+	dotOf   []causal.Dot   // by plan index: the resulting write, or zero
 
-	// lastHeartbeat is, by server, its heartbeat that arrived last. That goes to all, and says nothing new the
-	// second time. What lowers the knowledge of the shadow, or adds lives or replicas, clears this.
+	// lastHeartbeat caches each server's last delivered heartbeat. The same heartbeat goes to all peers, and need
+	// only be processed once. The cache is cleared whenever the oracle forgets something or adds incarnations or
+	// replicas.
 	lastHeartbeat []wire.Message
 
-	clock          int64               // the latest time that a server has gone by, or its clock has shown, in milliseconds
-	lives          []view.LifeID       // by server: the present one
-	lifeShown      []bool              // by server: somebody received a message of that life
-	incarnations   []incarnation       // of all lives, in the order in which they began
-	replicas       []replica           // by replica id: every one that ever was assigned
-	newest         *view.Configuration // of all that any server has put in force
-	grantedEntries []grantedEntry      // in the order in which they were seen
-	reshards       []reshardSeen       // changes of the last reshard, likewise
-	lowered        bool                // the newest one takes back what was said of the writes of a dead replica
+	clock          int64               // latest time that any server has used or read from its clock, in milliseconds
+	lives          []view.LifeID       // by server: the current incarnation
+	lifeShown      []bool              // by server: a message from that incarnation was delivered
+	incarnations   []incarnation       // all incarnations, in order of creation
+	replicas       []replica           // by replica id: all that were ever assigned
+	newest         *view.Configuration // the newest that any server has adopted
+	grantedEntries []grantedEntry      // in order of observation
+	reshards       []reshardSeen       // changes of the latest reshard, in order of observation
+	lowered        bool                // the newest configuration lowered the finals of a dead replica
 	founded        bool
-	founder        int  // the server that was formed first
-	witnessed      bool // somebody else knows of the founding: a crash must not take it back
+	founder        int  // the server that bootstrapped first
+	witnessed      bool // another node or a client knows of the bootstrap, so it must survive a crash
 	cluster        token.ClusterID
 	tokens         token.Codec
 }
 
-// droppedSlots says until when what a server says of some slots means nothing for later.
+// droppedSlots marks slots for which a server's claims before epoch are no longer binding.
 type droppedSlots struct {
 	slots shard.Set
 	epoch uint64
 }
 
-// incarnation says where a life began.
+// incarnation records on which server an incarnation ran and when it joined.
 type incarnation struct {
 	life   view.LifeID
 	server int
-	joined span // where the log made it a member; the zero value: nowhere, or the store was founded with it
-	unseen bool // and ended it before anybody saw that, if it did at all
+	joined span // where the log made it a member; zero if never, or if it was an initial member
+	unseen bool // it ended before it was seen as a member, and may never have been one
 }
 
 // replica is the history of a replica id.
 type replica struct {
-	life   view.LifeID // zero: not assigned yet
-	server int         // of that life
-	shown  uint64      // the last of its writes that somebody saw a sign of
-	fixed  bool        // it is dead, and finals say which of its writes count
+	life   view.LifeID // zero if not yet assigned
+	server int         // server of that incarnation
+	shown  uint64      // highest sequence number that was revealed
+	fixed  bool        // it is dead, and finals says which of its writes count
 	finals []view.Extent
 }
 
@@ -123,19 +125,19 @@ func (g *oracle) reset(servers, keys, operations int) {
 	g.founded, g.founder, g.witnessed, g.cluster, g.tokens = false, 0, false, 0, token.Codec{}
 }
 
-// resetShown forgets what a server has shown: it begins a new life.
+// resetShown forgets what a server has revealed, when it starts a new incarnation.
 func (g *oracle) resetShown(server int) {
 	g.shown[server], g.answers[server], g.lifeShown[server] = g.shown[server][:0], g.answers[server][:0], false
 	g.expired[server], g.left[server] = g.expired[server][:0], droppedSlots{}
 	clear(g.lastHeartbeat)
 }
 
-// resize returns s with length n, old elements and their memory kept.
+// resize returns s with length n, reusing its elements and memory.
 func resize[T any](s []T, n int) []T {
 	return slices.Grow(s[:0], n)[:n]
 }
 
-// emptied returns n empty lists in the memory of old ones.
+// emptied returns n empty lists, reusing the memory of lists.
 func emptied[T any](lists [][]T, n int) [][]T {
 	lists = resize(lists, n)
 	for i := range lists {
@@ -155,7 +157,7 @@ func (g *oracle) all(yield func(causal.Dot, *write) bool) {
 	}
 }
 
-// addIncarnation notes that a server lives a life.
+// addIncarnation records the current incarnation of a server.
 func (g *oracle) addIncarnation(life view.LifeID, server int) {
 	g.lives[server] = life
 	clear(g.lastHeartbeat)
@@ -164,7 +166,7 @@ func (g *oracle) addIncarnation(life view.LifeID, server int) {
 	}
 }
 
-// serverOf is the server that lives or lived a life, -1 if there is none.
+// serverOf returns the server of a current or past incarnation, or -1.
 func (g *oracle) serverOf(life view.LifeID) int {
 	for i := range g.incarnations {
 		if g.incarnations[i].life == life {
@@ -174,13 +176,13 @@ func (g *oracle) serverOf(life view.LifeID) int {
 	return -1
 }
 
-// noteBootstrap begins anew if a server forms a store, and tells whether it does.
+// noteBootstrap reports whether c is the bootstrap of a new cluster, and if so resets the oracle's state for it.
 func (g *oracle) noteBootstrap(server int, c *view.Configuration) bool {
 	if g.founded && (server != g.founder || g.witnessed || c.Cluster == g.cluster) {
 		return false
 	}
 	g.founder, g.founded, g.witnessed, g.cluster, g.tokens = server, true, false, c.Cluster, c.Tokens
-	for id := range g.writes { // of a store that no node knows any more: its ids begin anew
+	for id := range g.writes { // replica ids restart, since no node knows the old cluster
 		g.forget(causal.ReplicaID(id), 0)
 	}
 	g.replicas, g.newest, g.grantedEntries, g.reshards = g.replicas[:0], nil, g.grantedEntries[:0], g.reshards[:0]
@@ -190,7 +192,7 @@ func (g *oracle) noteBootstrap(server int, c *view.Configuration) bool {
 	return true
 }
 
-// adopted notes what a configuration says that a server has put in force.
+// adopted records that a server has adopted a configuration.
 func (g *oracle) adopted(server int, c *view.Configuration) {
 	clear(g.lastHeartbeat)
 	g.witnessed = g.witnessed || server != g.founder
@@ -208,7 +210,7 @@ func (g *oracle) adopted(server int, c *view.Configuration) {
 	}
 }
 
-// replica returns the history of a replica id, nil if nobody was ever assigned it.
+// replica returns the history of a replica id, or nil if it was never assigned.
 func (g *oracle) replica(id causal.ReplicaID) *replica {
 	if int(id) >= len(g.replicas) || g.replicas[id].life == 0 {
 		return nil
@@ -216,7 +218,7 @@ func (g *oracle) replica(id causal.ReplicaID) *replica {
 	return &g.replicas[id]
 }
 
-// made is the number of writes that were made under a replica id.
+// made returns the number of writes made under a replica id.
 func (g *oracle) made(id causal.ReplicaID) uint64 {
 	if int(id) >= len(g.writes) {
 		return 0
@@ -224,7 +226,7 @@ func (g *oracle) made(id causal.ReplicaID) uint64 {
 	return uint64(len(g.writes[id]))
 }
 
-// lookup returns the write that a dot names, nil if nobody minted it.
+// lookup returns the write with the given dot, or nil if there is none.
 func (g *oracle) lookup(dot causal.Dot) *write {
 	if int(dot.Replica) >= len(g.writes) || dot.Seq == 0 || dot.Seq > uint64(len(g.writes[dot.Replica])) {
 		return nil
@@ -232,7 +234,7 @@ func (g *oracle) lookup(dot causal.Dot) *write {
 	return &g.writes[dot.Replica][dot.Seq-1]
 }
 
-// checkNextDot tells why a dot cannot be that of the next write.
+// checkNextDot returns an error unless dot is the next in its replica's sequence.
 func (g *oracle) checkNextDot(dot causal.Dot) error {
 	switch made := g.made(dot.Replica); {
 	case dot.Replica == 0 || dot.Seq == 0:
@@ -245,7 +247,7 @@ func (g *oracle) checkNextDot(dot causal.Dot) error {
 	return nil
 }
 
-// addWrite notes a write whose dot is admitted.
+// addWrite records a write whose dot has passed checkNextDot.
 func (g *oracle) addWrite(dot causal.Dot, w write, key int) {
 	for int(dot.Replica) >= len(g.writes) {
 		g.writes = append(g.writes, nil)
@@ -253,7 +255,7 @@ func (g *oracle) addWrite(dot causal.Dot, w write, key int) {
 	g.writes[dot.Replica], g.byKey[key] = append(g.writes[dot.Replica], w), append(g.byKey[key], dot)
 }
 
-// forget drops the writes of a replica beyond seq: a crash took them before anybody saw them.
+// forget drops the writes of a replica after seq, which a crash lost before they were revealed.
 func (g *oracle) forget(replica causal.ReplicaID, seq uint64) {
 	if int(replica) >= len(g.writes) || uint64(len(g.writes[replica])) <= seq {
 		return
@@ -272,7 +274,7 @@ func (g *oracle) forget(replica causal.ReplicaID, seq uint64) {
 	}
 }
 
-// latest is the last of the writes of a key that a vector covers; nil if it covers none.
+// latest returns the latest write of a key that a vector covers and that is not lost, or nil.
 func (g *oracle) latest(key int, covered causal.Vector) *write {
 	var best *write
 	for _, dot := range g.byKey[key] {
@@ -287,19 +289,19 @@ func (g *oracle) latest(key int, covered causal.Vector) *write {
 	return best
 }
 
-// see notes what a server showed to somebody at an epoch: all that a coverage of its own covers.
+// see records the coverage that a server claimed for itself in an epoch.
 func (g *oracle) see(server int, epoch uint64, claim causal.Coverage) {
 	if left := &g.left[server]; epoch < left.epoch {
 		slots := claim.Slots()
 		slots = slots.Minus(&left.slots)
 		claim = claim.Within(&slots)
 	}
-	if !g.shown[server].Equal(claim) { // it mostly is
+	if !g.shown[server].Equal(claim) { // usually they are equal
 		g.shown[server] = g.shown[server].Join(claim)
 	}
 }
 
-// seeContext notes that somebody saw names of writes: each was durable where it was made before.
+// seeContext records that dots were revealed, which implies that each was durable at its origin.
 func (g *oracle) seeContext(dots causal.Vector) {
 	for _, dot := range dots {
 		g.seeDot(dot)
@@ -319,8 +321,8 @@ func (g *oracle) seePacked(context causal.Packed) {
 	}
 }
 
-// observeMessage notes what a message that arrived says about its sender. One that an earlier life sent says
-// nothing about the present one.
+// observeMessage records what a delivered message reveals about its sender. A message from an earlier incarnation
+// says nothing about the current one.
 func (g *oracle) observeMessage(from int, m *wire.Message) {
 	if beat, ok := m.Body.(*wire.Heartbeat); ok {
 		last := &g.lastHeartbeat[from]

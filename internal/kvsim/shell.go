@@ -10,34 +10,36 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// A busy shell does more than carry messages: it reads them into memory that it uses again, it encodes them when they leave,
-// which may be steps later, and it sends the writes of a stream joined. Where a scenario varies its nodes, so do their shells.
+// A busy production shell does more than deliver messages. It reads them into reused buffers, encodes them only when
+// they leave, possibly several steps later, and merges consecutive writes of a stream. Simulated shells do the same
+// when Scenario.Varies is set.
 
 const (
-	// gatherTime is how long a write waits for others to travel with.
+	// gatherTime is how long a write waits to be batched with others.
 	gatherTime = 20 * netsim.Millisecond
-	// maxBatched writes travel together. A receiver holds few, see core.Config.MaxBuffered.
+	// maxBatched is the maximum number of writes in a merged batch. Receivers buffer only a few; see
+	// core.Config.MaxBuffered.
 	maxBatched = 4
 )
 
-// shell is what the shell of one process has under way.
+// shell holds the pending work of one process's shell.
 type shell struct {
-	gathered []core.Send // a batch for a peer at most
-	flushAt  netsim.Time // when they do, at the latest
-	frames   []framed    // of the latest step
+	gathered []core.Send // held batches, at most one per peer
+	flushAt  netsim.Time // deadline for sending them
+	frames   []framed    // messages of the latest step
 
 	listings     []*listing
-	partRequests uint64 // questions for parts of listings so far
-	advancing    bool   // it goes on with its listings
+	partRequests uint64 // number of requests for listing parts so far
+	advancing    bool   // advancePages is running
 }
 
-// framed is a message as it was when the machine gave it away.
+// framed is a message with its encoding at the time it entered or left the machine.
 type framed struct {
 	message *wire.Message
 	frame   []byte
 }
 
-// decode reads a message. Its memory is used for something else at once if the scenario says so.
+// decode decodes a frame. If Scenario.Varies is set, the input buffer is overwritten immediately afterwards.
 func (r *run) decode(from netsim.NodeID, frame []byte) (*wire.Message, error) {
 	if !r.scenario.Varies {
 		return r.buffers.decoders[from].Decode(frame)
@@ -48,14 +50,14 @@ func (r *run) decode(from netsim.NodeID, frame []byte) (*wire.Message, error) {
 	return message, err
 }
 
-// overwrite makes something else of memory.
+// overwrite scrambles buf, to expose code that retains it.
 func overwrite(buf []byte) {
 	for i := range buf {
 		buf[i] ^= 0xa5
 	}
 }
 
-// reuse takes the memory of records back that are written.
+// reuse overwrites the memory of records that have been written, if Scenario.Varies is set.
 func (s *server) reuse(records []core.Record) {
 	if !s.run.scenario.Varies {
 		return
@@ -66,14 +68,14 @@ func (s *server) reuse(records []core.Record) {
 	}
 }
 
-// receives notes a message that the machine is about to get.
+// receives records a message that is about to be passed to the machine.
 func (s *server) receives(message *wire.Message, frame []byte) {
 	if s.run.scenario.Varies {
 		s.shell.frames = append(s.shell.frames, framed{message, frame})
 	}
 }
 
-// send sends a message, or keeps it for a while if more may follow that it can travel with.
+// send sends a message, or holds it briefly if it can be batched with later ones.
 func (s *server) send(now netsim.Clock, send *core.Send, outbox *netsim.Outbox[Packet]) {
 	r := s.run
 	if !r.scenario.Varies {
@@ -87,7 +89,7 @@ func (s *server) send(now netsim.Clock, send *core.Send, outbox *netsim.Outbox[P
 		if join(&s.shell.gathered[at], send) {
 			return
 		}
-		s.transmit(&s.shell.gathered[at], outbox) // nothing overtakes it
+		s.transmit(&s.shell.gathered[at], outbox) // preserve the order
 		s.shell.gathered = slices.Delete(s.shell.gathered, at, at+1)
 	}
 	if _, ok := send.Message.Body.(*wire.Batch); !ok {
@@ -100,10 +102,10 @@ func (s *server) send(now netsim.Clock, send *core.Send, outbox *netsim.Outbox[P
 	s.shell.gathered = append(s.shell.gathered, *send)
 }
 
-// transmit encodes a message, and gives it to the network.
+// transmit encodes a message and hands it to the network.
 func (s *server) transmit(send *core.Send, outbox *netsim.Outbox[Packet]) {
 	r := s.run
-	if r.scenario.Varies { // bodies change when they are joined; these scenarios also test the form for earlier releases
+	if r.scenario.Varies { // merging changes bodies; these scenarios also test the encoding for earlier releases
 		r.buffers.scratch = wire.Append(r.buffers.scratch[:0], send.Message)
 	} else {
 		r.buffers.scratch = r.buffers.encoder.Append(r.buffers.scratch[:0], send.Message)
@@ -111,7 +113,7 @@ func (s *server) transmit(send *core.Send, outbox *netsim.Outbox[Packet]) {
 	outbox.Send(r.serverAt(send.To), Packet{frame: r.buffers.arena.keep(r.buffers.scratch)}, netsim.Position(send.After))
 }
 
-// flushBatches sends what has been gathered for long enough, and tells when that is to be looked at again: not after next.
+// flushBatches sends the held batches if they are due. It returns the next wake-up time, which is at most next.
 func (s *server) flushBatches(now netsim.Clock, next netsim.Time, outbox *netsim.Outbox[Packet]) netsim.Time {
 	if len(s.shell.gathered) == 0 {
 		return next
@@ -126,7 +128,8 @@ func (s *server) flushBatches(now netsim.Clock, next netsim.Time, outbox *netsim
 	return next
 }
 
-// join adds a message to one that waits, if it goes on with the same stream. What waits is shared: it gets a body of its own.
+// join merges next into a held batch if it continues the same stream, and reports whether it did. The held message is
+// shared, so join copies it.
 func join(waiting, next *core.Send) bool {
 	first, m := waiting.Message, next.Message
 	a, ok := first.Body.(*wire.Batch)
@@ -142,8 +145,8 @@ func join(waiting, next *core.Send) bool {
 	return true
 }
 
-// vary changes the settings of a node, always in the same way. What is as long for all nodes in practice differs, too: no node
-// knows how long others wait.
+// vary gives a node its own settings, which are the same at every start. Even timeouts that are normally uniform
+// differ, so no node can rely on how long its peers wait.
 func (s *Scenario) vary(seed netsim.Seed, node int, c *core.Config) {
 	if !s.Varies {
 		return
@@ -151,7 +154,7 @@ func (s *Scenario) vary(seed netsim.Seed, node int, c *core.Config) {
 	draw := seed.Stream("settings", uint64(node))
 	for _, length := range []struct {
 		field *time.Duration
-		least time.Duration // at most, what the scenario has
+		least time.Duration // the scenario's value is the maximum
 	}{
 		{&c.HeartbeatInterval, 500 * time.Millisecond},
 		{&c.SuspectAfter, 2500 * time.Millisecond},
@@ -179,11 +182,11 @@ func (s *Scenario) vary(seed netsim.Seed, node int, c *core.Config) {
 		{&c.Limits.Executed, 1, 4},
 		{&c.Limits.AdminRequests, 2, 6},
 	} {
-		if limit.most >= limit.least { // else the scenario wants the default
+		if limit.most >= limit.least { // otherwise the scenario uses the default
 			*limit.field = int(limit.least + draw.Below(limit.most-limit.least+1))
 		}
 	}
-	// Only somebody has to say how many shards there are to be, and a VIEW is a set that the node itself is part of.
+	// Only one node needs the shard count, and a VIEW is an unordered set that implicitly includes the node itself.
 	if node != int(seed.Draw("says how many shards")%uint64(s.founders())) && draw.Below(2) == 0 {
 		c.ShardCount = 0
 	}
@@ -195,8 +198,8 @@ func (s *Scenario) vary(seed netsim.Seed, node int, c *core.Config) {
 	lowerLimits(seed, node, &c.Limits)
 }
 
-// lowerLimits draws further limits, from a stream of their own. A new limit goes to the end, so that
-// the others stay as they are. A limit that the scenario sets stays, too.
+// lowerLimits picks low values for further limits, from a separate random stream. Limits that the scenario sets are
+// kept. Add new limits at the end, so that the others keep their values.
 func lowerLimits(seed netsim.Seed, node int, l *core.Limits) {
 	draw := seed.Stream("limits", uint64(node))
 	l.OrderKept = cmp.Or(l.OrderKept, draw.Between(100*netsim.Millisecond, 10*netsim.Second).Duration())

@@ -7,8 +7,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// TestEveryLimitIsLowered wants each field of core.Limits at a quarter of its default, or less, in
-// some scenario. Code behind a limit that no run reaches is tested by no run.
+// TestEveryLimitIsLowered checks that some scenario lowers each field of core.Limits to a quarter of its default or
+// less. Code behind a limit that no run reaches is untested.
 func TestEveryLimitIsLowered(t *testing.T) {
 	defaults := reflect.ValueOf(core.Limits{}.WithDefaults())
 	lowered := make([]bool, defaults.NumField())

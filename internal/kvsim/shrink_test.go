@@ -15,7 +15,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// found is the first run that really fails, if what the store does not promise is judged.
+// found sweeps until the first real failure, obtained by checking linearizability, which the store does not
+// guarantee.
 var found = sync.OnceValue(func() Sweep {
 	return RunSweep(context.Background(), linearizable(), lab.SweepOptions{First: 1, Last: 50, FirstFailure: true})
 })
@@ -26,7 +27,7 @@ func linearizable() Scenario {
 	return scenario
 }
 
-// failing returns the capsule of a run that really fails.
+// failing returns the capsule of that failure.
 func failing(t *testing.T) lab.Capsule {
 	t.Helper()
 	swept, scenario := found(), linearizable()
@@ -36,13 +37,14 @@ func failing(t *testing.T) lab.Capsule {
 	return lab.Record(scenario.System(), &swept.Failures[0])
 }
 
-// least is what a capsule of failing becomes.
+// least returns the shrunk form of that capsule.
 var least = sync.OnceValues(func() (lab.Shrunk, error) {
 	scenario := linearizable()
 	return lab.Shrink(lab.Record(scenario.System(), &found().Failures[0]), lab.ShrinkOptions{})
 })
 
-// TestShrunkIsMinimal: the same rule stays broken, and leaving out one more thing repairs it.
+// TestShrunkIsMinimal checks that the shrunk capsule violates the same rule, and no longer does if any element is
+// removed.
 func TestShrunkIsMinimal(t *testing.T) {
 	c := failing(t)
 	one, err := least()
@@ -81,7 +83,7 @@ func TestShrunkIsMinimal(t *testing.T) {
 	}
 }
 
-// TestStory: the sentences come in the order of time and end with what is wrong.
+// TestStory checks that the failure trace is in time order and ends with the violation.
 func TestStory(t *testing.T) {
 	failing(t)
 	shrunk, err := least()
@@ -105,15 +107,15 @@ func TestStory(t *testing.T) {
 	}
 }
 
-// shortSettling are phases that leave nobody the time to delete a node that never comes back.
+// shortSettling returns phases that leave no time to remove a permanently dead node.
 func shortSettling() lab.Phases {
 	p := Standard().Phases
 	p.Settled = p.ChaosEnd + 5*netsim.Second
 	return p
 }
 
-// TestShrinkWhatNoSessionSees: a store that does not come to rest needs no operations to show it: one
-// dead node that is still a member is enough.
+// TestShrinkWhatNoSessionSees checks that a failure to settle shrinks to no operations and a single dead node that is
+// still a member.
 func TestShrinkWhatNoSessionSees(t *testing.T) {
 	s := Standard()
 	c := lab.Capsule{System: s.System(), Case: s.System().Draw(3)}
@@ -133,7 +135,7 @@ func TestShrinkWhatNoSessionSees(t *testing.T) {
 	}
 }
 
-// expectRun makes the capsule expect what its run comes to, which has to break a rule.
+// expectRun runs a capsule, which must violate the given rule, and sets its expectation to the result.
 func expectRun(t *testing.T, c *lab.Capsule, rule string) {
 	t.Helper()
 	result := c.Run(nil)
@@ -143,7 +145,8 @@ func expectRun(t *testing.T, c *lab.Capsule, rule string) {
 	c.Expect(&result)
 }
 
-// TestShrinkWhatWaitsForASituation: the situation stays, what else was said about it goes as far as it can.
+// TestShrinkWhatWaitsForASituation checks that shrinking keeps a fault's trigger probe and simplifies the rest of the
+// trigger.
 func TestShrinkWhatWaitsForASituation(t *testing.T) {
 	skipIfShort(t)
 	s := Standard()
@@ -210,7 +213,7 @@ func TestNothingToShrink(t *testing.T) {
 	}
 }
 
-// TestShrinkingEnds: a budget that is too small still leaves a capsule that fails.
+// TestShrinkingEnds checks that shrinking with too small a budget still returns a failing capsule.
 func TestShrinkingEnds(t *testing.T) {
 	c := failing(t)
 	shrunk, err := lab.Shrink(c, lab.ShrinkOptions{Events: 50_000})
@@ -222,7 +225,7 @@ func TestShrinkingEnds(t *testing.T) {
 	}
 }
 
-// TestStoryLeavesOutWhatNeverBegan: a fault whose situation nobody met is no part of it.
+// TestStoryLeavesOutWhatNeverBegan checks that the trace omits faults that never started.
 func TestStoryLeavesOutWhatNeverBegan(t *testing.T) {
 	s := Standard()
 	faults, err := netsim.ParseSchedule("when what.never.happens then crash met for 2s\nat 0s for 2s pause n1\nat 61s for 2s pause n2", s.names())

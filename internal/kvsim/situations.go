@@ -10,13 +10,14 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Situations that no machine names, but which the harness sees. docs/simulator.md explains them.
+// Coverage probes ("situations") that the harness detects, as opposed to those that machines report.
+// docs/simulator.md describes them.
 const (
 	probeCrashUnsynced = "crash.with_unsynced_applied"
 	probeTailKept      = "crash.with_more_than_known"
 	probeDiskLied      = "crash.betrayed"
 
-	// Of the configuration, met by the first node that puts it in force: mostly the leader of the log.
+	// Configuration probes, reported by the first node to adopt the configuration, usually the log's leader.
 	probeEpoch           = "configuration.epoch_begins"
 	probeReshardStarted  = "reshard.started"
 	probeReshardSwitched = "reshard.switched"
@@ -33,7 +34,7 @@ const (
 	probeFinalLowered    = "final.lowered_again"
 	probeFinalBelow      = "rid.writes_lost"
 
-	// Of steps, see sightings.
+	// Step probes; see probeDetectors.
 	probeLeads         = "log.leads"
 	probeCompacted     = "log.compacted"
 	probeLongCopy      = "copy.in_many_parts"
@@ -44,34 +45,34 @@ const (
 	probeTooFew        = "reshard.too_few_nodes"
 	probeRestores      = "restore.goes_on"
 
-	// Of the shell that makes pages.
+	// Probes of the shell's page assembly.
 	probeNextPage       = "listing.next_page"
 	probePageAnew       = "listing.begun_anew"
 	probePageCloses     = "listing.closes"
 	probePageTorn       = "listing.torn"
 	probeWaitsForChange = "changes.awaited"
 
-	// Of stops in turns. They are reported only if a fault waits for one of the first two.
+	// Rolling restart probes. They are reported only if a fault is triggered by one of the first two.
 	probeReady = "node.ready"
 	probeTurn  = "store.next_turn"
 	probeLeft  = "node.left_in_order"
 )
 
-// exchangeTriggers are situations that faults wait for: an exchange between nodes has begun and is not over,
-// or something was lost just now.
+// exchangeTriggers returns fault triggers that fire in the middle of an exchange between nodes, or just after
+// something was lost.
 func exchangeTriggers() []string {
 	return probeNames(probeCrashUnsynced, core.ProbeForwardWaiting, core.ProbeForwardRetried, core.ProbeReplyUnexpected,
 		core.ProbeParked, core.ProbeProxied, core.ProbeStreamGap, core.ProbeStreamHeld, core.ProbePullOverwritten,
 		core.ProbePullRestarted, core.ProbePullOtherSource, core.ProbeInstallOvertaken, core.ProbePeerReturned)
 }
 
-// configurationTriggers are those of members and shards.
+// configurationTriggers returns fault triggers that fire on changes of members and shards.
 func configurationTriggers() []string {
 	return probeNames(probeEpoch, probeReshardStarted, probeReshardSwitched, probeReshardAborted, probeMemberJoined,
 		probeMemberLeft, probeLearns, probeServes, probeRetired, probeKilled, probeRoundComplete, probeLeads)
 }
 
-// leaseTriggers are those of conditional writes.
+// leaseTriggers returns fault triggers that fire during conditional writes.
 func leaseTriggers() []string {
 	return probeNames(core.ProbeMandateSought, core.ProbeConditionHandedOn, core.ProbeConditionUnmet, core.ProbePeerDown)
 }
@@ -84,10 +85,10 @@ func probeNames(probes ...core.Probe) []string {
 	return names
 }
 
-// crash are the situations that the end of a process was. The next one reports them at its start.
+// crash holds the probes that a process reached by crashing. The next process reports them when it starts.
 type crash []core.Probe
 
-// probesOfCrash finds them by what is left on the disk.
+// probesOfCrash derives those probes from what is left on the disk.
 func probesOfCrash(old, s *server, boot *netsim.Boot[Packet]) (met crash) {
 	if old.position > s.position {
 		met = append(met, probeCrashUnsynced)
@@ -101,22 +102,23 @@ func probesOfCrash(old, s *server, boot *netsim.Boot[Packet]) (met crash) {
 	return met
 }
 
-// probeDetector is a situation that shows in a step.
+// probeDetector detects a coverage probe in a step.
 type probeDetector struct {
 	probe core.Probe
 	phase int
-	times func(s *server, out *core.Output) int // that the step meets it
+	times func(s *server, out *core.Output) int // how often the step reaches the probe
 }
 
-// The turns in which sightings are reported among the outputs of a step. Digests cover that order.
+// The phases in which detected probes are reported among a step's outputs. Digests depend on this order.
 const (
 	beforeSends  = iota // before the messages
-	beforeProbes        // before the situations that the machine names
+	beforeProbes        // before the machine's own probes
 	afterProbes         // after them
 	detectorPhases
 )
 
-// probeDetectors are looked for in the scenarios that have to reach them; leaders, wherever a store is administered.
+// probeDetectors run only in scenarios that require their probe. The detector of probeLeads also runs in every
+// scenario with admin clients.
 var probeDetectors = []probeDetector{
 	{probeTooFew, beforeSends, eachReply(func(_ *run, response *core.Response) bool { return response.Outcome.Result == view.TooFew })},
 	{probeInvitedInVain, beforeSends, eachReply(func(r *run, response *core.Response) bool {
@@ -173,7 +175,7 @@ var probeDetectors = []probeDetector{
 	{probeRestores, afterProbes, once(func(s *server, _ *core.Output) bool { return s.restores() })},
 }
 
-// leadership is whether a process led the configuration log after its latest step.
+// leadership records whether a process led the configuration log after its latest step.
 type leadership struct{ leads bool }
 
 func once(met func(s *server, out *core.Output) bool) func(*server, *core.Output) int {
@@ -196,7 +198,7 @@ func eachReply(meets func(r *run, response *core.Response) bool) func(*server, *
 	}
 }
 
-// detectorsOf picks those that a scenario looks for, by turn.
+// detectorsOf returns the detectors that a scenario uses, by phase.
 func detectorsOf(s *Scenario) (picked [detectorPhases][]probeDetector) {
 	for _, sight := range probeDetectors {
 		if slices.Contains(s.Reaches, sight.probe) || sight.probe == probeLeads && s.Administration.Clients > 0 {
@@ -206,7 +208,7 @@ func detectorsOf(s *Scenario) (picked [detectorPhases][]probeDetector) {
 	return picked
 }
 
-// report tells the world which situations of a turn the step has met.
+// report runs the detectors of one phase and reports the probes that the step reached.
 func (s *server) report(turn int, outbox *netsim.Outbox[Packet]) {
 	if sightings := s.run.ruleSet.detectors[turn]; len(sightings) > 0 { // small enough to be inlined
 		s.look(sightings, outbox)
@@ -221,7 +223,7 @@ func (s *server) look(sightings []probeDetector, outbox *netsim.Outbox[Packet]) 
 	}
 }
 
-// knowsNobody tells whether all others are dead whom the VIEW of a node names.
+// knowsNobody reports whether all other nodes in a node's VIEW are dead.
 func (s *server) knowsNobody() bool {
 	return !slices.ContainsFunc(s.settings.View, func(address string) bool {
 		other := int(s.run.serverAt(address))
@@ -229,7 +231,7 @@ func (s *server) knowsNobody() bool {
 	})
 }
 
-// reportConfigurationProbes tells the world which situations a new configuration is.
+// reportConfigurationProbes reports the probes reached by a configuration change.
 func (r *run) reportConfigurationProbes(before, now *view.Configuration, outbox *netsim.Outbox[Packet]) {
 	when := func(met bool, probe string) {
 		if met {
@@ -272,7 +274,7 @@ func (r *run) reportConfigurationProbes(before, now *view.Configuration, outbox 
 	r.oracle.lowered = false
 }
 
-// someLost tells whether writes of a dead replica do not count.
+// someLost reports whether any write of a dead replica is lost.
 func (r *run) someLost(a *view.Assignment) bool {
 	for seq := uint64(1); seq <= r.oracle.made(a.Replica); seq++ {
 		if r.oracle.lost(causal.Dot{Replica: a.Replica, Seq: seq}) {

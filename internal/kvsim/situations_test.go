@@ -11,7 +11,7 @@ var declaredSituation = regexp.MustCompile(`(?m)^(?:const|\t)\s*probe\w+\s*= "([
 
 var named = regexp.MustCompile("`([^`]+)`")
 
-// TestEverySituationIsOnThePage compares the situations that the simulator adds with their table in docs/simulator.md.
+// TestEverySituationIsOnThePage compares the simulator's own coverage probes with their table in docs/simulator.md.
 func TestEverySituationIsOnThePage(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	if err != nil {

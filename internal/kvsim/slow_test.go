@@ -2,5 +2,5 @@
 
 package kvsim
 
-// Emulated, or under the race detector.
+// slow is true under WebAssembly and the race detector.
 const slow = true

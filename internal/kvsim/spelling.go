@@ -8,12 +8,13 @@ import (
 	"unicode/utf8"
 )
 
-// Keys of any bytes and long values as words of a capsule: k%FF, "A-3~{500}", and "" for no bytes.
+// This file escapes arbitrary keys and long values as capsule words, such as k%FF, "A-3~{500}", and "" for the empty
+// string.
 
-// maxPadding bounds the memory that a word of a capsule can ask for.
+// maxPadding bounds the padding that one ~{N} can expand to.
 const maxPadding = 1 << 20
 
-// folded writes each long run of padding as ~{N}.
+// folded replaces each long run of padding with ~{N}.
 func folded(text string) string {
 	before, _, found := strings.Cut(text, padding+padding+padding+padding)
 	if !found {
@@ -23,7 +24,7 @@ func folded(text string) string {
 	return fmt.Sprintf("%s%s{%d}%s", before, padding, len(text)-len(before)-len(rest), folded(rest))
 }
 
-// unfolded reads what folded wrote.
+// unfolded is the inverse of folded.
 func unfolded(word string) string {
 	before, after, _ := strings.Cut(word, padding+"{")
 	count, rest, closed := strings.Cut(after, "}")
@@ -34,7 +35,7 @@ func unfolded(word string) string {
 	return before + strings.Repeat(padding, n) + unfolded(rest)
 }
 
-// keyWord is a key, or a part of one, as a word without spaces, quotes and commas.
+// keyWord escapes a key or prefix as a word without spaces, quotes or commas.
 func keyWord(key string) string {
 	if key == "" {
 		return `""`
@@ -50,7 +51,7 @@ func keyWord(key string) string {
 	return folded(string(word))
 }
 
-// keyOf reads what keyWord wrote. A percent sign without two digits stands for itself.
+// keyOf is the inverse of keyWord. A percent sign that is not followed by two hex digits is literal.
 func keyOf(word string) string {
 	if word == `""` {
 		return ""
@@ -71,7 +72,7 @@ func keyOf(word string) string {
 	return string(key)
 }
 
-// keyList is several keys as one word, in byte order and each once.
+// keyList formats keys as one word, sorted and without duplicates.
 func keyList(keys []string) string {
 	keys = slices.Compact(slices.Sorted(slices.Values(keys)))
 	for i := range keys {
@@ -80,7 +81,7 @@ func keyList(keys []string) string {
 	return strings.Join(keys, ",")
 }
 
-// keysOf reads what keyList wrote.
+// keysOf is the inverse of keyList.
 func keysOf(list string) []string {
 	keys := strings.Split(list, ",")
 	for i := range keys {
@@ -89,7 +90,7 @@ func keysOf(list string) []string {
 	return keys
 }
 
-// printable is a text for people: padding is folded, and bytes that no terminal shows are escaped.
+// printable folds the padding in text and escapes unprintable bytes.
 func printable(text string) string {
 	var b strings.Builder
 	for text = folded(text); text != ""; {

@@ -5,34 +5,34 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Stats counts what happened to operations and faults. AtOnce to Unanswered add up to Operations.
+// Stats counts the outcomes of operations and faults. The fields AtOnce to Unanswered add up to Operations.
 type Stats struct {
-	Operations uint64 // asked by clients before the audit
-	AtOnce     uint64 // succeeded without waiting for a dependency and without a detour
+	Operations uint64 // sent by clients before the audit
+	AtOnce     uint64 // succeeded without waiting for a dependency or being proxied
 	Waited     uint64 // succeeded after waiting for a dependency
-	Proxied    uint64 // succeeded; a read that a sibling of the owner was asked
-	Refused    uint64 // nothing happened, and nothing will
-	Unknown    uint64 // the answer says that the outcome is unknown
-	Unanswered uint64 // the client gave up
+	Proxied    uint64 // reads that succeeded after being proxied to a sibling
+	Refused    uint64 // rejected without effect
+	Unknown    uint64 // the response says that the outcome is unknown
+	Unanswered uint64 // the client timed out
 
-	Forwarded   uint64 // sent on to an owner, whatever came of it
-	Overlapping uint64 // under way while a fault that touched something was in effect
+	Forwarded   uint64 // forwarded to an owner, with any outcome
+	Overlapping uint64 // in flight during a fault that had an effect
 
-	// Administrative requests. AdminDone to AdminUnknown add up to Admin.
-	Admin         uint64 // asked
-	AdminDone     uint64 // answered: it took effect, or was so already
-	AdminDeclined uint64 // decided: no
-	AdminRefused  uint64 // not decided: nothing happened
-	AdminUnknown  uint64 // it may have taken effect, or goes on, or was rolled back
-	AdminWithheld uint64 // not asked: it would have put at risk what the scenario takes for granted
+	// Admin requests. The fields AdminDone to AdminUnknown add up to Admin.
+	Admin         uint64 // sent
+	AdminDone     uint64 // took effect, or was already in effect
+	AdminDeclined uint64 // decided and declined
+	AdminRefused  uint64 // rejected without a decision or effect
+	AdminUnknown  uint64 // outcome unknown, still in progress, or rolled back
+	AdminWithheld uint64 // not sent, because it would violate the scenario's assumptions
 
-	Writes uint64 // made
-	Lost   uint64 // of them, those of which the world destroyed every copy
+	Writes uint64 // writes made
+	Lost   uint64 // writes of which every copy was destroyed
 
-	Faults  uint64 // that touched something
-	Idle    uint64 // faults that touched nothing: they count for nothing
-	Tokens  uint64 // collected for the audit
-	Session uint64 // sessions of the history
+	Faults  uint64 // faults that had an effect
+	Idle    uint64 // faults that had no effect
+	Tokens  uint64 // tokens collected for the audit
+	Session uint64 // sessions in the history
 }
 
 // Add adds the counts of another run.
@@ -60,7 +60,7 @@ func (s *Stats) Add(o Stats) {
 	s.Session += o.Session
 }
 
-// stats counts over the fates of the workload.
+// stats computes the statistics of a run.
 func (r *run) stats(faults []netsim.FaultReport) Stats {
 	var s Stats
 	for _, f := range faults {
@@ -127,10 +127,10 @@ func (s *Stats) countAdministration(f *opState) {
 	}
 }
 
-// overlaps tells whether an operation was under way while a fault was in effect that touched something.
+// overlaps reports whether an operation was in flight during a fault that had an effect.
 func overlaps(f *opState, faults []netsim.FaultReport) bool {
 	for fault := range each(faults) {
-		ended := f.invoked <= fault.Ended || fault.Effect.Kind == netsim.Kill // which never ends
+		ended := f.invoked <= fault.Ended || fault.Effect.Kind == netsim.Kill // a kill never ends
 		if fault.Touched > 0 && fault.Began <= f.returned && ended {
 			return true
 		}
@@ -138,7 +138,8 @@ func overlaps(f *opState, faults []netsim.FaultReport) bool {
 	return false
 }
 
-// recovery is how long after the end of all faults the last client had the answer to what it had asked before.
+// recovery returns the time from the end of the chaos phase to the last successful response to a request sent before
+// then.
 func (r *run) recovery() (longest netsim.Time) {
 	for number := range r.opStates[:r.repairs] {
 		if f := &r.opStates[number]; f.sent && f.outcome == succeeded && f.invoked < r.scenario.ChaosEnd {

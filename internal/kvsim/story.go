@@ -16,16 +16,16 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// traceState is what a run keeps for its story.
+// traceState holds the data for a run's failure trace.
 type traceState struct {
 	wanted   bool
 	arrivals []arrival
 	reasons  []reason
-	emitted  int         // of the reasons, by the nodes
-	cutoff   netsim.Time // the story tells where writes were at this time
+	emitted  int         // number of reasons already emitted
+	cutoff   netsim.Time // the trace shows which nodes had each write at this time
 }
 
-// arrival is the moment at which a server came to cover a write.
+// arrival records when a server first covered a write.
 type arrival struct {
 	dot    causal.Dot
 	slots  shard.Set
@@ -33,7 +33,7 @@ type arrival struct {
 	at     netsim.Time
 }
 
-// failureTrace tells what the sessions did, what the faults did and where it went wrong, in the order of time.
+// failureTrace describes the operations, the faults and the violation of a run, in time order.
 func (r *run) failureTrace(result *lab.Result) []lab.Sentence {
 	var told []lab.Sentence
 	for i := range result.Faults {
@@ -74,7 +74,7 @@ func (r *run) failureTrace(result *lab.Result) []lab.Sentence {
 	return told
 }
 
-// makePrintable escapes the keys in sentences, and in their reasons.
+// makePrintable escapes the keys in sentences and in their explanations.
 func makePrintable(told []lab.Sentence) {
 	for s := range each(told) {
 		if s.Text = printable(s.Text); s.Why != nil {
@@ -83,7 +83,7 @@ func makePrintable(told []lab.Sentence) {
 	}
 }
 
-// lastSentence is where a rule broke that no client saw breaking.
+// lastSentence describes a violation that no client observed.
 func (r *run) lastSentence(f *lab.Failure) lab.Sentence {
 	first, _, _ := strings.Cut(f.Explanation, "\n")
 	s := lab.Sentence{At: f.At, Text: first, Mark: "violates " + f.Rule()}
@@ -135,12 +135,12 @@ func (r *run) describeOperation(number int32) string {
 		return fmt.Sprintf("%s lists %s at %s: %s", who, describeQuery(plan), node, describePage(f))
 	case wire.OpInvite, wire.OpRemove, wire.OpAddMember, wire.OpReshard:
 		return fmt.Sprintf("%s asks %s to %s: %s", who, node, r.describeAdminRequest(number), describeAdminResponse(f))
-	default: // about the store
+	default: // a cluster query
 		return fmt.Sprintf("%s asks %s for %s", who, node, describeQuery(plan))
 	}
 }
 
-// describeAdminRequest is what somebody asks for who runs the store.
+// describeAdminRequest describes an admin request.
 func (r *run) describeAdminRequest(number int32) string {
 	plan, f := &r.plan[number], &r.opStates[number]
 	switch plan.Op {
@@ -155,7 +155,7 @@ func (r *run) describeAdminRequest(number int32) string {
 	}
 }
 
-// describeAdminResponse is how an administrative request ended.
+// describeAdminResponse describes the outcome of an admin request.
 func describeAdminResponse(f *opState) string {
 	switch {
 	case f.outcome == succeeded && f.result == view.Already:
@@ -187,7 +187,7 @@ func (r *run) describeRead(f *opState) string {
 	}
 }
 
-// describeWrite tells what became of a write, and where it was by the time that matters.
+// describeWrite describes the outcome of a write, and which nodes had it at the trace's cutoff time.
 func (r *run) describeWrite(number int32) string {
 	f := &r.opStates[number]
 	text := ""
@@ -239,7 +239,7 @@ func describeOutcome(f *opState) string {
 	return "no answer yet"
 }
 
-// noteArrivals notes what a step came to cover.
+// noteArrivals records the writes that a step newly covers.
 func (r *run) noteArrivals(server int, before, now causal.Coverage) {
 	if !r.trace.wanted {
 		return
@@ -253,7 +253,7 @@ func (r *run) noteArrivals(server int, before, now causal.Coverage) {
 	}
 }
 
-// describePage says what a client got.
+// describePage describes the result of a listing.
 func describePage(f *opState) string {
 	if f.outcome != succeeded {
 		return describeOutcome(f)

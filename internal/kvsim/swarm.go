@@ -11,17 +11,17 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// SwarmName is the scenario in which each seed draws a mix: a row, and additions. Additions behind
-// the name, as in "swarm+conditions+turns", are in every mix.
+// SwarmName is the name of the scenario in which each seed picks a random mix of a row and modifiers. Modifiers
+// appended to the name, as in "swarm+conditions+turns", are part of every mix.
 const SwarmName = "swarm"
 
-// SwarmSeeds is how many of its seeds "make seeds" runs.
+// SwarmSeeds is the number of swarm seeds that "make seeds" runs.
 const SwarmSeeds = 600
 
-// swarm is that scenario as the tools of package lab see it.
+// swarm implements lab.System for that scenario.
 type swarm struct {
-	always []string // additions, in the order of their table
-	bases  []string // the rows that have or take them all
+	always []string // modifiers in every mix, in table order
+	bases  []string // the rows that are compatible with all of them
 	judge  string   // see lab.Judged
 }
 
@@ -31,13 +31,13 @@ var (
 	_ lab.Judged   = swarm{}
 )
 
-// Swarm is the swarm without additions that every mix has.
+// Swarm returns the swarm with no fixed modifiers.
 func Swarm() lab.System {
-	w, _ := newSwarm(nil) // only a name can be wrong
+	w, _ := newSwarm(nil) // fails only for an invalid name
 	return w
 }
 
-// newSwarm makes the swarm whose mixes all have some additions.
+// newSwarm returns the swarm in which every mix has the given modifiers.
 func newSwarm(always []string) (swarm, error) {
 	standard := Standard()
 	if err := standard.add(always); err != nil {
@@ -46,7 +46,7 @@ func newSwarm(always []string) (swarm, error) {
 	w := swarm{always: standard.Has}
 	for i, row := range rows {
 		s, _ := ScenarioNamed(row.Name)
-		// A row without values of its own is a mix, which the swarm draws anyway.
+		// A row without a tune function is just a mix, which the swarm generates anyway.
 		if (i == 0 || row.tune != nil) && !slices.ContainsFunc(w.always, func(name string) bool { return s.checkModifier(name) != nil }) {
 			w.bases = append(w.bases, row.Name)
 		}
@@ -54,8 +54,8 @@ func newSwarm(always []string) (swarm, error) {
 	return w, nil
 }
 
-// mix draws the scenario of a seed. Each seed first draws how many additions it wants: a few let
-// each feature go deep, many make them meet.
+// mix picks the scenario for a seed. It first picks a density of modifiers: few modifiers exercise each feature in
+// depth, and many make features interact.
 func (w swarm) mix(seed uint64) Scenario {
 	draw := netsim.Seed(seed).Stream("mix")
 	s, _ := ScenarioNamed(w.bases[draw.Below(uint64(len(w.bases)))])
@@ -77,10 +77,10 @@ func (w swarm) mix(seed uint64) Scenario {
 // Of implements lab.Swarm.
 func (w swarm) Of(seed uint64) lab.System { return w.mix(seed).System() }
 
-// Toward implements lab.Swarm: each mix has the additions of the pair that has met least.
+// Toward implements lab.Swarm. It returns a swarm whose mixes all have the modifiers of the rarest pair.
 func (w swarm) Toward(t lab.Tally) lab.System {
 	promised := w.promised()
-	// Pairs that are equally rare take turns: one that no mix brings about must not take all the time.
+	// Break ties at random, so that a pair which no mix produces does not take all the time.
 	draw := netsim.Seed(t.At(effortPrefix+steps, 0)).Stream("toward")
 	first := int(draw.Below(uint64(len(promised))))
 	rarest := slices.MinFunc(slices.Concat(promised[first:], promised[:first]), func(a, b *pair) int {
@@ -94,7 +94,7 @@ func (w swarm) Toward(t lab.Tally) lab.System {
 	}
 	toward, err := newSwarm(always)
 	if err != nil {
-		panic(err) // a feature names an addition that does not exist
+		panic(err) // a feature names an unknown modifier
 	}
 	toward.judge = w.judge
 	return toward
@@ -103,13 +103,13 @@ func (w swarm) Toward(t lab.Tally) lab.System {
 // Name implements lab.System.
 func (w swarm) Name() string { return strings.Join(append([]string{SwarmName}, w.always...), "+") }
 
-// String describes the swarm in a line, for people.
+// String describes the swarm in one line.
 func (w swarm) String() string {
 	return fmt.Sprintf("%s: each seed draws one of %s, and some of %s", w.Name(),
 		words.Counted(len(w.bases), "scenario"), words.Counted(len(modifiers), "addition"))
 }
 
-// Cast implements lab.System. Each mix has a cast of its own; the swarm promises pairs instead of situations.
+// Cast implements lab.System. Each mix has its own cast. The swarm requires pairs instead of coverage probes.
 func (swarm) Cast() lab.Cast {
 	c := Standard().System().Cast()
 	c.Sometimes = nil

@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// brief is a scenario for tests of the sweep itself.
+// brief returns a short scenario for testing the sweep itself.
 func brief() Scenario {
 	s := Standard()
 	s.Workload.Operations, s.Workload.To = 12, 5*netsim.Second
@@ -31,8 +31,7 @@ func TestSweepDoesNotDependOnWorkers(t *testing.T) {
 	}
 }
 
-// TestUnreachedPromiseIsUndecided: a sweep that is long enough and never meets what its scenario promises
-// has not tested it.
+// TestUnreachedPromiseIsUndecided checks that a long enough sweep is undecided if it misses a required probe.
 func TestUnreachedPromiseIsUndecided(t *testing.T) {
 	s := brief()
 	s.Reaches = []core.Probe{"never.met"}
@@ -63,7 +62,7 @@ func TestInterruptedSweepIsUndecided(t *testing.T) {
 	}
 }
 
-// TestBreedingMessagesAreNoticed: a run that never becomes quiet ends, as a violation.
+// TestBreedingMessagesAreNoticed checks that a run that never becomes quiet ends with a violation.
 func TestBreedingMessagesAreNoticed(t *testing.T) {
 	s := brief()
 	s.MaxEvents = 200
@@ -73,7 +72,8 @@ func TestBreedingMessagesAreNoticed(t *testing.T) {
 	}
 }
 
-// TestDroppedOperationDisturbsOnlyItself: what is left of a plan is still due when it was, as it was.
+// TestDroppedOperationDisturbsOnlyItself checks that a plan still runs with one operation removed, and that passing a
+// seed's own plan reproduces its run.
 func TestDroppedOperationDisturbsOnlyItself(t *testing.T) {
 	s := brief()
 	plan := s.Workload.Plan(3, s.Servers, Keys(s.Workload.Keys), nil)
@@ -87,7 +87,8 @@ func TestDroppedOperationDisturbsOnlyItself(t *testing.T) {
 	}
 }
 
-// TestScheduleCanBeGiven: the faults that a seed draws, given, are the same run; none is another one.
+// TestScheduleCanBeGiven checks that passing a seed's own schedule reproduces its run, and that an empty schedule
+// does not.
 func TestScheduleCanBeGiven(t *testing.T) {
 	s := brief()
 	drawn := NewRunner(s).Run(5)
@@ -98,7 +99,8 @@ func TestScheduleCanBeGiven(t *testing.T) {
 	}
 }
 
-// TestOverlap: an operation overlaps a fault that touched something and was in effect; a kill always stays.
+// TestOverlap checks that an operation overlaps only faults that were active and had an effect. A kill stays active
+// forever.
 func TestOverlap(t *testing.T) {
 	report := netsim.FaultReport{Effect: netsim.Fault{Kind: netsim.Crash}, Began: 2 * netsim.Second, Ended: 4 * netsim.Second, Touched: 1}
 	for _, test := range []struct {
@@ -127,7 +129,7 @@ func TestOverlap(t *testing.T) {
 	}
 }
 
-// Sweep is what a number of seeds came to, with what the store has to add.
+// Sweep is the result of a sweep, with the store's statistics.
 type Sweep struct {
 	lab.Swept
 	Stats Stats

@@ -9,20 +9,20 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// system is a scenario as the tools of package lab see it.
+// system adapts a Scenario to lab.System.
 type system struct {
 	Scenario
 }
 
-// System makes a scenario a system that can be swept, recorded, shrunk and replayed.
+// System returns s as a lab.System, which can be swept, recorded, shrunk and replayed.
 func (s Scenario) System() lab.System { return system{s} }
 
-// Systems are the scenarios of all rows.
+// Systems returns the systems of all rows.
 func Systems() (all []lab.System) {
 	for _, row := range rows {
 		system, err := Find(row.Name)
 		if err != nil {
-			panic(err) // the row names a base or an addition that does not exist
+			panic(err) // the row names an unknown base or modifier
 		}
 		all = append(all, system)
 	}
@@ -41,13 +41,13 @@ func Find(name string) (lab.System, error) {
 	return s.System(), nil
 }
 
-// ParseCapsule reads the capsule of a scenario; docs/simulator.md has the form.
+// ParseCapsule parses the capsule of a scenario. docs/simulator.md describes the format.
 func ParseCapsule(text string) (lab.Capsule, error) { return lab.ParseCapsule(text, Find) }
 
 // Name implements lab.System.
 func (s system) Name() string { return s.Scenario.Name }
 
-// String describes the scenario in a line, for people.
+// String describes the scenario in one line.
 func (s system) String() string {
 	text := fmt.Sprintf("%s: %s, %s, %s, %s, %d s of virtual time", s.Scenario.Name, words.Counted(s.Servers, "node"),
 		words.Counted(s.Shards, "shard"), words.Counted(s.Workload.Clients, "session"), words.Counted(s.Workload.Operations, "operation"), s.End/netsim.Second)
@@ -81,7 +81,7 @@ func (s system) Draw(seed uint64) lab.Case {
 // Runner implements lab.System.
 func (s system) Runner() lab.Runner { return NewRunner(s.Scenario) }
 
-// Linearizability is the judge that a capsule can name beyond what the store promises.
+// Linearizability names the optional check that a capsule can request. It goes beyond the store's guarantees.
 const Linearizability = "linearizability"
 
 // With implements lab.Judged.
@@ -101,8 +101,8 @@ func (s system) Judge() string {
 	return ""
 }
 
-// StatsOf is what the store counts in a run.
+// StatsOf returns the store's statistics for a run.
 func StatsOf(r *lab.Result) Stats {
-	s, _ := r.Details.(Stats) // none if the harness panicked
+	s, _ := r.Details.(Stats) // absent if the harness panicked
 	return s
 }

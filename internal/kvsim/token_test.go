@@ -13,13 +13,13 @@ import (
 const (
 	churnWipes    = 20
 	churnReshards = 10
-	churnEvery    = 8 * netsim.Second // between two losses of memory; a reshard follows every second one
-	longestToken  = 120               // characters, of a session that knows all of six nodes
+	churnEvery    = 8 * netsim.Second // time between wipes; every second one is followed by a reshard
+	longestToken  = 120               // in characters, for a session that has seen all six nodes
 )
 
-// churn is six nodes that forget in turn and are resharded in between, while a session at each node writes.
-// Before and after that, a fresh session at each node reads what the one before it wrote last and writes to
-// both shards: the token of the last one has seen all nodes.
+// churn returns a scenario in which six nodes are wiped one after another, with reshards in between, while a session
+// writes at each node. Before and after the churn, a new session at each node reads the previous session's last write
+// and writes to both shards, so the last token depends on all nodes.
 func churn() (s Scenario, o Options, before, after []int32) {
 	s = scenarioNamed("membership")
 	s.Name = "churn"
@@ -72,8 +72,8 @@ func (s *Scenario) keyOf(client, number int) string {
 	return Keys(s.Workload.Keys)[(client+number)%s.Workload.Keys]
 }
 
-// TestTokensDoNotGrow: ten reshards and twenty losses of memory leave nothing in the tokens of those who come
-// later, and the tokens of those who were there are honoured (the audit asks with them).
+// TestTokensDoNotGrow checks that ten reshards and twenty wipes leave no trace in the tokens of later sessions, and
+// that older tokens are still accepted (the audit sends them).
 func TestTokensDoNotGrow(t *testing.T) {
 	s, options, before, after := churn()
 	runner := NewRunner(s)

@@ -9,26 +9,26 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// tokenMode says which tokens a request has.
+// tokenMode selects the tokens that a request carries.
 type tokenMode uint8
 
 const (
-	lastToken     tokenMode = iota // that of the last answer
-	repeatedToken                  // the same several times, with spaces and empty places
-	manyTokens                     // and those of several earlier answers to the client
-	oldToken                       // that of an earlier answer alone: a new session begins
-	borrowedToken                  // and that of the latest answer to another client
-	damagedToken                   // and one in which a letter is changed, or which is cut short
-	foreignToken                   // and one of another store, or under another secret
+	lastToken     tokenMode = iota // the token of the last response
+	repeatedToken                  // the same token several times, with whitespace and empty elements
+	manyTokens                     // plus the tokens of several earlier responses to the client
+	oldToken                       // only the token of an earlier response, which starts a new session
+	borrowedToken                  // plus the token of the latest response to another client
+	damagedToken                   // plus a token that is truncated or has one character changed
+	foreignToken                   // plus a token from another cluster, or signed with another secret
 )
 
-// tokenModeNames are what capsules call them.
+// tokenModeNames are the capsule names of the modes.
 var tokenModeNames = []string{"", "repeated", "many", "old", "borrowed", "damaged", "foreign"}
 
-// isWrong tells whether the store has to refuse the request.
+// isWrong reports whether the cluster must reject the request.
 func (s tokenMode) isWrong() bool { return s >= damagedToken }
 
-// tokensFor returns the tokens of a request, and notes what the honest ones mean.
+// tokensFor returns the tokens of a request, and records the causal context of the valid ones.
 func (c *client) tokensFor(number int32) string {
 	r := c.run
 	plan, f := &r.plan[number], &r.opStates[number]
@@ -70,8 +70,8 @@ func (c *client) tokensFor(number int32) string {
 	return strings.Join(tokens, ",")
 }
 
-// earlier draws an operation of the client that has got a token; -1 for none. The highest score wins,
-// so that an operation that is left out disturbs only the request that used it.
+// earlier picks a random operation of this client that received a token, or returns -1. The highest score wins, so
+// that removing an operation affects only the requests that used its token.
 func (c *client) earlier(plan *Operation, nth uint64) int32 {
 	r, best, score := c.run, int32(-1), uint64(0)
 	key := netsim.Seed(r.seed.Draw("earlier token", uint64(plan.Client), uint64(plan.Number)))
@@ -83,7 +83,7 @@ func (c *client) earlier(plan *Operation, nth uint64) int32 {
 	return best
 }
 
-// latestOfOthers is the last operation of another client that has got a token; -1 for none.
+// latestOfOthers returns the latest operation of another client that received a token, or -1.
 func (c *client) latestOfOthers() int32 {
 	for i := len(c.run.withTokens) - 1; i >= 0; i-- {
 		if number := c.run.withTokens[i]; c.run.plan[number].Client != c.index {
@@ -93,8 +93,8 @@ func (c *client) latestOfOthers() int32 {
 	return -1
 }
 
-// wrongToken makes a token that the store has not made. It names writes that nobody has made, at a
-// time far ahead: a node that believes it breaks other rules, too.
+// wrongToken forges a token. It names nonexistent writes and a time far in the future, so a node that accepts it
+// violates other rules too.
 func (r *run) wrongToken(draw *netsim.Stream, how tokenMode, seen causal.Context) string {
 	claim := causal.Context{Epoch: max(1, seen.Epoch), Clock: hlc.At(r.oracle.clock + 86_400_000)}
 	claim.Vector = seen.Vector.Clone().Raise(causal.Dot{Replica: 1, Seq: 1 << 20})

@@ -8,20 +8,20 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Stops in turns: an operator restarts one node after the other, and waits for each to be ready. A run is in
-// order as long as nothing else takes anything away. rules_stops.go forgives nothing until then.
+// In a rolling restart, an operator restarts one node at a time and waits for each to become ready. A run is orderly
+// as long as no other fault takes anything away. Until then, rules_stops.go tolerates no failures.
 
-// rollingRestart is what a run knows of its stops.
+// rollingRestart tracks the graceful shutdowns of a run.
 type rollingRestart struct {
 	orderly        bool
-	replaces       bool        // disks are lost on the way
+	replaces       bool        // some restarts replace the disk
 	begun          bool        // a node has been stopped
-	awaitsReady    bool        // a fault waits for a node to be ready,
-	awaitsAllReady bool        // or for all of them,
-	next           netsim.Time // which is reported from then on; zero: it has been reported
+	awaitsReady    bool        // a fault is triggered by probeReady or probeTurn
+	awaitsAllReady bool        // a fault is triggered by probeTurn, when all nodes are ready
+	next           netsim.Time // earliest time to report probeTurn; zero once reported
 }
 
-// newRollingRestart is how a run with some faults begins.
+// newRollingRestart returns the initial state for a fault schedule.
 func newRollingRestart(schedule netsim.Schedule) rollingRestart {
 	heeds := func(probe string) bool {
 		return slices.ContainsFunc(schedule, func(f netsim.Fault) bool { return f.When.Probe == probe })
@@ -32,17 +32,17 @@ func newRollingRestart(schedule netsim.Schedule) rollingRestart {
 	}
 }
 
-// stopping is what the process of a server knows of its end.
+// stopping is the readiness and shutdown state of a process.
 type stopping struct {
-	readyAt netsim.Time // when others could first count on it; zero: not yet
-	asked   bool        // it is to end
-	since   netsim.Time // when it heard that
+	readyAt netsim.Time // when it first became ready; zero if not yet
+	asked   bool        // shutdown was requested
+	since   netsim.Time // time of that request
 }
 
 // Stop implements netsim.Stopper.
 func (s *server) Stop(now netsim.Clock, out *netsim.Outbox[Packet]) {
 	s.stopping.asked, s.stopping.since = true, now.Mono
-	// A founder that does not know its store tells nobody there.
+	// An initial member that does not know its cluster yet cannot announce its shutdown.
 	if r := s.run; (s.adopted == nil && r.belongs(s.index) || !r.allReadyExcept(s)) && r.othersHaveCause(s) {
 		r.markDisorderly()
 	}
@@ -50,12 +50,12 @@ func (s *server) Stop(now netsim.Clock, out *netsim.Outbox[Packet]) {
 	s.step(now, core.Input{Kind: core.InputStop}, out)
 }
 
-// othersHaveCause tells whether a member may be unready when a server is stopped. That stop is no cause.
+// othersHaveCause reports whether a member has a reason to be unready when s is stopped, other than that stop.
 func (r *run) othersHaveCause(s *server) bool {
 	return s.adopted == nil || r.excusedAt(notReady, r.world.Now(), anywhere&^netsim.Nodes(s.id())) || r.disturbed(r.world.Now()-r.aftermath())
 }
 
-// advanceRestart reports that a server has become ready, and ends a process that may end.
+// advanceRestart reports the readiness probes, and exits a stopping process once it may end.
 func (s *server) advanceRestart(now netsim.Clock, out *netsim.Outbox[Packet]) {
 	r := s.run
 	if r.rolling.awaitsReady && s.stopping.readyAt == 0 && s.machine.Unready() == "" {
@@ -83,7 +83,8 @@ func (s *server) advanceRestart(now netsim.Clock, out *netsim.Outbox[Packet]) {
 	out.Exit()
 }
 
-// planNextStop draws, when a process starts, how soon the next one may be stopped: half of the time at once.
+// planNextStop picks, when a process starts, the earliest time to stop the next one. Half of the time there is no
+// delay.
 func (r *run) planNextStop() {
 	if !r.rolling.awaitsAllReady {
 		return
@@ -94,12 +95,12 @@ func (r *run) planNextStop() {
 	}
 }
 
-// isReady tells whether others may count on a server.
+// isReady reports whether a server is up, ready and not shutting down.
 func (r *run) isReady(s *server) bool {
 	return s != nil && r.world.Up(s.id()) && s.stepped && !s.stopping.asked && s.machine.Unready() == ""
 }
 
-// allReadyExcept tells whether others may count on all members but one.
+// allReadyExcept reports whether all members other than but are ready.
 func (r *run) allReadyExcept(but *server) bool {
 	for i, s := range r.servers {
 		if s != but && !r.isReady(s) && r.belongs(i) {
@@ -109,7 +110,8 @@ func (r *run) allReadyExcept(but *server) bool {
 	return true
 }
 
-// belongs tells whether the store has a place at the address of a server that some life has taken, or is still to be formed.
+// belongs reports whether some incarnation is a member at a server's address, or the cluster has not bootstrapped
+// yet.
 func (r *run) belongs(server int) bool {
 	c := r.oracle.newest
 	if c == nil {
@@ -119,14 +121,15 @@ func (r *run) belongs(server int) bool {
 	return at >= 0 && c.Members[at].Life != 0
 }
 
-// markDisorderly notes that a node was stopped in a way that takes more than the store promises to survive.
+// markDisorderly records that a node was stopped in a way that the rolling restart guarantees do not cover.
 func (r *run) markDisorderly() {
 	r.impact.destructive = r.impact.destructive || r.rolling.orderly && r.rolling.replaces
 	r.rolling.orderly = false
 }
 
-// noteDeletions takes two kinds of deletion for disorder. One leaves a server that is stopped as the only owner of its shard. The other
-// ends the life of a server that is down, which hands nothing over, and may come back and take writes before it hears of that.
+// noteDeletions marks the run as disorderly after two kinds of member removal. One leaves a stopping server as the
+// only owner of its shard. The other ends the incarnation of a server that is down, which hands nothing over, and may
+// return and accept writes before it learns of its removal.
 func (r *run) noteDeletions() {
 	c := r.oracle.newest
 	if !r.rolling.orderly || !r.rolling.begun || c == nil || r.scenario.Administration.Clients == 0 {
@@ -140,15 +143,15 @@ func (r *run) noteDeletions() {
 	}
 }
 
-// disturbed tells whether anything but slowness was in the way of a process since a time, or so shortly before that nodes may take others
-// for down still.
+// disturbed reports whether any fault other than a slowdown was active since the given time, or so shortly before
+// that nodes may still suspect their peers.
 func (r *run) disturbed(since netsim.Time) bool { return r.excused(stopDisturbed, since) }
 
-// rollingRestartFaults stops all nodes, one after the other, and may take their disks. Half of the seeds are in a hurry: no node
-// is away for longer than it needs, and the next one follows at once.
+// rollingRestartFaults stops all nodes one after another, and may replace their disks. In half of the seeds there are
+// no pauses: each node returns as soon as it can, and the next one stops at once.
 func rollingRestartFaults(s *Scenario, seed netsim.Seed) (schedule netsim.Schedule) {
 	draw := seed.Stream("turns")
-	lost := min(draw.Below(4), 2) // 0: no disk, 1: some, 2: all
+	lost := min(draw.Below(4), 2) // disks lost: 0 none, 1 some, 2 all
 	hurries := draw.Below(2) == 0
 	order := s.drawOrder(&draw)
 	for i, node := range order {
@@ -159,7 +162,7 @@ func rollingRestartFaults(s *Scenario, seed netsim.Seed) (schedule netsim.Schedu
 		if !hurries {
 			f.For <<= draw.Below(4)
 		}
-		if i == 0 { // once all have formed the store
+		if i == 0 { // after all nodes have bootstrapped
 			f.When.By, f.When.After = netsim.Nodes(node), draw.Between(5*netsim.Second, 12*netsim.Second)
 		} else {
 			f.When.By, f.When.Skip = netsim.Nodes(order[i-1]), 1
@@ -172,7 +175,7 @@ func rollingRestartFaults(s *Scenario, seed netsim.Seed) (schedule netsim.Schedu
 	return schedule
 }
 
-// drawOrder draws the order of the servers: any, or that of their names, which leads through one shard after the other.
+// drawOrder picks the restart order: either random, or by name, which restarts one shard after another.
 func (s *Scenario) drawOrder(draw *netsim.Stream) []netsim.NodeID {
 	order := make([]netsim.NodeID, s.Servers)
 	for i := range order {
@@ -188,8 +191,9 @@ func (s *Scenario) drawOrder(draw *netsim.Stream) []netsim.NodeID {
 	return order
 }
 
-// drawRollingRestart draws all faults of such a seed. The stops are those of rollingRestartFaults, at the pace of the scenario, and each waits for all members:
-// some may have come or gone since the last one.
+// drawRollingRestart generates all faults of a rolling restart seed. The stops are those of rollingRestartFaults,
+// scaled to the scenario's length. Each waits until all members are ready, because the membership may have changed
+// since the last one.
 func (s *Scenario) drawRollingRestart(seed netsim.Seed) netsim.Schedule {
 	stops := rollingRestartFaults(s, seed)
 	for i := range stops {
@@ -199,7 +203,7 @@ func (s *Scenario) drawRollingRestart(seed netsim.Seed) netsim.Schedule {
 	return append(s.drawFaults(s.slowdowns(), seed, netsim.FirstNodes(s.Servers)), stops...)
 }
 
-// slowdowns are faults that lose nothing, and are too weak to make a node look down.
+// slowdowns returns faults that lose nothing and are too mild to make a node appear down.
 func (s *Scenario) slowdowns() netsim.Swarm {
 	return netsim.Swarm{
 		Count: 8, Strongest: netsim.Time(s.Core.SuspectAfter) / 15,
@@ -207,8 +211,8 @@ func (s *Scenario) slowdowns() netsim.Swarm {
 	}
 }
 
-// diskModel is that of the seed. A change of the mandate, or a page, takes some ten syncs in a row: with stops in turns these have to
-// fit into the time that a request may take.
+// diskModel returns the disk model for the run's seed. A change of leaseholder or a page takes about ten consecutive
+// syncs, and during a rolling restart these must fit within a request's timeout.
 func (r *run) diskModel() netsim.DiskModel {
 	disk := r.scenario.disk(r.seed)
 	if w := &r.scenario.Workload; r.rolling.awaitsAllReady || r.rolling.awaitsReady && (w.Conditional > 0 || w.Listing.Num > 0 || w.Deeds > 0) {
@@ -217,8 +221,8 @@ func (r *run) diskModel() netsim.DiskModel {
 	return disk
 }
 
-// settings are those of the machines. With stops in turns every refusal is judged, so none is to come of a small limit
-// or a short time-out.
+// settings returns the configuration of the machines. During a rolling restart every rejection is checked, so none
+// may be caused by a low limit or a short timeout.
 func (r *run) settings() core.Config {
 	config := r.scenario.Core
 	if r.rolling.awaitsAllReady {

@@ -12,25 +12,25 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// With the addition variety clients ask in every shape that httpnode hands to a machine. The shapes
-// are drawn on top of the operations of the scenario. A test of internal/apitest fails for a shape
-// that its rows have and this file lacks.
+// With the variety modifier, clients send every request shape that httpnode can pass to a machine. The shapes are
+// applied at random to the scenario's operations. A test in internal/apitest fails if one of its cases has a shape
+// that this file does not generate.
 
-// What HTTP takes at most, by default.
+// The default limits of the HTTP API.
 const (
 	longestKey  = 1024
 	longestPage = 10_000
 )
 
-// oddKeys take the places of the keys from k2 on. Some begin with others, and some end in the last byte.
+// oddKeys replace the keys from k2 on. Some are prefixes of others, and some end in the byte 0xff.
 var oddKeys = []string{"k", "k1\x00", padded("k1", longestKey), "k\xff\xff", "k\xff", "\x00\r\"%/\x80", "\xff", "k1/é ,"}
 
-// oneOf draws one of some choices.
+// oneOf returns a random element of choices.
 func oneOf[T any](draw *netsim.Stream, choices ...T) T {
 	return choices[draw.Below(uint64(len(choices)))]
 }
 
-// diversify gives other shapes to the operations of a seed.
+// diversify varies the shapes of the operations in plan.
 func (s *Scenario) diversify(seed netsim.Seed, plan []Operation) {
 	if !s.Workload.Variety {
 		return
@@ -54,13 +54,13 @@ func (s *Scenario) diversify(seed netsim.Seed, plan []Operation) {
 		if draw.Below(5) == 0 {
 			o.Sends = tokenMode(1 + draw.Below(uint64(len(tokenModeNames)-1)))
 		}
-		if o.Kind == listChanges && o.Sends.isWrong() { // the shell refuses such a subscriber itself
+		if o.Kind == listChanges && o.Sends.isWrong() { // the shell itself rejects such a watcher
 			o.Sends = lastToken
 		}
 	}
 }
 
-// diversifyChange has an operator ask for what no store can do, now and then.
+// diversifyChange occasionally makes an admin request impossible to satisfy.
 func diversifyChange(draw *netsim.Stream, o *Operation) {
 	switch {
 	case draw.Below(8) != 0:
@@ -71,7 +71,7 @@ func diversifyChange(draw *netsim.Stream, o *Operation) {
 	}
 }
 
-// diversifyQuestion turns a read into a question about the store.
+// diversifyQuestion turns a read into a cluster query.
 func diversifyQuestion(draw *netsim.Stream, o *Operation) {
 	o.Op = oneOf(draw, wire.OpView, wire.OpShardIDs, wire.OpNodeShard, wire.OpProgress, wire.OpShardMembers, wire.OpKeyCount, wire.OpKeyCount)
 	o.Key, o.Fresh, o.Both = "", false, false
@@ -101,18 +101,18 @@ func (s *Scenario) diversifyWrite(w *Workload, draw *netsim.Stream, o *Operation
 		o.TTL = oneOf[uint32](draw, 86_400, math.MaxInt32+1, math.MaxUint32)
 	}
 	switch size := draw.Below(64); {
-	case o.Client < 10 && o.Number == 1+o.Client: // the shortest value, and still the only one
+	case o.Client < 10 && o.Number == 1+o.Client: // the shortest possible value that is still unique
 		o.Value = strconv.Itoa(o.Client)
 	case size == 0:
-		o.Value = paddedValue(o.Value, 70_000) // its length does not fit into 16 bits
+		o.Value = paddedValue(o.Value, 70_000) // its length does not fit in 16 bits
 	case size < 12:
 		chunk := s.Core.ChunkBytes
 		o.Value = paddedValue(o.Value, oneOf(draw, 127, 128, chunk/2, chunk, chunk+1, 3*chunk))
 	}
 }
 
-// diversifyListing draws for a whole train, so that its pages follow each other. A subscriber keeps
-// to two topics, so that it has a copy to bring up to date.
+// diversifyListing makes its choices per burst, so that the pages of a burst are consecutive. A watcher uses only two
+// topics, so that it has a replica to update.
 func (w *Workload) diversifyListing(seed netsim.Seed, draw *netsim.Stream, o *Operation) {
 	train := seed.Stream("variety of a train", uint64(o.Client), uint64(o.Number/burstLength))
 	prefixes := []string{"", "", "k", "k", "k1", "k\xff", "\xff", "none", oneOf(&train, w.Names...)}
@@ -143,20 +143,20 @@ func (w *Workload) diversifyListing(seed netsim.Seed, draw *netsim.Stream, o *Op
 	}
 }
 
-// missingKeys are read beside others, and nobody writes them.
+// missingKeys are read along with other keys but never written.
 var missingKeys = []string{"", "none"}
 
-// padding makes keys and values long. Capsules and stories fold it.
+// padding lengthens keys and values. Capsules and traces abbreviate it.
 const padding = "~"
 
 func padded(text string, size int) string {
 	return text + strings.Repeat(padding, max(0, size-len(text)))
 }
 
-// paddedValue makes a JSON string longer.
+// paddedValue pads a JSON string to the given size.
 func paddedValue(value string, size int) string { return padded(value[:len(value)-1], size-1) + `"` }
 
-// Listen has hear called with each request that a machine is about to take, in all later runs.
+// Listen arranges for hear to be called, in all later runs, with each request that a machine is about to process.
 func (r *Runner) Listen(hear func(*core.Request)) {
 	listener := &rule{notes: notes{atInput: func(_ *run, o *observation) {
 		if o.server.input.Kind == core.InputRequest {

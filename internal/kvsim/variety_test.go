@@ -7,7 +7,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// TestVarietyIsReadBack writes all operations of some seeds, and their simpler forms, into capsules.
+// TestVarietyIsReadBack checks that the operations of several seeds, and their simplified forms, round-trip through
+// capsules.
 func TestVarietyIsReadBack(t *testing.T) {
 	system := scenarioNamed("membership+conditions+listings+watches+variety").System()
 	for seed := range uint64(13) {

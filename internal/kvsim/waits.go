@@ -9,34 +9,35 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// A request does not wait for ever, whatever happens elsewhere: the node that was asked answers in time, or is dead.
+// No request waits forever, whatever happens to other nodes: the node that received it either responds in time or
+// dies.
 
-// waits are the requests that the process of a server has not answered.
+// waits tracks the requests that a process has not answered yet.
 type waits struct {
 	open  []wait
-	now   time.Duration // of the latest step
-	wake  time.Duration // that it asked for then
-	slept time.Duration // for how long the process did nothing, though it should have
-	first time.Duration // of the first step, or when the process came to belong to a store
-	awake time.Duration // when the process went on after it had stood still, or seemed to
-	ahead time.Duration // by which its wall clock was ahead of the monotonic one in the latest step
+	now   time.Duration // time of the latest step
+	wake  time.Duration // wake-up time requested by that step
+	slept time.Duration // total time by which wake-ups were late
+	first time.Duration // time of the first step, or of joining a cluster
+	awake time.Duration // when the process resumed after a real or apparent pause
+	ahead time.Duration // wall clock minus monotonic clock in the latest step
 }
 
-// wait is a request that waits.
+// wait is one waiting request.
 type wait struct {
-	number       int32 // of the operation
+	number       int32 // plan index of the operation
 	since, slept time.Duration
 }
 
-// pauseThreshold is how long a process stands still before it notices.
+// pauseThreshold is how late a wake-up must be for a process to notice that it was paused.
 const pauseThreshold = 250 * time.Millisecond
 
-// begin notes a request that was not answered in the step that took it.
+// begin records a request that was not answered in the step that received it.
 func (w *waits) begin(number int32) {
 	w.open = append(w.open, wait{number: number, since: w.now, slept: w.slept})
 }
 
-// sinceOf is when a request began to wait; one that is taken in this step, now.
+// sinceOf returns when a request began to wait, or the current time if it arrived in this step.
 func (w *waits) sinceOf(number int32) time.Duration {
 	if at := slices.IndexFunc(w.open, func(request wait) bool { return request.number == number }); at >= 0 {
 		return w.open[at].since
@@ -44,12 +45,14 @@ func (w *waits) sinceOf(number int32) time.Duration {
 	return w.now
 }
 
-// takes tells whether the latest step took a request. The time does not tell that: after a pause many steps have the same.
+// takes reports whether the latest step received the given request. Times cannot show this, because many steps share
+// the same time after a pause.
 func (s *server) takes(number int32) bool {
 	return s.input.Kind == core.InputRequest && s.input.Request.ID == core.RequestID(number+1)
 }
 
-// backAt is until when requests may wait for what a process has missed, or for who has given up meanwhile.
+// backAt returns until when requests may be held after a start or a pause, while the process catches up and learns
+// which clients have disconnected.
 func (w *waits) backAt(c *core.Config) netsim.Time {
 	back := w.first + c.HeartbeatInterval
 	if w.awake != 0 {
@@ -58,7 +61,7 @@ func (w *waits) backAt(c *core.Config) netsim.Time {
 	return netsim.Time(back)
 }
 
-// step notes what a step came to.
+// step records the timing of a step.
 func (w *waits) step(now netsim.Clock, output *core.Output) {
 	ahead := time.Duration(now.Wall) - now.Mono.Duration()
 	if late := now.Mono.Duration() - w.wake; w.wake != 0 {
@@ -72,7 +75,7 @@ func (w *waits) step(now netsim.Clock, output *core.Output) {
 	w.now, w.wake, w.ahead = now.Mono.Duration(), output.WakeAt, ahead
 }
 
-// judgeWaits judges what still waits after a step: what it waited for may have come.
+// judgeWaits checks the requests that are still waiting after a step, since what they wait for may have arrived.
 func (s *server) judgeWaits() {
 	for _, request := range s.waits.open {
 		if f := &s.run.opStates[request.number]; f.replies == 0 && !f.forwarded && !f.hungUp {
@@ -81,18 +84,18 @@ func (s *server) judgeWaits() {
 	}
 }
 
-// requestTimeout is how long a request may wait at a node: for an owner to take it, for what it depends on, and for the answer. A
-// change waits to be decided, and then for the rest of it. False: there is no bound, as for a reshard, which copies for as long
-// as that takes.
+// requestTimeout returns how long a request may wait at a node: for an owner to accept it, for its dependencies, and
+// for the reply. An admin request waits to be decided and then to complete. The second result is false if there is no
+// bound, as for a reshard, whose state transfer can take any time.
 func requestTimeout(c *core.Config, op core.Op) (time.Duration, bool) {
 	switch {
 	case op == wire.OpReshard:
 		return 0, false
 	case op.Administers():
-		return c.AdministrationWait + c.ReshardPatience + c.HeartbeatInterval/2, true // it looks for what is over so often
-	case op == wire.OpChange: // the answer to a commit waits a while for its keys
+		return c.AdministrationWait + c.ReshardPatience + c.HeartbeatInterval/2, true // the node polls for completion at this interval
+	case op == wire.OpChange: // the response to a commit waits a while for its keys
 		return c.DependencyWait + 2*c.ForwardTimeout + c.RetryInterval, true
-	case op == wire.OpList: // the last part is asked for by then
+	case op == wire.OpList: // the last part is requested within pageTimeout
 		return pageTimeout.Duration() + c.DependencyWait + 2*c.ForwardTimeout, true
 	default:
 		return c.DependencyWait + 2*c.ForwardTimeout, true

@@ -13,7 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// describeMember says why a member should not be one any more.
+// describeMember explains why a member should no longer be one.
 func (r *run) describeMember(m *view.Member) string {
 	server := int(r.serverAt(m.Address))
 	why := ""
@@ -30,7 +30,7 @@ func (r *run) describeMember(m *view.Member) string {
 	return fmt.Sprintf("%s is still a member, %s", m.Address, why)
 }
 
-// describeAssignment says what is left to do with an assignment.
+// describeAssignment describes the unfinished work of an assignment.
 func (r *run) describeAssignment(a *view.Assignment) string {
 	what := ""
 	switch {
@@ -48,7 +48,7 @@ func (r *run) describeAssignment(a *view.Assignment) string {
 	return fmt.Sprintf("%s, as replica %d of shard %s, %s", r.names[r.oracle.serverOf(a.Life)], a.Replica, a.Shard, what)
 }
 
-// describeQuery is what an operation asks for that changes nothing.
+// describeQuery describes what a read-only operation requests.
 func describeQuery(o *Operation) string {
 	switch o.Op {
 	case wire.OpKeyCount:
@@ -80,7 +80,7 @@ func describeQuery(o *Operation) string {
 	}
 }
 
-// formatKeys is the key, the prefix or the keys of an operation, as a capsule has them.
+// formatKeys returns the key, prefix or key list of an operation in capsule syntax.
 func (o *Operation) formatKeys() string {
 	if o.Kind == listKeys || o.Named {
 		return o.Key
@@ -88,7 +88,7 @@ func (o *Operation) formatKeys() string {
 	return keyWord(o.Key)
 }
 
-// printableFailure escapes the keys in the explanation of a failure, which may be nil.
+// printableFailure escapes the keys in the explanation of f, which may be nil.
 func printableFailure(f *lab.Failure) *lab.Failure {
 	if f != nil {
 		f.Explanation = printable(f.Explanation)
@@ -96,7 +96,7 @@ func printableFailure(f *lab.Failure) *lab.Failure {
 	return f
 }
 
-// formatValue is a value of a key in quotes, or nothing.
+// formatValue returns a quoted value, or "nothing" if it is empty.
 func formatValue(value string) string {
 	if value == "" {
 		return "nothing"
@@ -104,7 +104,8 @@ func formatValue(value string) string {
 	return strconv.Quote(value)
 }
 
-// formatCoverage is what somebody covers: "1.4 and 2.1" or, where slots differ, "1.4 in 512 slots, 2.1 in 512 slots".
+// formatCoverage formats a coverage as "1.4 and 2.1" or, if it differs between slots, as "1.4 in 512 slots, 2.1 in
+// 512 slots".
 func formatCoverage(c causal.Coverage) string {
 	parts := make([]string, len(c))
 	for i := range c {
@@ -126,7 +127,7 @@ func formatCoverage(c causal.Coverage) string {
 	return strings.Join(parts, ", ")
 }
 
-// saying is what a node says that keeps it from serving.
+// saying describes a node's reason for not serving.
 func saying(obstacle string) string {
 	if obstacle == "" {
 		return "says that nothing keeps it from serving"
@@ -134,7 +135,7 @@ func saying(obstacle string) string {
 	return "says: " + obstacle
 }
 
-// because is a reason at the end of a sentence, "" for none.
+// because formats a reason for the end of a sentence. It returns "" if there is none.
 func because(reason string) string {
 	if reason == "" {
 		return ""
@@ -142,5 +143,5 @@ func because(reason string) string {
 	return ": " + reason
 }
 
-// seconds is a length of time for a person: "2 s", "150 ms".
+// seconds formats a duration for display, such as "2 s" or "150 ms".
 func seconds(t netsim.Time) string { return words.Seconds(t.Duration()) }

@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// notPlain matches what a program says and no person: values of Go, figures without a noun, one of many.
+// notPlain matches text that is unfit for a message to users: raw Go values, bare numbers, and wrong plurals.
 var notPlain = regexp.MustCompile(`[^"]\b(true|false|nil)\b|%!|\[\]|map\[|[ :]""|\b(stage|request|operation) \d|(^| )1 (write|key|slot|shard|request|event)s\b|\d(s|ms)\b`)
 
 func plainWords(t *testing.T, text string) {
@@ -19,7 +19,7 @@ func plainWords(t *testing.T, text string) {
 	}
 }
 
-// TestWhatIsLeftInWords: what keeps a store from being at rest.
+// TestWhatIsLeftInWords checks the descriptions of what keeps a cluster from settling.
 func TestWhatIsLeftInWords(t *testing.T) {
 	r := finished(t)
 	c := r.oracle.newest
