@@ -1,82 +1,94 @@
-// Package kvsim joins the core of the store to the simulated world of netsim: nodes, client
-// sessions, faults, and the rules that judge them. A run is a pure function of scenario and seed.
+// Package kvsim runs the store's core in the netsim simulator. It provides the nodes, the client
+// sessions, the faults, and the rules that check each run. A run is a pure function of its scenario
+// and seed.
+//
+// Exported names and rule names use some older terms, which docs/glossary.md lists: an addition is a
+// scenario modifier, a deed is a transaction, a situation is a coverage probe, and an excuse is an
+// exemption from a rule.
 //
 // # Reading order
 //
-// What happens:
+// Scenarios, workloads and faults:
 //
-//	scenarios.go, additions.go  the table: a scenario is one row, a base with additions
-//	swarm.go                    the scenario in which each seed draws a row and additions
-//	scenario.go, system.go      what a row comes to, and how package lab takes it
-//	operation.go, request.go    the workload that a seed draws; an operation as a line of a capsule
-//	variety.go, spelling.go     all shapes of requests; keys of any bytes as words
-//	deeds.go, deeds_text.go     writes with ids and of several keys, counters, sets and leases; their words
-//	faults.go, founders.go      the faults that a seed draws; the plans that take founders away
-//	turns.go                    stops in turns, and how long a run is in order
-//	administration.go           the requests of operators
-//	backups.go                  what nodes import
-//	explore.go                  the small worlds of which every order is tried
+//	scenarios.go, modifiers.go  the scenario table; each row is a base plus modifiers
+//	swarm.go                    the scenario that picks a random row and modifiers per seed
+//	scenario.go, system.go      the Scenario type, and its adapter for package lab
+//	operation.go                workload generation
+//	operation_text.go           operations as capsule lines
+//	variety.go, escape.go       unusual request shapes; escaping of keys and values
+//	txn.go, txn_text.go         idempotent and multi-key writes, counters, sets and leases
+//	faults.go                   fault generation
+//	initial_members.go          scenarios that remove or wipe the initial members
+//	rolling_restart.go          rolling restarts
+//	admin.go                    operators' requests
+//	backups.go                  imports from backups
+//	explore.go                  small scenarios for exhaustive exploration
 //
-// A run:
+// Running a seed:
 //
 //	runner.go, run.go           from a seed to its result
-//	server.go, shell.go         a node: the core, and what httpnode does around it
-//	pages.go, waits.go          the pages that a node makes; the requests that wait there
-//	client.go, knowledge.go     a session; what it knows of keys
-//	tokens.go, condition.go     the tokens that it sends; its conditions, and what they mean
-//	packet.go, arena.go         what travels, and its memory
-//	audit.go                    the questions to a store that has healed
-//	situations.go               rare events that only the harness sees
+//	server.go, shell.go         a node: the core, plus the IO that httpnode does in production
+//	pages.go, waits.go          a node's listing pages and waiting requests
+//	client.go, client_keys.go   a client, and its state about keys
+//	tokens.go, condition.go     the tokens and conditions that clients send
+//	packet.go, arena.go         network packets and their memory
+//	audit.go                    the requests sent after the faults have ended
+//	probes.go                   coverage probes that the harness detects
 //
-// What must hold:
+// Rules:
 //
-//	rule.go                     a rule is one value; the moments at which rules look
-//	memory.go                   what rules remember
-//	observe.go, judge.go        when those moments come; what follows from a breach
-//	rules_sessions.go           causality, tokens, true answers, w=
-//	rules_requests.go           one answer in time; forwards
-//	rules_conditions.go         conditional writes and leases
-//	rules_deeds.go              writes of several keys are whole in every view
-//	rules_once.go               ids, counters, sets and the leases of clients
-//	rules_listings.go           pages and subscribers
-//	rules_questions.go          questions about the store; wrong tokens
+//	rule.go                     the rule type, and the moments at which rules are checked
+//	rule_state.go               the private state of rules
+//	observe.go, check.go        detecting those moments; running rules and handling violations
+//	rules_sessions.go           causality, tokens, correct responses, w=
+//	rules_requests.go           exactly one timely response; forwarding
+//	rules_conditions.go         conditional writes and leader leases
+//	rules_deeds.go              atomic visibility of transactions
+//	rules_once.go               idempotency keys, counters, sets and client leases
+//	rules_listings.go           listings and watches
+//	rules_questions.go          cluster queries; invalid tokens
 //	rules_expiry.go             times to live, wrong clocks, tombstones
-//	rules_durability.go         crashes, the order of writing, full disks and memory
-//	rules_replication.go        dots, coverage, copies
-//	rules_messages.go           encoding, purpose, and how often nodes ask
-//	rules_stops.go              stops in turns, readiness
+//	rules_durability.go         crashes, write-ahead ordering, full disks and memory
+//	rules_replication.go        dots, applied vectors, state transfers
+//	rules_messages.go           message encoding, purpose and rates
+//	rules_stops.go              rolling restarts, readiness
 //	rules_backups.go            restores
-//	rules_configuration.go      forming, the configuration log, administrative requests
-//	rules_members.go            joins, deletions, deaths
+//	rules_configuration.go      bootstrap, the configuration log, admin requests
+//	rules_members.go            joins, removals, deaths
 //	rules_owners.go             reshards and handovers
-//	rules_timing.go             prompt answers; time-outs that are neither cut short nor overrun
-//	rules_duties.go             steps of the protocol that a second way would hide: repeats, handovers
-//	rules_excuses.go            losses, refusals, doubts and suspicions have a cause in the run
-//	cost.go                     the time that each rule takes
-//	excuse.go, excuses.go       how a rule asks for an excuse; the table of them
-//	excuses_deeds.go            those of deeds
-//	grounds.go                  what the steps of a run show that an excuse may rest on
+//	rules_timing.go             prompt responses; timeouts that fire neither early nor late
+//	rules_duties.go             retries and handovers whose absence a fallback would hide
+//	rules_excuses.go            every loss, rejection, unknown outcome and suspicion has a cause
+//	cost.go                     profiling of rules
+//	exemption.go                how a rule requests an exemption
+//	exemption_table.go          the exemptions
+//	exemption_txn.go            the exemptions for transactions
+//	exemption_causes.go         the observed causes that can justify an exemption
 //
-// What a whole sweep shows:
+// Checks over a whole sweep:
 //
-//	review.go                   the three chapters: excuses, and
-//	pairs.go                    which features have met each other, and which faults
-//	effort.go, effort.txt       messages, tries and times; those of the last release
+//	review.go                   the review: exemptions, pairs and effort
+//	pairs.go                    pairwise coverage of features and faults
+//	effort.go, effort.txt       messages, retries and latencies; the last release's baseline
 //
-// The evidence that rules share:
+// State and checks shared by rules:
 //
-//	shadow.go, history.go       every write that was made; what the sessions saw
-//	books.go, made.go           what clients saw of deeds; the versions that their steps made
-//	ledger.go, cover.go         the records of a process; comparisons of coverage
-//	entries.go, reports.go      the configuration log entry by entry, also made up; what its reports say
-//	losses.go, namesakes.go     writes that count no more; two writes with one dot
-//	ruin.go                     faults beyond what the store promises to survive
-//	damage.go                   damaged and senseless messages
-//	administration_judge.go, administration_model.go, administration_search.go
-//	                            whether the requests of operators are linearizable
+//	oracle.go, history.go       every write that was made; what the sessions saw
+//	client_log.go               what clients saw of transactions
+//	txn_versions.go             the versions that transactions create
+//	write_ahead.go              a process's disk records, and the outputs that must wait for them
+//	coverage.go                 comparisons of applied vectors
+//	config_log.go               replay and fuzzing of the configuration log
+//	config_reports.go           the members' reports in that log
+//	lost_writes.go              lost writes and collected tombstones
+//	duplicate_dots.go           writes that share a dot after a false sync
+//	unrecoverable.go            faults beyond the store's guarantees
+//	corruption.go               corrupt and invalid messages
+//	admin_check.go, admin_model.go, admin_search.go
+//	                            linearizability of admin requests
 //
-// What people read:
+// Output:
 //
-//	story.go, explaining.go     a run in sentences; why an answer was given
-//	words.go, stats.go          the words for that; the figures of a sweep
+//	trace.go, trace_reasons.go  the failure trace, and the explanation of each response
+//	describe.go, stats.go       formatting helpers; statistics of a sweep
 package kvsim

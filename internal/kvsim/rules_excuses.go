@@ -14,7 +14,7 @@ import (
 )
 
 // Excuses: the store may lose, refuse, doubt and suspect only for a cause in this run. Other rules
-// take such things as given; these ask what they rest on. excuses.go has the causes that count.
+// take such things as given; these ask what they rest on. exemption_table.go has the causes that count.
 const excusesRules promise = "excuses"
 
 // unexcused is the error of something that has no cause.

@@ -17,7 +17,7 @@ import (
 
 // Stops: an operator who restarts the nodes in turns, and waits for each to be ready, loses no write
 // and disturbs no client, even if all disks are replaced. These rules forgive nothing while the run is
-// in order (turns.go).
+// in order (rolling_restart.go).
 const stopsRules promise = "stops"
 
 var _ = stopsRules.define(rule{

@@ -14,7 +14,7 @@ import (
 )
 
 // excuse is something that rules let pass. It rests on a fault of the run, or on another ground
-// that the run shows: a run that has neither has no excuse. excuses.go has the table.
+// that the run shows: a run that has neither has no excuse. exemption_table.go has the table.
 type excuse struct {
 	name    string
 	says    string      // what passes
