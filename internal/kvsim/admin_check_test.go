@@ -177,8 +177,8 @@ func TestAdministrationCanFail(t *testing.T) {
 	}
 }
 
-// TestMembershipBites checks that admin requests reach every kind of outcome and that they affect client sessions.
-func TestMembershipBites(t *testing.T) {
+// TestMembershipIsEffective checks that admin requests reach every kind of outcome and that they affect client sessions.
+func TestMembershipIsEffective(t *testing.T) {
 	s := sweep(t, scenarioNamed("membership"), seeds(30))
 	x := s.Stats
 	if x.Admin < 15*s.Seeds || x.AdminDone*5 < x.Admin || x.AdminDeclined*20 < x.Admin || x.AdminRefused == 0 || x.AdminUnknown == 0 {
@@ -192,9 +192,9 @@ func TestMembershipBites(t *testing.T) {
 	}
 }
 
-// TestObservesWhatOneStepHides checks what the oracle infers when a server applies several log entries in one step.
+// TestObserveSeveralEntriesInOneStep checks what the oracle infers when a server applies several log entries in one step.
 // Only the resulting configuration is visible, which includes each member's last request.
-func TestObservesWhatOneStepHides(t *testing.T) {
+func TestObserveSeveralEntriesInOneStep(t *testing.T) {
 	var g oracle
 	founding := view.Founding{ShardCount: 1}
 	for i, name := range []string{"n1", "n2", "n3"} {
@@ -234,8 +234,8 @@ func TestObservesWhatOneStepHides(t *testing.T) {
 	}
 }
 
-// TestSeedsThatFoundMistakes reruns seeds that once exposed bugs in the store.
-func TestSeedsThatFoundMistakes(t *testing.T) {
+// TestSeedsThatFoundBugs reruns seeds that once exposed bugs in the store.
+func TestSeedsThatFoundBugs(t *testing.T) {
 	for _, test := range []struct {
 		seed uint64
 		why  string
@@ -256,8 +256,8 @@ func TestManyUnknownOutcomes(t *testing.T) {
 	}
 }
 
-// TestSeedsThatWereMisjudged reruns seeds that once produced a false alarm or an undecided verdict.
-func TestSeedsThatWereMisjudged(t *testing.T) {
+// TestSeedsWithFalseAlarms reruns seeds that once produced a false alarm or an undecided verdict.
+func TestSeedsWithFalseAlarms(t *testing.T) {
 	for _, test := range []struct {
 		seed uint64
 		why  string

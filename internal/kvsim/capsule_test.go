@@ -12,8 +12,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// TestCapsuleIsTheSeed checks that a capsule survives formatting and parsing, and reproduces the run of its seed.
-func TestCapsuleIsTheSeed(t *testing.T) {
+// TestCapsuleReproducesSeed checks that a capsule survives formatting and parsing, and reproduces the run of its seed.
+func TestCapsuleReproducesSeed(t *testing.T) {
 	for _, name := range ScenarioNames() {
 		scenario, err := ScenarioNamed(name)
 		if err != nil {
@@ -97,8 +97,8 @@ func TestCapsuleIsEasyToWrite(t *testing.T) {
 	}
 }
 
-// TestCapsuleOfAnEditor parses capsules with the encodings and line endings that editors produce.
-func TestCapsuleOfAnEditor(t *testing.T) {
+// TestCapsuleEncodings parses capsules with the encodings and line endings that editors produce.
+func TestCapsuleEncodings(t *testing.T) {
 	want, err := ParseCapsule(smallCapsule)
 	if err != nil {
 		t.Fatal(err)

@@ -19,8 +19,8 @@ func plainWords(t *testing.T, text string) {
 	}
 }
 
-// TestWhatIsLeftInWords checks the descriptions of what keeps a cluster from settling.
-func TestWhatIsLeftInWords(t *testing.T) {
+// TestDescribeUnsettledState checks the descriptions of what keeps a cluster from settling.
+func TestDescribeUnsettledState(t *testing.T) {
 	r := finished(t)
 	c := r.oracle.newest
 	a, m := c.Assignments[0], c.Members[0]

@@ -7,9 +7,9 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// TestDisksBite checks that processes crash at every disk point, and that some restart with more on disk than they
+// TestDiskFaultsAreEffective checks that processes crash at every disk point, and that some restart with more on disk than they
 // knew to be durable.
-func TestDisksBite(t *testing.T) {
+func TestDiskFaultsAreEffective(t *testing.T) {
 	r := NewRunner(scenarioNamed("disks"))
 	met, kinds := make(map[string]int), make(map[netsim.FaultKind]int)
 	ended, more := 0, uint64(0)

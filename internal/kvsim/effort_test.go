@@ -80,8 +80,8 @@ func TestEffortHasBounds(t *testing.T) {
 	}
 }
 
-// TestWhatDoublesFails triples each of several metrics of a real sweep and expects a violation.
-func TestWhatDoublesFails(t *testing.T) {
+// TestDoubledMetricFails triples each of several metrics of a real sweep and expects a violation.
+func TestDoubledMetricFails(t *testing.T) {
 	system := Standard().System()
 	swept := lab.Sweep(t.Context(), system, lab.SweepOptions{First: 1, Last: 40, Workers: 2})
 	if swept.Verdict() != lab.Holds {

@@ -25,7 +25,7 @@ func TestPairsMeetInTime(t *testing.T) {
 	}
 }
 
-func TestPartiesAreWhole(t *testing.T) {
+func TestFactorsAreComplete(t *testing.T) {
 	for i := range factors {
 		if by := factors[i].modifier; by != "" && !slices.ContainsFunc(modifiers, func(a Addition) bool { return a.Name == by }) {
 			t.Errorf("%s names no addition: %s", factors[i].name, by)
@@ -45,8 +45,8 @@ func TestPartiesAreWhole(t *testing.T) {
 	}
 }
 
-// TestPairsArePromised checks that a long enough sweep that misses a required pair is undecided and names the pair.
-func TestPairsArePromised(t *testing.T) {
+// TestPairsAreRequired checks that a long enough sweep that misses a required pair is undecided and names the pair.
+func TestPairsAreRequired(t *testing.T) {
 	var all lab.Tally
 	for _, p := range pairs {
 		all.Count(p.row, 1)

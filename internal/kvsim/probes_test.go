@@ -11,8 +11,8 @@ var declaredSituation = regexp.MustCompile(`(?m)^(?:const|\t)\s*probe\w+\s*= "([
 
 var named = regexp.MustCompile("`([^`]+)`")
 
-// TestEverySituationIsOnThePage compares the simulator's own coverage probes with their table in docs/simulator.md.
-func TestEverySituationIsOnThePage(t *testing.T) {
+// TestEveryProbeIsDocumented compares the simulator's own coverage probes with their table in docs/simulator.md.
+func TestEveryProbeIsDocumented(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	if err != nil {
 		t.Fatal(err)

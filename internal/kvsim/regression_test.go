@@ -73,9 +73,9 @@ func TestExpiredAheadNeedsAPlainRequest(t *testing.T) {
 	}
 }
 
-// TestWhatAReplacementExcuses checks that a disk replacement exempts only a write that waited its full timeout, in
+// TestReplacementExemption checks that a disk replacement exempts only a write that waited its full timeout, in
 // the shard of that disk, over slow links.
-func TestWhatAReplacementExcuses(t *testing.T) {
+func TestReplacementExemption(t *testing.T) {
 	r := replayed(t, "replacing-outlasts-the-wait", scenarioNamed("hanging+conditions+turns+stops")).run
 	f := &r.opStates[0]
 	if f.status != wire.StatusNoMajority || !r.outlastedByReplacement(0, r.plan[0].Key) {

@@ -9,9 +9,9 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// TestMemoryIsInOnePlace checks that ofProcess is not used with a type in hotState. That would create a second value,
+// TestHotStateIsNotDuplicated checks that ofProcess is not used with a type in hotState. That would create a second value,
 // which no rule updates.
-func TestMemoryIsInOnePlace(t *testing.T) {
+func TestHotStateIsNotDuplicated(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no sources: %v", err)
@@ -26,9 +26,9 @@ func TestMemoryIsInOnePlace(t *testing.T) {
 	}
 }
 
-// TestReportsOfFaultsAreKeptUp checks that the fault reports used by exemptions are allocated once and stay equal to
+// TestFaultReportsStayCurrent checks that the fault reports used by exemptions are allocated once and stay equal to
 // freshly built ones.
-func TestReportsOfFaultsAreKeptUp(t *testing.T) {
+func TestFaultReportsStayCurrent(t *testing.T) {
 	var kept []netsim.FaultReport
 	follows := &rule{notes: notes{atTimer: func(r *run, _ *observation) {
 		before := kept

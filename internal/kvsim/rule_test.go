@@ -50,9 +50,9 @@ func scenarioNamed(name string) Scenario {
 	return s
 }
 
-// TestRulesAreWhole checks that each rule has a unique name, a section of SPEC.md, a description, a scenario and a
+// TestRulesAreComplete checks that each rule has a unique name, a section of SPEC.md, a description, a scenario and a
 // breach.
-func TestRulesAreWhole(t *testing.T) {
+func TestRulesAreComplete(t *testing.T) {
 	spec, names, covered := read(t, "../../SPEC.md"), map[string]bool{}, map[string]bool{}
 	for _, r := range rules {
 		s, err := ScenarioNamed(cmp.Or(r.scenario, "standard"))
@@ -186,13 +186,13 @@ func TestEveryMomentComes(t *testing.T) {
 			runner.Run(seed)
 		}
 	}
-	if missed := (1<<moments - 1) &^ come &^ atOverrun; missed != 0 { // see TestBreedingMessagesAreNoticed
+	if missed := (1<<moments - 1) &^ come &^ atOverrun; missed != 0 { // see TestMessageStormIsDetected
 		t.Errorf("the moments %b never come", missed)
 	}
 }
 
-// TestWeights checks, for each severity, whether a violation stops the run and which violation is reported.
-func TestWeights(t *testing.T) {
+// TestSeverities checks, for each severity, whether a violation stops the run and which violation is reported.
+func TestSeverities(t *testing.T) {
 	fails := func(name string, w severity, at moment) *rule {
 		return &rule{name: name, severity: w, at: at, check: func(*run, *observation) error { return errors.New("it is broken") }}
 	}

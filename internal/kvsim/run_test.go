@@ -18,8 +18,8 @@ func TestStandardHolds(t *testing.T) {
 	}
 }
 
-// TestAuditIsAsked checks that the audit requests reach the nodes and carry tokens.
-func TestAuditIsAsked(t *testing.T) {
+// TestAuditReachesNodes checks that the audit requests reach the nodes and carry tokens.
+func TestAuditReachesNodes(t *testing.T) {
 	r := finished(t)
 	reads, tokens := 0, 0
 	for number := r.audits; int(number) < len(r.plan); number++ {
@@ -42,7 +42,7 @@ func TestAuditIsAsked(t *testing.T) {
 	}
 }
 
-func TestShadowRefusesDots(t *testing.T) {
+func TestOracleRejectsDots(t *testing.T) {
 	var g oracle
 	g.reset(6, 2, 10)
 	for seq := uint64(1); seq <= 3; seq++ {

@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-func TestRowsAreWhole(t *testing.T) {
+func TestRowsAreComplete(t *testing.T) {
 	for i, row := range rows {
 		if s, err := ScenarioNamed(row.Name); err != nil || s.Name != row.Name {
 			t.Errorf("%s is called %q: %v", row.Name, s.Name, err)
@@ -54,9 +54,9 @@ func TestNamesOfMixes(t *testing.T) {
 	}
 }
 
-// TestAdditionsMix runs every pair of modifiers, and all of them together. Each run must pass, and a pair must differ
+// TestModifiersCombine runs every pair of modifiers, and all of them together. Each run must pass, and a pair must differ
 // from its first modifier alone.
-func TestAdditionsMix(t *testing.T) {
+func TestModifiersCombine(t *testing.T) {
 	skipIfShort(t)
 	all := "standard"
 	for i, first := range modifiers {
@@ -75,8 +75,8 @@ func TestAdditionsMix(t *testing.T) {
 	holdsAsMix(t, all, 1)
 }
 
-// TestRowsTakeAdditions runs each row with every third modifier that it accepts.
-func TestRowsTakeAdditions(t *testing.T) {
+// TestRowsAcceptModifiers runs each row with every third modifier that it accepts.
+func TestRowsAcceptModifiers(t *testing.T) {
 	skipIfShort(t)
 	for i, row := range rows {
 		for k := i % 3; k < len(modifiers); k += 3 {

@@ -114,9 +114,9 @@ func shortSettling() lab.Phases {
 	return p
 }
 
-// TestShrinkWhatNoSessionSees checks that a failure to settle shrinks to no operations and a single dead node that is
+// TestShrinkWithoutOperations checks that a failure to settle shrinks to no operations and a single dead node that is
 // still a member.
-func TestShrinkWhatNoSessionSees(t *testing.T) {
+func TestShrinkWithoutOperations(t *testing.T) {
 	s := Standard()
 	c := lab.Capsule{System: s.System(), Case: s.System().Draw(3)}
 	c.Phases = shortSettling()
@@ -145,9 +145,9 @@ func expectRun(t *testing.T, c *lab.Capsule, rule string) {
 	c.Expect(&result)
 }
 
-// TestShrinkWhatWaitsForASituation checks that shrinking keeps a fault's trigger probe and simplifies the rest of the
+// TestShrinkTriggeredFault checks that shrinking keeps a fault's trigger probe and simplifies the rest of the
 // trigger.
-func TestShrinkWhatWaitsForASituation(t *testing.T) {
+func TestShrinkTriggeredFault(t *testing.T) {
 	skipIfShort(t)
 	s := Standard()
 	faults, err := netsim.ParseSchedule(`when 2nd lww.concurrent_loser_dropped at n1..n6 then after 20s kill n1,n2,met
@@ -225,8 +225,8 @@ func TestShrinkingEnds(t *testing.T) {
 	}
 }
 
-// TestStoryLeavesOutWhatNeverBegan checks that the trace omits faults that never started.
-func TestStoryLeavesOutWhatNeverBegan(t *testing.T) {
+// TestTraceOmitsUnstartedFaults checks that the trace omits faults that never started.
+func TestTraceOmitsUnstartedFaults(t *testing.T) {
 	s := Standard()
 	faults, err := netsim.ParseSchedule("when what.never.happens then crash met for 2s\nat 0s for 2s pause n1\nat 61s for 2s pause n2", s.names())
 	if err != nil {

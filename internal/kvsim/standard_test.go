@@ -34,8 +34,8 @@ func sweep(t *testing.T, s Scenario, seeds uint64) Sweep {
 	return swept
 }
 
-// TestStandardBites checks that faults affect operations and that the coverage probes are reached.
-func TestStandardBites(t *testing.T) {
+// TestStandardIsEffective checks that faults affect operations and that the coverage probes are reached.
+func TestStandardIsEffective(t *testing.T) {
 	s := sweep(t, Standard(), seeds(300))
 	x := s.Stats
 	if planned := 300 * s.Seeds; x.Operations*1000 < planned*999 { // a client that falls far behind skips its last operations

@@ -31,8 +31,8 @@ func TestSweepDoesNotDependOnWorkers(t *testing.T) {
 	}
 }
 
-// TestUnreachedPromiseIsUndecided checks that a long enough sweep is undecided if it misses a required probe.
-func TestUnreachedPromiseIsUndecided(t *testing.T) {
+// TestUnreachedProbeIsUndecided checks that a long enough sweep is undecided if it misses a required probe.
+func TestUnreachedProbeIsUndecided(t *testing.T) {
 	s := brief()
 	s.Reaches = []core.Probe{"never.met"}
 	short := RunSweep(context.Background(), s, lab.SweepOptions{First: 1, Last: 3})
@@ -62,8 +62,8 @@ func TestInterruptedSweepIsUndecided(t *testing.T) {
 	}
 }
 
-// TestBreedingMessagesAreNoticed checks that a run that never becomes quiet ends with a violation.
-func TestBreedingMessagesAreNoticed(t *testing.T) {
+// TestMessageStormIsDetected checks that a run that never becomes quiet ends with a violation.
+func TestMessageStormIsDetected(t *testing.T) {
 	s := brief()
 	s.MaxEvents = 200
 	result := NewRunner(s).Run(1)

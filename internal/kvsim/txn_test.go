@@ -5,9 +5,9 @@ import (
 	"testing"
 )
 
-// TestDeedsAreNotHollow checks that the transaction workload is not vacuous: every kind succeeds, some transactions
+// TestTxnsAreNotVacuous checks that the transaction workload is not vacuous: every kind succeeds, some transactions
 // fail or are replayed, reads return balances to compare, and few pages are torn.
-func TestDeedsAreNotHollow(t *testing.T) {
+func TestTxnsAreNotVacuous(t *testing.T) {
 	for name, kinds := range map[string][]txnKind{
 		"transfers": {txnTransfer, txnSwap},
 		"changes":   {txnTransfer, txnSwap, txnAdd, txnInsert, txnRemove, txnWrite, txnDelete, txnAcquire, txnRenew, txnRelease, txnFencedAdd},
@@ -52,7 +52,7 @@ func TestDeedsAreNotHollow(t *testing.T) {
 	}
 }
 
-func TestWrongDeedsInCapsules(t *testing.T) {
+func TestInvalidTxnsInCapsules(t *testing.T) {
 	changes := system{scenarioNamed("changes")}
 	for line, want := range map[string]string{
 		"transfer xa0 1+0x1":      "are not the keys for transfer",

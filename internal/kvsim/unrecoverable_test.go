@@ -20,9 +20,9 @@ func runWithFaults(t *testing.T, r *Runner, seed uint64, faults string) lab.Resu
 	return r.RunWith(seed, Options{Schedule: append(schedule, added...)})
 }
 
-// TestWhatIsGoneWithEveryCopy checks that unrecoverable damage is reported in the result and not as a violation, and
+// TestUnrecoverableFaults checks that unrecoverable damage is reported in the result and not as a violation, and
 // that recoverable damage is checked as usual.
-func TestWhatIsGoneWithEveryCopy(t *testing.T) {
+func TestUnrecoverableFaults(t *testing.T) {
 	for _, test := range []struct{ faults, ruin string }{
 		{"at 40s kill n1", ""},
 		{"at 40s kill n2,n5", ""},
@@ -52,8 +52,8 @@ func TestWhatIsGoneWithEveryCopy(t *testing.T) {
 	}
 }
 
-// TestRuinsThatWereMisjudged reruns sequences of losses that once caused false alarms.
-func TestRuinsThatWereMisjudged(t *testing.T) {
+// TestUnrecoverableFalseAlarms reruns sequences of losses that once caused false alarms.
+func TestUnrecoverableFalseAlarms(t *testing.T) {
 	for _, test := range []struct {
 		seed        uint64
 		faults, why string
@@ -86,9 +86,9 @@ func TestTheDeadAreDeleted(t *testing.T) {
 	}
 }
 
-// TestRuinExcusesNothingElse checks that the rules for a settled cluster still detect violations after half of the
+// TestUnrecoverableRunIsStillChecked checks that the rules for a settled cluster still detect violations after half of the
 // nodes are lost.
-func TestRuinExcusesNothingElse(t *testing.T) {
+func TestUnrecoverableRunIsStillChecked(t *testing.T) {
 	for _, rule := range rules {
 		if rule.at != atSettled || rule.scenario == "changes" { // this scenario has no transactions
 			continue
@@ -126,8 +126,8 @@ func TestRuinExcusesNothingElse(t *testing.T) {
 	}
 }
 
-// TestExcusesOfTheAudit checks that audit requests are exempt only if they depend on lost state.
-func TestExcusesOfTheAudit(t *testing.T) {
+// TestAuditExemptions checks that audit requests are exempt only if they depend on lost state.
+func TestAuditExemptions(t *testing.T) {
 	r := NewRunner(Standard())
 	runWithFaults(t, r, 1, "at 40s kill n4..n6")
 	x := r.run

@@ -7,9 +7,9 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// TestVarietyIsReadBack checks that the operations of several seeds, and their simplified forms, round-trip through
+// TestVarietyRoundTrips checks that the operations of several seeds, and their simplified forms, round-trip through
 // capsules.
-func TestVarietyIsReadBack(t *testing.T) {
+func TestVarietyRoundTrips(t *testing.T) {
 	system := scenarioNamed("membership+conditions+listings+watches+variety").System()
 	for seed := range uint64(13) {
 		drawn := system.Draw(seed)
@@ -43,7 +43,7 @@ func TestKeysAsWords(t *testing.T) {
 	}
 }
 
-func TestWrongVarietyIsRefused(t *testing.T) {
+func TestInvalidVarietyIsRejected(t *testing.T) {
 	s := system{scenarioNamed("standard+conditions+variety")}
 	for _, words := range [][]string{
 		{"ask", "nothing"}, {"ask", "count"}, {"ask", "count", "x"}, {"ask", "view", "damaged"}, {"watch", "k", "foreign"},
