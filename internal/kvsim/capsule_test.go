@@ -12,8 +12,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// TestCapsuleReproducesSeed checks that a capsule survives formatting and parsing, and reproduces the run of its seed.
-func TestCapsuleReproducesSeed(t *testing.T) {
+// TestCapsuleIsTheSeed checks that a capsule survives formatting and parsing, and reproduces the run of its seed.
+func TestCapsuleIsTheSeed(t *testing.T) {
 	for _, name := range ScenarioNames() {
 		scenario, err := ScenarioNamed(name)
 		if err != nil {

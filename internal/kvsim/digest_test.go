@@ -64,8 +64,8 @@ func TestSameSeedSameRun(t *testing.T) {
 	}
 }
 
-// TestDigestsAreSensitive checks that a tiny change to one setting of the core changes nearly all digests.
-func TestDigestsAreSensitive(t *testing.T) {
+// TestDigestsAreNotHollow checks that a tiny change to one setting of the core changes nearly all digests.
+func TestDigestsAreNotHollow(t *testing.T) {
 	runner := NewRunner(Standard())
 	before := make([]uint64, seeds(100))
 	for seed := range before {

@@ -25,7 +25,7 @@ func TestPairsMeetInTime(t *testing.T) {
 	}
 }
 
-func TestFactorsAreComplete(t *testing.T) {
+func TestPartiesAreWhole(t *testing.T) {
 	for i := range factors {
 		if by := factors[i].modifier; by != "" && !slices.ContainsFunc(modifiers, func(a Addition) bool { return a.Name == by }) {
 			t.Errorf("%s names no addition: %s", factors[i].name, by)

@@ -5,9 +5,9 @@ import (
 	"testing"
 )
 
-// TestTxnsAreNotVacuous checks that the transaction workload is not vacuous: every kind succeeds, some transactions
+// TestDeedsAreNotHollow checks that the transaction workload is not vacuous: every kind succeeds, some transactions
 // fail or are replayed, reads return balances to compare, and few pages are torn.
-func TestTxnsAreNotVacuous(t *testing.T) {
+func TestDeedsAreNotHollow(t *testing.T) {
 	for name, kinds := range map[string][]txnKind{
 		"transfers": {txnTransfer, txnSwap},
 		"changes":   {txnTransfer, txnSwap, txnAdd, txnInsert, txnRemove, txnWrite, txnDelete, txnAcquire, txnRenew, txnRelease, txnFencedAdd},
