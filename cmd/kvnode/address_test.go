@@ -28,8 +28,8 @@ func localPorts(t *testing.T, n int) []string {
 	return ports
 }
 
-// named is a store of nodes on localhost, each started with a VIEW of its own.
-func named(t *testing.T, ports []string, views ...string) *cluster {
+// newLocalhostCluster is a store of nodes on localhost, each started with a VIEW of its own.
+func newLocalhostCluster(t *testing.T, ports []string, views ...string) *cluster {
 	c := &cluster{owner: t, client: newClient(t)}
 	for i, port := range ports {
 		c.addresses = append(c.addresses, "localhost"+port)
@@ -41,7 +41,7 @@ func named(t *testing.T, ports []string, views ...string) *cluster {
 // TestOnLoopback starts a node at a name of the loopback, which nobody is to reach on another address.
 func TestOnLoopback(t *testing.T) {
 	port := localPorts(t, 1)[0]
-	c := named(t, []string{port}, "")
+	c := newLocalhostCluster(t, []string{port}, "")
 	c.waitServing(t)
 	if conn, err := net.Dial("tcp", "127.0.0.2"+port); err == nil {
 		conn.Close()
@@ -54,13 +54,13 @@ func TestOnLoopback(t *testing.T) {
 func TestOtherSpelling(t *testing.T) {
 	t.Parallel()
 	p := localPorts(t, 3)
-	c := named(t, p, "LOCALHOST"+p[0]+",LocalHost"+p[1], "LOCALHOST"+p[0]+",localhost"+p[1], "127.0.0.1"+p[0])
+	c := newLocalhostCluster(t, p, "LOCALHOST"+p[0]+",LocalHost"+p[1], "LOCALHOST"+p[0]+",localhost"+p[1], "127.0.0.1"+p[0])
 	c.waitServing(t)
 	for _, change := range []struct{ method, path, error string }{
 		{"PUT", viewPath, "Socket address already exists in the view"},
 		{"DELETE", viewPath, ""},
 	} {
-		a := c.ask(t, 0, change.method, change.path, `{"socket-address":"LOCALHOST`+p[2]+`"}`)
+		a := c.request(t, 0, change.method, change.path, `{"socket-address":"LOCALHOST`+p[2]+`"}`)
 		if reason, _ := a.Members["error"].(string); reason != change.error {
 			t.Errorf("%s %s: %v, want %q", change.method, change.path, a, change.error)
 		}
@@ -71,7 +71,7 @@ func TestOtherSpelling(t *testing.T) {
 func TestOtherName(t *testing.T) {
 	t.Parallel()
 	p := localPorts(t, 3)
-	c := named(t, p, "localhost"+p[0]+",localhost"+p[1], "127.0.0.1"+p[0], "127.0.0.1"+p[2])
+	c := newLocalhostCluster(t, p, "localhost"+p[0]+",localhost"+p[1], "127.0.0.1"+p[0], "127.0.0.1"+p[2])
 	for i, want := range map[int]string{
 		1: "127.0.0.1" + p[0] + " answers and calls itself localhost" + p[0] + "; write it so in VIEW of localhost" + p[1],
 		2: "127.0.0.1" + p[2] + " is this node, which calls itself localhost" + p[2] + "; write it so in VIEW",

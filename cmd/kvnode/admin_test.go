@@ -53,7 +53,7 @@ func success(message string) string { return `{"message":"` + message + `"}` }
 func (c *cluster) fill(t *testing.T) (token string) {
 	t.Helper()
 	for i := range standardKeys {
-		a := c.ask(t, i%min(6, len(c.addresses)), "PUT", fmt.Sprintf("%skey%d", keysPath, i), fmt.Sprintf(`{"value":%d,"causal-metadata":"%s"}`, i, token))
+		a := c.request(t, i%min(6, len(c.addresses)), "PUT", fmt.Sprintf("%skey%d", keysPath, i), fmt.Sprintf(`{"value":%d,"causal-metadata":"%s"}`, i, token))
 		if a.Status != 201 && a.Status != 200 {
 			t.Fatalf("PUT key%d: %v", i, a)
 		}
@@ -68,7 +68,7 @@ const standardKeys = 600
 func (c *cluster) wantKeys(t *testing.T, i int, token string) {
 	t.Helper()
 	for k := range standardKeys {
-		if a := c.ask(t, i, "GET", fmt.Sprintf("%skey%d", keysPath, k), "", apitest.TokenHeader, token); a.Members["value"] != float64(k) {
+		if a := c.request(t, i, "GET", fmt.Sprintf("%skey%d", keysPath, k), "", apitest.TokenHeader, token); a.Members["value"] != float64(k) {
 			t.Fatalf("GET key%d at node %d: %v", k, i+1, a)
 		}
 	}
@@ -81,7 +81,7 @@ func (c *cluster) wantBalance(t *testing.T, nodes []int, shards, others int) {
 	total := 0
 	for shard := 1; shard <= shards; shard++ {
 		path := fmt.Sprintf("%sshard-id-key-count/%d", shardsPath, shard)
-		a := c.ask(t, nodes[0], "GET", path, "")
+		a := c.request(t, nodes[0], "GET", path, "")
 		count, ok := a.Members["shard-id-key-count"].(float64)
 		if a.Status != 200 || !ok {
 			t.Fatalf("key count of shard %d: %v", shard, a)
@@ -107,7 +107,7 @@ func (c *cluster) wantShards(t *testing.T, nodes []int, shards int) (members [][
 	for shard := 1; shard <= shards; shard++ {
 		ids = append(ids, fmt.Sprintf(`"%d"`, shard))
 		path := fmt.Sprintf("%sshard-id-members/%d", shardsPath, shard)
-		a := c.ask(t, nodes[0], "GET", path, "")
+		a := c.request(t, nodes[0], "GET", path, "")
 		list, _ := a.Members["shard-id-members"].([]any)
 		var addresses []string
 		for _, address := range list {
@@ -119,7 +119,7 @@ func (c *cluster) wantShards(t *testing.T, nodes []int, shards int) (members [][
 		members = append(members, addresses)
 		sizes = append(sizes, fmt.Sprint(len(addresses)))
 		for _, i := range nodes {
-			if other := c.ask(t, i, "GET", path, ""); other.Text != a.Text {
+			if other := c.request(t, i, "GET", path, ""); other.Text != a.Text {
 				t.Errorf("members of shard %d at node %d: %v, at node %d: %v", shard, nodes[0]+1, a, i+1, other)
 			}
 		}
@@ -215,7 +215,7 @@ func (l *load) end(t *testing.T) (keys int) {
 
 // TestReshard adds a seventh node to a store, and changes the number of shards under load.
 func TestReshard(t *testing.T) {
-	lengthy(t)
+	skipIfShort(t)
 	c, seventh := newGrowingCluster(t)
 	token := c.fill(t)
 	nodes := []int{0, 1, 2, 3, 4, 5, 6}
@@ -251,7 +251,7 @@ func TestReshard(t *testing.T) {
 
 // TestMembers deletes nodes from the view, and loses the memory of others.
 func TestMembers(t *testing.T) {
-	lengthy(t)
+	skipIfShort(t)
 	c, seventh := newGrowingCluster(t)
 	token := c.fill(t)
 	left := []int{0, 1, 3, 4, 5}
@@ -283,11 +283,11 @@ func TestMembers(t *testing.T) {
 
 	// A node that is up hands over first; it answers 503 then, until it is wanted again.
 	l := c.load(t, "delete", false, 0, 3, 4)
-	put := c.ask(t, 5, "PUT", keysPath+"last-words", `{"value":"of the deleted"}`)
+	put := c.request(t, 5, "PUT", keysPath+"last-words", `{"value":"of the deleted"}`)
 	c.administer(t, 0, "DELETE", viewPath, c.member(5), 200, success("Replica deleted successfully from the view"))
 	c.until(t, 5*time.Second, 5, keysPath+"key1", func(a apitest.Answer) bool { return a.Status == 503 })
 	apitest.Play(t, c.client, []string{c.url(5)}, nil, apitest.Deleted())
-	if a := c.ask(t, 3, "GET", keysPath+"last-words", "", apitest.TokenHeader, put.Token()); a.Members["value"] != "of the deleted" {
+	if a := c.request(t, 3, "GET", keysPath+"last-words", "", apitest.TokenHeader, put.Token()); a.Members["value"] != "of the deleted" {
 		t.Errorf("what the deleted node had acknowledged: %v", a)
 	}
 	c.administer(t, 1, "PUT", viewPath, c.member(5), 201, success("Replica added successfully to the view"))
@@ -329,7 +329,7 @@ func (c *cluster) leader(t *testing.T, i int) (leader int) {
 
 // TestReshardStalls freezes a node that a reshard needs: for a moment, and then for longer than the reshard waits.
 func TestReshardStalls(t *testing.T) {
-	lengthy(t)
+	skipIfShort(t)
 	t.Parallel() // it waits most of the time
 	c := newCluster(t, 6, "SHARD_COUNT=2")
 	token := c.fill(t)
@@ -397,7 +397,7 @@ func TestReshardStalls(t *testing.T) {
 
 // TestNoMajority freezes three of five nodes.
 func TestNoMajority(t *testing.T) {
-	lengthy(t)
+	skipIfShort(t)
 	t.Parallel()
 	c := newCluster(t, 5, "SHARD_COUNT=1")
 	const stranger = `{"socket-address":"127.9.9.9:1"}`
@@ -416,7 +416,7 @@ func TestNoMajority(t *testing.T) {
 	} {
 		for _, i := range left {
 			begin := time.Now()
-			a := c.ask(t, i, request[0], request[1], request[2])
+			a := c.request(t, i, request[0], request[1], request[2])
 			if err := a.Check(503, apitest.Refused("*", request[0])); err != nil {
 				t.Errorf("%v at node %d: %v %v", request, i+1, a, err)
 			}

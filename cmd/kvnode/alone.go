@@ -6,16 +6,16 @@ import (
 	"os"
 )
 
-// alone keeps others from doing what this process does, until it calls release: whoever asks for the same path meanwhile is
+// tryLockFile keeps others from doing what this process does, until it calls release: whoever asks for the same path meanwhile is
 // told that it is taken. The lock is on a file that is there only for it, and the system frees it with the process: a run that
 // was killed blocks nobody. Where files cannot be locked, nobody is kept away.
-func alone(path string) (release func(), taken bool) {
+func tryLockFile(path string) (release func(), taken bool) {
 	for range 100 { // some file systems never say twice that a file is the same one
 		file, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
 		if err != nil {
 			return func() {}, false
 		}
-		if err := lock(file); err != nil {
+		if err := lockFile(file); err != nil {
 			file.Close()
 			return func() {}, errors.Is(err, errLocked)
 		}

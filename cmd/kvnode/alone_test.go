@@ -15,8 +15,8 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode/backup"
 )
 
-// savingNode gives a backup of one key, once begin has returned.
-func savingNode(t *testing.T, begin func()) (address string) {
+// fakeBackupServer gives a backup of one key, once begin has returned.
+func fakeBackupServer(t *testing.T, begin func()) (address string) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		begin()
 		b, err := backup.NewWriter(w, backup.Header{Address: "a:1", Time: time.Unix(0, 0).UTC()})
@@ -75,8 +75,8 @@ func TestBackupsOverlap(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	second := savingNode(t, func() {})
-	first := savingNode(t, func() {
+	second := fakeBackupServer(t, func() {})
+	first := fakeBackupServer(t, func() {
 		for _, args := range [][]string{{"backup", second, path, "--overwrite"}, {"backup", second, path, "--overwrite", "--json"}} {
 			if _, say := command(t, exitUsage, args...); say != "kvnode: another backup is being written to "+path+"; it goes on, and this one ends\n" {
 				t.Error(say)

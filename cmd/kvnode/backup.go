@@ -18,8 +18,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/words"
 )
 
-// backupPatience is how long nothing may come of a backup.
-const backupPatience = 30 * time.Second
+// backupIdleTimeout is how long nothing may come of a backup.
+const backupIdleTimeout = 30 * time.Second
 
 // What follows the name of a backup while it is written.
 const (
@@ -27,8 +27,8 @@ const (
 	lockSuffix = ".partial.lock" // tells others that somebody writes it
 )
 
-// standardStream stands in place of the name of a file: for the standard output of a backup, and the standard input of a check.
-const standardStream = "-"
+// stdioName stands in place of the name of a file: for the standard output of a backup, and the standard input of a check.
+const stdioName = "-"
 
 // fileReport is what is said of a backup.
 type fileReport struct {
@@ -50,15 +50,15 @@ to FILE, another one to the same FILE ends at once, with exit code 2.
 
 With - in place of FILE the backup goes to the standard output, for another program. It is checked on its way; if the exit
 code is not 0, what was written is no backup, and kvnode restore refuses it.`,
-		Args: takes(2, "backup takes the address of a node and the name of a file"),
+		Args: exactArgs(2, "backup takes the address of a node and the name of a file"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			v, address, err := visit(source{cmd, env.getenv}, args[:1])
+			v, address, err := clientAndAddress(settingSource{cmd, env.getenv}, args[:1])
 			if err != nil {
 				return err
 			}
-			save, say := saveNode, env.stdout
-			if args[1] == standardStream {
-				save, say = sendNode, env.stderr
+			save, messages := backupToFile, env.stdout
+			if args[1] == stdioName {
+				save, messages = backupToStdout, env.stderr
 			} else {
 				release, err := reserve(args[1], overwrite)
 				if err != nil {
@@ -73,19 +73,19 @@ code is not 0, what was written is no backup, and kvnode restore refuses it.`,
 				return err
 			}
 			if asJSON {
-				return printJSON(say, report)
+				return printJSON(messages, report)
 			}
-			_, err = fmt.Fprintln(say, report.sentence())
+			_, err = fmt.Fprintln(messages, report.summaryLine())
 			return err
 		},
 	}
 	command.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	command.Flags().BoolVar(&overwrite, "overwrite", false, "replace FILE if it exists")
-	addVisitorFlags(command)
+	addClientFlags(command)
 	return command
 }
 
-func (r *fileReport) sentence() string {
+func (r *fileReport) summaryLine() string {
 	origin := r.Address
 	if r.Shard != "" {
 		origin += ", shard " + r.Shard
@@ -99,22 +99,22 @@ func (r *fileReport) sentence() string {
 
 // reserve keeps other backups away from a name until it is released.
 func reserve(path string, overwrite bool) (release func(), err error) {
-	if err := wantWritable(path, overwrite); err != nil {
+	if err := checkBackupPath(path, overwrite); err != nil {
 		return nil, err
 	}
-	release, taken := alone(path + lockSuffix)
+	release, taken := tryLockFile(path + lockSuffix)
 	if taken {
 		return nil, usagef("another backup is being written to %s; it goes on, and this one ends", path)
 	}
-	if err := wantWritable(path, overwrite); err != nil { // another one may have ended since
+	if err := checkBackupPath(path, overwrite); err != nil { // another one may have ended since
 		release()
 		return nil, err
 	}
 	return release, nil
 }
 
-// wantWritable refuses a name that is taken, and one that no backup can have: what is no file is never replaced.
-func wantWritable(path string, overwrite bool) error {
+// checkBackupPath refuses a name that is taken, and one that no backup can have: what is no file is never replaced.
+func checkBackupPath(path string, overwrite bool) error {
 	info, err := os.Lstat(path)
 	switch {
 	case path == "" || os.IsPathSeparator(path[len(path)-1]):
@@ -137,8 +137,8 @@ func create(path string) (*os.File, error) {
 	return os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 }
 
-// saveNode writes a file, reads it back, and gives it its name. On an error nothing is left.
-func saveNode(ctx context.Context, env environment, v *visitor, address, path string) (report *fileReport, err error) {
+// backupToFile writes a file, reads it back, and gives it its name. On an error nothing is left.
+func backupToFile(ctx context.Context, env environment, v *nodeClient, address, path string) (report *fileReport, err error) {
 	part := path + partSuffix
 	file, err := create(part)
 	if err != nil {
@@ -156,7 +156,7 @@ func saveNode(ctx context.Context, env environment, v *visitor, address, path st
 	if err = errors.Join(err, file.Close()); err != nil {
 		return nil, err
 	}
-	if report, err = verify(ctx, env, part, nil); err != nil {
+	if report, err = readBackup(ctx, env, part, nil); err != nil {
 		return nil, err
 	}
 	if report.Header != sent.Header || report.Summary != sent.Summary {
@@ -169,12 +169,12 @@ func saveNode(ctx context.Context, env environment, v *visitor, address, path st
 	return report, syncDirectory(filepath.Dir(path))
 }
 
-// sendNode writes a backup to the standard output.
-func sendNode(ctx context.Context, env environment, v *visitor, address, _ string) (*fileReport, error) {
+// backupToStdout writes a backup to the standard output.
+func backupToStdout(ctx context.Context, env environment, v *nodeClient, address, _ string) (*fileReport, error) {
 	if isTerminal(env.stdout) {
 		return nil, usagef("a backup is nothing to read on a terminal; send the standard output to a program or a file")
 	}
-	out := &output{Writer: env.stdout}
+	out := &countingWriter{Writer: env.stdout}
 	sent, err := fetchBackup(ctx, env, v, address, out)
 	switch {
 	case out.err != nil:
@@ -185,14 +185,14 @@ func sendNode(ctx context.Context, env environment, v *visitor, address, _ strin
 	return &fileReport{File: "standard output", Bytes: out.bytes, Header: sent.Header, Summary: sent.Summary}, nil
 }
 
-// output counts what goes through it, and keeps the error that ends it: it is none of the node.
-type output struct {
+// countingWriter counts what goes through it, and keeps the error that ends it: it is none of the node.
+type countingWriter struct {
 	io.Writer
 	bytes int64
 	err   error
 }
 
-func (o *output) Write(p []byte) (n int, err error) {
+func (o *countingWriter) Write(p []byte) (n int, err error) {
 	n, err = o.Writer.Write(p)
 	o.bytes += int64(n)
 	o.err = err
@@ -208,17 +208,17 @@ func syncDirectory(path string) error {
 }
 
 // fetchBackup copies the backup of a node into a file, and looks at it meanwhile.
-func fetchBackup(parent context.Context, env environment, v *visitor, address string, file io.Writer) (*backup.Reader, error) {
+func fetchBackup(parent context.Context, env environment, v *nodeClient, address string, file io.Writer) (*backup.Reader, error) {
 	ctx, cancel := context.WithCancel(parent)
 	defer cancel()
-	patience := time.AfterFunc(backupPatience, cancel)
-	defer patience.Stop()
+	idle := time.AfterFunc(backupIdleTimeout, cancel)
+	defer idle.Stop()
 	failed := func(err error) error {
 		switch {
 		case parent.Err() != nil:
 			return fmt.Errorf("interrupted: no backup of %s was made", address)
 		case ctx.Err() != nil:
-			return fmt.Errorf("%s does not go on with its backup: nothing came within %v", address, backupPatience)
+			return fmt.Errorf("%s does not go on with its backup: nothing came within %v", address, backupIdleTimeout)
 		case errors.Is(err, backup.ErrDamaged), errors.Is(err, backup.ErrForeign), errors.Is(err, backup.ErrNewer):
 			return fmt.Errorf("what %s sends cannot be used: %w", address, err)
 		}
@@ -228,15 +228,15 @@ func fetchBackup(parent context.Context, env environment, v *visitor, address st
 	if err != nil {
 		return nil, err
 	}
-	response, err := v.client(&http.Transport{DisableKeepAlives: true}).Do(request)
+	response, err := v.httpClient(&http.Transport{DisableKeepAlives: true}).Do(request)
 	if err != nil {
 		return nil, failed(err)
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return nil, refusedBackup(address, response)
+		return nil, backupResponseError(address, response)
 	}
-	reader, err := backup.NewReader(io.TeeReader(&watched{response.Body, patience}, file))
+	reader, err := backup.NewReader(io.TeeReader(&idleTimeoutReader{response.Body, idle}, file))
 	if err != nil {
 		return nil, failed(err)
 	}
@@ -252,8 +252,8 @@ func fetchBackup(parent context.Context, env environment, v *visitor, address st
 	}
 }
 
-// refusedBackup says why a node gives none.
-func refusedBackup(address string, response *http.Response) error {
+// backupResponseError says why a node gives none.
+func backupResponseError(address string, response *http.Response) error {
 	if to := response.Header.Get("Location"); to != "" && response.StatusCode/100 == 3 {
 		return fmt.Errorf("%s answers that the backup is at %.100q, so it is no node; name the node itself", address, to)
 	}
@@ -262,26 +262,26 @@ func refusedBackup(address string, response *http.Response) error {
 	if err != nil || json.Unmarshal(text, &refusal) != nil || refusal.Error == "" {
 		return fmt.Errorf("%s answers with HTTP status %d and no backup, so it is no node of this version", address, response.StatusCode)
 	}
-	reason, _ := denial(response.StatusCode, refusal.Error)
+	reason, _ := explainDenial(response.StatusCode, refusal.Error)
 	return fmt.Errorf("%s gives no backup: %s", address, reason)
 }
 
-// watched is a body that must go on.
-type watched struct {
+// idleTimeoutReader is a body that must go on.
+type idleTimeoutReader struct {
 	io.Reader
-	patience *time.Timer
+	timer *time.Timer
 }
 
-func (w *watched) Read(p []byte) (int, error) {
-	w.patience.Reset(backupPatience)
+func (w *idleTimeoutReader) Read(p []byte) (int, error) {
+	w.timer.Reset(backupIdleTimeout)
 	return w.Reader.Read(p)
 }
 
-// verify reads a backup from its beginning to its end, and calls each, if it is not nil, with every entry. Errors: those
+// readBackup reads a backup from its beginning to its end, and calls each, if it is not nil, with every entry. Errors: those
 // of each as they are, others with the name of the file.
-func verify(ctx context.Context, env environment, path string, each func(*core.Saved) error) (*fileReport, error) {
+func readBackup(ctx context.Context, env environment, path string, each func(*core.Saved) error) (*fileReport, error) {
 	file := os.Stdin
-	if path == standardStream {
+	if path == stdioName {
 		path = "standard input"
 	} else {
 		opened, err := os.Open(path)
@@ -291,7 +291,7 @@ func verify(ctx context.Context, env environment, path string, each func(*core.S
 		defer opened.Close()
 		file = opened
 	}
-	read := &output{Writer: io.Discard}
+	read := &countingWriter{Writer: io.Discard}
 	reader, err := backup.NewReader(io.TeeReader(file, read))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)

@@ -106,7 +106,7 @@ func (c *cluster) wantSaved(t *testing.T, shards int, saved map[string]core.Save
 		for deadline := time.Now().Add(20 * time.Second); total != live && time.Now().Before(deadline); {
 			total = 0
 			for shard := range shards {
-				n, _ := c.ask(t, i, "GET", fmt.Sprintf("%sshard-id-key-count/%d", shardsPath, shard+1), "").Members["shard-id-key-count"].(float64)
+				n, _ := c.request(t, i, "GET", fmt.Sprintf("%sshard-id-key-count/%d", shardsPath, shard+1), "").Members["shard-id-key-count"].(float64)
 				counts[shard], total = int(n), total+int(n)
 			}
 		}
@@ -118,7 +118,7 @@ func (c *cluster) wantSaved(t *testing.T, shards int, saved map[string]core.Save
 	for key, s := range saved {
 		n++
 		for _, i := range []int{n % 6, (n + 2 + n%3) % 6} {
-			a := c.ask(t, i, "GET", keysPath+key, "")
+			a := c.request(t, i, "GET", keysPath+key, "")
 			if s.Deleted && a.Status != 404 || !s.Deleted && (a.Status != 200 || fmt.Sprint(a.Members["value"]) != string(s.Value)) {
 				t.Fatalf("%s at node %d: %v, want %s %t", key, i+1, a, s.Value, s.Deleted)
 			}
@@ -129,19 +129,19 @@ func (c *cluster) wantSaved(t *testing.T, shards int, saved map[string]core.Save
 // TestBackup saves a node of each shard under load, and forms the store anew from what was saved: with as many shards,
 // and with more; then it brings the backups into a store that lives.
 func TestBackup(t *testing.T) {
-	lengthy(t)
+	skipIfShort(t)
 	t.Parallel()
 	dir := t.TempDir()
 	c := newClusterIn(t, dir, 6, "SHARD_COUNT=2", "KEEP_DELETIONS=true") // or some deletions would be forgotten by then
 	token := ""
 	for i := range backedUpKeys {
-		a := c.ask(t, i%6, "PUT", fmt.Sprintf("%skey%d", keysPath, i), fmt.Sprintf(`{"value":%d}`, i), apitest.TokenHeader, token)
+		a := c.request(t, i%6, "PUT", fmt.Sprintf("%skey%d", keysPath, i), fmt.Sprintf(`{"value":%d}`, i), apitest.TokenHeader, token)
 		if token = a.Token(); deletedKey(i) {
-			token = c.ask(t, (i+1)%6, "DELETE", fmt.Sprintf("%skey%d", keysPath, i), "", apitest.TokenHeader, token).Token()
+			token = c.request(t, (i+1)%6, "DELETE", fmt.Sprintf("%skey%d", keysPath, i), "", apitest.TokenHeader, token).Token()
 		}
 	}
 	for i := range c.addresses { // every node has all of it
-		c.ask(t, i, "GET", keysPath+"key0", "", apitest.TokenHeader, token)
+		c.request(t, i, "GET", keysPath+"key0", "", apitest.TokenHeader, token)
 		c.until(t, 20*time.Second, i, "/sequitur/status", func(a apitest.Answer) bool { return a.Members["copying"] == false })
 	}
 	l := c.load(t, "meanwhile", false, 0, 1, 2, 3, 4, 5)
@@ -171,8 +171,8 @@ func TestBackup(t *testing.T) {
 	c.wantSaved(t, 3, saved)
 
 	// Into the store that lives: node 6 comes back as another one, with both backups and what they bring of each other.
-	put := c.ask(t, 0, "PUT", keysPath+"key0", `{"value":"newer"}`)
-	gone := c.ask(t, 1, "DELETE", keysPath+"key1", "")
+	put := c.request(t, 0, "PUT", keysPath+"key0", `{"value":"newer"}`)
+	gone := c.request(t, 1, "DELETE", keysPath+"key1", "")
 	l = c.load(t, "living", true, 0, 1, 2, 3, 4)
 	c.processes[5].kill()
 	if err := os.RemoveAll(c.dataDir(5)); err != nil {
@@ -183,10 +183,10 @@ func TestBackup(t *testing.T) {
 	c.until(t, 60*time.Second, 5, "/readyz", func(a apitest.Answer) bool { return a.Status == 200 })
 	l.end(t)
 	for i := range c.addresses {
-		if a := c.ask(t, i, "GET", keysPath+"key0", "", apitest.TokenHeader, put.Token()); a.Members["value"] != "newer" {
+		if a := c.request(t, i, "GET", keysPath+"key0", "", apitest.TokenHeader, put.Token()); a.Members["value"] != "newer" {
 			t.Errorf("key0 at node %d: %v", i+1, a)
 		}
-		if a := c.ask(t, i, "GET", keysPath+"key1", "", apitest.TokenHeader, gone.Token()); a.Status != 404 {
+		if a := c.request(t, i, "GET", keysPath+"key1", "", apitest.TokenHeader, gone.Token()); a.Status != 404 {
 			t.Errorf("key1 at node %d: %v", i+1, a)
 		}
 	}

@@ -21,7 +21,7 @@ func TestCertificateOfOtherName(t *testing.T) {
 	host, _, _ := strings.Cut(address, ":")
 	want := func(code int, text string, args ...string) {
 		t.Helper()
-		got, out, said := kvnodeSays(t, map[string]string{"SOCKET_ADDRESS": address}, args...)
+		got, out, said := runWithEnv(t, map[string]string{"SOCKET_ADDRESS": address}, args...)
 		if got != code || !strings.Contains(out+said, text) {
 			t.Fatalf("%q: exit code %d, want %d and %q\n%s%s", args, got, code, text, out, said)
 		}
@@ -36,7 +36,7 @@ func TestCertificateOfOtherName(t *testing.T) {
 	want(exitOK, "certificate-end", "status", "--json", "--doors", dir)
 	want(exitFailed, "certificate", "healthcheck", "--tls-ca", filepath.Join(dir, caName))
 
-	client, _ := closedClient(t, dir)
+	client, _ := operatorTLSClient(t, dir)
 	want(exitOK, "*.nodes "+host, "doors", "--renew", dir, host)
 	client.Until(t, 20*time.Second, "https://"+address, "/readyz", ready)
 	want(exitFailed, "authority", "healthcheck", "--doors", other)
@@ -58,7 +58,7 @@ func TestRefusedIsNotReady(t *testing.T) {
 	c.untilView(t, 1, c.viewWithout(0))
 	c.untilView(t, 0, c.viewWithout(1))
 	for _, path := range []string{"/readyz", "/startupz"} {
-		if a := c.ask(t, 1, "GET", path, ""); a.Status != 503 || !strings.Contains(a.Text, "refused by "+c.addresses[0]) {
+		if a := c.request(t, 1, "GET", path, ""); a.Status != 503 || !strings.Contains(a.Text, "refused by "+c.addresses[0]) {
 			t.Errorf("%s: %v", path, a)
 		}
 	}

@@ -11,9 +11,9 @@ import (
 
 // TestChangesAfterRestartAndRestore wants ids to outlast a kill, and a counter, a set and a lease to come back from a backup.
 func TestChangesAfterRestartAndRestore(t *testing.T) {
-	lengthy(t)
+	skipIfShort(t)
 	c := newClusterIn(t, t.TempDir(), 2, "SHARD_COUNT=1", "REPEAT_WINDOW=10m")
-	if a := c.ask(t, 0, "GET", "/sequitur/nodes", ""); a.Members["repeat-window-seconds"] != 600.0 {
+	if a := c.request(t, 0, "GET", "/sequitur/nodes", ""); a.Members["repeat-window-seconds"] != 600.0 {
 		t.Errorf("the window is not 10 min: %v", a)
 	}
 	token := ""
@@ -23,10 +23,10 @@ func TestChangesAfterRestartAndRestore(t *testing.T) {
 		if id != "" {
 			header = append(header, "Idempotency-Key", id)
 		}
-		a := c.ask(t, 0, method, path, body, header...)
+		a := c.request(t, 0, method, path, body, header...)
 		for deadline := time.Now().Add(30 * time.Second); a.Members["code"] == "unavailable" && time.Now().Before(deadline); {
 			pause(50 * time.Millisecond)
-			a = c.ask(t, 0, method, path, body, header...)
+			a = c.request(t, 0, method, path, body, header...)
 		}
 		if token = a.Token(); a.Status != status || value != "" && fmt.Sprint(a.Members["value"]) != value {
 			t.Fatalf("%s %s %s: %v; want %d %s", method, path, body, a, status, value)

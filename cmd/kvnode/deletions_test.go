@@ -22,10 +22,10 @@ func statusOf(t *testing.T, a apitest.Answer) (s httpnode.Status) {
 	return s
 }
 
-// TestDeletionsEnd deletes keys of a store of processes: nothing is left of them, on disk neither, once all members can say so;
+// TestTombstonesAreDropped deletes keys of a store of processes: nothing is left of them, on disk neither, once all members can say so;
 // until then, the one that cannot is named.
-func TestDeletionsEnd(t *testing.T) {
-	lengthy(t)
+func TestTombstonesAreDropped(t *testing.T) {
+	skipIfShort(t)
 	t.Parallel()
 	const keys = 300
 	c := newClusterIn(t, t.TempDir(), 4, "SHARD_COUNT=2")
@@ -36,7 +36,7 @@ func TestDeletionsEnd(t *testing.T) {
 		if method == http.MethodPut {
 			body = `{"value":1,"causal-metadata":"` + token + `"}`
 		}
-		a := c.ask(t, i, method, fmt.Sprint("/key-value-store/k", key), body)
+		a := c.request(t, i, method, fmt.Sprint("/key-value-store/k", key), body)
 		if a.Status != status {
 			t.Fatalf("%s k%d at node %d: %v, want %d", method, key, i+1, a, status)
 		}
@@ -76,7 +76,7 @@ func TestDeletionsEnd(t *testing.T) {
 	c.processes[0].terminate(t)
 	c.start(t, 0)
 	c.until(t, 30*time.Second, 0, "/sequitur/status", func(a apitest.Answer) bool { return statusOf(t, a).Serving })
-	if s := statusOf(t, c.ask(t, 0, "GET", "/sequitur/status", "")); s.Tombstones != 0 || s.Keys != 0 {
+	if s := statusOf(t, c.request(t, 0, "GET", "/sequitur/status", "")); s.Tombstones != 0 || s.Keys != 0 {
 		t.Errorf("%d keys and %d tombstones after a restart", s.Keys, s.Tombstones)
 	}
 	ask(0, http.MethodGet, 7, 404)

@@ -17,9 +17,9 @@ import (
 
 // The store of the demonstration.
 const (
-	demoNodes  = 6
-	demoShards = 2
-	demoTime   = 2 * time.Minute // after which it is given up
+	demoNodes   = 6
+	demoShards  = 2
+	demoTimeout = 2 * time.Minute // after which it is given up
 )
 
 var errDemo = errors.New("the demonstration went differently from what is expected, see above")
@@ -39,7 +39,7 @@ answer that is not as expected.`,
 func runDemo(parent context.Context, env environment) error {
 	ctx, stop := untilSignal(parent)
 	defer stop()
-	ctx, cancel := context.WithTimeout(ctx, demoTime)
+	ctx, cancel := context.WithTimeout(ctx, demoTimeout)
 	defer cancel()
 	addresses, err := freeAddresses(demoNodes)
 	if err != nil {
@@ -48,7 +48,7 @@ func runDemo(parent context.Context, env environment) error {
 	begin := time.Now()
 	logger := slog.New(slog.NewTextHandler(env.stderr, &slog.HandlerOptions{Level: slog.LevelError}))
 	shared := httpnode.Config{Logger: logger, Machine: core.Config{ShardCount: demoShards}}
-	store, err := newLocalStore(shared, addresses)
+	store, err := newLocalCluster(shared, addresses)
 	if err != nil {
 		return err
 	}
@@ -58,7 +58,7 @@ func runDemo(parent context.Context, env environment) error {
 			words.Counted(demoNodes, "node"), words.Counted(demoShards, "shard"), addresses[0], addresses[demoNodes-1], time.Since(begin).Seconds())
 		t := newTour(ctx, env.stdout, addresses)
 		defer t.close()
-		t.walk(store)
+		t.run(store)
 		if t.failed {
 			err = errDemo
 		}
@@ -73,7 +73,7 @@ func runDemo(parent context.Context, env environment) error {
 func freeAddresses(count int) ([]string, error) {
 	const first, last = 8081, 60_000
 	for port := first; port+count <= last; port += count {
-		if addresses := addressesFrom(port, count); free(addresses) {
+		if addresses := addressesFrom(port, count); allFree(addresses) {
 			return addresses, nil
 		}
 	}
@@ -88,7 +88,7 @@ func addressesFrom(port, count int) []string {
 	return addresses
 }
 
-func free(addresses []string) bool {
+func allFree(addresses []string) bool {
 	for _, address := range addresses {
 		listener, err := net.Listen("tcp", address)
 		if err != nil {

@@ -15,7 +15,7 @@ import (
 
 // TestFewFileDescriptors opens more connections to a node than it may have files: it turns some away, and writes its data.
 func TestFewFileDescriptors(t *testing.T) {
-	lengthy(t)
+	skipIfShort(t)
 	c := &cluster{owner: t, addresses: loopbackAddresses(t, 1), processes: make([]*process, 1), data: t.TempDir(), client: newClient(t)}
 	c.launch = func(command *exec.Cmd) error {
 		command.Args = []string{"sh", "-c", `ulimit -n 200 && exec "$0"`, command.Path}
@@ -49,7 +49,7 @@ func TestFewFileDescriptors(t *testing.T) {
 		conn.Close()
 	}
 	c.until(t, 10*time.Second, 0, "/healthz", func(a apitest.Answer) bool { return a.Status == 200 })
-	if a := c.ask(t, 0, "PUT", keysPath+"x", `{"value":1}`); a.Status != 201 {
+	if a := c.request(t, 0, "PUT", keysPath+"x", `{"value":1}`); a.Status != 201 {
 		t.Errorf("PUT afterwards: %v", a)
 	}
 	c.processes[0].terminate(t)

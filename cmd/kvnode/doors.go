@@ -19,15 +19,15 @@ const (
 	clientSecretName  = "client-secret"
 )
 
-// doorFile is the name of a file of the doors: the file that a flag names, else the one in the
+// securityFile is the name of a file of the doors: the file that a flag names, else the one in the
 // directory of the doors, if it is there.
-func (s source) doorFile(flag, name string) (string, error) {
+func (s settingSource) securityFile(flag, name string) (string, error) {
 	file, _ := s.text(flag)
-	return s.inDoors(file, name)
+	return s.inSecurityDir(file, name)
 }
 
-func (s source) inDoors(file, name string) (string, error) {
-	dir, _ := s.text(doorsDir)
+func (s settingSource) inSecurityDir(file, name string) (string, error) {
+	dir, _ := s.text(doorsFlag)
 	if file != "" || dir == "" {
 		return file, nil
 	}
@@ -40,8 +40,8 @@ func (s source) inDoors(file, name string) (string, error) {
 	return path, nil
 }
 
-// completeDoors adds the files of the directory of the doors to those that settings name.
-func (s source) completeDoors(o *options) (err error) {
+// completeSecurity adds the files of the directory of the doors to those that settings name.
+func (s settingSource) completeSecurity(o *options) (err error) {
 	d := &o.Doors
 	d.Secret, _ = s.text("cluster-secret") // no flag has it: a list of processes would show it
 	files := map[string]*string{certName: &d.CertFile, keyName: &d.KeyFile, caName: &d.CAFile, clientsName: &d.ClientsFile}
@@ -49,12 +49,12 @@ func (s source) completeDoors(o *options) (err error) {
 		files[clusterSecretName] = &d.SecretFile
 	}
 	for name, file := range files {
-		if *file, err = s.inDoors(*file, name); err != nil {
+		if *file, err = s.inSecurityDir(*file, name); err != nil {
 			return err
 		}
 	}
-	if _, name := s.text(doorsDir); o.doorsDir != "" && d.IsOpen() {
-		return usagef("%s is %s, and nothing there closes a store; kvnode doors %[2]s HOST... makes what does", name, o.doorsDir)
+	if _, name := s.text(doorsFlag); o.securityDir != "" && d.IsOpen() {
+		return usagef("%s is %s, and nothing there closes a store; kvnode doors %[2]s HOST... makes what does", name, o.securityDir)
 	}
 	switch o.openPaths {
 	case "":

@@ -20,16 +20,16 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/apitest"
 )
 
-// kvnodeSays runs a command in this process.
-func kvnodeSays(t *testing.T, variables map[string]string, args ...string) (code int, stdout, stderr string) {
+// runWithEnv runs a command in this process.
+func runWithEnv(t *testing.T, variables map[string]string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	var out, said bytes.Buffer
 	code = run(t.Context(), args, environment{getenv: func(name string) string { return variables[name] }, stdout: &out, stderr: &said})
 	return code, out.String(), said.String()
 }
 
-// closedClient speaks TLS with the nodes of a directory of doors, as the operator.
-func closedClient(t *testing.T, dir string) (client apitest.Client, header []string) {
+// operatorTLSClient speaks TLS with the nodes of a directory of doors, as the operator.
+func operatorTLSClient(t *testing.T, dir string) (client apitest.Client, header []string) {
 	t.Helper()
 	authority, err := os.ReadFile(filepath.Join(dir, caName))
 	if err != nil {
@@ -46,25 +46,25 @@ func closedClient(t *testing.T, dir string) (client apitest.Client, header []str
 	return apitest.NewClient(context.Background(), transport), []string{"Authorization", "Bearer " + strings.TrimSpace(string(secret))}
 }
 
-// TestCloseInTurns closes a store of open nodes, one after the other, while clients of the others go on: first without TLS, and from
+// TestSecureWithRollingRestart closes a store of open nodes, one after the other, while clients of the others go on: first without TLS, and from
 // the middle on with it. Then every command works with the directory that closes the store, and none without.
-func TestCloseInTurns(t *testing.T) {
+func TestSecureWithRollingRestart(t *testing.T) {
 	t.Parallel()
-	lengthy(t)
+	skipIfShort(t)
 	c := newClusterIn(t, t.TempDir(), 6, "SHARD_COUNT=2")
 	dir := filepath.Join(t.TempDir(), "doors")
 	hosts := []string{}
 	for _, address := range c.addresses {
 		hosts = append(hosts, address[:strings.LastIndex(address, ":")])
 	}
-	if code, _, said := kvnodeSays(t, nil, append([]string{"doors", dir}, hosts...)...); code != exitOK {
+	if code, _, said := runWithEnv(t, nil, append([]string{"doors", dir}, hosts...)...); code != exitOK {
 		t.Fatal(said)
 	}
 	secret, err := os.ReadFile(filepath.Join(dir, clusterSecretName))
 	if err != nil {
 		t.Fatal(err)
 	}
-	client, header := closedClient(t, dir)
+	client, header := operatorTLSClient(t, dir)
 	plain := func(i int, method, path string) (apitest.Answer, error) {
 		return c.client.Try(c.url(i), method, path, `{"value":1}`, header...)
 	}
@@ -113,11 +113,11 @@ func TestCloseInTurns(t *testing.T) {
 			t.Errorf("without TLS node %d answers %v, %v", i+1, a, err)
 		}
 	}
-	testClosedCommands(t, c, dir)
+	testSecuredCommands(t, c, dir)
 }
 
-// testClosedCommands wants every command to get in with the directory of doors, as flag or as variable, and to be refused without.
-func testClosedCommands(t *testing.T, c *cluster, dir string) {
+// testSecuredCommands wants every command to get in with the directory of doors, as flag or as variable, and to be refused without.
+func testSecuredCommands(t *testing.T, c *cluster, dir string) {
 	address, out := c.addresses[0], t.TempDir()
 	lines := filepath.Join(out, "lines")
 	if err := os.WriteFile(lines, []byte(`{"key":"imported","value":1}`), 0o600); err != nil {
@@ -128,40 +128,40 @@ func testClosedCommands(t *testing.T, c *cluster, dir string) {
 		{"status", address}, {"backup", address, filepath.Join(out, "backup")}, {"import", address, lines}, {"export", address}, {"healthcheck", address},
 	} {
 		if args[0] != "healthcheck" { // which needs nothing
-			if code, _, said := kvnodeSays(t, nil, args...); code == exitOK {
+			if code, _, said := runWithEnv(t, nil, args...); code == exitOK {
 				t.Errorf("%v gets in without anything: %s", args, said)
 			}
-			if code, _, said := kvnodeSays(t, map[string]string{"TLS_CA": filepath.Join(dir, caName)}, args...); code == exitOK || !strings.Contains(said, "say who they are") {
+			if code, _, said := runWithEnv(t, map[string]string{"TLS_CA": filepath.Join(dir, caName)}, args...); code == exitOK || !strings.Contains(said, "say who they are") {
 				t.Errorf("%v without a secret: %d %s", args, code, said)
 			}
 		}
-		if code, _, said := kvnodeSays(t, nil, append(args, "--doors", dir)...); code != exitOK {
+		if code, _, said := runWithEnv(t, nil, append(args, "--doors", dir)...); code != exitOK {
 			t.Errorf("%v: %s", args, said)
 		}
 	}
 	for _, command := range []string{"status", "healthcheck"} {
-		if code, _, said := kvnodeSays(t, environment, command); code != exitOK {
+		if code, _, said := runWithEnv(t, environment, command); code != exitOK {
 			t.Errorf("%s of the own node: %s", command, said)
 		}
 	}
-	if _, text, _ := kvnodeSays(t, environment, "export", address); !strings.Contains(text, "imported") || !strings.Contains(text, "turn-z") {
+	if _, text, _ := runWithEnv(t, environment, "export", address); !strings.Contains(text, "imported") || !strings.Contains(text, "turn-z") {
 		t.Errorf("exported is %s", text)
 	}
 }
 
-// TestCommandsAtTheDoor has commands that lack something, or have it wrong. Each of them says what to give, and none blames a file of
+// TestCommandsWithBadCredentials has commands that lack something, or have it wrong. Each of them says what to give, and none blames a file of
 // keys, or sends a secret without TLS.
-func TestCommandsAtTheDoor(t *testing.T) {
+func TestCommandsWithBadCredentials(t *testing.T) {
 	addresses, err := freeAddresses(1)
 	if err != nil {
 		t.Fatal(err)
 	}
 	address, parent := addresses[0], t.TempDir()
 	dir, keys, secret := filepath.Join(parent, "doors"), filepath.Join(parent, "keys"), filepath.Join(parent, "secret")
-	if code, _, said := kvnodeSays(t, nil, "doors", dir, "127.0.0.1"); code != exitOK {
+	if code, _, said := runWithEnv(t, nil, "doors", dir, "127.0.0.1"); code != exitOK {
 		t.Fatal(said)
 	}
-	code, line, said := kvnodeSays(t, nil, "client", "board", "--may", "write", "--under", "board/", "--secret-file", secret)
+	code, line, said := runWithEnv(t, nil, "client", "board", "--may", "write", "--under", "board/", "--secret-file", secret)
 	if code != exitOK {
 		t.Fatal(said)
 	}
@@ -186,7 +186,7 @@ func TestCommandsAtTheDoor(t *testing.T) {
 		<-ended
 	}()
 	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(20 * time.Millisecond) {
-		if code, _, said := kvnodeSays(t, nil, "healthcheck", address); code == exitOK {
+		if code, _, said := runWithEnv(t, nil, "healthcheck", address); code == exitOK {
 			break
 		} else if time.Now().After(deadline) {
 			t.Fatal(said)
@@ -207,15 +207,15 @@ func TestCommandsAtTheDoor(t *testing.T) {
 		{[]string{"import", address, keys, "--doors", dir, "--client-secret-file", secret}, exitFailed, "the store refuses them"},
 		{[]string{"import", address, keys, "--doors", dir}, exitOK, ""},
 	} {
-		code, _, said := kvnodeSays(t, nil, test.args...)
+		code, _, said := runWithEnv(t, nil, test.args...)
 		if code != test.code || !strings.Contains(said, test.says) || strings.Contains(said, "expected are") {
 			t.Errorf("%v: exit code %d, %s", test.args, code, said)
 		}
 	}
 }
 
-// TestLocalDoors has a store on this machine make what closes it, and takes the lines that it prints at their word.
-func TestLocalDoors(t *testing.T) {
+// TestLocalSecured has a store on this machine make what closes it, and takes the lines that it prints at their word.
+func TestLocalSecured(t *testing.T) {
 	if _, err := exec.LookPath("curl"); err != nil {
 		t.Skip("there is no curl")
 	}
@@ -259,8 +259,8 @@ func TestLocalDoors(t *testing.T) {
 	}
 }
 
-// TestDoorsAreNeverHalf has settings and arguments that are wrong.
-func TestDoorsAreNeverHalf(t *testing.T) {
+// TestInvalidSecuritySettings has settings and arguments that are wrong.
+func TestInvalidSecuritySettings(t *testing.T) {
 	dir := t.TempDir()
 	for _, test := range []struct {
 		variables map[string]string
@@ -282,7 +282,7 @@ func TestDoorsAreNeverHalf(t *testing.T) {
 		if test.variables != nil {
 			test.variables["IN_MEMORY"] = "true"
 		}
-		if code, _, said := kvnodeSays(t, test.variables, test.args...); code != exitUsage || !strings.Contains(said, test.says) {
+		if code, _, said := runWithEnv(t, test.variables, test.args...); code != exitUsage || !strings.Contains(said, test.says) {
 			t.Errorf("%v %v: exit code %d, %s", test.variables, test.args, code, said)
 		}
 	}

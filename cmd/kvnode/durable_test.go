@@ -21,11 +21,11 @@ var kills = flag.Int("kills", 25, "how often TestKills kills a node")
 
 // TestKills kills nodes at random moments, one at a time, several, or all at once, under load, and starts them again.
 func TestKills(t *testing.T) {
-	lengthy(t)
+	skipIfShort(t)
 	t.Parallel()
 	const sessions = 8
 	c := newClusterIn(t, t.TempDir(), 6, "SHARD_COUNT=2")
-	lives := c.lives(t)
+	lives := c.incarnations(t)
 	ledgers := make([]*apitest.Ledger, sessions)
 	acknowledged := make([]int, sessions)
 	stop := make(chan struct{})
@@ -72,7 +72,7 @@ func TestKills(t *testing.T) {
 	if total < *kills { // how many depends on the machine
 		t.Errorf("only %d writes were acknowledged", total)
 	}
-	if now := c.lives(t); strings.Join(now, " ") != strings.Join(lives, " ") {
+	if now := c.incarnations(t); strings.Join(now, " ") != strings.Join(lives, " ") {
 		t.Errorf("lives were %v, are %v: a restart is no loss of memory", lives, now)
 	}
 }
@@ -80,18 +80,18 @@ func TestKills(t *testing.T) {
 // pause lets things happen to processes.
 func pause(d time.Duration) { <-time.After(d) }
 
-// lives are the lives of all nodes, as they say.
-func (c *cluster) lives(t *testing.T) (lives []string) {
+// incarnations are the lives of all nodes, as they say.
+func (c *cluster) incarnations(t *testing.T) (lives []string) {
 	t.Helper()
 	for i := range c.addresses {
-		life, _ := c.ask(t, i, "GET", "/sequitur/status", "").Members["life"].(string)
+		life, _ := c.request(t, i, "GET", "/sequitur/status", "").Members["life"].(string)
 		lives = append(lives, life)
 	}
 	return lives
 }
 
-// refused starts node i, which must end with a code and say something.
-func (c *cluster) refused(t *testing.T, i, code int, say string, variables ...string) {
+// wantStartFailure starts node i, which must end with a code and say something.
+func (c *cluster) wantStartFailure(t *testing.T, i, code int, say string, variables ...string) {
 	t.Helper()
 	c.start(t, i, variables...)
 	p := c.processes[i]
@@ -109,12 +109,12 @@ func (c *cluster) refused(t *testing.T, i, code int, say string, variables ...st
 // TestBadDirectories starts one node of three with data directories that it must not use. The others
 // serve all the while.
 func TestBadDirectories(t *testing.T) {
-	lengthy(t)
+	skipIfShort(t)
 	t.Parallel()
 	const victim = 2
 	c := newClusterIn(t, t.TempDir(), 3, "SHARD_COUNT=1")
 	token := c.fill(t)
-	life := c.lives(t)[victim]
+	life := c.incarnations(t)[victim]
 	c.processes[victim].kill()
 	dir := c.dataDir(victim)
 	whole := dir + "-whole"
@@ -137,9 +137,9 @@ func TestBadDirectories(t *testing.T) {
 		}
 	}
 
-	c.refused(t, victim, exitUsage, c.dataDir(0)+"; each node needs a directory of its own", "DATA_DIR="+c.dataDir(0))
+	c.wantStartFailure(t, victim, exitUsage, c.dataDir(0)+"; each node needs a directory of its own", "DATA_DIR="+c.dataDir(0))
 	write("SEQUITUR", "Data directory of a Sequitur node, format 9\n")
-	c.refused(t, victim, exitUsage, "has format 9, this release reads format 1; start the newer release again")
+	c.wantStartFailure(t, victim, exitUsage, "has format 9, this release reads format 1; start the newer release again")
 	restore()
 	logs, err := filepath.Glob(filepath.Join(dir, "store", "*.log"))
 	if err != nil || len(logs) == 0 {
@@ -150,7 +150,7 @@ func TestBadDirectories(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	c.refused(t, victim, exitFailed, "start with --replace-corrupt to set it aside and return without memory")
+	c.wantStartFailure(t, victim, exitFailed, "start with --replace-corrupt to set it aside and return without memory")
 	for _, i := range []int{0, 1} {
 		c.wantKeys(t, i, token)
 	}
@@ -162,7 +162,7 @@ func TestBadDirectories(t *testing.T) {
 	if aside, err := filepath.Glob(filepath.Join(dir, "set-aside-*", "*.log")); err != nil || len(aside) != len(logs) {
 		t.Errorf("%v %v", aside, err)
 	}
-	if c.lives(t)[victim] == life {
+	if c.incarnations(t)[victim] == life {
 		t.Error("its life goes on without its memory")
 	}
 
@@ -181,30 +181,30 @@ func TestBadDirectories(t *testing.T) {
 // TestWrongRecords starts one node of three with records that no checksum finds fault with: those of a member at another
 // address, and one that no node has written.
 func TestWrongRecords(t *testing.T) {
-	lengthy(t)
+	skipIfShort(t)
 	t.Parallel()
 	const victim, other = 2, 1
 	c := newClusterIn(t, t.TempDir(), 3, "SHARD_COUNT=1")
 	token := c.fill(t)
-	lives := c.lives(t)
+	lives := c.incarnations(t)
 	c.processes[victim].kill()
 	c.processes[other].kill()
-	c.refused(t, victim, exitFailed, "they are those of "+c.addresses[other]+" in store ", "DATA_DIR="+c.dataDir(other))
-	c.refused(t, victim, exitFailed, "and this node is "+c.addresses[victim]+": give it a directory of its own", "DATA_DIR="+c.dataDir(other), "REPLACE_CORRUPT=true")
+	c.wantStartFailure(t, victim, exitFailed, "they are those of "+c.addresses[other]+" in store ", "DATA_DIR="+c.dataDir(other))
+	c.wantStartFailure(t, victim, exitFailed, "and this node is "+c.addresses[victim]+": give it a directory of its own", "DATA_DIR="+c.dataDir(other), "REPLACE_CORRUPT=true")
 	c.start(t, other) // nothing was done to it
 	c.until(t, 20*time.Second, other, "/readyz", func(a apitest.Answer) bool { return a.Status == 200 })
 	c.wantKeys(t, other, token)
 
 	c.append(t, victim, core.Record{Key: []byte("vkey"), Value: []byte("no version")})
-	c.refused(t, victim, exitFailed, "malformed record of kind 'v'")
-	c.refused(t, victim, exitFailed, "start with --replace-corrupt to set it aside and return without memory")
+	c.wantStartFailure(t, victim, exitFailed, "malformed record of kind 'v'")
+	c.wantStartFailure(t, victim, exitFailed, "start with --replace-corrupt to set it aside and return without memory")
 	c.start(t, victim, "REPLACE_CORRUPT=true")
 	c.waitServing(t)
 	c.wantKeys(t, victim, token)
 	if aside, err := filepath.Glob(filepath.Join(c.dataDir(victim), "set-aside-*")); err != nil || len(aside) != 1 {
 		t.Errorf("%v %v", aside, err)
 	}
-	if now := c.lives(t); now[victim] == lives[victim] || now[other] != lives[other] {
+	if now := c.incarnations(t); now[victim] == lives[victim] || now[other] != lives[other] {
 		t.Errorf("lives were %v, are %v", lives, now)
 	}
 }
@@ -234,12 +234,12 @@ func (c *cluster) append(t *testing.T, i int, record core.Record) {
 // TestFullDisk starts a node of three on a disk that has less room than it is told to leave: it reads what it has,
 // says that its disk is full, and has the others write. With room again it has what they wrote.
 func TestFullDisk(t *testing.T) {
-	lengthy(t)
+	skipIfShort(t)
 	t.Parallel()
 	const victim = 2
 	c := newClusterIn(t, t.TempDir(), 3, "SHARD_COUNT=1")
 	token := c.fill(t)
-	lives := c.lives(t)
+	lives := c.incarnations(t)
 	c.processes[victim].kill()
 	c.start(t, victim, "MIN_FREE=4000000000000000000")
 	c.waitServing(t)
@@ -254,22 +254,22 @@ func TestFullDisk(t *testing.T) {
 		return false
 	})
 	path, body := keysPath+"full", `{"value":1,"causal-metadata":""}`
-	a := c.ask(t, victim, "PUT", path, body)
+	a := c.request(t, victim, "PUT", path, body)
 	if a.Status != 201 {
 		t.Fatalf("a write there: %v", a)
 	}
-	if g := c.ask(t, victim, "GET", path, "", apitest.TokenHeader, a.Token()); g.Status != 200 || g.Members["value"] != 1.0 {
+	if g := c.request(t, victim, "GET", path, "", apitest.TokenHeader, a.Token()); g.Status != 200 || g.Members["value"] != 1.0 {
 		t.Errorf("a read there with the token of that: %v", g)
 	}
 
 	c.processes[victim].kill()
 	c.start(t, victim)
 	c.waitServing(t)
-	if p := c.ask(t, victim, "PUT", path, `{"value":2,"causal-metadata":"`+a.Token()+`"}`); p.Status != 200 {
+	if p := c.request(t, victim, "PUT", path, `{"value":2,"causal-metadata":"`+a.Token()+`"}`); p.Status != 200 {
 		t.Errorf("a write there when there is room: %v", p)
 	}
 	c.wantKeys(t, victim, token)
-	if now := c.lives(t); strings.Join(now, " ") != strings.Join(lives, " ") {
+	if now := c.incarnations(t); strings.Join(now, " ") != strings.Join(lives, " ") {
 		t.Errorf("lives were %v, are %v", lives, now)
 	}
 }

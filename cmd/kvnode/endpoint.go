@@ -24,18 +24,18 @@ type endpoint struct {
 
 // Times with an endpoint.
 const (
-	endpointTimeout  = 2 * time.Minute  // for one answer, which may wait for others and be large
-	endpointPatience = 30 * time.Second // with one that has answered before, asking again and again
-	endpointPause    = 250 * time.Millisecond
+	endpointTimeout      = 2 * time.Minute  // for one answer, which may wait for others and be large
+	endpointRetryTimeout = 30 * time.Second // with one that has answered before, asking again and again
+	endpointRetryDelay   = 250 * time.Millisecond
 )
 
 // endpoint takes host:port, or a URL of it.
-func (s source) endpoint(text string, connections int) (*endpoint, error) {
-	v, err := s.visitor()
+func (s settingSource) endpoint(text string, connections int) (*endpoint, error) {
+	v, err := s.nodeClient()
 	if err != nil {
 		return nil, err
 	}
-	e := &endpoint{base: v.base(text), client: v.client(&http.Transport{MaxIdleConnsPerHost: connections})}
+	e := &endpoint{base: v.base(text), client: v.httpClient(&http.Transport{MaxIdleConnsPerHost: connections})}
 	e.client.Timeout = endpointTimeout
 	if !strings.Contains(text, "://") {
 		return e, checkAddress(text, text)
@@ -53,33 +53,33 @@ func (s source) endpoint(text string, connections int) (*endpoint, error) {
 
 func (e *endpoint) close() { e.client.CloseIdleConnections() }
 
-// refusedError is an answer that says what is wrong with a request: asking again does not help.
-type refusedError struct{ error }
+// rejectedError is an answer that says what is wrong with a request: asking again does not help.
+type rejectedError struct{ error }
 
 // deniedError is an answer that says what is wrong with who asks: no other request helps either.
 type deniedError struct{ error }
 
-// isFinal tells whether asking again does not help.
-func isFinal(err error) bool {
-	return errors.As(err, new(refusedError)) || errors.As(err, new(deniedError))
+// isPermanent tells whether asking again does not help.
+func isPermanent(err error) bool {
+	return errors.As(err, new(rejectedError)) || errors.As(err, new(deniedError))
 }
 
-// ask sends a request until its answer is 2xx, or says that there is no such key, and returns it. Any other answer that
-// repeating cannot help, or has not within endpointPatience, is an error. What is asked here may be done twice.
-func (e *endpoint) ask(ctx context.Context, method, path, body, token string) (text []byte, newToken string, err error) {
-	for deadline := time.Now().Add(endpointPatience); ; {
-		text, newToken, err = e.try(ctx, method, path, body, token)
-		if err == nil || ctx.Err() != nil || isFinal(err) || !e.reached.Load() || time.Now().After(deadline) {
+// send sends a request until its answer is 2xx, or says that there is no such key, and returns it. Any other answer that
+// repeating cannot help, or has not within endpointRetryTimeout, is an error. What is asked here may be done twice.
+func (e *endpoint) send(ctx context.Context, method, path, body, token string) (text []byte, newToken string, err error) {
+	for deadline := time.Now().Add(endpointRetryTimeout); ; {
+		text, newToken, err = e.sendOnce(ctx, method, path, body, token)
+		if err == nil || ctx.Err() != nil || isPermanent(err) || !e.reached.Load() || time.Now().After(deadline) {
 			return text, newToken, err
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(endpointPause):
+		case <-time.After(endpointRetryDelay):
 		}
 	}
 }
 
-func (e *endpoint) try(ctx context.Context, method, path, body, token string) (text []byte, newToken string, err error) {
+func (e *endpoint) sendOnce(ctx context.Context, method, path, body, token string) (text []byte, newToken string, err error) {
 	response, text, err := exchange(ctx, e.client, method, e.base+path, body, token, math.MaxInt64)
 	if response != nil {
 		e.reached.Store(true)
@@ -95,7 +95,7 @@ func (e *endpoint) try(ctx context.Context, method, path, body, token string) (t
 		DoesExist *bool // said of keys alone
 	}
 	if json.Unmarshal(text, &refusal) != nil || refusal.Error == "" {
-		return nil, "", refusedError{fmt.Errorf("%s answers with HTTP status %d and no reason, so it is no node", e.base, response.StatusCode)}
+		return nil, "", rejectedError{fmt.Errorf("%s answers with HTTP status %d and no reason, so it is no node", e.base, response.StatusCode)}
 	}
 	if refusal.DoesExist != nil {
 		return text, response.Header.Get(tokenHeader), nil
@@ -103,12 +103,12 @@ func (e *endpoint) try(ctx context.Context, method, path, body, token string) (t
 	if strings.HasPrefix(refusal.Error, "Outcome unknown") {
 		e.unknown.Add(1)
 	}
-	if reason, denied := denial(response.StatusCode, refusal.Error); denied {
+	if reason, denied := explainDenial(response.StatusCode, refusal.Error); denied {
 		return nil, "", deniedError{errors.New(reason)}
 	}
 	err = errors.New(refusal.Error)
 	if response.StatusCode < http.StatusInternalServerError {
-		err = refusedError{err}
+		err = rejectedError{err}
 	}
 	return nil, "", err
 }

@@ -29,9 +29,9 @@ value is one that the key had.
 
 With --continue FILE it writes to the end of FILE, behind the last key that is there whole: the same command again goes on
 where one before was interrupted. An exit code that is not 0 says that keys are missing.`,
-		Args: takes(1, "export takes the URL of a node, http://host:port"),
+		Args: exactArgs(1, "export takes the URL of a node, http://host:port"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			store, err := source{cmd, env.getenv}.endpoint(args[0], 1)
+			store, err := settingSource{cmd, env.getenv}.endpoint(args[0], 1)
 			if err != nil {
 				return err
 			}
@@ -51,7 +51,7 @@ where one before was interrupted. An exit code that is not 0 says that keys are 
 	}
 	command.Flags().StringVar(&prefix, "prefix", "", "export only the keys that begin with this text")
 	command.Flags().StringVar(&file, "continue", "", "write to the end of this `FILE`, after the last key in it")
-	addVisitorFlags(command)
+	addClientFlags(command)
 	return command
 }
 
@@ -63,7 +63,7 @@ func exportTo(ctx context.Context, env environment, store *endpoint, w io.Writer
 	}
 	keys := uint64(0)
 	for next := "/key-value-store-keys?" + query.Encode(); next != ""; {
-		text, _, err := store.ask(ctx, "GET", next, "", "")
+		text, _, err := store.send(ctx, "GET", next, "", "")
 		if err != nil {
 			if ctx.Err() != nil {
 				err = errors.New("interrupted")
@@ -122,15 +122,15 @@ func openExport(path, prefix string) (file *os.File, after string, err error) {
 	if file, err = os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600); err != nil {
 		return nil, "", usageError{err}
 	}
-	if after, err = toContinue(file, path, prefix); err != nil {
+	if after, err = truncateToLastEntry(file, path, prefix); err != nil {
 		_ = file.Close() // nothing was written
 		return nil, "", err
 	}
 	return file, after, nil
 }
 
-// toContinue has a file end behind the last key that is whole in it, and returns that.
-func toContinue(file *os.File, path, prefix string) (after string, err error) {
+// truncateToLastEntry has a file end behind the last key that is whole in it, and returns that.
+func truncateToLastEntry(file *os.File, path, prefix string) (after string, err error) {
 	info, err := file.Stat()
 	if err != nil {
 		return "", err
@@ -145,7 +145,7 @@ func toContinue(file *os.File, path, prefix string) (after string, err error) {
 	if len(line) > 0 {
 		last, err := httpnode.ReadEntry(line)
 		if err != nil {
-			return "", usagef("%s is not the file of an export: its last line is none of it: %s", path, sentence(err))
+			return "", usagef("%s is not the file of an export: its last line is none of it: %s", path, userMessage(err))
 		}
 		after = last.Key
 		if !strings.HasPrefix(after, prefix) {

@@ -33,10 +33,10 @@ func file(t *testing.T, name, text string) string {
 	return path
 }
 
-func inUTF16(great bool, text string) string {
+func inUTF16(bigEndian bool, text string) string {
 	var out []byte
 	for _, unit := range utf16.Encode([]rune(text)) {
-		if great {
+		if bigEndian {
 			unit = unit<<8 | unit>>8
 		}
 		out = append(out, byte(unit), byte(unit>>8))
@@ -146,7 +146,7 @@ func testContinuedExport(t *testing.T, c *cluster) {
 func testExpiringLines(t *testing.T, c *cluster) {
 	const past = `,"expires":"2026-01-31T12:00:00Z"}` + "\n"
 	at := time.Now().Add(time.Hour)
-	c.ask(t, 1, "PUT", keysPath+"late-5", `{"value":"before"}`)
+	c.request(t, 1, "PUT", keysPath+"late-5", `{"value":"before"}`)
 	text := `{"key":"late-1","value":1` + past +
 		fmt.Sprintf(`{"key":"late-2","value":2,"expires":%q}`, at.Format(time.RFC3339Nano)) + "\n" +
 		`{"key":"late-3","value":"old"}` + "\n" + `{"key":"late-3","value":"new"` + past +
@@ -180,10 +180,10 @@ func testExpiringLines(t *testing.T, c *cluster) {
 func testRoundTrips(t *testing.T, c *cluster) {
 	token := ""
 	for i := range 100 {
-		a := c.ask(t, i%4, "PUT", fmt.Sprintf("%sagain-%d", keysPath, i), `{"value":1,"ttl":600}`, apitest.TokenHeader, token)
+		a := c.request(t, i%4, "PUT", fmt.Sprintf("%sagain-%d", keysPath, i), `{"value":1,"ttl":600}`, apitest.TokenHeader, token)
 		token = a.Token()
 	}
-	c.ask(t, 0, "GET", "/key-value-store-keys?prefix=again", "", apitest.TokenHeader, token)
+	c.request(t, 0, "GET", "/key-value-store-keys?prefix=again", "", apitest.TokenHeader, token)
 	_, first, _ := execute(context.Background(), nil, "export", c.url(0), "--prefix", "again")
 	if strings.Count(first, `"expires":"`) != 100 {
 		t.Fatal(first)
@@ -208,7 +208,7 @@ func testBadLines(t *testing.T, c *cluster) {
 		{"too large", good + `{"key":"k","value":"` + strings.Repeat("v", 100_000) + `"}`, "line 2: Value is too large\nkvnode: 1 line is left out of FILE, as said above\n"},
 		{"Latin-1", good + "{\"key\":\"\xe9\",\"value\":1}", "line 2: invalid UTF-8 at byte 8; save the file as UTF-8\nkvnode: 1 line is left out of FILE, as said above\n"},
 		{"too late", good + `{"key":"k","value":1,"expires":"2999-01-01T00:00:00Z"}`, "line 2: expires is later than in 136 years\nkvnode: 1 line is left out of FILE, as said above\n"},
-		{"an array of others", `["good", 1]`, "line 1: an object is expected\nkvnode: no line of FILE can be used; " + wantedLines + "\n"},
+		{"an array of others", `["good", 1]`, "line 1: an object is expected\nkvnode: no line of FILE can be used; " + inputFormatHint + "\n"},
 		{"half an array", "[" + good, "line 1: the file ends within an array; the rest of it may be missing\nkvnode: 1 line is left out of FILE, as said above\n"},
 		{"no end that is known", good + `{"key":"k","value":1,"ttl":0}`, `line 2: its ttl is 0; "ttl":60 says in how many seconds the key ends, and ` +
 			`"expires":"2026-01-31T12:00:00Z" when` + "\nkvnode: 1 line is left out of FILE, as said above\n"},
@@ -256,10 +256,10 @@ func TestImportOfUnknownOutcome(t *testing.T) {
 	}
 }
 
-// TestListingGoesOn lists keys again and again while nodes come, shards change and a node dies: each key that exists all the
+// TestListingDuringReshard lists keys again and again while nodes come, shards change and a node dies: each key that exists all the
 // time is there once, in order, with its value.
-func TestListingGoesOn(t *testing.T) {
-	lengthy(t)
+func TestListingDuringReshard(t *testing.T) {
+	skipIfShort(t)
 	c, seventh := newGrowingCluster(t)
 	c.fill(t)
 	for i := range 6 {
@@ -325,14 +325,14 @@ func wantExport(t *testing.T, c *cluster, node int) {
 
 // TestListingWithoutAShard asks for keys while the nodes of a shard are gone, and imports until they are back.
 func TestListingWithoutAShard(t *testing.T) {
-	lengthy(t)
+	skipIfShort(t)
 	c := newClusterIn(t, t.TempDir(), 4, "SHARD_COUNT=2")
 	first, second := keysIn(t, c, "half-")
 	c.processes[2].kill()
 	c.processes[3].kill()
 	c.untilView(t, 0, c.viewWithout(2, 3))
 	const down = "Shard 2 is down: none of "
-	a := c.ask(t, 0, "GET", "/key-value-store-keys", "")
+	a := c.request(t, 0, "GET", "/key-value-store-keys", "")
 	if reason, _ := a.Members["error"].(string); a.Status != 503 || !strings.HasPrefix(reason, down+c.addresses[2]) || a.Header.Get("Retry-After") == "" {
 		t.Errorf("%v", a)
 	}
@@ -353,7 +353,7 @@ func TestListingWithoutAShard(t *testing.T) {
 }
 
 // A program that reads an export and ends is told of by its exit code.
-func TestExportIntoNothing(t *testing.T) {
+func TestExportWriteError(t *testing.T) {
 	t.Parallel()
 	full, err := os.OpenFile("/dev/full", os.O_WRONLY, 0)
 	if err != nil {
@@ -361,7 +361,7 @@ func TestExportIntoNothing(t *testing.T) {
 	}
 	defer full.Close()
 	c := newCluster(t, 1)
-	c.ask(t, 0, "PUT", keysPath+"x", `{"value":1}`)
+	c.request(t, 0, "PUT", keysPath+"x", `{"value":1}`)
 	var stderr bytes.Buffer
 	code := run(context.Background(), []string{"export", c.url(0)}, environment{getenv: func(string) string { return "" }, stdout: full, stderr: &stderr})
 	if code != exitFailed || !strings.Contains(stderr.String(), syscall.ENOSPC.Error()) {

@@ -41,8 +41,8 @@ func testFrozenNode(t *testing.T, c *cluster) {
 			c.untilView(t, i, c.viewWithout(frozen))
 		}
 	}
-	put := c.ask(t, 0, "PUT", keysPath+first, `{"value":"meanwhile"}`)
-	put = c.ask(t, 4, "PUT", keysPath+second, `{"value":"meanwhile"}`, apitest.TokenHeader, put.Token())
+	put := c.request(t, 0, "PUT", keysPath+first, `{"value":"meanwhile"}`)
+	put = c.request(t, 4, "PUT", keysPath+second, `{"value":"meanwhile"}`, apitest.TokenHeader, put.Token())
 	if put.Status != 200 {
 		t.Errorf("PUT without a replica: %v", put)
 	}
@@ -51,16 +51,16 @@ func testFrozenNode(t *testing.T, c *cluster) {
 		c.untilView(t, i, c.viewWithout())
 	}
 	for _, key := range []string{first, second} {
-		if got := c.ask(t, frozen, "GET", keysPath+key, "", apitest.TokenHeader, put.Token()); got.Members["value"] != "meanwhile" {
+		if got := c.request(t, frozen, "GET", keysPath+key, "", apitest.TokenHeader, put.Token()); got.Members["value"] != "meanwhile" {
 			t.Errorf("GET %s at the node that was frozen: %v", key, got)
 		}
 	}
 }
 
-// testLostMemory kills a node, which keeps nothing on disk, and starts it again.
-func testLostMemory(t *testing.T, c *cluster) {
+// testDataLoss kills a node, which keeps nothing on disk, and starts it again.
+func testDataLoss(t *testing.T, c *cluster) {
 	const lost = 2
-	put := c.ask(t, lost, "PUT", keysPath+"kept", `{"value":"by the others"}`)
+	put := c.request(t, lost, "PUT", keysPath+"kept", `{"value":"by the others"}`)
 	for i := range 2 {
 		c.until(t, 10*time.Second, i, keysPath+"kept", func(r apitest.Answer) bool { return r.Status == 200 })
 	}
@@ -70,12 +70,12 @@ func testLostMemory(t *testing.T, c *cluster) {
 	c.until(t, 10*time.Second, lost, shardsPath+"node-shard-id", func(r apitest.Answer) bool { return r.Members["shard-id"] == "1" })
 	for i := range c.addresses {
 		c.untilView(t, i, c.viewWithout())
-		if got := c.ask(t, i, "GET", keysPath+"kept", "", apitest.TokenHeader, put.Token()); got.Members["value"] != "by the others" {
+		if got := c.request(t, i, "GET", keysPath+"kept", "", apitest.TokenHeader, put.Token()); got.Members["value"] != "by the others" {
 			t.Errorf("GET at node %d: %v", i+1, got)
 		}
 	}
-	again := c.ask(t, lost, "PUT", keysPath+"kept", `{"value":"again"}`, apitest.TokenHeader, put.Token())
-	if got := c.ask(t, 1, "GET", keysPath+"kept", "", apitest.TokenHeader, again.Token()); again.Status != 200 || got.Members["value"] != "again" {
+	again := c.request(t, lost, "PUT", keysPath+"kept", `{"value":"again"}`, apitest.TokenHeader, put.Token())
+	if got := c.request(t, 1, "GET", keysPath+"kept", "", apitest.TokenHeader, again.Token()); again.Status != 200 || got.Members["value"] != "again" {
 		t.Errorf("PUT at the node that is back: %v, then %v", again, got)
 	}
 }
@@ -83,12 +83,12 @@ func testLostMemory(t *testing.T, c *cluster) {
 // testPeersStopped leaves one node alone.
 func testPeersStopped(t *testing.T, c *cluster) {
 	first, second := keysIn(t, c, "alone-")
-	token := c.ask(t, 0, "PUT", keysPath+first, `{"value":"before"}`).Token()
+	token := c.request(t, 0, "PUT", keysPath+first, `{"value":"before"}`).Token()
 	for i := 1; i < 6; i++ {
 		c.processes[i].terminate(t)
 	}
 	begin := time.Now()
-	put := c.ask(t, 0, "PUT", keysPath+first, `{"value":"alone"}`, apitest.TokenHeader, token)
+	put := c.request(t, 0, "PUT", keysPath+first, `{"value":"alone"}`, apitest.TokenHeader, token)
 	if took := time.Since(begin); put.Status != 200 || took > time.Second {
 		t.Errorf("PUT with all peers unreachable: %v after %v", put, took)
 	}

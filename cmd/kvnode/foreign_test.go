@@ -14,7 +14,7 @@ import (
 
 // TestDirectoryOfAnotherStore starts a node of a store with the data directory that an earlier store has at its address.
 func TestDirectoryOfAnotherStore(t *testing.T) {
-	lengthy(t)
+	skipIfShort(t)
 	data := t.TempDir()
 	old := newClusterIn(t, filepath.Join(data, "old"), 3, "SHARD_COUNT=1")
 	old.want(t, 0, "PUT", keysPath+"x", `{"value":"old"}`, 201, `{"message":"Added successfully","causal-metadata":"*","shard-id":"1","replaced":false}`)
@@ -27,7 +27,7 @@ func TestDirectoryOfAnotherStore(t *testing.T) {
 		c.start(t, i)
 	}
 	c.waitServing(t)
-	put := c.ask(t, 0, "PUT", keysPath+"x", `{"value":"new"}`)
+	put := c.request(t, 0, "PUT", keysPath+"x", `{"value":"new"}`)
 
 	// The swap. Records of the node's own store stay where they are, the others go on.
 	c.processes[2].terminate(t)
@@ -40,14 +40,14 @@ func TestDirectoryOfAnotherStore(t *testing.T) {
 	for _, path := range []string{keysPath + "x", viewPath, "/readyz"} {
 		c.until(t, 20*time.Second, 2, path, foreign)
 	}
-	if a := c.ask(t, 2, "PUT", keysPath+"x", `{"value":"nowhere"}`); !foreign(a) {
+	if a := c.request(t, 2, "PUT", keysPath+"x", `{"value":"nowhere"}`); !foreign(a) {
 		t.Errorf("PUT at a node with the data of another store: %v", a)
 	}
 	c.until(t, 10*time.Second, 2, "/sequitur/status", func(r apitest.Answer) bool {
 		return r.Members["serving"] == false && strings.Contains(fmt.Sprint(r.Members["obstacle"]), c.addresses[0]+", "+c.addresses[1])
 	})
 	c.until(t, 10*time.Second, 0, viewPath, func(r apitest.Answer) bool { return r.Members["view"] == strings.Join(c.addresses[:2], ",") })
-	put = c.ask(t, 1, "PUT", keysPath+"x", `{"value":"newer"}`, apitest.TokenHeader, put.Token())
+	put = c.request(t, 1, "PUT", keysPath+"x", `{"value":"newer"}`, apitest.TokenHeader, put.Token())
 	swapped.terminate(t)
 	if log := swapped.stderr.String(); strings.Count(log, `"level":"ERROR"`) != 1 || !strings.Contains(log, "belongs to another store") {
 		t.Errorf("log of a node with the data of another store:\n%s", log)
@@ -57,7 +57,7 @@ func TestDirectoryOfAnotherStore(t *testing.T) {
 	for _, remedy := range []string{c.dataDir(2), filepath.Join(data, "empty")} {
 		c.start(t, 2, "DATA_DIR="+remedy)
 		c.waitServing(t)
-		if a := c.ask(t, 2, "GET", keysPath+"x", "", apitest.TokenHeader, put.Token()); a.Members["value"] != "newer" {
+		if a := c.request(t, 2, "GET", keysPath+"x", "", apitest.TokenHeader, put.Token()); a.Members["value"] != "newer" {
 			t.Errorf("GET after a start with %s: %v", remedy, a)
 		}
 		c.processes[2].terminate(t)
@@ -72,7 +72,7 @@ func TestDirectoryOfAnotherStore(t *testing.T) {
 	}
 	old.waitServing(t)
 	for i := range old.processes {
-		if a := old.ask(t, i, "GET", keysPath+"x", ""); a.Members["value"] != "old" {
+		if a := old.request(t, i, "GET", keysPath+"x", ""); a.Members["value"] != "old" {
 			t.Errorf("GET at node %d of the old store: %v", i+1, a)
 		}
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/apitest"
 )
 
-// TestForming starts three nodes one by one.
-func TestForming(t *testing.T) {
+// TestBootstrap starts three nodes one by one.
+func TestBootstrap(t *testing.T) {
 	t.Parallel()
 	addresses := loopbackAddresses(t, 3)
 	c := &cluster{owner: t, addresses: addresses, processes: make([]*process, 3), client: newClient(t)}
@@ -30,9 +30,9 @@ func TestForming(t *testing.T) {
 	}
 	// SIGTERM right after a write: what was acknowledged must not be lost with the node.
 	for i := range 2 {
-		put := c.ask(t, i, "PUT", keysPath+"last", `{"value":"of a node"}`)
+		put := c.request(t, i, "PUT", keysPath+"last", `{"value":"of a node"}`)
 		c.processes[i].terminate(t)
-		if got := c.ask(t, 2, "GET", keysPath+"last", "", apitest.TokenHeader, put.Token()); got.Status != 200 {
+		if got := c.request(t, 2, "GET", keysPath+"last", "", apitest.TokenHeader, put.Token()); got.Status != 200 {
 			t.Errorf("GET of what node %d had acknowledged: %v", i+1, got)
 		}
 	}
@@ -43,8 +43,8 @@ func TestForming(t *testing.T) {
 	}
 }
 
-// TestStartedDifferently gives two nodes different numbers of shards.
-func TestStartedDifferently(t *testing.T) {
+// TestShardCountMismatch gives two nodes different numbers of shards.
+func TestShardCountMismatch(t *testing.T) {
 	t.Parallel()
 	addresses := loopbackAddresses(t, 4)
 	c := &cluster{owner: t, addresses: addresses, processes: make([]*process, 4), client: newClient(t)}
@@ -60,8 +60,8 @@ func TestStartedDifferently(t *testing.T) {
 	}
 }
 
-// TestAlone starts a node without any setting but where to listen.
-func TestAlone(t *testing.T) {
+// TestStandaloneNode starts a node without any setting but where to listen.
+func TestStandaloneNode(t *testing.T) {
 	address := loopbackAddresses(t, 1)[0]
 	c := &cluster{owner: t, addresses: []string{address}, client: newClient(t)}
 	p := start(t, address, "LISTEN_ADDRESS="+address)

@@ -17,7 +17,7 @@ import (
 // TestMaxMemory fills a node until it refuses values, kills it, and starts it again: it has everything, stays within its
 // memory all the while, and takes values once there is room for them.
 func TestMaxMemory(t *testing.T) {
-	lengthy(t)
+	skipIfShort(t)
 	t.Parallel()
 	const writers, most = 4, 64 << 20
 	c := newClusterIn(t, t.TempDir(), 1, fmt.Sprintf("MAX_MEMORY=%d", most))
@@ -52,13 +52,13 @@ func TestMaxMemory(t *testing.T) {
 		})
 	}
 	all.Wait()
-	c.within(t, most)
+	c.wantPeakMemoryWithin(t, most)
 	c.processes[0].kill()
 	c.start(t, 0)
 	c.until(t, 20*time.Second, 0, "/readyz", func(a apitest.Answer) bool { return a.Status == http.StatusOK })
 	want := func(method, path, body string, status int) {
 		t.Helper()
-		if a := c.ask(t, 0, method, path, body); a.Status != status {
+		if a := c.request(t, 0, method, path, body); a.Status != status {
 			t.Errorf("%s %s: status %d, want %d", method, path, a.Status, status)
 		}
 	}
@@ -79,12 +79,12 @@ func TestMaxMemory(t *testing.T) {
 	}
 	c.until(t, 20*time.Second, 0, "/sequitur/status", func(a apitest.Answer) bool { return a.Members["memory-full"] == false })
 	want(http.MethodPut, keysPath+"new", value, http.StatusCreated)
-	c.within(t, most)
+	c.wantPeakMemoryWithin(t, most)
 }
 
-// within wants that node 0 has never had more memory than that, without the pages of its program, which the kernel may
+// wantPeakMemoryWithin wants that node 0 has never had more memory than that, without the pages of its program, which the kernel may
 // take back.
-func (c *cluster) within(t *testing.T, most int) {
+func (c *cluster) wantPeakMemoryWithin(t *testing.T, most int) {
 	t.Helper()
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", c.processes[0].command.Process.Pid))
 	if err != nil {

@@ -23,20 +23,20 @@ answer: a node that waits for others is not to be restarted. Without ADDRESS it 
 describes, on this machine: that is what a container runs as its health check.`,
 		Args: atMostOneAddress,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			v, address, err := visit(source{cmd, env.getenv}, args)
+			v, address, err := clientAndAddress(settingSource{cmd, env.getenv}, args)
 			if err != nil {
 				return err
 			}
 			return checkHealth(cmd.Context(), v, address)
 		},
 	}
-	addVisitorFlags(command)
+	addClientFlags(command)
 	return command
 }
 
-// visit is how to ask, and whom: the argument, or the node of this environment.
-func visit(s source, args []string) (v *visitor, address string, err error) {
-	if v, err = s.visitor(); err != nil {
+// clientAndAddress is how to ask, and whom: the argument, or the node of this environment.
+func clientAndAddress(s settingSource, args []string) (v *nodeClient, address string, err error) {
+	if v, err = s.nodeClient(); err != nil {
 		return nil, "", err
 	}
 	if len(args) == 1 {
@@ -44,8 +44,8 @@ func visit(s source, args []string) (v *visitor, address string, err error) {
 		return v, address, err
 	}
 	if address, err = healthAddress(s); err == nil {
-		v.own, _ = s.text(socketAddress)
-		v.near = address
+		v.ownAddress, _ = s.text(socketAddress)
+		v.localAddress = address
 	}
 	return v, address, err
 }
@@ -58,7 +58,7 @@ func atMostOneAddress(cmd *cobra.Command, args []string) error {
 }
 
 // healthAddress is where the node of this environment listens.
-func healthAddress(s source) (string, error) {
+func healthAddress(s settingSource) (string, error) {
 	own, _ := s.text(socketAddress)
 	listen, err := s.listen(cmp.Or(own, defaultAddress))
 	if err != nil {
@@ -75,7 +75,7 @@ func healthAddress(s source) (string, error) {
 	return net.JoinHostPort(host, port), nil
 }
 
-func checkHealth(ctx context.Context, v *visitor, address string) error {
+func checkHealth(ctx context.Context, v *nodeClient, address string) error {
 	end := time.Now().Add(healthTimeout)
 	status, _, reason, err := v.get(ctx, address, "/startupz", time.Until(end))
 	if status == http.StatusNotFound { // a node before 0.3.0

@@ -33,8 +33,8 @@ func allowFiles(t *testing.T, count uint64) {
 	}
 }
 
-// figures are metrics of node i without labels, by name.
-func (c *cluster) figures(t *testing.T, i int) map[string]float64 {
+// metrics are metrics of node i without labels, by name.
+func (c *cluster) metrics(t *testing.T, i int) map[string]float64 {
 	t.Helper()
 	conn, err := net.Dial("tcp", c.addresses[i])
 	if err != nil {
@@ -64,8 +64,8 @@ type idle struct {
 	reader *bufio.Reader
 }
 
-// ask sends a request, and wantOK reads the answer: a connection that stays open.
-func (c idle) ask(t *testing.T) {
+// request sends a request, and wantOK reads the answer: a connection that stays open.
+func (c idle) request(t *testing.T) {
 	t.Helper()
 	if _, err := io.WriteString(c.Conn, "GET /healthz HTTP/1.1\r\nHost: n\r\n\r\n"); err != nil {
 		t.Fatal(err)
@@ -87,7 +87,7 @@ func (c idle) wantOK(t *testing.T) {
 // TestIdleConnections holds many connections to one process, measures what they cost it, and wants it to serve
 // others meanwhile.
 func TestIdleConnections(t *testing.T) {
-	lengthy(t)
+	skipIfShort(t)
 	allowFiles(t, idleConnections+500)
 	c := newCluster(t, 1)
 	served := func(what string) time.Duration {
@@ -95,17 +95,17 @@ func TestIdleConnections(t *testing.T) {
 		begin := time.Now()
 		for i := range requests {
 			key := keysPath + "key-" + strconv.Itoa(i)
-			if put := c.ask(t, 0, "PUT", key, `{"value":1}`); put.Status >= 300 {
+			if put := c.request(t, 0, "PUT", key, `{"value":1}`); put.Status >= 300 {
 				t.Fatalf("PUT %s: %v", what, put)
 			}
-			if get := c.ask(t, 0, "GET", key, ""); get.Status != http.StatusOK {
+			if get := c.request(t, 0, "GET", key, ""); get.Status != http.StatusOK {
 				t.Fatalf("GET %s: %v", what, get)
 			}
 		}
 		return time.Since(begin) / (2 * requests)
 	}
 	alone := served("before")
-	before := c.figures(t, 0)
+	before := c.metrics(t, 0)
 
 	connections := make([]idle, 0, idleConnections)
 	closeAll := func() {
@@ -120,13 +120,13 @@ func TestIdleConnections(t *testing.T) {
 			t.Fatal(err)
 		}
 		connections = append(connections, idle{conn, bufio.NewReaderSize(conn, 512)})
-		connections[len(connections)-1].ask(t)
+		connections[len(connections)-1].request(t)
 	}
 	for _, conn := range connections {
 		conn.wantOK(t)
 	}
 	beside := served("beside idle connections")
-	during := c.figures(t, 0)
+	during := c.metrics(t, 0)
 	if held := during["sequitur_connections"]; held < idleConnections {
 		t.Errorf("the node has %v connections, want at least %d", held, idleConnections)
 	}
@@ -138,13 +138,13 @@ func TestIdleConnections(t *testing.T) {
 		t.Errorf("an idle connection costs %d bytes, want at most %d", resident, limit)
 	}
 	for _, conn := range connections { // the node has given up none
-		conn.ask(t)
+		conn.request(t)
 		conn.wantOK(t)
 	}
 
 	closeAll()
 	deadline := time.Now().Add(10 * time.Second)
-	for after := c.figures(t, 0); after["sequitur_connections"] > 10 || after["go_goroutines"] > before["go_goroutines"]+20; after = c.figures(t, 0) {
+	for after := c.metrics(t, 0); after["sequitur_connections"] > 10 || after["go_goroutines"] > before["go_goroutines"]+20; after = c.metrics(t, 0) {
 		if time.Now().After(deadline) {
 			t.Fatalf("after they were closed the node still has %v connections and %v goroutines, %v before",
 				after["sequitur_connections"], after["go_goroutines"], before["go_goroutines"])

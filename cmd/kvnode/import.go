@@ -26,14 +26,14 @@ import (
 )
 
 const (
-	importWorkers  = 16               // PUTs at a time
-	importBatch    = 1024             // lines that are finished before the next ones begin
-	importNews     = 10 * time.Second // between two lines that say how far it is
-	maxToldLines   = 20               // lines that are named because they cannot be used
-	maxUselessFrom = 100              // lines at the beginning, none of which can be used: it is the wrong file
+	importWorkers          = 16               // PUTs at a time
+	importBatch            = 1024             // lines that are finished before the next ones begin
+	importProgressInterval = 10 * time.Second // between two lines that say how far it is
+	maxReportedLines       = 20               // lines that are named because they cannot be used
+	maxLeadingBadLines     = 100              // lines at the beginning, none of which can be used: it is the wrong file
 )
 
-const wantedLines = `expected are objects {"key":"a","value":1}, each on a line of its own, or an array of them`
+const inputFormatHint = `expected are objects {"key":"a","value":1}, each on a line of its own, or an array of them`
 
 func newImportCommand(env environment) *cobra.Command {
 	var from uint64
@@ -47,12 +47,12 @@ is deleted at once. Lines that cannot be used are named with their numbers, and 
 is 1 then.
 
 If it is interrupted it says from which line on to go on with --from-line. Importing a line twice does no harm.`,
-		Args: takes(2, "import takes the URL of a node, http://host:port, and the name of a file, or - for the standard input"),
+		Args: exactArgs(2, "import takes the URL of a node, http://host:port, and the name of a file, or - for the standard input"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if from == 0 {
 				return usagef("--from-line is 0; lines are counted from 1")
 			}
-			store, err := source{cmd, env.getenv}.endpoint(args[0], importWorkers)
+			store, err := settingSource{cmd, env.getenv}.endpoint(args[0], importWorkers)
 			if err != nil {
 				return err
 			}
@@ -69,35 +69,35 @@ If it is interrupted it says from which line on to go on with --from-line. Impor
 			}
 			ctx, stop := untilSignal(cmd.Context())
 			defer stop()
-			i := &importing{env: env, store: store, name: name, from: from, seed: maphash.MakeSeed(), told: time.Now()}
-			i.objects.take = i.sort
+			i := &importer{env: env, store: store, name: name, from: from, seed: maphash.MakeSeed(), lastProgress: time.Now()}
+			i.objects.emit = i.dispatch
 			return i.run(ctx, file)
 		},
 	}
 	command.Flags().Uint64Var(&from, "from-line", 1, "leave out the lines before this one")
-	addVisitorFlags(command)
+	addClientFlags(command)
 	return command
 }
 
-// importing is the import of one file.
-type importing struct {
-	env    environment
-	store  *endpoint
-	name   string
-	from   uint64
-	seed   maphash.Seed
-	tokens [importWorkers]string // what each worker has seen: so a later line beats an earlier one with its key
-	told   time.Time
+// importer is the import of one file.
+type importer struct {
+	env          environment
+	store        *endpoint
+	name         string
+	from         uint64
+	seed         maphash.Seed
+	tokens       [importWorkers]string // what each worker has seen: so a later line beats an earlier one with its key
+	lastProgress time.Time
 
-	objects objects
+	objects objectSplitter
 	batches [importWorkers][]entry // that are to be put next
 
-	line    uint64 // that was read last
-	done    uint64 // all lines up to this one are finished
-	written uint64 // lines whose value is in the store
-	useless uint64 // lines that cannot be used
-	refused uint64 // those of them that the store refuses
-	expired uint64 // lines whose time is over, so that there is no such key in the store
+	line     uint64 // that was read last
+	done     uint64 // all lines up to this one are finished
+	written  uint64 // lines whose value is in the store
+	skipped  uint64 // lines that cannot be used
+	rejected uint64 // those of them that the store refuses
+	expired  uint64 // lines whose time is over, so that there is no such key in the store
 }
 
 // entry is a line that is to be put.
@@ -106,7 +106,7 @@ type entry struct {
 	httpnode.Entry
 }
 
-func (i *importing) run(ctx context.Context, file io.Reader) error {
+func (i *importer) run(ctx context.Context, file io.Reader) error {
 	text, err := lines.New(file)
 	if err != nil {
 		return fmt.Errorf("%s cannot be imported: %w", i.name, err)
@@ -117,11 +117,11 @@ func (i *importing) run(ctx context.Context, file io.Reader) error {
 			return i.interrupted(ctx, err)
 		}
 		i.done = i.objects.done(i.line)
-		if i.written+i.expired == 0 && i.useless >= maxUselessFrom {
-			return fmt.Errorf("none of the first %d lines of %s can be used, so the rest is left alone; %s", i.useless, i.name, i.wanted())
+		if i.written+i.expired == 0 && i.skipped >= maxLeadingBadLines {
+			return fmt.Errorf("none of the first %d lines of %s can be used, so the rest is left alone; %s", i.skipped, i.name, i.hint())
 		}
-		if time.Since(i.told) > importNews {
-			i.told = time.Now()
+		if time.Since(i.lastProgress) > importProgressInterval {
+			i.lastProgress = time.Now()
 			fmt.Fprintf(i.env.stderr, "%s: line %s\n", i.name, words.Grouped(i.done))
 		}
 	}
@@ -131,33 +131,33 @@ func (i *importing) run(ctx context.Context, file io.Reader) error {
 	if i.from > i.line+1 {
 		return usagef("%s ends with line %s; there is none to go on with", i.name, words.Grouped(i.line))
 	}
-	fmt.Fprintf(i.env.stdout, "%s: %s imported\n", i.name, linesThat(i.written, "is", "are"))
+	fmt.Fprintf(i.env.stdout, "%s: %s imported\n", i.name, linesWithVerb(i.written, "is", "are"))
 	if i.expired > 0 {
-		fmt.Fprintf(i.env.stdout, "%s: %s deleted\n", i.name, linesThat(i.expired, "has expired, so its key is", "have expired, so their keys are"))
+		fmt.Fprintf(i.env.stdout, "%s: %s deleted\n", i.name, linesWithVerb(i.expired, "has expired, so its key is", "have expired, so their keys are"))
 	}
 	if n := i.store.unknown.Load(); n > 0 {
 		fmt.Fprintf(i.env.stderr, "%s: %s again, as a node had not said whether it made them. If it was paused it may make them late, "+
-			"over newer values: then import the file once more\n", i.name, linesThat(uint64(n), "was written", "were written"))
+			"over newer values: then import the file once more\n", i.name, linesWithVerb(uint64(n), "was written", "were written"))
 	}
 	switch {
-	case i.useless > 0 && i.written+i.expired == 0:
-		return fmt.Errorf("no line of %s can be used; %s", i.name, i.wanted())
-	case i.useless > 0:
-		return fmt.Errorf("%s left out of %s, as said above", linesThat(i.useless, "is", "are"), i.name)
+	case i.skipped > 0 && i.written+i.expired == 0:
+		return fmt.Errorf("no line of %s can be used; %s", i.name, i.hint())
+	case i.skipped > 0:
+		return fmt.Errorf("%s left out of %s, as said above", linesWithVerb(i.skipped, "is", "are"), i.name)
 	}
 	return nil
 }
 
-// wanted says what the lines are to be, if that is the trouble.
-func (i *importing) wanted() string {
-	if i.refused == i.useless {
+// hint says what the lines are to be, if that is the trouble.
+func (i *importer) hint() string {
+	if i.rejected == i.skipped {
 		return "the store refuses them, as said above"
 	}
-	return wantedLines
+	return inputFormatHint
 }
 
-// linesThat begins a sentence about a number of lines, with the verb for one or for several.
-func linesThat(n uint64, one, several string) string {
+// linesWithVerb begins a sentence about a number of lines, with the verb for one or for several.
+func linesWithVerb(n uint64, one, several string) string {
 	if n != 1 {
 		one = several
 	}
@@ -165,7 +165,7 @@ func linesThat(n uint64, one, several string) string {
 }
 
 // interrupted says what is known of an import that ended before its file.
-func (i *importing) interrupted(ctx context.Context, err error) error {
+func (i *importer) interrupted(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		err = errors.New("interrupted")
 	}
@@ -178,7 +178,7 @@ func (i *importing) interrupted(ctx context.Context, err error) error {
 }
 
 // read takes the next lines. It returns false at the end.
-func (i *importing) read(file *bufio.Scanner) (more bool) {
+func (i *importer) read(file *bufio.Scanner) (more bool) {
 	for range importBatch {
 		if !file.Scan() {
 			if file.Err() == nil {
@@ -192,7 +192,7 @@ func (i *importing) read(file *bufio.Scanner) (more bool) {
 		case i.line < i.from:
 			continue
 		case lines.IsTooLong(text):
-			i.refuse(i.line, fmt.Sprintf("it is longer than %d MiB; give each object a line of its own", lines.MaxLength>>20))
+			i.skip(i.line, fmt.Sprintf("it is longer than %d MiB; give each object a line of its own", lines.MaxLength>>20))
 			continue
 		case i.line == 1:
 			text = bytes.TrimPrefix(text, []byte("\ufeff"))
@@ -206,38 +206,38 @@ func (i *importing) read(file *bufio.Scanner) (more bool) {
 }
 
 // end is for what the end of the file leaves open: something is missing there.
-func (i *importing) end() {
+func (i *importer) end() {
 	if i.objects.depth > 0 {
 		i.objects.end(nil)
 	}
 	if i.objects.arrays > 0 && i.from == 1 {
-		i.refuse(i.line, "the file ends within an array; the rest of it may be missing")
+		i.skip(i.line, "the file ends within an array; the rest of it may be missing")
 	}
 }
 
-// sort gives an object to a worker, and those of one key to the same one.
-func (i *importing) sort(line uint64, text []byte) {
+// dispatch gives an object to a worker, and those of one key to the same one.
+func (i *importer) dispatch(line uint64, text []byte) {
 	read, err := httpnode.ReadEntry(text)
 	if err != nil {
-		reason := sentence(err)
+		reason := userMessage(err)
 		if !utf8.Valid(text) {
 			reason += "; save the file as UTF-8"
 		}
-		i.refuse(line, reason)
+		i.skip(line, reason)
 		return
 	}
 	if max(time.Until(read.Expires), read.TTL) > httpnode.MaxTTL {
-		i.refuse(line, fmt.Sprintf("expires is later than in %.0f years", httpnode.MaxTTL.Hours()/24/365))
+		i.skip(line, fmt.Sprintf("expires is later than in %.0f years", httpnode.MaxTTL.Hours()/24/365))
 		return
 	}
 	worker := maphash.String(i.seed, read.Key) % importWorkers
 	i.batches[worker] = append(i.batches[worker], entry{line: line, Entry: read})
 }
 
-func (i *importing) refuse(line uint64, reason string) {
-	if i.useless++; i.useless <= maxToldLines {
+func (i *importer) skip(line uint64, reason string) {
+	if i.skipped++; i.skipped <= maxReportedLines {
 		fmt.Fprintf(i.env.stderr, "%s: line %d: %s\n", i.name, line, reason)
-	} else if i.useless == maxToldLines+1 {
+	} else if i.skipped == maxReportedLines+1 {
 		fmt.Fprintf(i.env.stderr, "%s: more lines cannot be used; they are only counted\n", i.name)
 	}
 }
@@ -261,13 +261,13 @@ func (e *entry) request(shift time.Duration) (method, body string) {
 
 // put puts an entry into the store, or deletes its key. A key keeps the second in which it expires, so that it can be exported
 // and imported any number of times: where the second changes between here and the node, it is put again.
-func (i *importing) put(ctx context.Context, e *entry, token string) (method, seen string, err error) {
+func (i *importer) put(ctx context.Context, e *entry, token string) (method, seen string, err error) {
 	shift := time.Duration(0)
 	for range 3 {
 		var body string
 		var text []byte
 		method, body = e.request(shift)
-		text, token, err = i.store.ask(ctx, method, keysPath+url.PathEscape(e.Key), body, token)
+		text, token, err = i.store.send(ctx, method, keysPath+url.PathEscape(e.Key), body, token)
 		var answer struct{ Expires time.Time }
 		if err != nil || method == http.MethodDelete || e.Expires.IsZero() || json.Unmarshal(text, &answer) != nil {
 			break
@@ -282,7 +282,7 @@ func (i *importing) put(ctx context.Context, e *entry, token string) (method, se
 }
 
 // send puts what was read into the store. An error says why it did not go on; what the store refuses is none.
-func (i *importing) send(parent context.Context) error {
+func (i *importer) send(parent context.Context) error {
 	ctx, cancel := context.WithCancelCause(parent)
 	defer cancel(nil)
 	var sending sync.WaitGroup
@@ -291,7 +291,7 @@ func (i *importing) send(parent context.Context) error {
 		sending.Go(func() {
 			for _, e := range i.batches[worker] {
 				method, token, err := i.put(ctx, &e, i.tokens[worker])
-				if err != nil && !errors.As(err, new(refusedError)) {
+				if err != nil && !errors.As(err, new(rejectedError)) {
 					cancel(err) // the first one counts
 					return
 				}
@@ -301,8 +301,8 @@ func (i *importing) send(parent context.Context) error {
 				counting.Lock()
 				switch {
 				case err != nil:
-					i.refused++
-					i.refuse(e.line, err.Error())
+					i.rejected++
+					i.skip(e.line, err.Error())
 				case method == http.MethodDelete:
 					i.expired++
 				default:

@@ -23,8 +23,8 @@ type localOptions struct{ nodes, port int }
 
 // runLocal runs a whole store until a signal comes: in this process, or with disks as a process for each node.
 func runLocal(cmd *cobra.Command, env environment, local localOptions) error {
-	outlive()
-	settings := source{cmd, env.getenv}
+	ignoreHangups()
+	settings := settingSource{cmd, env.getenv}
 	for _, flag := range []string{socketAddress, listenAddress, viewFlag} {
 		if cmd.Flags().Changed(flag) {
 			return usagef("--%s is for one node; with --local it follows from --port", flag)
@@ -39,7 +39,7 @@ func runLocal(cmd *cobra.Command, env environment, local localOptions) error {
 	if local.port < 1 || local.port+local.nodes-1 > 65535 {
 		return usagef("--port is %d; ports %d to %d would be needed", local.port, local.port, local.port+local.nodes-1)
 	}
-	if err := settings.localDoors(); err != nil {
+	if err := settings.ensureSecurityDir(); err != nil {
 		return err
 	}
 	o, err := settings.options()
@@ -67,15 +67,15 @@ func runLocal(cmd *cobra.Command, env environment, local localOptions) error {
 		return err
 	}
 	defer stopDebug()
-	boundGarbage(shared.MaxMemory)
-	store, err := newLocalStore(*shared, addresses)
+	setGCMemoryLimit(shared.MaxMemory)
+	store, err := newLocalCluster(*shared, addresses)
 	if err != nil {
 		return err
 	}
 	store.run(ctx)
 	if store.waitReady(ctx) {
-		text := settings.announcement(&shared.Doors, addresses, store.nodes[0].Shards(), "in memory", time.Since(begin))
-		briefly(func() { fmt.Fprint(env.stdout, text) })
+		text := settings.startupBanner(&shared.Doors, addresses, store.nodes[0].Shards(), "in memory", time.Since(begin))
+		writeWithTimeout(func() { fmt.Fprint(env.stdout, text) })
 	}
 	return store.wait()
 }
@@ -86,20 +86,20 @@ func localConfig(config httpnode.Config, addresses []string, i int) httpnode.Con
 	return config
 }
 
-// localStore is a store in one process: nodes with a listener each, that talk over HTTP.
-type localStore struct {
+// localCluster is a store in one process: nodes with a listener each, that talk over HTTP.
+type localCluster struct {
 	nodes []*httpnode.Node
 	stop  []context.CancelFunc
 	ended []chan error // of each node, what Run returned
 }
 
-// newLocalStore listens on every address before it makes a node, so that a port in use is found
+// newLocalCluster listens on every address before it makes a node, so that a port in use is found
 // while nothing runs.
-func newLocalStore(shared httpnode.Config, addresses []string) (*localStore, error) {
-	s := &localStore{}
+func newLocalCluster(shared httpnode.Config, addresses []string) (*localCluster, error) {
+	s := &localCluster{}
 	shared.Stop.Together = true
 	var listeners []net.Listener
-	fail := func(err error) (*localStore, error) {
+	fail := func(err error) (*localCluster, error) {
 		for _, listener := range listeners {
 			listener.Close()
 		}
@@ -131,7 +131,7 @@ func newLocalStore(shared httpnode.Config, addresses []string) (*localStore, err
 }
 
 // run starts all nodes. They stop when ctx ends.
-func (s *localStore) run(ctx context.Context) {
+func (s *localCluster) run(ctx context.Context) {
 	for _, node := range s.nodes {
 		ctx, stop := context.WithCancel(ctx)
 		ended := make(chan error, 1)
@@ -141,7 +141,7 @@ func (s *localStore) run(ctx context.Context) {
 }
 
 // stopNode stops one node and waits for it.
-func (s *localStore) stopNode(i int) error {
+func (s *localCluster) stopNode(i int) error {
 	s.stop[i]()
 	err := <-s.ended[i]
 	s.ended[i] <- nil // for wait
@@ -149,7 +149,7 @@ func (s *localStore) stopNode(i int) error {
 }
 
 // waitReady waits until every node serves; false when ctx or a node ended before.
-func (s *localStore) waitReady(ctx context.Context) bool {
+func (s *localCluster) waitReady(ctx context.Context) bool {
 	for i, node := range s.nodes {
 		select {
 		case <-node.Ready():
@@ -168,7 +168,7 @@ func (s *localStore) waitReady(ctx context.Context) bool {
 
 // wait waits for the end of all nodes. When one fails it stops the others: half a store is not
 // what was asked for.
-func (s *localStore) wait() error {
+func (s *localCluster) wait() error {
 	failed := make(chan error, len(s.nodes))
 	for _, ended := range s.ended {
 		go func() { failed <- <-ended }()
@@ -185,8 +185,8 @@ func (s *localStore) wait() error {
 	return all
 }
 
-// announcement says where a store on this machine is, and how to try it.
-func (s source) announcement(doors *httpnode.Doors, addresses []string, shards []httpnode.Shard, kept string, took time.Duration) string {
+// startupBanner says where a store on this machine is, and how to try it.
+func (s settingSource) startupBanner(doors *httpnode.Doors, addresses []string, shards []httpnode.Shard, kept string, took time.Duration) string {
 	w := new(strings.Builder)
 	curl, scheme := s.curl(doors)
 	first, last := addresses[0], addresses[max(0, len(addresses)-2)]

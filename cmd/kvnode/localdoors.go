@@ -9,9 +9,9 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/words"
 )
 
-// localDoors makes the directory of --doors for a store on this machine, unless it has something.
-func (s source) localDoors() error {
-	dir, _ := s.text(doorsDir)
+// ensureSecurityDir makes the directory of --doors for a store on this machine, unless it has something.
+func (s settingSource) ensureSecurityDir() error {
+	dir, _ := s.text(doorsFlag)
 	if dir == "" {
 		return nil
 	}
@@ -22,11 +22,11 @@ func (s source) localDoors() error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return usageError{err}
 	}
-	return makeDoors(dir, []string{"127.0.0.1", "localhost"})
+	return generateSecurityDir(dir, []string{"127.0.0.1", "localhost"})
 }
 
 // curl is how to ask a node of a store on this machine: the command, and what its URLs begin with.
-func (s source) curl(doors *httpnode.Doors) (command, scheme string) {
+func (s settingSource) curl(doors *httpnode.Doors) (command, scheme string) {
 	command, scheme = "curl", "http"
 	if doors.CertFile != "" {
 		scheme = "https"
@@ -34,7 +34,7 @@ func (s source) curl(doors *httpnode.Doors) (command, scheme string) {
 			command += " --cacert " + words.ForShell(doors.CAFile)
 		}
 	}
-	if file, err := s.doorFile(clientSecretFile, clientSecretName); err == nil && file != "" && doors.ClientsFile != "" {
+	if file, err := s.securityFile(clientSecretFile, clientSecretName); err == nil && file != "" && doors.ClientsFile != "" {
 		command += ` -H "Authorization: Bearer $(cat ` + words.ForShell(file) + `)"`
 	}
 	return command, scheme

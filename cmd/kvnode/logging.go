@@ -14,11 +14,11 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/spool"
 )
 
-// patience is for who has to read what the process says, and may be paused.
-const patience = 500 * time.Millisecond
+// outputTimeout is for who has to read what the process says, and may be paused.
+const outputTimeout = 500 * time.Millisecond
 
-// briefly lets something be written, and does not wait long for it.
-func briefly(write func()) {
+// writeWithTimeout lets something be written, and does not wait long for it.
+func writeWithTimeout(write func()) {
 	written := make(chan struct{})
 	go func() {
 		defer close(written)
@@ -26,17 +26,17 @@ func briefly(write func()) {
 	}()
 	select {
 	case <-written:
-	case <-time.After(patience):
+	case <-time.After(outputTimeout):
 	}
 }
 
-// outlive has the process go on without the terminal, and without whoever reads its log. Log rotation sends a SIGHUP, too.
-func outlive() { signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE) }
+// ignoreHangups has the process go on without the terminal, and without whoever reads its log. Log rotation sends a SIGHUP, too.
+func ignoreHangups() { signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE) }
 
 // newLogger makes the logger that the settings ask for. Logs go to the standard error stream, and nobody waits for it.
-func (s source) newLogger(o *options, w io.Writer, level slog.Level) (*slog.Logger, error) {
+func (s settingSource) newLogger(o *options, w io.Writer, level slog.Level) (*slog.Logger, error) {
 	if o.logLevel != "" && level.UnmarshalText([]byte(o.logLevel)) != nil {
-		return nil, s.refuse(logLevel, "debug, info, warn or error is expected")
+		return nil, s.invalidValue(logLevel, "debug, info, warn or error is expected")
 	}
 	options := &slog.HandlerOptions{Level: level}
 	switch text := o.logFormat; {
@@ -45,7 +45,7 @@ func (s source) newLogger(o *options, w io.Writer, level slog.Level) (*slog.Logg
 	case strings.EqualFold(text, "json") || text == "":
 		return spool.Logger(slog.New(slog.NewJSONHandler(w, options))), nil
 	default:
-		return nil, s.refuse(logFormat, "text or json is expected")
+		return nil, s.invalidValue(logFormat, "text or json is expected")
 	}
 }
 

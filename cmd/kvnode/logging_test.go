@@ -14,8 +14,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/apitest"
 )
 
-// unread is a pipe that nobody reads: its reader has gone, or is paused while the pipe is full.
-func unread(t *testing.T, gone bool) (writer *os.File) {
+// unreadPipe is a pipe that nobody reads: its reader has gone, or is paused while the pipe is full.
+func unreadPipe(t *testing.T, gone bool) (writer *os.File) {
 	t.Helper()
 	reader, writer, err := os.Pipe()
 	if err != nil {
@@ -35,8 +35,8 @@ func unread(t *testing.T, gone bool) (writer *os.File) {
 	return writer
 }
 
-// TestNobodyReadsTheLog has nodes whose output is read by nobody, and whose terminal closes. They serve, and stop when they are told to.
-func TestNobodyReadsTheLog(t *testing.T) {
+// TestUnreadLog has nodes whose output is read by nobody, and whose terminal closes. They serve, and stop when they are told to.
+func TestUnreadLog(t *testing.T) {
 	t.Parallel()
 	for name, gone := range map[string]bool{"gone": true, "paused": false} {
 		for _, local := range []bool{false, true} {
@@ -51,7 +51,7 @@ func TestNobodyReadsTheLog(t *testing.T) {
 				args, variables = append(args, "--local=1", "--port="+address[strings.Index(address, ":")+1:]), nil
 			}
 			t.Run(name, func(t *testing.T) {
-				pipe := unread(t, gone)
+				pipe := unreadPipe(t, gone)
 				p := startBy(t, func(c *exec.Cmd) error {
 					c.Args = append(c.Args, args...)
 					c.Stdout, c.Stderr = pipe, pipe
@@ -69,8 +69,8 @@ func TestNobodyReadsTheLog(t *testing.T) {
 	}
 }
 
-// TestNobodyReadsTheError starts a node whose port is in use. It ends, although its last words find no reader.
-func TestNobodyReadsTheError(t *testing.T) {
+// TestUnreadError starts a node whose port is in use. It ends, although its last words find no reader.
+func TestUnreadError(t *testing.T) {
 	t.Parallel()
 	for _, gone := range []bool{true, false} {
 		listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -79,7 +79,7 @@ func TestNobodyReadsTheError(t *testing.T) {
 		}
 		defer listener.Close()
 		address := listener.Addr().String()
-		pipe := unread(t, gone)
+		pipe := unreadPipe(t, gone)
 		p := startBy(t, func(c *exec.Cmd) error {
 			c.Stderr = pipe
 			return c.Start()

@@ -75,13 +75,13 @@ func TestUsageErrors(t *testing.T) {
 		{"replace", address + " REPLACE_CORRUPT=1x", "", `REPLACE_CORRUPT is "1x"; true or false is expected`},
 		{"in memory", "IN_MEMORY=perhaps", "", `IN_MEMORY is "perhaps"; true or false is expected`},
 		{"keep deletions", "", "--keep-deletions=some", `--keep-deletions is "some"; true or false is expected`},
-		{"key length", "MAX_KEY_LENGTH=-1", "", `MAX_KEY_LENGTH is "-1"; ` + wantedSize},
+		{"key length", "MAX_KEY_LENGTH=-1", "", `MAX_KEY_LENGTH is "-1"; ` + sizeHint},
 		{"value size above a message", "MAX_VALUE_SIZE=100000000", "", "the largest size of a value is 100000000 bytes; at most 33554432 fit into a message between nodes"},
 		{"key length above a request", "MAX_KEY_LENGTH=10000", "", "the greatest length of a key is 10000 bytes; at most 8192 fit into a request"},
-		{"value size", "MAX_VALUE_SIZE=1MB/s", "", `MAX_VALUE_SIZE is "1MB/s"; ` + wantedSize},
+		{"value size", "MAX_VALUE_SIZE=1MB/s", "", `MAX_VALUE_SIZE is "1MB/s"; ` + sizeHint},
 		{"value size with a unit", "MAX_VALUE_SIZE=100MB", "", "the largest size of a value is 100000000 bytes; at most 33554432 fit into a message between nodes"},
-		{"memory", "", "--max-memory 96XB", `--max-memory is "96XB"; ` + wantedSize},
-		{"free bytes", "MIN_FREE=0", "", `MIN_FREE is "0"; ` + wantedSize},
+		{"memory", "", "--max-memory 96XB", `--max-memory is "96XB"; ` + sizeHint},
+		{"free bytes", "MIN_FREE=0", "", `MIN_FREE is "0"; ` + sizeHint},
 		{"log format", "LOG_FORMAT=xml", "", `LOG_FORMAT is "xml"; text or json is expected`},
 		{"log format in capitals", "LOG_FORMAT=JSON IN_MEMORY=perhaps", "", `IN_MEMORY is "perhaps"; true or false is expected`},
 		{"log level", "", "--log-level loud", `--log-level is "loud"; debug, info, warn or error is expected`},
@@ -189,7 +189,7 @@ func TestHealthAddress(t *testing.T) {
 		{"SOCKET_ADDRESS=node1:9000 LISTEN_ADDRESS=10.1.1.1", "10.1.1.1:9000"},
 		{"SOCKET_ADDRESS=127.0.0.7:9000 LISTEN_ADDRESS=0.0.0.0", "127.0.0.7:9000"},
 	} {
-		s := source{newRootCommand(environment{}), func(name string) string {
+		s := settingSource{newRootCommand(environment{}), func(name string) string {
 			for _, v := range strings.Fields(test.variables) {
 				if value, ok := strings.CutPrefix(v, name+"="); ok {
 					return value
@@ -245,7 +245,7 @@ func TestDemoFails(t *testing.T) {
 	address := server.Listener.Addr().String()
 	tour := newTour(context.Background(), &out, []string{address, address, address, address, address, address})
 	defer tour.close()
-	tour.walk(nil)
+	tour.run(nil)
 	if !tour.failed || !strings.Contains(out.String(), "UNEXPECTED: want status 201\n") || strings.Count(out.String(), "curl") != 1 {
 		t.Errorf("failed %v\n%s", tour.failed, &out)
 	}

@@ -46,9 +46,9 @@ without a restart, and clients keep their ca.crt.`,
 				}
 			}
 			if renew {
-				return renewDoors(env.stdout, args[0], args[1:])
+				return renewCertificate(env.stdout, args[0], args[1:])
 			}
-			if err := makeDoors(args[0], args[1:]); err != nil {
+			if err := generateSecurityDir(args[0], args[1:]); err != nil {
 				return err
 			}
 			_, err := fmt.Fprintf(env.stdout, "%s closes a store whose nodes are started with --doors %s, or DOORS=%s\n"+
@@ -61,8 +61,8 @@ without a restart, and clients keep their ca.crt.`,
 	return command
 }
 
-// renewDoors replaces the certificate in a directory by one that names some more hosts.
-func renewDoors(w io.Writer, dir string, more []string) error {
+// renewCertificate replaces the certificate in a directory by one that names some more hosts.
+func renewCertificate(w io.Writer, dir string, more []string) error {
 	texts := make(map[string][]byte)
 	for _, name := range []string{caName, caKeyName, certName, keyName} {
 		var err error
@@ -92,8 +92,8 @@ func renewDoors(w io.Writer, dir string, more []string) error {
 // operator is the first client of a store that is closed.
 const operator = "operator"
 
-// makeDoors makes the directory of doorsDir for nodes at some names and IP addresses. Nothing that exists is changed.
-func makeDoors(dir string, hosts []string) error {
+// generateSecurityDir makes the directory of doorsDir for nodes at some names and IP addresses. Nothing that exists is changed.
+func generateSecurityDir(dir string, hosts []string) error {
 	authority, err := door.NewAuthority()
 	if err != nil {
 		return err

@@ -59,10 +59,10 @@ func readLimit(path string) uint64 {
 // programMemory approximates the resident bytes outside the Go runtime, mostly the pages of the executable.
 const programMemory = 20 << 20
 
-// boundGarbage sets the garbage collector's memory limit, unless GOMEMLIMIT has set it. Without one the heap grows to twice
+// setGCMemoryLimit sets the garbage collector's memory limit, unless GOMEMLIMIT has set it. Without one the heap grows to twice
 // the live data. The limit leaves an eighth of most free, and up to a quarter if the program itself needs that.
-func boundGarbage(most uint64) {
-	if most > 0 && debug.SetMemoryLimit(-1) == math.MaxInt64 {
-		debug.SetMemoryLimit(int64(most - max(most/8, min(most/4, programMemory))))
+func setGCMemoryLimit(limit uint64) {
+	if limit > 0 && debug.SetMemoryLimit(-1) == math.MaxInt64 {
+		debug.SetMemoryLimit(int64(limit - max(limit/8, min(limit/4, programMemory))))
 	}
 }

@@ -15,7 +15,7 @@ import (
 // TestRequestsWithinMaxMemory sends bursts of requests that are expensive to decode or have large responses. Each one gets
 // its usual status or a 503, and the peak RSS stays within --max-memory.
 func TestRequestsWithinMaxMemory(t *testing.T) {
-	lengthy(t)
+	skipIfShort(t)
 	t.Parallel()
 	const most, several = 96 << 20, "/key-value-store-keys"
 	c := newClusterIn(t, t.TempDir(), 1, fmt.Sprintf("MAX_MEMORY=%d", most))
@@ -58,6 +58,6 @@ func TestRequestsWithinMaxMemory(t *testing.T) {
 			t.Errorf("%s: every request got a 503", burst.name)
 		}
 		t.Logf("%s: %d of %d served", burst.name, served.Load(), burst.clients)
-		c.within(t, most)
+		c.wantPeakMemoryWithin(t, most)
 	}
 }

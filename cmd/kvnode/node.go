@@ -17,13 +17,13 @@ import (
 
 // runNode runs one node until a signal comes.
 func runNode(cmd *cobra.Command, env environment) error {
-	outlive()
-	settings := source{cmd, env.getenv}
+	ignoreHangups()
+	settings := settingSource{cmd, env.getenv}
 	o, err := settings.options()
 	if err != nil {
 		return err
 	}
-	lonely := o.Machine.Address == ""
+	standalone := o.Machine.Address == ""
 	if err := cmp.Or(settings.completeAddresses(o), settings.completeStorage(o, o.Machine.Address)); err != nil {
 		return err
 	}
@@ -34,7 +34,7 @@ func runNode(cmd *cobra.Command, env environment) error {
 		return err
 	}
 	defer spool.Drain(o.Logger)
-	boundGarbage(o.MaxMemory)
+	setGCMemoryLimit(o.MaxMemory)
 	child := env.getenv(childVariable) != ""
 	o.Stop.Together = child
 	node, err := newNode(o.Config, o.storage)
@@ -44,9 +44,9 @@ func runNode(cmd *cobra.Command, env environment) error {
 	ctx, stop := untilSignal(cmd.Context())
 	defer stop()
 	if child {
-		ctx = obey(ctx, node, env.stdout)
+		ctx = followParent(ctx, node, env.stdout)
 	}
-	if lonely {
+	if standalone {
 		o.Logger.Info("no SOCKET_ADDRESS is given: a store of one node on " + defaultAddress)
 	}
 	stopDebug, err := serveDebug(o.debugAddress, o.Logger)

@@ -7,11 +7,11 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/lines"
 )
 
-// objects finds the JSON objects in a text, line by line. They stand on lines of their own, in an array, with commas in between
+// objectSplitter finds the JSON objects in a text, line by line. They stand on lines of their own, in an array, with commas in between
 // or without, and each may take several lines. One that is broken does not take others with it: a string ends on its line, and
 // an object begins only where one can.
-type objects struct {
-	take func(line uint64, object []byte) // gets every object, and what stands in the place of one, with the line that it begins on
+type objectSplitter struct {
+	emit func(line uint64, object []byte) // gets every object, and what stands in the place of one, with the line that it begins on
 
 	depth  int    // of the braces and brackets that are open in an object
 	began  uint64 // the line that it begins on
@@ -23,9 +23,9 @@ type objects struct {
 const space = " \t\r"
 
 // add takes the next line.
-func (o *objects) add(line uint64, text []byte) {
+func (o *objectSplitter) add(line uint64, text []byte) {
 	text = bytes.TrimRight(text, space)
-	if o.depth > 0 && !o.goesOn(text) {
+	if o.depth > 0 && !o.continuesObject(text) {
 		o.end(nil)
 	}
 	start := 0
@@ -72,8 +72,8 @@ func (o *objects) add(line uint64, text []byte) {
 	}
 }
 
-// goesOn tells whether a line can belong to the object that is open: no other one begins there.
-func (o *objects) goesOn(text []byte) bool {
+// continuesObject tells whether a line can belong to the object that is open: no other one begins there.
+func (o *objectSplitter) continuesObject(text []byte) bool {
 	if !bytes.HasPrefix(bytes.TrimLeft(text, space), []byte{'{'}) {
 		return true
 	}
@@ -81,16 +81,16 @@ func (o *objects) goesOn(text []byte) bool {
 }
 
 // end gives away an object whose last line has this part of it.
-func (o *objects) end(part []byte) {
+func (o *objectSplitter) end(part []byte) {
 	if len(o.text) > 0 {
 		part = append(o.text, part...)
 	}
-	o.take(o.began, part)
+	o.emit(o.began, part)
 	o.depth, o.text = 0, o.text[:0]
 }
 
 // done is the last line before which all objects are given away, when line was added last.
-func (o *objects) done(line uint64) uint64 {
+func (o *objectSplitter) done(line uint64) uint64 {
 	if o.depth > 0 {
 		return o.began - 1
 	}

@@ -25,7 +25,7 @@ func TestObjects(t *testing.T) {
 		{"[1, {}]\n{}", `11, {}] 2{}`},
 	} {
 		var got []string
-		o := objects{take: func(line uint64, object []byte) {
+		o := objectSplitter{emit: func(line uint64, object []byte) {
 			got = append(got, strings.ReplaceAll(fmt.Sprintf("%d%s", line, object), "\n", "|"))
 		}}
 		for i, line := range strings.Split(test.text, "\n") {

@@ -15,13 +15,13 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/apitest"
 )
 
-// boundProgram is the variable that has a process of this test become that program, bound to the permissions of files
+// unprivilegedProgramVar is the variable that has a process of this test become that program, bound to the permissions of files
 // even if its user is root.
-const boundProgram = "BOUND_PROGRAM"
+const unprivilegedProgramVar = "BOUND_PROGRAM"
 
 func init() {
 	const dropFromBoundingSet, overridePermissions = 24, 1 // PR_CAPBSET_DROP, CAP_DAC_OVERRIDE
-	program, bound := os.LookupEnv(boundProgram)
+	program, bound := os.LookupEnv(unprivilegedProgramVar)
 	if !bound {
 		return
 	}
@@ -33,14 +33,14 @@ func init() {
 	panic(syscall.Exec(program, os.Args, os.Environ()))
 }
 
-// launchBound starts a command by way of this program. A thread of the tests that gives something up would have to end
+// launchUnprivileged starts a command by way of this program. A thread of the tests that gives something up would have to end
 // afterwards, and with it whatever was started from it before.
-func launchBound(command *exec.Cmd) error {
+func launchUnprivileged(command *exec.Cmd) error {
 	self, err := os.Executable()
 	if err != nil {
 		return err
 	}
-	command.Env = append(command.Env, boundProgram+"="+command.Path)
+	command.Env = append(command.Env, unprivilegedProgramVar+"="+command.Path)
 	command.Path = self
 	return command.Start()
 }
@@ -48,16 +48,16 @@ func launchBound(command *exec.Cmd) error {
 // TestPermissionLost takes from a node of three the permission to make files in its data directory, while it runs.
 // It ends when it needs one; the others serve. With the permission it comes back with everything.
 func TestPermissionLost(t *testing.T) {
-	lengthy(t)
+	skipIfShort(t)
 	t.Parallel()
 	const victim = 2
 	c := newClusterIn(t, t.TempDir(), 3, "SHARD_COUNT=1")
 	c.processes[victim].kill()
-	c.launch = launchBound
+	c.launch = launchUnprivileged
 	c.start(t, victim)
 	c.waitServing(t)
 	token := c.fill(t)
-	lives := c.lives(t)
+	lives := c.incarnations(t)
 	store := filepath.Join(c.dataDir(victim), "store")
 	if err := os.Chmod(store, 0o500); err != nil {
 		t.Fatal(err)
@@ -67,7 +67,7 @@ func TestPermissionLost(t *testing.T) {
 	// It goes on with the file that is open, up to 16 MiB.
 	large := strings.Repeat("v", 1_000_000)
 	for i := range 24 {
-		a := c.ask(t, 0, "PUT", fmt.Sprintf("%slarge%d", keysPath, i), fmt.Sprintf(`{"value":"%s","causal-metadata":"%s"}`, large, token))
+		a := c.request(t, 0, "PUT", fmt.Sprintf("%slarge%d", keysPath, i), fmt.Sprintf(`{"value":"%s","causal-metadata":"%s"}`, large, token))
 		if a.Status != 201 {
 			t.Fatalf("write %d: %v", i, a)
 		}
@@ -85,7 +85,7 @@ func TestPermissionLost(t *testing.T) {
 	for _, i := range []int{0, 1} {
 		c.wantKeys(t, i, token)
 	}
-	c.refused(t, victim, exitFailed, "the data directory "+c.dataDir(victim)+" cannot be written by user ")
+	c.wantStartFailure(t, victim, exitFailed, "the data directory "+c.dataDir(victim)+" cannot be written by user ")
 
 	if err := os.Chmod(store, 0o700); err != nil {
 		t.Fatal(err)
@@ -94,11 +94,11 @@ func TestPermissionLost(t *testing.T) {
 	c.waitServing(t)
 	c.wantKeys(t, victim, token)
 	for i := range 24 {
-		if a := c.ask(t, victim, "GET", fmt.Sprintf("%slarge%d", keysPath, i), "", apitest.TokenHeader, token); a.Members["value"] != large {
+		if a := c.request(t, victim, "GET", fmt.Sprintf("%slarge%d", keysPath, i), "", apitest.TokenHeader, token); a.Members["value"] != large {
 			t.Errorf("key large%d has status %d", i, a.Status)
 		}
 	}
-	if now := c.lives(t); strings.Join(now, " ") != strings.Join(lives, " ") {
+	if now := c.incarnations(t); strings.Join(now, " ") != strings.Join(lives, " ") {
 		t.Errorf("lives were %v, are %v", lives, now)
 	}
 }

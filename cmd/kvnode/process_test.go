@@ -31,8 +31,8 @@ var binary = sync.OnceValues(func() (string, error) {
 	return path, nil
 })
 
-// lengthy leaves a test of many seconds out where time is short; make test-all runs it.
-func lengthy(t *testing.T) {
+// skipIfShort leaves a test of many seconds out where time is short; make test-all runs it.
+func skipIfShort(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("it takes long")
@@ -95,7 +95,7 @@ func (p *process) signal(t *testing.T, s os.Signal) {
 	if err := p.command.Process.Signal(s); err != nil {
 		t.Error(err)
 	}
-	for begin := time.Now(); s == syscall.SIGSTOP && !p.stands(); time.Sleep(time.Millisecond) {
+	for begin := time.Now(); s == syscall.SIGSTOP && !p.isStopped(); time.Sleep(time.Millisecond) {
 		if time.Since(begin) > time.Minute {
 			t.Errorf("%s does not stand still", p.address)
 			return
@@ -103,8 +103,8 @@ func (p *process) signal(t *testing.T, s os.Signal) {
 	}
 }
 
-// stands tells whether all threads of the process are stopped.
-func (p *process) stands() bool {
+// isStopped tells whether all threads of the process are stopped.
+func (p *process) isStopped() bool {
 	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", p.command.Process.Pid)) // the pattern is valid
 	return !slices.ContainsFunc(threads, func(path string) bool {
 		status, err := os.ReadFile(path)
@@ -147,7 +147,7 @@ func loopbackAddresses(t *testing.T, n int) []string {
 		for i := range addresses {
 			addresses[i] = fmt.Sprintf("%s.%d:%d", network, i+1, port)
 		}
-		if free(addresses) {
+		if allFree(addresses) {
 			return addresses
 		}
 	}
@@ -221,8 +221,8 @@ func (c *cluster) try(i int, method, path, body string, header ...string) (apite
 	return c.client.Try(c.url(i), method, path, body, header...)
 }
 
-// ask is try that must succeed.
-func (c *cluster) ask(t *testing.T, i int, method, path, body string, header ...string) apitest.Answer {
+// request is try that must succeed.
+func (c *cluster) request(t *testing.T, i int, method, path, body string, header ...string) apitest.Answer {
 	t.Helper()
 	return c.client.Ask(t, c.url(i), method, path, body, header...)
 }
@@ -230,7 +230,7 @@ func (c *cluster) ask(t *testing.T, i int, method, path, body string, header ...
 // want asks node i for an answer that apitest.Answer.Check accepts.
 func (c *cluster) want(t *testing.T, i int, method, path, body string, status int, members string) {
 	t.Helper()
-	if a := c.ask(t, i, method, path, body); a.Check(status, members) != nil {
+	if a := c.request(t, i, method, path, body); a.Check(status, members) != nil {
 		t.Errorf("%s %s %.200s at node %d:\ngot  %v\n%v", method, path, body, i+1, a, a.Check(status, members))
 	}
 }

@@ -19,8 +19,8 @@ import (
 // ready. It stops when a byte comes on its standard input, and ends at once when that input does.
 const childVariable = "KVNODE_OF_LOCAL"
 
-// obey is the side of a node in that. The context ends when the node is to stop.
-func obey(ctx context.Context, node *httpnode.Node, stdout io.Writer) context.Context {
+// followParent is the side of a node in that. The context ends when the node is to stop.
+func followParent(ctx context.Context, node *httpnode.Node, stdout io.Writer) context.Context {
 	ctx, stop := context.WithCancel(ctx)
 	go func() {
 		<-node.Ready()
@@ -41,7 +41,7 @@ func obey(ctx context.Context, node *httpnode.Node, stdout io.Writer) context.Co
 type child struct {
 	address string
 	command *exec.Cmd
-	orders  io.Writer
+	stdin   io.Writer
 }
 
 // children are all of them.
@@ -54,7 +54,7 @@ type children struct {
 
 // runProcesses runs each node as a process, until ctx ends. Once the store is ready, the end of a node
 // does not end the others.
-func runProcesses(ctx context.Context, settings source, env environment, shared httpnode.Config, root storage, addresses []string) (err error) {
+func runProcesses(ctx context.Context, settings settingSource, env environment, shared httpnode.Config, root storage, addresses []string) (err error) {
 	if err := localConfig(shared, addresses, 0).Check(); err != nil {
 		return usageError{err}
 	}
@@ -62,18 +62,18 @@ func runProcesses(ctx context.Context, settings source, env environment, shared 
 	c := &children{ready: make(chan []httpnode.Shard, len(addresses)), ended: make(chan *child, len(addresses))}
 	defer func() { err = cmp.Or(err, c.stop()) }()
 	for i, address := range addresses {
-		if err := c.start(address, settings.ofChild(root, addresses, i), env.stderr); err != nil {
+		if err := c.start(address, settings.childArgs(root, addresses, i), env.stderr); err != nil {
 			return err
 		}
 	}
-	say := func(text string) { briefly(func() { fmt.Fprint(env.stdout, text) }) }
+	say := func(text string) { writeWithTimeout(func() { fmt.Fprint(env.stdout, text) }) }
 	for missing := len(addresses); ; {
 		select {
 		case <-ctx.Done():
 			return nil
 		case shards := <-c.ready:
 			if missing--; missing == 0 {
-				say(settings.announcement(&shared.Doors, addresses, shards, "in "+root.dir, time.Since(begin)) + c.String())
+				say(settings.startupBanner(&shared.Doors, addresses, shards, "in "+root.dir, time.Since(begin)) + c.String())
 			}
 		case one := <-c.ended:
 			if c.running--; missing > 0 && ctx.Err() == nil {
@@ -86,11 +86,11 @@ func runProcesses(ctx context.Context, settings source, env environment, shared 
 	}
 }
 
-// ofChild are the arguments of one node: all that was set for the store, and what is its own.
-func (s source) ofChild(root storage, addresses []string, i int) (args []string) {
+// childArgs are the arguments of one node: all that was set for the store, and what is its own.
+func (s settingSource) childArgs(root storage, addresses []string, i int) (args []string) {
 	own := map[string]string{
 		socketAddress: addresses[i], listenAddress: addresses[i], viewFlag: strings.Join(addresses, ","),
-		dataDir: root.of(addresses[i]).dir, recordAgain: "",
+		dataDir: root.forNode(addresses[i]).dir, recordAgain: "",
 	}
 	if i > 0 {
 		own[debugAddress] = ""
@@ -117,10 +117,10 @@ func (c *children) start(address string, args []string, stderr io.Writer) error 
 	}
 	one := &child{address: address, command: exec.Command(program, args...)}
 	one.command.Env, one.command.Stderr = append(os.Environ(), childVariable+"=true"), stderr
-	if one.orders, err = one.command.StdinPipe(); err != nil {
+	if one.stdin, err = one.command.StdinPipe(); err != nil {
 		return err
 	}
-	said, err := one.command.StdoutPipe()
+	stdout, err := one.command.StdoutPipe()
 	if err != nil {
 		return err
 	}
@@ -130,7 +130,7 @@ func (c *children) start(address string, args []string, stderr io.Writer) error 
 	c.all, c.running = append(c.all, one), c.running+1
 	go func() {
 		var shards []httpnode.Shard
-		if json.NewDecoder(said).Decode(&shards) == nil {
+		if json.NewDecoder(stdout).Decode(&shards) == nil {
 			c.ready <- shards
 		}
 		_ = one.command.Wait() // its state says how it has ended
@@ -142,8 +142,8 @@ func (c *children) start(address string, args []string, stderr io.Writer) error 
 // stop stops all nodes that run, and waits for them.
 func (c *children) stop() (err error) {
 	for _, one := range c.all {
-		_, _ = one.orders.Write([]byte{'\n'}) // else it has ended
-		wake(one.command.Process)
+		_, _ = one.stdin.Write([]byte{'\n'}) // else it has ended
+		resumeProcess(one.command.Process)
 	}
 	for ; c.running > 0; c.running-- {
 		if one := <-c.ended; one.command.ProcessState.ExitCode() > 0 {

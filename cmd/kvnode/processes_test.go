@@ -20,7 +20,7 @@ import (
 // Then it ends the store, in order and by force: no process stays.
 func TestLocalProcesses(t *testing.T) {
 	t.Parallel()
-	lengthy(t)
+	skipIfShort(t)
 	addresses, err := freeAddresses(3)
 	if err != nil {
 		t.Fatal(err)
@@ -76,7 +76,7 @@ func TestLocalProcesses(t *testing.T) {
 		t.Errorf("a second store in the directory: %v\n%s", second.command.ProcessState, &second.stderr)
 	}
 	store.kill()
-	for begin := time.Now(); !free(addresses); time.Sleep(10 * time.Millisecond) {
+	for begin := time.Now(); !allFree(addresses); time.Sleep(10 * time.Millisecond) {
 		if time.Since(begin) > 20*time.Second {
 			t.Fatal("nodes outlive their store")
 		}

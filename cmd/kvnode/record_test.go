@@ -103,13 +103,13 @@ func TestRecord(t *testing.T) {
 	write := func(round int) {
 		for i := range 40 {
 			path := fmt.Sprintf("%s%d", keysPath, i)
-			put := c.ask(t, i%4, "PUT", path, fmt.Sprintf(`{"value":"secret-%d","ttl":%d}`, i, 1+i%4))
-			if got := c.ask(t, (i+1)%4, "GET", path, "", "X-Causal-Metadata", put.Token()); got.Status != 200 && got.Status != 404 {
+			put := c.request(t, i%4, "PUT", path, fmt.Sprintf(`{"value":"secret-%d","ttl":%d}`, i, 1+i%4))
+			if got := c.request(t, (i+1)%4, "GET", path, "", "X-Causal-Metadata", put.Token()); got.Status != 200 && got.Status != 404 {
 				t.Errorf("round %d: %v", round, got)
 			}
 		}
-		c.ask(t, round, "GET", "/key-value-store-keys?values=true", "", "X-Request-Id", "page")
-		c.ask(t, round, "DELETE", keysPath+"7", "")
+		c.request(t, round, "GET", "/key-value-store-keys?values=true", "", "X-Request-Id", "page")
+		c.request(t, round, "DELETE", keysPath+"7", "")
 	}
 	write(0)
 	c.processes[1].kill()
@@ -139,7 +139,7 @@ func random() string {
 
 // TestRecordAgain has two nodes with little room for recordings. Each starts again for the next one, while the other is up.
 func TestRecordAgain(t *testing.T) {
-	lengthy(t)
+	skipIfShort(t)
 	t.Parallel()
 	dir := t.TempDir()
 	c := newClusterIn(t, t.TempDir(), 2, "RECORD="+dir, "RECORD_SIZE=1000000", "RECORD_AGAIN=true")
@@ -151,7 +151,7 @@ func TestRecordAgain(t *testing.T) {
 			}
 		}
 	}()
-	c.ask(t, 0, "PUT", keysPath+"kept", `{"value":1}`)
+	c.request(t, 0, "PUT", keysPath+"kept", `{"value":1}`)
 	for deadline := time.Now().Add(80 * time.Second); ; time.Sleep(50 * time.Millisecond) {
 		answered := 0
 		for i := range 2 {
@@ -169,7 +169,7 @@ func TestRecordAgain(t *testing.T) {
 			t.Fatalf("the nodes record %q, and first recorded %q", c.recordings(t, dir), first)
 		}
 	}
-	if got := c.ask(t, 1, "GET", keysPath+"kept", ""); got.Status != 200 {
+	if got := c.request(t, 1, "GET", keysPath+"kept", ""); got.Status != 200 {
 		t.Errorf("a key is gone: %v", got)
 	}
 	for _, p := range c.processes {
@@ -185,17 +185,17 @@ func TestRecordingWithoutRoom(t *testing.T) {
 	t.Parallel()
 	c := newClusterIn(t, t.TempDir(), 1)
 	for i := range 300 {
-		c.ask(t, 0, "PUT", fmt.Sprint(keysPath, i), fmt.Sprintf(`{"value":%q}`, random()))
+		c.request(t, 0, "PUT", fmt.Sprint(keysPath, i), fmt.Sprintf(`{"value":%q}`, random()))
 	}
 	c.processes[0].terminate(t)
 	c.start(t, 0, "RECORD="+t.TempDir(), "RECORD_SIZE=100000", "RECORD_AGAIN=true")
 	c.waitServing(t)
-	for deadline := time.Now().Add(10 * time.Second); c.figures(t, 0)["sequitur_recording"] != 0; time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(10 * time.Second); c.metrics(t, 0)["sequitur_recording"] != 0; time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatal("the recording does not end")
 		}
 	}
-	if got := c.ask(t, 0, "PUT", keysPath+"after", `{"value":1}`); got.Status != 201 {
+	if got := c.request(t, 0, "PUT", keysPath+"after", `{"value":1}`); got.Status != 201 {
 		t.Errorf("the node does not go on: %v", got)
 	}
 	c.processes[0].terminate(t)
@@ -212,7 +212,7 @@ func TestRecordingDeleted(t *testing.T) {
 	if err := os.RemoveAll(dir); err != nil {
 		t.Fatal(err)
 	}
-	for deadline := time.Now().Add(10 * time.Second); c.figures(t, 0)["sequitur_recording"] != 0; time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(10 * time.Second); c.metrics(t, 0)["sequitur_recording"] != 0; time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatal("the recording goes on into nothing")
 		}

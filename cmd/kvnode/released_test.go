@@ -92,7 +92,7 @@ func (c *cluster) wantReleased(t *testing.T, s *releasedStore, token string) {
 			if n%10 == 0 {
 				key = fmt.Sprintf("käy %02d", n)
 			}
-			a := c.ask(t, i, "GET", keysPath+url.PathEscape(key), body)
+			a := c.request(t, i, "GET", keysPath+url.PathEscape(key), body)
 			want, has := s.Values[key]
 			if has && (a.Status != 200 || !reflect.DeepEqual(a.Members["value"], want)) || !has && a.Status != 404 {
 				t.Errorf("%s at node %d: %v, want %v", key, i+1, a, want)
@@ -104,7 +104,7 @@ func (c *cluster) wantReleased(t *testing.T, s *releasedStore, token string) {
 // TestReleasedDirectories goes on with the data directories of the release, under its token.
 func TestReleasedDirectories(t *testing.T) {
 	s := readReleased(t)
-	if !free(s.Addresses) {
+	if !allFree(s.Addresses) {
 		t.Fatalf("%v are in use", s.Addresses)
 	}
 	c := &cluster{owner: t, addresses: s.Addresses, processes: make([]*process, len(s.Addresses)), data: t.TempDir(), client: newClient(t)}
@@ -115,7 +115,7 @@ func TestReleasedDirectories(t *testing.T) {
 	}
 	c.waitServing(t)
 	c.wantReleased(t, &s, s.Token)
-	if a := c.ask(t, 1, "PUT", keysPath+"key-07", fmt.Sprintf(`{"value":"again","causal-metadata":%q}`, s.Token)); a.Status != 201 {
+	if a := c.request(t, 1, "PUT", keysPath+"key-07", fmt.Sprintf(`{"value":"again","causal-metadata":%q}`, s.Token)); a.Status != 201 {
 		t.Errorf("a deleted key is put again: %v", a)
 	}
 	for _, p := range c.processes {
@@ -125,7 +125,7 @@ func TestReleasedDirectories(t *testing.T) {
 
 // TestReleasedBackups restores the backups of the release.
 func TestReleasedBackups(t *testing.T) {
-	lengthy(t)
+	skipIfShort(t)
 	s := readReleased(t)
 	c := newClusterIn(t, t.TempDir(), 3, "SHARD_COUNT=1")
 	c.restoreAll(t, 1, map[int][]string{0: {filepath.Join(released, "shard-1.backup"), filepath.Join(released, "shard-2.backup")}})
@@ -162,15 +162,15 @@ func TestFilesOfTheRelease(t *testing.T) {
 	c.start(t, 0, "RECORD="+recordings)
 	c.until(t, time.Minute, 0, "/readyz", func(a apitest.Answer) bool { return a.Status == 200 })
 	const transfer = `{"changes":[{"key":"from","add":-3},{"key":"to","add":3}]}`
-	c.ask(t, 0, "POST", "/key-value-store-keys", transfer, "Idempotency-Key", "transfer")
-	c.ask(t, 0, "PUT", keysPath+"plain", `{"value":"text","ttl":1000}`)
-	c.ask(t, 0, "POST", keysPath+"set", `{"insert":["a","b"]}`)
-	lease := c.ask(t, 0, "POST", keysPath+"lease", `{"lease":"ada","ttl":1000}`)
+	c.request(t, 0, "POST", "/key-value-store-keys", transfer, "Idempotency-Key", "transfer")
+	c.request(t, 0, "PUT", keysPath+"plain", `{"value":"text","ttl":1000}`)
+	c.request(t, 0, "POST", keysPath+"set", `{"insert":["a","b"]}`)
+	lease := c.request(t, 0, "POST", keysPath+"lease", `{"lease":"ada","ttl":1000}`)
 	want := map[string]any{"from": -3.0, "to": 3.0, "plain": "text", "set": []any{"a", "b"}, "lease": lease.Members["value"]}
 	check := func(token string) {
 		t.Helper()
 		for key, value := range want {
-			if a := c.ask(t, 0, "GET", keysPath+key, "", apitest.TokenHeader, token); a.Status != 200 || !reflect.DeepEqual(a.Members["value"], value) {
+			if a := c.request(t, 0, "GET", keysPath+key, "", apitest.TokenHeader, token); a.Status != 200 || !reflect.DeepEqual(a.Members["value"], value) {
 				t.Errorf("GET %s: %v, want %v", key, a, value)
 			}
 		}
@@ -187,7 +187,7 @@ func TestFilesOfTheRelease(t *testing.T) {
 	c.launch = nil
 	c.start(t, 0)
 	c.until(t, time.Minute, 0, "/readyz", func(a apitest.Answer) bool { return a.Status == 200 })
-	if a := c.ask(t, 0, "POST", "/key-value-store-keys", transfer, "Idempotency-Key", "transfer"); a.Header.Get("Idempotent-Replayed") != "true" {
+	if a := c.request(t, 0, "POST", "/key-value-store-keys", transfer, "Idempotency-Key", "transfer"); a.Header.Get("Idempotent-Replayed") != "true" {
 		t.Errorf("the retried transaction was not recognized: %v", a)
 	}
 	check(lease.Token())
@@ -205,7 +205,7 @@ func TestBackToTheRelease(t *testing.T) {
 	c := newClusterIn(t, t.TempDir(), 1, "KEEP_DELETIONS=true")
 	request := func(method, key, body string, status int) {
 		t.Helper()
-		if a := c.ask(t, 0, method, keysPath+key, body); a.Status != status {
+		if a := c.request(t, 0, method, keysPath+key, body); a.Status != status {
 			t.Fatalf("%s %s: %v", method, key, a)
 		}
 	}
@@ -229,7 +229,7 @@ func TestBackToTheRelease(t *testing.T) {
 		t.Helper()
 		c.processes[0].terminate(t)
 		c.launch = old
-		c.refused(t, 0, exitFailed, fmt.Sprintf("written in format %d, this release reads format 1", format))
+		c.wantStartFailure(t, 0, exitFailed, fmt.Sprintf("written in format %d, this release reads format 1", format))
 		c.launch = nil
 		c.start(t, 0, "KEEP_DELETIONS=true")
 		c.waitServing(t)

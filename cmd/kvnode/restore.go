@@ -51,7 +51,7 @@ from all of them, and the others with empty directories.`,
 				}
 				report, err = checkBackups(ctx, env, args)
 			} else {
-				report, err = restoreHere(ctx, env, source{cmd, env.getenv}, args)
+				report, err = restoreHere(ctx, env, settingSource{cmd, env.getenv}, args)
 			}
 			if err != nil {
 				return err
@@ -64,13 +64,13 @@ from all of them, and the others with empty directories.`,
 	}
 	command.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	command.Flags().BoolVar(&check, "check", false, "only check the FILEs, and write nothing")
-	addFlags(command, only(new(options).settings(), dataDir, socketAddress))
+	addFlags(command, selectSettings(new(options).settings(), dataDir, socketAddress))
 	return command
 }
 
 func (r *restoreReport) print(to io.Writer) error {
 	for _, f := range r.Files {
-		if _, err := fmt.Fprintln(to, f.sentence()); err != nil {
+		if _, err := fmt.Fprintln(to, f.summaryLine()); err != nil {
 			return err
 		}
 	}
@@ -86,7 +86,7 @@ func (r *restoreReport) print(to io.Writer) error {
 func checkBackups(ctx context.Context, env environment, files []string) (*restoreReport, error) {
 	report := &restoreReport{}
 	for _, path := range files {
-		f, err := verify(ctx, env, path, nil)
+		f, err := readBackup(ctx, env, path, nil)
 		if err != nil {
 			return nil, err
 		}
@@ -97,9 +97,9 @@ func checkBackups(ctx context.Context, env environment, files []string) (*restor
 }
 
 // restoreHere restores into the directory that the settings name.
-func restoreHere(ctx context.Context, env environment, settings source, files []string) (*restoreReport, error) {
+func restoreHere(ctx context.Context, env environment, settings settingSource, files []string) (*restoreReport, error) {
 	o := new(options)
-	if err := settings.fill(only(o.settings(), socketAddress, dataDir, inMemory)); err != nil {
+	if err := settings.fill(selectSettings(o.settings(), socketAddress, dataDir, inMemory)); err != nil {
 		return nil, err
 	}
 	address := cmp.Or(o.Machine.Address, defaultAddress)
@@ -119,10 +119,10 @@ func restore(ctx context.Context, env environment, files []string, dir string) (
 		return nil, usageError{err}
 	}
 	if err := disk.Vacant(nil, dir); err != nil {
-		return nil, misplaced(err)
+		return nil, classifyDiskError(err)
 	}
 	for _, path := range files {
-		if info, err := os.Stat(path); path == standardStream || err == nil && !info.Mode().IsRegular() {
+		if info, err := os.Stat(path); path == stdioName || err == nil && !info.Mode().IsRegular() {
 			return nil, usagef("%s is no regular file; a backup is read twice, so it cannot come from a pipe", path)
 		}
 	}
@@ -133,7 +133,7 @@ func restore(ctx context.Context, env environment, files []string, dir string) (
 	report.Directory = dir
 	filling, err := disk.Fill(dir, disk.Options{})
 	if err != nil {
-		return nil, misplaced(err)
+		return nil, classifyDiskError(err)
 	}
 	report.Entries, err = fill(ctx, env, filling, files)
 	if failed := filling.Close(); err == nil {
@@ -149,7 +149,7 @@ func restore(ctx context.Context, env environment, files []string, dir string) (
 func fill(ctx context.Context, env environment, filling *disk.Filling, files []string) (entries uint64, err error) {
 	end := core.ImportsEnd
 	for _, path := range files {
-		_, err := verify(ctx, env, path, func(s *core.Saved) error {
+		_, err := readBackup(ctx, env, path, func(s *core.Saved) error {
 			if s.TTL != 0 {
 				end = core.ExpiringImportsEnd
 			}

@@ -56,8 +56,8 @@ func noArguments(_ *cobra.Command, args []string) error {
 	return nil
 }
 
-// takes wants a number of arguments, and says what they are if it is another one.
-func takes(count int, usage string) cobra.PositionalArgs {
+// exactArgs wants a number of arguments, and says what they are if it is another one.
+func exactArgs(count int, usage string) cobra.PositionalArgs {
 	return func(_ *cobra.Command, args []string) error {
 		if len(args) != count {
 			return usagef("%s", usage)
@@ -66,8 +66,8 @@ func takes(count int, usage string) cobra.PositionalArgs {
 	}
 }
 
-// sentence removes the package prefix of an error, which says nothing to a person.
-func sentence(err error) string {
+// userMessage removes the package prefix of an error, which says nothing to a person.
+func userMessage(err error) string {
 	text := err.Error()
 	for _, prefix := range []string{"httpnode: ", "disk: ", "core: "} {
 		text = strings.TrimPrefix(text, prefix)

@@ -17,7 +17,7 @@ type options struct {
 
 	inMemory                          bool
 	debugAddress, logFormat, logLevel string
-	doorsDir, openPaths               string
+	securityDir, openPaths            string
 }
 
 // settings is the table of the settings of a node. A new setting is one row here: its flag, the
@@ -52,7 +52,7 @@ func (o *options) settings() []setting {
 		{"stop-after", &o.Stop.After, "when the node is asked to stop: serve on for so long, though not ready, for load balancers that learn of it late (default 0s)"},
 		{"stop-within", &o.Stop.Within, "after --stop-after: end after so long at the latest; until then finish requests, and give others what only this node has (default 8s)"},
 
-		{doorsDir, &o.doorsDir, "directory of all that closes the store, as kvnode doors makes it; --cluster-secret-file, --tls-* and --clients name its files one by one (default the store is open)"},
+		{doorsFlag, &o.securityDir, "directory of all that closes the store, as kvnode doors makes it; --cluster-secret-file, --tls-* and --clients name its files one by one (default the store is open)"},
 		{"cluster-secret-file", &o.Doors.SecretFile, "file with the secret by which nodes know each other; CLUSTER_SECRET holds the secret itself"},
 		{tlsCert, &o.Doors.CertFile, "file with the certificate of the node, PEM: clients speak TLS"},
 		{"tls-key", &o.Doors.KeyFile, "file with the key of --tls-cert, PEM"},
@@ -75,7 +75,7 @@ const (
 	logLevel      = "log-level"
 	debugAddress  = "debug-address"
 	recordAgain   = "record-again"
-	doorsDir      = "doors"
+	doorsFlag     = "doors"
 	tlsCert       = "tls-cert"
 	tlsCA         = "tls-ca"
 )
@@ -84,7 +84,7 @@ const (
 const defaultAddress = "localhost:8085"
 
 // options reads all settings, and completes what the nodes of a store have in common.
-func (s source) options() (*options, error) {
+func (s settingSource) options() (*options, error) {
 	o := new(options)
 	if err := s.fill(o.settings()); err != nil {
 		return nil, err
@@ -95,11 +95,11 @@ func (s source) options() (*options, error) {
 	o.Recording.Program = version.Text()
 	o.MaxMemory = cmp.Or(o.MaxMemory, memoryLimit())
 	o.storage.maxMemory = o.MaxMemory
-	return o, s.completeDoors(o)
+	return o, s.completeSecurity(o)
 }
 
 // completeAddresses finds out the address of a single node, and where it listens.
-func (s source) completeAddresses(o *options) (err error) {
+func (s settingSource) completeAddresses(o *options) (err error) {
 	if o.Machine.Address == "" && len(o.Machine.View) > 0 {
 		return usagef("VIEW is given without SOCKET_ADDRESS; say which of the addresses is this node")
 	}
@@ -115,14 +115,14 @@ func (s source) completeAddresses(o *options) (err error) {
 
 // listen reads where the node of an address listens. A host alone takes the port of the address: an image can name it
 // without knowing the port. It cannot move a node from an IP address of the loopback, which says already where to listen.
-func (s source) listen(address string) (string, error) {
+func (s settingSource) listen(address string) (string, error) {
 	text, _ := s.text(listenAddress)
 	if _, _, err := net.SplitHostPort(text); err == nil {
 		return text, nil
 	}
 	host := strings.TrimSuffix(strings.TrimPrefix(text, "["), "]")
 	if _, err := netip.ParseAddr(host); err != nil && strings.Contains(host, ":") {
-		return "", s.refuse(listenAddress, "host:port is expected, or a host alone")
+		return "", s.invalidValue(listenAddress, "host:port is expected, or a host alone")
 	}
 	_, port, err := net.SplitHostPort(address)
 	if err != nil || host == "" || httpnode.OnLoopback(address) {

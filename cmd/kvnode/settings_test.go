@@ -12,7 +12,7 @@ func TestEverySetting(t *testing.T) {
 	_, help, _ := execute(t.Context(), nil, "--help")
 	for _, one := range new(options).settings() {
 		variable := variableOf(one.flag)
-		s := source{newRootCommand(environment{}), func(name string) string { return map[string]string{variable: "1"}[name] }}
+		s := settingSource{newRootCommand(environment{}), func(name string) string { return map[string]string{variable: "1"}[name] }}
 		o := new(options)
 		if err := s.fill(o.settings()); err != nil || reflect.DeepEqual(o, new(options)) {
 			t.Errorf("%s=1 changes nothing: %v", variable, err)
@@ -20,7 +20,7 @@ func TestEverySetting(t *testing.T) {
 		if !strings.Contains(help, "--"+one.flag+" ") || !strings.Contains(help, "["+variable+"]") {
 			t.Errorf("the help lacks --%s or %s", one.flag, variable)
 		}
-		if args := strings.Join(s.ofChild(storage{}, []string{"a:1"}, 0), " "); !strings.Contains(args, "--"+one.flag+"=") {
+		if args := strings.Join(s.childArgs(storage{}, []string{"a:1"}, 0), " "); !strings.Contains(args, "--"+one.flag+"=") {
 			t.Errorf("with %s=1 a node of --local gets %s", variable, args)
 		}
 	}
@@ -28,11 +28,11 @@ func TestEverySetting(t *testing.T) {
 
 func TestTypesOfSettings(t *testing.T) {
 	for _, s := range new(options).settings() {
-		if expected, _ := parse("1", s.field); expected == unreadable {
+		if expected, _ := parse("1", s.field); expected == unsupportedType {
 			t.Errorf("--%s fills a %T: use a type that the comment of settings names, or add a case to parse", s.flag, s.field)
 		}
 	}
-	if expected, ok := parse("1", new(float64)); ok || expected != unreadable {
+	if expected, ok := parse("1", new(float64)); ok || expected != unsupportedType {
 		t.Errorf("a field of an unknown type: %q, %v", expected, ok)
 	}
 }

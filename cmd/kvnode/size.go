@@ -17,10 +17,10 @@ var units = map[string]uint64{
 	"kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30, "tib": 1 << 40,
 }
 
-const wantedSize = "a number of bytes is expected, such as 100000000, 96MiB or 1.5G (M is a million, Mi is 2^20)"
+const sizeHint = "a number of bytes is expected, such as 100000000, 96MiB or 1.5G (M is a million, Mi is 2^20)"
 
-// readSize reads a number of bytes as people write it. Less than a byte is cut off.
-func readSize(text string) (bytes uint64, ok bool) {
+// parseSize reads a number of bytes as people write it. Less than a byte is cut off.
+func parseSize(text string) (bytes uint64, ok bool) {
 	number := strings.TrimRight(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ")
 	unit, known := units[strings.ToLower(text[len(number):])]
 	number = strings.TrimSpace(number)

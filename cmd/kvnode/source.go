@@ -29,46 +29,46 @@ func addFlags(command *cobra.Command, settings []setting) {
 	}
 }
 
-// only picks some settings by their flags.
-func only(settings []setting, flags ...string) []setting {
+// selectSettings picks some settings by their flags.
+func selectSettings(settings []setting, flags ...string) []setting {
 	return slices.DeleteFunc(settings, func(s setting) bool { return !slices.Contains(flags, s.flag) })
 }
 
-// source finds the value of settings: a flag beats a variable. Quotes around a value, as
+// settingSource finds the value of settings: a flag beats a variable. Quotes around a value, as
 // some container tools leave them, are dropped, and what else a file leaves around it.
-type source struct {
+type settingSource struct {
 	cmd    *cobra.Command
 	getenv func(string) string
 }
 
 // text returns the value, "" when neither is given, and the name under which it was given.
-func (s source) text(flag string) (value, name string) {
+func (s settingSource) text(flag string) (value, name string) {
 	if f := s.cmd.Flags().Lookup(flag); f != nil && f.Changed {
 		return unquote(f.Value.String()), "--" + flag
 	}
 	return unquote(s.getenv(variableOf(flag))), variableOf(flag)
 }
 
-// refuse is the error for a value that is not as expected.
-func (s source) refuse(flag, expected string) error {
+// invalidValue is the error for a value that is not as expected.
+func (s settingSource) invalidValue(flag, expected string) error {
 	text, name := s.text(flag)
 	return usagef("%s is %q; %s", name, text, expected)
 }
 
 // fill reads each setting that is given into its field.
-func (s source) fill(settings []setting) error {
+func (s settingSource) fill(settings []setting) error {
 	for _, one := range settings {
 		if text, _ := s.text(one.flag); text != "" {
 			if expected, ok := parse(text, one.field); !ok {
-				return s.refuse(one.flag, expected)
+				return s.invalidValue(one.flag, expected)
 			}
 		}
 	}
 	return nil
 }
 
-// unreadable is what parse says of a field whose type it does not know.
-const unreadable = "this program cannot read the type of that setting"
+// unsupportedType is what parse says of a field whose type it does not know.
+const unsupportedType = "this program cannot read the type of that setting"
 
 // parse reads a value by the type of its field, and says what such a value looks like.
 func parse(text string, field any) (expected string, ok bool) {
@@ -95,10 +95,10 @@ func parse(text string, field any) (expected string, ok bool) {
 		}
 		return "a time like 8s, 500ms or 1m is expected", err == nil && *field >= 0
 	case sizeField:
-		n, ok := readSize(text)
-		return wantedSize, ok && n >= 1 && field(n)
+		n, ok := parseSize(text)
+		return sizeHint, ok && n >= 1 && field(n)
 	default:
-		return unreadable, false
+		return unsupportedType, false
 	}
 	return "", true
 }

@@ -42,18 +42,18 @@ confirmed all that was written at this one (0 at rest; a node that is down count
 for a node before 0.4.0.`,
 		Args: atMostOneAddress,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			v, address, err := visit(source{cmd, env.getenv}, args)
+			v, address, err := clientAndAddress(settingSource{cmd, env.getenv}, args)
 			if err != nil {
 				return err
 			}
-			report, err := askStore(cmd.Context(), v, address)
+			report, err := fetchClusterStatus(cmd.Context(), v, address)
 			if err != nil {
 				return err
 			}
 			if asJSON {
 				err = printJSON(env.stdout, report)
 			} else {
-				err = printStatus(env.stdout, report, colours(env))
+				err = printStatus(env.stdout, report, useColor(env))
 			}
 			if err == nil && !report.Serving {
 				err = errStatus
@@ -62,12 +62,12 @@ for a node before 0.4.0.`,
 		},
 	}
 	command.Flags().BoolVar(&asJSON, "json", false, "print JSON")
-	addVisitorFlags(command)
+	addClientFlags(command)
 	return command
 }
 
-// storeStatus is a store as one node knows it, with the figures of the others.
-type storeStatus struct {
+// clusterStatus is a store as one node knows it, with the figures of the others.
+type clusterStatus struct {
 	Serving  bool         `json:"serving"`  // all of it, and every node is ready
 	Obstacle string       `json:"obstacle"` // why the node that was asked does not serve
 	Cluster  string       `json:"cluster"`
@@ -99,13 +99,13 @@ func (n *nodeStatus) serves() bool {
 	return n.Up && n.Status != nil && n.Status.Serving && n.Status.Unready == ""
 }
 
-// askStore asks the node at an address, and every member it names.
-func askStore(ctx context.Context, v *visitor, address string) (*storeStatus, error) {
-	first, err := askNode(ctx, v, address)
+// fetchClusterStatus asks the node at an address, and every member it names.
+func fetchClusterStatus(ctx context.Context, v *nodeClient, address string) (*clusterStatus, error) {
+	first, err := fetchNodeStatus(ctx, v, address)
 	if err != nil {
 		return nil, err
 	}
-	report := &storeStatus{
+	report := &clusterStatus{
 		Serving: first.Serving, Obstacle: first.Obstacle, Cluster: first.Cluster, Epoch: first.Epoch,
 		Shards: first.Shards, Volatile: first.Volatile, Leader: first.Leader, Voters: first.Voters, Reshard: first.Reshard,
 		Nodes: make([]nodeStatus, len(first.Members)),
@@ -120,8 +120,8 @@ func askStore(ctx context.Context, v *visitor, address string) (*storeStatus, er
 		}
 		asking.Go(func() {
 			var err error
-			if node.Status, err = askNode(ctx, v, node.Address); err != nil {
-				node.Error = sentence(err)
+			if node.Status, err = fetchNodeStatus(ctx, v, node.Address); err != nil {
+				node.Error = userMessage(err)
 			}
 		})
 	}
@@ -132,7 +132,7 @@ func askStore(ctx context.Context, v *visitor, address string) (*storeStatus, er
 
 // complete derives what the figures of several nodes say together. The nodes need not agree on who is a
 // member.
-func (s *storeStatus) complete() {
+func (s *clusterStatus) complete() {
 	missing := make(map[string]uint64)
 	for i := range s.Nodes {
 		if status := s.Nodes[i].Status; status != nil {
@@ -149,11 +149,11 @@ func (s *storeStatus) complete() {
 		}
 		s.Serving = s.Serving && node.serves()
 	}
-	slices.SortStableFunc(s.Nodes, func(a, b nodeStatus) int { return cmp.Compare(a.place(), b.place()) })
+	slices.SortStableFunc(s.Nodes, func(a, b nodeStatus) int { return cmp.Compare(a.shardOrder(), b.shardOrder()) })
 }
 
-// place orders nodes by their shards.
-func (n *nodeStatus) place() uint64 {
+// shardOrder orders nodes by their shards.
+func (n *nodeStatus) shardOrder() uint64 {
 	id, err := strconv.ParseUint(n.Shard, 10, 32)
 	if err != nil {
 		return math.MaxUint64 // it has none
@@ -161,14 +161,14 @@ func (n *nodeStatus) place() uint64 {
 	return id
 }
 
-func askNode(ctx context.Context, v *visitor, address string) (*httpnode.Status, error) {
+func fetchNodeStatus(ctx context.Context, v *nodeClient, address string) (*httpnode.Status, error) {
 	code, text, reason, err := v.get(ctx, address, "/sequitur/status", statusTimeout)
 	status := new(httpnode.Status)
 	switch {
 	case err != nil:
 		return nil, err
 	case code/100 == 4 && code != http.StatusNotFound && reason != "":
-		reason, _ = denial(code, reason)
+		reason, _ = explainDenial(code, reason)
 		return nil, fmt.Errorf("%s refuses: %s", address, reason)
 	case code != http.StatusOK || json.Unmarshal(text, status) != nil || status.Address == "":
 		return nil, fmt.Errorf("%s answers with HTTP status %d and no status, so it is no node of this version", address, code)
@@ -180,9 +180,9 @@ func askNode(ctx context.Context, v *visitor, address string) (*httpnode.Status,
 func networkReason(err error) string {
 	var name *net.DNSError
 	var timeout net.Error
-	var stranger x509.UnknownAuthorityError
+	var unknownCA x509.UnknownAuthorityError
 	switch {
-	case errors.As(err, &stranger):
+	case errors.As(err, &unknownCA):
 		return "its certificate is of an authority that is not known here; name that with --doors DIR or --tls-ca FILE"
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "connection refused, so nothing listens there"

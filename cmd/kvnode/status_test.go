@@ -20,14 +20,14 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode"
 )
 
-// runningStore is a store in this process.
-func runningStore(t *testing.T, nodes, shards int) (*localStore, []string) {
+// startLocalCluster is a store in this process.
+func startLocalCluster(t *testing.T, nodes, shards int) (*localCluster, []string) {
 	t.Helper()
 	addresses, err := freeAddresses(nodes)
 	if err != nil {
 		t.Fatal(err)
 	}
-	store, err := newLocalStore(httpnode.Config{Machine: core.Config{ShardCount: shards}}, addresses)
+	store, err := newLocalCluster(httpnode.Config{Machine: core.Config{ShardCount: shards}}, addresses)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -47,7 +47,7 @@ func runningStore(t *testing.T, nodes, shards int) (*localStore, []string) {
 
 // TestStatus looks at a store that is whole, and at one that lost a node.
 func TestStatus(t *testing.T) {
-	store, addresses := runningStore(t, 4, 2)
+	store, addresses := startLocalCluster(t, 4, 2)
 	var code int
 	var stdout, stderr string
 	for deadline := time.Now().Add(10 * time.Second); !strings.Contains(stdout, ", leader ") && time.Now().Before(deadline); {
@@ -69,7 +69,7 @@ func TestStatus(t *testing.T) {
 	if err := store.stopNode(3); err != nil {
 		t.Fatal(err)
 	}
-	var report storeStatus
+	var report clusterStatus
 	for deadline := time.Now().Add(10 * time.Second); ; {
 		code, stdout, stderr = execute(context.Background(), nil, "status", "--json", addresses[0])
 		if err := json.Unmarshal([]byte(stdout), &report); err != nil {
@@ -124,14 +124,14 @@ func TestNetworkReasons(t *testing.T) {
 			t.Errorf("%v\n is %q\nwant %q", test.err, got, test.want)
 		}
 	}
-	if one, more := waitForIt(1), waitForIt(1204); one != "1 write of one sibling waits for it" || more != "1,204 writes of one sibling wait for it" {
+	if one, more := unconfirmedNote(1), unconfirmedNote(1204); one != "1 write of one sibling waits for it" || more != "1,204 writes of one sibling wait for it" {
 		t.Errorf("%q, %q", one, more)
 	}
 }
 
 // TestTable prints what a store of one moment cannot show.
 func TestTable(t *testing.T) {
-	s := &storeStatus{Cluster: "7f3a000000000000", Epoch: 4, Shards: 2, Leader: "10.10.0.2:8085", Reshard: httpnode.ReshardStatus{Phase: "copying", Moved: 1204, ToMove: 9000}, Nodes: []nodeStatus{
+	s := &clusterStatus{Cluster: "7f3a000000000000", Epoch: 4, Shards: 2, Leader: "10.10.0.2:8085", Reshard: httpnode.ReshardStatus{Phase: "copying", Moved: 1204, ToMove: 9000}, Nodes: []nodeStatus{
 		{Address: "j:1", State: "invited"},
 		{Address: "10.10.0.2:8085", Shard: "1", State: "serving", Up: true, Status: &httpnode.Status{
 			Serving: true, Keys: 301204, Waiting: 2, Copying: true,
@@ -164,11 +164,11 @@ func TestTable(t *testing.T) {
 		t.Errorf("%v, %d red lines, want 4: %q", err, strings.Count(coloured.String(), "\x1b[31m"), &coloured)
 	}
 	var forming bytes.Buffer
-	if err := printStatus(&forming, &storeStatus{Obstacle: "Cluster is forming"}, false); err != nil || forming.String() != "Cluster is forming\n" {
+	if err := printStatus(&forming, &clusterStatus{Obstacle: "Cluster is forming"}, false); err != nil || forming.String() != "Cluster is forming\n" {
 		t.Errorf("%v %q", err, &forming)
 	}
 	for seconds, want := range map[uint64]string{0: "0 s", 119: "119 s", 120: "2 min", 7200: "2 h", 172800: "2 d"} {
-		if got := ago(seconds); got != want {
+		if got := formatSeconds(seconds); got != want {
 			t.Errorf("%d seconds are %q, want %q", seconds, got, want)
 		}
 	}

@@ -23,28 +23,28 @@ type storage struct {
 }
 
 // completeStorage finds out where the node at an address keeps its data.
-func (s source) completeStorage(o *options, address string) error {
+func (s settingSource) completeStorage(o *options, address string) error {
 	switch _, name := s.text(dataDir); {
 	case o.inMemory && strings.HasPrefix(name, "--") && o.storage.dir != "":
 		return usagef("--data-dir is given to a node that keeps nothing on disk; leave one of --data-dir and --in-memory out")
 	case o.inMemory:
 		o.storage.dir = ""
 	case o.storage.dir == "":
-		o.storage.dir = filepath.Join(dataRoot, directoryOf(address))
+		o.storage.dir = filepath.Join(dataRoot, dirNameFor(address))
 	}
 	return nil
 }
 
-// of is the part of the storage for the node at an address.
-func (s storage) of(address string) storage {
+// forNode is the part of the storage for the node at an address.
+func (s storage) forNode(address string) storage {
 	if s.dir != "" {
-		s.dir = filepath.Join(s.dir, directoryOf(address))
+		s.dir = filepath.Join(s.dir, dirNameFor(address))
 	}
 	return s
 }
 
-// directoryOf is an address as the name of a directory.
-func directoryOf(address string) string {
+// dirNameFor is an address as the name of a directory.
+func dirNameFor(address string) string {
 	return strings.NewReplacer(":", "-", "[", "", "]", "").Replace(address)
 }
 
@@ -59,13 +59,13 @@ func (s storage) open(logger *slog.Logger) (httpnode.Log, error) {
 	}
 	log, err := disk.Open(dir, disk.Options{SetAside: s.setAside, MinFree: s.minFree, MaxMemory: s.maxMemory, Logger: logger})
 	if err != nil {
-		return nil, misplaced(err)
+		return nil, classifyDiskError(err)
 	}
 	return log, nil
 }
 
-// misplaced tells errors of who started the node from those of its disk.
-func misplaced(err error) error {
+// classifyDiskError tells errors of who started the node from those of its disk.
+func classifyDiskError(err error) error {
 	for _, misplacement := range []error{disk.ErrForeign, disk.ErrOccupied, disk.ErrPartial, disk.ErrNewer, disk.ErrInUse} {
 		if errors.Is(err, misplacement) {
 			return usageError{err}

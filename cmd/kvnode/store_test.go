@@ -24,7 +24,7 @@ func TestStore(t *testing.T) {
 	}{
 		{"api", testAPI}, {"bad input", testBadInput}, {"values", testValues}, {"key bytes", testKeyBytes}, {"tokens", testTokens},
 		{"causal reads", testCausalReads}, {"sessions", testSessions}, {"key counts", testKeyCounts},
-		{"frozen node", testFrozenNode}, {"lost memory", testLostMemory}, {"all peers stopped", testPeersStopped},
+		{"frozen node", testFrozenNode}, {"lost memory", testDataLoss}, {"all peers stopped", testPeersStopped},
 	} {
 		if !t.Run(part.name, func(t *testing.T) { part.test(t, c) }) {
 			return // what follows builds on it
@@ -37,7 +37,7 @@ func keysIn(t *testing.T, c *cluster, prefix string) (first, second string) {
 	t.Helper()
 	for i := 0; first == "" || second == ""; i++ {
 		key := fmt.Sprintf("%s%d", prefix, i)
-		switch c.ask(t, 0, "PUT", keysPath+key, `{"value":0}`).Members["shard-id"] {
+		switch c.request(t, 0, "PUT", keysPath+key, `{"value":0}`).Members["shard-id"] {
 		case "1":
 			first = key
 		case "2":
@@ -79,24 +79,24 @@ func testKeyBytes(t *testing.T, c *cluster) {
 func testTokens(t *testing.T, c *cluster) {
 	for _, via := range []int{0, 5} {
 		path := fmt.Sprintf("%stoken-%d", keysPath, via)
-		put := c.ask(t, via, "PUT", path, `{"value":1,"causal-metadata":null}`)
+		put := c.request(t, via, "PUT", path, `{"value":1,"causal-metadata":null}`)
 		for i := range c.addresses {
 			c.until(t, 10*time.Second, i, path, func(r apitest.Answer) bool { return r.Status == 200 })
 			for _, body := range []string{"", `{"causal-metadata":"` + put.Token() + `"}`, `{}`} {
-				if got := c.ask(t, i, "GET", path, body); got.Token() != put.Token() {
+				if got := c.request(t, i, "GET", path, body); got.Token() != put.Token() {
 					t.Errorf("GET %s at node %d: token %q, the PUT's is %q", body, i+1, got.Token(), put.Token())
 				}
 			}
 		}
 	}
 	first, second := keysIn(t, c, "union-")
-	a, b := c.ask(t, 1, "PUT", keysPath+first, `{"value":1}`), c.ask(t, 2, "PUT", keysPath+second, `{"value":2}`)
-	one := c.ask(t, 3, "GET", keysPath+first, "", apitest.TokenHeader, a.Token()+", "+b.Token())
-	two := c.ask(t, 4, "GET", keysPath+first, "", apitest.TokenHeader, b.Token(), apitest.TokenHeader, a.Token())
+	a, b := c.request(t, 1, "PUT", keysPath+first, `{"value":1}`), c.request(t, 2, "PUT", keysPath+second, `{"value":2}`)
+	one := c.request(t, 3, "GET", keysPath+first, "", apitest.TokenHeader, a.Token()+", "+b.Token())
+	two := c.request(t, 4, "GET", keysPath+first, "", apitest.TokenHeader, b.Token(), apitest.TokenHeader, a.Token())
 	if one.Status != 200 || one.Token() != two.Token() || one.Token() == a.Token() || one.Token() == b.Token() {
 		t.Errorf("union: %v and %v", one, two)
 	}
-	if body := c.ask(t, 3, "GET", keysPath+first, `{"causal-metadata":""}`, apitest.TokenHeader, b.Token()); body.Token() == one.Token() {
+	if body := c.request(t, 3, "GET", keysPath+first, `{"causal-metadata":""}`, apitest.TokenHeader, b.Token()); body.Token() == one.Token() {
 		t.Errorf("the header beats the body: %v", body)
 	}
 }
@@ -110,16 +110,16 @@ func testCausalReads(t *testing.T, c *cluster) {
 		if round%2 == 1 {
 			key, other = second, first
 		}
-		put := c.ask(t, round%6, "PUT", keysPath+key, fmt.Sprintf(`{"value":%d}`, round), apitest.TokenHeader, token)
+		put := c.request(t, round%6, "PUT", keysPath+key, fmt.Sprintf(`{"value":%d}`, round), apitest.TokenHeader, token)
 		if put.Status != 200 {
 			t.Fatalf("round %d: %v", round, put)
 		}
 		token = put.Token()
 		for _, node := range []int{(round + 1) % 6, (round + 3) % 6, (round + 5) % 6} {
-			if got := c.ask(t, node, "GET", keysPath+key, "", apitest.TokenHeader, token); got.Members["value"] != float64(round) {
+			if got := c.request(t, node, "GET", keysPath+key, "", apitest.TokenHeader, token); got.Members["value"] != float64(round) {
 				t.Fatalf("round %d at node %d: %v", round, node+1, got)
 			}
-			if got := c.ask(t, node, "GET", keysPath+other, "", apitest.TokenHeader, token); round > 0 && got.Members["value"] != float64(round-1) {
+			if got := c.request(t, node, "GET", keysPath+other, "", apitest.TokenHeader, token); round > 0 && got.Members["value"] != float64(round-1) {
 				t.Fatalf("round %d at node %d, the key before: %v", round, node+1, got)
 			}
 		}
@@ -130,11 +130,11 @@ func testCausalReads(t *testing.T, c *cluster) {
 func testKeyCounts(t *testing.T, c *cluster) {
 	var keys [3]int
 	for i := range 50 {
-		put := c.ask(t, i%6, "PUT", fmt.Sprintf("%scount-%d", keysPath, i), `{"value":1}`)
+		put := c.request(t, i%6, "PUT", fmt.Sprintf("%scount-%d", keysPath, i), `{"value":1}`)
 		keys[int(put.Members["shard-id"].(string)[0]-'0')]++
 	}
 	count := func(i, shard int) float64 {
-		r := c.ask(t, i, "GET", fmt.Sprintf("%sshard-id-key-count/%d", shardsPath, shard), "")
+		r := c.request(t, i, "GET", fmt.Sprintf("%sshard-id-key-count/%d", shardsPath, shard), "")
 		n, ok := r.Members["shard-id-key-count"].(float64)
 		if r.Status != 200 || !ok || len(r.Members) != 2 || r.Members["message"] != "Key count of shard ID retrieved successfully" {
 			t.Errorf("key count: %v", r)

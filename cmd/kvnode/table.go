@@ -16,13 +16,13 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/words"
 )
 
-// colours tells whether output may be coloured: on a terminal, unless NO_COLOR is set.
-func colours(env environment) bool {
+// useColor tells whether output may be coloured: on a terminal, unless NO_COLOR is set.
+func useColor(env environment) bool {
 	return isTerminal(env.stdout) && env.getenv("NO_COLOR") == "" && env.getenv("TERM") != "dumb"
 }
 
 // printStatus prints a store as a table for a person.
-func printStatus(w io.Writer, s *storeStatus, coloured bool) error {
+func printStatus(w io.Writer, s *clusterStatus, coloured bool) error {
 	alarm := color.New(color.FgRed)
 	alarm.DisableColor()
 	if coloured {
@@ -67,7 +67,7 @@ func printStatus(w io.Writer, s *storeStatus, coloured bool) error {
 }
 
 // progress says how far the last reshard has come.
-func (s *storeStatus) progress() string {
+func (s *clusterStatus) progress() string {
 	if s.Reshard.Phase == core.PhaseIdle.String() {
 		return s.Reshard.Phase
 	}
@@ -105,8 +105,8 @@ func (n *nodeStatus) row(leader string) []string {
 	return []string{shard, n.Address, up, words.Grouped(n.Status.Keys), strconv.Itoa(behind), strconv.Itoa(n.Status.Waiting), cmp.Or(n.Release, unknown), n.note(leader)}
 }
 
-// farAhead is how many seconds a write is ahead of the clock of a node when that is worth a word, as in its log.
-const farAhead = 60
+// clockLeadThreshold is how many seconds a write is ahead of the clock of a node when that is worth a word, as in its log.
+const clockLeadThreshold = 60
 
 // note says what is wrong with a node, or remarkable.
 func (n *nodeStatus) note(leader string) string {
@@ -121,9 +121,9 @@ func (n *nodeStatus) note(leader string) string {
 	case n.State == "invited":
 		notes = append(notes, "was never seen")
 	case !n.Up:
-		notes = append(notes, "down "+ago(n.Silent))
+		notes = append(notes, "down "+formatSeconds(n.Silent))
 		if n.Missing > 0 {
-			notes = append(notes, waitForIt(n.Missing))
+			notes = append(notes, unconfirmedNote(n.Missing))
 		}
 	case n.Status == nil:
 		notes = append(notes, n.Error)
@@ -141,8 +141,8 @@ func (n *nodeStatus) note(leader string) string {
 		if n.Status.Short {
 			notes = append(notes, "memory full: no new values")
 		}
-		if lead := n.Status.ClockLead; lead >= farAhead {
-			notes = append(notes, "clock "+ago(lead)+" behind the newest write")
+		if lead := n.Status.ClockLead; lead >= clockLeadThreshold {
+			notes = append(notes, "clock "+formatSeconds(lead)+" behind the newest write")
 		}
 		if n.Status.KeptFor != "" {
 			notes = append(notes, "remembers "+words.Counted(n.Status.Tombstones, "deleted key")+": "+n.Status.KeptFor+" "+n.Status.KeptWhy)
@@ -157,16 +157,16 @@ func (n *nodeStatus) note(leader string) string {
 	return strings.Join(notes, "; ")
 }
 
-// waitForIt says how many writes a node has not confirmed.
-func waitForIt(writes uint64) string {
+// unconfirmedNote says how many writes a node has not confirmed.
+func unconfirmedNote(writes uint64) string {
 	if writes == 1 {
 		return "1 write of one sibling waits for it"
 	}
 	return words.Grouped(writes) + " writes of one sibling wait for it"
 }
 
-// ago writes seconds in the unit that suits them.
-func ago(seconds uint64) string {
+// formatSeconds writes seconds in the unit that suits them.
+func formatSeconds(seconds uint64) string {
 	switch d := time.Duration(seconds) * time.Second; {
 	case d < 2*time.Minute:
 		return fmt.Sprintf("%d s", seconds)

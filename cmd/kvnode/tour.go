@@ -29,14 +29,14 @@ func newTour(ctx context.Context, out io.Writer, addresses []string) *tour {
 
 func (t *tour) close() { t.client.CloseIdleConnections() }
 
-// answer is a JSON object that a node sent.
-type answer struct {
+// tourResponse is a JSON object that a node sent.
+type tourResponse struct {
 	status  int
 	members map[string]any
 }
 
 // token is the causal-metadata of the answer.
-func (a answer) token() string {
+func (a tourResponse) token() string {
 	text, _ := a.members["causal-metadata"].(string)
 	return text
 }
@@ -55,19 +55,19 @@ func (t *tour) shorten(text string) string {
 	return strings.ReplaceAll(text, t.token, "$T")
 }
 
-// ask sends a request without a token to a node, counted from 1, and prints both sides.
-func (t *tour) ask(node int, method, path, body string) answer {
+// request sends a request without a token to a node, counted from 1, and prints both sides.
+func (t *tour) request(node int, method, path, body string) tourResponse {
 	return t.exchange(node, method, path, body, "")
 }
 
-// askWithToken sends the current token along, in the header.
-func (t *tour) askWithToken(node int, method, path, body string) answer {
+// requestWithToken sends the current token along, in the header.
+func (t *tour) requestWithToken(node int, method, path, body string) tourResponse {
 	return t.exchange(node, method, path, body, t.token)
 }
 
-func (t *tour) exchange(node int, method, path, body, token string) answer {
+func (t *tour) exchange(node int, method, path, body, token string) tourResponse {
 	if t.failed {
-		return answer{}
+		return tourResponse{}
 	}
 	url := "http://" + t.addresses[node-1] + path
 	fmt.Fprintf(t.out, "  $ curl %s%s\n", curlOptions(method, body, token != ""), url)
@@ -75,7 +75,7 @@ func (t *tour) exchange(node int, method, path, body, token string) answer {
 	if err != nil {
 		t.failed = true
 		fmt.Fprintf(t.out, "  no answer: %v\n", err)
-		return answer{}
+		return tourResponse{}
 	}
 	fmt.Fprintf(t.out, "    %d %s\n", a.status, shortenTokens(t.shorten(text), a.token()))
 	return a
@@ -104,9 +104,9 @@ func shortenTokens(text, token string) string {
 	return strings.ReplaceAll(text, token, token[:kept]+"…"+token[len(token)-kept:])
 }
 
-func (t *tour) send(method, url, body, token string) (a answer, text string, err error) {
-	const patience = time.Minute // an administrative request is answered after 40 s at the latest
-	ctx, cancel := context.WithTimeout(t.ctx, patience)
+func (t *tour) send(method, url, body, token string) (a tourResponse, text string, err error) {
+	const timeout = time.Minute // an administrative request is answered after 40 s at the latest
+	ctx, cancel := context.WithTimeout(t.ctx, timeout)
 	defer cancel()
 	response, raw, err := exchange(ctx, &t.client, method, url, body, token, math.MaxInt64)
 	if err != nil {
@@ -117,41 +117,41 @@ func (t *tour) send(method, url, body, token string) (a answer, text string, err
 }
 
 // expect checks the status and members of an answer, given as names and values.
-func (t *tour) expect(a answer, status int, members ...any) {
+func (t *tour) expect(a tourResponse, status int, members ...any) {
 	if t.failed {
 		return
 	}
 	if a.status != status {
-		t.surprise("status %d", status)
+		t.unexpected("status %d", status)
 	}
 	for i := 0; i < len(members); i += 2 {
 		got, _ := json.Marshal(a.members[members[i].(string)])
 		want, _ := json.Marshal(members[i+1])
 		if !bytes.Equal(got, want) {
-			t.surprise("%s = %s", members[i], want)
+			t.unexpected("%s = %s", members[i], want)
 		}
 	}
 }
 
-func (t *tour) surprise(format string, args ...any) {
+func (t *tour) unexpected(format string, args ...any) {
 	t.failed = true
 	fmt.Fprintf(t.out, "    UNEXPECTED: want "+format+"\n", args...)
 }
 
 // remember makes the token of an answer the current one.
-func (t *tour) remember(a answer) {
+func (t *tour) remember(a tourResponse) {
 	if t.failed {
 		return
 	}
 	if t.token = a.token(); t.token == "" {
-		t.surprise("causal-metadata")
+		t.unexpected("causal-metadata")
 		return
 	}
 	fmt.Fprintf(t.out, "  $ T=%s\n", t.token)
 }
 
 // until asks silently until ok, for at most the given time.
-func (t *tour) until(node int, path string, limit time.Duration, ok func(answer) bool) {
+func (t *tour) until(node int, path string, limit time.Duration, ok func(tourResponse) bool) {
 	ctx, cancel := context.WithTimeout(t.ctx, limit)
 	defer cancel()
 	ticker := time.NewTicker(100 * time.Millisecond)
@@ -164,7 +164,7 @@ func (t *tour) until(node int, path string, limit time.Duration, ok func(answer)
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
-			t.surprise("another answer from %s within %v", path, limit)
+			t.unexpected("another answer from %s within %v", path, limit)
 		}
 	}
 }

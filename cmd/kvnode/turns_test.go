@@ -24,7 +24,7 @@ func TestRestartsInTurns(t *testing.T) {
 	const keys = 400
 	path := func(i int) string { return fmt.Sprintf("%sturn-%d", keysPath, i) }
 	for i := range keys {
-		if a := c.ask(t, i%4, "PUT", path(i), `{"value":0}`); a.Status != 201 {
+		if a := c.request(t, i%4, "PUT", path(i), `{"value":0}`); a.Status != 201 {
 			t.Fatalf("key %d: %v", i, a)
 		}
 	}
@@ -51,28 +51,28 @@ func TestRestartsInTurns(t *testing.T) {
 		clients.Wait()
 	}
 	for i := range keys {
-		if a := c.ask(t, i%4, "GET", path(i), ""); a.Status != 200 {
+		if a := c.request(t, i%4, "GET", path(i), ""); a.Status != 200 {
 			t.Fatalf("key %d: %v", i, a)
 		}
 	}
 }
 
-// TestGivenUpWrite has a client give up on a write at a paused node, and write the key elsewhere. The first write does not come back
+// TestAbandonedWrite has a client give up on a write at a paused node, and write the key elsewhere. The first write does not come back
 // when the node goes on, whether the client had asked it or another one, which forwards.
-func TestGivenUpWrite(t *testing.T) {
+func TestAbandonedWrite(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 4, "SHARD_COUNT=2")
 	first, second := keysIn(t, c, "given-up-")
-	shard := c.ask(t, 3, "GET", shardsPath+"node-shard-id", "").Members["shard-id"]
+	shard := c.request(t, 3, "GET", shardsPath+"node-shard-id", "").Members["shard-id"]
 	key, other := second, 0
 	if shard == "1" {
 		key = first
 	}
-	for c.ask(t, other, "GET", shardsPath+"node-shard-id", "").Members["shard-id"] == shard {
+	for c.request(t, other, "GET", shardsPath+"node-shard-id", "").Members["shard-id"] == shard {
 		other++
 	}
 	sibling := 0
-	for sibling == other || c.ask(t, sibling, "GET", shardsPath+"node-shard-id", "").Members["shard-id"] != shard {
+	for sibling == other || c.request(t, sibling, "GET", shardsPath+"node-shard-id", "").Members["shard-id"] != shard {
 		sibling++
 	}
 	c.processes[3].signal(t, syscall.SIGSTOP)
@@ -98,12 +98,12 @@ func TestGivenUpWrite(t *testing.T) {
 	}
 	clients.Wait()
 	http.DefaultClient.CloseIdleConnections()
-	put := c.ask(t, sibling, "PUT", keysPath+key, `{"value":"new"}`)
+	put := c.request(t, sibling, "PUT", keysPath+key, `{"value":"new"}`)
 	c.untilView(t, sibling, c.viewWithout(3))
 	c.processes[3].signal(t, syscall.SIGCONT)
 	c.untilView(t, sibling, c.viewWithout())
 	for i := range c.addresses {
-		if got := c.ask(t, i, "GET", keysPath+key, "", apitest.TokenHeader, put.Token()); got.Members["value"] != "new" {
+		if got := c.request(t, i, "GET", keysPath+key, "", apitest.TokenHeader, put.Token()); got.Members["value"] != "new" {
 			t.Errorf("GET at node %d: %v", i+1, got)
 		}
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/apitest"
 )
 
-// mixed is a store of nodes of an earlier release and of this program, with one session.
-type mixed struct {
+// mixedCluster is a store of nodes of an earlier release and of this program, with one session.
+type mixedCluster struct {
 	*cluster
 	released func(*exec.Cmd) error
 	isOld    [4]bool // by node
@@ -28,7 +28,7 @@ type mixed struct {
 // TestBesideTheRelease forms one store of nodes of the release and of this program, and replaces one after the other.
 // RELEASED is the released program, which scripts/test-upgrade builds. RELEASED_NUMBER is its release.
 func TestBesideTheRelease(t *testing.T) {
-	m := &mixed{released: releasedProgram(t)}
+	m := &mixedCluster{released: releasedProgram(t)}
 	m.cluster = &cluster{owner: t, addresses: loopbackAddresses(t, 4), processes: make([]*process, 4), data: t.TempDir(), client: newClient(t)}
 	m.variables = []string{"VIEW=" + strings.Join(m.addresses, ","), "SHARD_COUNT=2"}
 	for i := range m.addresses {
@@ -37,7 +37,7 @@ func TestBesideTheRelease(t *testing.T) {
 	m.waitServing(t)
 	m.use(t)
 	for i, count := range []int{1, 2} { // asked of a new node, then of an old one
-		if a := m.ask(t, 1-i, "PUT", shardsPath+"reshard", fmt.Sprintf(`{"shard-count":%d}`, count)); a.Status != 200 {
+		if a := m.request(t, 1-i, "PUT", shardsPath+"reshard", fmt.Sprintf(`{"shard-count":%d}`, count)); a.Status != 200 {
 			t.Fatalf("reshard to %d: %v", count, a)
 		}
 		m.use(t)
@@ -52,7 +52,7 @@ func TestBesideTheRelease(t *testing.T) {
 	}
 }
 
-func (m *mixed) run(t *testing.T, i int, old bool) {
+func (m *mixedCluster) run(t *testing.T, i int, old bool) {
 	t.Helper()
 	if m.launch, m.isOld[i] = nil, old; old {
 		m.launch = m.released
@@ -61,7 +61,7 @@ func (m *mixed) run(t *testing.T, i int, old bool) {
 }
 
 // stop ends a node, which must have sent nothing that a peer could not read.
-func (m *mixed) stop(t *testing.T, i int) {
+func (m *mixedCluster) stop(t *testing.T, i int) {
 	t.Helper()
 	m.processes[i].terminate(t)
 	if log := m.processes[i].stderr.String(); strings.Contains(log, "refuses the messages") {
@@ -69,7 +69,7 @@ func (m *mixed) stop(t *testing.T, i int) {
 	}
 }
 
-func (m *mixed) replace(t *testing.T, i int, old bool) {
+func (m *mixedCluster) replace(t *testing.T, i int, old bool) {
 	t.Helper()
 	m.stop(t, i)
 	m.run(t, i, old)
@@ -79,10 +79,10 @@ func (m *mixed) replace(t *testing.T, i int, old bool) {
 
 // do sends a request of the session, and wants a status. A conditional write, which has a header,
 // is repeated after a 503: a replica that has just started is not asked for its vote yet.
-func (m *mixed) do(t *testing.T, i int, method, path, members string, status int, header ...string) (a apitest.Answer) {
+func (m *mixedCluster) do(t *testing.T, i int, method, path, members string, status int, header ...string) (a apitest.Answer) {
 	t.Helper()
 	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(50 * time.Millisecond) {
-		a = m.ask(t, i, method, path, fmt.Sprintf(`{%s"causal-metadata":%q}`, members, m.token), header...)
+		a = m.request(t, i, method, path, fmt.Sprintf(`{%s"causal-metadata":%q}`, members, m.token), header...)
 		if len(header) == 0 || a.Status != 503 || time.Now().After(deadline) {
 			break
 		}
@@ -95,7 +95,7 @@ func (m *mixed) do(t *testing.T, i int, method, path, members string, status int
 }
 
 // use asks each node for all that the earliest release among them knows.
-func (m *mixed) use(t *testing.T) {
+func (m *mixedCluster) use(t *testing.T) {
 	t.Helper()
 	least := release.Current
 	if slices.Contains(m.isOld[:], true) {
@@ -128,7 +128,7 @@ func (m *mixed) use(t *testing.T) {
 	}
 }
 
-func (m *mixed) listAndExpire(t *testing.T, i int) {
+func (m *mixedCluster) listAndExpire(t *testing.T, i int) {
 	t.Helper()
 	if keys, _ := m.do(t, i, "GET", "/key-value-store-keys?prefix=k", "", 200).Members["keys"].([]any); len(keys) != m.written {
 		t.Errorf("node %d lists %v, want %d keys", i+1, keys, m.written)
@@ -144,7 +144,7 @@ func (m *mixed) listAndExpire(t *testing.T, i int) {
 
 // useTransactions adds to a counter and a set in one transaction with an idempotency key. It then retries the very
 // first transaction, whose record another release may have written, and checks that each one was applied once.
-func (m *mixed) useTransactions(t *testing.T, i int) {
+func (m *mixedCluster) useTransactions(t *testing.T, i int) {
 	t.Helper()
 	send := func(node, n int) apitest.Answer {
 		changes := fmt.Sprintf(`"changes":[{"key":"total","add":1},{"key":"members","insert":[%d]}],`, n)
@@ -165,7 +165,7 @@ func (m *mixed) useTransactions(t *testing.T, i int) {
 }
 
 // wantReleases waits until a node shows the release of each member.
-func (m *mixed) wantReleases(t *testing.T, i int) {
+func (m *mixedCluster) wantReleases(t *testing.T, i int) {
 	t.Helper()
 	m.until(t, 10*time.Second, i, "/sequitur/status", func(a apitest.Answer) bool {
 		members := statusOf(t, a).Members
@@ -183,7 +183,7 @@ func (m *mixed) wantReleases(t *testing.T, i int) {
 }
 
 // forgetDeletions wants tombstones dropped, unless a node of 0.1.0 is among the members.
-func (m *mixed) forgetDeletions(t *testing.T) {
+func (m *mixedCluster) forgetDeletions(t *testing.T) {
 	t.Helper()
 	for n := range 8 { // some in each shard
 		m.do(t, 0, "PUT", fmt.Sprint(keysPath, "gone", n), `"value":1,`, 201)

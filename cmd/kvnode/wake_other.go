@@ -4,4 +4,4 @@ package main
 
 import "os"
 
-func wake(*os.Process) {}
+func resumeProcess(*os.Process) {}

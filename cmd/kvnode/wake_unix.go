@@ -7,5 +7,5 @@ import (
 	"syscall"
 )
 
-// wake lets a process go on that was stopped by a signal.
-func wake(p *os.Process) { _ = p.Signal(syscall.SIGCONT) } // else it has ended
+// resumeProcess lets a process go on that was stopped by a signal.
+func resumeProcess(p *os.Process) { _ = p.Signal(syscall.SIGCONT) } // else it has ended
