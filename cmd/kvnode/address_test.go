@@ -12,7 +12,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/apitest"
 )
 
-// localPorts are free ports of 127.0.0.1, sorted, each with its colon.
+// localPorts returns n free ports of 127.0.0.1, sorted, each in the form ":port".
 func localPorts(t *testing.T, n int) []string {
 	t.Helper()
 	ports := make([]string, n)
@@ -28,7 +28,7 @@ func localPorts(t *testing.T, n int) []string {
 	return ports
 }
 
-// newLocalhostCluster is a store of nodes on localhost, each started with a VIEW of its own.
+// newLocalhostCluster starts a node on localhost for each port, each with its own VIEW.
 func newLocalhostCluster(t *testing.T, ports []string, views ...string) *cluster {
 	c := &cluster{owner: t, client: newClient(t)}
 	for i, port := range ports {
@@ -38,7 +38,7 @@ func newLocalhostCluster(t *testing.T, ports []string, views ...string) *cluster
 	return c
 }
 
-// TestOnLoopback starts a node at a name of the loopback, which nobody is to reach on another address.
+// TestOnLoopback checks that a node whose address is a loopback name is not reachable at any other address.
 func TestOnLoopback(t *testing.T) {
 	port := localPorts(t, 1)[0]
 	c := newLocalhostCluster(t, []string{port}, "")
@@ -50,7 +50,7 @@ func TestOnLoopback(t *testing.T) {
 	c.processes[0].terminate(t)
 }
 
-// TestOtherSpelling has nodes form a store, join it and change it whose addresses are spelled in many ways.
+// TestOtherSpelling checks that bootstrap, joining and membership changes accept different spellings of an address.
 func TestOtherSpelling(t *testing.T) {
 	t.Parallel()
 	p := localPorts(t, 3)
@@ -67,7 +67,7 @@ func TestOtherSpelling(t *testing.T) {
 	}
 }
 
-// TestOtherName has addresses in VIEW that lead to a node which calls itself otherwise: it says so.
+// TestOtherName checks the error for an address in VIEW that leads to a node with a different SOCKET_ADDRESS.
 func TestOtherName(t *testing.T) {
 	t.Parallel()
 	p := localPorts(t, 3)

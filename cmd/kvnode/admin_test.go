@@ -16,8 +16,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/apitest"
 )
 
-// newGrowingCluster is a store of six processes in two shards, and a seventh address whose process
-// does not run yet.
+// newGrowingCluster starts six processes in two shards, and reserves an address for a seventh.
 func newGrowingCluster(t *testing.T) (c *cluster, seventh int) {
 	t.Helper()
 	all := loopbackAddresses(t, 7)
@@ -37,7 +36,7 @@ func (c *cluster) join(t *testing.T, i int) {
 	c.processes[i] = start(c.owner, c.addresses[i], "SOCKET_ADDRESS="+c.addresses[i], "VIEW="+strings.Join(c.addresses, ","))
 }
 
-// administer sends a change to node i.
+// administer sends an administrative request to node i, checks the response, and logs the duration.
 func (c *cluster) administer(t *testing.T, i int, method, path, body string, status int, members string) {
 	t.Helper()
 	begin := time.Now()
@@ -64,7 +63,7 @@ func (c *cluster) fill(t *testing.T) (token string) {
 
 const standardKeys = 600
 
-// wantKeys wants the standard keys from a node.
+// wantKeys checks that node i returns the keys written by fill.
 func (c *cluster) wantKeys(t *testing.T, i int, token string) {
 	t.Helper()
 	for k := range standardKeys {
@@ -74,8 +73,8 @@ func (c *cluster) wantKeys(t *testing.T, i int, token string) {
 	}
 }
 
-// wantBalance wants every node to count the same keys in each of so many shards, and nearly as many in one
-// as in another.
+// wantBalance checks that all nodes report the same key count for each shard, and that the shards are about equal in
+// size. others is the number of keys besides those written by fill.
 func (c *cluster) wantBalance(t *testing.T, nodes []int, shards, others int) {
 	t.Helper()
 	total := 0
@@ -99,8 +98,8 @@ func (c *cluster) wantBalance(t *testing.T, nodes []int, shards, others int) {
 	}
 }
 
-// wantShards wants every node to tell the same members of each shard, at least two, and as many as of any
-// other, or one more or less.
+// wantShards checks that all nodes report the same members for each shard, that each shard has at least two, and that
+// shard sizes differ by at most one.
 func (c *cluster) wantShards(t *testing.T, nodes []int, shards int) (members [][]string) {
 	t.Helper()
 	var ids, sizes []string
@@ -133,12 +132,12 @@ func (c *cluster) wantShards(t *testing.T, nodes []int, shards int) (members [][
 	return members
 }
 
-// load is clients that write and read all the time, each its own keys with its own token, at changing
-// nodes, and want every answer to be a success that follows from the ones before.
+// load is a set of clients that continuously write and read their own keys, each with its own token, at changing
+// nodes. Every request must succeed, and every read must return the client's last write.
 type load struct {
 	c       *cluster
-	name    string // of its keys
-	lossy   bool   // a node is killed meanwhile: a write under way there is of unknown outcome, and is made again
+	name    string // prefix of its keys
+	lossy   bool   // a node will be killed, so retry writes with an unknown outcome
 	nodes   []int
 	stop    chan struct{}
 	clients sync.WaitGroup
@@ -148,7 +147,7 @@ type load struct {
 	keys int
 }
 
-const loadKeys = 8 // of each client
+const loadKeys = 8 // per client
 
 func (c *cluster) load(t *testing.T, name string, lossy bool, nodes ...int) *load {
 	const clients = 4
@@ -198,7 +197,7 @@ func (l *load) run(t *testing.T, client int) {
 	}
 }
 
-// end stops the clients and tells how many keys they have made.
+// end stops the clients and returns the number of keys that they created.
 func (l *load) end(t *testing.T) (keys int) {
 	t.Helper()
 	l.mu.Lock()
@@ -228,7 +227,7 @@ func TestReshard(t *testing.T) {
 	c.until(t, 5*time.Second, seventh, viewPath, func(a apitest.Answer) bool { return a.Members["view"] == c.viewWithout() })
 	c.wantKeys(t, seventh, token) // it forwards
 	c.want(t, seventh, "GET", shardsPath+"node-shard-id", "", 404, apitest.Refused("Node is not assigned to a shard", "GET"))
-	c.until(t, 5*time.Second, seventh, "/readyz", func(a apitest.Answer) bool { return a.Status == 200 }) // it gets a vote first
+	c.until(t, 5*time.Second, seventh, "/readyz", func(a apitest.Answer) bool { return a.Status == 200 }) // it becomes a voter first
 	c.wantBalance(t, nodes, 2, 0)
 
 	l := c.load(t, "reshard", false, nodes...)
@@ -249,7 +248,7 @@ func TestReshard(t *testing.T) {
 	c.wantBalance(t, nodes, 3, others)
 }
 
-// TestMembers deletes nodes from the view, and loses the memory of others.
+// TestMembers deletes nodes from the view, and restarts another node without its data.
 func TestMembers(t *testing.T) {
 	skipIfShort(t)
 	c, seventh := newGrowingCluster(t)
@@ -281,7 +280,7 @@ func TestMembers(t *testing.T) {
 	}
 	c.administer(t, 4, "DELETE", viewPath, c.member(2), 404, apitest.Refused("Socket address does not exist in the view", "DELETE"))
 
-	// A node that is up hands over first; it answers 503 then, until it is wanted again.
+	// A node that is up hands over its writes first. It then responds with 503 until it is added again.
 	l := c.load(t, "delete", false, 0, 3, 4)
 	put := c.request(t, 5, "PUT", keysPath+"last-words", `{"value":"of the deleted"}`)
 	c.administer(t, 0, "DELETE", viewPath, c.member(5), 200, success("Replica deleted successfully from the view"))
@@ -298,7 +297,7 @@ func TestMembers(t *testing.T) {
 	c.wantKeys(t, 5, token)
 	l.end(t)
 
-	// A node that lost its memory is back in its shard by itself.
+	// A node that lost its data rejoins its shard by itself.
 	l = c.load(t, "forget", true, 0, 1, 3, 5)
 	c.processes[4].kill()
 	begin = time.Now()
@@ -316,7 +315,7 @@ func TestMembers(t *testing.T) {
 	l.end(t)
 }
 
-// leader is the node that leads those who vote, as node i knows it.
+// leader returns the index of the consensus leader, as node i knows it.
 func (c *cluster) leader(t *testing.T, i int) (leader int) {
 	t.Helper()
 	c.until(t, 20*time.Second, i, "/sequitur/status", func(a apitest.Answer) bool {
@@ -327,7 +326,8 @@ func (c *cluster) leader(t *testing.T, i int) (leader int) {
 	return leader
 }
 
-// TestReshardStalls freezes a node that a reshard needs: for a moment, and then for longer than the reshard waits.
+// TestReshardStalls freezes a node that a reshard needs, first briefly and then for longer than the reshard's
+// timeout.
 func TestReshardStalls(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel() // it waits most of the time
@@ -336,7 +336,7 @@ func TestReshardStalls(t *testing.T) {
 	nodes := []int{0, 1, 2, 3, 4, 5}
 	asked := c.leader(t, 0)
 	const three = `{"shard-count":3}`
-	// A reshard needs those who are to have slots that they do not have yet.
+	// A reshard needs the nodes that gain slots.
 	c.administer(t, asked, "PUT", shardsPath+"reshard", three, 200, success("Resharding done successfully"))
 	gaining := c.wantShards(t, nodes, 3)[2]
 	c.administer(t, asked, "PUT", shardsPath+"reshard", `{"shard-count":2}`, 200, success("Resharding done successfully"))
@@ -441,7 +441,7 @@ func TestNoMajority(t *testing.T) {
 	c.administer(t, 0, "PUT", viewPath, stranger, 201, success("Replica added successfully to the view"))
 }
 
-// TestLastMember has a store of one node.
+// TestLastMember checks administrative requests to a cluster of one node.
 func TestLastMember(t *testing.T) {
 	c := newCluster(t, 1)
 	c.want(t, 0, "DELETE", viewPath, c.member(0), 400, apitest.Refused("The node is the last one that holds the data of its shard", "DELETE"))

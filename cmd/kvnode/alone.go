@@ -6,11 +6,12 @@ import (
 	"os"
 )
 
-// tryLockFile keeps others from doing what this process does, until it calls release: whoever asks for the same path meanwhile is
-// told that it is taken. The lock is on a file that is there only for it, and the system frees it with the process: a run that
-// was killed blocks nobody. Where files cannot be locked, nobody is kept away.
+// tryLockFile takes an exclusive lock on the file at path and holds it until release is called. taken reports that
+// another caller holds the lock. The file exists only for the lock, and the operating system releases the lock when
+// the process exits, so a killed run does not block later ones. Where files cannot be locked, it returns without a
+// lock.
 func tryLockFile(path string) (release func(), taken bool) {
-	for range 100 { // some file systems never say twice that a file is the same one
+	for range 100 { // bounded: some file systems never report a stable file identity
 		file, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
 		if err != nil {
 			return func() {}, false
@@ -19,10 +20,11 @@ func tryLockFile(path string) (release func(), taken bool) {
 			file.Close()
 			return func() {}, errors.Is(err, errLocked)
 		}
-		// Whoever had the lock may have removed the file while this one waited to open it: then it locks out nobody.
+		// The previous holder may have removed the file after it was opened here. A lock on a removed file excludes
+		// no one.
 		if isAt(file, path) {
 			return func() {
-				_ = os.Remove(path) // what stays is empty, and the next run takes it over
+				_ = os.Remove(path) // a leftover file is empty, and the next run reuses it
 				file.Close()
 			}, false
 		}
@@ -31,10 +33,10 @@ func tryLockFile(path string) (release func(), taken bool) {
 	return func() {}, false
 }
 
-// errLocked is the error of lock when another process, or another file of this one, has the lock.
+// errLocked is returned by lockFile when another process, or another open file in this process, holds the lock.
 var errLocked = errors.New("locked")
 
-// isAt tells whether a file that is open is still the one at a path.
+// isAt reports whether path still refers to the open file.
 func isAt(file fs.File, path string) bool {
 	opened, err := file.Stat()
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode/backup"
 )
 
-// fakeBackupServer gives a backup of one key, once begin has returned.
+// fakeBackupServer starts a server that calls begin and then sends a backup of one key.
 func fakeBackupServer(t *testing.T, begin func()) (address string) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		begin()
@@ -34,7 +34,7 @@ func fakeBackupServer(t *testing.T, begin func()) (address string) {
 	return server.Listener.Addr().String()
 }
 
-// testCheckedBackup checks a backup where a restore without --check would make a directory.
+// testCheckedBackup checks that restore --check validates a backup and creates no data directory.
 func testCheckedBackup(t *testing.T, path string) {
 	t.Chdir(t.TempDir())
 	if out, _ := command(t, exitOK, "restore", path, "--check"); !strings.HasPrefix(out, path+": 1 keys and 0 deletions of a:1 at 1970-01-01T00:00:00Z, 0.0 MiB\n") ||
@@ -66,8 +66,8 @@ func testCheckedBackup(t *testing.T, path string) {
 	}
 }
 
-// TestBackupsOverlap begins a backup while another one writes the same file: the first one goes on. What a run that was killed
-// leaves is in nobody's way.
+// TestBackupsOverlap checks that a second backup to the same file fails while the first one continues, and that files
+// left by a killed run do not block a backup.
 func TestBackupsOverlap(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "x")
 	for _, left := range []string{"", partSuffix, lockSuffix} {

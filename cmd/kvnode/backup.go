@@ -18,19 +18,19 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/words"
 )
 
-// backupIdleTimeout is how long nothing may come of a backup.
+// backupIdleTimeout is how long a backup may go without receiving data.
 const backupIdleTimeout = 30 * time.Second
 
-// What follows the name of a backup while it is written.
+// Suffixes of the files that exist while a backup is being written.
 const (
-	partSuffix = ".partial"      // the backup, as it is not whole yet
-	lockSuffix = ".partial.lock" // tells others that somebody writes it
+	partSuffix = ".partial"      // the incomplete backup
+	lockSuffix = ".partial.lock" // the lock that excludes other backups to the same file
 )
 
-// stdioName stands in place of the name of a file: for the standard output of a backup, and the standard input of a check.
+// stdioName is the file name that means standard output for a backup, and standard input for restore --check.
 const stdioName = "-"
 
-// fileReport is what is said of a backup.
+// fileReport describes one backup file.
 type fileReport struct {
 	File  string `json:"file"`
 	Bytes int64  `json:"bytes"`
@@ -97,7 +97,7 @@ func (r *fileReport) summaryLine() string {
 		r.File, words.Grouped(r.Keys), words.Grouped(r.Deletions), origin, r.Time.Format(time.RFC3339), float64(r.Bytes)/(1<<20))
 }
 
-// reserve keeps other backups away from a name until it is released.
+// reserve locks path against other backups until release is called.
 func reserve(path string, overwrite bool) (release func(), err error) {
 	if err := checkBackupPath(path, overwrite); err != nil {
 		return nil, err
@@ -106,21 +106,22 @@ func reserve(path string, overwrite bool) (release func(), err error) {
 	if taken {
 		return nil, usagef("another backup is being written to %s; it goes on, and this one ends", path)
 	}
-	if err := checkBackupPath(path, overwrite); err != nil { // another one may have ended since
+	if err := checkBackupPath(path, overwrite); err != nil { // another backup may have finished in between
 		release()
 		return nil, err
 	}
 	return release, nil
 }
 
-// checkBackupPath refuses a name that is taken, and one that no backup can have: what is no file is never replaced.
+// checkBackupPath rejects a path that is not a valid file name, or that exists while overwrite is false. Only a
+// regular file may be overwritten.
 func checkBackupPath(path string, overwrite bool) error {
 	info, err := os.Lstat(path)
 	switch {
 	case path == "" || os.IsPathSeparator(path[len(path)-1]):
 		return usagef("%q is no name of a file", path)
 	case err != nil:
-		return nil // nothing is there, or else creating the file says what is wrong
+		return nil // the file does not exist, or creating it will report the error
 	case !info.Mode().IsRegular():
 		return usagef("%s exists and is no regular file; name another one", path)
 	case !overwrite:
@@ -129,7 +130,7 @@ func checkBackupPath(path string, overwrite bool) error {
 	return nil
 }
 
-// create makes a new file that only its owner reads; what another attempt left under this name goes.
+// create creates a file that only its owner can read. It first removes any leftover of an earlier attempt.
 func create(path string) (*os.File, error) {
 	if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, err
@@ -137,7 +138,8 @@ func create(path string) (*os.File, error) {
 	return os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 }
 
-// backupToFile writes a file, reads it back, and gives it its name. On an error nothing is left.
+// backupToFile writes a backup to a temporary file, verifies it by reading it back, and renames it to path. On an
+// error it removes the temporary file.
 func backupToFile(ctx context.Context, env environment, v *nodeClient, address, path string) (report *fileReport, err error) {
 	part := path + partSuffix
 	file, err := create(part)
@@ -169,7 +171,7 @@ func backupToFile(ctx context.Context, env environment, v *nodeClient, address, 
 	return report, syncDirectory(filepath.Dir(path))
 }
 
-// backupToStdout writes a backup to the standard output.
+// backupToStdout writes a backup to standard output.
 func backupToStdout(ctx context.Context, env environment, v *nodeClient, address, _ string) (*fileReport, error) {
 	if isTerminal(env.stdout) {
 		return nil, usagef("a backup is nothing to read on a terminal; send the standard output to a program or a file")
@@ -185,7 +187,8 @@ func backupToStdout(ctx context.Context, env environment, v *nodeClient, address
 	return &fileReport{File: "standard output", Bytes: out.bytes, Header: sent.Header, Summary: sent.Summary}, nil
 }
 
-// countingWriter counts what goes through it, and keeps the error that ends it: it is none of the node.
+// countingWriter counts the bytes written and records the last error, so that a local write error is not blamed on
+// the node.
 type countingWriter struct {
 	io.Writer
 	bytes int64
@@ -207,7 +210,7 @@ func syncDirectory(path string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// fetchBackup copies the backup of a node into a file, and looks at it meanwhile.
+// fetchBackup copies a node's backup to file, validating it on the way.
 func fetchBackup(parent context.Context, env environment, v *nodeClient, address string, file io.Writer) (*backup.Reader, error) {
 	ctx, cancel := context.WithCancel(parent)
 	defer cancel()
@@ -252,7 +255,7 @@ func fetchBackup(parent context.Context, env environment, v *nodeClient, address
 	}
 }
 
-// backupResponseError says why a node gives none.
+// backupResponseError returns the error for a backup response whose status is not 200.
 func backupResponseError(address string, response *http.Response) error {
 	if to := response.Header.Get("Location"); to != "" && response.StatusCode/100 == 3 {
 		return fmt.Errorf("%s answers that the backup is at %.100q, so it is no node; name the node itself", address, to)
@@ -266,7 +269,7 @@ func backupResponseError(address string, response *http.Response) error {
 	return fmt.Errorf("%s gives no backup: %s", address, reason)
 }
 
-// idleTimeoutReader is a body that must go on.
+// idleTimeoutReader resets timer on every read.
 type idleTimeoutReader struct {
 	io.Reader
 	timer *time.Timer
@@ -277,8 +280,8 @@ func (w *idleTimeoutReader) Read(p []byte) (int, error) {
 	return w.Reader.Read(p)
 }
 
-// readBackup reads a backup from its beginning to its end, and calls each, if it is not nil, with every entry. Errors: those
-// of each as they are, others with the name of the file.
+// readBackup reads and validates a whole backup. If each is not nil, it is called for every entry. Errors from each
+// are returned unchanged; other errors include the file name.
 func readBackup(ctx context.Context, env environment, path string, each func(*core.Saved) error) (*fileReport, error) {
 	file := os.Stdin
 	if path == stdioName {

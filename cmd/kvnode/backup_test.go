@@ -41,7 +41,7 @@ func commandIn(ctx context.Context, t *testing.T, code int, args ...string) (std
 	return out.String(), errs.String()
 }
 
-// savedIn is what backups hold of each key, the newest.
+// savedIn returns the newest entry for each key in the given backups.
 func savedIn(t *testing.T, paths ...string) map[string]core.Saved {
 	t.Helper()
 	all := map[string]core.Saved{}
@@ -67,10 +67,10 @@ func savedIn(t *testing.T, paths ...string) map[string]core.Saved {
 
 const backedUpKeys = 1200
 
-// deletedKey tells which of the keys of TestBackup are deleted before the backup.
+// deletedKey reports whether TestBackup deletes key i before the backup.
 func deletedKey(i int) bool { return i%7 == 3 }
 
-// restoreAll ends all nodes, and starts them with directories that hold the given backups or nothing.
+// restoreAll kills all nodes, and restarts each with a data directory that is restored from its backups, or empty.
 func (c *cluster) restoreAll(t *testing.T, shards int, backups map[int][]string) {
 	t.Helper()
 	for i, p := range c.processes {
@@ -92,7 +92,7 @@ func (c *cluster) restoreAll(t *testing.T, shards int, backups map[int][]string)
 	}
 }
 
-// wantSaved wants every node to count the keys of backups, and to have them as they are there.
+// wantSaved checks the key counts at every node, and the values, against saved.
 func (c *cluster) wantSaved(t *testing.T, shards int, saved map[string]core.Saved) {
 	t.Helper()
 	live := 0
@@ -126,13 +126,13 @@ func (c *cluster) wantSaved(t *testing.T, shards int, saved map[string]core.Save
 	}
 }
 
-// TestBackup saves a node of each shard under load, and forms the store anew from what was saved: with as many shards,
-// and with more; then it brings the backups into a store that lives.
+// TestBackup backs up one node of each shard under load, and bootstraps new clusters from the backups, first with the
+// same number of shards and then with more. Finally it restores the backups into a running cluster.
 func TestBackup(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
 	dir := t.TempDir()
-	c := newClusterIn(t, dir, 6, "SHARD_COUNT=2", "KEEP_DELETIONS=true") // or some deletions would be forgotten by then
+	c := newClusterIn(t, dir, 6, "SHARD_COUNT=2", "KEEP_DELETIONS=true") // otherwise some tombstones would be dropped before the backup
 	token := ""
 	for i := range backedUpKeys {
 		a := c.request(t, i%6, "PUT", fmt.Sprintf("%skey%d", keysPath, i), fmt.Sprintf(`{"value":%d}`, i), apitest.TokenHeader, token)
@@ -140,7 +140,7 @@ func TestBackup(t *testing.T) {
 			token = c.request(t, (i+1)%6, "DELETE", fmt.Sprintf("%skey%d", keysPath, i), "", apitest.TokenHeader, token).Token()
 		}
 	}
-	for i := range c.addresses { // every node has all of it
+	for i := range c.addresses { // wait until every node has all writes
 		c.request(t, i, "GET", keysPath+"key0", "", apitest.TokenHeader, token)
 		c.until(t, 20*time.Second, i, "/sequitur/status", func(a apitest.Answer) bool { return a.Members["copying"] == false })
 	}
@@ -170,7 +170,7 @@ func TestBackup(t *testing.T) {
 	c.restoreAll(t, 3, map[int][]string{5: files})
 	c.wantSaved(t, 3, saved)
 
-	// Into the store that lives: node 6 comes back as another one, with both backups and what they bring of each other.
+	// Restore into the running cluster: node 6 returns as a new incarnation with both backups.
 	put := c.request(t, 0, "PUT", keysPath+"key0", `{"value":"newer"}`)
 	gone := c.request(t, 1, "DELETE", keysPath+"key1", "")
 	l = c.load(t, "living", true, 0, 1, 2, 3, 4)
@@ -193,7 +193,7 @@ func TestBackup(t *testing.T) {
 	testBadBackups(t, c, first)
 }
 
-// testBadBackups wants what cannot be done refused, and nothing written.
+// testBadBackups checks that invalid backups and restores fail and write nothing.
 func testBadBackups(t *testing.T, c *cluster, good string) {
 	dir := t.TempDir()
 	text, err := os.ReadFile(good)
@@ -268,7 +268,7 @@ func testBadBackups(t *testing.T, c *cluster, good string) {
 	}
 }
 
-// testHalfRestore wants no node to start where a restore was interrupted, and the next restore to begin anew there.
+// testHalfRestore checks that no node starts from an interrupted restore, and that the next restore starts over.
 func testHalfRestore(t *testing.T, good string) {
 	dir := filepath.Join(t.TempDir(), "half")
 	half, err := disk.Fill(dir, disk.Options{})
@@ -311,7 +311,7 @@ func testHalfRestore(t *testing.T, good string) {
 	}
 }
 
-// testOddNames wants nothing replaced but a backup, whatever the name says, and nothing followed that is in the way.
+// testOddNames checks that a backup replaces only regular files and does not follow symbolic links.
 func testOddNames(t *testing.T, address, good string) {
 	dir := t.TempDir()
 	in := func(name string) string { return filepath.Join(dir, name) }

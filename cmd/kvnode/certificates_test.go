@@ -13,8 +13,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/door"
 )
 
-// TestCertificateOfOtherName has a node whose address came later than its certificate. Commands with
-// its directory reach it at once, and clients after a renewal, with the authority that they had.
+// TestCertificateOfOtherName starts a node whose certificate does not list its address. Commands that use the node's
+// security directory reach it at once. Other clients reach it after a renewal, with their existing CA certificate.
 func TestCertificateOfOtherName(t *testing.T) {
 	t.Parallel()
 	dir, other, address := filepath.Join(t.TempDir(), "doors"), filepath.Join(t.TempDir(), "doors"), loopbackAddresses(t, 1)[0]
@@ -64,5 +64,5 @@ func TestRefusedIsNotReady(t *testing.T) {
 	}
 	c.until(t, 20*time.Second, 0, "/readyz", ready)
 	c.processes[0].kill()
-	c.until(t, 20*time.Second, 1, "/readyz", ready) // a peer that is down refuses nobody
+	c.until(t, 20*time.Second, 1, "/readyz", ready) // a peer that is down rejects no secret
 }

@@ -9,7 +9,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/apitest"
 )
 
-// TestChangesAfterRestartAndRestore wants ids to outlast a kill, and a counter, a set and a lease to come back from a backup.
+// TestChangesAfterRestartAndRestore checks that idempotency records survive a kill, and that a counter, a set and a
+// lease are restored from a backup.
 func TestChangesAfterRestartAndRestore(t *testing.T) {
 	skipIfShort(t)
 	c := newClusterIn(t, t.TempDir(), 2, "SHARD_COUNT=1", "REPEAT_WINDOW=10m")

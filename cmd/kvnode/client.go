@@ -55,7 +55,7 @@ The client sends its secret with each request: "Authorization: Bearer SECRET". I
 	return command
 }
 
-// clientLine is a line of a list of clients.
+// clientLine formats one line of the clients file.
 func clientLine(name, secret string, may, under []string) string {
 	line := name + " " + door.Hash(secret) + " " + strings.Join(may, ",")
 	for _, prefix := range under {
@@ -64,7 +64,7 @@ func clientLine(name, secret string, may, under []string) string {
 	return line + "\n"
 }
 
-// writeNew writes a file that only its owner reads, and that does not exist.
+// writeNew writes a file that only its owner can read. It fails if the file exists.
 func writeNew(path, text string) error {
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// serveDebug serves profiles of this process under /debug/pprof/ until stop is called; nothing
-// without an address. Profiles are for the operator, so an address that others reach gets a warning.
+// serveDebug serves profiles of this process under /debug/pprof/ until stop is called. It does nothing if address is
+// empty. Profiles are meant for the operator only, so it logs a warning if address is not a loopback address.
 func serveDebug(address string, logger *slog.Logger) (stop func(), err error) {
 	if address == "" {
 		return func() {}, nil
@@ -39,7 +39,7 @@ func serveDebug(address string, logger *slog.Logger) (stop func(), err error) {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		_ = server.Serve(listener) // it ends by Close
+		_ = server.Serve(listener) // returns after Close
 	}()
 	logger.Info("profiles are served", "debug_address", listener.Addr().String())
 	return func() {

@@ -13,7 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/apitest"
 )
 
-// statusOf reads what a node says of itself.
+// statusOf decodes a response from /sequitur/status.
 func statusOf(t *testing.T, a apitest.Answer) (s httpnode.Status) {
 	t.Helper()
 	if err := json.Unmarshal([]byte(a.Text), &s); err != nil {
@@ -22,8 +22,8 @@ func statusOf(t *testing.T, a apitest.Answer) (s httpnode.Status) {
 	return s
 }
 
-// TestTombstonesAreDropped deletes keys of a store of processes: nothing is left of them, on disk neither, once all members can say so;
-// until then, the one that cannot is named.
+// TestTombstonesAreDropped checks that tombstones disappear from memory and disk once all members have confirmed the
+// deletions. Until then, the status names the member that delays this.
 func TestTombstonesAreDropped(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
@@ -72,7 +72,7 @@ func TestTombstonesAreDropped(t *testing.T) {
 	c.start(t, 3)
 	noTombstones(0, 1, 2, 3)
 
-	// A restart finds nothing either.
+	// The tombstones do not return after a restart.
 	c.processes[0].terminate(t)
 	c.start(t, 0)
 	c.until(t, 30*time.Second, 0, "/sequitur/status", func(a apitest.Answer) bool { return statusOf(t, a).Serving })

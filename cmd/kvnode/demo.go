@@ -15,11 +15,11 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/words"
 )
 
-// The store of the demonstration.
+// Parameters of the demo cluster.
 const (
 	demoNodes   = 6
 	demoShards  = 2
-	demoTimeout = 2 * time.Minute // after which it is given up
+	demoTimeout = 2 * time.Minute // for the whole demo
 )
 
 var errDemo = errors.New("the demonstration went differently from what is expected, see above")
@@ -69,7 +69,7 @@ func runDemo(parent context.Context, env environment) error {
 	return errors.Join(err, store.wait())
 }
 
-// freeAddresses finds a range of ports that nobody listens on.
+// freeAddresses returns count addresses on 127.0.0.1 with consecutive free ports.
 func freeAddresses(count int) ([]string, error) {
 	const first, last = 8081, 60_000
 	for port := first; port+count <= last; port += count {

@@ -13,7 +13,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/apitest"
 )
 
-// TestFewFileDescriptors opens more connections to a node than it may have files: it turns some away, and writes its data.
+// TestFewFileDescriptors opens more connections to a node than its file descriptor limit allows. The node rejects
+// some, and can still write its data.
 func TestFewFileDescriptors(t *testing.T) {
 	skipIfShort(t)
 	c := &cluster{owner: t, addresses: loopbackAddresses(t, 1), processes: make([]*process, 1), data: t.TempDir(), client: newClient(t)}
@@ -35,7 +36,7 @@ func TestFewFileDescriptors(t *testing.T) {
 		open = append(open, conn)
 	}
 	response, err := client.Get(c.url(0) + "/healthz")
-	for tries := 0; err != nil && tries < 10; tries++ { // the answer may come, and the connection end, before the question is out
+	for tries := 0; err != nil && tries < 10; tries++ { // the node may respond and close before the request is sent
 		response, err = client.Get(c.url(0) + "/healthz")
 	}
 	if err != nil {

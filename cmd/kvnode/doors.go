@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Files of the directory of doorsDir.
+// Names of the files in the security directory (--doors).
 const (
 	clusterSecretName = "cluster-secret"
 	certName          = "tls.crt"
@@ -19,8 +19,8 @@ const (
 	clientSecretName  = "client-secret"
 )
 
-// securityFile is the name of a file of the doors: the file that a flag names, else the one in the
-// directory of the doors, if it is there.
+// securityFile returns the path given by flag. If the flag is not set, it returns the path of the named file in the
+// security directory, or "" if there is no such file.
 func (s settingSource) securityFile(flag, name string) (string, error) {
 	file, _ := s.text(flag)
 	return s.inSecurityDir(file, name)
@@ -40,10 +40,11 @@ func (s settingSource) inSecurityDir(file, name string) (string, error) {
 	return path, nil
 }
 
-// completeSecurity adds the files of the directory of the doors to those that settings name.
+// completeSecurity fills in the TLS and authentication settings. Files that no setting names are taken from the
+// security directory.
 func (s settingSource) completeSecurity(o *options) (err error) {
 	d := &o.Doors
-	d.Secret, _ = s.text("cluster-secret") // no flag has it: a list of processes would show it
+	d.Secret, _ = s.text("cluster-secret") // variable only: a flag would show in the process list
 	files := map[string]*string{certName: &d.CertFile, keyName: &d.KeyFile, caName: &d.CAFile, clientsName: &d.ClientsFile}
 	if d.Secret == "" {
 		files[clusterSecretName] = &d.SecretFile

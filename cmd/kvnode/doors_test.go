@@ -20,7 +20,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/apitest"
 )
 
-// runWithEnv runs a command in this process.
+// runWithEnv runs a command in this process with the given environment variables.
 func runWithEnv(t *testing.T, variables map[string]string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	var out, said bytes.Buffer
@@ -28,7 +28,7 @@ func runWithEnv(t *testing.T, variables map[string]string, args ...string) (code
 	return code, out.String(), said.String()
 }
 
-// operatorTLSClient speaks TLS with the nodes of a directory of doors, as the operator.
+// operatorTLSClient returns a TLS client and the operator's Authorization header for the security directory dir.
 func operatorTLSClient(t *testing.T, dir string) (client apitest.Client, header []string) {
 	t.Helper()
 	authority, err := os.ReadFile(filepath.Join(dir, caName))
@@ -46,8 +46,8 @@ func operatorTLSClient(t *testing.T, dir string) (client apitest.Client, header 
 	return apitest.NewClient(context.Background(), transport), []string{"Authorization", "Bearer " + strings.TrimSpace(string(secret))}
 }
 
-// TestSecureWithRollingRestart closes a store of open nodes, one after the other, while clients of the others go on: first without TLS, and from
-// the middle on with it. Then every command works with the directory that closes the store, and none without.
+// TestSecureWithRollingRestart secures an open cluster with two rolling restarts while clients use the other nodes,
+// without TLS in the first round and with TLS in the second. It then runs testSecuredCommands.
 func TestSecureWithRollingRestart(t *testing.T) {
 	t.Parallel()
 	skipIfShort(t)
@@ -116,7 +116,8 @@ func TestSecureWithRollingRestart(t *testing.T) {
 	testSecuredCommands(t, c, dir)
 }
 
-// testSecuredCommands wants every command to get in with the directory of doors, as flag or as variable, and to be refused without.
+// testSecuredCommands checks that every command works with the security directory, given as a flag or a variable, and
+// is denied without it.
 func testSecuredCommands(t *testing.T, c *cluster, dir string) {
 	address, out := c.addresses[0], t.TempDir()
 	lines := filepath.Join(out, "lines")
@@ -127,7 +128,7 @@ func testSecuredCommands(t *testing.T, c *cluster, dir string) {
 	for _, args := range [][]string{
 		{"status", address}, {"backup", address, filepath.Join(out, "backup")}, {"import", address, lines}, {"export", address}, {"healthcheck", address},
 	} {
-		if args[0] != "healthcheck" { // which needs nothing
+		if args[0] != "healthcheck" { // it needs no credentials
 			if code, _, said := runWithEnv(t, nil, args...); code == exitOK {
 				t.Errorf("%v gets in without anything: %s", args, said)
 			}
@@ -149,8 +150,8 @@ func testSecuredCommands(t *testing.T, c *cluster, dir string) {
 	}
 }
 
-// TestCommandsWithBadCredentials has commands that lack something, or have it wrong. Each of them says what to give, and none blames a file of
-// keys, or sends a secret without TLS.
+// TestCommandsWithBadCredentials runs commands with missing or wrong credentials. Each error must name the fix. No
+// command may blame the input file or send a secret without TLS.
 func TestCommandsWithBadCredentials(t *testing.T) {
 	addresses, err := freeAddresses(1)
 	if err != nil {
@@ -214,7 +215,7 @@ func TestCommandsWithBadCredentials(t *testing.T) {
 	}
 }
 
-// TestLocalSecured has a store on this machine make what closes it, and takes the lines that it prints at their word.
+// TestLocalSecured checks that --local generates the security directory, and that the curl commands it prints work.
 func TestLocalSecured(t *testing.T) {
 	if _, err := exec.LookPath("curl"); err != nil {
 		t.Skip("there is no curl")
@@ -259,7 +260,7 @@ func TestLocalSecured(t *testing.T) {
 	}
 }
 
-// TestInvalidSecuritySettings has settings and arguments that are wrong.
+// TestInvalidSecuritySettings checks that incomplete or invalid security settings and arguments are usage errors.
 func TestInvalidSecuritySettings(t *testing.T) {
 	dir := t.TempDir()
 	for _, test := range []struct {

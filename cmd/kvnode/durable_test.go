@@ -69,7 +69,7 @@ func TestKills(t *testing.T) {
 		total += acknowledged[i]
 	}
 	t.Logf("%d writes acknowledged, %d kills", total, *kills)
-	if total < *kills { // how many depends on the machine
+	if total < *kills { // a low bar, because throughput depends on the machine
 		t.Errorf("only %d writes were acknowledged", total)
 	}
 	if now := c.incarnations(t); strings.Join(now, " ") != strings.Join(lives, " ") {
@@ -77,10 +77,10 @@ func TestKills(t *testing.T) {
 	}
 }
 
-// pause lets things happen to processes.
+// pause waits for d, to give the processes time to run.
 func pause(d time.Duration) { <-time.After(d) }
 
-// incarnations are the lives of all nodes, as they say.
+// incarnations returns the incarnation that each node reports.
 func (c *cluster) incarnations(t *testing.T) (lives []string) {
 	t.Helper()
 	for i := range c.addresses {
@@ -90,7 +90,7 @@ func (c *cluster) incarnations(t *testing.T) (lives []string) {
 	return lives
 }
 
-// wantStartFailure starts node i, which must end with a code and say something.
+// wantStartFailure starts node i, and checks that it exits with code and logs the text say.
 func (c *cluster) wantStartFailure(t *testing.T, i, code int, say string, variables ...string) {
 	t.Helper()
 	c.start(t, i, variables...)
@@ -155,7 +155,7 @@ func TestBadDirectories(t *testing.T) {
 		c.wantKeys(t, i, token)
 	}
 
-	// It returns without memory, and gets its copy back.
+	// It returns as a new incarnation, and gets its data back by state transfer.
 	c.start(t, victim, "REPLACE_CORRUPT=true")
 	c.waitServing(t)
 	c.wantKeys(t, victim, token)
@@ -166,20 +166,20 @@ func TestBadDirectories(t *testing.T) {
 		t.Error("its life goes on without its memory")
 	}
 
-	// What it wrote down before is another life's: that one has ended.
+	// The old directory belongs to an incarnation that has ended.
 	c.processes[victim].kill()
 	restore()
 	c.start(t, victim)
 	c.until(t, 20*time.Second, victim, "/sequitur/status", func(a apitest.Answer) bool {
 		now, _ := a.Members["life"].(string) // empty while the node starts
-		return now != "" && now != life      // it serves until it hears of that
+		return now != "" && now != life      // the old incarnation serves until it learns that
 	})
 	c.waitServing(t)
 	c.wantKeys(t, victim, token)
 }
 
-// TestWrongRecords starts one node of three with records that no checksum finds fault with: those of a member at another
-// address, and one that no node has written.
+// TestWrongRecords starts one node of three with records that are wrong despite valid checksums: the records of
+// another member, and a malformed record.
 func TestWrongRecords(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
@@ -191,7 +191,7 @@ func TestWrongRecords(t *testing.T) {
 	c.processes[other].kill()
 	c.wantStartFailure(t, victim, exitFailed, "they are those of "+c.addresses[other]+" in store ", "DATA_DIR="+c.dataDir(other))
 	c.wantStartFailure(t, victim, exitFailed, "and this node is "+c.addresses[victim]+": give it a directory of its own", "DATA_DIR="+c.dataDir(other), "REPLACE_CORRUPT=true")
-	c.start(t, other) // nothing was done to it
+	c.start(t, other) // its directory is unchanged
 	c.until(t, 20*time.Second, other, "/readyz", func(a apitest.Answer) bool { return a.Status == 200 })
 	c.wantKeys(t, other, token)
 
@@ -231,8 +231,8 @@ func (c *cluster) append(t *testing.T, i int, record core.Record) {
 	}
 }
 
-// TestFullDisk starts a node of three on a disk that has less room than it is told to leave: it reads what it has,
-// says that its disk is full, and has the others write. With room again it has what they wrote.
+// TestFullDisk starts one node of three with less free space than --min-free. The node serves reads, reports a full
+// disk, and forwards writes to its siblings. Once it has space again, it catches up.
 func TestFullDisk(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()

@@ -13,23 +13,22 @@ import (
 	"time"
 )
 
-// endpoint is where a store is reached that keys are exported from or imported to: a node, or what passes requests on to
-// nodes.
+// endpoint is the HTTP server that export and import talk to: a node, or a proxy in front of nodes.
 type endpoint struct {
-	base    string // URL without a slash at its end
+	base    string // URL without a trailing slash
 	client  *http.Client
-	reached atomic.Bool  // it has answered once: if it does not any more, that may pass
-	unknown atomic.Int64 // answers that a write may have been made, or may be yet
+	reached atomic.Bool  // it has responded before, so a failure may be temporary
+	unknown atomic.Int64 // number of "Outcome unknown" responses
 }
 
-// Times with an endpoint.
+// Timeouts for an endpoint.
 const (
-	endpointTimeout      = 2 * time.Minute  // for one answer, which may wait for others and be large
-	endpointRetryTimeout = 30 * time.Second // with one that has answered before, asking again and again
+	endpointTimeout      = 2 * time.Minute  // for one request, whose response may wait for other nodes and be large
+	endpointRetryTimeout = 30 * time.Second // for all retries of a request, once the endpoint has responded
 	endpointRetryDelay   = 250 * time.Millisecond
 )
 
-// endpoint takes host:port, or a URL of it.
+// endpoint returns the endpoint for text, which is host:port or a URL.
 func (s settingSource) endpoint(text string, connections int) (*endpoint, error) {
 	v, err := s.nodeClient()
 	if err != nil {
@@ -44,7 +43,7 @@ func (s settingSource) endpoint(text string, connections int) (*endpoint, error)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "" || u.User != nil {
 		return nil, usagef("%q is no URL of a node; http://host:port is expected", text)
 	}
-	if u.Scheme == "http" && v.trust != nil { // whoever listens would read the secret
+	if u.Scheme == "http" && v.trust != nil { // the secret would be sent in the clear
 		return nil, usagef("%s is without TLS, and an authority for TLS is given; write https://%s", text, u.Host)
 	}
 	e.base = u.Scheme + "://" + u.Host
@@ -53,19 +52,19 @@ func (s settingSource) endpoint(text string, connections int) (*endpoint, error)
 
 func (e *endpoint) close() { e.client.CloseIdleConnections() }
 
-// rejectedError is an answer that says what is wrong with a request: asking again does not help.
+// rejectedError means that the request is invalid, so a retry cannot help.
 type rejectedError struct{ error }
 
-// deniedError is an answer that says what is wrong with who asks: no other request helps either.
+// deniedError means that the client's credentials were rejected, so every other request would fail too.
 type deniedError struct{ error }
 
-// isPermanent tells whether asking again does not help.
+// isPermanent reports whether a retry cannot help.
 func isPermanent(err error) bool {
 	return errors.As(err, new(rejectedError)) || errors.As(err, new(deniedError))
 }
 
-// send sends a request until its answer is 2xx, or says that there is no such key, and returns it. Any other answer that
-// repeating cannot help, or has not within endpointRetryTimeout, is an error. What is asked here may be done twice.
+// send sends a request and returns the body and token of a 2xx response or of a "key does not exist" response. It
+// retries temporary failures for up to endpointRetryTimeout, so the request must be safe to apply twice.
 func (e *endpoint) send(ctx context.Context, method, path, body, token string) (text []byte, newToken string, err error) {
 	for deadline := time.Now().Add(endpointRetryTimeout); ; {
 		text, newToken, err = e.sendOnce(ctx, method, path, body, token)
@@ -92,7 +91,7 @@ func (e *endpoint) sendOnce(ctx context.Context, method, path, body, token strin
 	}
 	var refusal struct {
 		Error     string
-		DoesExist *bool // said of keys alone
+		DoesExist *bool // present only in responses about a key
 	}
 	if json.Unmarshal(text, &refusal) != nil || refusal.Error == "" {
 		return nil, "", rejectedError{fmt.Errorf("%s answers with HTTP status %d and no reason, so it is no node", e.base, response.StatusCode)}

@@ -55,10 +55,10 @@ where one before was interrupted. An exit code that is not 0 says that keys are 
 	return command
 }
 
-// exportTo writes the keys behind one, and says how many there were.
+// exportTo writes the keys that begin with prefix and sort after the key after, and prints their number.
 func exportTo(ctx context.Context, env environment, store *endpoint, w io.Writer, prefix, after string) error {
 	query := url.Values{"values": {"true"}, "prefix": {prefix}}
-	if after != "" { // which begins with the prefix: a node takes no link that has a long one twice
+	if after != "" { // after begins with prefix; repeating a long prefix would make the URL too long for a node
 		query.Set("after-prefix", after[len(prefix):])
 	}
 	keys := uint64(0)
@@ -86,7 +86,8 @@ func exportTo(ctx context.Context, env environment, store *endpoint, w io.Writer
 
 var errNoPage = errors.New("the answer is no page of keys, so it is of no node of this version")
 
-// splitPage returns the entries of a page as they stand there, however deep their values nest, and the link to the next page.
+// splitPage returns the raw JSON of each entry in a listing page, and the link to the next page. It has no limit on
+// the nesting depth of values.
 func splitPage(page []byte) (entries [][]byte, next string, err error) {
 	_, rest, ok := bytes.Cut(page, []byte(`"entries":[`))
 	if !ok {
@@ -116,8 +117,8 @@ func splitPage(page []byte) (entries [][]byte, next string, err error) {
 	return nil, "", errNoPage
 }
 
-// openExport opens a file that an export with this prefix has begun, or a new one, and returns the last key that is there.
-// A line that is not whole is cut off.
+// openExport opens or creates the file of an export with the given prefix, and returns the last key in it. An
+// incomplete last line is truncated.
 func openExport(path, prefix string) (file *os.File, after string, err error) {
 	if file, err = os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600); err != nil {
 		return nil, "", usageError{err}
@@ -129,7 +130,8 @@ func openExport(path, prefix string) (file *os.File, after string, err error) {
 	return file, after, nil
 }
 
-// truncateToLastEntry has a file end behind the last key that is whole in it, and returns that.
+// truncateToLastEntry truncates file after its last complete line, seeks to the end, and returns the key of that
+// line.
 func truncateToLastEntry(file *os.File, path, prefix string) (after string, err error) {
 	info, err := file.Stat()
 	if err != nil {
@@ -161,14 +163,14 @@ func truncateToLastEntry(file *os.File, path, prefix string) (after string, err 
 	return after, err
 }
 
-// firstBytes are the first few bytes of a file, as many as every line of an export begins with.
+// firstBytes returns the start of file, up to the length of the text that begins every line of an export.
 func firstBytes(file *os.File) []byte {
 	buf := make([]byte, len(`{"key":`))
 	n, _ := file.ReadAt(buf, 0)
 	return buf[:n]
 }
 
-// lastLine finds the last line of a file that is whole, blank ones left out, and where it ends.
+// lastLine returns the last complete non-blank line of file, and the offset just after it.
 func lastLine(file *os.File, size int64) (line []byte, end int64, err error) {
 	for length := int64(64 << 10); ; length *= 2 {
 		length = min(length, size)

@@ -23,7 +23,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/apitest"
 )
 
-// file writes a file of the test.
+// file writes a temporary file and returns its path.
 func file(t *testing.T, name, text string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), name)
@@ -44,7 +44,8 @@ func inUTF16(bigEndian bool, text string) string {
 	return string(out)
 }
 
-// TestExportAndImport takes keys out of a store and into it, by files as people have them.
+// TestExportAndImport imports files in various encodings and layouts, and checks that an export returns the same
+// keys.
 func TestExportAndImport(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 4, "SHARD_COUNT=2", "MAX_KEY_LENGTH=50", "MAX_VALUE_SIZE=100000")
@@ -62,7 +63,7 @@ func TestExportAndImport(t *testing.T) {
 		}
 		return strings.Join(all, "\n") + "\n"
 	}
-	// In the order of the bytes of their keys, and as a store writes them.
+	// sorted orders lines by the bytes of their keys, as an export does.
 	sorted := func(text string) string {
 		all := strings.Split(strings.TrimSpace(text), "\n")
 		keys := map[string]string{}
@@ -99,7 +100,7 @@ func TestExportAndImport(t *testing.T) {
 			if code != exitOK || !strings.HasSuffix(stdout, ": 2,005 lines are imported\n") || stderr != "" {
 				t.Fatalf("%d %s %s", code, stdout, stderr)
 			}
-			// A node may not have heard of the last ones yet.
+			// The last writes may not have reached this node yet.
 			c.until(t, 10*time.Second, 2, "/key-value-store-keys?limit=10000&prefix="+name, func(a apitest.Answer) bool {
 				keys, _ := a.Members["keys"].([]any)
 				return len(keys) == len(lines)
@@ -116,7 +117,7 @@ func TestExportAndImport(t *testing.T) {
 	t.Run("bad lines", func(t *testing.T) { testBadLines(t, c) })
 }
 
-// testContinuedExport breaks an export off wherever it may end.
+// testContinuedExport resumes exports that were cut off at various offsets.
 func testContinuedExport(t *testing.T, c *cluster) {
 	_, whole, _ := execute(context.Background(), nil, "export", c.url(0), "--prefix", "plain")
 	for _, length := range []int{0, 5, 27, 28, 29, len(whole) / 2, len(whole) - 1, len(whole)} {
@@ -141,8 +142,8 @@ func testContinuedExport(t *testing.T, c *cluster) {
 	}
 }
 
-// testExpiringLines imports keys that expire: each keeps its time, and one whose time is over is deleted, whoever wrote it, unless
-// a later line has it.
+// testExpiringLines imports keys that expire. Each keeps its expiry time. An expired line deletes its key, including
+// an existing one, unless a later line writes the key again.
 func testExpiringLines(t *testing.T, c *cluster) {
 	const past = `,"expires":"2026-01-31T12:00:00Z"}` + "\n"
 	at := time.Now().Add(time.Hour)
@@ -156,7 +157,7 @@ func testExpiringLines(t *testing.T, c *cluster) {
 	if code != exitOK || !strings.Contains(stdout, ": 4 lines have expired, so their keys are deleted\n") || !strings.Contains(stdout, ": 3 lines are imported\n") {
 		t.Errorf("%d %s %s", code, stdout, stderr)
 	}
-	c.until(t, 10*time.Second, 0, "/key-value-store-keys?prefix=late", func(a apitest.Answer) bool { // it may not have heard of all yet
+	c.until(t, 10*time.Second, 0, "/key-value-store-keys?prefix=late", func(a apitest.Answer) bool { // wait for replication
 		return reflect.DeepEqual(a.Members["keys"], []any{"late-2", "late-4"})
 	})
 	_, stdout, _ = execute(context.Background(), nil, "export", c.url(0), "--prefix", "late")
@@ -168,7 +169,7 @@ func testExpiringLines(t *testing.T, c *cluster) {
 	if second != `{"key":"late-4","value":"new"}`+"\n" {
 		t.Errorf("the key of a later line is %s", second)
 	}
-	// A file of such lines is not the wrong file.
+	// An expired line counts as valid, so the import does not give up on this file.
 	path := file(t, "past", `{"key":"late-1","value":1`+past+strings.Repeat("{}\n", 1100)+`{"key":"late-6","value":6}`)
 	code, stdout, stderr = execute(context.Background(), nil, "import", c.url(0), path)
 	if code != exitFailed || !strings.Contains(stdout, ": 1 line is imported\n") || !strings.HasSuffix(stderr, "kvnode: 1,100 lines are left out of "+path+", as said above\n") {
@@ -193,13 +194,13 @@ func testRoundTrips(t *testing.T, c *cluster) {
 			t.Fatal(stderr)
 		}
 	}
-	c.until(t, 10*time.Second, 0, "/key-value-store-keys?prefix=again", func(apitest.Answer) bool { // it may not have heard of all yet
+	c.until(t, 10*time.Second, 0, "/key-value-store-keys?prefix=again", func(apitest.Answer) bool { // wait for replication
 		_, last, _ := execute(context.Background(), nil, "export", c.url(0), "--prefix", "again")
 		return last == first
 	})
 }
 
-// testBadLines imports what cannot be, or not all of it.
+// testBadLines imports files that are partly or wholly invalid.
 func testBadLines(t *testing.T, c *cluster) {
 	const good = `{"key":"good","value":1}` + "\n"
 	for _, test := range []struct{ name, text, want string }{
@@ -240,7 +241,7 @@ func testBadLines(t *testing.T, c *cluster) {
 	}
 }
 
-// TestImportOfUnknownOutcome has a node that does not know at first whether it has written.
+// TestImportOfUnknownOutcome checks that import retries a write with an unknown outcome, and warns about it.
 func TestImportOfUnknownOutcome(t *testing.T) {
 	asked := 0
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -256,8 +257,8 @@ func TestImportOfUnknownOutcome(t *testing.T) {
 	}
 }
 
-// TestListingDuringReshard lists keys again and again while nodes come, shards change and a node dies: each key that exists all the
-// time is there once, in order, with its value.
+// TestListingDuringReshard exports repeatedly while a node joins, the cluster reshards and a node dies. Each key that
+// exists throughout must appear once, in order, with its value.
 func TestListingDuringReshard(t *testing.T) {
 	skipIfShort(t)
 	c, seventh := newGrowingCluster(t)
@@ -323,7 +324,8 @@ func wantExport(t *testing.T, c *cluster, node int) {
 	}
 }
 
-// TestListingWithoutAShard asks for keys while the nodes of a shard are gone, and imports until they are back.
+// TestListingWithoutAShard lists keys while all nodes of a shard are down, and checks that an import waits for their
+// return.
 func TestListingWithoutAShard(t *testing.T) {
 	skipIfShort(t)
 	c := newClusterIn(t, t.TempDir(), 4, "SHARD_COUNT=2")
@@ -352,7 +354,7 @@ func TestListingWithoutAShard(t *testing.T) {
 	c.want(t, 0, "GET", keysPath+second, "", 200, apitest.Found("*", `"new"`, "2"))
 }
 
-// A program that reads an export and ends is told of by its exit code.
+// TestExportWriteError checks that export fails if it cannot write its output.
 func TestExportWriteError(t *testing.T) {
 	t.Parallel()
 	full, err := os.OpenFile("/dev/full", os.O_WRONLY, 0)

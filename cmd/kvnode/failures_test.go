@@ -31,7 +31,7 @@ func (c *cluster) untilView(t *testing.T, i int, view string) {
 	c.until(t, 10*time.Second, i, viewPath, func(r apitest.Answer) bool { return r.Members["view"] == view })
 }
 
-// testFrozenNode stops a process without its knowledge, and lets it go on.
+// testFrozenNode suspends a process with SIGSTOP, and then resumes it.
 func testFrozenNode(t *testing.T, c *cluster) {
 	const frozen = 1
 	first, second := keysIn(t, c, "frozen-")
@@ -57,7 +57,7 @@ func testFrozenNode(t *testing.T, c *cluster) {
 	}
 }
 
-// testDataLoss kills a node, which keeps nothing on disk, and starts it again.
+// testDataLoss kills a node that runs in memory, and restarts it.
 func testDataLoss(t *testing.T, c *cluster) {
 	const lost = 2
 	put := c.request(t, lost, "PUT", keysPath+"kept", `{"value":"by the others"}`)
@@ -80,7 +80,7 @@ func testDataLoss(t *testing.T, c *cluster) {
 	}
 }
 
-// testPeersStopped leaves one node alone.
+// testPeersStopped stops all nodes but one.
 func testPeersStopped(t *testing.T, c *cluster) {
 	first, second := keysIn(t, c, "alone-")
 	token := c.request(t, 0, "PUT", keysPath+first, `{"value":"before"}`).Token()

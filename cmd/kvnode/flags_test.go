@@ -1,4 +1,4 @@
 package main
 
-// buildFlags are those that the tests build the program with.
+// buildFlags are the flags with which the tests build kvnode.
 var buildFlags []string

@@ -12,7 +12,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/apitest"
 )
 
-// TestDirectoryOfAnotherStore starts a node of a store with the data directory that an earlier store has at its address.
+// TestDirectoryOfAnotherStore starts a node with the data directory that an earlier cluster used at the same address.
 func TestDirectoryOfAnotherStore(t *testing.T) {
 	skipIfShort(t)
 	data := t.TempDir()
@@ -29,7 +29,7 @@ func TestDirectoryOfAnotherStore(t *testing.T) {
 	c.waitServing(t)
 	put := c.request(t, 0, "PUT", keysPath+"x", `{"value":"new"}`)
 
-	// The swap. Records of the node's own store stay where they are, the others go on.
+	// Swap the directory. The node's own directory is untouched, and the other nodes keep serving.
 	c.processes[2].terminate(t)
 	c.start(t, 2, "DATA_DIR="+old.dataDir(2))
 	swapped := c.processes[2]
@@ -53,7 +53,7 @@ func TestDirectoryOfAnotherStore(t *testing.T) {
 		t.Errorf("log of a node with the data of another store:\n%s", log)
 	}
 
-	// With its own directory it is who it was; with an empty one it comes back as one who lost its memory.
+	// With its own directory the node resumes its incarnation. With an empty one it rejoins as after data loss.
 	for _, remedy := range []string{c.dataDir(2), filepath.Join(data, "empty")} {
 		c.start(t, 2, "DATA_DIR="+remedy)
 		c.waitServing(t)
@@ -66,7 +66,7 @@ func TestDirectoryOfAnotherStore(t *testing.T) {
 		p.terminate(t)
 	}
 
-	// The old store has lost nothing.
+	// The old cluster has lost nothing.
 	for i := range old.processes {
 		old.start(t, i)
 	}

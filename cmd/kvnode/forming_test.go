@@ -28,7 +28,7 @@ func TestBootstrap(t *testing.T) {
 	for i := range addresses {
 		c.want(t, i, "GET", shardsPath+"shard-ids", "", 200, `{"message":"Shard IDs retrieved successfully","shard-ids":["1"]}`)
 	}
-	// SIGTERM right after a write: what was acknowledged must not be lost with the node.
+	// SIGTERM right after a write: the acknowledged write must not be lost with the node.
 	for i := range 2 {
 		put := c.request(t, i, "PUT", keysPath+"last", `{"value":"of a node"}`)
 		c.processes[i].terminate(t)
@@ -60,7 +60,7 @@ func TestShardCountMismatch(t *testing.T) {
 	}
 }
 
-// TestStandaloneNode starts a node without any setting but where to listen.
+// TestStandaloneNode starts a node with no setting except its listen address.
 func TestStandaloneNode(t *testing.T) {
 	address := loopbackAddresses(t, 1)[0]
 	c := &cluster{owner: t, addresses: []string{address}, client: newClient(t)}

@@ -14,8 +14,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/apitest"
 )
 
-// TestMaxMemory fills a node until it refuses values, kills it, and starts it again: it has everything, stays within its
-// memory all the while, and takes values once there is room for them.
+// TestMaxMemory fills a node until it rejects values, kills it, and restarts it. The node must keep all data, stay
+// within its memory limit throughout, and accept values again after deletions.
 func TestMaxMemory(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
@@ -36,7 +36,7 @@ func TestMaxMemory(t *testing.T) {
 						t.Error(a)
 						return
 					}
-					// A burst is refused until the node knows what of its memory is garbage.
+					// A burst may be rejected until the node has measured how much of its heap is garbage.
 					if refused++; refused == 5 {
 						return
 					}
@@ -82,8 +82,8 @@ func TestMaxMemory(t *testing.T) {
 	c.wantPeakMemoryWithin(t, most)
 }
 
-// wantPeakMemoryWithin wants that node 0 has never had more memory than that, without the pages of its program, which the kernel may
-// take back.
+// wantPeakMemoryWithin checks that the peak RSS of node 0 is at most most bytes. It excludes the pages of the
+// executable, which the kernel can reclaim.
 func (c *cluster) wantPeakMemoryWithin(t *testing.T, most int) {
 	t.Helper()
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", c.processes[0].command.Process.Pid))

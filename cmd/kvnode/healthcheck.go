@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// healthTimeout is how long a health check waits for its answer.
+// healthTimeout limits the duration of a health check.
 const healthTimeout = 2 * time.Second
 
 func newHealthcheckCommand(env environment) *cobra.Command {
@@ -34,7 +34,8 @@ describes, on this machine: that is what a container runs as its health check.`,
 	return command
 }
 
-// clientAndAddress is how to ask, and whom: the argument, or the node of this environment.
+// clientAndAddress returns a client and the address of the node to contact: the argument if there is one, or else the
+// local node that the environment configures.
 func clientAndAddress(s settingSource, args []string) (v *nodeClient, address string, err error) {
 	if v, err = s.nodeClient(); err != nil {
 		return nil, "", err
@@ -57,7 +58,7 @@ func atMostOneAddress(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// healthAddress is where the node of this environment listens.
+// healthAddress returns the address at which the local node can be dialed.
 func healthAddress(s settingSource) (string, error) {
 	own, _ := s.text(socketAddress)
 	listen, err := s.listen(cmp.Or(own, defaultAddress))
@@ -69,7 +70,7 @@ func healthAddress(s settingSource) (string, error) {
 		return "", usagef("%q is no address to listen on; host:port is expected", listen)
 	}
 	switch host {
-	case "", "0.0.0.0", "::": // who listens at :: is also there for IPv4, and ::1 is not in every container
+	case "", "0.0.0.0", "::": // a listener on :: also accepts IPv4, and some containers have no ::1
 		host = "127.0.0.1"
 	}
 	return net.JoinHostPort(host, port), nil

@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// idleConnections are held to one node at a time.
+// idleConnections is the number of connections that the test holds open to one node.
 const idleConnections = 10_000
 
 // allowFiles raises the limit of open files, of this process and of those that it starts, to at least count.
@@ -33,7 +33,7 @@ func allowFiles(t *testing.T, count uint64) {
 	}
 }
 
-// metrics are metrics of node i without labels, by name.
+// metrics returns the unlabeled metrics of node i, by name.
 func (c *cluster) metrics(t *testing.T, i int) map[string]float64 {
 	t.Helper()
 	conn, err := net.Dial("tcp", c.addresses[i])
@@ -58,13 +58,13 @@ func (c *cluster) metrics(t *testing.T, i int) map[string]float64 {
 	return found
 }
 
-// idle is a connection with nothing under way.
+// idle is a keep-alive connection with no request in flight.
 type idle struct {
 	net.Conn
 	reader *bufio.Reader
 }
 
-// request sends a request, and wantOK reads the answer: a connection that stays open.
+// request sends a request. wantOK reads the response, and checks that the connection stays open.
 func (c idle) request(t *testing.T) {
 	t.Helper()
 	if _, err := io.WriteString(c.Conn, "GET /healthz HTTP/1.1\r\nHost: n\r\n\r\n"); err != nil {
@@ -84,8 +84,8 @@ func (c idle) wantOK(t *testing.T) {
 	}
 }
 
-// TestIdleConnections holds many connections to one process, measures what they cost it, and wants it to serve
-// others meanwhile.
+// TestIdleConnections holds many connections to one process, measures their memory, and checks that the node still
+// serves other clients.
 func TestIdleConnections(t *testing.T) {
 	skipIfShort(t)
 	allowFiles(t, idleConnections+500)
@@ -137,7 +137,7 @@ func TestIdleConnections(t *testing.T) {
 	if limit := 40 << 10; len(buildFlags) == 0 && resident > limit { // the race detector needs much more
 		t.Errorf("an idle connection costs %d bytes, want at most %d", resident, limit)
 	}
-	for _, conn := range connections { // the node has given up none
+	for _, conn := range connections { // the node has closed none of them
 		conn.request(t)
 		conn.wantOK(t)
 	}

@@ -26,11 +26,11 @@ import (
 )
 
 const (
-	importWorkers          = 16               // PUTs at a time
-	importBatch            = 1024             // lines that are finished before the next ones begin
-	importProgressInterval = 10 * time.Second // between two lines that say how far it is
-	maxReportedLines       = 20               // lines that are named because they cannot be used
-	maxLeadingBadLines     = 100              // lines at the beginning, none of which can be used: it is the wrong file
+	importWorkers          = 16               // concurrent PUTs
+	importBatch            = 1024             // lines per batch; a batch finishes before the next one starts
+	importProgressInterval = 10 * time.Second // between progress lines
+	maxReportedLines       = 20               // bad lines that are reported individually
+	maxLeadingBadLines     = 100              // this many bad lines before any good one mean the wrong file
 )
 
 const inputFormatHint = `expected are objects {"key":"a","value":1}, each on a line of its own, or an array of them`
@@ -79,28 +79,28 @@ If it is interrupted it says from which line on to go on with --from-line. Impor
 	return command
 }
 
-// importer is the import of one file.
+// importer imports one file.
 type importer struct {
 	env          environment
 	store        *endpoint
 	name         string
 	from         uint64
 	seed         maphash.Seed
-	tokens       [importWorkers]string // what each worker has seen: so a later line beats an earlier one with its key
+	tokens       [importWorkers]string // causal token of each worker, so that the last line for a key wins
 	lastProgress time.Time
 
 	objects objectSplitter
-	batches [importWorkers][]entry // that are to be put next
+	batches [importWorkers][]entry // the current batch, by worker
 
-	line     uint64 // that was read last
+	line     uint64 // number of the last line read
 	done     uint64 // all lines up to this one are finished
-	written  uint64 // lines whose value is in the store
-	skipped  uint64 // lines that cannot be used
-	rejected uint64 // those of them that the store refuses
-	expired  uint64 // lines whose time is over, so that there is no such key in the store
+	written  uint64 // lines whose value was stored
+	skipped  uint64 // lines that could not be imported
+	rejected uint64 // skipped lines that the cluster rejected
+	expired  uint64 // lines that had expired, so their key was deleted
 }
 
-// entry is a line that is to be put.
+// entry is a parsed input line.
 type entry struct {
 	line uint64
 	httpnode.Entry
@@ -148,7 +148,7 @@ func (i *importer) run(ctx context.Context, file io.Reader) error {
 	return nil
 }
 
-// hint says what the lines are to be, if that is the trouble.
+// hint explains why no line could be imported: the cluster rejected them all, or their format is wrong.
 func (i *importer) hint() string {
 	if i.rejected == i.skipped {
 		return "the store refuses them, as said above"
@@ -156,7 +156,7 @@ func (i *importer) hint() string {
 	return inputFormatHint
 }
 
-// linesWithVerb begins a sentence about a number of lines, with the verb for one or for several.
+// linesWithVerb returns "n lines" followed by the singular or plural form of a verb phrase.
 func linesWithVerb(n uint64, one, several string) string {
 	if n != 1 {
 		one = several
@@ -164,7 +164,7 @@ func linesWithVerb(n uint64, one, several string) string {
 	return words.Counted(n, "line") + " " + one
 }
 
-// interrupted says what is known of an import that ended before its file.
+// interrupted returns the error for an import that stopped early. It includes the line to resume from.
 func (i *importer) interrupted(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		err = errors.New("interrupted")
@@ -177,7 +177,7 @@ func (i *importer) interrupted(ctx context.Context, err error) error {
 		err, i.name, next, next)
 }
 
-// read takes the next lines. It returns false at the end.
+// read reads the next batch of lines. It returns false at the end of the input.
 func (i *importer) read(file *bufio.Scanner) (more bool) {
 	for range importBatch {
 		if !file.Scan() {
@@ -196,16 +196,16 @@ func (i *importer) read(file *bufio.Scanner) (more bool) {
 			continue
 		case i.line == 1:
 			text = bytes.TrimPrefix(text, []byte("\ufeff"))
-		case i.line == i.from: // the end of what is finished may be here
+		case i.line == i.from: // the line may begin with the end of a finished object
 			text = bytes.TrimLeft(text, "}], \t")
-			i.objects.arrays = 1 // perhaps, and then its end comes
+			i.objects.arrays = 1 // the line may be inside an array, so accept a closing bracket
 		}
 		i.objects.add(i.line, text)
 	}
 	return true
 }
 
-// end is for what the end of the file leaves open: something is missing there.
+// end reports an object or array that is still open at the end of the file.
 func (i *importer) end() {
 	if i.objects.depth > 0 {
 		i.objects.end(nil)
@@ -215,7 +215,7 @@ func (i *importer) end() {
 	}
 }
 
-// dispatch gives an object to a worker, and those of one key to the same one.
+// dispatch parses an object and assigns it to a worker. All objects with the same key go to the same worker.
 func (i *importer) dispatch(line uint64, text []byte) {
 	read, err := httpnode.ReadEntry(text)
 	if err != nil {
@@ -242,8 +242,8 @@ func (i *importer) skip(line uint64, reason string) {
 	}
 }
 
-// request is what an entry asks of the store. One whose time is over deletes its key, as if it had been put in time: a line
-// before it, or the store, may have an older value. shift is added to what is left of its time.
+// request returns the request that imports e. An expired entry deletes its key, as if it had been written in time,
+// because an earlier line or the cluster may have an older value. shift is added to the remaining time to live.
 func (e *entry) request(shift time.Duration) (method, body string) {
 	left := e.TTL
 	if !e.Expires.IsZero() {
@@ -259,8 +259,8 @@ func (e *entry) request(shift time.Duration) (method, body string) {
 	return http.MethodPut, `{"ttl":` + ttl + `,"value":` + string(e.Value) + `}`
 }
 
-// put puts an entry into the store, or deletes its key. A key keeps the second in which it expires, so that it can be exported
-// and imported any number of times: where the second changes between here and the node, it is put again.
+// put writes an entry, or deletes its key. It preserves the second in which the key expires, so that repeated exports
+// and imports do not shift it: if the expiry that the node computes is one second off, put writes the entry again.
 func (i *importer) put(ctx context.Context, e *entry, token string) (method, seen string, err error) {
 	shift := time.Duration(0)
 	for range 3 {
@@ -273,7 +273,7 @@ func (i *importer) put(ctx context.Context, e *entry, token string) (method, see
 			break
 		}
 		off := e.Expires.Truncate(time.Second).Sub(answer.Expires.Truncate(time.Second))
-		if off.Abs() != time.Second { // more is the difference of two clocks, and what is left of the time counts
+		if off.Abs() != time.Second { // a larger offset is clock skew; then the remaining time to live counts
 			break
 		}
 		shift += off
@@ -281,7 +281,8 @@ func (i *importer) put(ctx context.Context, e *entry, token string) (method, see
 	return method, token, err
 }
 
-// send puts what was read into the store. An error says why it did not go on; what the store refuses is none.
+// send writes the current batch. It returns an error only if the import cannot continue; entries that the cluster
+// rejects are skipped.
 func (i *importer) send(parent context.Context) error {
 	ctx, cancel := context.WithCancelCause(parent)
 	defer cancel(nil)
@@ -292,7 +293,7 @@ func (i *importer) send(parent context.Context) error {
 			for _, e := range i.batches[worker] {
 				method, token, err := i.put(ctx, &e, i.tokens[worker])
 				if err != nil && !errors.As(err, new(rejectedError)) {
-					cancel(err) // the first one counts
+					cancel(err) // the first cause wins
 					return
 				}
 				if err == nil {

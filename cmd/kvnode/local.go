@@ -16,12 +16,13 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/words"
 )
 
-// maxLocal bounds the nodes of one process.
+// maxLocal is the maximum number of nodes for --local.
 const maxLocal = 64
 
 type localOptions struct{ nodes, port int }
 
-// runLocal runs a whole store until a signal comes: in this process, or with disks as a process for each node.
+// runLocal runs a whole cluster until a signal arrives. The nodes run in this process, or as one process each if they
+// have data directories.
 func runLocal(cmd *cobra.Command, env environment, local localOptions) error {
 	ignoreHangups()
 	settings := settingSource{cmd, env.getenv}
@@ -43,7 +44,7 @@ func runLocal(cmd *cobra.Command, env environment, local localOptions) error {
 		return err
 	}
 	o, err := settings.options()
-	if err == nil && o.storage.dir != "" { // else it keeps nothing: such a store is for trying out
+	if err == nil && o.storage.dir != "" { // without --data-dir, a local cluster is in memory
 		err = settings.completeStorage(o, "")
 	}
 	if err != nil {
@@ -80,21 +81,21 @@ func runLocal(cmd *cobra.Command, env environment, local localOptions) error {
 	return store.wait()
 }
 
-// localConfig is the configuration of one of the nodes at addresses.
+// localConfig returns the configuration of node i of a local cluster.
 func localConfig(config httpnode.Config, addresses []string, i int) httpnode.Config {
 	config.Machine.Address, config.Machine.View, config.ListenAddress = addresses[i], addresses, ""
 	return config
 }
 
-// localCluster is a store in one process: nodes with a listener each, that talk over HTTP.
+// localCluster is a cluster in one process. Each node has its own listener, and the nodes communicate over HTTP.
 type localCluster struct {
 	nodes []*httpnode.Node
 	stop  []context.CancelFunc
-	ended []chan error // of each node, what Run returned
+	ended []chan error // the result of each node's Run
 }
 
-// newLocalCluster listens on every address before it makes a node, so that a port in use is found
-// while nothing runs.
+// newLocalCluster listens on every address before it creates any node, so that a port in use is detected while
+// nothing is running.
 func newLocalCluster(shared httpnode.Config, addresses []string) (*localCluster, error) {
 	s := &localCluster{}
 	shared.Stop.Together = true
@@ -148,7 +149,7 @@ func (s *localCluster) stopNode(i int) error {
 	return err
 }
 
-// waitReady waits until every node serves; false when ctx or a node ended before.
+// waitReady waits until every node is ready. It returns false if ctx is done or a node exits first.
 func (s *localCluster) waitReady(ctx context.Context) bool {
 	for i, node := range s.nodes {
 		select {
@@ -166,8 +167,7 @@ func (s *localCluster) waitReady(ctx context.Context) bool {
 	return true
 }
 
-// wait waits for the end of all nodes. When one fails it stops the others: half a store is not
-// what was asked for.
+// wait waits for all nodes to exit. If one fails, it stops the others, because a partial cluster is of no use here.
 func (s *localCluster) wait() error {
 	failed := make(chan error, len(s.nodes))
 	for _, ended := range s.ended {
@@ -185,7 +185,7 @@ func (s *localCluster) wait() error {
 	return all
 }
 
-// startupBanner says where a store on this machine is, and how to try it.
+// startupBanner returns the text that lists the nodes of a local cluster and shows example requests.
 func (s settingSource) startupBanner(doors *httpnode.Doors, addresses []string, shards []httpnode.Shard, kept string, took time.Duration) string {
 	w := new(strings.Builder)
 	curl, scheme := s.curl(doors)

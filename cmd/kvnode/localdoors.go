@@ -9,7 +9,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/words"
 )
 
-// ensureSecurityDir makes the directory of --doors for a store on this machine, unless it has something.
+// ensureSecurityDir generates the security directory (--doors) for a local cluster if the directory is missing or
+// empty.
 func (s settingSource) ensureSecurityDir() error {
 	dir, _ := s.text(doorsFlag)
 	if dir == "" {
@@ -25,7 +26,7 @@ func (s settingSource) ensureSecurityDir() error {
 	return generateSecurityDir(dir, []string{"127.0.0.1", "localhost"})
 }
 
-// curl is how to ask a node of a store on this machine: the command, and what its URLs begin with.
+// curl returns the curl command and the URL scheme for requests to a local cluster.
 func (s settingSource) curl(doors *httpnode.Doors) (command, scheme string) {
 	command, scheme = "curl", "http"
 	if doors.CertFile != "" {

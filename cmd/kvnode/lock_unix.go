@@ -8,7 +8,7 @@ import (
 	"syscall"
 )
 
-// lockFile locks a file until it is closed, or says at once why it cannot.
+// lockFile locks file until it is closed. It does not block.
 func lockFile(file *os.File) error {
 	err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 	if errors.Is(err, syscall.EWOULDBLOCK) {

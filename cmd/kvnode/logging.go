@@ -14,10 +14,10 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/spool"
 )
 
-// outputTimeout is for who has to read what the process says, and may be paused.
+// outputTimeout is how long to wait for a write to standard output or standard error, whose reader may be paused.
 const outputTimeout = 500 * time.Millisecond
 
-// writeWithTimeout lets something be written, and does not wait long for it.
+// writeWithTimeout calls write in a new goroutine, and waits for at most outputTimeout.
 func writeWithTimeout(write func()) {
 	written := make(chan struct{})
 	go func() {
@@ -30,10 +30,11 @@ func writeWithTimeout(write func()) {
 	}
 }
 
-// ignoreHangups has the process go on without the terminal, and without whoever reads its log. Log rotation sends a SIGHUP, too.
+// ignoreHangups keeps the process running when its terminal closes or the reader of its log exits. Log rotation also
+// sends SIGHUP.
 func ignoreHangups() { signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE) }
 
-// newLogger makes the logger that the settings ask for. Logs go to the standard error stream, and nobody waits for it.
+// newLogger returns a logger with the configured level and format. Logging never blocks on w.
 func (s settingSource) newLogger(o *options, w io.Writer, level slog.Level) (*slog.Logger, error) {
 	if o.logLevel != "" && level.UnmarshalText([]byte(o.logLevel)) != nil {
 		return nil, s.invalidValue(logLevel, "debug, info, warn or error is expected")

@@ -14,7 +14,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/apitest"
 )
 
-// unreadPipe is a pipe that nobody reads: its reader has gone, or is paused while the pipe is full.
+// unreadPipe returns the write end of a pipe that is never read: it is closed if gone is true, and full otherwise.
 func unreadPipe(t *testing.T, gone bool) (writer *os.File) {
 	t.Helper()
 	reader, writer, err := os.Pipe()
@@ -35,7 +35,8 @@ func unreadPipe(t *testing.T, gone bool) (writer *os.File) {
 	return writer
 }
 
-// TestUnreadLog has nodes whose output is read by nobody, and whose terminal closes. They serve, and stop when they are told to.
+// TestUnreadLog checks that nodes keep serving, and shut down on SIGTERM, when their output is not read and their
+// terminal closes.
 func TestUnreadLog(t *testing.T) {
 	t.Parallel()
 	for name, gone := range map[string]bool{"gone": true, "paused": false} {
@@ -69,7 +70,7 @@ func TestUnreadLog(t *testing.T) {
 	}
 }
 
-// TestUnreadError starts a node whose port is in use. It ends, although its last words find no reader.
+// TestUnreadError starts a node whose port is in use. It must exit even though its error message is not read.
 func TestUnreadError(t *testing.T) {
 	t.Parallel()
 	for _, gone := range []bool{true, false} {

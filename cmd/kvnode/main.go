@@ -13,12 +13,12 @@ import (
 // Exit codes.
 const (
 	exitOK       = 0
-	exitFailed   = 1 // it ran, and did not succeed
-	exitUsage    = 2 // started wrongly: nothing was done
-	exitInternal = 3 // an error of this program
+	exitFailed   = 1 // the command ran and failed
+	exitUsage    = 2 // invalid arguments or settings; nothing was done
+	exitInternal = 3 // a bug in this program
 )
 
-// environment is everything that a command takes from its surroundings.
+// environment holds the environment variables and output streams of a command.
 type environment struct {
 	getenv         func(string) string
 	stdout, stderr io.Writer
@@ -29,7 +29,7 @@ func main() {
 	os.Exit(run(context.Background(), os.Args[1:], env))
 }
 
-// usageError is the caller's fault.
+// usageError is an error in the arguments or settings. It results in exitUsage.
 type usageError struct{ error }
 
 func (e usageError) Unwrap() error { return e.error }

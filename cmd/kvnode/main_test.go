@@ -17,7 +17,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/release"
 )
 
-// scratch is a directory for what the tests share; it is removed in the end.
+// scratch is a temporary directory that all tests share. TestMain removes it.
 var scratch string
 
 func TestMain(m *testing.M) {
@@ -232,7 +232,7 @@ func TestDemo(t *testing.T) {
 	}
 }
 
-// TestDemoFails shows the demonstration a store that answers everything with 418.
+// TestDemoFails runs the demo against a server that responds to everything with 418.
 func TestDemoFails(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(http.StatusTeapot)
@@ -251,7 +251,7 @@ func TestDemoFails(t *testing.T) {
 	}
 }
 
-// lineWriter passes on what is written, for tests that wait for a line.
+// lineWriter sends each write to a channel, for tests that wait for a line.
 type lineWriter struct{ text chan string }
 
 func (l lineWriter) Write(p []byte) (int, error) {
@@ -259,7 +259,7 @@ func (l lineWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// TestLocal starts a store in this process, uses the lines it prints, and stops it.
+// TestLocal starts a cluster in this process, checks its output, and stops it.
 func TestLocal(t *testing.T) {
 	addresses, err := freeAddresses(6)
 	if err != nil {

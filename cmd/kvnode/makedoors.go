@@ -61,7 +61,7 @@ without a restart, and clients keep their ca.crt.`,
 	return command
 }
 
-// renewCertificate replaces the certificate in a directory by one that names some more hosts.
+// renewCertificate replaces the certificate in dir with a new one for the same hosts and those in more.
 func renewCertificate(w io.Writer, dir string, more []string) error {
 	texts := make(map[string][]byte)
 	for _, name := range []string{caName, caKeyName, certName, keyName} {
@@ -89,10 +89,11 @@ func renewCertificate(w io.Writer, dir string, more []string) error {
 	return err
 }
 
-// operator is the first client of a store that is closed.
+// operator is the name of the first client of a secured cluster.
 const operator = "operator"
 
-// generateSecurityDir makes the directory of doorsDir for nodes at some names and IP addresses. Nothing that exists is changed.
+// generateSecurityDir writes a CA, a node certificate for hosts, secrets and a clients file to dir. It never
+// overwrites a file.
 func generateSecurityDir(dir string, hosts []string) error {
 	authority, err := door.NewAuthority()
 	if err != nil {

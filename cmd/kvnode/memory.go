@@ -9,17 +9,18 @@ import (
 	"strings"
 )
 
-// memoryLimit is how many bytes the container of the process may take; 0: no limit.
+// memoryLimit returns the memory limit of the process's container in bytes, or 0 if there is none.
 func memoryLimit() uint64 {
-	groups, _ := os.ReadFile("/proc/self/cgroup") // none outside of Linux
+	groups, _ := os.ReadFile("/proc/self/cgroup") // exists only on Linux
 	return containerMemory("/sys/fs/cgroup", string(groups))
 }
 
-// containerMemory is the least limit of memory of the control groups that a process is in; 0: none. root is where they are
-// mounted, and groups is what /proc/self/cgroup says. In a container the mount may begin where the container does.
+// containerMemory returns the lowest memory limit of a process's cgroups and their ancestors, or 0 if there is none.
+// root is the cgroup mount point, and groups is the content of /proc/self/cgroup. In a container, the mount point may
+// be the container's own cgroup.
 func containerMemory(root, groups string) (least uint64) {
 	for line := range strings.Lines(groups) {
-		// number:controllers:path; the second version has no controllers there, and may be mounted beside the first.
+		// A line is number:controllers:path. Cgroup v2 lists no controllers, and may be mounted alongside v1.
 		parts := strings.SplitN(strings.TrimSpace(line), ":", 3)
 		if len(parts) != 3 || parts[1] != "" && parts[1] != "memory" {
 			continue
@@ -40,16 +41,16 @@ func containerMemory(root, groups string) (least uint64) {
 	return least
 }
 
-// noLimit is what a limit of the first version says at least that is none, whatever the size of a page.
+// noLimit is the value from which a cgroup v1 limit means "unlimited". The exact value depends on the page size.
 const noLimit = 1 << 60
 
-// readLimit reads a limit; 0: there is none.
+// readLimit returns the limit in a cgroup file, or 0 if there is none.
 func readLimit(path string) uint64 {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return 0
 	}
-	limit, err := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 64) // not so for "max"
+	limit, err := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 64) // fails for "max"
 	if err != nil || limit >= noLimit {
 		return 0
 	}
@@ -59,8 +60,9 @@ func readLimit(path string) uint64 {
 // programMemory approximates the resident bytes outside the Go runtime, mostly the pages of the executable.
 const programMemory = 20 << 20
 
-// setGCMemoryLimit sets the garbage collector's memory limit, unless GOMEMLIMIT has set it. Without one the heap grows to twice
-// the live data. The limit leaves an eighth of most free, and up to a quarter if the program itself needs that.
+// setGCMemoryLimit sets the garbage collector's memory limit, unless GOMEMLIMIT has set it. Without one the heap
+// grows to twice the live data. It leaves an eighth of limit free, and up to a quarter if the program itself needs
+// that.
 func setGCMemoryLimit(limit uint64) {
 	if limit > 0 && debug.SetMemoryLimit(-1) == math.MaxInt64 {
 		debug.SetMemoryLimit(int64(limit - max(limit/8, min(limit/4, programMemory))))

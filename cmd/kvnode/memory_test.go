@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestContainerMemory reads limits as both versions of control groups have them, inside of containers and outside.
+// TestContainerMemory reads cgroup v1 and v2 limits, inside and outside containers.
 func TestContainerMemory(t *testing.T) {
 	for _, test := range []struct {
 		name, groups string

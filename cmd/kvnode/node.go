@@ -15,7 +15,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/spool"
 )
 
-// runNode runs one node until a signal comes.
+// runNode runs one node until a signal arrives.
 func runNode(cmd *cobra.Command, env environment) error {
 	ignoreHangups()
 	settings := settingSource{cmd, env.getenv}
@@ -64,7 +64,7 @@ func runNode(cmd *cobra.Command, env environment) error {
 	}
 }
 
-// newNode makes a node of what is on its disk.
+// newNode opens the storage and creates a node from it.
 func newNode(config httpnode.Config, storage storage) (node *httpnode.Node, err error) {
 	if config.Log, err = storage.open(config.Logger); err != nil {
 		return nil, err
@@ -75,7 +75,7 @@ func newNode(config httpnode.Config, storage storage) (node *httpnode.Node, err 
 	return node, nil
 }
 
-// untilSignal returns a context that the first SIGTERM or SIGINT ends. The second one ends the process.
+// untilSignal returns a context that is canceled by the first SIGTERM or SIGINT. A second signal kills the process.
 func untilSignal(parent context.Context) (context.Context, context.CancelFunc) {
 	ctx, stop := signal.NotifyContext(parent, syscall.SIGTERM, os.Interrupt)
 	context.AfterFunc(ctx, stop)

@@ -7,22 +7,23 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/lines"
 )
 
-// objectSplitter finds the JSON objects in a text, line by line. They stand on lines of their own, in an array, with commas in between
-// or without, and each may take several lines. One that is broken does not take others with it: a string ends on its line, and
-// an object begins only where one can.
+// objectSplitter splits text into JSON objects, one input line at a time. Objects may be on separate lines or in an
+// array, with or without commas between them, and may span several lines. A malformed object does not swallow the
+// following ones: a string must end on its line, and a line that starts with "{" where no value can follow begins a
+// new object.
 type objectSplitter struct {
-	emit func(line uint64, object []byte) // gets every object, and what stands in the place of one, with the line that it begins on
+	emit func(line uint64, object []byte) // receives each object, or malformed text, with its first line number
 
-	depth  int    // of the braces and brackets that are open in an object
-	began  uint64 // the line that it begins on
-	text   []byte // of it, on the lines before
-	last   byte   // of it, white space left out
-	arrays int    // that are open around the objects
+	depth  int    // open braces and brackets in the current object
+	began  uint64 // first line of the current object
+	text   []byte // its text on earlier lines
+	last   byte   // its last byte that is not white space
+	arrays int    // open arrays around the objects
 }
 
 const space = " \t\r"
 
-// add takes the next line.
+// add processes the next line.
 func (o *objectSplitter) add(line uint64, text []byte) {
 	text = bytes.TrimRight(text, space)
 	if o.depth > 0 && !o.continuesObject(text) {
@@ -39,7 +40,7 @@ func (o *objectSplitter) add(line uint64, text []byte) {
 			o.arrays--
 		case o.depth == 0:
 			start, o.began = i, line
-			if c != '{' { // nobody knows where that ends, but the line may end an array
+			if c != '{' { // not an object: emit the rest of the line, which may close an array
 				if o.arrays > 0 && text[len(text)-1] == ']' {
 					o.arrays--
 				}
@@ -72,7 +73,7 @@ func (o *objectSplitter) add(line uint64, text []byte) {
 	}
 }
 
-// continuesObject tells whether a line can belong to the object that is open: no other one begins there.
+// continuesObject reports whether a line can belong to the open object rather than start a new one.
 func (o *objectSplitter) continuesObject(text []byte) bool {
 	if !bytes.HasPrefix(bytes.TrimLeft(text, space), []byte{'{'}) {
 		return true
@@ -80,7 +81,7 @@ func (o *objectSplitter) continuesObject(text []byte) bool {
 	return o.last == ':' || o.depth > 1 && (o.last == ',' || o.last == '[')
 }
 
-// end gives away an object whose last line has this part of it.
+// end emits the current object. part is its text on the last line.
 func (o *objectSplitter) end(part []byte) {
 	if len(o.text) > 0 {
 		part = append(o.text, part...)
@@ -89,7 +90,7 @@ func (o *objectSplitter) end(part []byte) {
 	o.depth, o.text = 0, o.text[:0]
 }
 
-// done is the last line before which all objects are given away, when line was added last.
+// done returns the last line up to which all objects have been emitted. line is the last line added.
 func (o *objectSplitter) done(line uint64) uint64 {
 	if o.depth > 0 {
 		return o.began - 1
@@ -97,7 +98,8 @@ func (o *objectSplitter) done(line uint64) uint64 {
 	return line
 }
 
-// stringLength is the length of the string that a text begins with, quotes included; 0 if it does not end there.
+// stringLength returns the length, including quotes, of the JSON string at the start of text, or 0 if it is
+// unterminated.
 func stringLength(text []byte) int {
 	for i := 1; i < len(text); i++ {
 		switch text[i] {

@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// TestObjects finds objects as people write them, each with its line; what is broken does not take others with it.
+// TestObjects checks that objectSplitter finds objects and their line numbers in various layouts, and that a
+// malformed object does not swallow the following ones.
 func TestObjects(t *testing.T) {
 	for _, test := range []struct{ text, want string }{
 		{"{}\n\n{\"a\":\"}\\\"\"}\n", `1{} 3{"a":"}\""}`},

@@ -15,8 +15,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/apitest"
 )
 
-// unprivilegedProgramVar is the variable that has a process of this test become that program, bound to the permissions of files
-// even if its user is root.
+// unprivilegedProgramVar names the variable that makes the test binary exec the given program, subject to file
+// permissions even if the user is root.
 const unprivilegedProgramVar = "BOUND_PROGRAM"
 
 func init() {
@@ -25,7 +25,7 @@ func init() {
 	if !bound {
 		return
 	}
-	if os.Getuid() == 0 { // of this thread only, which is the one that executes the program
+	if os.Getuid() == 0 { // affects only this thread, which is the one that calls exec
 		if _, _, errno := syscall.RawSyscall(syscall.SYS_PRCTL, dropFromBoundingSet, overridePermissions, 0); errno != 0 {
 			panic(fmt.Sprintf("root cannot give up the capability to override permissions: %v", errno))
 		}
@@ -33,8 +33,9 @@ func init() {
 	panic(syscall.Exec(program, os.Args, os.Environ()))
 }
 
-// launchUnprivileged starts a command by way of this program. A thread of the tests that gives something up would have to end
-// afterwards, and with it whatever was started from it before.
+// launchUnprivileged starts a command through the test binary. Dropping the capability in a thread of the test
+// process would not work: that thread would have to exit afterwards, which would kill the processes that it started
+// earlier.
 func launchUnprivileged(command *exec.Cmd) error {
 	self, err := os.Executable()
 	if err != nil {
@@ -45,8 +46,8 @@ func launchUnprivileged(command *exec.Cmd) error {
 	return command.Start()
 }
 
-// TestPermissionLost takes from a node of three the permission to make files in its data directory, while it runs.
-// It ends when it needs one; the others serve. With the permission it comes back with everything.
+// TestPermissionLost makes the data directory of one running node of three read-only. The node exits when it needs a
+// new file, and the others keep serving. Once the permission is restored, it returns with all data.
 func TestPermissionLost(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
@@ -62,9 +63,9 @@ func TestPermissionLost(t *testing.T) {
 	if err := os.Chmod(store, 0o500); err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = os.Chmod(store, 0o700) }() // or it could not be removed
+	defer func() { _ = os.Chmod(store, 0o700) }() // so that it can be removed
 
-	// It goes on with the file that is open, up to 16 MiB.
+	// The node keeps writing to its open file, up to 16 MiB.
 	large := strings.Repeat("v", 1_000_000)
 	for i := range 24 {
 		a := c.request(t, 0, "PUT", fmt.Sprintf("%slarge%d", keysPath, i), fmt.Sprintf(`{"value":"%s","causal-metadata":"%s"}`, large, token))

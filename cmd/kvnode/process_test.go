@@ -31,7 +31,7 @@ var binary = sync.OnceValues(func() (string, error) {
 	return path, nil
 })
 
-// skipIfShort leaves a test of many seconds out where time is short; make test-all runs it.
+// skipIfShort skips a slow test under -short; make test-all runs it.
 func skipIfShort(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
@@ -39,11 +39,11 @@ func skipIfShort(t *testing.T) {
 	}
 }
 
-// process is a kvnode that runs.
+// process is a running kvnode.
 type process struct {
 	address string
 	command *exec.Cmd
-	stderr  bytes.Buffer // to be read after ended only
+	stderr  bytes.Buffer // read only after ended is closed
 	ended   chan struct{}
 }
 
@@ -54,7 +54,7 @@ func start(t *testing.T, address string, variables ...string) *process {
 	return startBy(t, nil, address, variables...)
 }
 
-// startBy is start with something else that starts the command, if it is not nil.
+// startBy is like start, but starts the command with launch if that is not nil.
 func startBy(t *testing.T, launch func(*exec.Cmd) error, address string, variables ...string) *process {
 	t.Helper()
 	path, err := binary()
@@ -68,7 +68,7 @@ func startBy(t *testing.T, launch func(*exec.Cmd) error, address string, variabl
 	}
 	p.command.Stderr = &p.stderr
 	p.command.WaitDelay = time.Second
-	p.command.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} // nothing is left when the test is killed
+	p.command.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} // leave no process behind if the test is killed
 	if launch == nil {
 		launch = (*exec.Cmd).Start
 	}
@@ -76,7 +76,7 @@ func startBy(t *testing.T, launch func(*exec.Cmd) error, address string, variabl
 		t.Fatal(err)
 	}
 	go func() {
-		_ = p.command.Wait() // the state says how it ended
+		_ = p.command.Wait() // ProcessState has the result
 		close(p.ended)
 	}()
 	t.Cleanup(func() {
@@ -88,8 +88,8 @@ func startBy(t *testing.T, launch func(*exec.Cmd) error, address string, variabl
 	return p
 }
 
-// signal sends a signal. After SIGSTOP it waits until the process stands: on a busy machine its
-// threads work on for some milliseconds, which is enough for a reshard.
+// signal sends a signal. After SIGSTOP it waits until the process has stopped: on a busy machine its threads keep
+// running for some milliseconds, which is enough for a reshard.
 func (p *process) signal(t *testing.T, s os.Signal) {
 	t.Helper()
 	if err := p.command.Process.Signal(s); err != nil {
@@ -103,7 +103,7 @@ func (p *process) signal(t *testing.T, s os.Signal) {
 	}
 }
 
-// isStopped tells whether all threads of the process are stopped.
+// isStopped reports whether all threads of the process are stopped.
 func (p *process) isStopped() bool {
 	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", p.command.Process.Pid)) // the pattern is valid
 	return !slices.ContainsFunc(threads, func(path string) bool {
@@ -114,11 +114,11 @@ func (p *process) isStopped() bool {
 
 // kill ends the process as a power failure would.
 func (p *process) kill() {
-	_ = p.command.Process.Kill() // an error means that it has ended
+	_ = p.command.Process.Kill() // fails only if it has exited
 	<-p.ended
 }
 
-// terminate sends SIGTERM and wants exit code 0 within 2 s.
+// terminate sends SIGTERM and expects exit code 0 within 10 s.
 func (p *process) terminate(t *testing.T) {
 	t.Helper()
 	p.signal(t, syscall.SIGTERM)
@@ -132,7 +132,7 @@ func (p *process) terminate(t *testing.T) {
 	}
 }
 
-// loopbackAddresses are addresses 127.x.y.1 to 127.x.y.n with one free port.
+// loopbackAddresses returns the addresses 127.x.y.1 to 127.x.y.n, all with the same free port.
 func loopbackAddresses(t *testing.T, n int) []string {
 	t.Helper()
 	for range 100 {
@@ -155,13 +155,13 @@ func loopbackAddresses(t *testing.T, n int) []string {
 	return nil
 }
 
-// cluster is a store of processes.
+// cluster is a cluster of kvnode processes.
 type cluster struct {
-	owner     *testing.T // with its end the processes end
+	owner     *testing.T // the processes are killed when this test ends
 	addresses []string
 	processes []*process
-	variables []string // of every node, beside its address
-	data      string   // directory of the data directories; "": they keep nothing on disk
+	variables []string // for every node, in addition to its address
+	data      string   // parent of the data directories; empty for nodes in memory
 	client    apitest.Client
 	launch    func(*exec.Cmd) error // starts the processes
 }
@@ -170,7 +170,7 @@ func newCluster(t *testing.T, nodes int, variables ...string) *cluster {
 	return newClusterIn(t, "", nodes, variables...)
 }
 
-// newClusterIn is a store whose data is in a directory.
+// newClusterIn starts a cluster with data directories under data.
 func newClusterIn(t *testing.T, data string, nodes int, variables ...string) *cluster {
 	c := &cluster{owner: t, addresses: loopbackAddresses(t, nodes), processes: make([]*process, nodes), data: data, client: newClient(t)}
 	c.variables = append(variables, "VIEW="+strings.Join(c.addresses, ","))
@@ -193,7 +193,7 @@ func (c *cluster) start(t *testing.T, i int, variables ...string) {
 	if c.data != "" {
 		own = append(own, "DATA_DIR="+c.dataDir(i))
 	}
-	c.processes[i] = startBy(c.owner, c.launch, c.addresses[i], slices.Concat(own, c.variables, variables)...) // the last of a name counts
+	c.processes[i] = startBy(c.owner, c.launch, c.addresses[i], slices.Concat(own, c.variables, variables)...) // the last value of a variable wins
 }
 
 func (c *cluster) dataDir(i int) string { return filepath.Join(c.data, fmt.Sprint(i+1)) }
@@ -206,7 +206,7 @@ func (c *cluster) waitServing(t *testing.T) {
 	}
 }
 
-// url is where node i is reached; nodes are counted from 0.
+// url returns the base URL of node i. Nodes are numbered from 0.
 func (c *cluster) url(i int) string { return "http://" + c.addresses[i] }
 
 func (c *cluster) urls() (all []string) {
@@ -221,13 +221,13 @@ func (c *cluster) try(i int, method, path, body string, header ...string) (apite
 	return c.client.Try(c.url(i), method, path, body, header...)
 }
 
-// request is try that must succeed.
+// request is like try, but fails the test on an error.
 func (c *cluster) request(t *testing.T, i int, method, path, body string, header ...string) apitest.Answer {
 	t.Helper()
 	return c.client.Ask(t, c.url(i), method, path, body, header...)
 }
 
-// want asks node i for an answer that apitest.Answer.Check accepts.
+// want sends a request to node i, and checks the response with apitest.Answer.Check.
 func (c *cluster) want(t *testing.T, i int, method, path, body string, status int, members string) {
 	t.Helper()
 	if a := c.request(t, i, method, path, body); a.Check(status, members) != nil {
@@ -235,7 +235,7 @@ func (c *cluster) want(t *testing.T, i int, method, path, body string, status in
 	}
 }
 
-// until asks node i until ok.
+// until polls path at node i until ok returns true.
 func (c *cluster) until(t *testing.T, limit time.Duration, i int, path string, ok func(apitest.Answer) bool) {
 	t.Helper()
 	c.client.Until(t, limit, c.url(i), path, ok)

@@ -15,21 +15,23 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/words"
 )
 
-// childVariable tells a node that kvnode --local has started it. Such a node prints its shards when it is
-// ready. It stops when a byte comes on its standard input, and ends at once when that input does.
+// childVariable is set in the environment of a node started by kvnode --local. Such a node prints its shards when it
+// is ready, shuts down gracefully when it reads a byte from standard input, and exits at once when that input is
+// closed.
 const childVariable = "KVNODE_OF_LOCAL"
 
-// followParent is the side of a node in that. The context ends when the node is to stop.
+// followParent implements the child's side of the protocol described at childVariable. The returned context is
+// canceled when the node should shut down.
 func followParent(ctx context.Context, node *httpnode.Node, stdout io.Writer) context.Context {
 	ctx, stop := context.WithCancel(ctx)
 	go func() {
 		<-node.Ready()
-		_ = json.NewEncoder(stdout).Encode(node.Shards()) // else nobody listens any more
+		_ = json.NewEncoder(stdout).Encode(node.Shards()) // fails only if the parent is gone
 	}()
 	go func() {
 		for {
 			if _, err := os.Stdin.Read(make([]byte, 1)); err != nil {
-				os.Exit(exitFailed) // the store was killed
+				os.Exit(exitFailed) // the parent was killed
 			}
 			stop()
 		}
@@ -37,14 +39,14 @@ func followParent(ctx context.Context, node *httpnode.Node, stdout io.Writer) co
 	return ctx
 }
 
-// child is the process of one node of a store on this machine.
+// child is the process of one node of a local cluster.
 type child struct {
 	address string
 	command *exec.Cmd
 	stdin   io.Writer
 }
 
-// children are all of them.
+// children holds the processes of a local cluster.
 type children struct {
 	all     []*child
 	running int
@@ -52,8 +54,8 @@ type children struct {
 	ended   chan *child
 }
 
-// runProcesses runs each node as a process, until ctx ends. Once the store is ready, the end of a node
-// does not end the others.
+// runProcesses runs each node as a child process until ctx is done. Once the cluster is ready, a node may exit
+// without stopping the others.
 func runProcesses(ctx context.Context, settings settingSource, env environment, shared httpnode.Config, root storage, addresses []string) (err error) {
 	if err := localConfig(shared, addresses, 0).Check(); err != nil {
 		return usageError{err}
@@ -86,7 +88,8 @@ func runProcesses(ctx context.Context, settings settingSource, env environment, 
 	}
 }
 
-// childArgs are the arguments of one node: all that was set for the store, and what is its own.
+// childArgs returns the arguments for node i: the settings of the cluster, and the node's own addresses and data
+// directory.
 func (s settingSource) childArgs(root storage, addresses []string, i int) (args []string) {
 	own := map[string]string{
 		socketAddress: addresses[i], listenAddress: addresses[i], viewFlag: strings.Join(addresses, ","),
@@ -103,7 +106,7 @@ func (s settingSource) childArgs(root storage, addresses []string, i int) (args 
 		if !ok {
 			text, _ = s.text(one.flag)
 		}
-		if text != "" || s.getenv(variableOf(one.flag)) != "" { // an empty flag beats the variable
+		if text != "" || s.getenv(variableOf(one.flag)) != "" { // an empty flag overrides the variable
 			args = append(args, "--"+one.flag+"="+text)
 		}
 	}
@@ -133,16 +136,16 @@ func (c *children) start(address string, args []string, stderr io.Writer) error 
 		if json.NewDecoder(stdout).Decode(&shards) == nil {
 			c.ready <- shards
 		}
-		_ = one.command.Wait() // its state says how it has ended
+		_ = one.command.Wait() // ProcessState has the result
 		c.ended <- one
 	}()
 	return nil
 }
 
-// stop stops all nodes that run, and waits for them.
+// stop stops all running nodes and waits for them.
 func (c *children) stop() (err error) {
 	for _, one := range c.all {
-		_, _ = one.stdin.Write([]byte{'\n'}) // else it has ended
+		_, _ = one.stdin.Write([]byte{'\n'}) // fails only if the node has exited
 		resumeProcess(one.command.Process)
 	}
 	for ; c.running > 0; c.running-- {
@@ -161,7 +164,7 @@ func (c *children) String() string {
 	return text
 }
 
-// failure says how a node has ended. The node itself has said why.
+// failure returns an error with the node's exit status. The node has already logged the cause.
 func (c *child) failure() error {
 	err := fmt.Errorf("%s has ended (%v)", c.address, c.command.ProcessState)
 	if c.command.ProcessState.ExitCode() == exitUsage {

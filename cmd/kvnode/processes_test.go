@@ -16,8 +16,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/apitest"
 )
 
-// TestLocalProcesses kills a node of --local with --data-dir, and starts it by the line that is printed.
-// Then it ends the store, in order and by force: no process stays.
+// TestLocalProcesses kills a node of --local with --data-dir, and restarts it with the printed command. It then stops
+// the cluster, once gracefully and once with SIGKILL. No process may remain.
 func TestLocalProcesses(t *testing.T) {
 	t.Parallel()
 	skipIfShort(t)

@@ -10,17 +10,17 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/words"
 )
 
-// bar is the line that a terminal shows while keys are read; elsewhere there is none.
+// bar is a progress bar for reading keys. It is shown only on a terminal.
 type bar struct {
 	container *mpb.Progress
 	bar       *mpb.Bar
 	done      uint64
 }
 
-// barStep is how many keys are read before the line moves.
+// barStep is the number of keys between updates of the bar.
 const barStep = 1024
 
-// newBar shows a line on standard error, if that is a terminal, for about so many keys.
+// newBar shows a progress bar on standard error, if that is a terminal. keys is an estimate of the total.
 func newBar(env environment, what string, keys uint64) *bar {
 	b := &bar{}
 	if !isTerminal(env.stderr) {
@@ -43,7 +43,7 @@ func (b *bar) step() {
 	}
 }
 
-// finish takes the line away.
+// finish removes the bar.
 func (b *bar) finish() {
 	if b.bar != nil {
 		b.bar.Abort(true)

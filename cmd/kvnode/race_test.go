@@ -2,5 +2,5 @@
 
 package main
 
-// With the race detector, the processes that the tests start have it, too.
+// When the tests run with the race detector, build kvnode with it too.
 func init() { buildFlags = append(buildFlags, "-race") }

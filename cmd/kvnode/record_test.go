@@ -18,8 +18,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/recording"
 )
 
-// replayAll replays what nodes have recorded in a directory, and returns how many recordings and requests there are. One recording at
-// most may have nothing to compare with: that of a node that was killed within a second.
+// replayAll replays all recordings in dir, and returns the number of recordings and requests. At most one recording
+// may have no digest to compare: a node that is killed within a second has not written one.
 func replayAll(t *testing.T, dir string) (files, requests int) {
 	t.Helper()
 	paths, err := filepath.Glob(filepath.Join(dir, "*"+recording.Extension))
@@ -43,7 +43,7 @@ func replayAll(t *testing.T, dir string) (files, requests int) {
 	return len(paths), requests
 }
 
-// requestsNamed counts the requests that nodes have recorded under a name.
+// requestsNamed counts the recorded requests whose X-Request-Id is name.
 func requestsNamed(t *testing.T, dir, name string) (requests int) {
 	t.Helper()
 	paths, _ := filepath.Glob(filepath.Join(dir, "*"+recording.Extension))
@@ -119,7 +119,7 @@ func TestRecord(t *testing.T) {
 	for _, p := range c.processes {
 		p.terminate(t)
 	}
-	// Of the 160 answers about keys, the killed process gave 20: it may not have written them yet.
+	// The killed process sent 20 of the 160 responses about keys, and may not have recorded them yet.
 	if files, requests := replayAll(t, dir); files != 5 || requests < 140 {
 		t.Errorf("%d recordings with %d answers", files, requests)
 	}
@@ -128,7 +128,7 @@ func TestRecord(t *testing.T) {
 	}
 }
 
-// random is a text that cannot be compressed much.
+// random returns text that compresses poorly.
 func random() string {
 	text := make([]byte, 1000)
 	for i := range text {
@@ -137,7 +137,8 @@ func random() string {
 	return string(text)
 }
 
-// TestRecordAgain has two nodes with little room for recordings. Each starts again for the next one, while the other is up.
+// TestRecordAgain runs two nodes with a small --record-size. Each must restart for a new recording while the other is
+// up.
 func TestRecordAgain(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
@@ -180,7 +181,8 @@ func TestRecordAgain(t *testing.T) {
 	}
 }
 
-// TestRecordingWithoutRoom has a node that stores more than its recording may take. It says so and goes on, and does not start again.
+// TestRecordingWithoutRoom runs a node whose data exceeds --record-size. It must log that and keep serving, without
+// restarting.
 func TestRecordingWithoutRoom(t *testing.T) {
 	t.Parallel()
 	c := newClusterIn(t, t.TempDir(), 1)
@@ -204,7 +206,7 @@ func TestRecordingWithoutRoom(t *testing.T) {
 	}
 }
 
-// TestRecordingDeleted deletes the directory of a node that records and has nothing to do. It notices.
+// TestRecordingDeleted checks that an idle node notices when its recording directory is deleted.
 func TestRecordingDeleted(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "recordings")
@@ -223,7 +225,7 @@ func TestRecordingDeleted(t *testing.T) {
 	}
 }
 
-// recordings are the newest ones of all nodes.
+// recordings returns the newest recording of each node.
 func (c *cluster) recordings(t *testing.T, dir string) (newest []string) {
 	t.Helper()
 	for _, address := range c.addresses {

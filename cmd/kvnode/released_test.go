@@ -22,8 +22,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/apitest"
 )
 
-// testdata/released is a store of four nodes in two shards as 0.1.0 left it: data directories, a backup of
-// each shard, and in store.json what it held, with a token of the client that wrote it.
+// released holds a cluster of four nodes in two shards, written by 0.1.0: the data directories, a backup of each
+// shard, and store.json, which lists the values and the token of the client that wrote them.
 const released = "testdata/released"
 
 type releasedStore struct {
@@ -79,7 +79,7 @@ func extract(t *testing.T, into string) {
 	}
 }
 
-// wantReleased wants all nodes to have what the store had, and nothing of what was deleted.
+// wantReleased checks that every node returns the values in s, and none of the deleted keys.
 func (c *cluster) wantReleased(t *testing.T, s *releasedStore, token string) {
 	t.Helper()
 	body := ""
@@ -101,7 +101,7 @@ func (c *cluster) wantReleased(t *testing.T, s *releasedStore, token string) {
 	}
 }
 
-// TestReleasedDirectories goes on with the data directories of the release, under its token.
+// TestReleasedDirectories starts a cluster from the data directories of 0.1.0, and uses a token from that release.
 func TestReleasedDirectories(t *testing.T) {
 	s := readReleased(t)
 	if !allFree(s.Addresses) {
@@ -129,13 +129,13 @@ func TestReleasedBackups(t *testing.T) {
 	s := readReleased(t)
 	c := newClusterIn(t, t.TempDir(), 3, "SHARD_COUNT=1")
 	c.restoreAll(t, 1, map[int][]string{0: {filepath.Join(released, "shard-1.backup"), filepath.Join(released, "shard-2.backup")}})
-	for i := range c.addresses { // a read without a token does not wait for what a node has not got yet
+	for i := range c.addresses { // a read without a token does not wait for replication
 		c.until(t, time.Minute, i, shardsPath+"shard-id-key-count/1", func(a apitest.Answer) bool { return a.Members["shard-id-key-count"] == float64(len(s.Values)) })
 	}
 	c.wantReleased(t, &s, "")
 }
 
-// releasedProgram starts the released program in place of this one.
+// releasedProgram returns a launch function that starts the released binary instead of the current one.
 func releasedProgram(t *testing.T) func(*exec.Cmd) error {
 	t.Helper()
 	program := os.Getenv("RELEASED")
@@ -195,8 +195,8 @@ func TestFilesOfTheRelease(t *testing.T) {
 	check("")
 }
 
-// TestBackToTheRelease starts the program of 0.1.0 with data of this one. As long as no deletion is forgotten, and no key can
-// expire, it goes on; else it says that the format is another one, and the data stays.
+// TestBackToTheRelease starts 0.1.0 on data written by the current version. That works as long as no tombstone has
+// been dropped and no key has a ttl. Otherwise 0.1.0 reports the newer format and leaves the data intact.
 func TestBackToTheRelease(t *testing.T) {
 	old := releasedProgram(t)
 	if releasedNumber() != release.V010 {

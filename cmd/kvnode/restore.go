@@ -14,9 +14,9 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode/disk"
 )
 
-// restoreReport is what is said of a restore.
+// restoreReport is the result of kvnode restore.
 type restoreReport struct {
-	Directory string        `json:"directory,omitempty"` // "": the files were only checked
+	Directory string        `json:"directory,omitempty"` // empty with --check
 	Entries   uint64        `json:"entries"`
 	Files     []*fileReport `json:"files"`
 }
@@ -82,7 +82,7 @@ func (r *restoreReport) print(to io.Writer) error {
 	return err
 }
 
-// checkBackups reads files once, so that they can come from a pipe.
+// checkBackups validates files. It reads each one only once, so they may be pipes.
 func checkBackups(ctx context.Context, env environment, files []string) (*restoreReport, error) {
 	report := &restoreReport{}
 	for _, path := range files {
@@ -96,7 +96,7 @@ func checkBackups(ctx context.Context, env environment, files []string) (*restor
 	return report, nil
 }
 
-// restoreHere restores into the directory that the settings name.
+// restoreHere restores into the data directory that the settings select.
 func restoreHere(ctx context.Context, env environment, settings settingSource, files []string) (*restoreReport, error) {
 	o := new(options)
 	if err := settings.fill(selectSettings(o.settings(), socketAddress, dataDir, inMemory)); err != nil {
@@ -137,7 +137,7 @@ func restore(ctx context.Context, env environment, files []string, dir string) (
 	}
 	report.Entries, err = fill(ctx, env, filling, files)
 	if failed := filling.Close(); err == nil {
-		err = failed // else it has the same cause
+		err = failed // if fill failed, Close reports the same cause
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w; no node starts from what is in %s: run kvnode restore again, which begins anew there", err, dir)
@@ -145,7 +145,7 @@ func restore(ctx context.Context, env environment, files []string, dir string) (
 	return report, nil
 }
 
-// fill puts everything in the files on record as imports, and says how many there are.
+// fill writes every entry in files to the data directory as an import record, and returns the number of entries.
 func fill(ctx context.Context, env environment, filling *disk.Filling, files []string) (entries uint64, err error) {
 	end := core.ImportsEnd
 	for _, path := range files {

@@ -25,7 +25,7 @@ kvnode --local 6 --shard-count 2 runs a whole store in one process, for trying i
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if version { // the flag that cobra offers brings its templates along: 4 MB
+			if version { // cobra's own version flag links its templates, which add 4 MB
 				_, err := io.WriteString(env.stdout, versionText())
 				return err
 			}
@@ -56,7 +56,7 @@ func noArguments(_ *cobra.Command, args []string) error {
 	return nil
 }
 
-// exactArgs wants a number of arguments, and says what they are if it is another one.
+// exactArgs requires count arguments, and otherwise fails with the message usage.
 func exactArgs(count int, usage string) cobra.PositionalArgs {
 	return func(_ *cobra.Command, args []string) error {
 		if len(args) != count {
@@ -66,11 +66,11 @@ func exactArgs(count int, usage string) cobra.PositionalArgs {
 	}
 }
 
-// userMessage removes the package prefix of an error, which says nothing to a person.
+// userMessage returns the text of err without package prefixes, which mean nothing to a user.
 func userMessage(err error) string {
 	text := err.Error()
 	for _, prefix := range []string{"httpnode: ", "disk: ", "core: "} {
 		text = strings.TrimPrefix(text, prefix)
 	}
-	return strings.ReplaceAll(text, ": backup: ", ": ") // after the name of a file
+	return strings.ReplaceAll(text, ": backup: ", ": ") // this prefix follows a file name
 }

@@ -11,9 +11,9 @@ import (
 	"time"
 )
 
-// testSessions has sessions that share keys, change node with every request and carry their token.
-// Values count up within a session, so that a step back is seen. Meanwhile processes are frozen for a moment,
-// one after another: a node that wakes up answers requests before it has heard what happened.
+// testSessions runs sessions that share keys, switch nodes with every request and send their tokens. Values increase
+// within a session, so a stale read is detectable. Meanwhile the processes are briefly frozen, one after another: a
+// node that resumes serves requests before it has caught up.
 func testSessions(t *testing.T, c *cluster) {
 	const sessions, operations, shared = 8, 300, 4
 	var running sync.WaitGroup

@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/version"
 )
 
-// options are the values of all settings of a node.
+// options holds the values of all settings of a node.
 type options struct {
 	httpnode.Config
 	storage storage
@@ -20,10 +20,9 @@ type options struct {
 	securityDir, openPaths            string
 }
 
-// settings is the table of the settings of a node. A new setting is one row here: its flag, the
-// field that it fills, and its line in --help. The variable of the environment is the flag in
-// capitals. The field is a *string, *[]string, *bool, *int (from 1), *time.Duration or size(&bytes);
-// another type needs a case in parse (source.go).
+// settings returns the table of a node's settings. To add a setting, add a row with its flag, the field that it
+// fills, and its help text. The environment variable is the flag in upper case. The field is a *string, *[]string,
+// *bool, *int (at least 1), *time.Duration or size(&bytes); any other type needs a case in parse.
 func (o *options) settings() []setting {
 	return []setting{
 		{socketAddress, &o.Machine.Address, "own host:port as peers reach it"},
@@ -64,7 +63,7 @@ func (o *options) settings() []setting {
 	}
 }
 
-// The flags that other code names, too.
+// Names of the flags that are also used outside the table.
 const (
 	socketAddress = "socket-address"
 	listenAddress = "listen-address"
@@ -80,10 +79,10 @@ const (
 	tlsCA         = "tls-ca"
 )
 
-// defaultAddress is that of a node that was started without any setting.
+// defaultAddress is the address of a node started without SOCKET_ADDRESS.
 const defaultAddress = "localhost:8085"
 
-// options reads all settings, and completes what the nodes of a store have in common.
+// options reads all settings, and fills in the defaults that do not depend on the node's address.
 func (s settingSource) options() (*options, error) {
 	o := new(options)
 	if err := s.fill(o.settings()); err != nil {
@@ -98,7 +97,7 @@ func (s settingSource) options() (*options, error) {
 	return o, s.completeSecurity(o)
 }
 
-// completeAddresses finds out the address of a single node, and where it listens.
+// completeAddresses sets and validates the address and the listen address of a single node.
 func (s settingSource) completeAddresses(o *options) (err error) {
 	if o.Machine.Address == "" && len(o.Machine.View) > 0 {
 		return usagef("VIEW is given without SOCKET_ADDRESS; say which of the addresses is this node")
@@ -113,8 +112,9 @@ func (s settingSource) completeAddresses(o *options) (err error) {
 	return nil
 }
 
-// listen reads where the node of an address listens. A host alone takes the port of the address: an image can name it
-// without knowing the port. It cannot move a node from an IP address of the loopback, which says already where to listen.
+// listen returns the listen address for a node with the given address. A host without a port takes the port of
+// address, so that a container image can set the host without knowing the port. Such a host is ignored if address has
+// a loopback IP address, which already determines where to listen.
 func (s settingSource) listen(address string) (string, error) {
 	text, _ := s.text(listenAddress)
 	if _, _, err := net.SplitHostPort(text); err == nil {

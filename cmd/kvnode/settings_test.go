@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestEverySetting gives each setting alone, as a variable: it has to change the options, to stand in
-// the help, and to reach the nodes of --local.
+// TestEverySetting sets each variable alone. It must change the options, appear in the help, and reach the nodes of
+// --local.
 func TestEverySetting(t *testing.T) {
 	_, help, _ := execute(t.Context(), nil, "--help")
 	for _, one := range new(options).settings() {

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// units may follow a number of bytes, in any letter case. M is a million, as on Kubernetes, and not 2^20, as for Docker: where
-// a limit of memory was meant the other way, the smaller reading keeps the process within it.
+// units maps the lower-case suffixes of a size to bytes. M is a million, as on Kubernetes, and not 2^20, as for
+// Docker: if a memory limit was meant the other way, the smaller reading still keeps the process within it.
 var units = map[string]uint64{
 	"": 1, "b": 1,
 	"k": 1e3, "m": 1e6, "g": 1e9, "t": 1e12,
@@ -19,7 +19,7 @@ var units = map[string]uint64{
 
 const sizeHint = "a number of bytes is expected, such as 100000000, 96MiB or 1.5G (M is a million, Mi is 2^20)"
 
-// parseSize reads a number of bytes as people write it. Less than a byte is cut off.
+// parseSize parses a number of bytes with an optional unit. It drops fractions of a byte.
 func parseSize(text string) (bytes uint64, ok bool) {
 	number := strings.TrimRight(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ")
 	unit, known := units[strings.ToLower(text[len(number):])]

@@ -10,16 +10,16 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// setting is a flag, and the variable of the environment that stands in for it.
+// setting is a flag with an equivalent environment variable.
 type setting struct {
 	flag  string
-	field any // where the value goes: see source.fill
+	field any // destination of the value; see parse
 	usage string
 }
 
 func variableOf(flag string) string { return strings.ToUpper(strings.ReplaceAll(flag, "-", "_")) }
 
-// addFlags gives a command the flags of settings.
+// addFlags defines a flag on command for each setting.
 func addFlags(command *cobra.Command, settings []setting) {
 	for _, s := range settings {
 		command.Flags().String(s.flag, "", s.usage+" ["+variableOf(s.flag)+"]")
@@ -29,19 +29,20 @@ func addFlags(command *cobra.Command, settings []setting) {
 	}
 }
 
-// selectSettings picks some settings by their flags.
+// selectSettings returns the settings with the given flags.
 func selectSettings(settings []setting, flags ...string) []setting {
 	return slices.DeleteFunc(settings, func(s setting) bool { return !slices.Contains(flags, s.flag) })
 }
 
-// settingSource finds the value of settings: a flag beats a variable. Quotes around a value, as
-// some container tools leave them, are dropped, and what else a file leaves around it.
+// settingSource looks up settings. A flag overrides its variable. It strips quotes around a value, which some
+// container tools leave in, as well as white space and a byte order mark from a file.
 type settingSource struct {
 	cmd    *cobra.Command
 	getenv func(string) string
 }
 
-// text returns the value, "" when neither is given, and the name under which it was given.
+// text returns the value of a setting, or "" if it is not set, and the name of the flag or variable that it came
+// from.
 func (s settingSource) text(flag string) (value, name string) {
 	if f := s.cmd.Flags().Lookup(flag); f != nil && f.Changed {
 		return unquote(f.Value.String()), "--" + flag
@@ -49,13 +50,13 @@ func (s settingSource) text(flag string) (value, name string) {
 	return unquote(s.getenv(variableOf(flag))), variableOf(flag)
 }
 
-// invalidValue is the error for a value that is not as expected.
+// invalidValue returns the error for an invalid value of flag.
 func (s settingSource) invalidValue(flag, expected string) error {
 	text, name := s.text(flag)
 	return usagef("%s is %q; %s", name, text, expected)
 }
 
-// fill reads each setting that is given into its field.
+// fill parses each setting that is set into its field.
 func (s settingSource) fill(settings []setting) error {
 	for _, one := range settings {
 		if text, _ := s.text(one.flag); text != "" {
@@ -67,10 +68,11 @@ func (s settingSource) fill(settings []setting) error {
 	return nil
 }
 
-// unsupportedType is what parse says of a field whose type it does not know.
+// unsupportedType is returned by parse for a field of an unknown type.
 const unsupportedType = "this program cannot read the type of that setting"
 
-// parse reads a value by the type of its field, and says what such a value looks like.
+// parse parses text into field according to the field's type. expected describes a valid value, for the error
+// message.
 func parse(text string, field any) (expected string, ok bool) {
 	var err error
 	switch field := field.(type) {
@@ -103,7 +105,7 @@ func parse(text string, field any) (expected string, ok bool) {
 	return "", true
 }
 
-// sizeField stores a number of bytes, and tells whether it fits.
+// sizeField stores a number of bytes, and reports whether it fits.
 type sizeField func(bytes uint64) bool
 
 // size marks a field as a number of bytes, which can have a unit.
@@ -115,7 +117,7 @@ func size[T int | int64 | uint64](field *T) sizeField {
 }
 
 func unquote(text string) string {
-	text = strings.TrimSpace(strings.TrimPrefix(text, "\ufeff")) // of a file in UTF-8
+	text = strings.TrimSpace(strings.TrimPrefix(text, "\ufeff")) // UTF-8 byte order mark
 	for _, quote := range []string{`"`, `'`} {
 		if len(text) >= 2 && strings.HasPrefix(text, quote) && strings.HasSuffix(text, quote) {
 			return strings.TrimSpace(text[1 : len(text)-1])

@@ -22,7 +22,7 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode"
 )
 
-// statusTimeout is how long each node may take to answer.
+// statusTimeout limits the status request to each node.
 const statusTimeout = 2 * time.Second
 
 var errStatus = errors.New("not every node is ready")
@@ -66,40 +66,40 @@ for a node before 0.4.0.`,
 	return command
 }
 
-// clusterStatus is a store as one node knows it, with the figures of the others.
+// clusterStatus is the cluster as the first node contacted sees it, together with each member's own status.
 type clusterStatus struct {
-	Serving  bool         `json:"serving"`  // all of it, and every node is ready
-	Obstacle string       `json:"obstacle"` // why the node that was asked does not serve
+	Serving  bool         `json:"serving"`  // the whole cluster serves, and every node is ready
+	Obstacle string       `json:"obstacle"` // why the first node is not serving
 	Cluster  string       `json:"cluster"`
 	Epoch    uint64       `json:"epoch"`
 	Shards   int          `json:"shard-count"`
 	Volatile bool         `json:"in-memory"`
-	Leader   string       `json:"leader"` // address, "" for nobody known
+	Leader   string       `json:"leader"` // address; empty if unknown
 	Voters   int          `json:"voters"`
 	Nodes    []nodeStatus `json:"nodes"` // by shard, those without one last; then by address
 
 	Reshard httpnode.ReshardStatus `json:"reshard"`
 }
 
-// nodeStatus is one member.
+// nodeStatus is the status of one member.
 type nodeStatus struct {
 	Address string           `json:"address"`
 	Shard   string           `json:"shard-id"`
-	State   string           `json:"state"`          // in the configuration of the node that was asked
-	Up      bool             `json:"up"`             // in the view of the node that was asked
-	Silent  uint64           `json:"silent-seconds"` // there
-	Missing uint64           `json:"missing"`        // writes that others wait for it to confirm, at most
-	Release string           `json:"release"`        // a number, "earlier" before 0.4.0; "": not known
+	State   string           `json:"state"`          // in the first node's configuration
+	Up      bool             `json:"up"`             // as the first node sees it
+	Silent  uint64           `json:"silent-seconds"` // since the first node last heard from it
+	Missing uint64           `json:"missing"`        // the most writes of any one peer that it has not confirmed
+	Release string           `json:"release"`        // "earlier" before 0.4.0; empty if unknown
 	Error   string           `json:"error,omitempty"`
-	Status  *httpnode.Status `json:"status"` // what it says itself; null: no answer
+	Status  *httpnode.Status `json:"status"` // its own report; null if it did not respond
 }
 
-// serves tells whether a client can use the node, and others can count on it.
+// serves reports whether the node is up, serving and ready.
 func (n *nodeStatus) serves() bool {
 	return n.Up && n.Status != nil && n.Status.Serving && n.Status.Unready == ""
 }
 
-// fetchClusterStatus asks the node at an address, and every member it names.
+// fetchClusterStatus requests the status of the node at address, and then of every member that this node lists.
 func fetchClusterStatus(ctx context.Context, v *nodeClient, address string) (*clusterStatus, error) {
 	first, err := fetchNodeStatus(ctx, v, address)
 	if err != nil {
@@ -130,8 +130,8 @@ func fetchClusterStatus(ctx context.Context, v *nodeClient, address string) (*cl
 	return report, nil
 }
 
-// complete derives what the figures of several nodes say together. The nodes need not agree on who is a
-// member.
+// complete computes the fields that depend on several nodes' reports, and sorts the nodes. The nodes need not agree
+// on the membership.
 func (s *clusterStatus) complete() {
 	missing := make(map[string]uint64)
 	for i := range s.Nodes {
@@ -152,11 +152,11 @@ func (s *clusterStatus) complete() {
 	slices.SortStableFunc(s.Nodes, func(a, b nodeStatus) int { return cmp.Compare(a.shardOrder(), b.shardOrder()) })
 }
 
-// shardOrder orders nodes by their shards.
+// shardOrder returns the key that sorts nodes by shard.
 func (n *nodeStatus) shardOrder() uint64 {
 	id, err := strconv.ParseUint(n.Shard, 10, 32)
 	if err != nil {
-		return math.MaxUint64 // it has none
+		return math.MaxUint64 // no shard: sort last
 	}
 	return id
 }
@@ -176,7 +176,7 @@ func fetchNodeStatus(ctx context.Context, v *nodeClient, address string) (*httpn
 	return status, nil
 }
 
-// networkReason says in words why a node is not reached.
+// networkReason describes a network error for users.
 func networkReason(err error) string {
 	var name *net.DNSError
 	var timeout net.Error
@@ -198,7 +198,7 @@ func networkReason(err error) string {
 		return "interrupted"
 	}
 	for cause := errors.Unwrap(err); cause != nil; cause = errors.Unwrap(err) {
-		err = cause // the address and the URL are said already
+		err = cause // drop the wrappers, which repeat the address and the URL
 	}
 	return err.Error()
 }

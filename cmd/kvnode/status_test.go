@@ -20,7 +20,7 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode"
 )
 
-// startLocalCluster is a store in this process.
+// startLocalCluster starts a cluster in this process.
 func startLocalCluster(t *testing.T, nodes, shards int) (*localCluster, []string) {
 	t.Helper()
 	addresses, err := freeAddresses(nodes)
@@ -45,13 +45,13 @@ func startLocalCluster(t *testing.T, nodes, shards int) (*localCluster, []string
 	return store, addresses
 }
 
-// TestStatus looks at a store that is whole, and at one that lost a node.
+// TestStatus checks the status of a healthy cluster, and of one that lost a node.
 func TestStatus(t *testing.T) {
 	store, addresses := startLocalCluster(t, 4, 2)
 	var code int
 	var stdout, stderr string
 	for deadline := time.Now().Add(10 * time.Second); !strings.Contains(stdout, ", leader ") && time.Now().Before(deadline); {
-		code, stdout, stderr = execute(context.Background(), nil, "status", addresses[1]) // they elect one once they have formed
+		code, stdout, stderr = execute(context.Background(), nil, "status", addresses[1]) // the leader is elected after bootstrap
 	}
 	lines := strings.Split(strings.TrimSuffix(stdout, "\n"), "\n")
 	if code != exitOK || stderr != "" || len(lines) != 6 || !strings.Contains(lines[0], " epoch 1, 4 nodes, 2 shards, in memory, leader 127.0.0.1:") {
@@ -103,7 +103,7 @@ func TestStatusNoNode(t *testing.T) {
 	}
 }
 
-// TestNetworkReasons: why a node is silent is said in words, without what Go calls it.
+// TestNetworkReasons checks that network errors are described without Go's error wrappers.
 func TestNetworkReasons(t *testing.T) {
 	wrap := func(err error) error {
 		return &url.Error{Op: "Get", URL: "http://10.0.0.1:1/", Err: &net.OpError{Op: "dial", Net: "tcp", Err: os.NewSyscallError("connect", err)}}
@@ -129,7 +129,7 @@ func TestNetworkReasons(t *testing.T) {
 	}
 }
 
-// TestTable prints what a store of one moment cannot show.
+// TestTable prints a constructed status with states that are hard to produce together in a real cluster.
 func TestTable(t *testing.T) {
 	s := &clusterStatus{Cluster: "7f3a000000000000", Epoch: 4, Shards: 2, Leader: "10.10.0.2:8085", Reshard: httpnode.ReshardStatus{Phase: "copying", Moved: 1204, ToMove: 9000}, Nodes: []nodeStatus{
 		{Address: "j:1", State: "invited"},
@@ -174,7 +174,7 @@ func TestTable(t *testing.T) {
 	}
 }
 
-// TestDebugAddress asks for a profile, and for a warning where others could.
+// TestDebugAddress fetches profiles, and checks the warning for an address that is not on the loopback.
 func TestDebugAddress(t *testing.T) {
 	addresses, err := freeAddresses(1)
 	if err != nil {

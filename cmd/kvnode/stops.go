@@ -14,7 +14,7 @@ const (
 	shardsPath = "/key-value-store-shard/"
 )
 
-// run shows the API, stop by stop.
+// run runs all steps of the demo.
 func (t *tour) run(store *localCluster) {
 	t.writeAndRead()
 	t.causalChain()
@@ -60,7 +60,7 @@ func (t *tour) causalChain() {
 	t.expect(a, http.StatusOK, "value", "tea")
 }
 
-// differentShards finds a question and an answer that live in different shards, without printing.
+// differentShards returns two keys that belong to different shards. It prints no requests.
 func (t *tour) differentShards() (question, reply string) {
 	home := func(key string) any {
 		a, _, err := t.send(http.MethodPut, "http://"+t.addresses[0]+keysPath+key, `{"value":0}`, "")
@@ -102,7 +102,7 @@ func (t *tour) inspectCluster() {
 	a = t.request(4, http.MethodGet, shardsPath+"shard-id-members/2", "")
 	t.expect(a, http.StatusOK, "shard-id-members", t.addresses[demoNodes/demoShards:])
 	count := shardsPath + "shard-id-key-count/1"
-	// Every replica counts what has arrived there.
+	// A replica counts only the keys that have reached it, so wait for replication.
 	t.until(5, count, 10*time.Second, func(a tourResponse) bool { return a.members["shard-id-key-count"] == 1.0 })
 	a = t.request(5, http.MethodGet, count, "")
 	t.expect(a, http.StatusOK, "shard-id-key-count", 1)

@@ -10,19 +10,19 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode/disk"
 )
 
-// dataRoot is where the data directories are of nodes that are not told another place.
+// dataRoot is the parent of the default data directories.
 const dataRoot = "sequitur-data"
 
-// storage is where a node keeps what it must not lose.
+// storage holds the settings for a node's data directory.
 type storage struct {
-	dir      string // "": nowhere
-	setAside bool   // damaged data
-	minFree  uint64 // bytes; 0: not given
+	dir      string // empty for a node in memory
+	setAside bool   // move corrupt data aside
+	minFree  uint64 // bytes; 0 for the default
 
 	maxMemory uint64 // of the process, in bytes; 0: no limit
 }
 
-// completeStorage finds out where the node at an address keeps its data.
+// completeStorage sets the data directory of the node at address.
 func (s settingSource) completeStorage(o *options, address string) error {
 	switch _, name := s.text(dataDir); {
 	case o.inMemory && strings.HasPrefix(name, "--") && o.storage.dir != "":
@@ -35,7 +35,7 @@ func (s settingSource) completeStorage(o *options, address string) error {
 	return nil
 }
 
-// forNode is the part of the storage for the node at an address.
+// forNode returns the storage of the node at address, in a subdirectory of s.dir.
 func (s storage) forNode(address string) storage {
 	if s.dir != "" {
 		s.dir = filepath.Join(s.dir, dirNameFor(address))
@@ -43,17 +43,17 @@ func (s storage) forNode(address string) storage {
 	return s
 }
 
-// dirNameFor is an address as the name of a directory.
+// dirNameFor converts an address to a directory name.
 func dirNameFor(address string) string {
 	return strings.NewReplacer(":", "-", "[", "", "]", "").Replace(address)
 }
 
-// open opens the log of a node, which closes it; nil: none.
+// open opens the node's log, or returns nil for a node in memory. The node closes the log.
 func (s storage) open(logger *slog.Logger) (httpnode.Log, error) {
 	if s.dir == "" {
 		return nil, nil
 	}
-	dir, err := filepath.Abs(s.dir) // so that messages name it wherever they are read
+	dir, err := filepath.Abs(s.dir) // a relative path would be ambiguous in messages
 	if err != nil {
 		return nil, usageError{err}
 	}
@@ -64,7 +64,8 @@ func (s storage) open(logger *slog.Logger) (httpnode.Log, error) {
 	return log, nil
 }
 
-// classifyDiskError tells errors of who started the node from those of its disk.
+// classifyDiskError wraps err in a usageError if it means that the user chose the wrong directory, rather than that
+// the disk failed.
 func classifyDiskError(err error) error {
 	for _, misplacement := range []error{disk.ErrForeign, disk.ErrOccupied, disk.ErrPartial, disk.ErrNewer, disk.ErrInUse} {
 		if errors.Is(err, misplacement) {

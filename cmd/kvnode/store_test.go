@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/apitest"
 )
 
-// limits are smaller than those of a node that is told none.
+// limits are smaller than a node's defaults.
 var limits = apitest.Limits{KeyLength: 50, ValueSize: 10_000}
 
 // TestStore takes six processes on 127.x.y.z through the API, and then through failures.
@@ -27,12 +27,12 @@ func TestStore(t *testing.T) {
 		{"frozen node", testFrozenNode}, {"lost memory", testDataLoss}, {"all peers stopped", testPeersStopped},
 	} {
 		if !t.Run(part.name, func(t *testing.T) { part.test(t, c) }) {
-			return // what follows builds on it
+			return // later parts depend on this one
 		}
 	}
 }
 
-// keysIn finds keys that live in each shard.
+// keysIn writes and returns one key in each of two shards.
 func keysIn(t *testing.T, c *cluster, prefix string) (first, second string) {
 	t.Helper()
 	for i := 0; first == "" || second == ""; i++ {
@@ -47,7 +47,7 @@ func keysIn(t *testing.T, c *cluster, prefix string) (first, second string) {
 	return first, second
 }
 
-// testAPI tells every story to a node of either shard, so that some keys are forwarded.
+// testAPI plays every API script against a node of each shard, so that some requests are forwarded.
 func testAPI(t *testing.T, c *cluster) {
 	urls := c.urls()
 	for _, i := range []int{0, 5} {
@@ -59,7 +59,7 @@ func testAPI(t *testing.T, c *cluster) {
 	}
 }
 
-// testBadInput sends everything to a node of either shard.
+// testBadInput sends every invalid request to the nodes of each shard.
 func testBadInput(t *testing.T, c *cluster) {
 	urls := c.urls()
 	for _, half := range [][]string{urls[:3], urls[3:]} {
@@ -75,7 +75,7 @@ func testKeyBytes(t *testing.T, c *cluster) {
 	apitest.Play(t, c.client, apitest.Pairs(c.urls()), nil, apitest.KeyBytes(limits))
 }
 
-// testTokens wants the same bytes from every replica, and looks at the ways in which tokens come.
+// testTokens checks that every replica returns the same token, and tests each way to send tokens.
 func testTokens(t *testing.T, c *cluster) {
 	for _, via := range []int{0, 5} {
 		path := fmt.Sprintf("%stoken-%d", keysPath, via)
@@ -126,7 +126,7 @@ func testCausalReads(t *testing.T, c *cluster) {
 	}
 }
 
-// testKeyCounts wants the same count of live keys from every node.
+// testKeyCounts checks that every node reports the same number of live keys.
 func testKeyCounts(t *testing.T, c *cluster) {
 	var keys [3]int
 	for i := range 50 {
@@ -141,7 +141,7 @@ func testKeyCounts(t *testing.T, c *cluster) {
 		}
 		return n
 	}
-	// All replicas, and nodes of the other shard, come to count the same, and what was put.
+	// All nodes, in either shard, must converge on one count that includes the new keys.
 	for shard := 1; shard <= 2; shard++ {
 		c.until(t, 10*time.Second, 0, fmt.Sprintf("%sshard-id-key-count/%d", shardsPath, shard), func(apitest.Answer) bool {
 			first := count(0, shard)

@@ -16,12 +16,12 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/words"
 )
 
-// useColor tells whether output may be coloured: on a terminal, unless NO_COLOR is set.
+// useColor reports whether to color the output: only on a terminal, and not if NO_COLOR is set or TERM is dumb.
 func useColor(env environment) bool {
 	return isTerminal(env.stdout) && env.getenv("NO_COLOR") == "" && env.getenv("TERM") != "dumb"
 }
 
-// printStatus prints a store as a table for a person.
+// printStatus prints the status of a cluster as a table.
 func printStatus(w io.Writer, s *clusterStatus, coloured bool) error {
 	alarm := color.New(color.FgRed)
 	alarm.DisableColor()
@@ -66,7 +66,7 @@ func printStatus(w io.Writer, s *clusterStatus, coloured bool) error {
 	return nil
 }
 
-// progress says how far the last reshard has come.
+// progress describes the progress of the last reshard.
 func (s *clusterStatus) progress() string {
 	if s.Reshard.Phase == core.PhaseIdle.String() {
 		return s.Reshard.Phase
@@ -74,7 +74,7 @@ func (s *clusterStatus) progress() string {
 	return fmt.Sprintf("%s, %s of %s keys", s.Reshard.Phase, words.Grouped(s.Reshard.Moved), words.Grouped(s.Reshard.ToMove))
 }
 
-// align pads all cells to their column, without blanks at the end.
+// align pads each cell to the width of its column, and trims trailing spaces.
 func align(row []string, widths []int) string {
 	var line strings.Builder
 	for i, cell := range row {
@@ -105,13 +105,14 @@ func (n *nodeStatus) row(leader string) []string {
 	return []string{shard, n.Address, up, words.Grouped(n.Status.Keys), strconv.Itoa(behind), strconv.Itoa(n.Status.Waiting), cmp.Or(n.Release, unknown), n.note(leader)}
 }
 
-// clockLeadThreshold is how many seconds a write is ahead of the clock of a node when that is worth a word, as in its log.
+// clockLeadThreshold is how many seconds the newest write must be ahead of a node's clock to get a note. The node's
+// log uses the same threshold.
 const clockLeadThreshold = 60
 
-// note says what is wrong with a node, or remarkable.
+// note returns the node's entry in the "note" column: its role and any problems.
 func (n *nodeStatus) note(leader string) string {
 	var notes []string
-	if n.Address == leader && n.Up { // of one that fell silent, others think so until they have elected another
+	if n.Address == leader && n.Up { // a silent leader is still reported as leader until another is elected
 		notes = append(notes, "leader")
 	}
 	if n.State == "learning" || n.State == "leaving" {
@@ -157,7 +158,7 @@ func (n *nodeStatus) note(leader string) string {
 	return strings.Join(notes, "; ")
 }
 
-// unconfirmedNote says how many writes a node has not confirmed.
+// unconfirmedNote returns the note for writes that a node has not confirmed.
 func unconfirmedNote(writes uint64) string {
 	if writes == 1 {
 		return "1 write of one sibling waits for it"
@@ -165,7 +166,7 @@ func unconfirmedNote(writes uint64) string {
 	return words.Grouped(writes) + " writes of one sibling wait for it"
 }
 
-// formatSeconds writes seconds in the unit that suits them.
+// formatSeconds formats a duration in seconds, minutes, hours or days.
 func formatSeconds(seconds uint64) string {
 	switch d := time.Duration(seconds) * time.Second; {
 	case d < 2*time.Minute:

@@ -12,14 +12,14 @@ import (
 	"time"
 )
 
-// tour asks a store and prints what a person would type, what came back, and whether that is as
-// expected. After the first surprise it asks nothing more.
+// tour sends the demo's requests. It prints each one as a curl command, followed by the response and any failed
+// check. After the first failure it sends no more requests.
 type tour struct {
 	ctx       context.Context
 	out       io.Writer
 	client    http.Client
 	addresses []string
-	token     string // what the next request sends as $T
+	token     string // the current causal token, printed as $T
 	failed    bool
 }
 
@@ -29,13 +29,13 @@ func newTour(ctx context.Context, out io.Writer, addresses []string) *tour {
 
 func (t *tour) close() { t.client.CloseIdleConnections() }
 
-// tourResponse is a JSON object that a node sent.
+// tourResponse is a node's response with its decoded JSON body.
 type tourResponse struct {
 	status  int
 	members map[string]any
 }
 
-// token is the causal-metadata of the answer.
+// token returns the causal-metadata of the response.
 func (a tourResponse) token() string {
 	text, _ := a.members["causal-metadata"].(string)
 	return text
@@ -47,7 +47,7 @@ func (t *tour) say(format string, args ...any) {
 	}
 }
 
-// shorten writes the current token as $T.
+// shorten replaces the current token in text with $T.
 func (t *tour) shorten(text string) string {
 	if t.token == "" {
 		return text
@@ -55,12 +55,12 @@ func (t *tour) shorten(text string) string {
 	return strings.ReplaceAll(text, t.token, "$T")
 }
 
-// request sends a request without a token to a node, counted from 1, and prints both sides.
+// request sends a request without a token, and prints it and the response. Nodes are numbered from 1.
 func (t *tour) request(node int, method, path, body string) tourResponse {
 	return t.exchange(node, method, path, body, "")
 }
 
-// requestWithToken sends the current token along, in the header.
+// requestWithToken is like request, but sends the current token in the header.
 func (t *tour) requestWithToken(node int, method, path, body string) tourResponse {
 	return t.exchange(node, method, path, body, t.token)
 }
@@ -95,7 +95,7 @@ func curlOptions(method, body string, token bool) string {
 	return options
 }
 
-// shortenTokens cuts a token that was not seen before.
+// shortenTokens abbreviates a new token in text.
 func shortenTokens(text, token string) string {
 	const kept = 6
 	if len(token) <= 2*kept {
@@ -105,7 +105,7 @@ func shortenTokens(text, token string) string {
 }
 
 func (t *tour) send(method, url, body, token string) (a tourResponse, text string, err error) {
-	const timeout = time.Minute // an administrative request is answered after 40 s at the latest
+	const timeout = time.Minute // an administrative request takes at most 40 s
 	ctx, cancel := context.WithTimeout(t.ctx, timeout)
 	defer cancel()
 	response, raw, err := exchange(ctx, &t.client, method, url, body, token, math.MaxInt64)
@@ -116,7 +116,7 @@ func (t *tour) send(method, url, body, token string) (a tourResponse, text strin
 	return a, string(raw), json.Unmarshal(raw, &a.members)
 }
 
-// expect checks the status and members of an answer, given as names and values.
+// expect checks the status and JSON fields of a response. members alternates names and values.
 func (t *tour) expect(a tourResponse, status int, members ...any) {
 	if t.failed {
 		return
@@ -138,7 +138,7 @@ func (t *tour) unexpected(format string, args ...any) {
 	fmt.Fprintf(t.out, "    UNEXPECTED: want "+format+"\n", args...)
 }
 
-// remember makes the token of an answer the current one.
+// remember makes the token of a response the current token.
 func (t *tour) remember(a tourResponse) {
 	if t.failed {
 		return
@@ -150,7 +150,7 @@ func (t *tour) remember(a tourResponse) {
 	fmt.Fprintf(t.out, "  $ T=%s\n", t.token)
 }
 
-// until asks silently until ok, for at most the given time.
+// until polls path, without printing, until ok returns true or limit has passed.
 func (t *tour) until(node int, path string, limit time.Duration, ok func(tourResponse) bool) {
 	ctx, cancel := context.WithTimeout(t.ctx, limit)
 	defer cancel()

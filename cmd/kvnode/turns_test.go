@@ -16,8 +16,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/apitest"
 )
 
-// TestRestartsInTurns restarts every node of a store that keeps nothing on disk, the next one as soon as the last one is ready.
-// Nothing is lost, and clients of the others notice nothing.
+// TestRestartsInTurns performs a rolling restart of a cluster in memory, restarting each node as soon as the previous
+// one is ready. No key may be lost, and clients of the other nodes must see no errors.
 func TestRestartsInTurns(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 4, "SHARD_COUNT=2")
@@ -57,8 +57,8 @@ func TestRestartsInTurns(t *testing.T) {
 	}
 }
 
-// TestAbandonedWrite has a client give up on a write at a paused node, and write the key elsewhere. The first write does not come back
-// when the node goes on, whether the client had asked it or another one, which forwards.
+// TestAbandonedWrite lets a client abandon a write to a paused node, and write the key at another node. The first
+// write must not take effect when the node resumes, whether it was sent to that node directly or forwarded to it.
 func TestAbandonedWrite(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 4, "SHARD_COUNT=2")
@@ -79,7 +79,7 @@ func TestAbandonedWrite(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 400*time.Millisecond)
 	defer cancel()
 	var clients sync.WaitGroup
-	for range 8 { // one of two owners gets what the other node forwards
+	for range 8 { // a forwarded write goes to one of two replicas
 		for _, at := range []int{3, other} {
 			clients.Go(func() {
 				request, err := http.NewRequestWithContext(ctx, http.MethodPut, c.url(at)+keysPath+key, strings.NewReader(`{"value":"old"}`))

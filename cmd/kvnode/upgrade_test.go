@@ -15,18 +15,18 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/apitest"
 )
 
-// mixedCluster is a store of nodes of an earlier release and of this program, with one session.
+// mixedCluster is a cluster with nodes of an earlier release and of the current version, and one client session.
 type mixedCluster struct {
 	*cluster
 	released func(*exec.Cmd) error
 	isOld    [4]bool // by node
 	token    string
 	written  int
-	added    int // to the counter and the set of useTransactions
+	added    int // number of additions by useTransactions
 }
 
-// TestBesideTheRelease forms one store of nodes of the release and of this program, and replaces one after the other.
-// RELEASED is the released program, which scripts/test-upgrade builds. RELEASED_NUMBER is its release.
+// TestBesideTheRelease bootstraps a cluster from nodes of a release and of the current version, and upgrades them one
+// by one. RELEASED is the released binary, which scripts/test-upgrade builds. RELEASED_NUMBER is its release.
 func TestBesideTheRelease(t *testing.T) {
 	m := &mixedCluster{released: releasedProgram(t)}
 	m.cluster = &cluster{owner: t, addresses: loopbackAddresses(t, 4), processes: make([]*process, 4), data: t.TempDir(), client: newClient(t)}
@@ -36,7 +36,7 @@ func TestBesideTheRelease(t *testing.T) {
 	}
 	m.waitServing(t)
 	m.use(t)
-	for i, count := range []int{1, 2} { // asked of a new node, then of an old one
+	for i, count := range []int{1, 2} { // sent to a new node, then to an old one
 		if a := m.request(t, 1-i, "PUT", shardsPath+"reshard", fmt.Sprintf(`{"shard-count":%d}`, count)); a.Status != 200 {
 			t.Fatalf("reshard to %d: %v", count, a)
 		}
@@ -44,7 +44,7 @@ func TestBesideTheRelease(t *testing.T) {
 	}
 	m.replace(t, 0, false)
 	m.forgetDeletions(t)
-	m.replace(t, 0, true) // it goes back
+	m.replace(t, 0, true) // downgrade
 	m.replace(t, 0, false)
 	m.replace(t, 2, false)
 	for i := range m.addresses {
@@ -60,7 +60,7 @@ func (m *mixedCluster) run(t *testing.T, i int, old bool) {
 	m.start(t, i)
 }
 
-// stop ends a node, which must have sent nothing that a peer could not read.
+// stop stops a node, and checks that no peer rejected its messages.
 func (m *mixedCluster) stop(t *testing.T, i int) {
 	t.Helper()
 	m.processes[i].terminate(t)
@@ -77,8 +77,8 @@ func (m *mixedCluster) replace(t *testing.T, i int, old bool) {
 	m.use(t)
 }
 
-// do sends a request of the session, and wants a status. A conditional write, which has a header,
-// is repeated after a 503: a replica that has just started is not asked for its vote yet.
+// do sends a request in the session, and checks the status. A conditional write, which has a header, is retried after
+// a 503, because a replica that has just started cannot vote yet.
 func (m *mixedCluster) do(t *testing.T, i int, method, path, members string, status int, header ...string) (a apitest.Answer) {
 	t.Helper()
 	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(50 * time.Millisecond) {
@@ -94,7 +94,7 @@ func (m *mixedCluster) do(t *testing.T, i int, method, path, members string, sta
 	return a
 }
 
-// use asks each node for all that the earliest release among them knows.
+// use exercises, at each node, every feature that the oldest running release supports.
 func (m *mixedCluster) use(t *testing.T) {
 	t.Helper()
 	least := release.Current
@@ -182,7 +182,7 @@ func (m *mixedCluster) wantReleases(t *testing.T, i int) {
 	})
 }
 
-// forgetDeletions wants tombstones dropped, unless a node of 0.1.0 is among the members.
+// forgetDeletions checks that tombstones are dropped, unless a member runs 0.1.0.
 func (m *mixedCluster) forgetDeletions(t *testing.T) {
 	t.Helper()
 	for n := range 8 { // some in each shard

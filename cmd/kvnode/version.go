@@ -21,5 +21,5 @@ func newVersionCommand(env environment) *cobra.Command {
 	}
 }
 
-// versionText is what the command prints, and --version.
+// versionText returns the output of kvnode version and kvnode --version.
 func versionText() string { return version.Line("kvnode", fmt.Sprint("peer protocol ", wire.Version)) }

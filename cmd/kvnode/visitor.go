@@ -24,16 +24,16 @@ import (
 
 const clientSecretFile = "client-secret-file"
 
-// nodeClient is how a command gets into nodes.
+// nodeClient holds the TLS configuration and the secret with which a command connects to nodes.
 type nodeClient struct {
 	secret       string
-	trust        *tls.Config // nil: nodes are asked without TLS, if no URL says https
-	pinned       []byte      // the certificate of the nodes of this environment, DER; nil: none
-	ownAddress   string      // address of the node of this environment, which its certificate names
-	localAddress string      // where that node is reached from here
+	trust        *tls.Config // nil for plain HTTP, unless a URL specifies https
+	pinned       []byte      // the configured node certificate in DER, or nil
+	ownAddress   string      // the local node's SOCKET_ADDRESS, which its certificate names
+	localAddress string      // the address to dial for the local node
 }
 
-// addClientFlags adds the settings of commands that ask nodes.
+// addClientFlags adds the flags of commands that connect to nodes.
 func addClientFlags(command *cobra.Command) {
 	addFlags(command, []setting{
 		{flag: doorsFlag, usage: "directory with the secret and the authority that a closed store needs, as kvnode doors makes it"},
@@ -42,7 +42,7 @@ func addClientFlags(command *cobra.Command) {
 	})
 }
 
-// nodeClient reads how nodes are asked.
+// nodeClient builds a client from the settings.
 func (s settingSource) nodeClient() (*nodeClient, error) {
 	if dir, name := s.text(doorsFlag); dir != "" {
 		if _, err := os.Stat(dir); err != nil {
@@ -50,7 +50,7 @@ func (s settingSource) nodeClient() (*nodeClient, error) {
 		}
 	}
 	v := new(nodeClient)
-	v.secret, _ = s.text("client-secret") // no flag has it: a list of processes would show it
+	v.secret, _ = s.text("client-secret") // variable only: a flag would show in the process list
 	file, err := s.securityFile(clientSecretFile, clientSecretName)
 	if err != nil {
 		return nil, err
@@ -73,7 +73,7 @@ func (s settingSource) nodeClient() (*nodeClient, error) {
 	if err != nil || authorities == "" && certificate == "" {
 		return v, err
 	}
-	if text, err := os.ReadFile(certificate); err == nil { // else the authority is left
+	if text, err := os.ReadFile(certificate); err == nil { // on an error, rely on the CA alone
 		if block, _ := pem.Decode(bytes.TrimPrefix(text, []byte("\ufeff"))); block != nil {
 			v.pinned = block.Bytes
 		}
@@ -82,7 +82,8 @@ func (s settingSource) nodeClient() (*nodeClient, error) {
 	return v, err
 }
 
-// trustConfig trusts the authorities in a file. Without one it trusts those of the system, and the certificate of the own node.
+// trustConfig returns a TLS configuration that trusts the CAs in the file authorities. If that is empty, it trusts
+// the system's CAs and the local node's certificate.
 func trustConfig(authorities, certificate string) (*tls.Config, error) {
 	roots, file := x509.NewCertPool(), authorities
 	if authorities == "" {
@@ -102,7 +103,7 @@ func trustConfig(authorities, certificate string) (*tls.Config, error) {
 	return &tls.Config{RootCAs: roots}, nil
 }
 
-// address takes host:port, or https://host:port.
+// address parses host:port or https://host:port. The second form enables TLS.
 func (v *nodeClient) address(text string) (string, error) {
 	address, secure := strings.CutPrefix(text, "https://")
 	if secure {
@@ -114,7 +115,7 @@ func (v *nodeClient) address(text string) (string, error) {
 	return address, checkAddress(address, text)
 }
 
-// checkAddress refuses an address that is not host:port; text is what the user wrote.
+// checkAddress rejects an address that is not host:port. text is the user's original input.
 func checkAddress(address, text string) error {
 	if err := httpnode.CheckAddress(address); err != nil {
 		return usagef("%w; got %q", err, text)
@@ -124,7 +125,8 @@ func checkAddress(address, text string) error {
 
 const tokenHeader = "X-Causal-Metadata"
 
-// exchange sends a request, and reads at most so many bytes of its answer. An error is a sentence without its subject, the node.
+// exchange sends a request and reads at most maxBytes of the response body. The caller must put the node's address in
+// front of an error's text.
 func exchange(ctx context.Context, client *http.Client, method, url, body, token string, maxBytes int64) (response *http.Response, text []byte, err error) {
 	request, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
 	if err != nil {
@@ -143,7 +145,8 @@ func exchange(ctx context.Context, client *http.Client, method, url, body, token
 	return response, text, nil
 }
 
-// get asks the node at an address for a path, within a time. reason is the error that the node names, if any.
+// get sends a GET for path to the node at address, with a timeout. reason is the "error" field of the response, if
+// any.
 func (v *nodeClient) get(ctx context.Context, address, path string, within time.Duration) (status int, text []byte, reason string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
@@ -153,13 +156,13 @@ func (v *nodeClient) get(ctx context.Context, address, path string, within time.
 		return 0, nil, "", fmt.Errorf("%s %w", address, err)
 	}
 	var body struct{ Error string }
-	_ = json.Unmarshal(text, &body) // what is no answer of a node has no reason
+	_ = json.Unmarshal(text, &body) // a body that is not from a node leaves the reason empty
 	return response.StatusCode, text, body.Error, nil
 }
 
-// base is the URL of the node at an address.
+// base returns the base URL of the node at address.
 func (v *nodeClient) base(address string) string {
-	target := url.URL{Scheme: "http", Host: address} // quotes the zone of an IPv6 address
+	target := url.URL{Scheme: "http", Host: address} // escapes the zone of an IPv6 address
 	if v.trust != nil {
 		target.Scheme = "https"
 		if v.ownAddress != "" && address == v.localAddress {
@@ -169,7 +172,8 @@ func (v *nodeClient) base(address string) string {
 	return target.String()
 }
 
-// httpClient asks nodes over a transport, without the proxy of the environment, and follows nobody elsewhere.
+// httpClient returns a client that uses transport and sends the secret. It ignores proxy variables and does not
+// follow redirects.
 func (v *nodeClient) httpClient(transport *http.Transport) *http.Client {
 	if v.trust != nil {
 		transport.DialTLSContext = v.dialTLS
@@ -180,11 +184,11 @@ func (v *nodeClient) httpClient(transport *http.Transport) *http.Client {
 	}
 }
 
-// dialTLS connects to a node. One that has the very certificate of this environment needs no authority
-// to speak for it: so it can be asked after the end of the certificate, and by a name that is not in it.
+// dialTLS connects to a node. It accepts the pinned certificate without verification, so that a node can still be
+// reached after its certificate has expired, or by a name that the certificate does not list.
 func (v *nodeClient) dialTLS(ctx context.Context, network, address string) (net.Conn, error) {
-	host, _, _ := net.SplitHostPort(address)                          // the transport has made it
-	config := &tls.Config{ServerName: host, InsecureSkipVerify: true} // VerifyConnection does it
+	host, _, _ := net.SplitHostPort(address)                          // the transport passes a valid address
+	config := &tls.Config{ServerName: host, InsecureSkipVerify: true} // VerifyConnection verifies instead
 	config.VerifyConnection = func(c tls.ConnectionState) error {
 		if bytes.Equal(c.PeerCertificates[0].Raw, v.pinned) {
 			return nil
@@ -202,7 +206,7 @@ func (v *nodeClient) dialTLS(ctx context.Context, network, address string) (net.
 	return (&tls.Dialer{Config: config}).DialContext(ctx, network, address)
 }
 
-// bearerTransport says who asks.
+// bearerTransport adds the client's secret to each request.
 type bearerTransport struct {
 	*http.Transport
 	secret string
@@ -216,13 +220,14 @@ func (i *bearerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return i.Transport.RoundTrip(r)
 }
 
-// accessHints are what this program needs to do what a node says before the colon.
+// accessHints maps the part of a node's error before the colon to the flags that fix it.
 var accessHints = map[string]string{
 	"This node speaks TLS":             "name the authority of its certificate with --doors DIR or --tls-ca FILE",
 	"Clients have to say who they are": "name the file of a secret with --doors DIR or --client-secret-file FILE",
 }
 
-// explainDenial tells whether a node refuses who asks, whatever he asks for, and says what helps.
+// explainDenial reports whether a response rejects the client itself, regardless of the request. It returns the
+// node's message, with a hint about flags if one applies.
 func explainDenial(status int, message string) (reason string, denied bool) {
 	summary, _, _ := strings.Cut(message, ":")
 	if hint := accessHints[summary]; hint != "" {

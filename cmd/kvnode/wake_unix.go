@@ -7,5 +7,5 @@ import (
 	"syscall"
 )
 
-// resumeProcess lets a process go on that was stopped by a signal.
-func resumeProcess(p *os.Process) { _ = p.Signal(syscall.SIGCONT) } // else it has ended
+// resumeProcess resumes a process that was stopped by a signal.
+func resumeProcess(p *os.Process) { _ = p.Signal(syscall.SIGCONT) } // fails only if it has exited
