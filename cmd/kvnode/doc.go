@@ -2,7 +2,7 @@
 //
 // # Reading order
 //
-//	main.go, root.go          exit codes; the root command; version.go is kvnode version
+//	main.go, root.go          exit codes; the root command; help.go groups its flags; version.go is kvnode version
 //	settings.go               every flag and variable of a node, one row each
 //	settings_parse.go         looking up and parsing flags and variables; size.go parses units such as MiB
 //	node.go                   running a single node until SIGTERM or SIGINT

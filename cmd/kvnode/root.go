@@ -46,6 +46,7 @@ kvnode --local 6 --shard-count 2 runs a whole store in one process, for trying i
 	flags.IntVar(&local.port, "port", 8081, "first port with --local")
 	root.AddCommand(newVersionCommand(env), newHealthcheckCommand(env), newStatusCommand(env), newDemoCommand(env), newBackupCommand(env), newRestoreCommand(env),
 		newExportCommand(env), newImportCommand(env), newClientCommand(env), newDoorsCommand(env))
+	groupFlagsInHelp(root)
 	return root
 }
 

@@ -22,11 +22,25 @@ func variableOf(flag string) string { return strings.ToUpper(strings.ReplaceAll(
 // addFlags defines a flag on command for each setting.
 func addFlags(command *cobra.Command, settings []setting) {
 	for _, s := range settings {
-		command.Flags().String(s.flag, "", s.usage+" ["+variableOf(s.flag)+"]")
+		usage := s.usage + " [" + variableOf(s.flag) + "]"
 		if _, ok := s.field.(*bool); ok {
-			command.Flags().Lookup(s.flag).NoOptDefVal = "true"
+			command.Flags().VarPF(new(boolText), s.flag, "", usage).NoOptDefVal = "true"
+		} else {
+			command.Flags().String(s.flag, "", usage)
 		}
 	}
+}
+
+// boolText is the value of a boolean flag. It shows as a boolean in the help, but keeps the raw text, so that the flag
+// is parsed like its variable: the value may be quoted, and an empty value overrides the variable.
+type boolText string
+
+func (b *boolText) String() string { return string(*b) }
+func (b *boolText) Type() string   { return "bool" }
+
+func (b *boolText) Set(text string) error {
+	*b = boolText(text)
+	return nil
 }
 
 // selectSettings returns the settings with the given flags.

@@ -29,7 +29,7 @@ func TestEverySetting(t *testing.T) {
 func TestTypesOfSettings(t *testing.T) {
 	for _, s := range new(options).settings() {
 		if expected, _ := parse("1", s.field); expected == unsupportedType {
-			t.Errorf("--%s fills a %T: use a type that the comment of settings names, or add a case to parse", s.flag, s.field)
+			t.Errorf("--%s fills a %T: use a type that the comment of settingGroups names, or add a case to parse", s.flag, s.field)
 		}
 	}
 	if expected, ok := parse("1", new(float64)); ok || expected != unsupportedType {
