@@ -42,15 +42,17 @@ func newBackupCommand(env environment) *cobra.Command {
 	var asJSON, overwrite bool
 	command := &cobra.Command{
 		Use:   "backup ADDRESS FILE|-",
-		Short: "Save what a running node has on disk",
-		Long: `backup writes to FILE all keys that the node at ADDRESS has on disk, as they are at one moment; the node goes on serving.
-A node has the keys of its shard: one backup of a node of each shard is a backup of the store, in which each shard
-is of a moment of its own. The file is read back before it gets its name; kvnode restore uses it. While one backup is written
-to FILE, another one to the same FILE ends at once, with exit code 2.
+		Short: "Back up the data of a running node",
+		Long: `backup writes a point-in-time snapshot of all keys that the node at ADDRESS has on disk to FILE. The node keeps
+serving. A node holds only the keys of its shard, so a backup of the cluster is one backup from each shard; these are
+taken at different moments. Use kvnode restore to restore them.
 
-With - in place of FILE the backup goes to the standard output, for another program. It is checked on its way; if the exit
-code is not 0, what was written is no backup, and kvnode restore refuses it.`,
-		Args: exactArgs(2, "backup takes the address of a node and the name of a file"),
+The backup is read back and verified before it is renamed to FILE. A second backup to the same FILE exits with 2 while
+the first one is running.
+
+If FILE is -, the backup goes to standard output, and is validated as it is written. If the exit code is not 0, the
+output is not a valid backup, and kvnode restore rejects it.`,
+		Args: exactArgs(2, "backup requires a node address and a file name"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			v, address, err := clientAndAddress(settingSource{cmd, env.getenv}, args[:1])
 			if err != nil {
@@ -91,7 +93,7 @@ func (r *fileReport) summaryLine() string {
 		origin += ", shard " + r.Shard
 	}
 	if r.Cluster != "" {
-		origin += " of store " + r.Cluster
+		origin += " of cluster " + r.Cluster
 	}
 	return fmt.Sprintf("%s: %s keys and %s deletions of %s at %s, %.1f MiB",
 		r.File, words.Grouped(r.Keys), words.Grouped(r.Deletions), origin, r.Time.Format(time.RFC3339), float64(r.Bytes)/(1<<20))
@@ -104,7 +106,7 @@ func reserve(path string, overwrite bool) (release func(), err error) {
 	}
 	release, taken := tryLockFile(path + lockSuffix)
 	if taken {
-		return nil, usagef("another backup is being written to %s; it goes on, and this one ends", path)
+		return nil, usagef("another backup is being written to %s; wait for it to finish, or choose another file", path)
 	}
 	if err := checkBackupPath(path, overwrite); err != nil { // another backup may have finished in between
 		release()
@@ -119,13 +121,13 @@ func checkBackupPath(path string, overwrite bool) error {
 	info, err := os.Lstat(path)
 	switch {
 	case path == "" || os.IsPathSeparator(path[len(path)-1]):
-		return usagef("%q is no name of a file", path)
+		return usagef("%q is not a valid file name", path)
 	case err != nil:
 		return nil // the file does not exist, or creating it will report the error
 	case !info.Mode().IsRegular():
-		return usagef("%s exists and is no regular file; name another one", path)
+		return usagef("%s exists and is not a regular file; choose another name", path)
 	case !overwrite:
-		return usagef("%s exists; name another file, or say --overwrite", path)
+		return usagef("%s already exists; choose another name, or pass --overwrite", path)
 	}
 	return nil
 }
@@ -162,7 +164,7 @@ func backupToFile(ctx context.Context, env environment, v *nodeClient, address, 
 		return nil, err
 	}
 	if report.Header != sent.Header || report.Summary != sent.Summary {
-		return nil, fmt.Errorf("%s does not read back as it was written", part)
+		return nil, fmt.Errorf("verification of %s failed: the data read back differs from the data written", part)
 	}
 	if err := os.Rename(part, path); err != nil {
 		return nil, err
@@ -174,7 +176,7 @@ func backupToFile(ctx context.Context, env environment, v *nodeClient, address, 
 // backupToStdout writes a backup to standard output.
 func backupToStdout(ctx context.Context, env environment, v *nodeClient, address, _ string) (*fileReport, error) {
 	if isTerminal(env.stdout) {
-		return nil, usagef("a backup is nothing to read on a terminal; send the standard output to a program or a file")
+		return nil, usagef("cannot write a binary backup to a terminal; redirect standard output to a file or a pipe")
 	}
 	out := &countingWriter{Writer: env.stdout}
 	sent, err := fetchBackup(ctx, env, v, address, out)
@@ -221,11 +223,11 @@ func fetchBackup(parent context.Context, env environment, v *nodeClient, address
 		case parent.Err() != nil:
 			return fmt.Errorf("interrupted: no backup of %s was made", address)
 		case ctx.Err() != nil:
-			return fmt.Errorf("%s does not go on with its backup: nothing came within %v", address, backupIdleTimeout)
+			return fmt.Errorf("the backup from %s stalled: no data for %v", address, backupIdleTimeout)
 		case errors.Is(err, backup.ErrDamaged), errors.Is(err, backup.ErrForeign), errors.Is(err, backup.ErrNewer):
-			return fmt.Errorf("what %s sends cannot be used: %w", address, err)
+			return fmt.Errorf("%s sent an invalid backup: %w", address, err)
 		}
-		return fmt.Errorf("%s does not give a backup: %s", address, networkReason(err))
+		return fmt.Errorf("cannot get a backup from %s: %s", address, networkReason(err))
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, v.base(address)+"/sequitur/backup", nil)
 	if err != nil {
@@ -258,15 +260,15 @@ func fetchBackup(parent context.Context, env environment, v *nodeClient, address
 // backupResponseError returns the error for a backup response whose status is not 200.
 func backupResponseError(address string, response *http.Response) error {
 	if to := response.Header.Get("Location"); to != "" && response.StatusCode/100 == 3 {
-		return fmt.Errorf("%s answers that the backup is at %.100q, so it is no node; name the node itself", address, to)
+		return fmt.Errorf("%s redirects to %.100q, which a node never does; use the node's own address", address, to)
 	}
 	var refusal struct{ Error string }
 	text, err := io.ReadAll(io.LimitReader(response.Body, 64<<10))
 	if err != nil || json.Unmarshal(text, &refusal) != nil || refusal.Error == "" {
-		return fmt.Errorf("%s answers with HTTP status %d and no backup, so it is no node of this version", address, response.StatusCode)
+		return fmt.Errorf("%s returned HTTP status %d instead of a backup; check that it is a node of a compatible release", address, response.StatusCode)
 	}
 	reason, _ := explainDenial(response.StatusCode, refusal.Error)
-	return fmt.Errorf("%s gives no backup: %s", address, reason)
+	return fmt.Errorf("%s rejected the backup request: %s", address, reason)
 }
 
 // idleTimeoutReader resets timer on every read.

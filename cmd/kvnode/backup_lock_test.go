@@ -55,7 +55,7 @@ func testCheckedBackup(t *testing.T, path string) {
 	if err := os.Remove(path + partSuffix); err != nil {
 		t.Fatal(err)
 	}
-	if _, say := command(t, exitUsage, "restore", path, "--check", "--data-dir", "x"); !strings.Contains(say, "leave one of them out") {
+	if _, say := command(t, exitUsage, "restore", path, "--check", "--data-dir", "x"); !strings.Contains(say, "remove one of them") {
 		t.Error(say)
 	}
 	if _, say := command(t, exitUsage, "restore", "-"); !strings.Contains(say, "cannot come from a pipe") {
@@ -78,7 +78,7 @@ func TestBackupsOverlap(t *testing.T) {
 	second := fakeBackupServer(t, func() {})
 	first := fakeBackupServer(t, func() {
 		for _, args := range [][]string{{"backup", second, path, "--overwrite"}, {"backup", second, path, "--overwrite", "--json"}} {
-			if _, say := command(t, exitUsage, args...); say != "kvnode: another backup is being written to "+path+"; it goes on, and this one ends\n" {
+			if _, say := command(t, exitUsage, args...); say != "kvnode: another backup is being written to "+path+"; wait for it to finish, or choose another file\n" {
 				t.Error(say)
 			}
 		}

@@ -147,7 +147,7 @@ func TestBackup(t *testing.T) {
 	l := c.load(t, "meanwhile", false, 0, 1, 2, 3, 4, 5)
 	first, second := filepath.Join(dir, "first.backup"), filepath.Join(dir, "second.backup")
 	files := []string{first, second}
-	if out, _ := command(t, exitOK, "backup", c.addresses[0], first); !strings.Contains(out, "shard 1 of store") {
+	if out, _ := command(t, exitOK, "backup", c.addresses[0], first); !strings.Contains(out, "shard 1 of cluster") {
 		t.Errorf("backup says %q", out)
 	}
 	if out, _ := command(t, exitOK, "backup", "--json", c.addresses[4], second); !strings.Contains(out, `"shard-id": "2"`) {
@@ -228,7 +228,7 @@ func testBadBackups(t *testing.T, c *cluster, good string) {
 	testHalfRestore(t, good)
 	elsewhere := httptest.NewServer(http.RedirectHandler("http://"+c.addresses[0]+"/sequitur/backup", http.StatusFound))
 	defer elsewhere.Close()
-	if _, say := command(t, exitFailed, "backup", elsewhere.Listener.Addr().String(), filepath.Join(dir, "new")); !strings.Contains(say, "name the node itself") {
+	if _, say := command(t, exitFailed, "backup", elsewhere.Listener.Addr().String(), filepath.Join(dir, "new")); !strings.Contains(say, "use the node's own address") {
 		t.Error(say)
 	}
 	command(t, exitUsage, "backup", c.addresses[0])
@@ -247,7 +247,7 @@ func testBadBackups(t *testing.T, c *cluster, good string) {
 	if want := fmt.Sprintf("standard output: %s keys", words.Grouped(uint64(live))); live == 0 || !strings.HasPrefix(say, want) {
 		t.Errorf("a backup to the standard output says %q, want %q", say, want)
 	}
-	if sent, say := command(t, exitFailed, "backup", elsewhere.Listener.Addr().String(), "-"); sent != "" || !strings.Contains(say, "name the node itself") {
+	if sent, say := command(t, exitFailed, "backup", elsewhere.Listener.Addr().String(), "-"); sent != "" || !strings.Contains(say, "use the node's own address") {
 		t.Errorf("%q, %s", sent, say)
 	}
 	if _, err := os.Stat("-"); !errors.Is(err, os.ErrNotExist) {
@@ -322,12 +322,12 @@ func testOddNames(t *testing.T, address, good string) {
 		t.Fatal(err)
 	}
 	for _, name := range []string{"directory", "pipe", "link", "dangling"} {
-		if _, say := command(t, exitUsage, "backup", "--overwrite", address, in(name)); !strings.Contains(say, "no regular file") {
+		if _, say := command(t, exitUsage, "backup", "--overwrite", address, in(name)); !strings.Contains(say, "not a regular file") {
 			t.Errorf("%s: %s", name, say)
 		}
 	}
 	for _, name := range []string{"", in("missing") + "/"} {
-		if _, say := command(t, exitUsage, "backup", address, name); !strings.Contains(say, "no name of a file") {
+		if _, say := command(t, exitUsage, "backup", address, name); !strings.Contains(say, "not a valid file name") {
 			t.Errorf("%q: %s", name, say)
 		}
 	}
@@ -339,7 +339,7 @@ func testOddNames(t *testing.T, address, good string) {
 		t.Errorf("the backup is %v %v", info, err)
 	}
 	for _, name := range []string{"directory", "pipe"} {
-		if _, say := command(t, exitUsage, "restore", "--data-dir", in("target"), good, in(name)); !strings.Contains(say, "no regular file") {
+		if _, say := command(t, exitUsage, "restore", "--data-dir", in("target"), good, in(name)); !strings.Contains(say, "not a regular file") {
 			t.Errorf("%s: %s", name, say)
 		}
 	}

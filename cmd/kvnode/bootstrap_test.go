@@ -68,7 +68,7 @@ func TestStandaloneNode(t *testing.T) {
 	c.until(t, 10*time.Second, 0, viewPath, func(r apitest.Answer) bool { return r.Members["view"] == defaultAddress })
 	c.want(t, 0, "PUT", keysPath+"x", `{"value":1}`, 201, `{"message":"Added successfully","causal-metadata":"*","shard-id":"1","replaced":false}`)
 	p.terminate(t)
-	if log := p.stderr.String(); !strings.Contains(log, "no SOCKET_ADDRESS is given: a store of one node on localhost:8085") {
+	if log := p.stderr.String(); !strings.Contains(log, "SOCKET_ADDRESS is not set; running a single-node cluster on localhost:8085") {
 		t.Errorf("log: %s", log)
 	}
 }

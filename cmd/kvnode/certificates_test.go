@@ -27,7 +27,7 @@ func TestCertificateOfOtherName(t *testing.T) {
 		}
 	}
 	want(exitOK, "two labels", "doors", dir, "*.nodes")
-	want(exitUsage, "no name", "doors", "--renew", dir, "a b")
+	want(exitUsage, "not a host name", "doors", "--renew", dir, "a b")
 	want(exitOK, "ca.key", "doors", other, host)
 	start(t, address, "SOCKET_ADDRESS="+address, "DOORS="+dir)
 	ready := func(a apitest.Answer) bool { return a.Status == 200 }
@@ -39,11 +39,11 @@ func TestCertificateOfOtherName(t *testing.T) {
 	client, _ := operatorTLSClient(t, dir)
 	want(exitOK, "*.nodes "+host, "doors", "--renew", dir, host)
 	client.Until(t, 20*time.Second, "https://"+address, "/readyz", ready)
-	want(exitFailed, "authority", "healthcheck", "--doors", other)
+	want(exitFailed, "unknown CA", "healthcheck", "--doors", other)
 	if err := os.Rename(filepath.Join(other, caKeyName), filepath.Join(dir, caKeyName)); err != nil {
 		t.Fatal(err)
 	}
-	want(exitUsage, "no authority with its key", "doors", "--renew", dir)
+	want(exitUsage, "not a CA certificate and its key", "doors", "--renew", dir)
 	want(exitUsage, "no such file", "doors", "--renew", other)
 }
 

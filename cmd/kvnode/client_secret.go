@@ -16,21 +16,21 @@ func newClientCommand(env environment) *cobra.Command {
 	var file string
 	command := &cobra.Command{
 		Use:   "client NAME --may read,write",
-		Short: "Make a secret for a client, and the line that lets it in",
-		Long: `client draws a secret, and prints the line that belongs into the file of --clients: it has the hash of the secret,
-the secret itself is nowhere but where you put it. Nodes read the file again when it changes:
+		Short: "Generate a client secret and its line for the clients file",
+		Long: `client generates a random secret, and prints a line for the clients file (--clients). The line contains only a hash of
+the secret, so keep the secret itself. Nodes reload the file when it changes:
 
   kvnode client board --may read,write --under board/ --secret-file board.secret >> clients
 
-The client sends its secret with each request: "Authorization: Bearer SECRET". It may do what the line says:
+The client sends "Authorization: Bearer SECRET" with each request. The permissions are:
 
-  read        read and list keys; without --under also read backups
-  write       write and delete keys; conditions, counters, sets and leases need read as well
-  administer  say who belongs to the store, and how many shards it has
-  observe     ask for status, metrics, members and shards`,
+  read        read and list keys; without --under, also take backups
+  write       write and delete keys; conditions, counters, sets and leases also need read
+  administer  add and remove members, and change the shards
+  observe     read the status, metrics, members and shards`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 || strings.ContainsFunc(args[0], func(r rune) bool { return r <= ' ' }) || strings.HasPrefix(args[0], "#") {
-				return usagef("client takes the name of a client, one word")
+				return usagef("client requires a client name, which is one word that does not begin with #; got %q", args)
 			}
 			return nil
 		},
@@ -41,7 +41,7 @@ The client sends its secret with each request: "Authorization: Bearer SECRET". I
 				return usageError{err}
 			}
 			if file == "" {
-				fmt.Fprintf(env.stderr, "The secret of %s, which is shown this once: %s\n", args[0], secret)
+				fmt.Fprintf(env.stderr, "Secret for %s (shown only once): %s\n", args[0], secret)
 			} else if err := writeNew(file, secret+"\n"); err != nil {
 				return err
 			}
@@ -49,9 +49,9 @@ The client sends its secret with each request: "Authorization: Bearer SECRET". I
 			return err
 		},
 	}
-	command.Flags().StringSliceVar(&may, "may", []string{"read"}, "what it may do: read, write, administer, observe")
-	command.Flags().StringArrayVar(&under, "under", nil, "only with keys that begin with this text; can be given several times")
-	command.Flags().StringVar(&file, "secret-file", "", "write the secret to this new `FILE`, not to the standard error stream")
+	command.Flags().StringSliceVar(&may, "may", []string{"read"}, "permissions of the client: read, write, administer, observe")
+	command.Flags().StringArrayVar(&under, "under", nil, "restrict the client to keys that begin with `PREFIX`; may be repeated")
+	command.Flags().StringVar(&file, "secret-file", "", "write the secret to a new `FILE` instead of standard error")
 	return command
 }
 

@@ -22,7 +22,7 @@ func serveDebug(address string, logger *slog.Logger) (stop func(), err error) {
 		return nil, fmt.Errorf("cannot serve profiles on %s: %w", address, err)
 	}
 	if !isLoopback(listener.Addr()) {
-		logger.Warn("profiles can be read by whoever reaches this address; give one in 127.0.0.0/8", "debug_address", listener.Addr().String())
+		logger.Warn("profiles are served without authentication on a non-loopback address; use an address in 127.0.0.0/8", "debug_address", listener.Addr().String())
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("/debug/pprof/", pprof.Index)
@@ -41,7 +41,7 @@ func serveDebug(address string, logger *slog.Logger) (stop func(), err error) {
 		defer close(ended)
 		_ = server.Serve(listener) // returns after Close
 	}()
-	logger.Info("profiles are served", "debug_address", listener.Addr().String())
+	logger.Info("serving profiles", "debug_address", listener.Addr().String())
 	return func() {
 		cancel()
 		server.Close()

@@ -22,15 +22,15 @@ const (
 	demoTimeout = 2 * time.Minute // for the whole demo
 )
 
-var errDemo = errors.New("the demonstration went differently from what is expected, see above")
+var errDemo = errors.New("the demo got an unexpected response; see above")
 
 func newDemoCommand(env environment) *cobra.Command {
 	return &cobra.Command{
 		Use:   "demo",
-		Short: "Show the API against a store of six nodes, and check every answer",
-		Long: `demo starts a store of six nodes and two shards in this process, on free ports of 127.0.0.1, sends it what the
-curl lines that it prints would send, prints the answers and checks them. It exits with 1 at the first
-answer that is not as expected.`,
+		Short: "Demonstrate the API on a six-node cluster, checking every response",
+		Long: `demo starts a cluster of six nodes and two shards in this process, on free ports of 127.0.0.1. It sends a series of
+requests, prints each as a curl command with its response, and checks the response. It exits with 1 at the first
+unexpected response.`,
 		Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error { return runDemo(cmd.Context(), env) },
 	}
@@ -63,7 +63,7 @@ func runDemo(parent context.Context, env environment) error {
 			err = errDemo
 		}
 	} else if ctx.Err() != nil {
-		err = errors.New("the store did not form in time")
+		err = errors.New("the demo cluster did not become ready before the timeout or an interrupt")
 	}
 	cancel()
 	return errors.Join(err, store.wait())
@@ -77,7 +77,7 @@ func freeAddresses(count int) ([]string, error) {
 			return addresses, nil
 		}
 	}
-	return nil, fmt.Errorf("there are no %d free ports in a row between %d and %d on 127.0.0.1", count, first, last)
+	return nil, fmt.Errorf("found no %d consecutive free ports between %d and %d on 127.0.0.1", count, first, last)
 }
 
 func addressesFrom(port, count int) []string {

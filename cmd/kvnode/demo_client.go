@@ -74,7 +74,7 @@ func (t *tour) exchange(node int, method, path, body, token string) tourResponse
 	a, text, err := t.send(method, url, body, token)
 	if err != nil {
 		t.failed = true
-		fmt.Fprintf(t.out, "  no answer: %v\n", err)
+		fmt.Fprintf(t.out, "  request failed: %v\n", err)
 		return tourResponse{}
 	}
 	fmt.Fprintf(t.out, "    %d %s\n", a.status, shortenTokens(t.shorten(text), a.token()))
@@ -164,7 +164,7 @@ func (t *tour) until(node int, path string, limit time.Duration, ok func(tourRes
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
-			t.unexpected("another answer from %s within %v", path, limit)
+			t.unexpected("a different response from %s within %v", path, limit)
 		}
 	}
 }

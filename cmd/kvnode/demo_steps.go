@@ -24,12 +24,12 @@ func (t *tour) run(store *localCluster) {
 	t.reshard()
 	t.loseNode(store)
 	if !t.failed {
-		fmt.Fprint(t.out, "\nEvery answer was as expected.\n")
+		fmt.Fprint(t.out, "\nEvery response was as expected.\n")
 	}
 }
 
 func (t *tour) writeAndRead() {
-	t.say("Any node takes any key. A new key is added, an old one updated:")
+	t.say("Any node accepts any key. A PUT adds a new key, or updates an existing one:")
 	first := t.request(1, http.MethodPut, keysPath+"greeting", `{"value":"hello","causal-metadata":""}`)
 	t.expect(first, http.StatusCreated, "message", "Added successfully", "replaced", false)
 	t.remember(first)
@@ -37,7 +37,7 @@ func (t *tour) writeAndRead() {
 	t.expect(again, http.StatusOK, "message", "Updated successfully", "replaced", true)
 	t.remember(again)
 
-	t.say("Whoever sends the token $T of that write reads it, or something newer, at every node:")
+	t.say("A client that sends the write's token $T reads that value, or a newer one, at every node:")
 	for node := range t.addresses {
 		a := t.requestWithToken(node+1, http.MethodGet, keysPath+"greeting", "")
 		t.expect(a, http.StatusOK, "value", map[string]any{"text": "hello", "times": 2}, "doesExist", true, "causal-metadata", t.token)
@@ -45,7 +45,7 @@ func (t *tour) writeAndRead() {
 }
 
 func (t *tour) causalChain() {
-	t.say("A write that sends a token follows what the token names. Here an answer follows its question, which\nlives in another shard:")
+	t.say("A write that sends a token causally follows the writes that the token covers. Here a reply follows its\nquestion, which is in another shard:")
 	question, reply := t.differentShards()
 	a := t.requestWithToken(1, http.MethodPut, keysPath+question, `{"value":"tea or coffee?"}`)
 	t.expect(a, http.StatusCreated)
@@ -53,7 +53,7 @@ func (t *tour) causalChain() {
 	a = t.requestWithToken(4, http.MethodPut, keysPath+reply, `{"value":"tea"}`)
 	t.expect(a, http.StatusCreated)
 	t.remember(a)
-	t.say("Whoever has seen the answer sees the question, too:")
+	t.say("A client that has seen the reply also sees the question:")
 	a = t.requestWithToken(6, http.MethodGet, keysPath+question, "")
 	t.expect(a, http.StatusOK, "value", "tea or coffee?")
 	a = t.requestWithToken(3, http.MethodGet, keysPath+reply, "")
@@ -68,7 +68,7 @@ func (t *tour) differentShards() (question, reply string) {
 			_, _, err = t.send(http.MethodDelete, "http://"+t.addresses[0]+keysPath+key, "", "")
 		}
 		if err != nil {
-			t.unexpected("an answer, got %v", err)
+			t.unexpected("a response, got %v", err)
 		}
 		return a.members["shard-id"]
 	}
@@ -83,7 +83,7 @@ func (t *tour) differentShards() (question, reply string) {
 }
 
 func (t *tour) deleteKeys() {
-	t.say("A deletion is a write as well, and what it deleted stays deleted for those who know of it:")
+	t.say("A deletion is also a write. A client that has seen it never reads the old value again:")
 	a := t.requestWithToken(2, http.MethodDelete, keysPath+"greeting", "")
 	t.expect(a, http.StatusOK, "message", "Deleted successfully", "doesExist", true)
 	t.remember(a)
@@ -92,7 +92,7 @@ func (t *tour) deleteKeys() {
 }
 
 func (t *tour) inspectCluster() {
-	t.say("Who is up, and who owns what:")
+	t.say("List the nodes that are up, the shards, and their members:")
 	a := t.request(1, http.MethodGet, viewPath, "")
 	t.expect(a, http.StatusOK, "view", strings.Join(t.addresses, ","))
 	a = t.request(2, http.MethodGet, shardsPath+"shard-ids", "")
@@ -109,7 +109,7 @@ func (t *tour) inspectCluster() {
 }
 
 func (t *tour) badInput() {
-	t.say("What cannot be done is answered with a reason:")
+	t.say("An invalid request gets an error that explains the problem:")
 	a := t.request(1, http.MethodPut, keysPath+"x", `{"causal-metadata":""}`)
 	t.expect(a, http.StatusBadRequest, "error", "Value is missing", "message", "Error in PUT")
 	a = t.request(1, http.MethodGet, keysPath+"x", `{"causal-metadata":"made up"}`)
@@ -119,7 +119,7 @@ func (t *tour) badInput() {
 }
 
 func (t *tour) reshard() {
-	t.say("Three shards instead of two, while it runs: nodes and keys are spread anew, and nothing is lost:")
+	t.say("Reshard from two shards to three while the cluster runs. Nodes and keys are redistributed, and no data is lost:")
 	a := t.request(2, http.MethodPut, shardsPath+"reshard", `{"shard-count":3}`)
 	t.expect(a, http.StatusOK, "message", "Resharding done successfully")
 	a = t.request(6, http.MethodGet, shardsPath+"shard-ids", "")
@@ -133,7 +133,7 @@ func (t *tour) loseNode(store *localCluster) {
 		return
 	}
 	const lost = 3
-	t.say("Node %s stops. The others notice, and the store goes on:", t.addresses[lost-1])
+	t.say("Node %s stops. The others detect that, and the cluster keeps serving:", t.addresses[lost-1])
 	if err := store.stopNode(lost - 1); err != nil {
 		t.unexpected("node %d to stop, got %v", lost, err)
 	}

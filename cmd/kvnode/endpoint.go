@@ -41,10 +41,10 @@ func (s settingSource) endpoint(text string, connections int) (*endpoint, error)
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "" || u.User != nil {
-		return nil, usagef("%q is no URL of a node; http://host:port is expected", text)
+		return nil, usagef("%q is not a node URL; http://host:port is expected", text)
 	}
 	if u.Scheme == "http" && v.trust != nil { // the secret would be sent in the clear
-		return nil, usagef("%s is without TLS, and an authority for TLS is given; write https://%s", text, u.Host)
+		return nil, usagef("%s does not use TLS, but a TLS certificate or CA is configured; use https://%s", text, u.Host)
 	}
 	e.base = u.Scheme + "://" + u.Host
 	return e, nil
@@ -94,7 +94,7 @@ func (e *endpoint) sendOnce(ctx context.Context, method, path, body, token strin
 		DoesExist *bool // present only in responses about a key
 	}
 	if json.Unmarshal(text, &refusal) != nil || refusal.Error == "" {
-		return nil, "", rejectedError{fmt.Errorf("%s answers with HTTP status %d and no reason, so it is no node", e.base, response.StatusCode)}
+		return nil, "", rejectedError{fmt.Errorf("%s returned HTTP status %d without an error message; check that it is a node", e.base, response.StatusCode)}
 	}
 	if refusal.DoesExist != nil {
 		return text, response.Header.Get(tokenHeader), nil

@@ -22,14 +22,14 @@ func newExportCommand(env environment) *cobra.Command {
 	var prefix, file string
 	command := &cobra.Command{
 		Use:   "export URL",
-		Short: "Write all keys of a store with their values, as JSON lines",
-		Long: `export writes every key of the store, in the order of its bytes, as a line {"key":"a","value":1} to the standard
-output; any node of the store can be asked. Clients go on meanwhile: a key that exists all the time is there once, and each
-value is one that the key had.
+		Short: "Export all keys and values as JSON lines",
+		Long: `export writes every key of the cluster to standard output, in byte order, as lines such as {"key":"a","value":1}.
+URL can be any node. Clients can keep writing during an export: a key that exists throughout appears exactly once, with
+a value that it had at some point.
 
-With --continue FILE it writes to the end of FILE, behind the last key that is there whole: the same command again goes on
-where one before was interrupted. An exit code that is not 0 says that keys are missing.`,
-		Args: exactArgs(1, "export takes the URL of a node, http://host:port"),
+With --continue FILE, export appends to FILE after its last complete line, so running the same command again resumes
+an interrupted export. A nonzero exit code means that the export is incomplete.`,
+		Args: exactArgs(1, "export requires a node URL (http://host:port)"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			store, err := settingSource{cmd, env.getenv}.endpoint(args[0], 1)
 			if err != nil {
@@ -49,8 +49,8 @@ where one before was interrupted. An exit code that is not 0 says that keys are 
 			return errors.Join(err, out.Sync(), out.Close())
 		},
 	}
-	command.Flags().StringVar(&prefix, "prefix", "", "export only the keys that begin with this text")
-	command.Flags().StringVar(&file, "continue", "", "write to the end of this `FILE`, after the last key in it")
+	command.Flags().StringVar(&prefix, "prefix", "", "export only the keys that begin with `PREFIX`")
+	command.Flags().StringVar(&file, "continue", "", "append to `FILE`, resuming after the last key in it")
 	addClientFlags(command)
 	return command
 }
@@ -68,7 +68,7 @@ func exportTo(ctx context.Context, env environment, store *endpoint, w io.Writer
 			if ctx.Err() != nil {
 				err = errors.New("interrupted")
 			}
-			return fmt.Errorf("%s keys are exported, the rest is missing: %w", words.Grouped(keys), err)
+			return fmt.Errorf("the export is incomplete after %s keys: %w", words.Grouped(keys), err)
 		}
 		var entries [][]byte
 		if entries, next, err = splitPage(text); err != nil {
@@ -80,11 +80,11 @@ func exportTo(ctx context.Context, env environment, store *endpoint, w io.Writer
 		}
 		keys += uint64(len(entries))
 	}
-	_, err := fmt.Fprintf(env.stderr, "%s keys are exported\n", words.Grouped(keys))
+	_, err := fmt.Fprintf(env.stderr, "%s keys exported\n", words.Grouped(keys))
 	return err
 }
 
-var errNoPage = errors.New("the answer is no page of keys, so it is of no node of this version")
+var errNoPage = errors.New("the response is not a key listing; check that the URL is a node of a compatible release")
 
 // splitPage returns the raw JSON of each entry in a listing page, and the link to the next page. It has no limit on
 // the nesting depth of values.
@@ -138,7 +138,7 @@ func truncateToLastEntry(file *os.File, path, prefix string) (after string, err 
 		return "", err
 	}
 	if !info.Mode().IsRegular() {
-		return "", usagef("%s is no regular file, so there is nothing to continue", path)
+		return "", usagef("cannot continue the export: %s is not a regular file", path)
 	}
 	line, end, err := lastLine(file, info.Size())
 	if err != nil {
@@ -147,14 +147,14 @@ func truncateToLastEntry(file *os.File, path, prefix string) (after string, err 
 	if len(line) > 0 {
 		last, err := httpnode.ReadEntry(line)
 		if err != nil {
-			return "", usagef("%s is not the file of an export: its last line is none of it: %s", path, userMessage(err))
+			return "", usagef("%s is not an export file: its last line is invalid: %s", path, userMessage(err))
 		}
 		after = last.Key
 		if !strings.HasPrefix(after, prefix) {
-			return "", usagef("%s is not the file of an export with this prefix: its last key is %.100q", path, after)
+			return "", usagef("%s is not an export with prefix %.100q: its last key is %.100q", path, prefix, after)
 		}
 	} else if info.Size() > 0 && !bytes.HasPrefix([]byte(`{"key":`), firstBytes(file)) {
-		return "", usagef("%s is not the file of an export", path)
+		return "", usagef("%s is not an export file", path)
 	}
 	if err := file.Truncate(end); err != nil {
 		return "", err

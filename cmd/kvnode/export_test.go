@@ -97,7 +97,7 @@ func TestExportAndImport(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			text := written(name)
 			code, stdout, stderr := execute(ctx, nil, "import", c.url(1), file(t, name, change(text)))
-			if code != exitOK || !strings.HasSuffix(stdout, ": 2,005 lines are imported\n") || stderr != "" {
+			if code != exitOK || !strings.HasSuffix(stdout, ": 2,005 lines imported\n") || stderr != "" {
 				t.Fatalf("%d %s %s", code, stdout, stderr)
 			}
 			// The last writes may not have reached this node yet.
@@ -106,7 +106,7 @@ func TestExportAndImport(t *testing.T) {
 				return len(keys) == len(lines)
 			})
 			code, stdout, stderr = execute(ctx, nil, "export", c.addresses[2], "--prefix", name)
-			if code != exitOK || stdout != sorted(text) || stderr != "2,005 keys are exported\n" {
+			if code != exitOK || stdout != sorted(text) || stderr != "2,005 keys exported\n" {
 				t.Errorf("%d %s, the export is not what was imported: %d bytes of %d", code, stderr, len(stdout), len(text))
 			}
 		})
@@ -132,7 +132,7 @@ func testContinuedExport(t *testing.T, c *cluster) {
 		t.Errorf("behind blank lines: %d %s", code, stderr)
 	}
 	for text, want := range map[string]string{
-		"precious": "is not the file of an export", "precious\n": "its last line is none of it", `{"key":"other","value":1}` + "\n": `its last key is "other"`,
+		"precious": "is not an export file", "precious\n": "its last line is invalid", `{"key":"other","value":1}` + "\n": `its last key is "other"`,
 	} {
 		path := file(t, "other", text)
 		code, _, stderr := execute(context.Background(), nil, "export", c.url(3), "--prefix", "plain", "--continue", path)
@@ -154,7 +154,7 @@ func testExpiringLines(t *testing.T, c *cluster) {
 		`{"key":"late-4","value":"old"` + past + `{"key":"late-4","value":"new"}` + "\n" +
 		`{"key":"late-5","value":5` + past
 	code, stdout, stderr := execute(context.Background(), nil, "import", c.url(0), file(t, "late", text))
-	if code != exitOK || !strings.Contains(stdout, ": 4 lines have expired, so their keys are deleted\n") || !strings.Contains(stdout, ": 3 lines are imported\n") {
+	if code != exitOK || !strings.Contains(stdout, ": 4 lines had expired, so their keys were deleted\n") || !strings.Contains(stdout, ": 3 lines imported\n") {
 		t.Errorf("%d %s %s", code, stdout, stderr)
 	}
 	c.until(t, 10*time.Second, 0, "/key-value-store-keys?prefix=late", func(a apitest.Answer) bool { // wait for replication
@@ -172,7 +172,7 @@ func testExpiringLines(t *testing.T, c *cluster) {
 	// An expired line counts as valid, so the import does not give up on this file.
 	path := file(t, "past", `{"key":"late-1","value":1`+past+strings.Repeat("{}\n", 1100)+`{"key":"late-6","value":6}`)
 	code, stdout, stderr = execute(context.Background(), nil, "import", c.url(0), path)
-	if code != exitFailed || !strings.Contains(stdout, ": 1 line is imported\n") || !strings.HasSuffix(stderr, "kvnode: 1,100 lines are left out of "+path+", as said above\n") {
+	if code != exitFailed || !strings.Contains(stdout, ": 1 line imported\n") || !strings.HasSuffix(stderr, "kvnode: skipped 1,100 lines of "+path+"; see above\n") {
 		t.Errorf("%d %s %s", code, stdout, stderr)
 	}
 }
@@ -204,15 +204,15 @@ func testRoundTrips(t *testing.T, c *cluster) {
 func testBadLines(t *testing.T, c *cluster) {
 	const good = `{"key":"good","value":1}` + "\n"
 	for _, test := range []struct{ name, text, want string }{
-		{"one of them", good + "\nkey,value\n" + good, "line 3: unexpected character at byte 0\nkvnode: 1 line is left out of FILE, as said above\n"},
-		{"too long", good + `{"key":"` + strings.Repeat("k", 51) + `","value":1}`, "line 2: Key is too long\nkvnode: 1 line is left out of FILE, as said above\n"},
-		{"too large", good + `{"key":"k","value":"` + strings.Repeat("v", 100_000) + `"}`, "line 2: Value is too large\nkvnode: 1 line is left out of FILE, as said above\n"},
-		{"Latin-1", good + "{\"key\":\"\xe9\",\"value\":1}", "line 2: invalid UTF-8 at byte 8; save the file as UTF-8\nkvnode: 1 line is left out of FILE, as said above\n"},
-		{"too late", good + `{"key":"k","value":1,"expires":"2999-01-01T00:00:00Z"}`, "line 2: expires is later than in 136 years\nkvnode: 1 line is left out of FILE, as said above\n"},
-		{"an array of others", `["good", 1]`, "line 1: an object is expected\nkvnode: no line of FILE can be used; " + inputFormatHint + "\n"},
-		{"half an array", "[" + good, "line 1: the file ends within an array; the rest of it may be missing\nkvnode: 1 line is left out of FILE, as said above\n"},
+		{"one of them", good + "\nkey,value\n" + good, "line 3: unexpected character at byte 0\nkvnode: skipped 1 line of FILE; see above\n"},
+		{"too long", good + `{"key":"` + strings.Repeat("k", 51) + `","value":1}`, "line 2: Key is too long\nkvnode: skipped 1 line of FILE; see above\n"},
+		{"too large", good + `{"key":"k","value":"` + strings.Repeat("v", 100_000) + `"}`, "line 2: Value is too large\nkvnode: skipped 1 line of FILE; see above\n"},
+		{"Latin-1", good + "{\"key\":\"\xe9\",\"value\":1}", "line 2: invalid UTF-8 at byte 8; save the file as UTF-8\nkvnode: skipped 1 line of FILE; see above\n"},
+		{"too late", good + `{"key":"k","value":1,"expires":"2999-01-01T00:00:00Z"}`, "line 2: the key expires more than 136 years from now\nkvnode: skipped 1 line of FILE; see above\n"},
+		{"an array of others", `["good", 1]`, "line 1: an object is expected\nkvnode: no line of FILE could be imported; " + inputFormatHint + "\n"},
+		{"half an array", "[" + good, "line 1: the file ends inside an array; it may be truncated\nkvnode: skipped 1 line of FILE; see above\n"},
 		{"no end that is known", good + `{"key":"k","value":1,"ttl":0}`, `line 2: its ttl is 0; "ttl":60 says in how many seconds the key ends, and ` +
-			`"expires":"2026-01-31T12:00:00Z" when` + "\nkvnode: 1 line is left out of FILE, as said above\n"},
+			`"expires":"2026-01-31T12:00:00Z" when` + "\nkvnode: skipped 1 line of FILE; see above\n"},
 		{"packed", "\x1f\x8b\x08" + good, "kvnode: FILE cannot be imported: it is packed by gzip; unpack it\n"},
 		{"UTF-32", "\xff\xfe\x00\x00{\x00\x00\x00", "kvnode: FILE cannot be imported: it is in UTF-32; save it as UTF-8\n"},
 	} {
@@ -223,20 +223,20 @@ func testBadLines(t *testing.T, c *cluster) {
 		}
 	}
 	path := file(t, "array", "[\n"+strings.TrimSpace(good)+", {\n\"key\":\"second\",\n\"value\":2}\n]")
-	if code, stdout, stderr := execute(context.Background(), nil, "import", c.url(0), path, "--from-line", "3"); code != exitFailed || !strings.HasSuffix(stdout, ": 0 lines are imported\n") {
+	if code, stdout, stderr := execute(context.Background(), nil, "import", c.url(0), path, "--from-line", "3"); code != exitFailed || !strings.HasSuffix(stdout, ": 0 lines imported\n") {
 		t.Errorf("from the middle of an object: %d %s %s", code, stdout, stderr)
 	}
-	if code, stdout, stderr := execute(context.Background(), nil, "import", c.url(0), path, "--from-line", "2"); code != exitOK || !strings.HasSuffix(stdout, ": 2 lines are imported\n") {
+	if code, stdout, stderr := execute(context.Background(), nil, "import", c.url(0), path, "--from-line", "2"); code != exitOK || !strings.HasSuffix(stdout, ": 2 lines imported\n") {
 		t.Errorf("from the second line of an array: %d %s %s", code, stdout, stderr)
 	}
 	path = file(t, "lines", good+`{"key":"second","value":2}`)
-	if code, stdout, stderr := execute(context.Background(), nil, "import", c.url(0), path, "--from-line", "2"); code != exitOK || !strings.HasSuffix(stdout, ": 1 line is imported\n") {
+	if code, stdout, stderr := execute(context.Background(), nil, "import", c.url(0), path, "--from-line", "2"); code != exitOK || !strings.HasSuffix(stdout, ": 1 line imported\n") {
 		t.Errorf("from the second line: %d %s %s", code, stdout, stderr)
 	}
 	if code, _, stderr := execute(context.Background(), nil, "import", c.url(0), path, "--from-line", "4"); code != exitUsage || !strings.Contains(stderr, "ends with line 2") {
 		t.Errorf("from the fourth line: %d %s", code, stderr)
 	}
-	if code, _, stderr := execute(context.Background(), nil, "import", "http://"+loopbackAddresses(t, 1)[0], path, "--from-line", "2"); code != exitFailed || !strings.Contains(stderr, "go on with --from-line 2") {
+	if code, _, stderr := execute(context.Background(), nil, "import", "http://"+loopbackAddresses(t, 1)[0], path, "--from-line", "2"); code != exitFailed || !strings.Contains(stderr, "resume with --from-line 2") {
 		t.Errorf("at a port where nobody listens: %d %s", code, stderr)
 	}
 }
@@ -252,7 +252,7 @@ func TestImportOfUnknownOutcome(t *testing.T) {
 	}))
 	defer server.Close()
 	code, stdout, stderr := execute(context.Background(), nil, "import", server.URL, file(t, "one", `{"key":"a","value":1}`))
-	if code != exitOK || !strings.HasSuffix(stdout, ": 1 line is imported\n") || !strings.Contains(stderr, ": 1 line was written again") || asked != 2 {
+	if code != exitOK || !strings.HasSuffix(stdout, ": 1 line imported\n") || !strings.Contains(stderr, ": 1 line was written again") || asked != 2 {
 		t.Errorf("%d %s %s", code, stdout, stderr)
 	}
 }
@@ -341,7 +341,7 @@ func TestListingWithoutAShard(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	time.AfterFunc(3*time.Second, cancel)
 	path := file(t, "lines", fmt.Sprintf(`{"key":%q,"value":"new"}`+"\n"+`{"key":%q,"value":"new"}`, first, second))
-	if code, _, stderr := execute(ctx, nil, "import", c.url(0), path); code != exitFailed || !strings.Contains(stderr, "interrupted; of "+path+" all lines before 1 are finished") {
+	if code, _, stderr := execute(ctx, nil, "import", c.url(0), path); code != exitFailed || !strings.Contains(stderr, "interrupted; "+path+" is imported up to, but not including, line 1;") {
 		t.Errorf("interrupted: %d %s", code, stderr)
 	}
 	time.AfterFunc(2*time.Second, func() {

@@ -17,10 +17,10 @@ const healthTimeout = 2 * time.Second
 func newHealthcheckCommand(env environment) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "healthcheck [ADDRESS]",
-		Short: "Exit with 0 if a node answers and has been ready since its start, else with 1",
-		Long: `healthcheck asks the node at ADDRESS whether it has been ready since its start. From then on it only has to
-answer: a node that waits for others is not to be restarted. Without ADDRESS it asks the node that the environment
-describes, on this machine: that is what a container runs as its health check.`,
+		Short: "Check that a node responds and has become ready; exit with 1 if not",
+		Long: `healthcheck exits with 0 if the node at ADDRESS responds and has been ready at least once since it started. The node
+need not be ready now, because a node that is waiting for its peers should not be restarted. Without ADDRESS, it checks
+the local node that the environment configures; the container image uses this as its health check.`,
 		Args: atMostOneAddress,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			v, address, err := clientAndAddress(settingSource{cmd, env.getenv}, args)
@@ -53,7 +53,7 @@ func clientAndAddress(s settingSource, args []string) (v *nodeClient, address st
 
 func atMostOneAddress(cmd *cobra.Command, args []string) error {
 	if len(args) > 1 {
-		return usagef("%s takes one address, not %d", cmd.Name(), len(args))
+		return usagef("%s takes at most one address, got %d", cmd.Name(), len(args))
 	}
 	return nil
 }
@@ -67,7 +67,7 @@ func healthAddress(s settingSource) (string, error) {
 	}
 	host, port, err := net.SplitHostPort(listen)
 	if err != nil {
-		return "", usagef("%q is no address to listen on; host:port is expected", listen)
+		return "", usagef("%q is not a valid listen address; host:port is expected", listen)
 	}
 	switch host {
 	case "", "0.0.0.0", "::": // a listener on :: also accepts IPv4, and some containers have no ::1
@@ -86,9 +86,9 @@ func checkHealth(ctx context.Context, v *nodeClient, address string) error {
 	case err != nil:
 		return err
 	case status != http.StatusOK && reason != "":
-		return fmt.Errorf("%s has not been ready yet: %s", address, reason)
+		return fmt.Errorf("%s is not ready yet: %s", address, reason)
 	case status != http.StatusOK:
-		return fmt.Errorf("%s answers with HTTP status %d", address, status)
+		return fmt.Errorf("%s returned HTTP status %d", address, status)
 	}
 	return nil
 }

@@ -33,31 +33,32 @@ const (
 	maxLeadingBadLines     = 100              // this many bad lines before any good one mean the wrong file
 )
 
-const inputFormatHint = `expected are objects {"key":"a","value":1}, each on a line of its own, or an array of them`
+const inputFormatHint = `expected objects such as {"key":"a","value":1}, one per line or in an array`
 
 func newImportCommand(env environment) *cobra.Command {
 	var from uint64
 	command := &cobra.Command{
 		Use:   "import URL FILE|-",
-		Short: "Put keys and values from JSON lines into a store",
-		Long: `import puts the key of every line {"key":"a","value":1} of FILE, or of the standard input, into the store; any node of it
-can be asked. An array of such objects will do as well. A key that is there gets the new value; of lines with the same key the
-last one counts. With "ttl":60 a key is deleted by itself after so many seconds, with "expires" at that time; if that is over, it
-is deleted at once. Lines that cannot be used are named with their numbers, and the others are imported all the same; the exit code
-is 1 then.
+		Short: "Import keys and values from JSON lines",
+		Long: `import reads lines such as {"key":"a","value":1} from FILE, or from standard input if FILE is -, and writes them to
+the cluster. A JSON array of such objects also works. URL can be any node. Existing keys are overwritten, and if
+several lines have the same key, the last one wins.
 
-If it is interrupted it says from which line on to go on with --from-line. Importing a line twice does no harm.`,
-		Args: exactArgs(2, "import takes the URL of a node, http://host:port, and the name of a file, or - for the standard input"),
+With "ttl":60 a key expires after that many seconds, and with "expires" at the given time. If that time has passed, the
+key is deleted. Invalid lines are reported with their line numbers and skipped; the exit code is then 1.
+
+An interrupted import prints the --from-line with which to resume. Importing a line twice is harmless.`,
+		Args: exactArgs(2, "import requires a node URL (http://host:port) and a file name, or - for standard input"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if from == 0 {
-				return usagef("--from-line is 0; lines are counted from 1")
+				return usagef("--from-line must be at least 1, got 0")
 			}
 			store, err := settingSource{cmd, env.getenv}.endpoint(args[0], importWorkers)
 			if err != nil {
 				return err
 			}
 			defer store.close()
-			name, file := "the standard input", cmd.InOrStdin()
+			name, file := "standard input", cmd.InOrStdin()
 			if args[1] != "-" {
 				name = args[1]
 				opened, err := os.Open(name)
@@ -74,7 +75,7 @@ If it is interrupted it says from which line on to go on with --from-line. Impor
 			return i.run(ctx, file)
 		},
 	}
-	command.Flags().Uint64Var(&from, "from-line", 1, "leave out the lines before this one")
+	command.Flags().Uint64Var(&from, "from-line", 1, "skip the lines before line `N`")
 	addClientFlags(command)
 	return command
 }
@@ -118,7 +119,7 @@ func (i *importer) run(ctx context.Context, file io.Reader) error {
 		}
 		i.done = i.objects.done(i.line)
 		if i.written+i.expired == 0 && i.skipped >= maxLeadingBadLines {
-			return fmt.Errorf("none of the first %d lines of %s can be used, so the rest is left alone; %s", i.skipped, i.name, i.hint())
+			return fmt.Errorf("import stopped: none of the first %d lines of %s could be imported; %s", i.skipped, i.name, i.hint())
 		}
 		if time.Since(i.lastProgress) > importProgressInterval {
 			i.lastProgress = time.Now()
@@ -129,21 +130,21 @@ func (i *importer) run(ctx context.Context, file io.Reader) error {
 		return i.interrupted(ctx, fmt.Errorf("%s cannot be read: %w", i.name, err))
 	}
 	if i.from > i.line+1 {
-		return usagef("%s ends with line %s; there is none to go on with", i.name, words.Grouped(i.line))
+		return usagef("--from-line is %d, but %s ends with line %s", i.from, i.name, words.Grouped(i.line))
 	}
-	fmt.Fprintf(i.env.stdout, "%s: %s imported\n", i.name, linesWithVerb(i.written, "is", "are"))
+	fmt.Fprintf(i.env.stdout, "%s: %s imported\n", i.name, words.Counted(i.written, "line"))
 	if i.expired > 0 {
-		fmt.Fprintf(i.env.stdout, "%s: %s deleted\n", i.name, linesWithVerb(i.expired, "has expired, so its key is", "have expired, so their keys are"))
+		fmt.Fprintf(i.env.stdout, "%s: %s deleted\n", i.name, linesWithVerb(i.expired, "had expired, so its key was", "had expired, so their keys were"))
 	}
 	if n := i.store.unknown.Load(); n > 0 {
-		fmt.Fprintf(i.env.stderr, "%s: %s again, as a node had not said whether it made them. If it was paused it may make them late, "+
-			"over newer values: then import the file once more\n", i.name, linesWithVerb(uint64(n), "was written", "were written"))
+		fmt.Fprintf(i.env.stderr, "%s: %s again, because the outcome of the first attempt was unknown. A paused node may apply that attempt late, "+
+			"over newer values; in that case, import the file again\n", i.name, linesWithVerb(uint64(n), "was written", "were written"))
 	}
 	switch {
 	case i.skipped > 0 && i.written+i.expired == 0:
-		return fmt.Errorf("no line of %s can be used; %s", i.name, i.hint())
+		return fmt.Errorf("no line of %s could be imported; %s", i.name, i.hint())
 	case i.skipped > 0:
-		return fmt.Errorf("%s left out of %s, as said above", linesWithVerb(i.skipped, "is", "are"), i.name)
+		return fmt.Errorf("skipped %s of %s; see above", words.Counted(i.skipped, "line"), i.name)
 	}
 	return nil
 }
@@ -151,7 +152,7 @@ func (i *importer) run(ctx context.Context, file io.Reader) error {
 // hint explains why no line could be imported: the cluster rejected them all, or their format is wrong.
 func (i *importer) hint() string {
 	if i.rejected == i.skipped {
-		return "the store refuses them, as said above"
+		return "the cluster rejected them; see above"
 	}
 	return inputFormatHint
 }
@@ -170,10 +171,10 @@ func (i *importer) interrupted(ctx context.Context, err error) error {
 		err = errors.New("interrupted")
 	}
 	if errors.As(err, new(deniedError)) && i.written+i.expired == 0 {
-		return fmt.Errorf("%w; nothing of %s is imported", err, i.name)
+		return fmt.Errorf("%w; nothing was imported from %s", err, i.name)
 	}
 	next := max(i.done+1, i.from)
-	return fmt.Errorf("%w; of %s all lines before %d are finished, those after it are not, or not all; go on with --from-line %d",
+	return fmt.Errorf("%w; %s is imported up to, but not including, line %d; resume with --from-line %d",
 		err, i.name, next, next)
 }
 
@@ -192,7 +193,7 @@ func (i *importer) read(file *bufio.Scanner) (more bool) {
 		case i.line < i.from:
 			continue
 		case lines.IsTooLong(text):
-			i.skip(i.line, fmt.Sprintf("it is longer than %d MiB; give each object a line of its own", lines.MaxLength>>20))
+			i.skip(i.line, fmt.Sprintf("the line is longer than %d MiB; put each object on its own line", lines.MaxLength>>20))
 			continue
 		case i.line == 1:
 			text = bytes.TrimPrefix(text, []byte("\ufeff"))
@@ -211,7 +212,7 @@ func (i *importer) end() {
 		i.objects.end(nil)
 	}
 	if i.objects.arrays > 0 && i.from == 1 {
-		i.skip(i.line, "the file ends within an array; the rest of it may be missing")
+		i.skip(i.line, "the file ends inside an array; it may be truncated")
 	}
 }
 
@@ -227,7 +228,7 @@ func (i *importer) dispatch(line uint64, text []byte) {
 		return
 	}
 	if max(time.Until(read.Expires), read.TTL) > httpnode.MaxTTL {
-		i.skip(line, fmt.Sprintf("expires is later than in %.0f years", httpnode.MaxTTL.Hours()/24/365))
+		i.skip(line, fmt.Sprintf("the key expires more than %.0f years from now", httpnode.MaxTTL.Hours()/24/365))
 		return
 	}
 	worker := maphash.String(i.seed, read.Key) % importWorkers
@@ -238,7 +239,7 @@ func (i *importer) skip(line uint64, reason string) {
 	if i.skipped++; i.skipped <= maxReportedLines {
 		fmt.Fprintf(i.env.stderr, "%s: line %d: %s\n", i.name, line, reason)
 	} else if i.skipped == maxReportedLines+1 {
-		fmt.Fprintf(i.env.stderr, "%s: more lines cannot be used; they are only counted\n", i.name)
+		fmt.Fprintf(i.env.stderr, "%s: further skipped lines are counted but not listed\n", i.name)
 	}
 }
 

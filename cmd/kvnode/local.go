@@ -28,17 +28,17 @@ func runLocal(cmd *cobra.Command, env environment, local localOptions) error {
 	settings := settingSource{cmd, env.getenv}
 	for _, flag := range []string{socketAddress, listenAddress, viewFlag} {
 		if cmd.Flags().Changed(flag) {
-			return usagef("--%s is for one node; with --local it follows from --port", flag)
+			return usagef("--%s cannot be used with --local, which derives addresses from --port", flag)
 		}
 	}
 	if cmd.Flags().Changed(recordAgain) {
-		return usagef("--record-again is for one node; with --local none starts again by itself")
+		return usagef("--record-again cannot be used with --local, whose nodes do not restart themselves")
 	}
 	if local.nodes < 1 || local.nodes > maxLocal {
-		return usagef("--local is %d; 1 to %d nodes fit into one process", local.nodes, maxLocal)
+		return usagef("--local must be between 1 and %d, got %d", maxLocal, local.nodes)
 	}
 	if local.port < 1 || local.port+local.nodes-1 > 65535 {
-		return usagef("--port is %d; ports %d to %d would be needed", local.port, local.port, local.port+local.nodes-1)
+		return usagef("--port is %d; the nodes need ports %d to %d, but valid ports are 1 to 65535", local.port, local.port, local.port+local.nodes-1)
 	}
 	if err := settings.ensureSecurityDir(); err != nil {
 		return err
@@ -190,7 +190,7 @@ func (s settingSource) startupBanner(doors *httpnode.Doors, addresses []string, 
 	w := new(strings.Builder)
 	curl, scheme := s.curl(doors)
 	first, last := addresses[0], addresses[max(0, len(addresses)-2)]
-	fmt.Fprintf(w, "%s, %s, %s, ready in %.1f s           Ctrl-C stops all\n",
+	fmt.Fprintf(w, "%s, %s, %s, ready in %.1f s           Ctrl-C stops all nodes\n",
 		words.Counted(len(addresses), "node"), words.Counted(len(shards), "shard"), kept, took.Seconds())
 	for _, shard := range shards {
 		fmt.Fprintf(w, "  shard %-3s %s\n", shard.ID, strings.Join(shard.Members, "  "))

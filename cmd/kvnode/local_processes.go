@@ -82,7 +82,7 @@ func runProcesses(ctx context.Context, settings settingSource, env environment, 
 				return one.failure()
 			}
 			if ctx.Err() == nil {
-				say(fmt.Sprintf("%v; this starts it again, as a process that you stop yourself:\n  %s\n", one.failure(), one.commandLine()))
+				say(fmt.Sprintf("%v; to restart it as a separate process, which you must stop yourself, run:\n  %s\n", one.failure(), one.commandLine()))
 			}
 		}
 	}
@@ -157,7 +157,7 @@ func (c *children) stop() (err error) {
 }
 
 func (c *children) String() string {
-	text := "processes, for kill, kill -9 and kill -STOP:\n"
+	text := "process ids, for kill, kill -9 and kill -STOP:\n"
 	for _, one := range c.all {
 		text += fmt.Sprintf("  %s  %d\n", one.address, one.command.Process.Pid)
 	}
@@ -166,7 +166,7 @@ func (c *children) String() string {
 
 // failure returns an error with the node's exit status. The node has already logged the cause.
 func (c *child) failure() error {
-	err := fmt.Errorf("%s has ended (%v)", c.address, c.command.ProcessState)
+	err := fmt.Errorf("%s exited (%v)", c.address, c.command.ProcessState)
 	if c.command.ProcessState.ExitCode() == exitUsage {
 		return usageError{err}
 	}

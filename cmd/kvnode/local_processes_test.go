@@ -59,7 +59,7 @@ func TestLocalProcesses(t *testing.T) {
 	signal(1, syscall.SIGSTOP)
 	c.want(t, 2, "PUT", keysPath+"x", `{"value":1}`, 201, apitest.Added)
 	again := startBy(t, func(command *exec.Cmd) error {
-		after(addresses[0] + " has ended")
+		after(addresses[0] + " exited")
 		command.Path, command.Args = "/bin/sh", []string{"sh", "-c", "exec " + after("  ")}
 		return command.Start()
 	}, addresses[0], "DATA_DIR=")
@@ -69,7 +69,7 @@ func TestLocalProcesses(t *testing.T) {
 	store.terminate(t)
 
 	store = local()
-	after("processes")
+	after("process ids")
 	c.until(t, 20*time.Second, 1, keysPath+"x", has)
 	second := local()
 	if <-second.ended; second.command.ProcessState.ExitCode() != exitUsage {

@@ -54,15 +54,15 @@ func TestUsageErrors(t *testing.T) {
 		name, variables, args string // separated by spaces
 		want                  string
 	}{
-		{"unknown command", "", "serve", `"serve" is no command; run kvnode --help for what there is`},
+		{"unknown command", "", "serve", `unknown command "serve"; run kvnode --help for a list`},
 		{"unknown flag", "", "--views x", "unknown flag: --views"},
 		{"flag without value", "", "--view", "flag needs an argument: --view"},
-		{"view without address", "VIEW=a:1,b:1", "", "VIEW is given without SOCKET_ADDRESS; say which of the addresses is this node"},
+		{"view without address", "VIEW=a:1,b:1", "", "VIEW is given without SOCKET_ADDRESS; set SOCKET_ADDRESS to this node's address"},
 		{"bad address", "SOCKET_ADDRESS=host", "", `an address is host:port with a port from 1 to 65535; got "host"`},
 		{"bad view", address + " VIEW=127.0.0.1:8085,x", "", `an address is host:port with a port from 1 to 65535; got "x"`},
-		{"shard count text", address + " SHARD_COUNT=two", "", `SHARD_COUNT is "two"; a whole number from 1 is expected`},
-		{"shard count zero", address, "--shard-count 0", `--shard-count is "0"; a whole number from 1 is expected`},
-		{"listen without a host", address, "--listen-address a:b:c", `--listen-address is "a:b:c"; host:port is expected, or a host alone`},
+		{"shard count text", address + " SHARD_COUNT=two", "", `SHARD_COUNT is "two"; a positive integer is expected`},
+		{"shard count zero", address, "--shard-count 0", `--shard-count is "0"; a positive integer is expected`},
+		{"listen without a host", address, "--listen-address a:b:c", `--listen-address is "a:b:c"; host:port or a host is expected`},
 		{"two shards, one node", address + " SHARD_COUNT=2", "",
 			"2 shards need at least 4 nodes, two for each shard; the view (127.0.0.1:8085) has 1; start fewer shards or more nodes. A node that joins a store needs no number of shards"},
 		{"two shards, three nodes", address + ` VIEW=127.0.0.1:8085,b:1,c:1 SHARD_COUNT="2"`, "",
@@ -71,7 +71,7 @@ func TestUsageErrors(t *testing.T) {
 			"2 shards need at least 4 nodes, two for each shard; the view (127.0.0.1:8085, b:1, c:1) has 3; start fewer shards or more nodes. A node that joins a store needs no number of shards"},
 		{"flag beats variable", address + " SHARD_COUNT=1", "--shard-count=3",
 			"3 shards need at least 6 nodes, two for each shard; the view (127.0.0.1:8085) has 1; start fewer shards or more nodes. A node that joins a store needs no number of shards"},
-		{"data dir and in memory", address, "--data-dir x --in-memory", "--data-dir is given to a node that keeps nothing on disk; leave one of --data-dir and --in-memory out"},
+		{"data dir and in memory", address, "--data-dir x --in-memory", "--data-dir cannot be used with --in-memory; remove one of them"},
 		{"replace", address + " REPLACE_CORRUPT=1x", "", `REPLACE_CORRUPT is "1x"; true or false is expected`},
 		{"in memory", "IN_MEMORY=perhaps", "", `IN_MEMORY is "perhaps"; true or false is expected`},
 		{"keep deletions", "", "--keep-deletions=some", `--keep-deletions is "some"; true or false is expected`},
@@ -85,26 +85,26 @@ func TestUsageErrors(t *testing.T) {
 		{"log format", "LOG_FORMAT=xml", "", `LOG_FORMAT is "xml"; text or json is expected`},
 		{"log format in capitals", "LOG_FORMAT=JSON IN_MEMORY=perhaps", "", `IN_MEMORY is "perhaps"; true or false is expected`},
 		{"log level", "", "--log-level loud", `--log-level is "loud"; debug, info, warn or error is expected`},
-		{"local zero", "", "--local 0", "--local is 0; 1 to 64 nodes fit into one process"},
-		{"local many", "", "--local 65", "--local is 65; 1 to 64 nodes fit into one process"},
-		{"port without local", "", "--port 9000", "--local is 0; 1 to 64 nodes fit into one process"},
-		{"local port", "", "--local 6 --port 65531", "--port is 65531; ports 65531 to 65536 would be needed"},
-		{"local with address", "", "--local 6 --socket-address a:1", "--socket-address is for one node; with --local it follows from --port"},
-		{"local recording again", "", "--local 6 --record-again", "--record-again is for one node; with --local none starts again by itself"},
-		{"recording again without a place", "", "--record-again", "--record-again is given without --record, which says where to"},
-		{"recording again without a disk", "IN_MEMORY=true", "--record x --record-again", "--record-again is given to a node that keeps nothing on disk; it would forget everything when it starts again"},
+		{"local zero", "", "--local 0", "--local must be between 1 and 64, got 0"},
+		{"local many", "", "--local 65", "--local must be between 1 and 64, got 65"},
+		{"port without local", "", "--port 9000", "--local must be between 1 and 64, got 0"},
+		{"local port", "", "--local 6 --port 65531", "--port is 65531; the nodes need ports 65531 to 65536, but valid ports are 1 to 65535"},
+		{"local with address", "", "--local 6 --socket-address a:1", "--socket-address cannot be used with --local, which derives addresses from --port"},
+		{"local recording again", "", "--local 6 --record-again", "--record-again cannot be used with --local, whose nodes do not restart themselves"},
+		{"recording again without a place", "", "--record-again", "--record-again requires --record DIR"},
+		{"recording again without a disk", "IN_MEMORY=true", "--record x --record-again", "--record-again cannot be used with --in-memory: the node would lose its data at each restart"},
 		{"local few nodes", "", "--local 3 --shard-count 2 --port 28081",
 			"2 shards need at least 4 nodes, two for each shard; the view (127.0.0.1:28081, 127.0.0.1:28082, 127.0.0.1:28083) has 3; start fewer shards or more nodes. A node that joins a store needs no number of shards"},
 		{"healthcheck address", "", "healthcheck x", `an address is host:port with a port from 1 to 65535; got "x"`},
-		{"healthcheck twice", "", "healthcheck a:1 b:1", "healthcheck takes one address, not 2"},
-		{"status twice", "", "status a:1 b:1", "status takes one address, not 2"},
-		{"export of nothing", "", "export", "export takes the URL of a node, http://host:port"},
-		{"export of a page", "", "export http://a:1/key-value-store-keys", `"http://a:1/key-value-store-keys" is no URL of a node; http://host:port is expected`},
+		{"healthcheck twice", "", "healthcheck a:1 b:1", "healthcheck takes at most one address, got 2"},
+		{"status twice", "", "status a:1 b:1", "status takes at most one address, got 2"},
+		{"export of nothing", "", "export", "export requires a node URL (http://host:port); got 0 arguments"},
+		{"export of a page", "", "export http://a:1/key-value-store-keys", `"http://a:1/key-value-store-keys" is not a node URL; http://host:port is expected`},
 		{"export of no node", "", "export a", `an address is host:port with a port from 1 to 65535; got "a"`},
-		{"import of nothing", "", "import a:1", "import takes the URL of a node, http://host:port, and the name of a file, or - for the standard input"},
-		{"import from line 0", "", "import a:1 x --from-line 0", "--from-line is 0; lines are counted from 1"},
+		{"import of nothing", "", "import a:1", "import requires a node URL (http://host:port) and a file name, or - for standard input; got 1 argument"},
+		{"import from line 0", "", "import a:1 x --from-line 0", "--from-line must be at least 1, got 0"},
 		{"import of no file", "", "import a:1 /no/such/file", "open /no/such/file: no such file or directory"},
-		{"version argument", "", "version x", `"x" is no command; run kvnode --help for what there is`},
+		{"version argument", "", "version x", `unknown command "x"; run kvnode --help for a list`},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -156,7 +156,7 @@ func TestHealthcheck(t *testing.T) {
 		t.Errorf("address of the environment: %d %s", code, stderr)
 	}
 	status = http.StatusServiceUnavailable
-	want := "kvnode: " + address + " has not been ready yet: This node copies its shard from others\n"
+	want := "kvnode: " + address + " is not ready yet: This node copies its shard from others\n"
 	if code, _, stderr := execute(ctx, nil, "healthcheck", address); code != exitFailed || stderr != want {
 		t.Errorf("%d %s", code, stderr)
 	}
@@ -165,11 +165,11 @@ func TestHealthcheck(t *testing.T) {
 		t.Errorf("a node of an earlier release: %d %s", code, stderr)
 	}
 	status = http.StatusTeapot
-	if code, _, stderr := execute(ctx, nil, "healthcheck", address); code != exitFailed || stderr != "kvnode: "+address+" answers with HTTP status 418\n" {
+	if code, _, stderr := execute(ctx, nil, "healthcheck", address); code != exitFailed || stderr != "kvnode: "+address+" returned HTTP status 418\n" {
 		t.Errorf("%d %s", code, stderr)
 	}
 	server.Close()
-	if code, _, stderr := execute(ctx, nil, "healthcheck", address); code != exitFailed || !strings.Contains(stderr, address+" does not answer: connection refused") {
+	if code, _, stderr := execute(ctx, nil, "healthcheck", address); code != exitFailed || !strings.Contains(stderr, address+" did not respond: connection refused") {
 		t.Errorf("%d %s", code, stderr)
 	}
 }
@@ -227,7 +227,7 @@ func TestPortInUse(t *testing.T) {
 // TestDemo runs the demonstration.
 func TestDemo(t *testing.T) {
 	code, stdout, stderr := execute(context.Background(), nil, "demo")
-	if code != exitOK || !strings.HasSuffix(stdout, "\nEvery answer was as expected.\n") {
+	if code != exitOK || !strings.HasSuffix(stdout, "\nEvery response was as expected.\n") {
 		t.Errorf("exit code %d\n%s\n%s", code, stdout, stderr)
 	}
 }

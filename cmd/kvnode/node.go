@@ -28,7 +28,7 @@ func runNode(cmd *cobra.Command, env environment) error {
 		return err
 	}
 	if o.Recording.Again && o.storage.dir == "" {
-		return usagef("--record-again is given to a node that keeps nothing on disk; it would forget everything when it starts again")
+		return usagef("--record-again cannot be used with --in-memory: the node would lose its data at each restart")
 	}
 	if o.Logger, err = settings.newLogger(o, env.stderr, slog.LevelInfo); err != nil {
 		return err
@@ -47,7 +47,7 @@ func runNode(cmd *cobra.Command, env environment) error {
 		ctx = followParent(ctx, node, env.stdout)
 	}
 	if standalone {
-		o.Logger.Info("no SOCKET_ADDRESS is given: a store of one node on " + defaultAddress)
+		o.Logger.Info("SOCKET_ADDRESS is not set; running a single-node cluster on " + defaultAddress)
 	}
 	stopDebug, err := serveDebug(o.debugAddress, o.Logger)
 	if err != nil {

@@ -25,18 +25,20 @@ func newRestoreCommand(env environment) *cobra.Command {
 	var asJSON, check bool
 	command := &cobra.Command{
 		Use:   "restore FILE...",
-		Short: "Make a data directory for a new node from backups",
-		Long: `restore checks the backups in the FILEs and writes what is in them into an empty data directory: that of
---data-dir, or where a node of this environment keeps its data. It takes no part in any store. With --check it only reads the
-FILEs, from the beginning to the end, and writes nothing; - is the standard input then.
+		Short: "Create a data directory for a new node from backups",
+		Long: `restore validates the backups and writes their contents to an empty data directory: --data-dir, or else the default
+directory of the node that the environment configures. It does not contact any cluster. With --check it only validates
+the files and writes nothing; FILE may then be - for standard input.
 
-A node that is started there is a new one. It forms a store with the others of its VIEW, or joins the one that they belong to,
-and brings the keys of the backups into it, to whatever shards they belong there; what the store has newer stays. Until all
-of them are there, GET /readyz says how far it is. To form a store again, start one node from a backup of each shard, or one
-from all of them, and the others with empty directories.`,
+A node started in that directory is a new node. It bootstraps a cluster with the other nodes in its VIEW, or joins
+their cluster, and imports each key into the shard that owns it. Newer values in the cluster are kept. GET /readyz
+reports the progress until all keys are imported.
+
+To rebuild a cluster, start one node from the backup of each shard, or one node from all backups, and start the other
+nodes with empty directories.`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return usagef("restore takes the names of backups")
+				return usagef("restore requires at least one backup file")
 			}
 			return nil
 		},
@@ -47,7 +49,7 @@ from all of them, and the others with empty directories.`,
 			var err error
 			if check {
 				if cmd.Flags().Changed(dataDir) {
-					return usagef("--check writes nothing, so --data-dir has no use; leave one of them out")
+					return usagef("--data-dir cannot be used with --check, which writes nothing; remove one of them")
 				}
 				report, err = checkBackups(ctx, env, args)
 			} else {
@@ -63,7 +65,7 @@ from all of them, and the others with empty directories.`,
 		},
 	}
 	command.Flags().BoolVar(&asJSON, "json", false, "print JSON")
-	command.Flags().BoolVar(&check, "check", false, "only check the FILEs, and write nothing")
+	command.Flags().BoolVar(&check, "check", false, "only validate the files; write nothing")
 	addFlags(command, selectSettings(new(options).settings(), dataDir, socketAddress))
 	return command
 }
@@ -74,9 +76,9 @@ func (r *restoreReport) print(to io.Writer) error {
 			return err
 		}
 	}
-	end := "nothing is wrong with what was read; nothing was written"
+	end := "all backups are valid; nothing was written"
 	if r.Directory != "" {
-		end = r.Directory + " is ready for a node to start there: it brings these keys into the store that it forms or joins"
+		end = r.Directory + " is ready; a node started there imports these keys into the cluster that it bootstraps or joins"
 	}
 	_, err := fmt.Fprintln(to, end)
 	return err
@@ -107,7 +109,7 @@ func restoreHere(ctx context.Context, env environment, settings settingSource, f
 	case err != nil:
 		return nil, err
 	case o.storage.dir == "":
-		return nil, usagef("the node keeps nothing on disk, so there is nothing to restore into; leave IN_MEMORY out")
+		return nil, usagef("restore needs a data directory, but IN_MEMORY is set; unset it")
 	}
 	return restore(ctx, env, files, o.storage.dir)
 }
@@ -123,7 +125,7 @@ func restore(ctx context.Context, env environment, files []string, dir string) (
 	}
 	for _, path := range files {
 		if info, err := os.Stat(path); path == stdioName || err == nil && !info.Mode().IsRegular() {
-			return nil, usagef("%s is no regular file; a backup is read twice, so it cannot come from a pipe", path)
+			return nil, usagef("%s is not a regular file; restore reads a backup twice, so it cannot come from a pipe", path)
 		}
 	}
 	report, err := checkBackups(ctx, env, files)
@@ -140,7 +142,7 @@ func restore(ctx context.Context, env environment, files []string, dir string) (
 		err = failed // if fill failed, Close reports the same cause
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w; no node starts from what is in %s: run kvnode restore again, which begins anew there", err, dir)
+		return nil, fmt.Errorf("%w; no node can start from the incomplete restore in %s: run kvnode restore again to start over", err, dir)
 	}
 	return report, nil
 }

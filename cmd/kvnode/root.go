@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/sequitur-kv/sequitur/internal/words"
 )
 
 func newRootCommand(env environment) *cobra.Command {
@@ -15,12 +17,12 @@ func newRootCommand(env environment) *cobra.Command {
 		Short: "Run a node of a sharded, causally consistent key-value store",
 		Long: `kvnode runs one node of a sharded, causally consistent key-value store.
 
-Without arguments it takes its settings from the environment, which suits containers; a flag beats
-its variable. Without a SOCKET_ADDRESS it is a store of one node on localhost:8085. Bytes can have a
-unit: 512M are 512 million, 512Mi or 512MiB are 512 times 2^20.
+Settings can also come from the environment variables shown in brackets, which suits containers. A flag overrides its
+variable. Without SOCKET_ADDRESS, kvnode runs a single-node cluster on localhost:8085. Sizes can have a unit: 512M is
+512 million bytes, and 512Mi or 512MiB is 512 times 2^20.
 
-kvnode --local 6 --shard-count 2 runs a whole store in one process, for trying it out. With
---data-dir each node is a process with a disk, which you can kill and start again.`,
+To try it out, kvnode --local 6 --shard-count 2 runs a whole cluster in one process. With --data-dir, each node is a
+separate process with its own data directory, which you can kill and restart.`,
 		Args:          noArguments,
 		SilenceUsage:  true,
 		SilenceErrors: true,
@@ -42,8 +44,8 @@ kvnode --local 6 --shard-count 2 runs a whole store in one process, for trying i
 	flags := root.Flags()
 	addFlags(root, new(options).settings())
 	flags.BoolVar(&version, "version", false, "print the version")
-	flags.IntVar(&local.nodes, "local", 0, "run a store of this many nodes on 127.0.0.1: in this process, or with --data-dir as a process each")
-	flags.IntVar(&local.port, "port", 8081, "first port with --local")
+	flags.IntVar(&local.nodes, "local", 0, "run a cluster of `N` nodes on 127.0.0.1: in this process, or one process each with --data-dir")
+	flags.IntVar(&local.port, "port", 8081, "`PORT` of the first node; the others use the following ports")
 	root.AddCommand(newVersionCommand(env), newHealthcheckCommand(env), newStatusCommand(env), newDemoCommand(env), newBackupCommand(env), newRestoreCommand(env),
 		newExportCommand(env), newImportCommand(env), newClientCommand(env), newDoorsCommand(env))
 	groupFlagsInHelp(root)
@@ -52,16 +54,16 @@ kvnode --local 6 --shard-count 2 runs a whole store in one process, for trying i
 
 func noArguments(_ *cobra.Command, args []string) error {
 	if len(args) > 0 {
-		return usagef("%q is no command; run kvnode --help for what there is", args[0])
+		return usagef("unknown command %q; run kvnode --help for a list", args[0])
 	}
 	return nil
 }
 
-// exactArgs requires count arguments, and otherwise fails with the message usage.
+// exactArgs requires count arguments, and otherwise fails with usage and the actual count.
 func exactArgs(count int, usage string) cobra.PositionalArgs {
 	return func(_ *cobra.Command, args []string) error {
 		if len(args) != count {
-			return usagef("%s", usage)
+			return usagef("%s; got %s", usage, words.Counted(len(args), "argument"))
 		}
 		return nil
 	}

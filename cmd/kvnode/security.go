@@ -55,7 +55,7 @@ func (s settingSource) completeSecurity(o *options) (err error) {
 		}
 	}
 	if _, name := s.text(doorsFlag); o.securityDir != "" && d.IsOpen() {
-		return usagef("%s is %s, and nothing there closes a store; kvnode doors %[2]s HOST... makes what does", name, o.securityDir)
+		return usagef("%s is %s, which contains no certificates or secrets; generate them with kvnode doors %[2]s HOST...", name, o.securityDir)
 	}
 	switch o.openPaths {
 	case "":

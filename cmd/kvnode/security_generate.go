@@ -16,33 +16,34 @@ func newDoorsCommand(env environment) *cobra.Command {
 	var renew bool
 	command := &cobra.Command{
 		Use:   "doors DIR HOST...",
-		Short: "Make all that closes a store: secrets, certificates, a list of clients",
-		Long: `doors makes a directory with what closes a store. HOST are the names and IP addresses by which clients and this program reach
-the nodes; *.example.org stands for all names of that form. Each node gets a copy of the directory, and is started with --doors DIR.
+		Short: "Generate TLS certificates and secrets for a cluster",
+		Long: `doors generates the files for TLS and authentication in the directory DIR. Each HOST is a name or IP address at which
+clients and kvnode commands reach a node; wildcards such as *.example.org are allowed. Copy the directory to each node,
+and start the node with --doors DIR.
 
-  cluster-secret   by it the nodes know each other
-  tls.crt tls.key  the certificate of all nodes, good for 824 days, and its key
-  ca.crt           what clients need to know the nodes: curl --cacert
-  ca.key           signs certificates; only --renew needs it, so keep it away from nodes and clients
-  clients          who may do what; kvnode client makes more lines
-  client-secret    the secret of the client "operator", who may do everything; kvnode status, backup, export and import
-                   find it with --doors DIR
+  cluster-secret   the secret with which nodes authenticate each other
+  tls.crt tls.key  the certificate for all nodes, valid for 824 days, and its key
+  ca.crt           the CA certificate with which clients verify nodes: curl --cacert
+  ca.key           the CA's key; only --renew needs it, so keep it away from nodes and clients
+  clients          the clients and their permissions; kvnode client generates more lines
+  client-secret    the secret of the client "operator", which has all permissions; kvnode status, backup, export and
+                   import read it with --doors DIR
 
-doors --renew DIR [HOST...] replaces tls.crt by a new one, for the hosts that it has and those that are given. Nodes take it
-without a restart, and clients keep their ca.crt.`,
+doors --renew DIR [HOST...] replaces tls.crt with a new certificate for its current hosts and any given ones. Nodes
+load it without a restart, and clients keep their ca.crt.`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 || len(args) == 1 && !renew {
-				return usagef("doors takes the name of a new directory, and names or IP addresses of the nodes")
+				return usagef("doors requires a new directory and the host names or IP addresses of the nodes")
 			}
 			return nil
 		},
 		RunE: func(_ *cobra.Command, args []string) error {
 			for _, host := range args[1:] {
 				if host == "" || strings.ContainsAny(host, " \t\r\n,/") {
-					return usagef("%q is no name or IP address; give each one as an argument of its own", host)
+					return usagef("%q is not a host name or IP address; pass each host as a separate argument", host)
 				}
 				if rest, wild := strings.CutPrefix(host, "*."); wild && !strings.Contains(rest, ".") {
-					fmt.Fprintf(env.stderr, "kvnode: only Go programs take %s; curl, Python and browsers want two labels behind a star\n", host)
+					fmt.Fprintf(env.stderr, "kvnode: only Go clients accept %s; curl, Python and browsers require two labels after the wildcard\n", host)
 				}
 			}
 			if renew {
@@ -51,13 +52,13 @@ without a restart, and clients keep their ca.crt.`,
 			if err := generateSecurityDir(args[0], args[1:]); err != nil {
 				return err
 			}
-			_, err := fmt.Fprintf(env.stdout, "%s closes a store whose nodes are started with --doors %s, or DOORS=%s\n"+
-				"Its certificate is good for 824 days. Keep %s in a safe place for kvnode doors --renew; nodes need no copy\n",
+			_, err := fmt.Fprintf(env.stdout, "Wrote certificates and secrets to %s. Start each node with --doors %s or DOORS=%s\n"+
+				"The certificate is valid for 824 days. Keep %s in a safe place for kvnode doors --renew; nodes do not need it\n",
 				args[0], args[0], args[0], filepath.Join(args[0], caKeyName))
 			return err
 		},
 	}
-	command.Flags().BoolVar(&renew, "renew", false, "make a new certificate in a directory that has one")
+	command.Flags().BoolVar(&renew, "renew", false, "renew the certificate in an existing directory")
 	return command
 }
 
@@ -67,12 +68,12 @@ func renewCertificate(w io.Writer, dir string, more []string) error {
 	for _, name := range []string{caName, caKeyName, certName, keyName} {
 		var err error
 		if texts[name], err = os.ReadFile(filepath.Join(dir, name)); err != nil {
-			return usagef("a certificate is renewed with %s, %s, %s and %s: %v", caName, caKeyName, certName, keyName, err)
+			return usagef("renewing a certificate requires %s, %s, %s and %s: %v", caName, caKeyName, certName, keyName, err)
 		}
 	}
 	authority, err := door.ReadAuthority(texts[caName], texts[caKeyName])
 	if err != nil {
-		return usagef("%s and %s are no authority with its key: %v", caName, caKeyName, err)
+		return usagef("%s and %s are not a CA certificate and its key: %v", caName, caKeyName, err)
 	}
 	certificate, hosts, err := authority.Renew(texts[certName], texts[keyName], more...)
 	if err != nil {
@@ -85,7 +86,7 @@ func renewCertificate(w io.Writer, dir string, more []string) error {
 	if err := os.Rename(path+".new", path); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(w, "%s is new, for %s; give each node a copy\n", path, strings.Join(hosts, " "))
+	_, err = fmt.Fprintf(w, "Renewed %s for %s; copy it to each node\n", path, strings.Join(hosts, " "))
 	return err
 }
 
@@ -101,7 +102,7 @@ func generateSecurityDir(dir string, hosts []string) error {
 	}
 	certificate, key, err := authority.Issue(hosts...)
 	if err != nil {
-		return usagef("no certificate can be made for %q: %v", hosts, err)
+		return usagef("cannot create a certificate for %q: %v", hosts, err)
 	}
 	authorityKey, err := authority.Key()
 	if err != nil {

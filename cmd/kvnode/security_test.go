@@ -198,18 +198,18 @@ func TestCommandsWithBadCredentials(t *testing.T) {
 		code int
 		says string
 	}{
-		{[]string{"status", address}, exitFailed, "speaks TLS: name the authority of its certificate with --doors"},
-		{[]string{"status", "https://" + address}, exitFailed, "authority that is not known here; name that with --doors"},
+		{[]string{"status", address}, exitFailed, "speaks TLS: specify its CA certificate with --doors"},
+		{[]string{"status", "https://" + address}, exitFailed, "signed by an unknown CA; specify the CA with --doors"},
 		{[]string{"status", address, "--doors", dir + "x"}, exitUsage, "--doors cannot be used"},
 		{[]string{"export", address, "--tls-ca", filepath.Join(dir, caName)}, exitFailed, "with --doors DIR or --client-secret-file"},
-		{[]string{"export", "http://" + address, "--doors", dir}, exitUsage, "write https://" + address},
-		{[]string{"import", address, keys}, exitFailed, "with --doors DIR or --tls-ca FILE; nothing of"},
-		{[]string{"import", address, keys, "--doors", dir, "--client-secret-file", filepath.Join(dir, clusterSecretName)}, exitFailed, "secret of the client is not known here; nothing of"},
-		{[]string{"import", address, keys, "--doors", dir, "--client-secret-file", secret}, exitFailed, "the store refuses them"},
+		{[]string{"export", "http://" + address, "--doors", dir}, exitUsage, "use https://" + address},
+		{[]string{"import", address, keys}, exitFailed, "with --doors DIR or --tls-ca FILE; nothing was imported from"},
+		{[]string{"import", address, keys, "--doors", dir, "--client-secret-file", filepath.Join(dir, clusterSecretName)}, exitFailed, "secret of the client is not known here; nothing was imported from"},
+		{[]string{"import", address, keys, "--doors", dir, "--client-secret-file", secret}, exitFailed, "the cluster rejected them"},
 		{[]string{"import", address, keys, "--doors", dir}, exitOK, ""},
 	} {
 		code, _, said := runWithEnv(t, nil, test.args...)
-		if code != test.code || !strings.Contains(said, test.says) || strings.Contains(said, "expected are") {
+		if code != test.code || !strings.Contains(said, test.says) || strings.Contains(said, "expected objects") {
 			t.Errorf("%v: exit code %d, %s", test.args, code, said)
 		}
 	}
@@ -268,7 +268,7 @@ func TestInvalidSecuritySettings(t *testing.T) {
 		args      []string
 		says      string
 	}{
-		{map[string]string{"DOORS": dir}, nil, "nothing there closes a store"},
+		{map[string]string{"DOORS": dir}, nil, "contains no certificates or secrets"},
 		{map[string]string{"CLUSTER_SECRET": "short"}, nil, "at least 24 are needed"},
 		{map[string]string{"CLUSTER_SECRET": "certificates"}, nil, "needs a certificate"},
 		{map[string]string{"TLS_CERT": "x"}, nil, "a certificate and its key are given together"},

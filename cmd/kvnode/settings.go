@@ -41,50 +41,50 @@ func (o *options) settings() (all []setting) {
 func (o *options) settingGroups() []settingGroup {
 	return []settingGroup{
 		{"Cluster", []setting{
-			{socketAddress, &o.Machine.Address, "own host:port as peers reach it"},
-			{listenAddress, &o.ListenAddress, "where to listen, host:port or a host alone (default every interface; for an address of the loopback, the loopback)"},
-			{viewFlag, &o.Machine.View, "comma-separated addresses of the first members, own included; for a new node, of members (default just this node)"},
-			{"shard-count", &o.Machine.ShardCount, "number of shards to begin with (default: join an existing store without a shard; if there is none, one)"},
+			{socketAddress, &o.Machine.Address, "this node's `HOST:PORT`, as peers dial it"},
+			{listenAddress, &o.ListenAddress, "listen on `HOST[:PORT]` (default all interfaces, or only the loopback if the node's address is on it)"},
+			{viewFlag, &o.Machine.View, "comma-separated `ADDRESSES` of the initial members, including this node; to join a cluster, of existing members (default this node)"},
+			{"shard-count", &o.Machine.ShardCount, "bootstrap with `N` shards (default: join an existing cluster without a shard, or else bootstrap one shard)"},
 		}},
 		{"Storage", []setting{
-			{dataDir, &o.storage.dir, "directory of what the node must not lose, its own (default sequitur-data/HOST-PORT)"},
-			{inMemory, &o.inMemory, "keep nothing on disk: a restart is a loss of memory, after which the node copies from others"},
-			{"replace-corrupt", &o.storage.setAside, "set damaged data aside, within the data directory, and return without memory"},
-			{"min-free", size(&o.storage.minFree), "free bytes of the disk below which the node reads only (default 256 MiB, or 5 % of the disk if that is less)"},
-			{"keep-deletions", &o.Machine.KeepTombstones, "remember for ever what was deleted, in all of the store, so that an older backup does not bring it back"},
+			{dataDir, &o.storage.dir, "store data in `DIR`, which no other node may use (default sequitur-data/HOST-PORT)"},
+			{inMemory, &o.inMemory, "keep no data on disk; after a restart the node copies its data from other nodes"},
+			{"replace-corrupt", &o.storage.setAside, "move corrupt data aside within the data directory, and rejoin as an empty node"},
+			{"min-free", size(&o.storage.minFree), "become read-only when free disk space is below `SIZE` (default 256 MiB, or 5% of the disk if that is less)"},
+			{"keep-deletions", &o.Machine.KeepTombstones, "keep tombstones forever in the whole cluster, so that an older backup cannot bring back deleted keys"},
 		}},
 		{"Limits", []setting{
-			{"max-memory", size(&o.MaxMemory), "bytes that the process may take; before it does it refuses values, and still reads and deletes (default the limit of its container)"},
-			{"max-key-length", size(&o.MaxKeyLength), "longest key in bytes, after URL-decoding (default 1024, at most 8 KiB)"},
-			{"max-value-size", size(&o.MaxValueSize), "largest value in bytes of JSON text (default 1 MiB, at most 32 MiB)"},
-			{"repeat-window", &o.Machine.RepeatWindow, "how long the Idempotency-Key of a write is remembered; the same on all nodes (default 5m, at least 1m)"},
+			{"max-memory", size(&o.MaxMemory), "limit memory to `SIZE`; near it, the node rejects new values but still reads and deletes (default the container's limit)"},
+			{"max-key-length", size(&o.MaxKeyLength), "maximum `SIZE` of a key after URL-decoding (default 1024, at most 8 KiB)"},
+			{"max-value-size", size(&o.MaxValueSize), "maximum `SIZE` of a value as JSON text (default 1 MiB, at most 32 MiB)"},
+			{"repeat-window", &o.Machine.RepeatWindow, "remember each Idempotency-Key for `DURATION`; use the same value on all nodes (default 5m, at least 1m)"},
 		}},
 		{"TLS and authentication", []setting{
-			{doorsFlag, &o.securityDir, "directory of all that closes the store, as kvnode doors makes it; --cluster-secret-file, --tls-* and --clients name its files one by one (default the store is open)"},
-			{"cluster-secret-file", &o.Doors.SecretFile, "file with the secret by which nodes know each other; CLUSTER_SECRET holds the secret itself"},
-			{tlsCert, &o.Doors.CertFile, "file with the certificate of the node, PEM: clients speak TLS"},
-			{"tls-key", &o.Doors.KeyFile, "file with the key of --tls-cert, PEM"},
-			{tlsCA, &o.Doors.CAFile, "file with the authority of the certificates of all nodes and of nobody else, PEM; without a secret, nodes know each other by them"},
-			{"tls-optional", &o.Doors.PlainToo, "take clients without TLS, too, until all of them speak it"},
-			{"clients", &o.Doors.ClientsFile, "file of who may read, write, administer and observe; kvnode client makes its lines"},
-			{"audit-log", &o.Doors.AuditFile, "file that gets a line for each change of the view or of shards, and each backup: which client, what, how it ended (default the log)"},
-			{"open-paths", &o.openPaths, "which of /healthz, /readyz, /startupz and /metrics need no secret of a client, or none (default the first three)"},
+			{doorsFlag, &o.securityDir, "load certificates and secrets from `DIR`, as generated by kvnode doors; the flags below override its files (default no TLS or authentication)"},
+			{"cluster-secret-file", &o.Doors.SecretFile, "`FILE` with the secret that authenticates peers; or set CLUSTER_SECRET to the secret itself"},
+			{tlsCert, &o.Doors.CertFile, "PEM `FILE` with the node's certificate; enables TLS for clients"},
+			{"tls-key", &o.Doors.KeyFile, "PEM `FILE` with the private key for --tls-cert"},
+			{tlsCA, &o.Doors.CAFile, "PEM `FILE` with the CA that signs node certificates and no others; without a cluster secret, it authenticates peers"},
+			{"tls-optional", &o.Doors.PlainToo, "also accept clients without TLS, while they migrate"},
+			{"clients", &o.Doors.ClientsFile, "`FILE` of clients and their permissions; kvnode client generates its lines"},
+			{"audit-log", &o.Doors.AuditFile, "record membership changes, shard changes and backups in `FILE`, with client and outcome (default the node's log)"},
+			{"open-paths", &o.openPaths, "`PATHS` among /healthz, /readyz, /startupz and /metrics that need no client secret, or none (default the first three)"},
 		}},
 		{"Logging and debugging", []setting{
-			{logFormat, &o.logFormat, "text or json (default text on a terminal, else json)"},
-			{logLevel, &o.logLevel, "debug, info, warn or error (default info; warn with --local)"},
-			{debugAddress, &o.debugAddress, "serve profiles (pprof) on this address, host:port (default off; keep it on 127.0.0.1)"},
-			{"no-page", &o.NoPage, "show nothing to a browser that opens the address of the node"},
+			{logFormat, &o.logFormat, "log `FORMAT`: text or json (default text on a terminal, otherwise json)"},
+			{logLevel, &o.logLevel, "log `LEVEL`: debug, info, warn or error (default info, or warn with --local)"},
+			{debugAddress, &o.debugAddress, "serve pprof profiles on `HOST:PORT`; keep it on 127.0.0.1 (default off)"},
+			{"no-page", &o.NoPage, "do not serve the web page at the node's address"},
 		}},
 		{"Recording", []setting{
-			{"record", &o.Recording.Dir, "write all that happens to the node into files of this directory, for simulate replay-node"},
-			{"record-size", size(&o.Recording.MaxBytes), "bytes that the recordings of a node may take, half of them one (default 1 GiB)"},
-			{"record-hidden", &o.Recording.HideValues, "record of values how long they are, and nothing else"},
-			{recordAgain, &o.Recording.Again, "start again when a recording is full, for the next one, once all other nodes are up"},
+			{"record", &o.Recording.Dir, "record all of the node's inputs in `DIR`, for simulate replay-node"},
+			{"record-size", size(&o.Recording.MaxBytes), "maximum total `SIZE` of a node's recordings; one recording may use half (default 1 GiB)"},
+			{"record-hidden", &o.Recording.HideValues, "record only the lengths of values, not their contents"},
+			{recordAgain, &o.Recording.Again, "when a recording is full, restart to begin a new one, once all other nodes are up"},
 		}},
 		{"Graceful shutdown", []setting{
-			{"stop-after", &o.Stop.After, "when the node is asked to stop: serve on for so long, though not ready, for load balancers that learn of it late (default 0s)"},
-			{"stop-within", &o.Stop.Within, "after --stop-after: end after so long at the latest; until then finish requests, and give others what only this node has (default 8s)"},
+			{"stop-after", &o.Stop.After, "after SIGTERM, report not ready but keep serving for `DURATION`, so that load balancers can react (default 0s)"},
+			{"stop-within", &o.Stop.Within, "after --stop-after, allow at most `DURATION` to finish requests and hand over unreplicated writes (default 8s)"},
 		}},
 	}
 }
@@ -115,7 +115,7 @@ func (s settingSource) options() (*options, error) {
 		return nil, err
 	}
 	if o.Recording.Again && o.Recording.Dir == "" {
-		return nil, usagef("--record-again is given without --record, which says where to")
+		return nil, usagef("--record-again requires --record DIR")
 	}
 	o.Recording.Program = version.Text()
 	o.MaxMemory = cmp.Or(o.MaxMemory, memoryLimit())
@@ -126,7 +126,7 @@ func (s settingSource) options() (*options, error) {
 // completeAddresses sets and validates the address and the listen address of a single node.
 func (s settingSource) completeAddresses(o *options) (err error) {
 	if o.Machine.Address == "" && len(o.Machine.View) > 0 {
-		return usagef("VIEW is given without SOCKET_ADDRESS; say which of the addresses is this node")
+		return usagef("VIEW is given without SOCKET_ADDRESS; set SOCKET_ADDRESS to this node's address")
 	}
 	o.Machine.Address = cmp.Or(o.Machine.Address, defaultAddress)
 	if o.ListenAddress, err = s.listen(o.Machine.Address); err != nil {
@@ -148,7 +148,7 @@ func (s settingSource) listen(address string) (string, error) {
 	}
 	host := strings.TrimSuffix(strings.TrimPrefix(text, "["), "]")
 	if _, err := netip.ParseAddr(host); err != nil && strings.Contains(host, ":") {
-		return "", s.invalidValue(listenAddress, "host:port is expected, or a host alone")
+		return "", s.invalidValue(listenAddress, "host:port or a host is expected")
 	}
 	_, port, err := net.SplitHostPort(address)
 	if err != nil || host == "" || httpnode.OnLoopback(address) {

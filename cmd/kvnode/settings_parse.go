@@ -83,7 +83,7 @@ func (s settingSource) fill(settings []setting) error {
 }
 
 // unsupportedType is returned by parse for a field of an unknown type.
-const unsupportedType = "this program cannot read the type of that setting"
+const unsupportedType = "the setting has an unsupported type"
 
 // parse parses text into field according to the field's type. expected describes a valid value, for the error
 // message.
@@ -103,13 +103,13 @@ func parse(text string, field any) (expected string, ok bool) {
 		return "true or false is expected", err == nil
 	case *int:
 		*field, err = strconv.Atoi(text)
-		return "a whole number from 1 is expected", err == nil && *field >= 1
+		return "a positive integer is expected", err == nil && *field >= 1
 	case *time.Duration:
 		*field, err = time.ParseDuration(text)
 		if seconds, bad := strconv.ParseFloat(text, 64); bad == nil && seconds <= 1e9 {
 			*field, err = time.Duration(seconds*float64(time.Second)), nil
 		}
-		return "a time like 8s, 500ms or 1m is expected", err == nil && *field >= 0
+		return "a duration such as 8s, 500ms or 1m is expected", err == nil && *field >= 0
 	case sizeField:
 		n, ok := parseSize(text)
 		return sizeHint, ok && n >= 1 && field(n)

@@ -31,15 +31,17 @@ func newStatusCommand(env environment) *cobra.Command {
 	var asJSON bool
 	command := &cobra.Command{
 		Use:   "status [ADDRESS]",
-		Short: "Show the nodes of a store; exit with 1 if one does not serve",
-		Long: `status asks the node at ADDRESS who belongs to the store, asks each of these nodes for its figures, and prints a
-table. Without ADDRESS it asks the node that the environment describes, on this machine. It exits with 1
-when a node is down, does not answer, does not serve, or does not hold its share of the copies yet.
+		Short: "Show the status of all nodes; exit with 1 if any is not ready",
+		Long: `status gets the list of members from the node at ADDRESS, requests the status of each member, and prints a table.
+Without ADDRESS, it uses the local node that the environment configures. It exits with 1 if any node is down, does not
+respond, is not serving, or does not yet have its share of the data.
 
-Columns: "keys" are those that the node holds; "replicas behind" is the number of other nodes that have not yet
-confirmed all that was written at this one (0 at rest; a node that is down counts until it is back or deleted);
-"waiting" are requests that wait there, for what they depend on or for another node; "release" is "earlier"
-for a node before 0.4.0.`,
+Columns:
+  keys             the number of keys that the node holds
+  replicas behind  the number of peers that have not confirmed all of this node's writes; 0 in an idle cluster.
+                   A peer that is down counts until it returns or is deleted
+  waiting          the number of requests that are waiting for their causal dependencies or for another node
+  release          the node's release, or "earlier" for a release before 0.4.0`,
 		Args: atMostOneAddress,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			v, address, err := clientAndAddress(settingSource{cmd, env.getenv}, args)
@@ -169,9 +171,9 @@ func fetchNodeStatus(ctx context.Context, v *nodeClient, address string) (*httpn
 		return nil, err
 	case code/100 == 4 && code != http.StatusNotFound && reason != "":
 		reason, _ = explainDenial(code, reason)
-		return nil, fmt.Errorf("%s refuses: %s", address, reason)
+		return nil, fmt.Errorf("%s rejected the request: %s", address, reason)
 	case code != http.StatusOK || json.Unmarshal(text, status) != nil || status.Address == "":
-		return nil, fmt.Errorf("%s answers with HTTP status %d and no status, so it is no node of this version", address, code)
+		return nil, fmt.Errorf("%s returned HTTP status %d without a node status; check that it is a node of a compatible release", address, code)
 	}
 	return status, nil
 }
@@ -183,17 +185,17 @@ func networkReason(err error) string {
 	var unknownCA x509.UnknownAuthorityError
 	switch {
 	case errors.As(err, &unknownCA):
-		return "its certificate is of an authority that is not known here; name that with --doors DIR or --tls-ca FILE"
+		return "its certificate is signed by an unknown CA; specify the CA with --doors DIR or --tls-ca FILE"
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return "connection refused, so nothing listens there"
+		return "connection refused; check that the node is running"
 	case errors.Is(err, context.DeadlineExceeded), errors.As(err, &timeout) && timeout.Timeout():
-		return fmt.Sprintf("nothing came within %d s", statusTimeout/time.Second)
+		return fmt.Sprintf("timed out after %d s", statusTimeout/time.Second)
 	case errors.As(err, &name):
-		return "no machine is known by the name " + name.Name
+		return "unknown host " + name.Name
 	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
-		return "no way leads to that machine"
+		return "no route to host"
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, syscall.ECONNRESET):
-		return "it closed the connection"
+		return "connection closed by the server"
 	case errors.Is(err, context.Canceled):
 		return "interrupted"
 	}

@@ -149,7 +149,7 @@ func (n *nodeStatus) note(leader string) string {
 			notes = append(notes, "remembers "+words.Counted(n.Status.Tombstones, "deleted key")+": "+n.Status.KeptFor+" "+n.Status.KeptWhy)
 		}
 		if end := n.Status.CertificateEnd; !end.IsZero() && time.Until(end) < door.Soon {
-			notes = append(notes, "end of certificate: "+end.UTC().Format("2006-01-02 15:04 UTC"))
+			notes = append(notes, "certificate expiry: "+end.UTC().Format("2006-01-02 15:04 UTC"))
 		}
 		if n.Status.Copying {
 			notes = append(notes, "catching up")

@@ -95,7 +95,7 @@ func TestStatusNoNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if code, _, stderr := execute(context.Background(), nil, "status", addresses[0]); code != exitFailed || !strings.Contains(stderr, addresses[0]+" does not answer: connection refused, so nothing listens there\n") {
+	if code, _, stderr := execute(context.Background(), nil, "status", addresses[0]); code != exitFailed || !strings.Contains(stderr, addresses[0]+" did not respond: connection refused; check that the node is running\n") {
 		t.Errorf("%d %s", code, stderr)
 	}
 	if code, _, stderr := execute(context.Background(), nil, "status", "a:1", "b:1"); code != exitUsage {
@@ -112,13 +112,13 @@ func TestNetworkReasons(t *testing.T) {
 		err  error
 		want string
 	}{
-		{wrap(syscall.ECONNREFUSED), "connection refused, so nothing listens there"},
-		{wrap(syscall.EHOSTUNREACH), "no way leads to that machine"},
-		{wrap(syscall.ECONNRESET), "it closed the connection"},
+		{wrap(syscall.ECONNREFUSED), "connection refused; check that the node is running"},
+		{wrap(syscall.EHOSTUNREACH), "no route to host"},
+		{wrap(syscall.ECONNRESET), "connection closed by the server"},
 		{wrap(syscall.EACCES), "permission denied"},
-		{&url.Error{Err: io.EOF}, "it closed the connection"},
-		{&url.Error{Err: context.DeadlineExceeded}, "nothing came within 2 s"},
-		{&url.Error{Err: &net.DNSError{Name: "elsewhere", Err: "no such host"}}, "no machine is known by the name elsewhere"},
+		{&url.Error{Err: io.EOF}, "connection closed by the server"},
+		{&url.Error{Err: context.DeadlineExceeded}, "timed out after 2 s"},
+		{&url.Error{Err: &net.DNSError{Name: "elsewhere", Err: "no such host"}}, "unknown host elsewhere"},
 	} {
 		if got := networkReason(test.err); got != test.want {
 			t.Errorf("%v\n is %q\nwant %q", test.err, got, test.want)

@@ -26,7 +26,7 @@ type storage struct {
 func (s settingSource) completeStorage(o *options, address string) error {
 	switch _, name := s.text(dataDir); {
 	case o.inMemory && strings.HasPrefix(name, "--") && o.storage.dir != "":
-		return usagef("--data-dir is given to a node that keeps nothing on disk; leave one of --data-dir and --in-memory out")
+		return usagef("--data-dir cannot be used with --in-memory; remove one of them")
 	case o.inMemory:
 		o.storage.dir = ""
 	case o.storage.dir == "":

@@ -12,7 +12,7 @@ import (
 func newVersionCommand(env environment) *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
-		Short: "Print the release of this program, and the version of the protocol between nodes",
+		Short: "Print the release and the version of the peer protocol",
 		Args:  noArguments,
 		RunE: func(*cobra.Command, []string) error {
 			_, err := fmt.Fprint(env.stdout, versionText())
