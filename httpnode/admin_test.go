@@ -65,7 +65,7 @@ func TestViewAndShards(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.target, func(t *testing.T) {
-			n := fakeNode(t, viewMachine(founded(2, "a:1", "b:1", "c:1", "d:1", "e:1")), Config{})
+			n := fakeNode(t, viewMachine(bootstrapConfig(2, "a:1", "b:1", "c:1", "d:1", "e:1")), Config{})
 			wantJSON(t, do(n.Handler(), "GET", test.target, ""), test.status, test.want)
 		})
 	}
@@ -91,7 +91,7 @@ func changes() (invite, remove, add, reshard change) {
 func (c change) make(t *testing.T, response core.Response) *httptest.ResponseRecorder {
 	t.Helper()
 	var asked []core.Request
-	n := fakeNode(t, answering(response, &asked), Config{})
+	n := fakeNode(t, respondingMachine(response, &asked), Config{})
 	w := do(n.Handler(), c.method, c.target, c.body)
 	if len(asked) != 1 || !reflect.DeepEqual(asked[0], c.asked) {
 		t.Errorf("the machine is asked %+v, want %+v", asked, c.asked)
@@ -99,11 +99,11 @@ func (c change) make(t *testing.T, response core.Response) *httptest.ResponseRec
 	return w
 }
 
-// TestSpelling names a member otherwise than the store does, and one that is none.
-func TestSpelling(t *testing.T) {
+// TestMemberAddressSpelling names a member otherwise than the store does, and one that is none.
+func TestMemberAddressSpelling(t *testing.T) {
 	var asked []core.Request
-	m := answering(core.Response{Status: wire.StatusAnswered}, &asked)
-	m.configuration = founded(1, "Node1:1", "[FD00::1]:1", "b:1", "B:1")
+	m := respondingMachine(core.Response{Status: wire.StatusAnswered}, &asked)
+	m.configuration = bootstrapConfig(1, "Node1:1", "[FD00::1]:1", "b:1", "B:1")
 	n := fakeNode(t, m, Config{})
 	for address, want := range map[string]string{
 		"node1:1": "Node1:1", "NODE1.:1": "Node1:1", "[fd00:0::1]:1": "[FD00::1]:1", "b:1": "b:1", "B:1": "B:1", "Node2:1": "Node2:1",
@@ -197,7 +197,7 @@ func TestChangeInput(t *testing.T) {
 	const view, reshard = "/key-value-store-view", "/key-value-store-shard/reshard"
 	const tooMany = shard.MaxShards + 1
 	var asked []core.Request
-	n := fakeNode(t, answering(core.Response{Status: wire.StatusForming, Reason: "R"}, &asked), Config{})
+	n := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusForming, Reason: "R"}, &asked), Config{})
 	for _, test := range []struct {
 		method, target, body string
 		want                 string // the error; "" if the machine is asked
@@ -240,7 +240,7 @@ func TestReshardProgress(t *testing.T) {
 	for phase, name := range map[core.Phase]string{core.PhaseIdle: "idle", core.PhaseCopying: "copying", core.PhaseSwitched: "switched"} {
 		var asked []core.Request
 		progress := core.Progress{Phase: phase, Moved: 40, ToMove: 1 << 40}
-		n := fakeNode(t, answering(core.Response{Status: wire.StatusAnswered, Progress: progress}, &asked), Config{})
+		n := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusAnswered, Progress: progress}, &asked), Config{})
 		wantJSON(t, do(n.Handler(), "GET", "/key-value-store-shard/reshard", ""), 200,
 			`{"message":"Resharding status retrieved successfully","phase":"`+name+`","keys-moved":40,"keys-to-move":1099511627776}`)
 	}
@@ -255,7 +255,7 @@ func TestChangeGivenUp(t *testing.T) {
 	w := httptest.NewRecorder()
 	n.Handler().ServeHTTP(w, r)
 	wantJSON(t, w, 503, `{"error":"Outcome unknown: the change may have taken effect, or may yet","code":"unknown","message":"Error in PUT"}`)
-	if got := n.engine.requests.ended[countedAdministration][outcomeUnknown].Load(); got != 1 {
+	if got := n.engine.requests.ended[classAdministration][outcomeUnknown].Load(); got != 1 {
 		t.Errorf("%d changes of unknown outcome are counted", got)
 	}
 }
@@ -281,14 +281,14 @@ func TestLongChange(t *testing.T) {
 	go func() { ended <- server.Serve(listener) }()
 	c := connect(t, listener.Addr().String())
 	const body = `{"shard-count":3}`
-	c.say(fmt.Sprintf("PUT /key-value-store-shard/reshard HTTP/1.1\r\nHost: n\r\nContent-Length: %d\r\n\r\n%s", len(body), body))
+	c.send(fmt.Sprintf("PUT /key-value-store-shard/reshard HTTP/1.1\r\nHost: n\r\nContent-Length: %d\r\n\r\n%s", len(body), body))
 	<-asked
 	time.Sleep(4 * server.WriteTimeout)
 	_ = n.engine.receive([]*wire.Message{heartbeat(1)})
 	if line, err := c.reader.ReadString('\n'); err != nil || !strings.HasPrefix(line, "HTTP/1.1 200 ") {
 		t.Errorf("%q %v", line, err)
 	}
-	server.giveUp()
+	server.cancelRequests()
 	if err := server.Close(); err != nil {
 		t.Error(err)
 	}
@@ -301,7 +301,7 @@ func TestLongChange(t *testing.T) {
 func TestNotServing(t *testing.T) {
 	const reason = "Cluster is forming: 1 of 2 nodes seen; missing b:1"
 	var asked []core.Request
-	n := fakeNode(t, answering(core.Response{Status: wire.StatusForming, Reason: reason}, &asked), Config{})
+	n := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusForming, Reason: reason}, &asked), Config{})
 	const shards = "/key-value-store-shard/"
 	for _, test := range []struct{ method, target, body string }{
 		{"GET", "/key-value-store/x", ``}, {"PUT", "/key-value-store/x", `{"value":1}`}, {"DELETE", "/key-value-store/x", ``},
@@ -323,7 +323,7 @@ func TestNotServing(t *testing.T) {
 
 func TestUnassignedNode(t *testing.T) {
 	var asked []core.Request
-	n := fakeNode(t, answering(core.Response{Status: wire.StatusNoShard}, &asked), Config{})
+	n := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusNoShard}, &asked), Config{})
 	wantJSON(t, do(n.Handler(), "GET", "/key-value-store-shard/node-shard-id", ""), 404,
 		`{"error":"Node is not assigned to a shard","message":"Error in GET"}`)
 }

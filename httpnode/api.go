@@ -9,13 +9,13 @@ import (
 
 // api is what the handlers of all resources share.
 type api struct {
-	engine  *engine
-	figures *requestFigures
+	engine *engine
+	stats  *requestStats
 	budgets
 }
 
-// refuse answers for every status that is not a success of its operation.
-func (a *api) refuse(w http.ResponseWriter, r *http.Request, op wire.Op, c *call) {
+// writeRejection answers for every status that is not a success of its operation.
+func (a *api) writeRejection(w http.ResponseWriter, r *http.Request, op wire.Op, c *call) {
 	switch response := &c.response; response.Status {
 	case wire.StatusBadToken:
 		failAs(w, r, http.StatusBadRequest, codeDropMetadata, response.Reason)
@@ -34,32 +34,32 @@ func (a *api) refuse(w http.ResponseWriter, r *http.Request, op wire.Op, c *call
 	case wire.StatusRefused:
 		fail(w, r, http.StatusServiceUnavailable, response.Reason)
 	case wire.StatusDeclined:
-		decline(w, r, response)
+		writeDeclined(w, r, response)
 	case wire.StatusNoMajority, wire.StatusRolledBack, wire.StatusUnfinished:
 		if !op.Administers() {
-			lacks(w, r, "quorum", response.Reason)
+			unavailableNeeds(w, r, "quorum", response.Reason)
 			return
 		}
-		notDone(w, r, op, response)
+		writeIncomplete(w, r, op, response)
 	case wire.StatusTooOld:
-		lacks(w, r, "release", response.Reason)
+		unavailableNeeds(w, r, "release", response.Reason)
 	case wire.StatusReused:
 		fail(w, r, http.StatusUnprocessableEntity, response.Reason)
 	case wire.StatusInvalid:
 		fail(w, r, http.StatusBadRequest, response.Reason)
 	case wire.StatusUnknown:
 		if op.Administers() {
-			notDone(w, r, op, response)
+			writeIncomplete(w, r, op, response)
 			return
 		}
 		failAs(w, r, http.StatusServiceUnavailable, codeUnknown, unknownOutcome)
 	default:
-		a.unanswered(w, r, op, c)
+		a.writeNoResponse(w, r, op, c)
 	}
 }
 
-// lacks is unavailable with a word for what the write needs: a client may know one that does without it.
-func lacks(w http.ResponseWriter, r *http.Request, needs, text string) {
+// unavailableNeeds is unavailable with a word for what the write needs: a client may know one that does without it.
+func unavailableNeeds(w http.ResponseWriter, r *http.Request, needs, text string) {
 	w.Header()["Retry-After"] = retryAfter
 	body := append(appendError(nil, r.Method, codeUnavailable, text), `,"needs":`...)
 	write(w, http.StatusServiceUnavailable, append(appendQuoted(body, needs), '}'))
@@ -81,9 +81,9 @@ func noShard(op wire.Op) string {
 	return "Shard ID does not exist"
 }
 
-// unanswered answers a request to which the machine gave no answer, because the node does not run, stops, or
+// writeNoResponse answers a request to which the machine gave no answer, because the node does not run, stops, or
 // the client went away.
-func (a *api) unanswered(w http.ResponseWriter, r *http.Request, op wire.Op, c *call) {
+func (a *api) writeNoResponse(w http.ResponseWriter, r *http.Request, op wire.Op, c *call) {
 	switch {
 	case c.accepted && op.Writes():
 		failAs(w, r, http.StatusServiceUnavailable, codeUnknown, unknownOutcome)
@@ -93,7 +93,7 @@ func (a *api) unanswered(w http.ResponseWriter, r *http.Request, op wire.Op, c *
 		return
 	}
 	if err := a.engine.err(); err != nil {
-		refuseStopped(w, r, err)
+		rejectStopped(w, r, err)
 		return
 	}
 	unavailable(w, r, "Node gave up the request; try again later")
@@ -101,20 +101,20 @@ func (a *api) unanswered(w http.ResponseWriter, r *http.Request, op wire.Op, c *
 
 const panicked = "This node has failed and serves nothing more; its log says why; use another node"
 
-// stopped is what others are told of why the engine does not run. What went wrong inside the machine
+// stoppedReason is what others are told of why the engine does not run. What went wrong inside the machine
 // is for the log.
-func stopped(err error) string {
+func stoppedReason(err error) string {
 	if errors.Is(err, ErrPanic) {
 		return panicked
 	}
-	return sentence(err)
+	return clientMessage(err)
 }
 
-// refuseStopped answers for a node that does not run. After a failure it is in vain to try it again.
-func refuseStopped(w http.ResponseWriter, r *http.Request, err error) {
+// rejectStopped answers for a node that does not run. After a failure it is in vain to try it again.
+func rejectStopped(w http.ResponseWriter, r *http.Request, err error) {
 	if errors.Is(err, errNotStarted) || errors.Is(err, errClosed) {
-		unavailable(w, r, sentence(err))
+		unavailable(w, r, clientMessage(err))
 		return
 	}
-	fail(w, r, http.StatusServiceUnavailable, stopped(err))
+	fail(w, r, http.StatusServiceUnavailable, stoppedReason(err))
 }

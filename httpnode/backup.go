@@ -15,30 +15,30 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/door"
 )
 
-// snapshots is a Log that can be read while it is written; disk.Log says how.
-type snapshots interface {
+// snapshotter is a Log that can be read while it is written; disk.Log says how.
+type snapshotter interface {
 	Snapshot(ctx context.Context, begin func(core.Position) error, record func(core.Record) error) error
 }
 
-// backupPatience is how long a client may take to read one block of a backup. The whole may take any time.
-const backupPatience = time.Minute
+// backupWriteTimeout is how long a client may take to read one block of a backup. The whole may take any time.
+const backupWriteTimeout = time.Minute
 
-// backups sends what the node has on disk, to one client at a time.
-type backups struct {
+// backupHandler sends what the node has on disk, to one client at a time.
+type backupHandler struct {
 	node *Node
 	busy chan struct{} // holds one element while a backup is read
 }
 
 // get answers in every state in which the log can be read: a node that cannot serve any more may be the one that has the
 // keys. An answer that ends before its summary is no backup, and the connection says so, too.
-func (b *backups) get(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
-	log, ok := b.node.config.Log.(snapshots)
+func (b *backupHandler) get(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
+	log, ok := b.node.config.Log.(snapshotter)
 	if !ok {
 		fail(w, r, http.StatusConflict, "This node keeps nothing on disk: ask one that does for a backup")
 		return
 	}
 	if err := b.node.engine.err(); err != nil {
-		refuseStopped(w, r, err)
+		rejectStopped(w, r, err)
 		return
 	}
 	select {
@@ -54,8 +54,8 @@ func (b *backups) get(w http.ResponseWriter, r *http.Request, _ httprouter.Param
 	err := log.Snapshot(ctx, func(position core.Position) (err error) {
 		header := b.header(position)
 		w.Header()["Content-Type"] = []string{"application/octet-stream"}
-		keepNowhere(w.Header())
-		writer, err = backup.NewWriter(&patient{w, http.NewResponseController(w)}, header)
+		setNoStore(w.Header())
+		writer, err = backup.NewWriter(&deadlineWriter{w, http.NewResponseController(w)}, header)
 		return err
 	}, func(record core.Record) error {
 		saved, ok, err := core.SavedOf(record)
@@ -70,7 +70,7 @@ func (b *backups) get(w http.ResponseWriter, r *http.Request, _ httprouter.Param
 	switch {
 	case err == nil:
 	case writer == nil:
-		unavailable(w, r, sentence(err))
+		unavailable(w, r, clientMessage(err))
 	default:
 		if !errors.Is(err, context.Canceled) {
 			b.node.logger.Warn("a backup was broken off", "error", err, "remote", r.RemoteAddr)
@@ -80,7 +80,7 @@ func (b *backups) get(w http.ResponseWriter, r *http.Request, _ httprouter.Param
 }
 
 // header says where a backup comes from.
-func (b *backups) header(position core.Position) backup.Header {
+func (b *backupHandler) header(position core.Position) backup.Header {
 	s := b.node.engine.snapshot()
 	header := backup.Header{
 		Address: b.node.Address(), Epoch: s.epoch, Position: uint64(position), Time: time.Now().UTC().Truncate(time.Millisecond),
@@ -95,14 +95,14 @@ func (b *backups) header(position core.Position) backup.Header {
 	return header
 }
 
-// patient is a response that may take any time as long as it goes on.
-type patient struct {
+// deadlineWriter is a response that may take any time as long as it goes on.
+type deadlineWriter struct {
 	http.ResponseWriter
 	controller *http.ResponseController
 }
 
-func (p *patient) Write(text []byte) (int, error) {
-	if err := p.controller.SetWriteDeadline(time.Now().Add(backupPatience)); err != nil && !errors.Is(err, http.ErrNotSupported) {
+func (p *deadlineWriter) Write(text []byte) (int, error) {
+	if err := p.controller.SetWriteDeadline(time.Now().Add(backupWriteTimeout)); err != nil && !errors.Is(err, http.ErrNotSupported) {
 		return 0, err
 	}
 	return p.ResponseWriter.Write(text)

@@ -32,7 +32,7 @@ func TestBackup(t *testing.T) {
 	saved := core.Saved{Key: "x", Value: []byte("1"), Time: hlc.At(5)}
 	trouble := errors.New("the disk is on fire")
 	log := &readableLog{}
-	n := watched(t, Config{Log: log}, nil)
+	n := monitoredNode(t, Config{Log: log}, nil)
 	server := httptest.NewServer(n.Handler())
 	t.Cleanup(server.Close)
 	get := func() (int, string, []byte, error) {
@@ -88,7 +88,7 @@ func TestBackup(t *testing.T) {
 }
 
 func TestNoBackup(t *testing.T) {
-	n := watched(t, Config{}, nil)
+	n := monitoredNode(t, Config{}, nil)
 	if w := do(n.Handler(), http.MethodGet, backupPath, ""); w.Code != 409 || !strings.Contains(w.Body.String(), "This node keeps nothing on disk") {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}
@@ -122,7 +122,7 @@ func TestStarting(t *testing.T) {
 
 // TestReadyAfterRestore wants a node that restores to be served from, and not to be ready.
 func TestReadyAfterRestore(t *testing.T) {
-	m := &fakeMachine{configuration: founded(1, testAddress, "a:1", "b:1"), figures: core.Figures{Restored: 40_000, ToRestore: 1_000_000}}
+	m := &fakeMachine{configuration: bootstrapConfig(1, testAddress, "a:1", "b:1"), figures: core.Figures{Restored: 40_000, ToRestore: 1_000_000}}
 	n := fakeNode(t, m, Config{})
 	if w := do(n.Handler(), "GET", readyPath, ""); w.Code != 503 || !strings.Contains(w.Body.String(), "Node is restoring: 40,000 of 1,000,000 keys are in the store") {
 		t.Errorf("%d %s", w.Code, w.Body)

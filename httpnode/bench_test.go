@@ -177,7 +177,7 @@ func (w *discardWriter) Write(p []byte) (int, error) { return len(p), nil }
 
 // BenchmarkReplicated puts at one node of a shard of three, in one process.
 func BenchmarkReplicated(b *testing.B) {
-	nodes := newStore(b, 3, Config{})
+	nodes := newCluster(b, 3, Config{})
 	run(b, nodes...)
 	b.Run("put", func(b *testing.B) {
 		l := newLoad(b, nodes[0].Handler(), rawRequest("PUT", "/key-value-store/key", `{"value":"0123456789","causal-metadata":""}`))

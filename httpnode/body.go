@@ -13,10 +13,10 @@ import (
 
 // Errors of reading a body; each becomes a response.
 var (
-	errBodyTooLarge = errors.New("httpnode: body is too large")
-	errBodyBusy     = errors.New("httpnode: too many large requests are under way; try again later")
-	errBodyBroken   = errors.New("httpnode: body ended before its announced length")
-	errBodyPacked   = errors.New("httpnode: body is compressed; send it as it is, without Content-Encoding")
+	errBodyTooLarge   = errors.New("httpnode: body is too large")
+	errBodyBusy       = errors.New("httpnode: too many large requests are under way; try again later")
+	errBodyTruncated  = errors.New("httpnode: body ended before its announced length")
+	errBodyCompressed = errors.New("httpnode: body is compressed; send it as it is, without Content-Encoding")
 )
 
 // bodySlack is what a body may have beside the value: white space, metadata, unknown members.
@@ -37,10 +37,10 @@ type body struct {
 	memory budget.Reservation // for buf
 }
 
-func (a *api) takeBody() body { return body{buf: takeBuffer(), memory: a.bodies.Reserve()} }
+func (a *api) takeBody() body { return body{buf: getBuffer(), memory: a.bodies.Reserve()} }
 
 func (b *body) release() {
-	giveBuffer(b.buf)
+	putBuffer(b.buf)
 	b.memory.Release()
 }
 
@@ -51,7 +51,7 @@ func (b *body) read(r *http.Request, limit int64) error {
 		return nil
 	}
 	if r.ContentLength > limit {
-		if r.ContentLength > maxDiscarded || asksFirst(r) {
+		if r.ContentLength > maxDiscarded || expectsContinue(r) {
 			return errBodyTooLarge
 		}
 		return b.discard(r, errBodyTooLarge)
@@ -69,7 +69,7 @@ func (b *body) read(r *http.Request, limit int64) error {
 			return nil
 		}
 		if err != nil {
-			return errBodyBroken
+			return errBodyTruncated
 		}
 	}
 }
@@ -97,9 +97,9 @@ func (b *body) grow(r *http.Request, limit int64) bool {
 	return true
 }
 
-// asksFirst tells whether a client sends its body only when the server has said that it may, as net/http does at the first
+// expectsContinue tells whether a client sends its body only when the server has said that it may, as net/http does at the first
 // attempt to read it.
-func asksFirst(r *http.Request) bool {
+func expectsContinue(r *http.Request) bool {
 	return r.ProtoAtLeast(1, 1) && strings.EqualFold(r.Header.Get("Expect"), "100-continue")
 }
 
@@ -108,7 +108,7 @@ func (b *body) discard(r *http.Request, reason error) error {
 	*b.buf = nil
 	b.memory.Release()
 	if _, err := io.CopyN(io.Discard, r.Body, maxDiscarded); err != nil && !errors.Is(err, io.EOF) {
-		return errBodyBroken
+		return errBodyTruncated
 	}
 	return reason
 }
@@ -140,17 +140,17 @@ func (b *body) object(r *http.Request, limit int64, decoded *budget.Reservation,
 		return errBodyBusy
 	}
 	if err := scanObject(*b.buf, visit); err != nil {
-		if packed(r, *b.buf) {
-			return errBodyPacked
+		if isCompressed(r, *b.buf) {
+			return errBodyCompressed
 		}
 		return fmt.Errorf("httpnode: body is not a valid JSON object: %w", err)
 	}
 	return nil
 }
 
-// packed tells whether a body that is no JSON is compressed. The header alone proves nothing: some clients name a
+// isCompressed tells whether a body that is no JSON is compressed. The header alone proves nothing: some clients name a
 // character set there.
-func packed(r *http.Request, body []byte) bool {
+func isCompressed(r *http.Request, body []byte) bool {
 	switch strings.ToLower(r.Header.Get("Content-Encoding")) {
 	case "gzip", "x-gzip", "compress", "x-compress", "deflate", "br", "zstd":
 		return true
@@ -162,20 +162,20 @@ func packed(r *http.Request, body []byte) bool {
 func failBody(w http.ResponseWriter, r *http.Request, err error) {
 	switch {
 	case errors.Is(err, errBodyTooLarge):
-		fail(w, r, http.StatusRequestEntityTooLarge, sentence(err))
-	case errors.Is(err, errBodyPacked):
+		fail(w, r, http.StatusRequestEntityTooLarge, clientMessage(err))
+	case errors.Is(err, errBodyCompressed):
 		w.Header()["Accept-Encoding"] = []string{"identity"}
-		fail(w, r, http.StatusUnsupportedMediaType, sentence(err))
+		fail(w, r, http.StatusUnsupportedMediaType, clientMessage(err))
 	case errors.Is(err, errBodyBusy):
-		unavailable(w, r, sentence(err))
+		unavailable(w, r, clientMessage(err))
 	default:
-		fail(w, r, http.StatusBadRequest, sentence(err))
+		fail(w, r, http.StatusBadRequest, clientMessage(err))
 	}
 }
 
-// tokens returns the causal-metadata of a request. A member of the body, empty or null too, beats
+// requestTokens returns the causal-metadata of a request. A member of the body, empty or null too, beats
 // the header. ok is false when the member has a type that no token has.
-func tokens(r *http.Request, member span) (text string, ok bool) {
+func requestTokens(r *http.Request, member span) (text string, ok bool) {
 	switch {
 	case member.isString():
 		return member.str(), true

@@ -20,7 +20,7 @@ func TestEncodedBody(t *testing.T) {
 		t.Fatal(err)
 	}
 	var asked []core.Request
-	n := fakeNode(t, answering(core.Response{Status: wire.StatusCreated, Shard: 1}, &asked), Config{})
+	n := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusCreated, Shard: 1}, &asked), Config{})
 	const compressed = "Body is compressed; send it as it is, without Content-Encoding"
 	for _, test := range []struct {
 		name, body, encoding string

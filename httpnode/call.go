@@ -9,13 +9,13 @@ import (
 // call is a client's request on its way through the machine. Its fields are guarded by the engine's
 // mutex until done is signalled or the answer was seen under the mutex.
 type call struct {
-	pool     *callPool
-	id       core.RequestID
-	accepted bool // the machine has seen the request
-	answered bool
-	response core.Response // its token is in the call's own memory
-	token    []byte
-	done     chan struct{} // capacity 1; signalled when the answer comes after ask has left the mutex
+	pool      *callPool
+	id        core.RequestID
+	accepted  bool // the machine has seen the request
+	responded bool
+	response  core.Response // its token is in the call's own memory
+	token     []byte
+	done      chan struct{} // capacity 1; signalled when the answer comes after ask has left the mutex
 }
 
 // callPool reuses calls. It belongs to one engine, because channels must not cross the bubbles of
@@ -38,9 +38,9 @@ func (c *call) release() {
 	c.pool.pool.Put(c)
 }
 
-// answer copies what is valid only until the next Step.
-func (c *call) answer(response *core.Response) {
-	c.answered = true
+// setResponse copies what is valid only until the next Step.
+func (c *call) setResponse(response *core.Response) {
+	c.responded = true
 	c.token = append(c.token[:0], response.Token...)
 	c.response = *response
 	c.response.Token = c.token

@@ -23,22 +23,22 @@ const (
 // leaseOverhead is what the value of a lease has beside its holder, in bytes.
 var leaseOverhead = len(wire.LeaseValue(wire.MaxCount, nil))
 
-// draft is a change while its members are read.
-type draft struct {
+// changeDraft is a change while its members are read.
+type changeDraft struct {
 	wire.Change
-	terms     *terms // of its request; they get its problems
-	action    string // the member that has named the action
-	condition string // the member that has named If
+	opts      *requestOptions // of its request; they get its problems
+	action    string          // the member that has named the action
+	condition string          // the member that has named If
 
 	// These alias the body. They are copied and split only when the request is known to be within its limits.
 	value, insert, remove span
 }
 
 // member takes a member that says what is done to a counter, a set or a lease; false: it is none of them.
-func (d *draft) member(name string, value span) bool {
+func (d *changeDraft) member(name string, value span) bool {
 	switch name {
 	case "add":
-		d.act("add", wire.Add)
+		d.setAction("add", wire.Add)
 		d.Amount = d.number("add", value, -wire.MaxCount)
 	case "min":
 		if !value.isNull() {
@@ -53,7 +53,7 @@ func (d *draft) member(name string, value span) bool {
 	case "remove":
 		d.remove = d.list("remove", value)
 	case "lease":
-		d.act("lease", wire.Acquire)
+		d.setAction("lease", wire.Acquire)
 		d.value = value
 	default:
 		return false
@@ -62,102 +62,102 @@ func (d *draft) member(name string, value span) bool {
 }
 
 // listedMember takes a member of a change in a list, which has no path and no headers of its own.
-func (d *draft) listedMember(name []byte, value span) {
-	if d.terms.problem != "" {
+func (d *changeDraft) listedMember(name []byte, value span) {
+	if d.opts.problem != "" {
 		return
 	}
 	switch string(name) {
 	case "key":
-		d.takeKey(value)
+		d.setKey(value)
 	case "value":
-		d.act("value", wire.Put)
+		d.setAction("value", wire.Put)
 		d.value = value
 	case "delete":
 		if text := string(value.text); text == "true" {
-			d.act("delete", wire.Delete)
+			d.setAction("delete", wire.Delete)
 		} else if text != "false" && !value.isNull() {
-			d.terms.refuse("delete is %.100s; true is expected", text)
+			d.opts.reject("delete is %.100s; true is expected", text)
 		}
 	case "ttl":
 		if !value.isNull() {
-			d.terms.askTTL(string(value.text))
+			d.opts.setTTL(string(value.text))
 		}
 	case "if-match":
-		d.depend("if-match", d.tags("if-match", value, false))
+		d.setCondition("if-match", d.tags("if-match", value, false))
 	case "if-none-match":
-		d.depend("if-none-match", d.tags("if-none-match", value, true))
+		d.setCondition("if-none-match", d.tags("if-none-match", value, true))
 	case "if-value":
-		d.depend("if-value", wire.Condition{Asked: true, Tags: []wire.Tag{wire.TagOf(value.text)}})
+		d.setCondition("if-value", wire.Condition{Asked: true, Tags: []wire.Tag{wire.TagOf(value.text)}})
 	case "if-lease":
 		d.Lease = uint64(d.number("if-lease", value, 1))
 	default:
 		if !d.member(string(name), value) {
-			d.terms.refuse("%.100q is no member of a change: there are key, value, ttl, delete, add, min, max, insert, remove, lease, "+
+			d.opts.reject("%.100q is no member of a change: there are key, value, ttl, delete, add, min, max, insert, remove, lease, "+
 				"if-match, if-none-match, if-value and if-lease", name)
 		}
 	}
 }
 
-func (d *draft) takeKey(value span) {
+func (d *changeDraft) setKey(value span) {
 	var e Entry
 	switch err := e.setKey(value); {
 	case errors.Is(err, errNoKey):
-		d.terms.refuse("key is empty")
+		d.opts.reject("key is empty")
 	case err != nil:
-		d.terms.refuse(`key is %.100s; a string of whole characters is expected, or {"url":"%%FF"} for other bytes`, value.text)
+		d.opts.reject(`key is %.100s; a string of whole characters is expected, or {"url":"%%FF"} for other bytes`, value.text)
 	}
 	d.Key = e.Key
 }
 
-func (d *draft) act(name string, action wire.Action) {
+func (d *changeDraft) setAction(name string, action wire.Action) {
 	if d.Action != 0 && d.Action != action {
-		d.terms.refuse("%s and %s are both given; a change does one thing to its key", d.action, name)
+		d.opts.reject("%s and %s are both given; a change does one thing to its key", d.action, name)
 	}
 	d.Action, d.action = action, name
 }
 
-func (d *draft) depend(name string, c wire.Condition) {
+func (d *changeDraft) setCondition(name string, c wire.Condition) {
 	if d.If.Asked {
-		d.terms.refuse("%s and %s are both given; one of them is expected", d.condition, name)
+		d.opts.reject("%s and %s are both given; one of them is expected", d.condition, name)
 	}
 	d.If, d.condition = c, name
 }
 
-func (d *draft) bounds() *wire.Bounds {
+func (d *changeDraft) bounds() *wire.Bounds {
 	if d.Bounds == nil {
 		d.Bounds = &wire.Bounds{Min: -wire.MaxCount, Max: wire.MaxCount}
 	}
 	return d.Bounds
 }
 
-func (d *draft) number(name string, value span, least int64) int64 {
+func (d *changeDraft) number(name string, value span, least int64) int64 {
 	n, err := strconv.ParseInt(string(value.text), 10, 64)
 	if err != nil || n < least || n > wire.MaxCount {
-		d.terms.refuse("%s is %.100s; a whole number from %d to %d is expected, without quotes, point or exponent", name, value.text, least, int64(wire.MaxCount))
+		d.opts.reject("%s is %.100s; a whole number from %d to %d is expected, without quotes, point or exponent", name, value.text, least, int64(wire.MaxCount))
 	}
 	return n
 }
 
 // list checks the value of insert or remove.
-func (d *draft) list(name string, value span) span {
+func (d *changeDraft) list(name string, value span) span {
 	if value.isNull() {
 		return span{}
 	}
-	if d.act(name, wire.Amend); !value.isArray() {
-		d.terms.refuse("%s is %.100s; an array of elements is expected", name, value.text)
+	if d.setAction(name, wire.Amend); !value.isArray() {
+		d.opts.reject("%s is %.100s; an array of elements is expected", name, value.text)
 		return span{}
 	}
 	return value
 }
 
 // tags reads "*", a tag, or a list of tags. They mean what they mean in a header, and need no quotes.
-func (d *draft) tags(name string, value span, not bool) wire.Condition {
+func (d *changeDraft) tags(name string, value span, not bool) wire.Condition {
 	c := wire.Condition{Asked: true, Not: not}
 	texts := [][]byte{value.text}
 	if value.isArray() {
 		list := value.array()
 		if n := list.count(); n == 0 || n > wire.MaxTags {
-			d.terms.refuse("%s has %d tags; 1 to %d are expected", name, n, wire.MaxTags)
+			d.opts.reject("%s has %d tags; 1 to %d are expected", name, n, wire.MaxTags)
 			return c
 		}
 		texts = list.elements()
@@ -174,7 +174,7 @@ func (d *draft) tags(name string, value span, not bool) wire.Condition {
 		}
 		tag, ok := readTag(quoted)
 		if !ok || not && tag == foreignTag {
-			d.terms.refuse(`%s has %.100s; "*" or tags are expected, as this store gave them`, name, text)
+			d.opts.reject(`%s has %.100s; "*" or tags are expected, as this store gave them`, name, text)
 		}
 		c.Tags = append(c.Tags, tag)
 	}
@@ -182,59 +182,59 @@ func (d *draft) tags(name string, value span, not bool) wire.Condition {
 }
 
 // finish checks that the members go together. ttl is 0 for none.
-func (d *draft) finish(ttl uint32, maxKeyLength int) {
+func (d *changeDraft) finish(ttl uint32, maxKeyLength int) {
 	if d.Action == wire.Delete || d.Action == wire.Check { // the key may be from a time with a higher limit
 		maxKeyLength = LargestMaxKeyLength
 	}
 	switch d.TTL = ttl; {
 	case d.Key == "":
-		d.terms.refuse("key is missing")
+		d.opts.reject("key is missing")
 	case len(d.Key) > maxKeyLength:
-		d.terms.refuse("Key is too long")
+		d.opts.reject("Key is too long")
 	case shard.IsHidden(d.Key):
-		d.terms.refuse(reservedKey)
+		d.opts.reject(reservedKey)
 	case d.Bounds != nil && d.Action != wire.Add:
-		d.terms.refuse("min and max bound a sum; add is missing")
+		d.opts.reject("min and max bound a sum; add is missing")
 	case d.Bounds != nil && d.Bounds.Min > d.Bounds.Max:
-		d.terms.refuse("min is %d and max is %d; no sum lies between them", d.Bounds.Min, d.Bounds.Max)
+		d.opts.reject("min is %d and max is %d; no sum lies between them", d.Bounds.Min, d.Bounds.Max)
 	case d.Action == wire.Acquire && ttl == 0:
-		d.terms.refuse("ttl is missing: it says after how many seconds the lease ends")
+		d.opts.reject("ttl is missing: it says after how many seconds the lease ends")
 	case d.Action == wire.Acquire && (d.Lease != 0 || d.If.Asked && !d.If.Not):
-		d.terms.refuse("A lease is taken only if its key does not exist, so its condition can never hold; a write of its value renews it")
+		d.opts.reject("A lease is taken only if its key does not exist, so its condition can never hold; a write of its value renews it")
 	case ttl != 0 && d.Action != wire.Put && d.Action != wire.Acquire:
-		d.terms.refuse("ttl goes with a value or a lease only; counters and sets do not expire")
+		d.opts.reject("ttl goes with a value or a lease only; counters and sets do not expire")
 	case d.Action == wire.Check && !d.If.Asked && d.Lease == 0:
-		d.terms.refuse("Neither an action nor a condition is given")
+		d.opts.reject("Neither an action nor a condition is given")
 	}
 }
 
 // readChanges reads the list of a write of several keys. A problem goes to t, and names its change.
-func readChanges(t *terms, list span, maxKeyLength int) (drafts []draft) {
+func readChanges(t *requestOptions, list span, maxKeyLength int) (drafts []changeDraft) {
 	if !list.isArray() {
-		t.refuse(`changes is missing, or no array; {"changes":[{"key":"a","value":1},{"key":"b","delete":true}]} writes two keys`)
+		t.reject(`changes is missing, or no array; {"changes":[{"key":"a","value":1},{"key":"b","delete":true}]} writes two keys`)
 		return nil
 	}
 	texts := list.array()
 	n := texts.count()
 	if n == 0 || n > wire.MaxChanges {
-		t.refuse("changes has %d elements; 1 to %d are expected", n, wire.MaxChanges)
+		t.reject("changes has %d elements; 1 to %d are expected", n, wire.MaxChanges)
 		return nil
 	}
-	drafts = make([]draft, 0, n)
+	drafts = make([]changeDraft, 0, n)
 	for i, text := range texts.elements() {
-		d := draft{terms: new(terms)}
+		d := changeDraft{opts: new(requestOptions)}
 		if !bytes.HasPrefix(text, []byte("{")) || scanObject(text, d.listedMember) != nil {
-			d.terms.refuse("an object is expected")
+			d.opts.reject("an object is expected")
 		}
 		if d.Action == 0 {
 			d.Action = wire.Check
 		}
-		d.finish(d.terms.ttl, maxKeyLength)
-		if first := slices.IndexFunc(drafts, func(other draft) bool { return other.Key == d.Key }); first >= 0 {
-			d.terms.refuse("key %.100q is that of changes[%d] too; a write has each key once", d.Key, first)
+		d.finish(d.opts.ttl, maxKeyLength)
+		if first := slices.IndexFunc(drafts, func(other changeDraft) bool { return other.Key == d.Key }); first >= 0 {
+			d.opts.reject("key %.100q is that of changes[%d] too; a write has each key once", d.Key, first)
 		}
-		if d.terms.problem != "" {
-			t.refuse("changes[%d]: %s", i, d.terms.problem)
+		if d.opts.problem != "" {
+			t.reject("changes[%d]: %s", i, d.opts.problem)
 			return nil
 		}
 		drafts = append(drafts, d)
@@ -243,7 +243,7 @@ func readChanges(t *terms, list span, maxKeyLength int) (drafts []draft) {
 }
 
 // size is how many bytes of the change count against the largest size of a value.
-func (d *draft) size() int {
+func (d *changeDraft) size() int {
 	size := d.value.size()
 	if d.Action == wire.Acquire {
 		size += leaseOverhead
@@ -258,7 +258,7 @@ func (d *draft) size() int {
 
 // decode copies the value and the elements out of the body. It reports whether the inserted elements fit into a set of
 // maxSetSize bytes.
-func (d *draft) decode(maxSetSize int) (fits bool) {
+func (d *changeDraft) decode(maxSetSize int) (fits bool) {
 	d.Value = d.value.compact()
 	if d.Insert, fits = elementsOf(d.insert, maxSetSize); fits {
 		d.Remove, _ = elementsOf(d.remove, math.MaxInt)

@@ -17,7 +17,7 @@ import (
 const (
 	ifMatch     = "If-Match"
 	ifNoneMatch = "If-None-Match"
-	tagLetters  = 16 // for 12 bytes
+	tagLength   = 16 // for 12 bytes
 )
 
 // isConditional tells whether a request has one of them. Its answer may show the value.
@@ -26,14 +26,14 @@ func isConditional(header http.Header) bool { return len(header[ifMatch])+len(he
 // entityTag is the tag of a value as headers have it.
 func entityTag(value []byte) string {
 	tag := wire.TagOf(value)
-	var text [2 + tagLetters]byte
+	var text [2 + tagLength]byte
 	text[0], text[len(text)-1] = '"', '"'
 	base64.RawURLEncoding.Encode(text[1:], tag[:])
 	return string(text[:])
 }
 
-// showTag has an answer name the value that its key has.
-func showTag(w http.ResponseWriter, value []byte) { w.Header()["Etag"] = []string{entityTag(value)} }
+// setETag has an answer name the value that its key has.
+func setETag(w http.ResponseWriter, value []byte) { w.Header()["Etag"] = []string{entityTag(value)} }
 
 // readTag reads an entity-tag; ok is false if the text is none. Proxies that compress answers make
 // tags weak, or append a word such as "-gzip": the tag names the same value then. A tag that no
@@ -44,8 +44,8 @@ func readTag(text string) (tag wire.Tag, ok bool) {
 		return tag, false
 	}
 	text = text[1 : len(text)-1]
-	if len(text) > tagLetters && (text[tagLetters] == '-' || text[tagLetters] == ';') {
-		text = text[:tagLetters]
+	if len(text) > tagLength && (text[tagLength] == '-' || text[tagLength] == ';') {
+		text = text[:tagLength]
 	}
 	decoded, err := base64.RawURLEncoding.DecodeString(text)
 	if err != nil || len(decoded) != len(tag) {
@@ -106,9 +106,9 @@ func conditionOf(header http.Header) (c core.Condition, problem string) {
 	return c, problem
 }
 
-// isNotWanted tells whether a read is answered without the value that it found, and how: the client
+// readPreconditionStatus tells whether a read is answered without the value that it found, and how: the client
 // wants another one, or has it already. The order is that of RFC 9110, section 13.2.2.
-func isNotWanted(r *http.Request, value []byte) (status int, ok bool) {
+func readPreconditionStatus(r *http.Request, value []byte) (status int, ok bool) {
 	fails := func(name string) bool {
 		c, problem := readCondition(r.Header, name)
 		return c.Asked && problem == "" && !c.Holds(true, value)
@@ -119,15 +119,15 @@ func isNotWanted(r *http.Request, value []byte) (status int, ok bool) {
 	return http.StatusNotModified, fails(ifNoneMatch)
 }
 
-// withhold answers a read whose condition does not hold.
-func (k *keys) withhold(w http.ResponseWriter, r *http.Request, status int, response *core.Response) {
+// writeUnmetRead answers a read whose condition does not hold.
+func (k *keyHandler) writeUnmetRead(w http.ResponseWriter, r *http.Request, status int, response *core.Response) {
 	if status == http.StatusNotModified {
-		keepNowhere(w.Header())
+		setNoStore(w.Header())
 		w.WriteHeader(status)
 		return
 	}
-	buf := takeBuffer()
-	defer giveBuffer(buf)
+	buf := getBuffer()
+	defer putBuffer(buf)
 	*buf = append(appendToken(appendError((*buf)[:0], r.Method, codeNotMet, headerUnmet(r, response)), response), '}')
 	write(w, status, *buf)
 }
@@ -159,6 +159,6 @@ func appendUnmet(buf []byte, response *core.Response) []byte {
 	if len(response.Value) == 0 {
 		return appendToken(append(buf, `,"doesExist":false`...), response)
 	}
-	buf = appendShown(append(buf, `,"doesExist":true,"value":`...), response.Value)
+	buf = appendValueOrPlaceholder(append(buf, `,"doesExist":true,"value":`...), response.Value)
 	return appendVersion(buf, response)
 }

@@ -66,7 +66,7 @@ func TestConditionalAnswers(t *testing.T) {
 			`{"error":"Too few. Nothing was written","code":"unavailable","message":"Error in PUT","needs":"quorum"}`},
 	} {
 		var asked []core.Request
-		n := fakeNode(t, answering(test.response, &asked), Config{})
+		n := fakeNode(t, respondingMachine(test.response, &asked), Config{})
 		w := do(n.Handler(), test.method, "/key-value-store/x", map[string]string{"PUT": `{"value":7}`}[test.method], test.header...)
 		if w.Code != test.status || w.Header().Get("ETag") != test.tag || w.Body.String() != test.body {
 			t.Errorf("%s: %d %s %s", test.name, w.Code, w.Header().Get("ETag"), w.Body)

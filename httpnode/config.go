@@ -24,7 +24,7 @@ const (
 	DefaultMaxConnections = 16_384
 
 	defaultRepeatWindow = 5 * time.Minute
-	leastRepeatWindow   = time.Minute // clients repeat a write for some time, and nodes finish open writes within half of it
+	minRepeatWindow     = time.Minute // clients repeat a write for some time, and nodes finish open writes within half of it
 
 	// maxSetBytes bounds the text of a set. Its version is up to five times as large, and grows when replicas join their sets.
 	// Each change works through all of it, within a step of the machine.
@@ -101,7 +101,7 @@ func (c Config) Check() error {
 		return fmt.Errorf("httpnode: the largest size of a value is %d bytes; at most %d fit into a message between nodes", c.MaxValueSize, LargestMaxValueSize)
 	case c.MaxKeyLength < 0 || c.MaxKeyLength > LargestMaxKeyLength:
 		return fmt.Errorf("httpnode: the greatest length of a key is %d bytes; at most %d fit into a request", c.MaxKeyLength, LargestMaxKeyLength)
-	case c.Machine.RepeatWindow != 0 && c.Machine.RepeatWindow < leastRepeatWindow:
+	case c.Machine.RepeatWindow != 0 && c.Machine.RepeatWindow < minRepeatWindow:
 		return fmt.Errorf("httpnode: the ids of writes are to be remembered for %v; give a minute or more", c.Machine.RepeatWindow)
 	case shards < 0:
 		return fmt.Errorf("httpnode: the number of shards is %d; give 1 or more", shards)
@@ -115,8 +115,8 @@ func (c Config) Check() error {
 // connectionMemory is about what a connection takes, in bytes.
 const connectionMemory = 32 << 10
 
-// share is how many bytes something may take that takes so many where memory has no limit.
-func (c *Config) share(bytes int64) int64 {
+// memoryShare is how many bytes something may take that takes so many where memory has no limit.
+func (c *Config) memoryShare(bytes int64) int64 {
 	if c.MaxMemory == 0 {
 		return bytes
 	}
@@ -146,7 +146,7 @@ func (c *Config) setDefaults() {
 		}
 	}
 	if c.Machine.MaxWaitingBytes == 0 && c.MaxMemory > 0 {
-		c.Machine.MaxWaitingBytes = int(c.share(64 << 20))
+		c.Machine.MaxWaitingBytes = int(c.memoryShare(64 << 20))
 	}
 	if c.Recording.MaxBytes == 0 {
 		c.Recording.MaxBytes = DefaultMaxRecording

@@ -8,10 +8,10 @@ import (
 	"testing"
 )
 
-// visitor is a client that keeps cookies and knows nothing else.
-type visitor map[string]string
+// cookieClient is a client that keeps cookies and knows nothing else.
+type cookieClient map[string]string
 
-func (v visitor) do(h http.Handler, method, target, body string) *httptest.ResponseRecorder {
+func (v cookieClient) do(h http.Handler, method, target, body string) *httptest.ResponseRecorder {
 	var header []string
 	for name, value := range v {
 		header = append(header, "Cookie", name+"="+value)
@@ -26,7 +26,7 @@ func (v visitor) do(h http.Handler, method, target, body string) *httptest.Respo
 }
 
 // token is the only one that is kept.
-func (v visitor) token(t *testing.T) string {
+func (v cookieClient) token(t *testing.T) string {
 	t.Helper()
 	if len(v) != 1 {
 		t.Fatalf("cookies: %v, want one", v)
@@ -40,7 +40,7 @@ func (v visitor) token(t *testing.T) string {
 // TestCookies wants a session to go on without a word of the client, and nobody to get a cookie who has not asked.
 func TestCookies(t *testing.T) {
 	h := realNode(t, Config{}).Handler()
-	v := visitor{"theme": "dark"}
+	v := cookieClient{"theme": "dark"}
 	if w := v.do(h, "PUT", "/key-value-store/a", `{"value":1}`); w.Code != 201 || len(v) != 1 {
 		t.Fatalf("%d, and the cookies are %v", w.Code, v)
 	}
@@ -58,7 +58,7 @@ func TestCookies(t *testing.T) {
 			t.Errorf("%s is answered with %s, want %s; cookies %v", path, got, second, v)
 		}
 	}
-	late := visitor{}
+	late := cookieClient{}
 	if late.do(h, "GET", "/key-value-store-keys?session=cookie", ""); late.token(t) != second {
 		t.Errorf("a listing gives %v, want %s", late, second)
 	}
@@ -67,11 +67,11 @@ func TestCookies(t *testing.T) {
 // TestForeignCookies has cookies of a store that is there no more, of one that was changed, and metadata in the body, which counts more.
 func TestForeignCookies(t *testing.T) {
 	other, h := realNode(t, Config{}).Handler(), realNode(t, Config{}).Handler()
-	v := visitor{}
+	v := cookieClient{}
 	old := tokenOf(t, v.do(other, "PUT", "/key-value-store/a?session=cookie", `{"value":1}`))
 	own := tokenOf(t, do(h, "PUT", "/key-value-store/a", `{"value":2}`))
 	for _, bad := range []string{old, own[:13] + "__" + own[15:]} {
-		v = visitor{"sequitur-" + bad[len(bad)-11:]: bad}
+		v = cookieClient{"sequitur-" + bad[len(bad)-11:]: bad}
 		if w := v.do(h, "PUT", "/key-value-store/b", `{"value":3}`); w.Code >= 400 || len(v) != 2 {
 			t.Errorf("%d %s; cookies %v, want the bad one and a new one", w.Code, w.Body, v)
 		}
@@ -86,12 +86,12 @@ func TestForeignCookies(t *testing.T) {
 // each goes on in cookies.
 func TestCookiesBegin(t *testing.T) {
 	h := realNode(t, Config{}).Handler()
-	for name, begin := range map[string]func(v visitor){
-		"nothing there": func(v visitor) { v.do(h, "GET", "/key-value-store/none?session=cookie", "") },
-		"damaged":       func(v visitor) { v["sequitur-x"] = "y" },
+	for name, begin := range map[string]func(v cookieClient){
+		"nothing there": func(v cookieClient) { v.do(h, "GET", "/key-value-store/none?session=cookie", "") },
+		"damaged":       func(v cookieClient) { v["sequitur-x"] = "y" },
 	} {
 		for _, body := range []string{`{"value":1}`, `{"value":1,"causal-metadata":""}`} {
-			v := visitor{}
+			v := cookieClient{}
 			begin(v)
 			token := tokenOf(t, v.do(h, "PUT", "/key-value-store/a", body))
 			if !slices.Contains(slices.Collect(maps.Values(v)), token) {

@@ -23,8 +23,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/peers"
 )
 
-// guests is a list of clients with one right each, on all keys, and their secrets.
-func guests(t testing.TB) (file string, secrets map[door.Right]string) {
+// writeClientsFile is a list of clients with one right each, on all keys, and their secrets.
+func writeClientsFile(t testing.TB) (file string, secrets map[door.Right]string) {
 	t.Helper()
 	var text bytes.Buffer
 	secrets = make(map[door.Right]string)
@@ -32,15 +32,15 @@ func guests(t testing.TB) (file string, secrets map[door.Right]string) {
 		secrets[right] = door.NewSecret()
 		text.WriteString(right.String() + "er " + door.Hash(secrets[right]) + " " + right.String() + "\n")
 	}
-	return put(t, t.TempDir(), "clients", text.Bytes()), secrets
+	return writeTestFile(t, t.TempDir(), "clients", text.Bytes()), secrets
 }
 
-// TestEveryRouteIsClosed asks for all that the router knows without, with a wrong, and with every secret that is too weak. The
+// TestEveryRouteRequiresAuth asks for all that the router knows without, with a wrong, and with every secret that is too weak. The
 // machine hears of nothing, and the answer is the same whatever the store has.
-func TestEveryRouteIsClosed(t *testing.T) {
-	file, secrets := guests(t)
+func TestEveryRouteRequiresAuth(t *testing.T) {
+	file, secrets := writeClientsFile(t)
 	inputs := 0
-	m := &fakeMachine{configuration: founded(1, testAddress), onStep: func(input core.Input, _ *core.Output) {
+	m := &fakeMachine{configuration: bootstrapConfig(1, testAddress), onStep: func(input core.Input, _ *core.Output) {
 		if input.Kind != core.InputWake {
 			inputs++
 		}
@@ -71,17 +71,17 @@ func TestEveryRouteIsClosed(t *testing.T) {
 				refused(http.StatusForbidden)
 				continue
 			}
-			if one.right == door.Free {
+			if one.permission == door.Free {
 				t.Errorf("%s %s is open to all", method, path)
 			}
 			refused(http.StatusUnauthorized)
 			refused(http.StatusUnauthorized, "Authorization", "Bearer "+door.NewSecret())
 			refused(http.StatusUnauthorized, "Authorization", "Bearer")
-			secret := cmp.Or(secrets[one.right], secrets[door.Read])
+			secret := cmp.Or(secrets[one.permission], secrets[door.Read])
 			refused(http.StatusUnauthorized, "Authorization", secret)
 			refused(http.StatusUnauthorized, "Authorization", "Bearer "+secret, "Authorization", "Bearer x")
 			for right, secret := range secrets {
-				if right != one.right && one.right != door.Known {
+				if right != one.permission && one.permission != door.Known {
 					refused(http.StatusForbidden, "Authorization", "Bearer "+secret)
 				}
 			}
@@ -105,8 +105,8 @@ func TestPrefixes(t *testing.T) {
 		"ann " + door.Hash(admin) + " administer\nanybody - read public/\n"
 	var asked []core.Request
 	var logged lockedBuffer
-	n := fakeNode(t, answering(core.Response{Status: wire.StatusCreated}, &asked), Config{
-		Doors:  Doors{ClientsFile: put(t, t.TempDir(), "clients", []byte(list))},
+	n := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusCreated}, &asked), Config{
+		Doors:  Doors{ClientsFile: writeTestFile(t, t.TempDir(), "clients", []byte(list))},
 		Logger: slog.New(slog.NewTextHandler(&logged, nil)),
 	})
 	for _, row := range []struct {
@@ -151,15 +151,15 @@ func TestPrefixes(t *testing.T) {
 
 // TestAuditLog wants the file to say what the log would, whatever its level.
 func TestAuditLog(t *testing.T) {
-	file, secrets := guests(t)
+	file, secrets := writeClientsFile(t)
 	log := filepath.Join(t.TempDir(), "audit")
-	n := fakeNode(t, &fakeMachine{configuration: founded(1, testAddress)}, Config{Doors: Doors{ClientsFile: file, AuditFile: log}})
+	n := fakeNode(t, &fakeMachine{configuration: bootstrapConfig(1, testAddress)}, Config{Doors: Doors{ClientsFile: file, AuditFile: log}})
 	for _, right := range []door.Right{door.Administer, door.Read} {
 		do(n.Handler(), http.MethodDelete, "/key-value-store-view", `{"socket-address":1}`, "Authorization", "Bearer "+secrets[right])
 	}
 	do(n.Handler(), http.MethodDelete, "/key-value-store-view", "")
 	for _, breaks := range []bool{false, true} {
-		handle := n.admitted(&route{right: door.Read, audited: true, handle: func(w http.ResponseWriter, _ *http.Request, _ httprouter.Params) {
+		handle := n.authorized(&route{permission: door.Read, audited: true, handle: func(w http.ResponseWriter, _ *http.Request, _ httprouter.Params) {
 			w.Write([]byte("a backup"))
 			if breaks {
 				panic(http.ErrAbortHandler)
@@ -181,14 +181,14 @@ func TestAuditLog(t *testing.T) {
 	}
 }
 
-// TestStrangersAmongPeers has nodes without the right proof send messages in every way, beside one that has it.
-func TestStrangersAmongPeers(t *testing.T) {
+// TestPeerAuthentication has nodes without the right proof send messages in every way, beside one that has it.
+func TestPeerAuthentication(t *testing.T) {
 	secret := door.NewSecret()
-	authority, cert, key := issue(t)
+	authority, cert, key := issueCert(t)
 	dir := t.TempDir()
-	certificate := Doors{CertFile: put(t, dir, "cert", cert), KeyFile: put(t, dir, "key", key), CAFile: put(t, dir, "ca", authority.PEM)}
-	foreign, cert, key := issue(t)
-	other := Doors{CertFile: put(t, dir, "cert2", cert), KeyFile: put(t, dir, "key2", key), CAFile: put(t, dir, "ca2", append(slices.Clone(authority.PEM), foreign.PEM...))}
+	certificate := Doors{CertFile: writeTestFile(t, dir, "cert", cert), KeyFile: writeTestFile(t, dir, "key", key), CAFile: writeTestFile(t, dir, "ca", authority.PEM)}
+	foreign, cert, key := issueCert(t)
+	other := Doors{CertFile: writeTestFile(t, dir, "cert2", cert), KeyFile: writeTestFile(t, dir, "key2", key), CAFile: writeTestFile(t, dir, "ca2", append(slices.Clone(authority.PEM), foreign.PEM...))}
 	for _, test := range []struct {
 		name          string
 		doors, sender Doors
@@ -216,7 +216,7 @@ func TestStrangersAmongPeers(t *testing.T) {
 					taken <- input.Message.Epoch
 				}
 			}}
-			_, address := served(t, m, Config{Doors: test.doors})
+			_, address := serveNode(t, m, Config{Doors: test.doors})
 			var logged lockedBuffer
 			logger := slog.New(slog.NewTextHandler(&logged, nil))
 			d, err := door.New(test.sender, logger)
@@ -240,11 +240,11 @@ func TestStrangersAmongPeers(t *testing.T) {
 	}
 }
 
-// TestNothingToCopy listens to two nodes, and says to one of them what the other has said.
-func TestNothingToCopy(t *testing.T) {
+// TestPeerTrafficCannotBeReplayed listens to two nodes, and says to one of them what the other has said.
+func TestPeerTrafficCannotBeReplayed(t *testing.T) {
 	secret := door.NewSecret()
 	taken := make(chan uint64, 100)
-	_, address := served(t, &fakeMachine{onStep: func(input core.Input, _ *core.Output) {
+	_, address := serveNode(t, &fakeMachine{onStep: func(input core.Input, _ *core.Output) {
 		if input.Kind == core.InputMessage {
 			taken <- input.Message.Epoch
 		}
@@ -274,7 +274,7 @@ func TestNothingToCopy(t *testing.T) {
 	tr := peers.NewTransport(testAddress, logger, d, nil)
 	sendTo(tr, between.Addr().String(), heartbeat(7))
 	<-taken
-	tr.Close(plenty)
+	tr.Close(longTimeout)
 	text := said.String()
 	if text == "" || strings.Contains(text, peers.Path) || strings.Contains(text, secret) {
 		t.Errorf("%q goes over the wire", text)
@@ -287,7 +287,7 @@ func TestNothingToCopy(t *testing.T) {
 	if _, err := io.WriteString(conn, text); err != nil {
 		t.Fatal(err)
 	}
-	_ = conn.SetReadDeadline(time.Now().Add(plenty))
+	_ = conn.SetReadDeadline(time.Now().Add(longTimeout))
 	answer, _ := io.ReadAll(conn) // an error is an answer, too
 	if len(taken) > 0 || bytes.Contains(answer, []byte("HTTP/1.1")) {
 		t.Errorf("the node has taken what was copied, and answers %q", answer)
@@ -296,25 +296,25 @@ func TestNothingToCopy(t *testing.T) {
 
 // TestClientsSpeakTLS has clients speak in the clear where that is not wanted, and where it is for a time.
 func TestClientsSpeakTLS(t *testing.T) {
-	authority, cert, key := issue(t)
+	authority, cert, key := issueCert(t)
 	dir := t.TempDir()
-	doors := Doors{CertFile: put(t, dir, "cert", cert), KeyFile: put(t, dir, "key", key), Secret: door.NewSecret()}
+	doors := Doors{CertFile: writeTestFile(t, dir, "cert", cert), KeyFile: writeTestFile(t, dir, "key", key), Secret: door.NewSecret()}
 	plain := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	for _, optional := range []bool{false, true} {
 		doors.PlainToo = optional
-		_, address := served(t, nil, Config{Doors: doors})
+		_, address := serveNode(t, nil, Config{Doors: doors})
 		want := http.StatusBadRequest
 		if optional {
 			want = http.StatusCreated
 		}
-		if status, err := ask(plain, http.MethodPut, "http://"+address+keyPrefix+"a", `{"value":1}`, ""); err != nil || status != want {
+		if status, err := httpStatus(plain, http.MethodPut, "http://"+address+keyPrefix+"a", `{"value":1}`, ""); err != nil || status != want {
 			t.Errorf("%v: %d, %v", optional, status, err)
 		}
-		if status, err := ask(pinned(t, authority.PEM, false), http.MethodGet, "https://"+address+healthPath, "", ""); err != nil || status != http.StatusOK {
+		if status, err := httpStatus(tlsClient(t, authority.PEM, false), http.MethodGet, "https://"+address+healthPath, "", ""); err != nil || status != http.StatusOK {
 			t.Errorf("%v: %d, %v", optional, status, err)
 		}
 	}
-	_, address := served(t, nil, Config{Doors: Doors{Secret: door.NewSecret()}})
+	_, address := serveNode(t, nil, Config{Doors: Doors{Secret: door.NewSecret()}})
 	if conn, err := tls.Dial("tcp", address, &tls.Config{InsecureSkipVerify: true}); err == nil {
 		_ = conn.Close()
 		t.Error("a node without a certificate speaks TLS with a client")
@@ -323,10 +323,10 @@ func TestClientsSpeakTLS(t *testing.T) {
 
 // TestOpenPaths has what watches over nodes ask a closed one without anything.
 func TestOpenPaths(t *testing.T) {
-	_, cert, key := issue(t)
-	file, _ := guests(t)
+	_, cert, key := issueCert(t)
+	file, _ := writeClientsFile(t)
 	dir := t.TempDir()
-	doors := Doors{CertFile: put(t, dir, "cert", cert), KeyFile: put(t, dir, "key", key), ClientsFile: file}
+	doors := Doors{CertFile: writeTestFile(t, dir, "cert", cert), KeyFile: writeTestFile(t, dir, "key", key), ClientsFile: file}
 	for _, test := range []struct {
 		paths  []string
 		status map[string]int
@@ -336,7 +336,7 @@ func TestOpenPaths(t *testing.T) {
 		{[]string{}, map[string]int{healthPath: 400, metricsPath: 400}},
 	} {
 		doors.OpenPaths = test.paths
-		n, _ := served(t, nil, Config{Doors: doors})
+		n, _ := serveNode(t, nil, Config{Doors: doors})
 		for path, status := range test.status {
 			if w := do(n.Handler(), http.MethodGet, path, ""); w.Code != status {
 				t.Errorf("%v are open: %s answers %d %.100s", test.paths, path, w.Code, w.Body)

@@ -2,4 +2,4 @@
 
 package httpnode
 
-func descriptors() uint64 { return 0 }
+func maxOpenFiles() uint64 { return 0 }

@@ -4,8 +4,8 @@ package httpnode
 
 import "syscall"
 
-// descriptors is how many files and connections this process may have open, 0 if that is not known.
-func descriptors() uint64 {
+// maxOpenFiles is how many files and connections this process may have open, 0 if that is not known.
+func maxOpenFiles() uint64 {
 	var limit syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) != nil {
 		return 0

@@ -14,8 +14,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/door"
 )
 
-// TestSecretsInTurns takes a store of six nodes from open to closed, and on to another secret, node by node. No request fails.
-func TestSecretsInTurns(t *testing.T) {
+// TestRollingSecretRotation takes a store of six nodes from open to closed, and on to another secret, node by node. No request fails.
+func TestRollingSecretRotation(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it takes long")
 	}
@@ -29,35 +29,35 @@ func TestSecretsInTurns(t *testing.T) {
 	for i := range listeners {
 		config := config
 		config.Logger = logger
-		config.Doors.SecretFile = put(t, dir, file(i), []byte("open"))
-		nodes = append(nodes, listening(t, listeners[i], nil, config))
+		config.Doors.SecretFile = writeTestFile(t, dir, file(i), []byte("open"))
+		nodes = append(nodes, nodeOnListener(t, listeners[i], nil, config))
 	}
 	run(t, nodes...)
 	load := startLoad(t, nodes)
 	first, second := door.NewSecret(), door.NewSecret()
 	for turn, words := range []string{"open " + first, first, first + " " + second, second} {
 		for i := range nodes {
-			put(t, dir, file(i), []byte(words))
+			writeTestFile(t, dir, file(i), []byte(words))
 			waitFor(t, "the file to be read", func() bool { return strings.Count(logged.String(), "was read again") == turn*len(nodes)+i+1 })
-			load.goOn(t)
+			load.waitForMore(t)
 		}
 	}
 	time.Sleep(door.Lifetime + time.Second) // every connection is made anew
-	load.goOn(t)
+	load.waitForMore(t)
 	load.stop()
 	if text := logged.String(); strings.Contains(text, "refuses") || strings.Contains(text, "do not accept") || strings.Contains(text, "is down") {
 		t.Errorf("the log says\n%s", text)
 	}
 }
 
-// usage is what clients do meanwhile. Each request has to succeed.
-type usage struct {
+// clientLoad is what clients do meanwhile. Each request has to succeed.
+type clientLoad struct {
 	done atomic.Int64
 	stop func()
 }
 
-func startLoad(t *testing.T, nodes []*Node) *usage {
-	l := new(usage)
+func startLoad(t *testing.T, nodes []*Node) *clientLoad {
+	l := new(clientLoad)
 	ctx, cancel := context.WithCancel(context.Background())
 	var clients sync.WaitGroup
 	l.stop = func() {
@@ -76,7 +76,7 @@ func startLoad(t *testing.T, nodes []*Node) *usage {
 				} else if k%3 == 1 && k > 100 {
 					method = http.MethodGet
 				}
-				if status, err := ask(client, method, "http://"+n.Address()+path, `{"value":1}`, ""); err != nil || status/100 != 2 {
+				if status, err := httpStatus(client, method, "http://"+n.Address()+path, `{"value":1}`, ""); err != nil || status/100 != 2 {
 					t.Errorf("%s %s at %s: %d, %v", method, path, n.Address(), status, err)
 					return
 				}
@@ -88,8 +88,8 @@ func startLoad(t *testing.T, nodes []*Node) *usage {
 	return l
 }
 
-// goOn waits for more requests.
-func (l *usage) goOn(t *testing.T) {
+// waitForMore waits for more requests.
+func (l *clientLoad) waitForMore(t *testing.T) {
 	t.Helper()
 	before := l.done.Load()
 	waitFor(t, "more requests", func() bool { return l.done.Load() > before+100 })

@@ -33,10 +33,10 @@ func checkOpenPaths(paths []string) error {
 type denial uint8
 
 const (
-	deniedPeer   denial = iota // no proof of a peer
-	deniedPlain                // no TLS
-	deniedSecret               // no secret of a client that is known
-	deniedRight                // not for this client
+	deniedPeer       denial = iota // no proof of a peer
+	deniedPlain                    // no TLS
+	deniedSecret                   // no secret of a client that is known
+	deniedPermission               // not for this client
 	denialsEnd
 )
 
@@ -52,7 +52,7 @@ func (n *Node) connContext() func(context.Context, net.Conn) context.Context {
 		return nil
 	}
 	return func(ctx context.Context, conn net.Conn) context.Context {
-		if guarded, ok := conn.(*guardedConn); ok {
+		if guarded, ok := conn.(*limitedConn); ok {
 			return context.WithValue(ctx, connKey{}, guarded.Conn)
 		}
 		return ctx
@@ -65,8 +65,8 @@ func isLocalListener(listener net.Listener) bool {
 	return ok && address.IP.IsLoopback()
 }
 
-// entrance takes peer messages from peers alone, and has clients speak TLS if they have to.
-func (n *Node) entrance(next http.Handler) http.Handler {
+// checkConnection takes peer messages from peers alone, and has clients speak TLS if they have to.
+func (n *Node) checkConnection(next http.Handler) http.Handler {
 	if n.door == nil {
 		return next
 	}
@@ -93,48 +93,48 @@ func (n *Node) entrance(next http.Handler) http.Handler {
 	})
 }
 
-// admitted asks who sends a request before it is handled.
-func (n *Node) admitted(t *route) httprouter.Handle {
-	if n.door == nil || t.right == door.Free {
+// authorized asks who sends a request before it is handled.
+func (n *Node) authorized(t *route) httprouter.Handle {
+	if n.door == nil || t.permission == door.Free {
 		return t.handle
 	}
 	return func(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
-		if t.path == listingPath && watches(r) {
+		if t.path == listingPath && isWatch(r) {
 			r = withSecretOfCookie(r)
 		}
 		prefix := ""
 		if t.prefix != nil {
 			prefix = t.prefix(r, params)
 		}
-		if t.path == listingPath && t.right == door.Write { // its keys are in the body
-			n.admit(w, r, params, t, n.door.AdmitSome(r, t.right))
+		if t.path == listingPath && t.permission == door.Write { // its keys are in the body
+			n.handleOrDeny(w, r, params, t, n.door.AdmitSome(r, t.permission))
 			return
 		}
-		client, denied := n.door.Admit(r, t.right, prefix)
-		if denied == nil && t.right == door.Write && (r.Method == http.MethodPost || isConditional(r.Header)) {
-			denied = n.denyBlind(r, prefix)
+		client, denied := n.door.Admit(r, t.permission, prefix)
+		if denied == nil && t.permission == door.Write && (r.Method == http.MethodPost || isConditional(r.Header)) {
+			denied = n.requireRead(r, prefix)
 		}
 		if t.audited && client != nil {
-			a := &audited{ResponseWriter: w, status: http.StatusOK}
+			a := &auditWriter{ResponseWriter: w, status: http.StatusOK}
 			defer n.audit(r, client, a)
-			n.admit(a, r, params, t, denied)
-			a.whole = true
+			n.handleOrDeny(a, r, params, t, denied)
+			a.completed = true
 			return
 		}
-		n.admit(w, r, params, t, denied)
+		n.handleOrDeny(w, r, params, t, denied)
 	}
 }
 
-// denyBlind denies a write whose answer shows the value of a key, unless its client may read that.
-func (n *Node) denyBlind(r *http.Request, key string) *door.Denial {
+// requireRead denies a write whose answer shows the value of a key, unless its client may read that.
+func (n *Node) requireRead(r *http.Request, key string) *door.Denial {
 	if _, blind := n.door.Admit(r, door.Read, key); blind != nil {
 		return &door.Denial{Status: http.StatusForbidden, Reason: "A write that depends on the value of its key takes the right to read it. Nothing was written"}
 	}
 	return nil
 }
 
-// admitChanges tells whether a client has the rights for each of some changes; if not it answers.
-func (n *Node) admitChanges(w http.ResponseWriter, r *http.Request, changes []wire.Change) bool {
+// authorizeChanges tells whether a client has the rights for each of some changes; if not it answers.
+func (n *Node) authorizeChanges(w http.ResponseWriter, r *http.Request, changes []wire.Change) bool {
 	for i := range changes {
 		c, right := &changes[i], door.Write
 		if c.Action == wire.Check {
@@ -142,7 +142,7 @@ func (n *Node) admitChanges(w http.ResponseWriter, r *http.Request, changes []wi
 		}
 		_, denied := n.door.Admit(r, right, c.Key)
 		if denied == nil && (c.NeedsQuorum() || c.Action == wire.Add || c.Action == wire.Amend) {
-			denied = n.denyBlind(r, c.Key)
+			denied = n.requireRead(r, c.Key)
 		}
 		if denied != nil {
 			n.deny(w, r, &door.Denial{Status: denied.Status, Reason: fmt.Sprintf("changes[%d]: %s", i, denied.Reason)})
@@ -166,8 +166,8 @@ func withSecretOfCookie(r *http.Request) *http.Request {
 	return r
 }
 
-// admit handles a request unless it is denied.
-func (n *Node) admit(w http.ResponseWriter, r *http.Request, params httprouter.Params, t *route, denied *door.Denial) {
+// handleOrDeny handles a request unless it is denied.
+func (n *Node) handleOrDeny(w http.ResponseWriter, r *http.Request, params httprouter.Params, t *route, denied *door.Denial) {
 	if denied != nil {
 		n.deny(w, r, denied)
 		return
@@ -176,7 +176,7 @@ func (n *Node) admit(w http.ResponseWriter, r *http.Request, params httprouter.P
 }
 
 func (n *Node) deny(w http.ResponseWriter, r *http.Request, denied *door.Denial) {
-	why := deniedRight
+	why := deniedPermission
 	if denied.Status == http.StatusUnauthorized {
 		why = deniedSecret
 		w.Header()["Www-Authenticate"] = []string{`Bearer realm="sequitur"`}
@@ -185,24 +185,24 @@ func (n *Node) deny(w http.ResponseWriter, r *http.Request, denied *door.Denial)
 	fail(w, r, denied.Status, denied.Reason)
 }
 
-// audited notes how a request ends.
-type audited struct {
+// auditWriter notes how a request ends.
+type auditWriter struct {
 	http.ResponseWriter
-	status int
-	whole  bool // the handler has not broken the answer off
+	status    int
+	completed bool // the handler has not broken the answer off
 }
 
-func (a *audited) WriteHeader(status int) {
+func (a *auditWriter) WriteHeader(status int) {
 	a.status = status
 	a.ResponseWriter.WriteHeader(status)
 }
 
 // Unwrap lets http.ResponseController reach the connection.
-func (a *audited) Unwrap() http.ResponseWriter { return a.ResponseWriter }
+func (a *auditWriter) Unwrap() http.ResponseWriter { return a.ResponseWriter }
 
 // audit says who has asked for what, and how it ended. A status of 0 is that of an answer that was broken off.
-func (n *Node) audit(r *http.Request, client *door.Client, a *audited) {
-	if !a.whole {
+func (n *Node) audit(r *http.Request, client *door.Client, a *auditWriter) {
+	if !a.completed {
 		a.status = 0
 	}
 	n.door.Audit(n.logger, n.Address(), &door.Entry{Client: client.Name, Method: r.Method, Path: clip(r.URL.Path), Status: a.status, Remote: r.RemoteAddr})

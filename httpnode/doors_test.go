@@ -19,8 +19,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/door"
 )
 
-// pinned is a client of TLS that trusts one authority. It makes a connection for each request if it is not to keep them.
-func pinned(t testing.TB, authority []byte, keep bool) *http.Client {
+// tlsClient is a client of TLS that trusts one authority. It makes a connection for each request if it is not to keep them.
+func tlsClient(t testing.TB, authority []byte, keep bool) *http.Client {
 	t.Helper()
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM(authority) {
@@ -31,7 +31,7 @@ func pinned(t testing.TB, authority []byte, keep bool) *http.Client {
 	return &http.Client{Transport: transport, Timeout: 20 * time.Second}
 }
 
-func issue(t testing.TB) (authority *door.Authority, cert, key []byte) {
+func issueCert(t testing.TB) (authority *door.Authority, cert, key []byte) {
 	t.Helper()
 	authority, err := door.NewAuthority()
 	if err != nil {
@@ -44,7 +44,7 @@ func issue(t testing.TB) (authority *door.Authority, cert, key []byte) {
 	return authority, cert, key
 }
 
-func put(t testing.TB, dir, name string, text []byte) string {
+func writeTestFile(t testing.TB, dir, name string, text []byte) string {
 	t.Helper()
 	path := filepath.Join(dir, name)
 	if err := os.WriteFile(path+".new", text, 0o600); err != nil {
@@ -59,7 +59,7 @@ func put(t testing.TB, dir, name string, text []byte) string {
 // waitFor waits until something is so.
 func waitFor(t testing.TB, what string, is func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(plenty); !is(); time.Sleep(5 * time.Millisecond) {
+	for deadline := time.Now().Add(longTimeout); !is(); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatalf("waited in vain for %s", what)
 		}
@@ -70,11 +70,11 @@ func waitFor(t testing.TB, what string, is func() bool) {
 // one. A broken file changes nothing, and the log says so.
 func TestCertificateReloads(t *testing.T) {
 	dir := t.TempDir()
-	first, cert, key := issue(t)
-	second, nextCert, nextKey := issue(t)
+	first, cert, key := issueCert(t)
+	second, nextCert, nextKey := issueCert(t)
 	var logged lockedBuffer
-	doors := Doors{CertFile: put(t, dir, "cert", cert), KeyFile: put(t, dir, "key", key)}
-	_, address := served(t, nil, Config{Doors: doors, Logger: slog.New(slog.NewTextHandler(&logged, nil))})
+	doors := Doors{CertFile: writeTestFile(t, dir, "cert", cert), KeyFile: writeTestFile(t, dir, "key", key)}
+	_, address := serveNode(t, nil, Config{Doors: doors, Logger: slog.New(slog.NewTextHandler(&logged, nil))})
 	url := "https://" + address + keyPrefix + "a"
 
 	both := bytes.Join([][]byte{first.PEM, second.PEM}, nil)
@@ -82,10 +82,10 @@ func TestCertificateReloads(t *testing.T) {
 	var clients sync.WaitGroup
 	var served atomic.Int64
 	for i := range 8 {
-		client := pinned(t, both, i%2 == 0)
+		client := tlsClient(t, both, i%2 == 0)
 		clients.Go(func() {
 			for ctx.Err() == nil {
-				if status, err := ask(client, http.MethodPut, url, `{"value":1}`, ""); err != nil || status/100 != 2 {
+				if status, err := httpStatus(client, http.MethodPut, url, `{"value":1}`, ""); err != nil || status/100 != 2 {
 					t.Errorf("%d, %v", status, err)
 					return
 				}
@@ -93,20 +93,20 @@ func TestCertificateReloads(t *testing.T) {
 			}
 		})
 	}
-	old, fresh := pinned(t, first.PEM, false), pinned(t, second.PEM, false)
+	old, fresh := tlsClient(t, first.PEM, false), tlsClient(t, second.PEM, false)
 	reached := func(client *http.Client) bool {
-		status, err := ask(client, http.MethodGet, url, "", "")
+		status, err := httpStatus(client, http.MethodGet, url, "", "")
 		return err == nil && status != 0
 	}
 	waitFor(t, "the first certificate", func() bool { return reached(old) && served.Load() > 100 })
 
-	put(t, dir, "cert", []byte("-----BEGIN CERTIFICATE-----\nbroken"))
+	writeTestFile(t, dir, "cert", []byte("-----BEGIN CERTIFICATE-----\nbroken"))
 	waitFor(t, "a complaint", func() bool { return strings.Contains(logged.String(), "what was read before stays in force") })
 	if !reached(old) {
 		t.Error("a broken file has closed the door")
 	}
-	put(t, dir, "cert", nextCert) // one after the other, as people do it
-	put(t, dir, "key", nextKey)
+	writeTestFile(t, dir, "cert", nextCert) // one after the other, as people do it
+	writeTestFile(t, dir, "key", nextKey)
 	waitFor(t, "the second certificate", func() bool { return reached(fresh) })
 	if reached(old) {
 		t.Error("the first certificate is still shown")
@@ -117,8 +117,8 @@ func TestCertificateReloads(t *testing.T) {
 	clients.Wait()
 }
 
-// ask returns the status of an answer; secret is that of a client.
-func ask(client *http.Client, method, url, body, secret string) (int, error) {
+// httpStatus returns the status of an answer; secret is that of a client.
+func httpStatus(client *http.Client, method, url, body, secret string) (int, error) {
 	request, err := http.NewRequestWithContext(context.Background(), method, url, strings.NewReader(body))
 	if err != nil {
 		return 0, err

@@ -10,7 +10,7 @@ import (
 // append gives the records of a step to the log, and returns up to where that is durable. Nobody waits
 // for the writes of another replica's stream, unless an output shows them: hurry says so then.
 func (e *engine) append(cause *wire.Message, out *core.Output) core.Position {
-	if log, ok := e.log.(Lazy); ok && isStream(cause) && !out.Forget {
+	if log, ok := e.log.(Lazy); ok && isReplicationBatch(cause) && !out.Forget {
 		log.Postpone()
 	} else {
 		e.hurried = out.Position
@@ -18,7 +18,7 @@ func (e *engine) append(cause *wire.Message, out *core.Output) core.Position {
 	return e.log.Append(out.Forget, out.Records, out.Position)
 }
 
-func isStream(message *wire.Message) (ok bool) {
+func isReplicationBatch(message *wire.Message) (ok bool) {
 	if message != nil {
 		_, ok = message.Body.(*wire.Batch)
 	}
@@ -33,8 +33,8 @@ func (e *engine) hurry(after core.Position) {
 	}
 }
 
-// advanced is called by the log.
-func (e *engine) advanced(durable core.Position, err error) {
+// onDurable is called by the log.
+func (e *engine) onDurable(durable core.Position, err error) {
 	defer e.flushDirectly()
 	e.mu.Lock()
 	defer e.mu.Unlock()

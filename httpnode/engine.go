@@ -27,9 +27,9 @@ type engine struct {
 	send          func(to string, message *wire.Message) // must not block
 	flush         func()                                 // nothing more follows send for now; must not block
 	flushDirectly func()                                 // the same, for a caller that has time to write, and does not hold the mutex
-	follow        func(members []string)                 // the configuration has other members now; must not block
+	setPeers      func(members []string)                 // the configuration has other members now; must not block
 
-	refused func(machine) string // says that peers refuse the node, "" if they do not; must not block
+	rejectedByPeers func(machine) string // says that peers refuse the node, "" if they do not; must not block
 
 	mu      sync.Mutex
 	machine machine
@@ -50,12 +50,12 @@ type engine struct {
 	space    diskSpace
 	memory   memory
 
-	recording *recording.File // nil: none
-	recorded  chan struct{}   // closed when it is full
+	recording      *recording.File // nil: none
+	recordingEnded chan struct{}   // closed when it is full
 
-	figures  engineFigures
-	requests requestFigures // not guarded by the mutex
-	debug    bool           // log which request minted a dot
+	stats    engineStats
+	requests requestStats // not guarded by the mutex
+	debug    bool         // log which request minted a dot
 
 	timer   *time.Timer
 	armed   time.Duration // monotonic time at which the timer fires; 0: not armed
@@ -63,13 +63,13 @@ type engine struct {
 	closed  bool
 	fault   error // why the machine must not be stepped any more
 
-	ready    chan struct{} // closed when others may count on the node for the first time
-	served   bool
-	free     chan struct{} // closed when a node that was asked to stop may end
-	freed    bool
-	alone    string // what only this node had then; later writes are with others as well, who have not told so yet
-	stopping bool
-	halted   chan struct{} // closed when fault is set
+	ready        chan struct{} // closed when others may count on the node for the first time
+	wasReady     bool
+	exitAllowed  chan struct{} // closed when a node that was asked to stop may end
+	mayExit      bool
+	unreplicated string // what only this node had then; later writes are with others as well, who have not told so yet
+	stopping     bool
+	halted       chan struct{} // closed when fault is set
 
 	ended   chan struct{} // closed by close
 	checked chan struct{} // closed when checkLimits has ended; nil: it never ran
@@ -77,19 +77,19 @@ type engine struct {
 
 func newEngine(log Log, logger *slog.Logger, send func(string, *wire.Message)) *engine {
 	return &engine{
-		log: log, logger: logger, send: send, flush: func() {}, flushDirectly: func() {}, follow: func([]string) {}, calls: make(map[core.RequestID]*call),
-		figures: newEngineFigures(), ready: make(chan struct{}), free: make(chan struct{}), halted: make(chan struct{}), ended: make(chan struct{}), recorded: make(chan struct{}),
-		refused: func(machine) string { return "" }, memory: newMemory(0), debug: logger.Enabled(context.Background(), slog.LevelDebug),
+		log: log, logger: logger, send: send, flush: func() {}, flushDirectly: func() {}, setPeers: func([]string) {}, calls: make(map[core.RequestID]*call),
+		stats: newEngineStats(), ready: make(chan struct{}), exitAllowed: make(chan struct{}), halted: make(chan struct{}), ended: make(chan struct{}), recordingEnded: make(chan struct{}),
+		rejectedByPeers: func(machine) string { return "" }, memory: newMemory(0), debug: logger.Enabled(context.Background(), slog.LevelDebug),
 	}
 }
 
 // start gives the engine its machine, restored up to position, and boots it.
 func (e *engine) start(m machine, position core.Position) {
-	e.log.Start(e.advanced)
+	e.log.Start(e.onDurable)
 	if log, bounded := e.log.(Bounded); bounded {
 		e.space.log = log
 	}
-	if e.space.log != nil || e.memory.most > 0 {
+	if e.space.log != nil || e.memory.softLimit > 0 {
 		e.checkSpace()
 		e.checkMemory()
 		e.checked = make(chan struct{})
@@ -120,9 +120,9 @@ func (e *engine) close() {
 	}
 }
 
-// ask has the machine answer a request. When ctx ends first the machine is told to forget the
+// do has the machine answer a request. When ctx ends first the machine is told to forget the
 // request, and the response has status zero. The caller releases the call.
-func (e *engine) ask(ctx context.Context, request core.Request) *call {
+func (e *engine) do(ctx context.Context, request core.Request) *call {
 	begin := time.Now()
 	c := e.pool.take()
 	e.exchange(ctx, c, request)
@@ -135,15 +135,15 @@ func (e *engine) exchange(ctx context.Context, c *call, request core.Request) {
 	e.lastID++
 	c.id, request.ID = e.lastID, e.lastID
 	e.current = c
-	c.accepted = e.runs()
+	c.accepted = e.isRunning()
 	e.step(core.Input{Kind: core.InputRequest, Request: request})
 	e.current = nil
-	if c.answered || !e.runs() {
+	if c.responded || !e.isRunning() {
 		e.mu.Unlock()
 		return
 	}
 	e.calls[c.id] = c
-	revocable := request.Op.Writes() && !setsOff(&e.output)
+	revocable := request.Op.Writes() && !dispatchedWrite(&e.output)
 	e.mu.Unlock()
 
 	if revocable { // it must not be made after its client has given it up
@@ -158,8 +158,8 @@ func (e *engine) exchange(ctx context.Context, c *call, request core.Request) {
 	}
 }
 
-// setsOff tells whether a step has made a write, or has handed one to its owner.
-func setsOff(out *core.Output) bool {
+// dispatchedWrite tells whether a step has made a write, or has handed one to its owner.
+func dispatchedWrite(out *core.Output) bool {
 	return len(out.Accepted) > 0 || slices.ContainsFunc(out.Sends, func(s core.Send) bool {
 		f, ok := s.Message.Body.(*wire.Forward)
 		return ok && f.Op.Writes()
@@ -169,7 +169,7 @@ func setsOff(out *core.Output) bool {
 func (e *engine) cancel(c *call) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if !c.answered {
+	if !c.responded {
 		e.step(core.Input{Kind: core.InputCancel, Request: core.Request{ID: c.id}})
 	}
 	e.detach(c)
@@ -198,14 +198,14 @@ func (e *engine) receive(messages []*wire.Message) error {
 	for _, message := range messages {
 		e.feed(core.Input{Kind: core.InputMessage, Message: message})
 	}
-	return e.why()
+	return e.errLocked()
 }
 
 // inspect calls f with the machine, which f must only look at.
 func (e *engine) inspect(f func(machine)) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.runs() {
+	if e.isRunning() {
 		f(e.machine)
 	}
 }
@@ -214,25 +214,25 @@ func (e *engine) inspect(f func(machine)) {
 func (e *engine) err() error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.why()
+	return e.errLocked()
 }
 
-// why is err for who holds the mutex.
-func (e *engine) why() error {
+// errLocked is err for who holds the mutex.
+func (e *engine) errLocked() error {
 	switch {
 	case e.fault != nil:
 		return e.fault
 	case e.closed:
 		return errClosed
 	case !e.started:
-		return e.starting()
+		return e.startingError()
 	default:
 		return nil
 	}
 }
 
-// starting says that the node is, and how far it is with reading back what it had stored.
-func (e *engine) starting() error {
+// startingError says that the node is, and how far it is with reading back what it had stored.
+func (e *engine) startingError() error {
 	if log, ok := e.log.(interface{ Restored() uint64 }); ok {
 		if n := log.Restored(); n > 0 {
 			return fmt.Errorf("%w: %s records are read back", errNotStarted, words.Grouped(n))
@@ -248,7 +248,7 @@ func (e *engine) wake() {
 	e.step(core.Input{Kind: core.InputWake})
 }
 
-func (e *engine) runs() bool { return e.started && !e.closed && e.fault == nil }
+func (e *engine) isRunning() bool { return e.started && !e.closed && e.fault == nil }
 
 // step is feed with the messages on their way when it returns.
 func (e *engine) step(input core.Input) {
@@ -258,7 +258,7 @@ func (e *engine) step(input core.Input) {
 
 // feed feeds one input and acts on the output. The caller holds the mutex.
 func (e *engine) feed(input core.Input) {
-	if !e.runs() {
+	if !e.isRunning() {
 		return
 	}
 	// A machine that panicked is in no state to go on from; the process may still say so.
@@ -278,17 +278,17 @@ func (e *engine) feed(input core.Input) {
 	}
 	e.machine.Step(input, out)
 	if e.recording != nil {
-		e.observe()
+		e.recordOutput()
 	}
-	e.followMembers()
+	e.updatePeers()
 
 	if out.Position != e.position {
 		e.position = out.Position
-		e.space.spend(out.Records)
-		e.memory.spend(out.Records)
+		e.space.account(out.Records)
+		e.memory.account(out.Records)
 		e.advance(e.append(input.Message, out))
 	}
-	e.figures.observe(out)
+	e.stats.observe(out)
 	if e.debug {
 		for i := range out.Accepted {
 			logAccepted(e.logger, &out.Accepted[i])
@@ -311,16 +311,16 @@ func (e *engine) feed(input core.Input) {
 	for _, line := range out.Logs {
 		e.logger.Info(line)
 	}
-	e.tell()
+	e.signalWaiters()
 	e.arm(input.Mono, out.WakeAt)
 	if e.space.log != nil && e.space.left < 0 {
 		e.setFull(true)
 	}
 }
 
-// followMembers tells the transport of a new configuration. Sends of the same step are for its
+// updatePeers tells the transport of a new configuration. Sends of the same step are for its
 // members.
-func (e *engine) followMembers() {
+func (e *engine) updatePeers() {
 	configuration := e.machine.Configuration()
 	if configuration == nil || configuration == e.configuration {
 		return
@@ -330,7 +330,7 @@ func (e *engine) followMembers() {
 	for i := range members {
 		members[i] = configuration.Members[i].Address
 	}
-	e.follow(members)
+	e.setPeers(members)
 }
 
 func (e *engine) reply(response *core.Response) {
@@ -347,7 +347,7 @@ func (e *engine) reply(response *core.Response) {
 		e.hurry(response.After)
 		return
 	}
-	c.answer(response)
+	c.setResponse(response)
 	if c != e.current {
 		delete(e.calls, c.id)
 		c.done <- struct{}{}

@@ -57,7 +57,7 @@ func TestLateLog(t *testing.T) {
 				out.Replies = append(out.Replies, core.Response{ID: id, Status: wire.StatusFound, Token: []byte("old")})
 			}
 		}
-		log, network := new(lateLog), new(sent)
+		log, network := new(manualLog), new(sent)
 		logger := Config{}
 		logger.setDefaults()
 		e := newEngine(log, logger.Logger, network.send)
@@ -69,7 +69,7 @@ func TestLateLog(t *testing.T) {
 		ask := func(op wire.Op) {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Minute) // an answer that never comes fails the test
 			defer cancel()
-			c := e.ask(ctx, core.Request{Op: op})
+			c := e.do(ctx, core.Request{Op: op})
 			defer c.release()
 			mu.Lock()
 			defer mu.Unlock()
@@ -123,7 +123,7 @@ func TestForget(t *testing.T) {
 			out.Records = out.Records[1:]
 		}
 	}}
-	log := new(lateLog)
+	log := new(manualLog)
 	n := fakeNode(t, m, Config{Log: log})
 	n.engine.wake()
 	if log.records != 4 {
@@ -145,10 +145,10 @@ func TestFollow(t *testing.T) {
 	logger := Config{}
 	logger.setDefaults()
 	e := newEngine(memoryLog{}, logger.Logger, func(string, *wire.Message) { order = append(order, "send") })
-	e.follow = func(members []string) { order = append(order, strings.Join(members, ",")) }
+	e.setPeers = func(members []string) { order = append(order, strings.Join(members, ",")) }
 	e.start(m, 0)
 	defer e.close()
-	m.configuration = founded(1, "a:1", "b:1")
+	m.configuration = bootstrapConfig(1, "a:1", "b:1")
 	e.wake()
 	e.wake()
 	next, _ := m.configuration.Apply(2, view.Request{By: 1, Number: 1, Operation: view.Remove{Address: "b:1", Down: []view.LifeID{m.configuration.Members[1].Life}}})
@@ -173,14 +173,14 @@ func TestLateReplyOfCancelled(t *testing.T) {
 				out.Replies = append(out.Replies, core.Response{ID: input.Request.ID, After: out.Position, Status: wire.StatusCreated})
 			}
 		}
-		log := new(lateLog)
+		log := new(manualLog)
 		n := fakeNode(t, m, Config{Log: log})
 		ctx, cancel := context.WithCancel(context.Background())
 		go func() {
 			synctest.Wait()
 			cancel()
 		}()
-		c := n.engine.ask(ctx, core.Request{Op: wire.OpPut})
+		c := n.engine.do(ctx, core.Request{Op: wire.OpPut})
 		if c.response.Status != 0 || !c.accepted {
 			t.Errorf("a cancelled call has status %v, accepted %v", c.response.Status, c.accepted)
 		}
@@ -206,7 +206,7 @@ func TestAnswerOnCancel(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	for range 100 { // calls are reused: a left-over signal would show
-		c := n.engine.ask(ctx, core.Request{Op: wire.OpPut})
+		c := n.engine.do(ctx, core.Request{Op: wire.OpPut})
 		if c.response.Status != wire.StatusUnsatisfied {
 			t.Fatalf("status %v", c.response.Status)
 		}
@@ -231,13 +231,13 @@ func TestTokenIsCopied(t *testing.T) {
 				out.Position = 1
 			}
 		}}
-		log := new(lateLog)
+		log := new(manualLog)
 		n := fakeNode(t, m, Config{Log: log})
 		ruined := make(chan struct{})
 		var clients sync.WaitGroup
 		for range 2 {
 			clients.Go(func() {
-				c := n.engine.ask(context.Background(), core.Request{Op: wire.OpGet})
+				c := n.engine.do(context.Background(), core.Request{Op: wire.OpGet})
 				defer c.release()
 				<-ruined
 				if got := string(c.response.Token); got != "right" {
@@ -291,7 +291,7 @@ func TestLogFails(t *testing.T) {
 				out.Replies = append(out.Replies, core.Response{ID: input.Request.ID, After: out.Position, Status: wire.StatusCreated})
 			}
 		}}
-		log := new(lateLog)
+		log := new(manualLog)
 		n := fakeNode(t, m, Config{Log: log})
 		go func() {
 			synctest.Wait()
@@ -375,7 +375,7 @@ func TestHandlersConcurrently(t *testing.T) {
 // TestDroppedWriteDidNotRun gives up a write that waits for what it depends on: it has run nowhere, and nobody is
 // told that its outcome is unknown.
 func TestDroppedWriteDidNotRun(t *testing.T) {
-	s := newSeverable(t, 3, core.Config{ShardCount: 1})
+	s := newPartitionable(t, 3, core.Config{ShardCount: 1})
 	s.cut.Store(true)
 	token := tokenOf(t, do(s.nodes[1].Handler(), "PUT", "/key-value-store/x", `{"value":1}`))
 	ctx, cancel := context.WithCancel(context.Background())

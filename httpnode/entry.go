@@ -67,7 +67,7 @@ var (
 	errHalfRune = errors.New("httpnode: it has half of a surrogate pair in its key")
 )
 
-const wantedEnd = `"ttl":60 says in how many seconds the key ends, and "expires":"2026-01-31T12:00:00Z" when`
+const expiryHint = `"ttl":60 says in how many seconds the key ends, and "expires":"2026-01-31T12:00:00Z" when`
 
 // ReadEntry reads an entry by the rules for the body of a PUT: members of other names are ignored. The value comes without
 // insignificant white space. When a key ends may stand there as other programs write it, or else is an error: a session must not
@@ -82,8 +82,8 @@ func ReadEntry(text []byte) (e Entry, err error) {
 		case "value":
 			value = member
 		default:
-			if m := meaningOf(name); (m == lifetime || m == likeTTL) && !member.isNull() && !e.ends(name, member) && wrong == nil {
-				wrong = fmt.Errorf("httpnode: its %s is %.50s; "+wantedEnd, name, member.text)
+			if m := optionKindOf(name); (m == optTTL || m == optForeignTTL) && !member.isNull() && !e.readExpiry(name, member) && wrong == nil {
+				wrong = fmt.Errorf("httpnode: its %s is %.50s; "+expiryHint, name, member.text)
 			}
 		}
 	})
@@ -127,9 +127,9 @@ func (e *Entry) setKey(name span) (err error) {
 	return nil
 }
 
-// ends reads a member that says when the key ends: as a time, in seconds since 1970, or in seconds or milliseconds from now on.
+// readExpiry reads a member that says when the key ends: as a time, in seconds since 1970, or in seconds or milliseconds from now on.
 // false: it cannot be understood. -1 is never, as for Redis. 0 is over for one program and never for another.
-func (e *Entry) ends(name []byte, member span) bool {
+func (e *Entry) readExpiry(name []byte, member span) bool {
 	text := string(member.text)
 	if member.isString() {
 		text = member.str()
@@ -138,8 +138,8 @@ func (e *Entry) ends(name []byte, member span) bool {
 		return true
 	}
 	n, err := strconv.ParseFloat(text, 64)
-	var buf [longestMeaning]byte
-	switch string(plain(name, &buf)) {
+	var buf [maxOptionName]byte
+	switch string(normalizeName(name, &buf)) {
 	case "expires", "expiresat", "expireat", "exat", "expiration":
 		if err == nil {
 			e.Expires = time.Unix(int64(n), 0)

@@ -66,8 +66,8 @@ func (m *fakeMachine) Full(member int) bool { return member == 1 }
 
 func (m *fakeMachine) Unconfirmed(member int) uint64 { return uint64(10 * member) }
 
-// answering makes a machine that gives every request this response, and notes what it was asked.
-func answering(response core.Response, asked *[]core.Request) *fakeMachine {
+// respondingMachine makes a machine that gives every request this response, and notes what it was asked.
+func respondingMachine(response core.Response, asked *[]core.Request) *fakeMachine {
 	return &fakeMachine{onStep: func(input core.Input, out *core.Output) {
 		if input.Kind == core.InputRequest {
 			request := input.Request
@@ -115,7 +115,7 @@ func do(h http.Handler, method, target, body string, header ...string) *httptest
 // wantJSON checks a response; want is "STATUS BODY".
 func wantJSON(t *testing.T, w *httptest.ResponseRecorder, status int, body string) {
 	t.Helper()
-	body = coded(status, body)
+	body = withDefaultCode(status, body)
 	if w.Code != status || w.Body.String() != body {
 		t.Errorf("got  %d %s\nwant %d %s", w.Code, w.Body, status, body)
 	}
@@ -124,8 +124,8 @@ func wantJSON(t *testing.T, w *httptest.ResponseRecorder, status int, body strin
 	}
 }
 
-// coded adds to an error the code that most errors of this status have, unless it has one.
-func coded(status int, body string) string {
+// withDefaultCode adds to an error the code that most errors of this status have, unless it has one.
+func withDefaultCode(status int, body string) string {
 	usual := map[int]string{401: "denied", 403: "denied", 404: "not-found", 409: "conflict", 503: "unavailable"}[status]
 	if before, after, found := strings.Cut(body, `","message":"Error in `); found && !strings.Contains(before, `","code":"`) {
 		return before + `","code":"` + cmp.Or(usual, "invalid") + `","message":"Error in ` + after
@@ -133,8 +133,8 @@ func coded(status int, body string) string {
 	return body
 }
 
-// lateLog is a log that becomes durable when the test says so.
-type lateLog struct {
+// manualLog is a log that becomes durable when the test says so.
+type manualLog struct {
 	mu       sync.Mutex
 	appended core.Position
 	records  int
@@ -142,11 +142,11 @@ type lateLog struct {
 	closed   bool
 }
 
-func (*lateLog) Restore() ([]core.Record, core.Position, error) { return nil, 0, nil }
+func (*manualLog) Restore() ([]core.Record, core.Position, error) { return nil, 0, nil }
 
-func (l *lateLog) Start(advanced func(core.Position, error)) { l.advanced = advanced }
+func (l *manualLog) Start(advanced func(core.Position, error)) { l.advanced = advanced }
 
-func (l *lateLog) Append(forget bool, records []core.Record, position core.Position) core.Position {
+func (l *manualLog) Append(forget bool, records []core.Record, position core.Position) core.Position {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if forget {
@@ -156,13 +156,13 @@ func (l *lateLog) Append(forget bool, records []core.Record, position core.Posit
 	return 0
 }
 
-func (l *lateLog) Close() error {
+func (l *manualLog) Close() error {
 	l.closed = true
 	return nil
 }
 
-// founded is a configuration of nodes a:1, b:1, … in the given number of shards.
-func founded(shards int, addresses ...string) *view.Configuration {
+// bootstrapConfig is a configuration of nodes a:1, b:1, … in the given number of shards.
+func bootstrapConfig(shards int, addresses ...string) *view.Configuration {
 	f := view.Founding{ShardCount: shards}
 	for i, address := range addresses {
 		f.Founders = append(f.Founders, view.Founder{Address: address, Life: view.LifeID(i + 1)})

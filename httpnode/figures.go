@@ -13,18 +13,18 @@ type outcome uint8
 
 // Outcomes that no machine gives. They begin above every wire.Status.
 const (
-	outcomeInvalid outcome = iota + 32 // refused before the machine saw it: 400, 404 or 413
-	outcomeGivenUp                     // no answer: the client went away, or the node stops; nothing is said about the store
-	outcomeUnknown                     // the same of a write or of a change, which may have taken effect
+	outcomeInvalid   outcome = iota + 32 // refused before the machine saw it: 400, 404 or 413
+	outcomeAbandoned                     // no answer: the client went away, or the node stops; nothing is said about the store
+	outcomeUnknown                       // the same of a write or of a change, which may have taken effect
 	outcomeEnd
 )
 
 // Operations on keys are counted one by one.
 const (
-	countedOther          = 0                         // questions that concern no key
-	countedAdministration = int(wire.OpDelete) + 1    // changes of members and shards
-	countedPost           = countedAdministration + 1 // counters, sets, leases and writes of several keys
-	countedEnd            = countedPost + 1
+	classOther          = 0                       // questions that concern no key
+	classAdministration = int(wire.OpDelete) + 1  // changes of members and shards
+	classPost           = classAdministration + 1 // counters, sets, leases and writes of several keys
+	classEnd            = classPost + 1
 )
 
 // durationBounds are the upper bounds of the buckets of a histogram.
@@ -50,37 +50,37 @@ func (h *histogram) observe(d time.Duration) {
 	h.total.Add(int64(d))
 }
 
-// requestFigures are what the requests of clients came to. Each counter is moved by whoever brings
+// requestStats are what the requests of clients came to. Each counter is moved by whoever brings
 // the request, without the engine's mutex.
-type requestFigures struct {
-	ended    [countedEnd][outcomeEnd]atomic.Uint64
-	duration [countedEnd]histogram // of what the machine was asked
+type requestStats struct {
+	ended    [classEnd][outcomeEnd]atomic.Uint64
+	duration [classEnd]histogram // of what the machine was asked
 }
 
-// counted is as what an operation is counted.
-func counted(op wire.Op) int {
+// opClass is as what an operation is counted.
+func opClass(op wire.Op) int {
 	switch {
 	case op.OnKey():
 		return int(op)
 	case op == wire.OpChange:
-		return countedPost
+		return classPost
 	case op.Administers():
-		return countedAdministration
+		return classAdministration
 	default:
-		return countedOther
+		return classOther
 	}
 }
 
-// countsWrites tells whether the operations that are counted so write keys.
-func countsWrites(as int) bool {
-	return as == countedPost || as < countedAdministration && wire.Op(as).Writes()
+// isWriteClass tells whether the operations that are counted so write keys.
+func isWriteClass(as int) bool {
+	return as == classPost || as < classAdministration && wire.Op(as).Writes()
 }
 
 // end counts a request that a machine was asked.
-func (f *requestFigures) end(op wire.Op, c *call, took time.Duration) {
+func (f *requestStats) end(op wire.Op, c *call, took time.Duration) {
 	result := outcome(c.response.Status)
 	if result == 0 {
-		result = outcomeGivenUp
+		result = outcomeAbandoned
 		if c.accepted && (op.Writes() || op.Administers()) {
 			result = outcomeUnknown
 		}
@@ -88,23 +88,23 @@ func (f *requestFigures) end(op wire.Op, c *call, took time.Duration) {
 	if c.response.Status == wire.StatusInvalid {
 		result = outcomeInvalid
 	}
-	as := counted(op)
+	as := opClass(op)
 	f.ended[as][result].Add(1)
 	f.duration[as].observe(took)
 }
 
 // invalid counts a request that was refused without asking.
-func (f *requestFigures) invalid(op wire.Op) { f.ended[counted(op)][outcomeInvalid].Add(1) }
+func (f *requestStats) invalid(op wire.Op) { f.ended[opClass(op)][outcomeInvalid].Add(1) }
 
-// engineFigures are counted under the engine's mutex.
-type engineFigures struct {
+// engineStats are counted under the engine's mutex.
+type engineStats struct {
 	probes    map[core.Probe]uint64 // all that the machine knows, from the beginning
 	forwarded uint64                // requests handed to an owner of their key, other tries included
 	proxied   uint64                // reads that a sibling was asked to answer meanwhile
 }
 
-// newEngineFigures begins every probe at zero, or the first time of each would be invisible to rate().
-func newEngineFigures() (f engineFigures) {
+// newEngineStats begins every probe at zero, or the first time of each would be invisible to rate().
+func newEngineStats() (f engineStats) {
 	f.probes = map[core.Probe]uint64{}
 	for _, probe := range core.Probes() {
 		f.probes[probe] = 0
@@ -113,7 +113,7 @@ func newEngineFigures() (f engineFigures) {
 }
 
 // observe counts what a step did. There are few probes and most steps have none.
-func (f *engineFigures) observe(out *core.Output) {
+func (f *engineStats) observe(out *core.Output) {
 	for _, probe := range out.Probes {
 		f.probes[probe]++
 	}

@@ -19,15 +19,15 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/peers"
 )
 
-// severable is a store whose nodes hear nothing of each other while it is cut.
-type severable struct {
+// partitionable is a store whose nodes hear nothing of each other while it is cut.
+type partitionable struct {
 	nodes []*Node
 	among []*Node // the cut is between these only; nil: all. Set before the first cut
 	cut   atomic.Bool
 }
 
 // severs tells whether a message between nodes is lost while the store is cut.
-func (s *severable) severs(from string, to *Node) bool {
+func (s *partitionable) severs(from string, to *Node) bool {
 	return s.among == nil || slices.Contains(s.among, to) &&
 		slices.ContainsFunc(s.among, func(n *Node) bool { return n.Address() == from })
 }
@@ -46,9 +46,9 @@ func (b severedBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func newSeverable(t *testing.T, count int, machine core.Config) *severable {
+func newPartitionable(t *testing.T, count int, machine core.Config) *partitionable {
 	t.Helper()
-	s := &severable{nodes: newStore(t, count, Config{Machine: machine})}
+	s := &partitionable{nodes: newCluster(t, count, Config{Machine: machine})}
 	for _, n := range s.nodes {
 		whole := n.handler
 		n.handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -227,12 +227,12 @@ func TestFloodOfUncovered(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			wantNoLeak(t)
 			test.machine.DependencyWait, test.machine.RetryInterval = time.Minute, 50*time.Millisecond
-			s := newSeverable(t, 2, test.machine)
+			s := newPartitionable(t, 2, test.machine)
 			s.cut.Store(true)
 			token := tokenOf(t, do(s.nodes[0].Handler(), "PUT", keyPrefix+"known", `{"value":1}`))
 			value := strings.Repeat("v", valueSize)
 			f := startFlood(t, s.nodes[1], total, test.holds+20, func(i int) (method, key, body string) {
-				switch i % 3 * truth(!test.writesOnly) {
+				switch i % 3 * boolToInt(!test.writesOnly) {
 				case 1:
 					return "GET", "known", `{"causal-metadata":"` + token + `"}`
 				case 2:
@@ -267,7 +267,7 @@ func TestFloodOfUncovered(t *testing.T) {
 func TestFloodOfUnsatisfied(t *testing.T) {
 	wantNoLeak(t)
 	const total = 1000
-	s := newSeverable(t, 2, core.Config{MaxWaiting: 50, MaxWaitingBytes: 1 << 20, DependencyWait: 200 * time.Millisecond})
+	s := newPartitionable(t, 2, core.Config{MaxWaiting: 50, MaxWaitingBytes: 1 << 20, DependencyWait: 200 * time.Millisecond})
 	s.cut.Store(true)
 	token := tokenOf(t, do(s.nodes[0].Handler(), "PUT", keyPrefix+"known", `{"value":1}`))
 	f := startFlood(t, s.nodes[1], total, 80, func(i int) (method, key, body string) {
@@ -293,7 +293,7 @@ func TestFloodOfUnsatisfied(t *testing.T) {
 func TestFloodOfForwarded(t *testing.T) {
 	wantNoLeak(t)
 	const total, holds = 1000, 40
-	s := newSeverable(t, 4, core.Config{
+	s := newPartitionable(t, 4, core.Config{
 		ShardCount: 2, MaxWaiting: holds, MaxWaitingBytes: 1 << 20, ForwardTimeout: time.Minute, SuspectAfter: time.Minute,
 	})
 	node := s.nodes[0]
@@ -343,7 +343,7 @@ func foreignKey(t *testing.T, n *Node) (key, shard string) {
 func TestFloodAtOwner(t *testing.T) {
 	wantNoLeak(t)
 	const total, holds = 400, 30
-	s := newSeverable(t, 4, core.Config{
+	s := newPartitionable(t, 4, core.Config{
 		ShardCount: 2, MaxWaiting: holds, MaxWaitingBytes: 1 << 20, ForwardTimeout: time.Minute, SuspectAfter: time.Minute,
 		DependencyWait: time.Minute, RetryInterval: 50 * time.Millisecond,
 	})

@@ -23,14 +23,14 @@ type follower struct {
 	skipped bool // a shard has told nothing
 }
 
-// followed says how that ended.
-type followed uint8
+// followResult says how that ended.
+type followResult uint8
 
 const (
-	followDone      followed = iota
-	followSkipped            // one shard tells nothing now; the others go on without it
-	followFailed             // it may go better later
-	followForgotten          // nobody knows any more what was deleted since that state
+	followDone      followResult = iota
+	followSkipped                // one shard tells nothing now; the others go on without it
+	followFailed                 // it may go better later
+	followCompacted              // nobody knows any more what was deleted since that state
 )
 
 // byTime is an order in which each change comes after those that it follows, unless these were overtaken by a later one of their key.
@@ -46,7 +46,7 @@ func (e *engine) currentConfiguration() (c *view.Configuration) {
 
 // follow asks for the changes on behalf of somebody who has seen some tokens. After each part, between is called if it is not nil;
 // it returns false to end this. It fails if the changes of one shard follow those of another one that stays silent.
-func (f *follower) follow(ctx context.Context, tokens string, between func(*page.Page) bool) (*page.Page, followed) {
+func (f *follower) follow(ctx context.Context, tokens string, between func(*page.Page) bool) (*page.Page, followResult) {
 	c := f.engine.currentConfiguration()
 	if c == nil {
 		return nil, followFailed
@@ -58,7 +58,7 @@ func (f *follower) follow(ctx context.Context, tokens string, between func(*page
 		case followDone:
 			answered = time.Now()
 		case followSkipped:
-			if _, ofShard := f.engine.silence(); ofShard < 3*hubPulse {
+			if _, ofShard := f.engine.silence(); ofShard < 3*hubPollInterval {
 				return nil, followFailed // no shard is down: its owners lack some of what is known already
 			}
 			f.skipped = true
@@ -68,7 +68,7 @@ func (f *follower) follow(ctx context.Context, tokens string, between func(*page
 		if !p.Proceed(false) {
 			return p, followDone
 		}
-		if time.Since(answered) > hubPatience+hubLook || between != nil && !between(p) {
+		if time.Since(answered) > hubShardTimeout+hubRetryDelay || between != nil && !between(p) {
 			return nil, followFailed
 		}
 	}
@@ -112,9 +112,9 @@ func (e *engine) silence() (ofMost, ofShard time.Duration) {
 }
 
 // fetch gets one part of each shard that is to tell something.
-func (f *follower) fetch(ctx context.Context, p *page.Page) followed {
+func (f *follower) fetch(ctx context.Context, p *page.Page) followResult {
 	var fetching sync.WaitGroup
-	outcomes, tokens := make([]followed, len(p.Sources)), make([]string, len(p.Sources))
+	outcomes, tokens := make([]followResult, len(p.Sources)), make([]string, len(p.Sources))
 	for i := range p.Sources {
 		switch ask := func() { outcomes[i], tokens[i] = f.ask(ctx, p, &p.Sources[i]) }; {
 		case !p.Sources[i].Lacks():
@@ -134,31 +134,31 @@ func (f *follower) fetch(ctx context.Context, p *page.Page) followed {
 }
 
 // ask gets one part.
-func (f *follower) ask(ctx context.Context, p *page.Page, s *page.Source) (followed, string) {
+func (f *follower) ask(ctx context.Context, p *page.Page, s *page.Source) (followResult, string) {
 	question := p.Question(s)
 	began := time.Now()
-	patient, cancel := context.WithTimeout(ctx, hubPatience)
+	callCtx, cancel := context.WithTimeout(ctx, hubShardTimeout)
 	defer cancel()
 	c := f.engine.pool.take()
 	defer c.release()
-	f.engine.exchange(patient, c, core.Request{Op: wire.OpList, Shard: s.Shard, Tokens: p.Tokens(), Value: wire.AppendListing(nil, &question)})
+	f.engine.exchange(callCtx, c, core.Request{Op: wire.OpList, Shard: s.Shard, Tokens: p.Tokens(), Value: wire.AppendListing(nil, &question)})
 	switch status := c.response.Status; {
 	case ctx.Err() != nil, status == wire.StatusMoved, status == wire.StatusNoShard, status == wire.StatusBadToken:
 		return followFailed, ""
 	case status == wire.StatusUncovered:
-		return followForgotten, ""
+		return followCompacted, ""
 	case status != wire.StatusAnswered:
 		if len(f.query.Since.Vector) == 0 {
 			return followFailed, "" // a beginning has everything
 		}
 		p.Skip(s)
-		rest(ctx, time.Since(began)) // it is asked again if others follow what it has
+		throttle(ctx, time.Since(began)) // it is asked again if others follow what it has
 		return followSkipped, ""
 	case s.Take(c.response.Value, c.response.Have, c.response.Clock) != nil:
 		return followFailed, ""
 	}
 	if len(question.After) > 0 {
-		rest(ctx, time.Since(began)) // other requests want to be served meanwhile
+		throttle(ctx, time.Since(began)) // other requests want to be served meanwhile
 	}
 	return followDone, string(c.response.Token)
 }

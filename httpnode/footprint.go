@@ -27,8 +27,8 @@ const (
 
 func (b *budgets) setLimits(c *Config) {
 	least := 8 * int64(c.MaxValueSize)
-	b.bodies.Limit = max(c.share(maxBodies), least)
-	b.responses.Limit = max(c.share(math.MaxInt64), least)
+	b.bodies.Limit = max(c.memoryShare(maxBodies), least)
+	b.responses.Limit = max(c.memoryShare(math.MaxInt64), least)
 	b.decoded.Limit = b.responses.Limit
 }
 
@@ -89,8 +89,8 @@ func (f footprint) ofBody(text []byte) int64 {
 	return charge(int(min(size, math.MaxInt)))
 }
 
-// ofOrder is the footprint of a decoded request.
-func (f footprint) ofOrder(o *order) int64 {
+// ofRequest is the footprint of a decoded request.
+func (f footprint) ofRequest(o *keyRequest) int64 {
 	size := len(o.request.Tokens) + f.perByte*max(len(o.request.Value), sizeOf(o.Changes))
 	for i := range o.Changes {
 		size += f.perElement * (len(o.Changes[i].Insert) + len(o.Changes[i].Remove))

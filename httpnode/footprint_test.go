@@ -115,7 +115,7 @@ func TestResponseBudget(t *testing.T) {
 // TestForwardedValueBudget checks that a value from another shard counts as a copy.
 func TestForwardedValueBudget(t *testing.T) {
 	var asked []core.Request
-	n := fakeNode(t, answering(core.Response{Status: wire.StatusFound, Shard: 2, Value: []byte(strings.Repeat("1", 2*maxBuffered))}, &asked), Config{})
+	n := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusFound, Shard: 2, Value: []byte(strings.Repeat("1", 2*maxBuffered))}, &asked), Config{})
 	n.clients.responses.Limit = 1 << 20
 	if w := do(n.Handler(), "GET", keyX, ""); w.Code != http.StatusOK {
 		t.Errorf("status %d with a free budget", w.Code)

@@ -20,7 +20,7 @@ const pageScripts = "ask.js keys.js follow.js node.js"
 // the program. Config.NoPage, or kvnode --no-page, leaves it out: see notFound.
 type frontPage struct{ text, policy string }
 
-var thePage = sync.OnceValue(func() frontPage {
+var loadFrontPage = sync.OnceValue(func() frontPage {
 	var program strings.Builder
 	program.WriteString("\"use strict\";\n")
 	for name := range strings.FieldsSeq(pageScripts) {
@@ -49,8 +49,8 @@ func hashOf(text string) string {
 	return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
 }
 
-// showsPage tells whether a request is that of a browser whose user has opened the address of the node.
-func showsPage(r *http.Request) bool {
+// wantsFrontPage tells whether a request is that of a browser whose user has opened the address of the node.
+func wantsFrontPage(r *http.Request) bool {
 	return r.URL.Path == "/" && (r.Method == http.MethodGet || r.Method == http.MethodHead) && strings.Contains(r.Header.Get("Accept"), "text/html")
 }
 

@@ -19,8 +19,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/peers"
 )
 
-// wantDecent fails for what no client may ever get: a 500, or a body that is not JSON.
-func wantDecent(t *testing.T, r *http.Request, w *httptest.ResponseRecorder) {
+// wantValidResponse fails for what no client may ever get: a 500, or a body that is not JSON.
+func wantValidResponse(t *testing.T, r *http.Request, w *httptest.ResponseRecorder) {
 	t.Helper()
 	if w.Code == http.StatusNoContent {
 		if w.Body.Len() > 0 {
@@ -63,7 +63,7 @@ func FuzzHandler(f *testing.F) {
 		r.Header.Set("X-Causal-Metadata", token)
 		w := httptest.NewRecorder()
 		n.Handler().ServeHTTP(w, r)
-		wantDecent(t, r, w)
+		wantValidResponse(t, r, w)
 	})
 }
 
@@ -91,7 +91,7 @@ func FuzzAdmin(f *testing.F) {
 		}
 		w := httptest.NewRecorder()
 		n.Handler().ServeHTTP(w, r)
-		wantDecent(t, r, w)
+		wantValidResponse(t, r, w)
 		if w := do(n.Handler(), "PUT", "/key-value-store/x", `{"value":1}`); w.Code >= 300 {
 			t.Errorf("after %s %s %q: %d %s", r.Method, r.URL, body, w.Code, w.Body)
 		}
@@ -114,7 +114,7 @@ func FuzzHeaders(f *testing.F) {
 			r.Header["Content-Type"] = []string{contentType}
 			w := httptest.NewRecorder()
 			n.Handler().ServeHTTP(w, r)
-			wantDecent(t, r, w)
+			wantValidResponse(t, r, w)
 			if got := w.Header().Get(idHeader); isRequestID(id) && got != id || !isRequestID(id) && got != "" {
 				t.Errorf("request id %q is answered with %q", id, got)
 			}
@@ -139,7 +139,7 @@ func FuzzPeer(f *testing.F) {
 		r := httptest.NewRequest("POST", peers.Path, bytes.NewReader(body))
 		w := httptest.NewRecorder()
 		n.Handler().ServeHTTP(w, r)
-		wantDecent(t, r, w)
+		wantValidResponse(t, r, w)
 		if w := do(n.Handler(), "PUT", "/key-value-store/x", `{"value":1}`); w.Code >= 300 {
 			t.Errorf("after %q: %d %s", body, w.Code, w.Body)
 		}

@@ -15,9 +15,9 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/socket"
 )
 
-// guard is a listener with a bound on its connections. One more is answered with a 503 at once, so
+// limitListener is a listener with a bound on its connections. One more is answered with a 503 at once, so
 // that its client learns why.
-type guard struct {
+type limitListener struct {
 	net.Listener
 	limit   int64
 	open    atomic.Int64 // connections
@@ -27,9 +27,9 @@ type guard struct {
 	warned  time.Time // of a connection that could not be accepted; Accept has one caller
 }
 
-// ownDescriptors is how many file descriptors a node keeps for itself: for its data, of which up to a thousand files are
+// reservedDescriptors is how many file descriptors a node keeps for itself: for its data, of which up to a thousand files are
 // open, and for its connections to peers. It takes no more than half of them all.
-const ownDescriptors = 1280
+const reservedDescriptors = 1280
 
 // connectionLimit is how many connections a process may accept that is to have this many, and whose file descriptors
 // are so many; 0: not known. Without one it could neither accept a connection nor write its data.
@@ -37,13 +37,13 @@ func connectionLimit(wanted int, descriptors uint64) int64 {
 	if descriptors == 0 {
 		return int64(wanted)
 	}
-	return int64(min(uint64(wanted), descriptors-min(descriptors/2, ownDescriptors)))
+	return int64(min(uint64(wanted), descriptors-min(descriptors/2, reservedDescriptors)))
 }
 
-// newGuard guards a listener, and says so if fewer connections fit than were asked for.
-func (n *Node) newGuard(listener net.Listener) *guard {
-	most := descriptors()
-	g := &guard{Listener: listener, limit: connectionLimit(n.config.MaxConnections, most), door: n.door, logger: n.logger}
+// newLimitListener guards a listener, and says so if fewer connections fit than were asked for.
+func (n *Node) newLimitListener(listener net.Listener) *limitListener {
+	most := maxOpenFiles()
+	g := &limitListener{Listener: listener, limit: connectionLimit(n.config.MaxConnections, most), door: n.door, logger: n.logger}
 	if g.limit < int64(n.config.MaxConnections) {
 		n.logger.Warn("the limit of open files leaves room for fewer connections; raise it (ulimit -n) if more clients come",
 			"connections", g.limit, "wanted", n.config.MaxConnections, "open_files", most)
@@ -51,32 +51,32 @@ func (n *Node) newGuard(listener net.Listener) *guard {
 	return g
 }
 
-// complain says that connections cannot be accepted, at most once a minute: the server tries again and again.
-func (g *guard) complain(err error) {
+// logAcceptError says that connections cannot be accepted, at most once a minute: the server tries again and again.
+func (g *limitListener) logAcceptError(err error) {
 	if now := time.Now(); !errors.Is(err, net.ErrClosed) && now.Sub(g.warned) >= time.Minute {
 		g.warned = now
 		g.logger.Warn("connections cannot be accepted", "error", err, "open", g.open.Load())
 	}
 }
 
-func (g *guard) Accept() (net.Conn, error) {
+func (g *limitListener) Accept() (net.Conn, error) {
 	for {
 		conn, err := g.Listener.Accept()
 		if err != nil {
-			g.complain(err)
+			g.logAcceptError(err)
 			return nil, err
 		}
 		if g.open.Add(1) <= g.limit {
-			return &guardedConn{Conn: g.door.Accept(socket.Quick(conn)), guard: g}, nil
+			return &limitedConn{Conn: g.door.Accept(socket.Quick(conn)), listener: g}, nil
 		}
 		g.open.Add(-1)
 		g.refused.Add(1)
-		turnAway(conn)
+		rejectConn(conn)
 	}
 }
 
-// turnAway never blocks: what it writes fits into the buffer of any new connection.
-func turnAway(conn net.Conn) {
+// rejectConn never blocks: what it writes fits into the buffer of any new connection.
+func rejectConn(conn net.Conn) {
 	defer conn.Close()
 	if conn.SetWriteDeadline(time.Now().Add(time.Second)) != nil {
 		return
@@ -87,26 +87,26 @@ func turnAway(conn net.Conn) {
 	}
 }
 
-// guardedConn is a connection of an http.Server. It makes JSON of the texts with which net/http
+// limitedConn is a connection of an http.Server. It makes JSON of the texts with which net/http
 // refuses requests that never reach a handler.
-type guardedConn struct {
+type limitedConn struct {
 	net.Conn
-	guard   *guard
-	closed  atomic.Bool
-	writeBy time.Time // the write deadline; zero: none
-	heard   []byte    // what was read last; it belongs to the server, which leaves it alone while it refuses a request
+	listener *limitListener
+	closed   atomic.Bool
+	writeBy  time.Time // the write deadline; zero: none
+	lastRead []byte    // what was read last; it belongs to the server, which leaves it alone while it refuses a request
 }
 
 // Read notes what the server gets to see: its refusals do not say what is wrong.
-func (c *guardedConn) Read(p []byte) (n int, err error) {
+func (c *limitedConn) Read(p []byte) (n int, err error) {
 	n, err = c.Conn.Read(p)
-	c.heard = p[:n]
+	c.lastRead = p[:n]
 	return n, err
 }
 
 // SetWriteDeadline bounds Write. The server moves its deadline of minutes with each request: by less than a
 // second, it stays where it is, because a move costs as much as routing the request.
-func (c *guardedConn) SetWriteDeadline(t time.Time) error {
+func (c *limitedConn) SetWriteDeadline(t time.Time) error {
 	if later := t.Sub(c.writeBy); later >= 0 && later < time.Second {
 		return nil
 	}
@@ -115,15 +115,15 @@ func (c *guardedConn) SetWriteDeadline(t time.Time) error {
 }
 
 // Close closes the connection and makes room for another one.
-func (c *guardedConn) Close() error {
+func (c *limitedConn) Close() error {
 	if !c.closed.Swap(true) {
-		c.guard.open.Add(-1)
+		c.listener.open.Add(-1)
 	}
 	return c.Conn.Close()
 }
 
 // CloseWrite tells the other side that nothing more comes.
-func (c *guardedConn) CloseWrite() error { return closeWrite(c.Conn) }
+func (c *limitedConn) CloseWrite() error { return closeWrite(c.Conn) }
 
 func closeWrite(conn net.Conn) error {
 	if half, ok := conn.(interface{ CloseWrite() error }); ok {
@@ -133,8 +133,8 @@ func closeWrite(conn net.Conn) error {
 }
 
 // Write writes p, or a JSON text in place of it if net/http refuses a request by it.
-func (c *guardedConn) Write(p []byte) (int, error) {
-	if raw := c.refusedByServer(p); raw != nil {
+func (c *limitedConn) Write(p []byte) (int, error) {
+	if raw := c.rewriteServerError(p); raw != nil {
 		if _, err := c.Conn.Write(raw); err != nil {
 			return 0, err
 		}
@@ -151,9 +151,9 @@ var (
 	unmetExpectation = []byte("HTTP/1.1 417 Expectation Failed\r\n")
 )
 
-// refusedByServer returns the same refusal with a JSON body, nil if p is something else. No response of a
+// rewriteServerError returns the same refusal with a JSON body, nil if p is something else. No response of a
 // handler looks like it: they are JSON.
-func (c *guardedConn) refusedByServer(p []byte) []byte {
+func (c *limitedConn) rewriteServerError(p []byte) []byte {
 	const longest = 1 << 10
 	if len(p) > longest || !bytes.HasPrefix(p, clientError) && !bytes.HasPrefix(p, serverError) {
 		return nil
@@ -161,7 +161,7 @@ func (c *guardedConn) refusedByServer(p []byte) []byte {
 	if status, reason, found := bytes.Cut(p, serversHeaders); found {
 		text := string(reason)
 		if text == "400 Bad Request" { // nobody reads meanwhile, as somebody may while a handler writes
-			text = cmp.Or(troubleOfPath(c.heard), text)
+			text = cmp.Or(pathProblem(c.lastRead), text)
 		}
 		return appendRawError(nil, string(status), codeInvalid, "Request is not valid HTTP: "+text)
 	}
@@ -171,8 +171,8 @@ func (c *guardedConn) refusedByServer(p []byte) []byte {
 	return nil
 }
 
-// troubleOfPath says what is wrong with the path of a request that the server could not read, "" for nothing.
-func troubleOfPath(request []byte) string {
+// pathProblem says what is wrong with the path of a request that the server could not read, "" for nothing.
+func pathProblem(request []byte) string {
 	line, _, _ := bytes.Cut(request, []byte("\n"))
 	_, rest, _ := bytes.Cut(line, []byte(" "))
 	end := bytes.LastIndex(rest, []byte(" HTTP/"))

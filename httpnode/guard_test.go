@@ -31,7 +31,7 @@ var millennium = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 // TestWriteDeadline moves the deadline by little and by much, forth and back.
 func TestWriteDeadline(t *testing.T) {
 	d := new(deadlines)
-	c := &guardedConn{Conn: d}
+	c := &limitedConn{Conn: d}
 	for _, seconds := range []float64{120, 120.5, 120.999, 121, 121.25, 121, 120, 300} {
 		if err := c.SetWriteDeadline(millennium.Add(time.Duration(seconds * float64(time.Second)))); err != nil {
 			t.Error(err)
@@ -81,7 +81,7 @@ func TestConnectionLimitFitsFiles(t *testing.T) {
 		descriptors uint64
 		want        int64
 	}{
-		{16_384, 0, 16_384}, {16_384, 1 << 20, 16_384}, {16_384, 16_384 + ownDescriptors, 16_384}, {16_384, 10_000, 10_000 - ownDescriptors},
+		{16_384, 0, 16_384}, {16_384, 1 << 20, 16_384}, {16_384, 16_384 + reservedDescriptors, 16_384}, {16_384, 10_000, 10_000 - reservedDescriptors},
 		{16_384, 1024, 512}, {16_384, 3, 2}, {3, 1024, 3}, {16_384, math.MaxUint64, 16_384},
 	} {
 		if got := connectionLimit(test.wanted, test.descriptors); got != test.want {
@@ -90,13 +90,13 @@ func TestConnectionLimitFitsFiles(t *testing.T) {
 	}
 }
 
-// exhausted is a listener of a process without a free file descriptor, which is closed in the end.
-type exhausted struct {
+// exhaustedListener is a listener of a process without a free file descriptor, which is closed in the end.
+type exhaustedListener struct {
 	net.Listener
 	left int
 }
 
-func (e *exhausted) Accept() (net.Conn, error) {
+func (e *exhaustedListener) Accept() (net.Conn, error) {
 	if e.left--; e.left < 0 {
 		return nil, net.ErrClosed
 	}
@@ -106,7 +106,7 @@ func (e *exhausted) Accept() (net.Conn, error) {
 // TestNotAccepted wants one warning of many failures in a row, which the server gets to see all the same.
 func TestNotAccepted(t *testing.T) {
 	var log logLines
-	g := &guard{Listener: &exhausted{left: 10}, limit: 1, logger: log.logger()}
+	g := &limitListener{Listener: &exhaustedListener{left: 10}, limit: 1, logger: log.logger()}
 	for range 10 {
 		if _, err := g.Accept(); !errors.Is(err, syscall.EMFILE) {
 			t.Error(err)

@@ -43,11 +43,11 @@ func connect(t testing.TB, address string) *client {
 	return &client{conn, bufio.NewReader(conn)}
 }
 
-// say writes text; an error means that the node has answered and closed already.
-func (c *client) say(text string) { _, _ = io.WriteString(c, text) }
+// send writes text; an error means that the node has answered and closed already.
+func (c *client) send(text string) { _, _ = io.WriteString(c, text) }
 
-// wantAnswer reads one response, which must be JSON with this status.
-func (c *client) wantAnswer(t testing.TB, status int, part string) {
+// wantResponse reads one response, which must be JSON with this status.
+func (c *client) wantResponse(t testing.TB, status int, part string) {
 	t.Helper()
 	response, err := http.ReadResponse(c.reader, nil)
 	if err != nil {
@@ -66,7 +66,7 @@ func (c *client) wantAnswer(t testing.TB, status int, part string) {
 
 // TestRefusedByServer sends what net/http refuses before a handler sees it.
 func TestRefusedByServer(t *testing.T) {
-	_, address := served(t, nil, Config{})
+	_, address := serveNode(t, nil, Config{})
 	tests := []struct {
 		name, request string
 		status        int
@@ -94,17 +94,17 @@ func TestRefusedByServer(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			c := connect(t, address)
-			c.say(test.request)
+			c.send(test.request)
 			if test.name == "body cut off" {
 				if err := closeWrite(c.Conn); err != nil {
 					t.Error(err)
 				}
 			}
-			c.wantAnswer(t, test.status, test.part)
+			c.wantResponse(t, test.status, test.part)
 		})
 	}
 	c := connect(t, address)
-	c.say("OPTIONS * HTTP/1.1\r\nHost: n\r\n\r\n")
+	c.send("OPTIONS * HTTP/1.1\r\nHost: n\r\n\r\n")
 	response, err := http.ReadResponse(c.reader, nil)
 	if err != nil || response.StatusCode >= 300 {
 		t.Fatal(response, err)
@@ -114,9 +114,9 @@ func TestRefusedByServer(t *testing.T) {
 
 // TestEndlessBody sends chunks until the node has had enough.
 func TestEndlessBody(t *testing.T) {
-	_, address := served(t, nil, Config{MaxValueSize: 1 << 10})
+	_, address := serveNode(t, nil, Config{MaxValueSize: 1 << 10})
 	c := connect(t, address)
-	c.say("PUT /key-value-store/x HTTP/1.1\r\nHost: n\r\nTransfer-Encoding: chunked\r\n\r\n")
+	c.send("PUT /key-value-store/x HTTP/1.1\r\nHost: n\r\nTransfer-Encoding: chunked\r\n\r\n")
 	chunk := fmt.Appendf(nil, "%x\r\n%s\r\n", 1<<20, bytes.Repeat([]byte(" "), 1<<20))
 	go func() {
 		for range 2 * maxDiscarded >> 20 {
@@ -125,28 +125,28 @@ func TestEndlessBody(t *testing.T) {
 			}
 		}
 	}()
-	c.wantAnswer(t, http.StatusRequestEntityTooLarge, "Body is too large")
+	c.wantResponse(t, http.StatusRequestEntityTooLarge, "Body is too large")
 }
 
 // TestConnectionLimit opens one connection more than is allowed.
 func TestConnectionLimit(t *testing.T) {
-	n, address := served(t, nil, Config{MaxConnections: 3})
+	n, address := serveNode(t, nil, Config{MaxConnections: 3})
 	var open []*client
 	for range 3 {
 		c := connect(t, address)
-		c.say("GET /healthz HTTP/1.1\r\nHost: n\r\n\r\n")
-		c.wantAnswer(t, 200, "OK")
+		c.send("GET /healthz HTTP/1.1\r\nHost: n\r\n\r\n")
+		c.wantResponse(t, 200, "OK")
 		open = append(open, c)
 	}
-	connect(t, address).wantAnswer(t, 503, "Too many connections")
+	connect(t, address).wantResponse(t, 503, "Too many connections")
 	open[0].Close()
-	for n.guard.Load().open.Load() == 3 {
+	for n.listener.Load().open.Load() == 3 {
 		runtime.Gosched()
 	}
 	c := connect(t, address)
-	c.say("GET /healthz HTTP/1.1\r\nHost: n\r\n\r\n")
-	c.wantAnswer(t, 200, "OK")
-	if got := n.guard.Load().refused.Load(); got != 1 {
+	c.send("GET /healthz HTTP/1.1\r\nHost: n\r\n\r\n")
+	c.wantResponse(t, 200, "OK")
+	if got := n.listener.Load().refused.Load(); got != 1 {
 		t.Errorf("%d connections refused, want 1", got)
 	}
 }
@@ -222,7 +222,7 @@ func TestBodyBudget(t *testing.T) { synctest.Test(t, testBodyBudget) }
 
 func testBodyBudget(t *testing.T) {
 	var asked []core.Request
-	n := fakeNode(t, answering(core.Response{Status: wire.StatusCreated, Shard: 1}, &asked), Config{})
+	n := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusCreated, Shard: 1}, &asked), Config{})
 	n.clients.bodies.Limit = 1 << 20
 	reading := make(chan struct{})
 	half, rest := io.Pipe()
@@ -278,15 +278,15 @@ func TestSlowHeader(t *testing.T) {
 	}
 	server.ReadHeaderTimeout = 50 * time.Millisecond
 	listener := listen(t)
-	guarded := &guard{Listener: listener, limit: 10}
+	guarded := &limitListener{Listener: listener, limit: 10}
 	ended := make(chan error, 1)
 	go func() { ended <- server.Serve(guarded) }()
 	c := connect(t, listener.Addr().String())
-	c.say("GET / HTTP/1.1\r\nHost: n\r\nX: ")
+	c.send("GET / HTTP/1.1\r\nHost: n\r\nX: ")
 	if text, err := io.ReadAll(c.reader); err != nil || len(text) > 0 {
 		t.Errorf("%q, %v; want a closed connection", text, err)
 	}
-	server.giveUp()
+	server.cancelRequests()
 	if err := server.Close(); err != nil {
 		t.Error(err)
 	}

@@ -16,7 +16,7 @@ import (
 func TestTopics(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := newHub(nil, 0)
-		h.begin(moment{})
+		h.begin(update{})
 		type reader struct {
 			topic *topic
 			next  int
@@ -25,8 +25,8 @@ func TestTopics(t *testing.T) {
 		}
 		var readers []*reader
 		join := func(prefix string) {
-			topic, _ := h.enter(prefix)
-			next, _, _ := h.here()
+			topic, _ := h.subscribe(prefix)
+			next, _, _ := h.current()
 			readers = append(readers, &reader{topic: topic, next: next})
 		}
 		key := rapid.StringMatching(`[ab]{0,3}`)
@@ -37,11 +37,11 @@ func TestTopics(t *testing.T) {
 					t.Skip()
 				}
 				i := rapid.IntRange(0, len(readers)-1).Draw(t, "who")
-				h.leave(readers[i].topic)
+				h.unsubscribe(readers[i].topic)
 				readers = slices.Delete(readers, i, i+1)
 			},
 			"publish": func(t *rapid.T) {
-				m := &moment{size: rapid.SampledFrom([]int{1, hubMemory}).Draw(t, "size")}
+				m := &update{size: rapid.SampledFrom([]int{1, hubMemory}).Draw(t, "size")}
 				for _, key := range rapid.SliceOfNDistinct(key, 0, 3, rapid.ID[string]).Draw(t, "keys") {
 					m.entries = append(m.entries, wire.Entry{Key: []byte(key)})
 				}
@@ -69,7 +69,7 @@ func TestTopics(t *testing.T) {
 			},
 			"begin anew": func(*rapid.T) {
 				h.end()
-				h.begin(moment{})
+				h.begin(update{})
 				for _, r := range readers {
 					r.due = append(r.due, "missed")
 				}
@@ -84,12 +84,12 @@ func TestTopics(t *testing.T) {
 					if len(r.due) == 0 {
 						t.Fatalf("who watches %q has missed nothing", r.topic.prefix)
 					}
-					r.next, _, _ = h.here()
+					r.next, _, _ = h.current()
 					r.due, r.more = nil, nil
 					return
 				}
 				var told []string
-				for _, m := range p.moments {
+				for _, m := range p.updates {
 					for _, e := range m.entries {
 						if strings.HasPrefix(string(e.Key), r.topic.prefix) {
 							told = append(told, string(e.Key))

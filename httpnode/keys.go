@@ -21,56 +21,56 @@ const wrongMetadata = "causal-metadata has the wrong type; send the string that 
 // MaxTTL is the longest time that a key can be written for.
 const MaxTTL = math.MaxUint32 * time.Second
 
-// keys serves /key-value-store/<key>.
-type keys struct {
+// keyHandler serves /key-value-store/<key>.
+type keyHandler struct {
 	*api
-	maxKeyLength int
-	maxValueSize int
-	maxSetSize   int                                                          // no owner of a key accepts a larger set
-	admitChanges func(http.ResponseWriter, *http.Request, []wire.Change) bool // answers if the client lacks a right
+	maxKeyLength     int
+	maxValueSize     int
+	maxSetSize       int                                                          // no owner of a key accepts a larger set
+	authorizeChanges func(http.ResponseWriter, *http.Request, []wire.Change) bool // answers if the client lacks a right
 }
 
 // key is the decoded key: whatever follows the prefix, byte for byte.
 func key(params httprouter.Params) string { return params[0].Value[1:] }
 
-func (k *keys) get(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
+func (k *keyHandler) get(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
 	k.serve(w, r, core.Request{Op: wire.OpGet, Key: key(params)})
 }
 
 // Writes give the machine a key of its own: it is kept, and must not keep the whole request line with it.
 
-func (k *keys) delete(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
+func (k *keyHandler) delete(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
 	k.serve(w, r, core.Request{Op: wire.OpDelete, Key: strings.Clone(key(params))})
 }
 
-func (k *keys) put(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
+func (k *keyHandler) put(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
 	k.serve(w, r, core.Request{Op: wire.OpPut, Key: strings.Clone(key(params))})
 }
 
 // serve validates the request, asks the machine, and answers.
-func (k *keys) serve(w http.ResponseWriter, r *http.Request, request core.Request) {
-	o := order{request: request, memory: k.decoded.Reserve()}
+func (k *keyHandler) serve(w http.ResponseWriter, r *http.Request, request core.Request) {
+	o := keyRequest{request: request, memory: k.decoded.Reserve()}
 	defer o.memory.Release()
-	if !namesKey(w, r, request.Key) || !k.validate(w, r, &o) {
-		k.figures.invalid(request.Op)
+	if !checkKey(w, r, request.Key) || !k.validate(w, r, &o) {
+		k.stats.invalid(request.Op)
 		return
 	}
 	if o.ID != "" {
 		k.changeKey(w, r, &o)
 		return
 	}
-	c := k.engine.ask(r.Context(), o.request) // the body's memory is free again: this may take long
+	c := k.engine.do(r.Context(), o.request) // the body's memory is free again: this may take long
 	defer c.release()
-	note(w, &o.request, c)
-	o.session.keep(w, r, c.response.Token)
+	traceCall(w, &o.request, c)
+	o.session.store(w, r, c.response.Token)
 	if s := c.response.Status; s == wire.StatusCreated || s == wire.StatusReplaced || s == wire.StatusUnconfirmed && request.Op == wire.OpPut {
-		showTag(w, o.request.Value)
+		setETag(w, o.request.Value)
 	}
 	k.respond(w, r, request.Op, c)
 }
 
-// namesKey tells whether a path has a key of clients; if not it answers.
-func namesKey(w http.ResponseWriter, r *http.Request, key string) bool {
+// checkKey tells whether a path has a key of clients; if not it answers.
+func checkKey(w http.ResponseWriter, r *http.Request, key string) bool {
 	switch {
 	case key == "":
 		fail(w, r, http.StatusNotFound, "Key is missing: name one after "+keyPrefix)
@@ -83,14 +83,14 @@ func namesKey(w http.ResponseWriter, r *http.Request, key string) bool {
 }
 
 // bodyLimit bounds a body with one value. That counts twice, since white space is no part of its size.
-func (k *keys) bodyLimit() int64 { return 2*int64(k.maxValueSize) + bodySlack }
+func (k *keyHandler) bodyLimit() int64 { return 2*int64(k.maxValueSize) + bodySlack }
 
 // validate fills in what the body and the header say; when they are wrong it answers and returns false.
-func (k *keys) validate(w http.ResponseWriter, r *http.Request, o *order) bool {
+func (k *keyHandler) validate(w http.ResponseWriter, r *http.Request, o *keyRequest) bool {
 	b := k.takeBody()
 	defer b.release()
 	request := &o.request
-	t := terms{op: request.Op}
+	t := requestOptions{op: request.Op}
 	f := plainFootprint
 	if len(r.Header[idempotencyKey]) > 0 {
 		f.perByte = changeFootprint.perByte
@@ -100,18 +100,18 @@ func (k *keys) validate(w http.ResponseWriter, r *http.Request, o *order) bool {
 		return false
 	}
 	t.complete(k.engine, r, request, &o.session)
-	request.TTL, request.If = t.ttl, t.when
+	request.TTL, request.If = t.ttl, t.cond
 	action := wire.Delete
 	if request.Op == wire.OpPut {
 		action, request.Value = wire.Put, t.value.compact()
 	}
 	if t.id != "" {
-		o.Changes = []wire.Change{{Key: request.Key, Action: action, Value: request.Value, TTL: t.ttl, If: t.when}}
+		o.Changes = []wire.Change{{Key: request.Key, Action: action, Value: request.Value, TTL: t.ttl, If: t.cond}}
 		t.apply(&o.Write)
 	}
-	o.memory.Shrink(f.ofOrder(o))
+	o.memory.Shrink(f.ofRequest(o))
 	switch {
-	case !t.hold(w, r):
+	case !t.check(w, r):
 	case request.Op != wire.OpPut:
 		return true
 	case len(request.Key) > k.maxKeyLength:
@@ -135,11 +135,11 @@ func timeOf(t hlc.Time) time.Time {
 }
 
 // respond answers for every status that a request on a key can end with.
-func (k *keys) respond(w http.ResponseWriter, r *http.Request, op wire.Op, c *call) {
+func (k *keyHandler) respond(w http.ResponseWriter, r *http.Request, op wire.Op, c *call) {
 	response := &c.response
-	buf := takeBuffer()
-	defer giveBuffer(buf)
-	showToken(w, response)
+	buf := getBuffer()
+	defer putBuffer(buf)
+	setTokenHeader(w, response)
 	var made []byte // the value of a counter or a lease
 	if op == wire.OpChange {
 		made = response.Value
@@ -148,13 +148,13 @@ func (k *keys) respond(w http.ResponseWriter, r *http.Request, op wire.Op, c *ca
 	out := (*buf)[:0]
 	switch response.Status {
 	case wire.StatusFound:
-		showTag(w, response.Value)
-		if status, ok := isNotWanted(r, response.Value); ok {
-			k.withhold(w, r, status, response)
+		setETag(w, response.Value)
+		if status, ok := readPreconditionStatus(r, response.Value); ok {
+			k.writeUnmetRead(w, r, status, response)
 			return
 		}
 		out = append(out, `{"message":"Retrieved successfully","doesExist":true,"value":`...)
-		out = appendShown(out, response.Value)
+		out = appendValueOrPlaceholder(out, response.Value)
 		out = appendVersion(out, response)
 	case wire.StatusCreated:
 		status = http.StatusCreated
@@ -174,13 +174,13 @@ func (k *keys) respond(w http.ResponseWriter, r *http.Request, op wire.Op, c *ca
 		status = http.StatusPreconditionFailed
 		out = appendUnmet(appendError(out, r.Method, codeNotMet, headerUnmet(r, response)), response)
 		if len(response.Value) > 0 {
-			showTag(w, response.Value)
+			setETag(w, response.Value)
 		}
 	case wire.StatusUnconfirmed:
 		status = http.StatusServiceUnavailable
 		out = appendVersion(appendValue(appendError(out, r.Method, codeTookEffect, response.Reason), made), response)
 	default:
-		k.refuse(w, r, op, c)
+		k.writeRejection(w, r, op, c)
 		return
 	}
 	out = append(out, '}')
@@ -188,7 +188,7 @@ func (k *keys) respond(w http.ResponseWriter, r *http.Request, op wire.Op, c *ca
 	*buf = out
 }
 
-func showToken(w http.ResponseWriter, response *core.Response) {
+func setTokenHeader(w http.ResponseWriter, response *core.Response) {
 	if len(response.Token) > 0 {
 		w.Header()[tokenHeader] = []string{string(response.Token)}
 	}

@@ -52,7 +52,7 @@ func TestKeyStatuses(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			var asked []core.Request
-			n := fakeNode(t, answering(test.response, &asked), Config{})
+			n := fakeNode(t, respondingMachine(test.response, &asked), Config{})
 			body := ""
 			if test.method == "PUT" {
 				body = `{"value":1}`
@@ -111,7 +111,7 @@ func TestKeyRequests(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.method+" "+test.target+" "+test.body, func(t *testing.T) {
 			var asked []core.Request
-			n := fakeNode(t, answering(core.Response{Status: wire.StatusNotFound}, &asked), Config{})
+			n := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusNotFound}, &asked), Config{})
 			w := do(n.Handler(), test.method, test.target, test.body, test.header...)
 			if w.Code != http.StatusNotFound || len(asked) != 1 {
 				t.Fatalf("status %d, %d requests: %s", w.Code, len(asked), w.Body)
@@ -187,7 +187,7 @@ func TestBadInput(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			var asked []core.Request
-			n := fakeNode(t, answering(core.Response{Status: wire.StatusNotFound}, &asked), Config{MaxKeyLength: 50, MaxValueSize: 100})
+			n := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusNotFound}, &asked), Config{MaxKeyLength: 50, MaxValueSize: 100})
 			w := do(n.Handler(), test.method, strings.ReplaceAll(test.target, `"`, "%22"), test.body)
 			wantJSON(t, w, test.status, test.want)
 			if len(asked) != 0 {
@@ -203,7 +203,7 @@ func TestBadInput(t *testing.T) {
 // TestLimits stands exactly on the limits.
 func TestLimits(t *testing.T) {
 	var asked []core.Request
-	n := fakeNode(t, answering(core.Response{Status: wire.StatusCreated, Shard: 1}, &asked), Config{MaxKeyLength: 50, MaxValueSize: 100})
+	n := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusCreated, Shard: 1}, &asked), Config{MaxKeyLength: 50, MaxValueSize: 100})
 	accepted := []struct{ target, body string }{
 		{"/key-value-store/" + strings.Repeat("%C3%A9", 25), `{"value":1}`},
 		{"/key-value-store/x", `{"value":"` + strings.Repeat("a", 98) + `"}`},

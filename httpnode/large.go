@@ -19,15 +19,15 @@ const (
 	placeholder = 0
 )
 
-// appendShown appends the current value of a key to a response for writeValue.
-func appendShown(buf, value []byte) []byte {
+// appendValueOrPlaceholder appends the current value of a key to a response for writeValue.
+func appendValueOrPlaceholder(buf, value []byte) []byte {
 	if len(value) > maxBuffered {
 		return append(buf, placeholder)
 	}
 	return append(buf, value...)
 }
 
-// writeValue is write for a body that may have the value of a response from appendShown. Such a request has written
+// writeValue is write for a body that may have the value of a response from appendValueOrPlaceholder. Such a request has written
 // nothing, so it gets a 503 if its value is a copy for which there is no memory. A value from another shard always is one.
 func (a *api) writeValue(w http.ResponseWriter, r *http.Request, status int, body []byte, response *core.Response, copied bool) {
 	value := response.Value
@@ -68,13 +68,13 @@ func spill(w io.Writer, buf, value []byte) []byte {
 	return buf[:0]
 }
 
-// pieces writes a 200 response whose length is not known in advance.
-type pieces struct {
+// chunkedResponse writes a 200 response whose length is not known in advance.
+type chunkedResponse struct {
 	w     http.ResponseWriter
 	begun bool
 }
 
-func (p *pieces) Write(text []byte) (int, error) {
+func (p *chunkedResponse) Write(text []byte) (int, error) {
 	if !p.begun {
 		p.begun = true
 		writeHeader(p.w, http.StatusOK)
@@ -83,7 +83,7 @@ func (p *pieces) Write(text []byte) (int, error) {
 }
 
 // finish writes the last piece. If that is the only one, the response has a Content-Length.
-func (p *pieces) finish(text []byte) {
+func (p *chunkedResponse) finish(text []byte) {
 	if p.begun {
 		p.w.Write(text) // an error means that the client is gone
 	} else {

@@ -29,16 +29,16 @@ type lister struct {
 
 	configuration *view.Configuration // of the page
 	page          *page.Page
-	fetched       []fetched // by source of the page
+	fetched       []shardFetch // by source of the page
 
-	torn  bool   // a value may lack what it follows
-	up    string // all keys up to this one are on this page, or before it
-	more  bool   // there may be keys behind it
-	token []byte
+	torn    bool   // a value may lack what it follows
+	lastKey string // all keys up to this one are on this page, or before it
+	more    bool   // there may be keys behind it
+	token   []byte
 }
 
-// fetched is what came of asking a shard.
-type fetched struct {
+// shardFetch is what came of asking a shard.
+type shardFetch struct {
 	tokens []string // of its parts
 	failed *call
 	asked  []core.RequestID
@@ -55,7 +55,7 @@ func (l *lister) list(ctx context.Context) (problem string, c *call) {
 		c = l.join(ctx)
 		switch status := c.response.Status; {
 		case l.busy:
-			return sentence(errBodyBusy), c
+			return clientMessage(errBodyBusy), c
 		case status == wire.StatusShardDown:
 			return fmt.Sprintf("Shard %v is down: %s", c.response.Shard, l.owners(c.response.Shard)), c
 		case status == wire.StatusNoAnswer:
@@ -77,11 +77,11 @@ func (l *lister) list(ctx context.Context) (problem string, c *call) {
 func (l *lister) begin() {
 	l.configuration = l.engine.currentConfiguration()
 	l.page = page.New(l.configuration, l.query.Query, l.tokens)
-	l.fetched, l.size = make([]fetched, len(l.page.Sources)), 0
+	l.fetched, l.size = make([]shardFetch, len(l.page.Sources)), 0
 }
 
-// keep reserves memory for the part that a call has fetched, and reports whether there was enough. If not, it fails the call.
-func (l *lister) keep(c *call, f *fetched) bool {
+// reserve reserves memory for the part that a call has fetched, and reports whether there was enough. If not, it fails the call.
+func (l *lister) reserve(c *call, f *shardFetch) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.size += len(c.response.Value); l.busy || !l.memory.Try(charge(l.size)) {
@@ -100,7 +100,7 @@ func (l *lister) join(ctx context.Context) *call {
 			return failed
 		}
 	}
-	l.up, l.more, l.token = l.page.End()
+	l.lastKey, l.more, l.token = l.page.End()
 	l.torn = l.page.Torn()
 	c := l.engine.pool.take()
 	c.accepted, c.response.Status = true, wire.StatusAnswered
@@ -135,7 +135,7 @@ func (l *lister) fetch(ctx context.Context) (failed *call) {
 }
 
 // fetchFrom asks a shard for parts until there is a key in one, or the time is over.
-func (l *lister) fetchFrom(ctx context.Context, s *page.Source, f *fetched) {
+func (l *lister) fetchFrom(ctx context.Context, s *page.Source, f *shardFetch) {
 	for s.Lacks() {
 		begin := time.Now()
 		if l.isLate(begin) {
@@ -155,7 +155,7 @@ func (l *lister) fetchFrom(ctx context.Context, s *page.Source, f *fetched) {
 			f.failed = c
 			return
 		}
-		if !l.keep(c, f) {
+		if !l.reserve(c, f) {
 			return
 		}
 		if err := s.Take(c.response.Value, c.response.Have, c.response.Clock); err != nil {
@@ -166,21 +166,21 @@ func (l *lister) fetchFrom(ctx context.Context, s *page.Source, f *fetched) {
 		f.tokens = append(f.tokens, string(c.response.Token)) // also of a part without a key: it may have met tombstones
 		c.release()
 		if l.query.Keys == nil {
-			rest(ctx, time.Since(begin))
+			throttle(ctx, time.Since(begin))
 		}
 	}
 }
 
-// closePatience is how long a page waits for what its values follow. Mostly that is there, or comes within milliseconds.
-const closePatience = 2 * time.Second
+// dependencyTimeout is how long a page waits for what its values follow. Mostly that is there, or comes within milliseconds.
+const dependencyTimeout = 2 * time.Second
 
 // fetchChanges asks a shard for what has changed since it told its keys. If it cannot tell that in time, the page is torn.
-func (l *lister) fetchChanges(ctx context.Context, s *page.Source, f *fetched, question wire.Listing) {
-	ctx, cancel := context.WithTimeout(ctx, closePatience)
+func (l *lister) fetchChanges(ctx context.Context, s *page.Source, f *shardFetch, question wire.Listing) {
+	ctx, cancel := context.WithTimeout(ctx, dependencyTimeout)
 	defer cancel()
 	c := l.engine.pool.take()
 	l.engine.exchange(ctx, c, core.Request{Op: wire.OpList, Shard: s.Shard, Tokens: l.page.Tokens(), Value: wire.AppendListing(nil, &question)})
-	if f.asked = append(f.asked, c.id); !l.keep(c, f) {
+	if f.asked = append(f.asked, c.id); !l.reserve(c, f) {
 		return
 	}
 	defer c.release()
@@ -194,14 +194,14 @@ func (l *lister) fetchChanges(ctx context.Context, s *page.Source, f *fetched, q
 // Pauses after each part of a listing, as long as some parts take: other requests want to be served meanwhile. Where nodes are
 // busy, parts take long and pauses are long.
 const (
-	restTimes = 4
-	maxRest   = 15 * time.Millisecond
+	throttleFactor = 4
+	maxThrottle    = 15 * time.Millisecond
 )
 
-func rest(ctx context.Context, took time.Duration) {
+func throttle(ctx context.Context, took time.Duration) {
 	select {
 	case <-ctx.Done():
-	case <-time.After(min(restTimes*took, maxRest)):
+	case <-time.After(min(throttleFactor*took, maxThrottle)):
 	}
 }
 

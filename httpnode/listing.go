@@ -22,16 +22,16 @@ const listingPath = "/key-value-store-keys"
 
 // Limits of a page of keys.
 const (
-	defaultPage   = 1000
-	maxPage       = 10_000
-	maxPageBytes  = 1 << 20          // of keys and values, beyond which nothing is added
-	pagePatience  = 20 * time.Second // after which a page ends with what it has
-	pagesTogether = 16               // that are made at a time
-	mostTogether  = 32 << 20         // of keys and values that are read together
+	defaultPage        = 1000
+	maxPage            = 10_000
+	maxPageBytes       = 1 << 20          // of keys and values, beyond which nothing is added
+	pageTimeout        = 20 * time.Second // after which a page ends with what it has
+	maxConcurrentPages = 16               // that are made at a time
+	maxSnapshotBytes   = 32 << 20         // of keys and values that are read together
 )
 
-// askedAbout is the longest prefix that all keys have which a request is about.
-func askedAbout(r *http.Request, _ httprouter.Params) string {
+// requestedPrefix is the longest prefix that all keys have which a request is about.
+func requestedPrefix(r *http.Request, _ httprouter.Params) string {
 	query := r.URL.Query()
 	keys := query["key"]
 	if len(keys) == 0 {
@@ -45,17 +45,17 @@ func askedAbout(r *http.Request, _ httprouter.Params) string {
 	return least[:n]
 }
 
-// pages serves the keys of the store, page by page.
-type pages struct {
+// listHandler serves the keys of the store, page by page.
+type listHandler struct {
 	*api
-	busy    chan struct{} // holds an element for each page that is being made
-	door    *door.Door
-	hub     *hub          // for those who watch
-	joining chan struct{} // holds an element for each of them that catches up
+	busy       chan struct{} // holds an element for each page that is being made
+	door       *door.Door
+	hub        *hub          // for those who watch
+	catchingUp chan struct{} // holds an element for each of them that catches up
 }
 
-func newPages(a *api, h *hub, d *door.Door) *pages {
-	return &pages{api: a, busy: make(chan struct{}, pagesTogether), door: d, hub: h, joining: make(chan struct{}, watchTogether)}
+func newListHandler(a *api, h *hub, d *door.Door) *listHandler {
+	return &listHandler{api: a, busy: make(chan struct{}, maxConcurrentPages), door: d, hub: h, catchingUp: make(chan struct{}, maxConcurrentCatchUps)}
 }
 
 // pageQuery is what a client asks for.
@@ -115,7 +115,7 @@ func parsePageQuery(raw string) (q pageQuery, problem string) {
 		}
 		slices.Sort(q.Keys)
 		q.Keys = slices.Compact(q.Keys)
-		q.Limit, q.Bytes, q.Values = len(q.Keys), mostTogether, true
+		q.Limit, q.Bytes, q.Values = len(q.Keys), maxSnapshotBytes, true
 	}
 	if rest != nil {
 		if q.After != "" {
@@ -146,8 +146,8 @@ func (q pageQuery) link(after string) string {
 	return link
 }
 
-func (p *pages) get(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
-	if watches(r) {
+func (p *listHandler) get(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
+	if isWatch(r) {
 		p.watch(w, r)
 		return
 	}
@@ -156,7 +156,7 @@ func (p *pages) get(w http.ResponseWriter, r *http.Request, _ httprouter.Params)
 		fail(w, r, http.StatusBadRequest, problem)
 		return
 	}
-	session := cookies{wanted: q.cookie}
+	session := cookieSession{wanted: q.cookie}
 	texts, ok := p.metadata(w, r, &session)
 	if !ok {
 		return
@@ -171,44 +171,44 @@ func (p *pages) get(w http.ResponseWriter, r *http.Request, _ httprouter.Params)
 		}
 	}
 	begin := time.Now()
-	l := &lister{engine: p.engine, query: q, tokens: texts, deadline: begin.Add(pagePatience), memory: p.responses.Reserve()}
+	l := &lister{engine: p.engine, query: q, tokens: texts, deadline: begin.Add(pageTimeout), memory: p.responses.Reserve()}
 	defer l.memory.Release()
 	problem, c := l.list(r.Context())
 	defer c.release()
-	noteParts(w, l)
+	traceParts(w, l)
 	p.engine.requests.end(wire.OpList, c, time.Since(begin))
 	switch {
 	case problem != "":
 		unavailable(w, r, problem)
 	case c.response.Status != wire.StatusAnswered:
-		p.refuse(w, r, wire.OpList, c)
+		p.writeRejection(w, r, wire.OpList, c)
 	case q.Keys != nil && l.more:
 		fail(w, r, http.StatusRequestEntityTooLarge, "The values are too large together: ask for fewer keys at a time")
 	case q.Keys != nil && l.torn:
 		unavailable(w, r, "These keys cannot be read as one now: a node lacks what others have, or runs an earlier release; try again later")
 	default:
-		session.keep(w, r, l.token)
+		session.store(w, r, l.token)
 		p.respond(w, l)
 	}
 }
 
 // metadata is what a client has seen; when it is wrong it answers and returns false.
-func (p *pages) metadata(w http.ResponseWriter, r *http.Request, session *cookies) (texts string, ok bool) {
+func (p *listHandler) metadata(w http.ResponseWriter, r *http.Request, session *cookieSession) (texts string, ok bool) {
 	member, ok := p.bodyMember(w, r, bodySlack, "causal-metadata")
 	if !ok {
 		return "", false
 	}
-	if texts, ok = tokens(r, member); !ok {
+	if texts, ok = requestTokens(r, member); !ok {
 		fail(w, r, http.StatusBadRequest, wrongMetadata)
 	}
-	session.take(p.engine, r, member.text != nil)
+	session.read(p.engine, r, member.text != nil)
 	texts += session.tokens()
 	return texts, ok
 }
 
-func (p *pages) respond(w http.ResponseWriter, l *lister) {
-	buf := takeBuffer()
-	defer giveBuffer(buf)
+func (p *listHandler) respond(w http.ResponseWriter, l *lister) {
+	buf := getBuffer()
+	defer putBuffer(buf)
 	out := append((*buf)[:0], `{"message":"Keys retrieved successfully",`...)
 	if l.query.Values {
 		out = append(out, `"entries":[`...)
@@ -218,7 +218,7 @@ func (p *pages) respond(w http.ResponseWriter, l *lister) {
 	if len(l.token) > 0 {
 		w.Header()[tokenHeader] = []string{string(l.token)}
 	}
-	body := &pieces{w: w}
+	body := &chunkedResponse{w: w}
 	for i := range l.page.Entries() {
 		if i > 0 {
 			out = append(out, ',')
@@ -235,7 +235,7 @@ func (p *pages) respond(w http.ResponseWriter, l *lister) {
 	}
 	if l.more {
 		out = append(out, `,"next":`...)
-		out = appendQuoted(out, l.query.link(l.up))
+		out = appendQuoted(out, l.query.link(l.lastKey))
 	}
 	*buf = append(appendToken(out, &core.Response{Token: l.token}), '}')
 	body.finish(*buf)

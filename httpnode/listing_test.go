@@ -16,10 +16,10 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// listed is a machine of a store in two shards whose keys are sorted. It answers with parts of two keys; strange, if it is not
+// listingMachine is a machine of a store in two shards whose keys are sorted. It answers with parts of two keys; strange, if it is not
 // nil, may answer instead.
-func listed(shards map[shard.ID][]string, strange func(shard.ID, *wire.Listing) *core.Response) *fakeMachine {
-	m := &fakeMachine{configuration: founded(2, "a:1", "b:1", "c:1", "d:1")}
+func listingMachine(shards map[shard.ID][]string, strange func(shard.ID, *wire.Listing) *core.Response) *fakeMachine {
+	m := &fakeMachine{configuration: bootstrapConfig(2, "a:1", "b:1", "c:1", "d:1")}
 	m.onStep = func(input core.Input, out *core.Output) {
 		if input.Kind != core.InputRequest {
 			return
@@ -94,7 +94,7 @@ func TestListing(t *testing.T) {
 		}, 503, `{"error":"Causal dependencies not satisfied; try again later","message":"Error in GET"}`},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			n := fakeNode(t, listed(shards, test.strange), Config{})
+			n := fakeNode(t, listingMachine(shards, test.strange), Config{})
 			wantJSON(t, do(n.Handler(), "GET", listingPath+test.query, ""), test.status, test.want)
 		})
 	}
@@ -103,7 +103,7 @@ func TestListing(t *testing.T) {
 // A node may be deleted while it makes a page. However late it is then, the client gets the refusal:
 // an empty page would come with an empty token.
 func TestLateListingWithoutStore(t *testing.T) {
-	m := listed(nil, func(shard.ID, *wire.Listing) *core.Response { return &core.Response{Status: wire.StatusRefused} })
+	m := listingMachine(nil, func(shard.ID, *wire.Listing) *core.Response { return &core.Response{Status: wire.StatusRefused} })
 	m.configuration = nil
 	l := &lister{engine: fakeNode(t, m, Config{}).engine, query: pageQuery{Query: page.Query{Limit: 5}}, tokens: "seen"}
 	_, c := l.list(t.Context())
@@ -116,7 +116,7 @@ func TestLateListingWithoutStore(t *testing.T) {
 // A page of large values ends early, and no key is left out.
 func TestListingOfLargeValues(t *testing.T) {
 	large := `"` + strings.Repeat("v", 400<<10) + `"`
-	n := fakeNode(t, listed(nil, func(id shard.ID, l *wire.Listing) *core.Response {
+	n := fakeNode(t, listingMachine(nil, func(id shard.ID, l *wire.Listing) *core.Response {
 		key := fmt.Sprintf("%d-%d", len(l.After)+1, id) // each after the one before
 		if l.After != "" {
 			key = l.After + "+"
@@ -143,7 +143,7 @@ func TestListingOfLargeValues(t *testing.T) {
 func TestListingOfLongKeys(t *testing.T) {
 	prefix := strings.Repeat("é", LargestMaxKeyLength/2-1)
 	keys := []string{prefix, prefix + "1", prefix + "2", "ü"}
-	_, address := served(t, listed(map[shard.ID][]string{1: keys}, nil), Config{MaxKeyLength: LargestMaxKeyLength})
+	_, address := serveNode(t, listingMachine(map[shard.ID][]string{1: keys}, nil), Config{MaxKeyLength: LargestMaxKeyLength})
 	for _, test := range []struct {
 		query string
 		want  []string
@@ -171,8 +171,8 @@ func TestListingOfLongKeys(t *testing.T) {
 	}
 }
 
-// TestEntryEnds reads when a key ends as other programs write it.
-func TestEntryEnds(t *testing.T) {
+// TestEntryExpiry reads when a key ends as other programs write it.
+func TestEntryExpiry(t *testing.T) {
 	at := time.Unix(1_900_000_000, 0)
 	for member, want := range map[string]Entry{
 		`"db":0,"ttl":79,"type":"string","size":1`: {TTL: 79 * time.Second},
@@ -195,8 +195,8 @@ func TestEntryEnds(t *testing.T) {
 		`"expiry":60`, `"pxat":1900000000000`,
 	} {
 		name, value, _ := strings.Cut(member, ":")
-		want := "Its " + strings.Trim(name, `"`) + " is " + value + "; " + wantedEnd
-		if e, err := ReadEntry([]byte(`{"key":"a",` + member + `,"value":1}`)); err == nil || sentence(err) != want {
+		want := "Its " + strings.Trim(name, `"`) + " is " + value + "; " + expiryHint
+		if e, err := ReadEntry([]byte(`{"key":"a",` + member + `,"value":1}`)); err == nil || clientMessage(err) != want {
 			t.Errorf("%s is read as %+v, %v", member, e, err)
 		}
 	}
@@ -209,8 +209,8 @@ func TestEntries(t *testing.T) {
 		{`{"key":{"url":"%FF%20%2F"},"value":null}`, "\xff /", "null", ""},
 		{`{"key":"a","value":1,"expires":"2026-01-31T13:00:00.5+01:00"}`, "a", "1", ""},
 		{`{"key":"a","value":1,"expires":null}`, "a", "1", ""},
-		{`{"key":"a","value":1,"expires":60}`, "", "", "Its expires is 60; " + wantedEnd},
-		{`{"key":"a","value":1,"expires":"tomorrow"}`, "", "", `Its expires is "tomorrow"; ` + wantedEnd},
+		{`{"key":"a","value":1,"expires":60}`, "", "", "Its expires is 60; " + expiryHint},
+		{`{"key":"a","value":1,"expires":"tomorrow"}`, "", "", `Its expires is "tomorrow"; ` + expiryHint},
 		{`{"key":"a"}`, "", "", "It has no value"},
 		{`{"value":1}`, "", "", "It has no key"},
 		{`{"key":"","value":1}`, "", "", "It has no key"},
@@ -225,7 +225,7 @@ func TestEntries(t *testing.T) {
 		e, err := ReadEntry([]byte(test.text))
 		problem := ""
 		if err != nil {
-			problem = sentence(err)
+			problem = clientMessage(err)
 		}
 		if e.Key != test.key || string(e.Value) != test.value || problem != test.problem {
 			t.Errorf("%s is read as %q, %s, %q", test.text, e.Key, e.Value, problem)

@@ -14,22 +14,22 @@ import (
 // maxAdminBody bounds the bodies of administrative requests, in bytes.
 const maxAdminBody = 64 << 10
 
-// tell asks the machine a question, and answers with a message and the members that describe makes,
+// serveQuery asks the machine a question, and answers with a message and the members that describe makes,
 // each with a comma before it; or with the refusal of the machine.
-func (a *api) tell(w http.ResponseWriter, r *http.Request, question core.Request, message string, describe func(*core.Response) []byte) {
-	c := a.engine.ask(r.Context(), question)
+func (a *api) serveQuery(w http.ResponseWriter, r *http.Request, question core.Request, message string, describe func(*core.Response) []byte) {
+	c := a.engine.do(r.Context(), question)
 	defer c.release()
 	if c.response.Status == wire.StatusAnswered {
 		succeed(w, message, describe(&c.response))
 	} else {
-		a.refuse(w, r, question.Op, c)
+		a.writeRejection(w, r, question.Op, c)
 	}
 }
 
 // administer has the machine change who belongs to the store or who owns what. It tells whether that
 // is done; if not, it answers.
 func (a *api) administer(w http.ResponseWriter, r *http.Request, request core.Request) (done bool) {
-	c := a.engine.ask(r.Context(), request)
+	c := a.engine.do(r.Context(), request)
 	defer c.release()
 	// The machine bounds the wait, which may be as long as data is copied: the deadline for the answer has run
 	// on meanwhile. What is no connection of a server has none.
@@ -37,12 +37,12 @@ func (a *api) administer(w http.ResponseWriter, r *http.Request, request core.Re
 	if c.response.Status == wire.StatusAnswered {
 		return true
 	}
-	a.refuse(w, r, request.Op, c)
+	a.writeRejection(w, r, request.Op, c)
 	return false
 }
 
-// decline answers a change that the store declined: nothing has happened.
-func decline(w http.ResponseWriter, r *http.Request, response *core.Response) {
+// writeDeclined answers a change that the store declined: nothing has happened.
+func writeDeclined(w http.ResponseWriter, r *http.Request, response *core.Response) {
 	text := response.Outcome.Result.String()
 	switch response.Outcome.Result {
 	case view.Exists:
@@ -60,16 +60,16 @@ func decline(w http.ResponseWriter, r *http.Request, response *core.Response) {
 	}
 }
 
-// notDone answers a change that was not decided, or not completed.
-func notDone(w http.ResponseWriter, r *http.Request, op wire.Op, response *core.Response) {
+// writeIncomplete answers a change that was not decided, or not completed.
+func writeIncomplete(w http.ResponseWriter, r *http.Request, op wire.Op, response *core.Response) {
 	switch response.Status {
 	case wire.StatusUnknown:
-		failAs(w, r, http.StatusServiceUnavailable, codeUnknown, because(unknownChange, response.Reason))
+		failAs(w, r, http.StatusServiceUnavailable, codeUnknown, withReason(unknownChange, response.Reason))
 	case wire.StatusRolledBack:
-		unavailable(w, r, because(rolledBack(op), response.Reason))
+		unavailable(w, r, withReason(rolledBack(op), response.Reason))
 	case wire.StatusUnfinished:
 		w.Header()["Retry-After"] = retryAfter
-		failAs(w, r, http.StatusServiceUnavailable, codeTookEffect, because(unfinished(op), response.Reason))
+		failAs(w, r, http.StatusServiceUnavailable, codeTookEffect, withReason(unfinished(op), response.Reason))
 	default: // no majority
 		unavailable(w, r, response.Reason)
 	}
@@ -77,8 +77,8 @@ func notDone(w http.ResponseWriter, r *http.Request, op wire.Op, response *core.
 
 const unknownChange = "Outcome unknown: the change may have taken effect, or may yet"
 
-// because appends a reason, if there is one.
-func because(text, reason string) string {
+// withReason appends a reason, if there is one.
+func withReason(text, reason string) string {
 	if reason == "" {
 		return text
 	}
@@ -117,14 +117,14 @@ func (a *api) socketAddress(w http.ResponseWriter, r *http.Request) (address str
 	case CheckAddress(member.str()) != nil:
 		fail(w, r, http.StatusBadRequest, "Socket address is not valid: host:port with a port from 1 to 65535 is expected")
 	default:
-		return a.asMember(member.str()), true
+		return a.canonicalAddress(member.str()), true
 	}
 	return "", false
 }
 
-// asMember returns an address as the store writes it, if it has a member there: in its configuration addresses are
+// canonicalAddress returns an address as the store writes it, if it has a member there: in its configuration addresses are
 // compared as text.
-func (a *api) asMember(address string) string {
+func (a *api) canonicalAddress(address string) string {
 	if c := a.engine.currentConfiguration(); c != nil && c.MemberAt(address) < 0 {
 		for _, member := range slices.Backward(c.Members) {
 			if forming.SameAddress(address, member.Address) {

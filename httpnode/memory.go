@@ -20,25 +20,25 @@ const (
 
 // memory is what the engine knows of the memory of its process.
 type memory struct {
-	most    uint64                      // bytes alive above which no client's value is taken; 0: no limit
-	last    uint64                      // above which nobody's is
-	gauge   func() (live, cycle uint64) // as the last garbage collection found it, and which one that was
-	collect func()
+	softLimit uint64                      // bytes alive above which no client's value is taken; 0: no limit
+	hardLimit uint64                      // above which nobody's is
+	gauge     func() (live, cycle uint64) // as the last garbage collection found it, and which one that was
+	collect   func()
 
 	state       core.Memory
 	live, cycle uint64
 	added       uint64    // by records since; some of it may be in live
 	fresh       uint64    // of added, since the last look
 	changed     bool      // something was written or dropped since a collection was asked for
-	guessed     bool      // state follows from added
-	patient     time.Time // until then there is no collection just to see whether deletions have helped
+	estimated   bool      // state follows from added
+	nextGC      time.Time // until then there is no collection just to see whether deletions have helped
 }
 
 func newMemory(limit uint64) memory {
 	m := memory{gauge: gaugeMemory, collect: runtime.GC}
 	if limit > 0 {
-		m.most = max(limit-min(limit, memoryBase), limit/4) / 10 * 6
-		m.last = m.most / 10 * 12
+		m.softLimit = max(limit-min(limit, memoryBase), limit/4) / 10 * 6
+		m.hardLimit = m.softLimit / 10 * 12
 	}
 	return m
 }
@@ -49,10 +49,10 @@ func gaugeMemory() (live, cycle uint64) {
 	return sample[0].Value.Uint64(), sample[1].Value.Uint64()
 }
 
-// spend counts what the records of a change add. Those with keys of one byte take the place of others; a node without a disk
+// account counts what the records of a change add. Those with keys of one byte take the place of others; a node without a disk
 // has none.
-func (m *memory) spend(records []core.Record) {
-	if m.most == 0 {
+func (m *memory) account(records []core.Record) {
+	if m.softLimit == 0 {
 		return
 	}
 	m.changed = true
@@ -64,13 +64,13 @@ func (m *memory) spend(records []core.Record) {
 		}
 	}
 	// More came between two looks than there is for that: the next look tells whether it was garbage.
-	if m.state == core.MemoryFree && m.live+m.added > m.last {
-		m.state, m.guessed = core.MemoryShort, true
+	if m.state == core.MemoryFree && m.live+m.added > m.hardLimit {
+		m.state, m.estimated = core.MemoryShort, true
 	}
 }
 
-// take takes a reading.
-func (m *memory) take(live, cycle uint64) {
+// observe takes a reading.
+func (m *memory) observe(live, cycle uint64) {
 	if cycle != m.cycle { // what came since the last look may be in it or not
 		m.live, m.cycle, m.added = live, cycle, m.fresh
 	}
@@ -79,22 +79,22 @@ func (m *memory) take(live, cycle uint64) {
 
 // needsCollection tells whether only a collection can say how much is alive.
 func (m *memory) needsCollection(now time.Time) bool {
-	if m.state != core.MemoryFree && !m.guessed {
-		return m.changed && now.After(m.patient)
+	if m.state != core.MemoryFree && !m.estimated {
+		return m.changed && now.After(m.nextGC)
 	}
-	return m.guessed || m.live+m.added > m.most && m.added > m.most/10
+	return m.estimated || m.live+m.added > m.softLimit && m.added > m.softLimit/10
 }
 
-// judge says what state the memory is in. It is left well below where it was entered, or it would come and go.
-func (m *memory) judge() core.Memory {
+// nextState says what state the memory is in. It is left well below where it was entered, or it would come and go.
+func (m *memory) nextState() core.Memory {
 	before := m.state
-	if m.guessed {
+	if m.estimated {
 		before = core.MemoryFree
 	}
 	switch {
-	case m.live > m.last, before == core.MemoryFull && m.live > m.last/10*9:
+	case m.live > m.hardLimit, before == core.MemoryFull && m.live > m.hardLimit/10*9:
 		return core.MemoryFull
-	case m.live > m.most, before != core.MemoryFree && m.live > m.most/10*9:
+	case m.live > m.softLimit, before != core.MemoryFree && m.live > m.softLimit/10*9:
 		return core.MemoryShort
 	default:
 		return core.MemoryFree
@@ -111,13 +111,13 @@ func (e *engine) isMemoryFull() bool {
 // checkMemory looks at how much memory is taken, before the machine boots and from time to time.
 func (e *engine) checkMemory() {
 	m := &e.memory
-	if m.most == 0 {
+	if m.softLimit == 0 {
 		return
 	}
 	live, cycle := m.gauge()
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	m.take(live, cycle)
+	m.observe(live, cycle)
 	if m.needsCollection(time.Now()) {
 		m.changed = false
 		e.mu.Unlock()
@@ -126,14 +126,14 @@ func (e *engine) checkMemory() {
 		end := time.Now()
 		live, cycle = m.gauge()
 		e.mu.Lock()
-		m.take(live, cycle)
-		m.patient = end.Add(max(time.Second, 50*end.Sub(begin)))
+		m.observe(live, cycle)
+		m.nextGC = end.Add(max(time.Second, 50*end.Sub(begin)))
 	}
-	told, before, state := m.state, m.state, m.judge()
-	if m.guessed {
+	told, before, state := m.state, m.state, m.nextState()
+	if m.estimated {
 		before = core.MemoryFree
 	}
-	m.state, m.guessed = state, false
+	m.state, m.estimated = state, false
 	if state != before {
 		e.logMemory()
 	}
@@ -146,10 +146,10 @@ func (e *engine) checkMemory() {
 func (e *engine) logMemory() {
 	switch m := &e.memory; m.state {
 	case core.MemoryFree:
-		e.logger.Info("there is memory again: the node takes values again", "live", m.live, "most", m.most)
+		e.logger.Info("there is memory again: the node takes values again", "live", m.live, "most", m.softLimit)
 	case core.MemoryShort:
-		e.logger.Warn("the memory is full: the node takes no values until keys are deleted, or it has more", "live", m.live, "most", m.most)
+		e.logger.Warn("the memory is full: the node takes no values until keys are deleted, or it has more", "live", m.live, "most", m.softLimit)
 	case core.MemoryFull:
-		e.logger.Error("the memory is full: the node takes no values, and misses those that others write, until it has more", "live", m.live, "most", m.last)
+		e.logger.Error("the memory is full: the node takes no values, and misses those that others write, until it has more", "live", m.live, "most", m.hardLimit)
 	}
 }

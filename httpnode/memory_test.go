@@ -50,7 +50,7 @@ func TestMemory(t *testing.T) {
 		defer e.close()
 		write := func(values int) {
 			for range values {
-				e.ask(t.Context(), core.Request{Op: wire.OpPut}).release()
+				e.do(t.Context(), core.Request{Op: wire.OpPut}).release()
 			}
 		}
 		expect := func(when string, want core.Memory, collections uint64) {
@@ -96,7 +96,7 @@ func TestMemory(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		expect("with too many again", core.MemoryFull, 7)
 		process.live.Store(0)
-		e.ask(t.Context(), core.Request{Op: wire.OpDelete}).release()
+		e.do(t.Context(), core.Request{Op: wire.OpDelete}).release()
 		time.Sleep(2 * time.Second)
 		expect("when nothing is left, and nothing was added", core.MemoryFree, 8)
 	})
@@ -104,7 +104,7 @@ func TestMemory(t *testing.T) {
 
 // TestMemoryShort has a node take no more values, and say so wherever somebody looks.
 func TestMemoryShort(t *testing.T) {
-	n, _ := served(t, nil, Config{MaxMemory: 1 << 20}) // less than any process has
+	n, _ := serveNode(t, nil, Config{MaxMemory: 1 << 20}) // less than any process has
 	for _, test := range []struct {
 		method, path, body string
 		status             int

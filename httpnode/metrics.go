@@ -53,7 +53,7 @@ func (out sink) send(kind prometheus.ValueType, name string, value float64, help
 	out <- prometheus.MustNewConstMetric(prometheus.NewDesc("sequitur_"+name, help, names, nil), kind, value, values...)
 }
 
-func truth(yes bool) int {
+func boolToInt(yes bool) int {
 	if yes {
 		return 1
 	}
@@ -63,11 +63,11 @@ func truth(yes bool) int {
 // operationName is the label of what operations are counted as.
 func operationName(as int) string {
 	switch as {
-	case countedOther:
+	case classOther:
 		return "other"
-	case countedAdministration:
+	case classAdministration:
 		return "administration"
-	case countedPost:
+	case classPost:
 		return "post"
 	default:
 		return strings.ToLower(wire.Op(as).String())
@@ -80,7 +80,7 @@ func outcomeName(as int, o outcome) string {
 	switch {
 	case o == outcomeInvalid:
 		return "invalid"
-	case o == outcomeGivenUp:
+	case o == outcomeAbandoned:
 		return "given_up"
 	case o == outcomeUnknown || status == 0 || status >= wire.StatusInvalid:
 		return ""
@@ -89,19 +89,19 @@ func outcomeName(as int, o outcome) string {
 	case wire.StatusWaiting, wire.StatusUncovered, wire.StatusMoved:
 		return "" // between nodes only
 	case wire.StatusNoMajority:
-		if as != countedAdministration && !countsWrites(as) {
+		if as != classAdministration && !isWriteClass(as) {
 			return ""
 		}
 	case wire.StatusDeclined, wire.StatusRolledBack, wire.StatusUnfinished:
-		if as != countedAdministration {
+		if as != classAdministration {
 			return ""
 		}
 	case wire.StatusUnconfirmed, wire.StatusUnmet, wire.StatusReused, wire.StatusTooOld, wire.StatusBusy:
-		if !countsWrites(as) {
+		if !isWriteClass(as) {
 			return ""
 		}
 	case wire.StatusUnfit:
-		if as != countedPost {
+		if as != classPost {
 			return ""
 		}
 	default:
@@ -114,13 +114,13 @@ func outcomeName(as int, o outcome) string {
 func (m metrics) requests(out sink) {
 	f := &m.node.engine.requests
 	var indeterminate, refused uint64
-	for as := range countedEnd {
+	for as := range classEnd {
 		ended := &f.ended[as]
 		for o := range outcomeEnd {
 			count := ended[o].Load()
 			if wire.Status(o) == wire.StatusUnknown { // whoever found it out
 				count += ended[outcomeUnknown].Load()
-				if countsWrites(as) {
+				if isWriteClass(as) {
 					indeterminate += count
 				}
 			}
@@ -151,7 +151,7 @@ func (h *histogram) metric(operation string) prometheus.Metric {
 }
 
 func (m metrics) machine(out sink, s *snapshot) {
-	gauge(out, "serving", truth(s.obstacle == ""), "1 while the node serves clients, else 0.")
+	gauge(out, "serving", boolToInt(s.notServing == ""), "1 while the node serves clients, else 0.")
 	gauge(out, "waiting_requests", s.Waiting, "Requests that wait for dependencies or other nodes.")
 	gauge(out, "waiting_bytes", s.WaitingBytes, "Keys and values of the requests that wait.")
 	gauge(out, "parked_requests", s.Parked, "Requests that wait for dependencies.")
@@ -162,19 +162,19 @@ func (m metrics) machine(out sink, s *snapshot) {
 	gauge(out, "keys", s.Keys, "Keys held here that are not deleted.")
 	gauge(out, "tombstones", s.Tombstones, "Deleted keys whose deletion is kept here.")
 	gauge(out, "held_writes", s.Held, "Writes of siblings that wait for what they follow.")
-	gauge(out, "copying", truth(s.Copying), "1 while a copy of a sibling's state is under way, else 0.")
+	gauge(out, "copying", boolToInt(s.Copying), "1 while a copy of a sibling's state is under way, else 0.")
 	gauge(out, "restore_keys_restored", s.Restored, "Keys from a backup that are in the store, while a restore goes on.")
 	gauge(out, "restore_keys_to_restore", s.ToRestore, "Keys that this node is to bring from a backup into the store; 0 when all are.")
 	gauge(out, "log_position", uint64(s.position), "Log position of the node's state.")
 	gauge(out, "log_durable", uint64(s.durable), "Log position up to which the log is durable.")
 	gauge(out, "log_held_outputs", s.held, "Answers and messages that wait for the log.")
-	gauge(out, "disk_full", truth(s.space.full), "1 while the node goes on with reading alone since its disk is full, else 0.")
+	gauge(out, "disk_full", boolToInt(s.space.full), "1 while the node goes on with reading alone since its disk is full, else 0.")
 	gauge(out, "disk_free_bytes", s.space.free, "Free space of the data directory's file system; 0 in memory.")
-	gauge(out, "disk_least_bytes", s.space.least, "Free space below which the node does not write; 0 in memory.")
-	gauge(out, "recording", truth(s.recorded), "1 while everything that happens to the node is recorded, else 0.")
-	gauge(out, "memory_full", truth(s.memory.state != core.MemoryFree), "1 while the node reads and deletes, but takes no values since its memory is full, else 0.")
+	gauge(out, "disk_least_bytes", s.space.minFree, "Free space below which the node does not write; 0 in memory.")
+	gauge(out, "recording", boolToInt(s.recorded), "1 while everything that happens to the node is recorded, else 0.")
+	gauge(out, "memory_full", boolToInt(s.memory.state != core.MemoryFree), "1 while the node reads and deletes, but takes no values since its memory is full, else 0.")
 	gauge(out, "memory_live_bytes", s.memory.live, "Memory of the process without garbage, as of the last collection; 0 without a limit.")
-	gauge(out, "memory_most_bytes", s.memory.most, "Memory without garbage above which the node takes no values; 0 without a limit.")
+	gauge(out, "memory_most_bytes", s.memory.softLimit, "Memory without garbage above which the node takes no values; 0 without a limit.")
 	gauge(out, "clock_lead_seconds", uint64(s.ClockLead/time.Second), "By how much the newest write known here is ahead of the clock of this node.")
 	for probe, count := range s.probes {
 		counter(out, "situations_total", count, "Rare situations that the machine met, by name.", "name", string(probe))
@@ -184,7 +184,7 @@ func (m metrics) machine(out sink, s *snapshot) {
 func (m metrics) members(out sink, s *snapshot) {
 	up, states := 0, map[memberState]int{}
 	for _, member := range s.members {
-		up += truth(member.up)
+		up += boolToInt(member.up)
 		states[member.state]++
 		if runs := m.node.releaseOf(member.Address); runs != "" {
 			gauge(out, "member_release", 1, "1 for the release of each member that was heard: a number, or earlier before 0.4.0.", "member", member.Address, "release", runs)
@@ -192,8 +192,8 @@ func (m metrics) members(out sink, s *snapshot) {
 		if member.Address == m.node.Address() {
 			continue
 		}
-		gauge(out, "peer_up", truth(member.up), "1 while this node presumes the peer up, else 0.", "peer", member.Address)
-		gauge(out, "tombstones_kept_for", truth(member.Address == s.KeptFor), "1 while tombstones are kept for the sake of the peer, else 0; of several, one is named.", "peer", member.Address)
+		gauge(out, "peer_up", boolToInt(member.up), "1 while this node presumes the peer up, else 0.", "peer", member.Address)
+		gauge(out, "tombstones_kept_for", boolToInt(member.Address == s.KeptFor), "1 while tombstones are kept for the sake of the peer, else 0; of several, one is named.", "peer", member.Address)
 		if member.Shard != 0 && member.Shard == s.shard {
 			gauge(out, "replication_lag", member.unconfirmed, "Own writes that a sibling has not told it holds durably.", "peer", member.Address)
 		}
@@ -204,9 +204,9 @@ func (m metrics) members(out sink, s *snapshot) {
 	gauge(out, "members_up", up, "Members that this node presumes up, itself included.")
 	gauge(out, "voters", s.Voters, "Members that vote on the configuration.")
 	gauge(out, "voters_up", s.VotersUp, "Members that vote and that this node presumes up, itself included.")
-	gauge(out, "leader", truth(s.Leader == m.node.Address()), "1 while the node leads those that vote, else 0.")
+	gauge(out, "leader", boolToInt(s.Leader == m.node.Address()), "1 while the node leads those that vote, else 0.")
 	for _, phase := range []core.Phase{core.PhaseIdle, core.PhaseCopying, core.PhaseSwitched} {
-		gauge(out, "reshard_phase", truth(s.Progress.Phase == phase), "1 for the phase of the last reshard, else 0.", "phase", phase.String())
+		gauge(out, "reshard_phase", boolToInt(s.Progress.Phase == phase), "1 for the phase of the last reshard, else 0.", "phase", phase.String())
 	}
 	gauge(out, "reshard_keys_moved", s.Progress.Moved, "Keys that the members have copied for the last reshard.")
 	gauge(out, "reshard_keys_to_move", s.Progress.ToMove, "Keys that the members are to copy for it, as far as they know.")
@@ -224,7 +224,7 @@ func (m metrics) transport(out sink) {
 		counter(out, "peer_messages_dropped_total", p.Dropped, "Messages to a peer that were given up.", "peer", p.Address)
 	}
 	counter(out, "peer_messages_unknown_total", m.node.receiver.Unknown.Load(), "Messages of a later release that were passed over.")
-	if g := m.node.guard.Load(); g != nil {
+	if g := m.node.listener.Load(); g != nil {
 		gauge(out, "connections", g.open.Load(), "Open connections of clients and peers.")
 		counter(out, "connections_refused_total", g.refused.Load(), "Connections turned away because too many were open.")
 	}
@@ -255,7 +255,7 @@ func (n *Node) newMetrics() httprouter.Handle {
 		MaxRequestsInFlight: maxScrapes,
 	})
 	return func(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
-		keepNowhere(w.Header())
+		setNoStore(w.Header())
 		handler.ServeHTTP(w, r)
 	}
 }

@@ -21,7 +21,7 @@ import (
 // Node is one member of a store. Make one with New.
 type Node struct {
 	config    Config
-	made      time.Time
+	created   time.Time
 	logger    *slog.Logger
 	engine    *engine
 	transport *peers.Transport
@@ -29,8 +29,8 @@ type Node struct {
 	hub       *hub
 	receiver  *peers.Receiver
 	handler   http.Handler
-	guard     atomic.Pointer[guard] // of the listener; nil until Run
-	door      *door.Door            // nil: everybody gets in
+	listener  atomic.Pointer[limitListener] // of the listener; nil until Run
+	door      *door.Door                    // nil: everybody gets in
 	denied    [denialsEnd]atomic.Uint64
 	start     func() error // boots the machine; tests replace it
 
@@ -46,7 +46,7 @@ func New(config Config) (*Node, error) {
 		return nil, err
 	}
 	config.setDefaults()
-	n := &Node{config: config, made: time.Now(), logger: config.Logger.With("node", config.Machine.Address)}
+	n := &Node{config: config, created: time.Now(), logger: config.Logger.With("node", config.Machine.Address)}
 	var err error
 	if n.door, err = door.New(config.Doors, n.logger); err != nil {
 		return nil, fmt.Errorf("httpnode: %w", err)
@@ -54,9 +54,9 @@ func New(config Config) (*Node, error) {
 	n.connect()
 	n.engine.memory = newMemory(config.MaxMemory)
 	n.hub = newHub(n.engine, config.MaxConnections)
-	n.clients = &api{engine: n.engine, figures: &n.engine.requests}
+	n.clients = &api{engine: n.engine, stats: &n.engine.requests}
 	n.clients.setLimits(&config)
-	n.handler = n.entrance(n.track(n.clients.limitHeaders(n.newRouter(n.routes(n.clients)))))
+	n.handler = n.checkConnection(n.track(n.clients.limitHeaders(n.newRouter(n.routes(n.clients)))))
 	n.start = n.boot
 	return n, nil
 }
@@ -83,7 +83,7 @@ func (n *Node) boot() error {
 	if err != nil {
 		return fmt.Errorf("httpnode: cannot read back what the node had stored: %w", err)
 	}
-	if err = n.record(records, position); err != nil {
+	if err = n.startRecording(records, position); err != nil {
 		return err
 	}
 	machine, err := core.New(n.config.Machine, records, position)
@@ -91,7 +91,7 @@ func (n *Node) boot() error {
 		if err = log.Replace(err); err == nil {
 			records, position = nil, 0
 			n.engine.stopRecording()
-			if err = n.record(nil, 0); err != nil {
+			if err = n.startRecording(nil, 0); err != nil {
 				return err
 			}
 			machine, err = core.New(n.config.Machine, nil, 0)
@@ -112,7 +112,7 @@ func (n *Node) boot() error {
 func (n *Node) Ready() <-chan struct{} { return n.engine.ready }
 
 // Obstacle says why the node does not serve, "" when it does.
-func (n *Node) Obstacle() string { return n.engine.obstacle() }
+func (n *Node) Obstacle() string { return n.engine.notServingReason() }
 
 // Close stops the machine, tries to deliver what it has sent, and closes the log.
 func (n *Node) Close() error {
@@ -148,8 +148,8 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	if most := n.config.MaxMemory; most == 0 || most >= 32*ballast {
 		defer runtime.KeepAlive(make([]byte, ballast))
 	}
-	guarded := n.newGuard(listener)
-	n.guard.Store(guarded)
+	guarded := n.newLimitListener(listener)
+	n.listener.Store(guarded)
 	server := n.newServer()
 	served := make(chan error, 1)
 	go func() {
@@ -159,7 +159,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	// Who asks meanwhile is told that the node is starting: reading back what it had stored may take a while.
 	if err = n.Start(); err == nil {
 		if err = n.await(ctx, served); err == nil || errors.Is(err, ErrRecorded) {
-			n.leave()
+			n.stopGracefully()
 		}
 	}
 	n.shutdown(server)
@@ -170,7 +170,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 
 // await returns nil when ctx ends, or why the node does not go on.
 func (n *Node) await(ctx context.Context, served <-chan error) error {
-	recorded, leave := n.engine.recorded, (<-chan time.Time)(nil)
+	recorded, leave := n.engine.recordingEnded, (<-chan time.Time)(nil)
 	if !n.config.Recording.Again {
 		recorded = nil
 	}
@@ -178,9 +178,9 @@ func (n *Node) await(ctx context.Context, served <-chan error) error {
 		select {
 		case <-recorded:
 			recorded = nil
-			leave = time.After(leastRecorded - time.Since(n.made))
+			leave = time.After(minRecordingUptime - time.Since(n.created))
 		case <-leave:
-			if n.mayLeave(time.Now()) {
+			if n.mayRestart(time.Now()) {
 				n.logger.Info("node starts again, for a new recording")
 				return ErrRecorded
 			}
@@ -201,7 +201,7 @@ func (n *Node) await(ctx context.Context, served <-chan error) error {
 
 // Times of what follows when a node may end, or has to; together less than 2 s.
 const (
-	drainTime = 800 * time.Millisecond // for requests that wait for other nodes
-	giveUp    = 300 * time.Millisecond // for answering that they were given up
-	flushTime = 300 * time.Millisecond // for messages to peers
+	drainTime  = 800 * time.Millisecond // for requests that wait for other nodes
+	cancelTime = 300 * time.Millisecond // for answering that they were given up
+	flushTime  = 300 * time.Millisecond // for messages to peers
 )

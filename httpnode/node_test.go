@@ -143,7 +143,7 @@ func TestConfigCheck(t *testing.T) {
 
 // TestRun runs two nodes over HTTP and stops one in the middle of a request.
 func TestRun(t *testing.T) {
-	nodes := newStore(t, 2, Config{})
+	nodes := newCluster(t, 2, Config{})
 	stop := run(t, nodes...)
 	client := http.Client{Transport: &http.Transport{}}
 	defer client.CloseIdleConnections()
@@ -188,7 +188,7 @@ func TestStopWithRequestWaiting(t *testing.T) {
 			close(waiting)
 		}
 	}}
-	n := listening(t, listen(t), m, Config{})
+	n := nodeOnListener(t, listen(t), m, Config{})
 	ctx, stop := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- n.Run(ctx) }()
@@ -230,7 +230,7 @@ func TestStopFinishesRequests(t *testing.T) {
 			out.Replies = append(out.Replies, core.Response{ID: id, Status: wire.StatusNotFound, Token: []byte("T")})
 		}
 	}}
-	n := listening(t, listen(t), m, Config{})
+	n := nodeOnListener(t, listen(t), m, Config{})
 	ctx, stop := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- n.Run(ctx) }()
@@ -283,7 +283,7 @@ func TestRunCannotListen(t *testing.T) {
 
 // TestRunHalts wants Run to end by itself when the machine panics.
 func TestRunHalts(t *testing.T) {
-	n := listening(t, listen(t), &fakeMachine{onStep: func(core.Input, *core.Output) { panic("planted") }}, Config{})
+	n := nodeOnListener(t, listen(t), &fakeMachine{onStep: func(core.Input, *core.Output) { panic("planted") }}, Config{})
 	if err := n.Run(context.Background()); err == nil || !strings.Contains(err.Error(), "planted") {
 		t.Errorf("Run: %v", err)
 	}

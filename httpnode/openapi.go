@@ -16,11 +16,11 @@ const openAPIPath = "/sequitur/openapi.yaml"
 //go:embed openapi.yaml
 var openAPI string
 
-// describe sends the description. It has nothing of the store in it, so every known client may ask.
-func describe(w http.ResponseWriter, _ *http.Request, _ httprouter.Params) {
+// serveOpenAPI sends the description. It has nothing of the store in it, so every known client may ask.
+func serveOpenAPI(w http.ResponseWriter, _ *http.Request, _ httprouter.Params) {
 	header := w.Header()
 	header.Set("Content-Type", "application/yaml")
 	header.Set("Content-Length", strconv.Itoa(len(openAPI)))
-	keepNowhere(header)
+	setNoStore(header)
 	_, _ = io.WriteString(w, openAPI) // an error means that the client is gone
 }

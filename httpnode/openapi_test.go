@@ -67,14 +67,14 @@ func textOf(n ast.Node) (text string) {
 
 func TestDescribedRoutes(t *testing.T) {
 	var described, actual []string
-	for _, o := range readDescription(t).operations() {
+	for _, o := range loadSpec(t).operations() {
 		rights := o.list("security")[0].texts("secret")
 		described = append(described, o.name()+" with the rights ["+strings.Join(rights, ",")+"]")
 	}
 	n := realNode(t, Config{})
 	for _, r := range n.routes(n.clients) {
-		right := r.right.String()
-		if r.right == door.Known {
+		right := r.permission.String()
+		if r.permission == door.Known {
 			right = ""
 		}
 		if r.path != peers.Path {
@@ -99,7 +99,7 @@ func TestDescribedCodes(t *testing.T) {
 			}
 		}
 	})
-	d := readDescription(t)
+	d := loadSpec(t)
 	sameNames(t, "codes", d.at("components", "schemas", "Code").texts("enum"), actual)
 	for _, o := range d.operations() {
 		for _, status := range o.at("responses").names() {
@@ -113,9 +113,9 @@ func TestDescribedCodes(t *testing.T) {
 func queryReaders() map[string]func(query string) bool {
 	onKey := func(op wire.Op) func(string) bool {
 		return func(query string) bool {
-			asked := terms{op: op}
+			asked := requestOptions{op: op}
 			asked.query(query)
-			return !reflect.DeepEqual(asked, terms{op: op}) && !strings.Contains(asked.problem, "has no meaning here") &&
+			return !reflect.DeepEqual(asked, requestOptions{op: op}) && !strings.Contains(asked.problem, "has no meaning here") &&
 				!strings.Contains(asked.problem, "is no parameter")
 		}
 	}
@@ -124,7 +124,7 @@ func queryReaders() map[string]func(query string) bool {
 		"changeKey": onKey(wire.OpChange),
 		"changeKeys": func(query string) bool { // each change has a ttl of its own
 			name, _, _ := strings.Cut(query, "=")
-			return onKey(wire.OpChange)(query) && meaningOf(name) != lifetime
+			return onKey(wire.OpChange)(query) && optionKindOf(name) != optTTL
 		},
 		"listKeys page": func(query string) bool {
 			_, problem := parsePageQuery(query)
@@ -151,7 +151,7 @@ func TestDescribedParameters(t *testing.T) {
 	})
 	spelling := strings.NewReplacer("-", "", "_", "") // as in meanings
 	readers := queryReaders()
-	for _, o := range readDescription(t).operations() {
+	for _, o := range loadSpec(t).operations() {
 		id, forms := o.text("operationId"), []string{""}
 		if id == "listKeys" {
 			forms = []string{"page", "stream"}
@@ -182,7 +182,7 @@ func TestDescribedParameters(t *testing.T) {
 
 // TestDescribedStatus covers the fields that a node shows only now and then.
 func TestDescribedStatus(t *testing.T) {
-	schemas := readDescription(t).at("components", "schemas")
+	schemas := loadSpec(t).at("components", "schemas")
 	for _, kind := range []reflect.Type{reflect.TypeFor[Status](), reflect.TypeFor[MemberStatus]()} {
 		var actual []string
 		for field := range kind.Fields() {

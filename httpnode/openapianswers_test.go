@@ -25,14 +25,14 @@ import (
 // conformance compares answers with the description. As a transport it does so for all that pass.
 type conformance struct {
 	t          *testing.T
-	operations []*describedOperation
+	operations []*specOperation
 	transport  http.Transport
 	succeeded  map[string]bool // by the name of an operation
 }
 
 func newConformance(t *testing.T) *conformance {
 	t.Helper()
-	c := &conformance{t: t, operations: readDescription(t).operations(), succeeded: map[string]bool{}}
+	c := &conformance{t: t, operations: loadSpec(t).operations(), succeeded: map[string]bool{}}
 	t.Cleanup(c.transport.CloseIdleConnections)
 	return c
 }
@@ -59,7 +59,7 @@ func (c *conformance) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // find returns the operation of a request, nil for none. A parameter is the rest of a path.
-func (c *conformance) find(r *http.Request) *describedOperation {
+func (c *conformance) find(r *http.Request) *specOperation {
 	method := strings.Replace(r.Method, http.MethodHead, http.MethodGet, 1)
 	for _, o := range c.operations {
 		prefix, _, open := strings.Cut(o.path, "{")
@@ -95,10 +95,10 @@ func (c *conformance) check(r *http.Request, status int, header http.Header, bod
 }
 
 // hasRequestHeaders wants the headers of a request that succeeded among the parameters.
-func (o *describedOperation) hasRequestHeaders(r *http.Request, status int) error {
+func (o *specOperation) hasRequestHeaders(r *http.Request, status int) error {
 	for name := range r.Header {
 		known := slices.Contains([]string{"Accept", "Authorization", "Cookie"}, name) ||
-			slices.ContainsFunc(o.parameters, func(p described) bool { return strings.EqualFold(p.text("name"), name) })
+			slices.ContainsFunc(o.parameters, func(p specObject) bool { return strings.EqualFold(p.text("name"), name) })
 		if !known && status < http.StatusBadRequest {
 			return fmt.Errorf("the request's header %s is not described", name)
 		}
@@ -106,7 +106,7 @@ func (o *describedOperation) hasRequestHeaders(r *http.Request, status int) erro
 	return nil
 }
 
-func (d described) hasHeaders(header http.Header) error {
+func (d specObject) hasHeaders(header http.Header) error {
 	known := append(d.at("headers").names(),
 		"Date", "Connection", "Content-Type", "Content-Length", "Cache-Control", "Vary", "X-Accel-Buffering", "X-Request-Id")
 	for name := range header {
@@ -117,7 +117,7 @@ func (d described) hasHeaders(header http.Header) error {
 	return nil
 }
 
-func (d described) hasBody(contentType string, body []byte) (err error) {
+func (d specObject) hasBody(contentType string, body []byte) (err error) {
 	kind, _, _ := mime.ParseMediaType(contentType) // else it is not found
 	content := d.at("content", kind)
 	switch {
@@ -140,7 +140,7 @@ func (d described) hasBody(contentType string, body []byte) (err error) {
 }
 
 // askEverything sends a plausible request of each operation to a handler.
-func (c *conformance) askEverything(h http.Handler, wanted func(*describedOperation) bool, header ...string) {
+func (c *conformance) askEverything(h http.Handler, wanted func(*specOperation) bool, header ...string) {
 	for _, o := range c.operations {
 		if wanted(o) {
 			path := strings.NewReplacer("{key}", "a", "{id}", "1").Replace(o.path)
@@ -168,7 +168,7 @@ func TestDescribedAnswers(t *testing.T) {
 			}
 			own.Log = log
 		}
-		nodes, urls = append(nodes, listening(t, listener, nil, own)), append(urls, "http://"+addresses[i])
+		nodes, urls = append(nodes, nodeOnListener(t, listener, nil, own)), append(urls, "http://"+addresses[i])
 	}
 	run(t, nodes...)
 	for _, n := range nodes {
@@ -226,8 +226,8 @@ func TestDescribedAnswers(t *testing.T) {
 // started, and at machines that fail in each way.
 func TestDescribedRefusals(t *testing.T) {
 	c := newConformance(t)
-	all := func(*describedOperation) bool { return true }
-	file, secrets := guests(t)
+	all := func(*specOperation) bool { return true }
+	file, secrets := writeClientsFile(t)
 	closed := realNode(t, Config{Doors: Doors{ClientsFile: file, OpenPaths: []string{}}})
 	c.askEverything(closed.Handler(), all)
 	for _, right := range []door.Right{door.Read, door.Observe} {
@@ -244,8 +244,8 @@ func TestDescribedRefusals(t *testing.T) {
 		wire.StatusUnconfirmed: {"keys"}, wire.StatusUnfinished: {"view", "shards"},
 	} {
 		response := core.Response{Status: status, Reason: "why", Shard: 1, Token: []byte("token")}
-		n := fakeNode(t, answering(response, new([]core.Request)), Config{})
-		c.askEverything(n.Handler(), func(o *describedOperation) bool {
+		n := fakeNode(t, respondingMachine(response, new([]core.Request)), Config{})
+		c.askEverything(n.Handler(), func(o *specOperation) bool {
 			return o.method != http.MethodGet && slices.Contains(tags, o.texts("tags")[0])
 		})
 	}

@@ -15,10 +15,10 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// described is an object of openapi.yaml. References are replaced by what they name.
-type described map[string]any
+// specObject is an object of openapi.yaml. References are replaced by what they name.
+type specObject map[string]any
 
-func readDescription(t *testing.T) described {
+func loadSpec(t *testing.T) specObject {
 	t.Helper()
 	var root map[string]any
 	if err := yaml.Unmarshal([]byte(openAPI), &root); err != nil {
@@ -33,7 +33,7 @@ func readDescription(t *testing.T) described {
 			}
 		case map[string]any:
 			if ref, ok := v["$ref"].(string); ok {
-				target := described(root).at(strings.Split(ref, "/")[1:]...)
+				target := specObject(root).at(strings.Split(ref, "/")[1:]...)
 				if target == nil {
 					t.Fatalf("%s names nothing", ref)
 				}
@@ -50,21 +50,21 @@ func readDescription(t *testing.T) described {
 }
 
 // at is the object at the end of a path, nil for none.
-func (d described) at(path ...string) described {
+func (d specObject) at(path ...string) specObject {
 	for _, name := range path {
 		d, _ = d[name].(map[string]any)
 	}
 	return d
 }
 
-func (d described) names() []string { return slices.Sorted(maps.Keys(d)) }
+func (d specObject) names() []string { return slices.Sorted(maps.Keys(d)) }
 
-func (d described) text(name string) string {
+func (d specObject) text(name string) string {
 	text, _ := d[name].(string)
 	return text
 }
 
-func (d described) list(name string) (objects []described) {
+func (d specObject) list(name string) (objects []specObject) {
 	items, _ := d[name].([]any)
 	for _, item := range items {
 		objects = append(objects, item.(map[string]any))
@@ -73,7 +73,7 @@ func (d described) list(name string) (objects []described) {
 }
 
 // texts reads a list of texts, or a single one.
-func (d described) texts(name string) (texts []string) {
+func (d specObject) texts(name string) (texts []string) {
 	if text, ok := d[name].(string); ok {
 		return []string{text}
 	}
@@ -84,21 +84,21 @@ func (d described) texts(name string) (texts []string) {
 	return texts
 }
 
-type describedOperation struct {
-	described
+type specOperation struct {
+	specObject
 	method, path string
-	parameters   []described // with those of its path
+	parameters   []specObject // with those of its path
 }
 
-func (o *describedOperation) name() string { return o.method + " " + o.path }
+func (o *specOperation) name() string { return o.method + " " + o.path }
 
-func (d described) operations() (all []*describedOperation) {
+func (d specObject) operations() (all []*specOperation) {
 	for _, path := range d.at("paths").names() {
 		item := d.at("paths", path)
 		for _, method := range item.names() {
 			if o := item.at(method); o != nil {
 				parameters := slices.Concat(item.list("parameters"), o.list("parameters"))
-				all = append(all, &describedOperation{o, strings.ToUpper(method), path, parameters})
+				all = append(all, &specOperation{o, strings.ToUpper(method), path, parameters})
 			}
 		}
 	}
@@ -107,7 +107,7 @@ func (d described) operations() (all []*describedOperation) {
 
 // fitsText checks a JSON text against a schema. Unlike JSON Schema, it refuses fields that the
 // schema does not name: the description stays open for later releases, and is complete for this one.
-func (d described) fitsText(text []byte) error {
+func (d specObject) fitsText(text []byte) error {
 	var value any
 	if err := json.Unmarshal(text, &value); err != nil {
 		return err
@@ -115,7 +115,7 @@ func (d described) fitsText(text []byte) error {
 	return d.fits(value)
 }
 
-func (d described) fits(value any) error {
+func (d specObject) fits(value any) error {
 	for _, keyword := range d.names() {
 		if err := d.obeys(keyword, value); err != nil {
 			return err
@@ -125,7 +125,7 @@ func (d described) fits(value any) error {
 }
 
 // obeys checks one keyword. One that it does not know is an error, so none goes unchecked.
-func (d described) obeys(keyword string, value any) (err error) {
+func (d specObject) obeys(keyword string, value any) (err error) {
 	text, _ := value.(string)
 	object, _ := value.(map[string]any)
 	holds := true
@@ -144,7 +144,7 @@ func (d described) obeys(keyword string, value any) (err error) {
 	case "required":
 		holds = !slices.ContainsFunc(d.texts(keyword), func(name string) bool { _, ok := object[name]; return !ok })
 	case "oneOf":
-		holds = len(slices.DeleteFunc(d.list(keyword), func(s described) bool { return s.fits(value) != nil })) == 1
+		holds = len(slices.DeleteFunc(d.list(keyword), func(s specObject) bool { return s.fits(value) != nil })) == 1
 	case "items":
 		items, _ := value.([]any)
 		for _, item := range items {
@@ -189,7 +189,7 @@ func hasType(value any, name string) bool {
 }
 
 func TestSchemasRefuse(t *testing.T) {
-	schemas := readDescription(t).at("components", "schemas")
+	schemas := loadSpec(t).at("components", "schemas")
 	for _, row := range [][3]string{
 		{"Event", `{}`, "required"},
 		{"Event", `{"entries":[],"other":1}`, "other is not described"},

@@ -16,7 +16,7 @@ var replayed = []string{"true"}
 
 // run has the machine make the write of an order. A response about one key is left as that of a request on this key would be. The
 // outcome has no effects if the write was refused. The caller releases the call.
-func (k *keys) run(w http.ResponseWriter, r *http.Request, o *order) (c *call, outcome wire.Outcome) {
+func (k *keyHandler) run(w http.ResponseWriter, r *http.Request, o *keyRequest) (c *call, outcome wire.Outcome) {
 	begin := time.Now()
 	text := make([]byte, 0, 32+len(o.ID)+len(o.request.Key)+sizeOf(o.Changes))
 	c = k.engine.pool.take()
@@ -24,7 +24,7 @@ func (k *keys) run(w http.ResponseWriter, r *http.Request, o *order) (c *call, o
 	response := &c.response
 	if response.Status.Tells() {
 		var err error
-		if outcome, err = wire.ReadOutcome(response.Value); err != nil || !fits(&outcome, o.Changes) {
+		if outcome, err = wire.ReadOutcome(response.Value); err != nil || !outcomeMatches(&outcome, o.Changes) {
 			outcome, response.Status = wire.Outcome{}, wire.StatusUnknown
 		}
 	}
@@ -34,17 +34,17 @@ func (k *keys) run(w http.ResponseWriter, r *http.Request, o *order) (c *call, o
 			response.Status = effect.Status
 		}
 	}
-	k.figures.end(o.request.Op, c, time.Since(begin))
-	note(w, &o.request, c)
-	o.session.keep(w, r, response.Token)
+	k.stats.end(o.request.Op, c, time.Since(begin))
+	traceCall(w, &o.request, c)
+	o.session.store(w, r, response.Token)
 	if outcome.Repeated {
 		w.Header()[replayedHeader] = replayed
 	}
 	return c, outcome
 }
 
-// fits tells whether an outcome can be that of some changes. Ids are told apart by hashes, which two writes may share.
-func fits(o *wire.Outcome, changes []wire.Change) bool {
+// outcomeMatches tells whether an outcome can be that of some changes. Ids are told apart by hashes, which two writes may share.
+func outcomeMatches(o *wire.Outcome, changes []wire.Change) bool {
 	if len(o.Effects) == 1 && o.Effects[0].Failed() {
 		return o.Failed < len(changes)
 	}
@@ -52,23 +52,23 @@ func fits(o *wire.Outcome, changes []wire.Change) bool {
 }
 
 // changeKey runs the order of a request on a key, and answers.
-func (k *keys) changeKey(w http.ResponseWriter, r *http.Request, o *order) {
+func (k *keyHandler) changeKey(w http.ResponseWriter, r *http.Request, o *keyRequest) {
 	if o.oversized != nil {
-		k.refuseOversized(w, r, o)
+		k.rejectOversized(w, r, o)
 		return
 	}
 	c, outcome := k.run(w, r, o)
 	defer c.release()
 	if len(outcome.Effects) == 0 {
-		k.refuse(w, r, o.request.Op, c)
+		k.writeRejection(w, r, o.request.Op, c)
 		return
 	}
 	if outcome.Effects[0].Failed() {
-		k.refuseChange(w, r, &o.Changes[0], &c.response, false)
+		k.rejectChange(w, r, &o.Changes[0], &c.response, false)
 		return
 	}
 	if value := written(&o.Changes[0], &outcome.Effects[0]); value != nil {
-		showTag(w, value)
+		setETag(w, value)
 	}
 	k.respond(w, r, o.request.Op, c)
 }
@@ -81,25 +81,25 @@ func written(change *wire.Change, effect *wire.Effect) []byte {
 	return effect.Value
 }
 
-// changeSeveral runs the order of a write of several keys, and answers.
-func (k *keys) changeSeveral(w http.ResponseWriter, r *http.Request, o *order) {
+// runTransaction runs the order of a write of several keys, and answers.
+func (k *keyHandler) runTransaction(w http.ResponseWriter, r *http.Request, o *keyRequest) {
 	if o.oversized != nil {
-		k.refuseOversized(w, r, o)
+		k.rejectOversized(w, r, o)
 		return
 	}
 	c, outcome := k.run(w, r, o)
 	defer c.release()
 	response := &c.response
 	if len(outcome.Effects) == 0 {
-		k.refuse(w, r, o.request.Op, c)
+		k.writeRejection(w, r, o.request.Op, c)
 		return
 	}
 	if outcome.Effects[0].Failed() {
-		k.refuseChange(w, r, &o.Changes[outcome.Failed], response, true)
+		k.rejectChange(w, r, &o.Changes[outcome.Failed], response, true)
 		return
 	}
-	buf := takeBuffer()
-	defer giveBuffer(buf)
+	buf := getBuffer()
+	defer putBuffer(buf)
 	status, out := http.StatusOK, append((*buf)[:0], `{"message":"Written successfully"`...)
 	if response.Status == wire.StatusUnconfirmed {
 		status, out = http.StatusServiceUnavailable, appendError(out[:0], r.Method, codeTookEffect, response.Reason)
@@ -112,7 +112,7 @@ func (k *keys) changeSeveral(w http.ResponseWriter, r *http.Request, o *order) {
 		out = appendResult(out, &o.Changes[i], &outcome.Effects[i])
 	}
 	*buf = append(appendToken(append(out, ']'), response), '}')
-	showToken(w, response)
+	setTokenHeader(w, response)
 	write(w, status, *buf)
 }
 
@@ -132,9 +132,9 @@ func appendResult(buf []byte, change *wire.Change, effect *wire.Effect) []byte {
 // setTooLarge is the text with which the machine rejects a set that grows beyond its limit.
 const setTooLarge = "The value is no array without a time to live, or would become too large. Nothing was written"
 
-// refuseOversized rejects an insertion that fits into no set, without sending it to the owner of its key. It reads the
+// rejectOversized rejects an insertion that fits into no set, without sending it to the owner of its key. It reads the
 // key instead, because the response shows the current value.
-func (k *keys) refuseOversized(w http.ResponseWriter, r *http.Request, o *order) {
+func (k *keyHandler) rejectOversized(w http.ResponseWriter, r *http.Request, o *keyRequest) {
 	begin := time.Now()
 	c := k.engine.pool.take()
 	defer c.release()
@@ -150,20 +150,20 @@ func (k *keys) refuseOversized(w http.ResponseWriter, r *http.Request, o *order)
 	} else if read {
 		response.Status = wire.StatusUnmet
 	}
-	k.figures.end(o.request.Op, c, time.Since(begin))
-	note(w, &o.request, c)
-	o.session.keep(w, r, response.Token)
+	k.stats.end(o.request.Op, c, time.Since(begin))
+	traceCall(w, &o.request, c)
+	o.session.store(w, r, response.Token)
 	if !read {
-		k.refuse(w, r, wire.OpGet, c)
+		k.writeRejection(w, r, wire.OpGet, c)
 		return
 	}
-	k.refuseChange(w, r, o.oversized, response, o.request.Key == "")
+	k.rejectChange(w, r, o.oversized, response, o.request.Key == "")
 }
 
-// refuseChange answers that a change could not be made, and shows what its key has. listed: the request has a list of changes.
-func (k *keys) refuseChange(w http.ResponseWriter, r *http.Request, change *wire.Change, response *core.Response, listed bool) {
-	buf := takeBuffer()
-	defer giveBuffer(buf)
+// rejectChange answers that a change could not be made, and shows what its key has. listed: the request has a list of changes.
+func (k *keyHandler) rejectChange(w http.ResponseWriter, r *http.Request, change *wire.Change, response *core.Response, listed bool) {
+	buf := getBuffer()
+	defer putBuffer(buf)
 	status, as, text := http.StatusConflict, codeInvalid, response.Reason
 	if response.Status != wire.StatusUnfit {
 		status, as, text = http.StatusPreconditionFailed, codeNotMet, whyUnmet(change, response.Value)
@@ -172,17 +172,17 @@ func (k *keys) refuseChange(w http.ResponseWriter, r *http.Request, change *wire
 	if listed {
 		out = appendKey(append(out, `,"key":`...), []byte(change.Key))
 		if out = strconv.AppendBool(append(out, `,"doesExist":`...), response.Value != nil); len(response.Value) > 0 {
-			out = appendShown(append(out, `,"value":`...), response.Value)
+			out = appendValueOrPlaceholder(append(out, `,"value":`...), response.Value)
 		}
 		if response.Expires != 0 {
 			out = appendExpires(out, timeOf(response.Expires))
 		}
 		out = appendToken(out, response)
 	} else if out = appendUnmet(out, response); response.Value != nil {
-		showTag(w, response.Value)
+		setETag(w, response.Value)
 	}
 	*buf = append(out, '}')
-	showToken(w, response)
+	setTokenHeader(w, response)
 	k.writeValue(w, r, status, *buf, response, true)
 }
 

@@ -60,7 +60,7 @@ func TestOutcomes(t *testing.T) {
 		{"PUT", keyX, put, core.Response{Status: wire.StatusTooOld, Reason: "why"}, 503, "",
 			`{"error":"why","code":"unavailable","message":"Error in PUT","needs":"release"}`},
 	} {
-		n := fakeNode(t, answering(test.response, new([]core.Request)), Config{})
+		n := fakeNode(t, respondingMachine(test.response, new([]core.Request)), Config{})
 		w := do(n.Handler(), test.method, test.target, test.body, idempotencyKey, "1")
 		wantJSON(t, w, test.status, test.want)
 		if w.Header().Get("ETag") != test.tag || (w.Header().Get("Retry-After") != "") != strings.Contains(test.want, `"unavailable"`) {
@@ -101,12 +101,12 @@ func TestPostsKeepCookies(t *testing.T) {
 	}
 }
 
-func TestRightsOfChanges(t *testing.T) {
+func TestPermissionsOfChanges(t *testing.T) {
 	secret := door.NewSecret()
 	line := "app " + door.Hash(secret)
-	file := put(t, t.TempDir(), "clients", []byte(line+" read r/ rw/\n"+line+" write w/ rw/\nanybody - read,write public/\n"))
+	file := writeTestFile(t, t.TempDir(), "clients", []byte(line+" read r/ rw/\n"+line+" write w/ rw/\nanybody - read,write public/\n"))
 	var asked []core.Request
-	h := fakeNode(t, answering(core.Response{Status: wire.StatusShardDown}, &asked), Config{Doors: Doors{ClientsFile: file}}).Handler()
+	h := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusShardDown}, &asked), Config{Doors: Doors{ClientsFile: file}}).Handler()
 	want := func(status int, target, body string, header ...string) {
 		t.Helper()
 		if w := do(h, "POST", target, body, header...); w.Code != status || (len(asked) > 0) != (status == http.StatusServiceUnavailable) {

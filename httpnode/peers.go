@@ -15,10 +15,10 @@ func (n *Node) connect() {
 	n.transport = peers.NewTransport(n.Address(), n.logger, n.door, n.config.Dialer)
 	n.engine = newEngine(n.config.Log, n.logger, n.transport.Queue)
 	n.engine.flush, n.engine.flushDirectly = n.transport.Flush, n.transport.FlushDirectly
-	n.engine.follow = n.transport.Follow
-	n.engine.refused = func(m machine) string { return n.transport.ShutOut(m.Configuration(), m.Up) }
+	n.engine.setPeers = n.transport.Follow
+	n.engine.rejectedByPeers = func(m machine) string { return n.transport.ShutOut(m.Configuration(), m.Up) }
 	n.receiver = peers.NewReceiver(n.transport, n.engine.receive)
-	n.receiver.Frames.Limit = max(n.config.share(peers.MaxFrames), 8*int64(n.config.MaxValueSize))
+	n.receiver.Frames.Limit = max(n.config.memoryShare(peers.MaxFrames), 8*int64(n.config.MaxValueSize))
 }
 
 // servePeer answers 204 when every message of a peer was fed to the machine.
@@ -26,11 +26,11 @@ func (n *Node) servePeer(w http.ResponseWriter, r *http.Request, _ httprouter.Pa
 	err := n.receiver.Receive(w, r)
 	switch stopped := n.engine.err(); {
 	case stopped != nil:
-		refuseStopped(w, r, stopped)
+		rejectStopped(w, r, stopped)
 	case errors.Is(err, peers.ErrBusy):
-		unavailable(w, r, sentence(err))
+		unavailable(w, r, clientMessage(err))
 	case err != nil:
-		fail(w, r, http.StatusBadRequest, sentence(err))
+		fail(w, r, http.StatusBadRequest, clientMessage(err))
 	default:
 		w.WriteHeader(http.StatusNoContent)
 	}

@@ -42,11 +42,11 @@ func (l *logLines) count(part string) int {
 
 func (l *logLines) logger() *slog.Logger { return slog.New(slog.NewTextHandler(l, nil)) }
 
-// plenty is more time than anything takes that is to happen.
-const plenty = 20 * time.Second
+// longTimeout is more time than anything takes that is to happen.
+const longTimeout = 20 * time.Second
 
-// serving is a server of one handler.
-func serving(t *testing.T, handler http.HandlerFunc) (address string) {
+// startServer is a server of one handler.
+func startServer(t *testing.T, handler http.HandlerFunc) (address string) {
 	server := httptest.NewServer(handler)
 	t.Cleanup(server.Close)
 	return server.Listener.Addr().String()
@@ -152,7 +152,7 @@ func TestRefusedWhileDraining(t *testing.T) {
 func TestPeerStream(t *testing.T) {
 	received := make(chan uint64, 10)
 	n := fakeNode(t, epochsOf(received), Config{})
-	to := serving(t, n.Handler().ServeHTTP)
+	to := startServer(t, n.Handler().ServeHTTP)
 	body, more := io.Pipe()
 	said := make(chan *http.Response, 1)
 	var client sync.WaitGroup

@@ -12,53 +12,53 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/budget"
 )
 
-// order is what a client asks for. The machine gets the Write in place of the request if that has changes.
-type order struct {
+// keyRequest is what a client asks for. The machine gets the Write in place of the request if that has changes.
+type keyRequest struct {
 	wire.Write
 	request core.Request // its Op is that of the method; a write of several keys has no Key
-	session cookies
+	session cookieSession
 	memory  budget.Reservation // for the decoded request
 
 	oversized *wire.Change // the change whose insertion exceeds the set limit, if any; its elements are not decoded
 }
 
 // post changes a counter, a set or a lease.
-func (k *keys) post(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
-	o := order{request: core.Request{Op: wire.OpChange, Key: key(params)}, memory: k.decoded.Reserve()}
+func (k *keyHandler) post(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
+	o := keyRequest{request: core.Request{Op: wire.OpChange, Key: key(params)}, memory: k.decoded.Reserve()}
 	defer o.memory.Release()
-	if !namesKey(w, r, o.request.Key) || !isOwnSite(w, r) || !k.readPost(w, r, &o) {
-		k.figures.invalid(wire.OpChange)
+	if !checkKey(w, r, o.request.Key) || !checkOrigin(w, r) || !k.readPost(w, r, &o) {
+		k.stats.invalid(wire.OpChange)
 		return
 	}
 	k.changeKey(w, r, &o)
 }
 
-// postSeveral writes several keys as one.
-func (k *keys) postSeveral(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
-	o := order{request: core.Request{Op: wire.OpChange}, memory: k.decoded.Reserve()}
+// postTransaction writes several keys as one.
+func (k *keyHandler) postTransaction(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
+	o := keyRequest{request: core.Request{Op: wire.OpChange}, memory: k.decoded.Reserve()}
 	defer o.memory.Release()
 	switch {
-	case !isOwnSite(w, r) || !k.readSeveral(w, r, &o):
-		k.figures.invalid(wire.OpChange)
-	case k.admitChanges(w, r, o.Changes):
-		k.changeSeveral(w, r, &o)
+	case !checkOrigin(w, r) || !k.readTransaction(w, r, &o):
+		k.stats.invalid(wire.OpChange)
+	case k.authorizeChanges(w, r, o.Changes):
+		k.runTransaction(w, r, &o)
 	}
 }
 
 // readPost reads the request of post; if that is wrong it answers and returns false.
-func (k *keys) readPost(w http.ResponseWriter, r *http.Request, o *order) bool {
+func (k *keyHandler) readPost(w http.ResponseWriter, r *http.Request, o *keyRequest) bool {
 	b := k.takeBody()
 	defer b.release()
-	t := terms{op: wire.OpChange}
-	d := draft{terms: &t, Change: wire.Change{Key: o.request.Key}}
+	t := requestOptions{op: wire.OpChange}
+	d := changeDraft{opts: &t, Change: wire.Change{Key: o.request.Key}}
 	err := b.object(r, k.bodyLimit(), &o.memory, changeFootprint, func(name []byte, value span) {
 		switch {
 		case t.problem != "":
 		case d.member(string(name), value):
-		case meaningOf(name) != nothing:
+		case optionKindOf(name) != optUnknown:
 			t.member(name, value)
 		default:
-			t.refuse("%.100q has no meaning in a POST: "+keyActions, name)
+			t.reject("%.100q has no meaning in a POST: "+keyActions, name)
 		}
 	})
 	if err != nil {
@@ -67,28 +67,28 @@ func (k *keys) readPost(w http.ResponseWriter, r *http.Request, o *order) bool {
 	}
 	t.complete(k.engine, r, &o.request, &o.session)
 	if d.Action == 0 && d.Bounds == nil {
-		t.refuse("Action is missing: " + keyActions)
+		t.reject("Action is missing: " + keyActions)
 	}
-	d.If = t.when
+	d.If = t.cond
 	d.finish(t.ttl, k.maxKeyLength)
-	return k.accepts(w, r, &t, o, []draft{d})
+	return k.finishPost(w, r, &t, o, []changeDraft{d})
 }
 
-// readSeveral reads the request of postSeveral; if that is wrong it answers and returns false.
-func (k *keys) readSeveral(w http.ResponseWriter, r *http.Request, o *order) bool {
+// readTransaction reads the request of postTransaction; if that is wrong it answers and returns false.
+func (k *keyHandler) readTransaction(w http.ResponseWriter, r *http.Request, o *keyRequest) bool {
 	b := k.takeBody()
 	defer b.release()
-	t := terms{op: wire.OpChange}
+	t := requestOptions{op: wire.OpChange}
 	var list span
 	keys := wire.MaxChanges * int64(len(`\u0000`)*k.maxKeyLength)
 	limit := k.bodyLimit() + int64(k.maxValueSize) + keys // a value more, for if-value
 	err := b.object(r, limit, &o.memory, changeFootprint, func(name []byte, value span) {
-		switch m := meaningOf(name); {
+		switch m := optionKindOf(name); {
 		case t.problem != "":
 		case string(name) == "changes":
 			list = value
-		case m == nothing || m == condition:
-			t.refuse("%.100q has no meaning here: the body has changes, and perhaps causal-metadata, w and until", name)
+		case m == optUnknown || m == optCondition:
+			t.reject("%.100q has no meaning here: the body has changes, and perhaps causal-metadata, w and until", name)
 		default:
 			t.member(name, value)
 		}
@@ -98,23 +98,23 @@ func (k *keys) readSeveral(w http.ResponseWriter, r *http.Request, o *order) boo
 		return false
 	}
 	if isConditional(r.Header) {
-		t.refuse("The headers If-Match and If-None-Match name no key here; give a change if-match or if-none-match")
+		t.reject("The headers If-Match and If-None-Match name no key here; give a change if-match or if-none-match")
 	}
 	if t.complete(k.engine, r, &o.request, &o.session); t.ttl != 0 {
-		t.refuse("ttl names no key here; give it to a change")
+		t.reject("ttl names no key here; give it to a change")
 	}
-	return k.accepts(w, r, &t, o, readChanges(&t, list, k.maxKeyLength))
+	return k.finishPost(w, r, &t, o, readChanges(&t, list, k.maxKeyLength))
 }
 
-// accepts completes the order of a POST; if that is wrong it answers and returns false.
-func (k *keys) accepts(w http.ResponseWriter, r *http.Request, t *terms, o *order, drafts []draft) bool {
+// finishPost completes the order of a POST; if that is wrong it answers and returns false.
+func (k *keyHandler) finishPost(w http.ResponseWriter, r *http.Request, t *requestOptions, o *keyRequest, drafts []changeDraft) bool {
 	size := 0
 	o.Changes = make([]wire.Change, len(drafts))
 	for i := range drafts {
 		o.Changes[i] = drafts[i].Change
 		size += drafts[i].size()
 	}
-	if t.apply(&o.Write); !t.hold(w, r) {
+	if t.apply(&o.Write); !t.check(w, r) {
 		return false
 	}
 	switch {
@@ -126,7 +126,7 @@ func (k *keys) accepts(w http.ResponseWriter, r *http.Request, t *terms, o *orde
 			}
 			o.Changes[i] = drafts[i].Change
 		}
-		o.memory.Shrink(changeFootprint.ofOrder(o))
+		o.memory.Shrink(changeFootprint.ofRequest(o))
 		return true
 	case len(o.Changes) == 1:
 		fail(w, r, http.StatusRequestEntityTooLarge, "Value is too large")
@@ -138,9 +138,9 @@ func (k *keys) accepts(w http.ResponseWriter, r *http.Request, t *terms, o *orde
 
 var sites = http.NewCrossOriginProtection()
 
-// isOwnSite refuses a POST that a page of another site can have a browser send unasked. Browsers ask the server before a PUT, a
+// checkOrigin refuses a POST that a page of another site can have a browser send unasked. Browsers ask the server before a PUT, a
 // DELETE or a POST of JSON, so a proxy can allow those.
-func isOwnSite(w http.ResponseWriter, r *http.Request) bool {
+func checkOrigin(w http.ResponseWriter, r *http.Request) bool {
 	if sites.Check(r) == nil {
 		return true
 	}

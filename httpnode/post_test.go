@@ -27,8 +27,8 @@ func byteTexts(texts ...string) (all [][]byte) {
 	return all
 }
 
-// TestWritesAsked wants the write that the machine gets for a request.
-func TestWritesAsked(t *testing.T) {
+// TestWritesSentToMachine wants the write that the machine gets for a request.
+func TestWritesSentToMachine(t *testing.T) {
 	one, two := wire.TagOf([]byte("1")), wire.TagOf([]byte(`{"a":[2]}`))
 	quoted := entityTag([]byte("1"))
 	id := []string{idempotencyKey, "7f"}
@@ -69,7 +69,7 @@ func TestWritesAsked(t *testing.T) {
 		}}},
 	} {
 		var asked []core.Request
-		n := fakeNode(t, answering(core.Response{Status: wire.StatusShardDown}, &asked), Config{})
+		n := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusShardDown}, &asked), Config{})
 		w := do(n.Handler(), test.method, test.target, test.body, test.header...)
 		if len(asked) != 1 || asked[0].Op != wire.OpChange {
 			t.Errorf("%s %s %s: the machine was asked %+v; the answer is %s", test.method, test.target, test.body, asked, w.Body)
@@ -89,7 +89,7 @@ func TestWritesKeepTerms(t *testing.T) {
 		{"POST", listingPath, `{"w":"all","causal-metadata":"T","changes":[{"key":"a","value":1}]}`},
 	} {
 		var asked []core.Request
-		n := fakeNode(t, answering(core.Response{Status: wire.StatusShardDown}, &asked), Config{})
+		n := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusShardDown}, &asked), Config{})
 		do(n.Handler(), request[0], request[1], request[2], idempotencyKey, "1")
 		if len(asked) != 1 || asked[0].Tokens != "T" || asked[0].Copies != core.CopiesAll {
 			t.Errorf("%s: the machine was asked %+v", request, asked)
@@ -100,7 +100,7 @@ func TestWritesKeepTerms(t *testing.T) {
 // TestBadWrites wants each mistake named, and kept from the machine.
 func TestBadWrites(t *testing.T) {
 	var asked []core.Request
-	n := fakeNode(t, answering(core.Response{Status: wire.StatusShardDown}, &asked), Config{MaxKeyLength: 20, MaxValueSize: 100})
+	n := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusShardDown}, &asked), Config{MaxKeyLength: 20, MaxValueSize: 100})
 	refused := func(status int, want, method, target, body string, header ...string) {
 		t.Helper()
 		w := do(n.Handler(), method, target, body, header...)

@@ -25,13 +25,13 @@ import (
 
 var cuts = flag.Int("cuts", 8, "how often TestPowerCuts cuts the power of nodes")
 
-// plugged is a log that calls nothing durable once its power is cut: what is written then is written nowhere.
-type plugged struct {
+// powerCutLog is a log that calls nothing durable once its power is cut: what is written then is written nowhere.
+type powerCutLog struct {
 	*disk.Log
 	off atomic.Bool
 }
 
-func (p *plugged) Start(advanced func(core.Position, error)) {
+func (p *powerCutLog) Start(advanced func(core.Position, error)) {
 	p.Log.Start(func(position core.Position, err error) {
 		if !p.off.Load() {
 			advanced(position, err)
@@ -39,7 +39,7 @@ func (p *plugged) Start(advanced func(core.Position, error)) {
 	})
 }
 
-func (p *plugged) Append(forget bool, records []core.Record, position core.Position) core.Position {
+func (p *powerCutLog) Append(forget bool, records []core.Record, position core.Position) core.Position {
 	durable := p.Log.Append(forget, records, position)
 	if p.off.Load() {
 		return 0
@@ -53,13 +53,13 @@ type identity struct {
 	replica causal.ReplicaID
 }
 
-// computer is where one node of a store runs, again and again.
-type computer struct {
+// host is where one node of a store runs, again and again.
+type host struct {
 	address string
 	config  Config
 	fs      *vfs.MemFS
 
-	log    *plugged
+	log    *powerCutLog
 	node   *Node
 	server runningServer
 	past   *sync.WaitGroup // what nodes whose power was cut still do, to no effect
@@ -74,13 +74,13 @@ func slow(op errorfs.Op) error {
 }
 
 // start starts the node on what its file system holds.
-func (c *computer) start(t *testing.T) {
+func (c *host) start(t *testing.T) {
 	t.Helper()
 	log, err := disk.Open("/data", disk.Options{FS: errorfs.Wrap(c.fs, errorfs.InjectorFunc(slow))})
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.log = &plugged{Log: log}
+	c.log = &powerCutLog{Log: log}
 	config := c.config
 	config.Machine.Address, config.Log = c.address, c.log
 	if c.node, err = New(config); err != nil {
@@ -98,7 +98,7 @@ func (c *computer) start(t *testing.T) {
 }
 
 // cut cuts the power. Of what is not synced so many percent are there afterwards.
-func (c *computer) cut(t *testing.T, percent int, seed uint64) {
+func (c *host) cut(t *testing.T, percent int, seed uint64) {
 	c.log.off.Store(true)
 	// What leaves the node from here on left it before.
 	c.node.engine.close()
@@ -106,9 +106,9 @@ func (c *computer) cut(t *testing.T, percent int, seed uint64) {
 	c.stop(t)
 }
 
-func (c *computer) stop(t *testing.T) {
+func (c *host) stop(t *testing.T) {
 	node, server := c.node, c.server
-	server.giveUp()
+	server.cancelRequests()
 	server.Close()
 	c.past.Go(func() {
 		if err := node.Close(); err != nil {
@@ -118,7 +118,7 @@ func (c *computer) stop(t *testing.T) {
 }
 
 // serves returns once the node does.
-func (c *computer) serves(t *testing.T) {
+func (c *host) serves(t *testing.T) {
 	t.Helper()
 	select {
 	case <-c.node.Ready():
@@ -127,7 +127,7 @@ func (c *computer) serves(t *testing.T) {
 	}
 }
 
-func (c *computer) identity() (id identity) {
+func (c *host) identity() (id identity) {
 	c.node.engine.inspect(func(m machine) { id = identity{m.Life(), m.Replica()} })
 	return id
 }
@@ -155,9 +155,9 @@ func TestPowerCuts(t *testing.T) {
 	var past sync.WaitGroup
 	config := Config{Machine: core.Config{ShardCount: 2}, Logger: slog.New(slog.DiscardHandler)}
 	config.Machine.View = restartable(t, nodes)
-	computers, urls, identities := make([]*computer, nodes), make([]string, nodes), make([]identity, nodes)
+	computers, urls, identities := make([]*host, nodes), make([]string, nodes), make([]identity, nodes)
 	for i, address := range config.Machine.View {
-		computers[i] = &computer{address: address, fs: vfs.NewCrashableMem(), past: &past}
+		computers[i] = &host{address: address, fs: vfs.NewCrashableMem(), past: &past}
 		urls[i] = "http://" + address
 	}
 	for _, c := range computers {

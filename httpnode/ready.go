@@ -41,12 +41,12 @@ func (n *Node) startup(w http.ResponseWriter, r *http.Request, params httprouter
 // not brought what it is to restore into the store, is refused by its peers, or stops.
 func (n *Node) unready() (text string) {
 	if err := n.engine.err(); err != nil {
-		return stopped(err)
+		return stoppedReason(err)
 	}
 	if n.leaving.Load() {
-		return sentence(errClosed)
+		return clientMessage(errClosed)
 	}
-	n.engine.inspect(func(m machine) { text = cmp.Or(n.engine.refused(m), m.Unready()) })
+	n.engine.inspect(func(m machine) { text = cmp.Or(n.engine.rejectedByPeers(m), m.Unready()) })
 	return cmp.Or(text, n.restoring())
 }
 
@@ -72,10 +72,10 @@ func (n *Node) restoring() (text string) {
 	return text
 }
 
-// obstacle says why the node does not serve, "" when it does.
-func (e *engine) obstacle() (text string) {
+// notServingReason says why the node does not serve, "" when it does.
+func (e *engine) notServingReason() (text string) {
 	if err := e.err(); err != nil {
-		return stopped(err)
+		return stoppedReason(err)
 	}
 	e.inspect(func(m machine) { text = m.Obstacle() })
 	return text

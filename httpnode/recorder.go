@@ -26,14 +26,14 @@ var ErrRecorded = errors.New("httpnode: the recording has ended")
 
 // A node with little room for recordings must not do nothing but start.
 const (
-	leastRecorded = 30 * time.Second // is how old it gets at least
-	tooSoon       = 5 * time.Second  // a recording that is full by then has no room for more than what was stored
+	minRecordingUptime = 30 * time.Second // is how old it gets at least
+	minRecordingTime   = 5 * time.Second  // a recording that is full by then has no room for more than what was stored
 )
 
-// mayLeave tells whether a node can leave its work to the others for the next recording. Under the same load all are done at the
+// mayRestart tells whether a node can leave its work to the others for the next recording. Under the same load all are done at the
 // same time, so they take turns of ten seconds by their clocks, and each leaves early in its own: then it is back in the next one, or
 // known to be down.
-func (n *Node) mayLeave(now time.Time) (may bool) {
+func (n *Node) mayRestart(now time.Time) (may bool) {
 	const turn, early = 10, 3
 	n.engine.inspect(func(m machine) {
 		c := m.Configuration()
@@ -49,8 +49,8 @@ func (n *Node) mayLeave(now time.Time) (may bool) {
 	return may
 }
 
-// record begins a recording of the machine that is made of the same.
-func (n *Node) record(records []core.Record, position core.Position) error {
+// startRecording begins a recording of the machine that is made of the same.
+func (n *Node) startRecording(records []core.Record, position core.Position) error {
 	r := n.config.Recording
 	if r.Dir == "" {
 		return nil
@@ -71,28 +71,28 @@ func (n *Node) record(records []core.Record, position core.Position) error {
 	return nil
 }
 
-// observe is called when the machine has taken an input. A recording that cannot go on ends, and the node goes on.
-func (e *engine) observe() {
+// recordOutput is called when the machine has taken an input. A recording that cannot go on ends, and the node goes on.
+func (e *engine) recordOutput() {
 	e.recording.Output(&e.output, e.machine.Have())
 	if err := e.recording.Err(); err != nil {
 		file := e.recording
 		e.recording = nil
-		switch soon := time.Since(e.origin) < tooSoon; {
+		switch soon := time.Since(e.origin) < minRecordingTime; {
 		case errors.Is(err, recording.ErrGone):
-			close(e.recorded)
+			close(e.recordingEnded)
 		case !errors.Is(err, recording.ErrFull):
 		case soon:
 			err = fmt.Errorf("%w, and was so at once: it needs more room", err)
 		default:
-			close(e.recorded)
+			close(e.recordingEnded)
 		}
 		e.logger.Warn("the recording has ended; a start of the node begins a new one", "file", file.Path(), "error", err)
 		go func() { _ = file.Close() }() // it waits for the disk
 	}
 }
 
-// name has the recording know by which name a client knows what it asked.
-func (e *engine) name(name string, id core.RequestID, more ...core.RequestID) {
+// recordRequestID has the recording know by which name a client knows what it asked.
+func (e *engine) recordRequestID(name string, id core.RequestID, more ...core.RequestID) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.recording == nil {

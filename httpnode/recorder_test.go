@@ -17,12 +17,12 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/recording"
 )
 
-// recordedStore sends requests to each of four nodes in two shards, and returns their recordings. A request is a method, a path,
+// recordCluster sends requests to each of four nodes in two shards, and returns their recordings. A request is a method, a path,
 // a body and an id, which gets the number of the node.
-func recordedStore(t *testing.T, hide bool, requests [][4]string) (files [][]byte) {
+func recordCluster(t *testing.T, hide bool, requests [][4]string) (files [][]byte) {
 	t.Helper()
 	dir := t.TempDir()
-	nodes := newStore(t, 4, Config{Machine: core.Config{ShardCount: 2}, Recording: Recording{Dir: dir, HideValues: hide}})
+	nodes := newCluster(t, 4, Config{Machine: core.Config{ShardCount: 2}, Recording: Recording{Dir: dir, HideValues: hide}})
 	stop := run(t, nodes...)
 	for i, n := range nodes {
 		for _, r := range requests {
@@ -82,7 +82,7 @@ func TestHiddenValuesOfChanges(t *testing.T) {
 	traces := [][]byte{[]byte("secret"), fmt.Append(nil, amount), codec.AppendInt(nil, amount), codec.AppendInt(nil, -amount)}
 	for _, hide := range []bool{false, true} {
 		var all []byte
-		for _, file := range recordedStore(t, hide, requests) {
+		for _, file := range recordCluster(t, hide, requests) {
 			_, compressed, _ := bytes.Cut(file, []byte("\n"))
 			text, err := io.ReadAll(s2.NewReader(bytes.NewReader(compressed)))
 			if err != nil {
@@ -104,7 +104,7 @@ func TestHiddenValuesOfChanges(t *testing.T) {
 // TestHiddenValuesReplay has writes that do not depend on values.
 func TestHiddenValuesReplay(t *testing.T) {
 	several := list(`{"key":"a","value":"secret"}`, `{"key":"b","value":[1,2]}`, `{"key":"c","delete":true}`)
-	for _, file := range recordedStore(t, true, [][4]string{
+	for _, file := range recordCluster(t, true, [][4]string{
 		{"PUT", keyPrefix + "c?w=1", `{"value":"secret"}`, "alone"},
 		{"PUT", keyPrefix + "b", `{"value":"secret"}`, "decided"},
 		{"POST", listingPath, several, "several"},

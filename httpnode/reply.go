@@ -24,18 +24,18 @@ const maxPooled = 64 << 10
 
 var bufferPool = sync.Pool{New: func() any { return new([]byte) }}
 
-func takeBuffer() *[]byte { return bufferPool.Get().(*[]byte) }
+func getBuffer() *[]byte { return bufferPool.Get().(*[]byte) }
 
-func giveBuffer(buf *[]byte) {
+func putBuffer(buf *[]byte) {
 	if cap(*buf) <= maxPooled {
 		*buf = (*buf)[:0]
 		bufferPool.Put(buf)
 	}
 }
 
-// keepNowhere forbids browsers and caches to keep an answer. A kept one would come back with its old
+// setNoStore forbids browsers and caches to keep an answer. A kept one would come back with its old
 // token, and in place of the newer value that the client has seen.
-func keepNowhere(header http.Header) { header["Cache-Control"] = noStore }
+func setNoStore(header http.Header) { header["Cache-Control"] = noStore }
 
 // write sends body, a JSON text.
 func write(w http.ResponseWriter, status int, body []byte) {
@@ -50,7 +50,7 @@ func write(w http.ResponseWriter, status int, body []byte) {
 func writeHeader(w http.ResponseWriter, status int) {
 	header := w.Header()
 	header["Content-Type"] = jsonType
-	keepNowhere(header)
+	setNoStore(header)
 	w.WriteHeader(status)
 }
 
@@ -61,11 +61,11 @@ func fail(w http.ResponseWriter, r *http.Request, status int, text string) {
 
 // failAs is fail with another code than that of the status.
 func failAs(w http.ResponseWriter, r *http.Request, status int, as code, text string) {
-	buf := takeBuffer()
+	buf := getBuffer()
 	*buf = appendError((*buf)[:0], r.Method, as, text)
 	*buf = append(*buf, '}')
 	write(w, status, *buf)
-	giveBuffer(buf)
+	putBuffer(buf)
 }
 
 // unavailable is fail with 503, for what the client may try again.
@@ -86,17 +86,17 @@ func appendError(buf []byte, method string, as code, text string) []byte {
 
 // succeed answers 200 {"message":…} with further members, which begin with a comma.
 func succeed(w http.ResponseWriter, message string, members []byte) {
-	buf := takeBuffer()
+	buf := getBuffer()
 	*buf = append((*buf)[:0], `{"message":`...)
 	*buf = appendQuoted(*buf, message)
 	*buf = append(*buf, members...)
 	*buf = append(*buf, '}')
 	write(w, http.StatusOK, *buf)
-	giveBuffer(buf)
+	putBuffer(buf)
 }
 
-// sentence makes an error text fit for a client: without the package prefix, with a capital letter.
-func sentence(err error) string {
+// clientMessage makes an error text fit for a client: without the package prefix, with a capital letter.
+func clientMessage(err error) string {
 	text := err.Error()
 	for _, prefix := range []string{"httpnode: ", "peers: ", "wire: ", "codec: "} {
 		text = strings.TrimPrefix(text, prefix)

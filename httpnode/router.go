@@ -12,7 +12,7 @@ import (
 // route is what a node understands, and the right that a client needs for it.
 type route struct {
 	method, path string
-	right        door.Right
+	permission   door.Right
 	prefix       func(*http.Request, httprouter.Params) string // of the keys that it is about; nil: all
 	audited      bool
 	handle       httprouter.Handle
@@ -22,9 +22,9 @@ type route struct {
 func (n *Node) routes(a *api) []route {
 	const get, put, del, post = http.MethodGet, http.MethodPut, http.MethodDelete, http.MethodPost
 	const shards = "/key-value-store-shard/"
-	k := &keys{
+	k := &keyHandler{
 		api: a, maxKeyLength: n.config.MaxKeyLength, maxValueSize: n.config.MaxValueSize,
-		maxSetSize: max(n.config.Machine.MaxSetBytes, maxSetBytes), admitChanges: n.admitChanges,
+		maxSetSize: max(n.config.Machine.MaxSetBytes, maxSetBytes), authorizeChanges: n.authorizeChanges,
 	}
 	one := func(_ *http.Request, params httprouter.Params) string { return key(params) }
 	return []route{
@@ -32,8 +32,8 @@ func (n *Node) routes(a *api) []route {
 		{put, keyPrefix + "*key", door.Write, one, false, k.put},
 		{del, keyPrefix + "*key", door.Write, one, false, k.delete},
 		{post, keyPrefix + "*key", door.Write, one, false, k.post},
-		{post, listingPath, door.Write, nil, false, k.postSeveral}, // admitChanges looks at each key
-		{get, listingPath, door.Read, askedAbout, false, newPages(a, n.hub, n.door).get},
+		{post, listingPath, door.Write, nil, false, k.postTransaction}, // authorizeChanges looks at each key
+		{get, listingPath, door.Read, requestedPrefix, false, newListHandler(a, n.hub, n.door).get},
 
 		{get, "/key-value-store-view", door.Observe, nil, false, a.getView},
 		{put, "/key-value-store-view", door.Administer, nil, true, a.invite},
@@ -51,9 +51,9 @@ func (n *Node) routes(a *api) []route {
 		{get, startupPath, door.Observe, nil, false, n.startup},
 		{get, statusPath, door.Observe, nil, false, n.status},
 		{get, nodesPath, door.Known, nil, false, n.nodes},
-		{get, openAPIPath, door.Known, nil, false, describe},
+		{get, openAPIPath, door.Known, nil, false, serveOpenAPI},
 		{get, metricsPath, door.Observe, nil, false, n.newMetrics()},
-		{get, backupPath, door.Read, nil, true, (&backups{node: n, busy: make(chan struct{}, 1)}).get},
+		{get, backupPath, door.Read, nil, true, (&backupHandler{node: n, busy: make(chan struct{}, 1)}).get},
 		{post, peers.Path, door.Free, nil, false, n.servePeer}, // entrance looks at who sends it
 	}
 }
@@ -70,7 +70,7 @@ func (n *Node) newRouter(routes []route) http.Handler {
 	}
 	for i := range routes {
 		t := &routes[i]
-		handle := n.admitted(t)
+		handle := n.authorized(t)
 		router.Handle(t.method, t.path, handle)
 		if t.method == http.MethodGet && t.path != backupPath {
 			router.HEAD(t.path, handle) // net/http leaves the body out
@@ -83,8 +83,8 @@ func (n *Node) newRouter(routes []route) http.Handler {
 func options(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) }
 
 func (n *Node) notFound(w http.ResponseWriter, r *http.Request) {
-	if !n.config.NoPage && showsPage(r) {
-		thePage().serve(w)
+	if !n.config.NoPage && wantsFrontPage(r) {
+		loadFrontPage().serve(w)
 		return
 	}
 	if r.URL.Path+"/" == keyPrefix {

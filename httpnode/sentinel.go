@@ -10,24 +10,24 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// news says that a shard may have changed. The hub closes it when it has looked, and rested.
-type news chan struct{}
+// shardSignal says that a shard may have changed. The hub closes it when it has looked, and rested.
+type shardSignal chan struct{}
 
-// post has one question wait for changes at each shard, so that news come at once and nobody asks in vain.
-func (h *hub) post(ctx context.Context, c *view.Configuration, to chan<- news) context.CancelFunc {
+// startLongPolls has one question wait for changes at each shard, so that news come at once and nobody asks in vain.
+func (h *hub) startLongPolls(ctx context.Context, c *view.Configuration, to chan<- shardSignal) context.CancelFunc {
 	ctx, cancel := context.WithCancel(ctx)
 	if c == nil {
 		return cancel
 	}
 	for i := range c.Shards {
-		go h.wait(ctx, c, c.Shards[i].ID, to)
+		go h.longPoll(ctx, c, c.Shards[i].ID, to)
 	}
 	return cancel
 }
 
-// wait notifies the hub when there may be something new in a shard, and asks again once the hub has looked.
-func (h *hub) wait(ctx context.Context, c *view.Configuration, id shard.ID, to chan<- news) {
-	for _, now, _ := h.here(); ctx.Err() == nil; {
+// longPoll notifies the hub when there may be something new in a shard, and asks again once the hub has looked.
+func (h *hub) longPoll(ctx context.Context, c *view.Configuration, id shard.ID, to chan<- shardSignal) {
+	for _, now, _ := h.current(); ctx.Err() == nil; {
 		known := now.known
 		question := wire.Listing{Epoch: c.Epoch, Since: &wire.Since{
 			Epoch: known.Epoch, Vector: known.Vector, Expired: known.Expired, Wait: true,
@@ -36,7 +36,7 @@ func (h *hub) wait(ctx context.Context, c *view.Configuration, id shard.ID, to c
 		h.engine.exchange(ctx, call, core.Request{Op: wire.OpList, Shard: id, Value: wire.AppendListing(nil, &question)})
 		answered := call.response.Status == wire.StatusAnswered
 		call.release()
-		told := make(news)
+		told := make(shardSignal)
 		select {
 		case to <- told:
 		case <-ctx.Done():
@@ -45,20 +45,20 @@ func (h *hub) wait(ctx context.Context, c *view.Configuration, id shard.ID, to c
 		case <-told:
 		case <-ctx.Done():
 		}
-		switch _, now, _ = h.here(); {
+		switch _, now, _ = h.current(); {
 		case !answered:
-			pause(ctx, hubLook)
+			pause(ctx, hubRetryDelay)
 		case slices.Equal(now.known.Vector, known.Vector): // the same question could get the same answer at once
-			pause(ctx, hubRest)
+			pause(ctx, hubBatchDelay)
 		default:
 			continue
 		}
-		_, now, _ = h.here()
+		_, now, _ = h.current()
 	}
 }
 
-// gather adds the news that are there already: one look serves them all.
-func gather(all []news, from <-chan news) []news {
+// drainSignals adds the news that are there already: one look serves them all.
+func drainSignals(all []shardSignal, from <-chan shardSignal) []shardSignal {
 	for {
 		select {
 		case n := <-from:

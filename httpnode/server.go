@@ -28,8 +28,8 @@ const (
 // runningServer is an http.Server with the context of its requests.
 type runningServer struct {
 	*http.Server
-	shortcut *shortcut.Shortcut // for requests about a key
-	giveUp   context.CancelFunc // ends the contexts of all requests
+	shortcut       *shortcut.Shortcut // for requests about a key
+	cancelRequests context.CancelFunc // ends the contexts of all requests
 }
 
 func (n *Node) newServer() runningServer {
@@ -48,14 +48,14 @@ func (n *Node) newServer() runningServer {
 			MaxHeaderBytes:               maxHeaderBytes,
 			Protocols:                    protocols,
 			HTTP2: &http.HTTP2Config{
-				MaxConcurrentStreams: maxStreams, MaxReadFrameSize: maxHTTP2Frame, WriteByteTimeout: watchPatience,
+				MaxConcurrentStreams: maxStreams, MaxReadFrameSize: maxHTTP2Frame, WriteByteTimeout: watchWriteTimeout,
 				MaxReceiveBufferPerConnection: maxUnread, MaxReceiveBufferPerStream: maxUnread,
 			},
 			BaseContext: func(net.Listener) context.Context { return ctx },
 			ConnContext: n.connContext(),
 			ErrorLog:    slog.NewLogLogger(n.logger.Handler(), slog.LevelDebug),
 		},
-		giveUp: cancel,
+		cancelRequests: cancel,
 	}
 	s.shortcut = shortcut.Attach(s.Server, keyPrefix)
 	return s
@@ -67,11 +67,11 @@ func (s runningServer) Serve(listener net.Listener) error { return s.shortcut.Se
 // shutdown refuses new requests but goes on listening for peers, whose answers the requests in
 // flight wait for; then it gives up the rest of them, and closes.
 func (n *Node) shutdown(server runningServer) {
-	n.turnClientsAway()
+	n.startDraining()
 	n.drain(server, drainTime)
-	server.giveUp()
-	n.drain(server, giveUp)
-	ctx, cancel := context.WithTimeout(context.Background(), giveUp)
+	server.cancelRequests()
+	n.drain(server, cancelTime)
+	ctx, cancel := context.WithTimeout(context.Background(), cancelTime)
 	defer cancel()
 	if server.Shutdown(ctx) != nil {
 		server.Close()

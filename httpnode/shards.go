@@ -15,7 +15,7 @@ import (
 // The handlers of /key-value-store-view and /key-value-store-shard/….
 
 func (a *api) getView(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
-	a.tell(w, r, core.Request{Op: wire.OpView}, "View retrieved successfully", func(answer *core.Response) []byte {
+	a.serveQuery(w, r, core.Request{Op: wire.OpView}, "View retrieved successfully", func(answer *core.Response) []byte {
 		return appendQuoted([]byte(`,"view":`), strings.Join(answer.Members, ","))
 	})
 }
@@ -33,31 +33,31 @@ func (a *api) remove(w http.ResponseWriter, r *http.Request, _ httprouter.Params
 }
 
 func (a *api) shardIDs(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
-	a.tell(w, r, core.Request{Op: wire.OpShardIDs}, "Shard IDs retrieved successfully", func(answer *core.Response) []byte {
+	a.serveQuery(w, r, core.Request{Op: wire.OpShardIDs}, "Shard IDs retrieved successfully", func(answer *core.Response) []byte {
 		return appendList([]byte(`,"shard-ids":`), answer.Members)
 	})
 }
 
 func (a *api) nodeShard(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
-	a.tell(w, r, core.Request{Op: wire.OpNodeShard}, "Shard ID of the node retrieved successfully", func(answer *core.Response) []byte {
+	a.serveQuery(w, r, core.Request{Op: wire.OpNodeShard}, "Shard ID of the node retrieved successfully", func(answer *core.Response) []byte {
 		return appendQuoted([]byte(`,"shard-id":`), answer.Shard.String())
 	})
 }
 
 func (a *api) shardMembers(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
-	a.tell(w, r, about(wire.OpShardMembers, params), "Members of shard ID retrieved successfully", func(answer *core.Response) []byte {
+	a.serveQuery(w, r, shardRequest(wire.OpShardMembers, params), "Members of shard ID retrieved successfully", func(answer *core.Response) []byte {
 		return appendList([]byte(`,"shard-id-members":`), answer.Members)
 	})
 }
 
 func (a *api) keyCount(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
-	a.tell(w, r, about(wire.OpKeyCount, params), "Key count of shard ID retrieved successfully", func(answer *core.Response) []byte {
+	a.serveQuery(w, r, shardRequest(wire.OpKeyCount, params), "Key count of shard ID retrieved successfully", func(answer *core.Response) []byte {
 		return strconv.AppendUint([]byte(`,"shard-id-key-count":`), answer.Count, 10)
 	})
 }
 
-// about is a request about the shard that the path names.
-func about(op wire.Op, params httprouter.Params) core.Request {
+// shardRequest is a request about the shard that the path names.
+func shardRequest(op wire.Op, params httprouter.Params) core.Request {
 	// Text that is no id names a shard that does not exist, which the machine says of zero as well;
 	// it also says that the store is forming, which comes first.
 	id, _ := shard.ParseID(key(params))
@@ -69,7 +69,7 @@ func (a *api) addMember(w http.ResponseWriter, r *http.Request, params httproute
 	if !ok {
 		return
 	}
-	request := about(wire.OpAddMember, params)
+	request := shardRequest(wire.OpAddMember, params)
 	request.Member = address
 	if a.administer(w, r, request) {
 		succeed(w, "Node added to shard successfully", nil)
@@ -88,7 +88,7 @@ func appendList(buf []byte, items []string) []byte {
 }
 
 func (a *api) progress(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
-	a.tell(w, r, core.Request{Op: wire.OpProgress}, "Resharding status retrieved successfully", func(answer *core.Response) []byte {
+	a.serveQuery(w, r, core.Request{Op: wire.OpProgress}, "Resharding status retrieved successfully", func(answer *core.Response) []byte {
 		buf := appendQuoted([]byte(`,"phase":`), answer.Progress.Phase.String())
 		buf = strconv.AppendUint(append(buf, `,"keys-moved":`...), answer.Progress.Moved, 10)
 		return strconv.AppendUint(append(buf, `,"keys-to-move":`...), answer.Progress.ToMove, 10)

@@ -15,18 +15,18 @@ import (
 
 // snapshot is what a node knows of itself and of the others at one moment.
 type snapshot struct {
-	obstacle string // why it does not serve, "" when it does
-	life     view.LifeID
-	cluster  token.ClusterID // zero until the store has formed, like all below
-	epoch    uint64
-	replica  causal.ReplicaID
-	shard    shard.ID
-	shards   int
-	have     causal.Vector // of each replica, what is covered in every slot where any of it is
-	members  []memberFigures
+	notServing string // why it does not serve, "" when it does
+	life       view.LifeID
+	cluster    token.ClusterID // zero until the store has formed, like all below
+	epoch      uint64
+	replica    causal.ReplicaID
+	shard      shard.ID
+	shards     int
+	have       causal.Vector // of each replica, what is covered in every slot where any of it is
+	members    []memberStats
 
 	core.Figures
-	engineFigures
+	engineStats
 	position, durable core.Position
 	held              int // outputs that wait for the log
 	space             diskSpace
@@ -34,8 +34,8 @@ type snapshot struct {
 	recorded          bool // all that happens is
 }
 
-// memberFigures are what a node knows of a member.
-type memberFigures struct {
+// memberStats are what a node knows of a member.
+type memberStats struct {
 	view.Member
 	state       memberState
 	up          bool
@@ -47,12 +47,12 @@ type memberFigures struct {
 // snapshot looks at everything in one go. A node that does not run has no figures.
 func (e *engine) snapshot() snapshot {
 	if err := e.err(); err != nil {
-		return snapshot{obstacle: stopped(err)}
+		return snapshot{notServing: stoppedReason(err)}
 	}
 	var s snapshot
 	e.inspect(func(m machine) {
 		s = snapshot{
-			obstacle: m.Obstacle(), life: m.Life(), Figures: m.Figures(), engineFigures: e.figures,
+			notServing: m.Obstacle(), life: m.Life(), Figures: m.Figures(), engineStats: e.stats,
 			position: e.position, durable: e.durable, held: len(e.replies) + len(e.sends), space: e.space, memory: e.memory,
 			recorded: e.recording != nil,
 		}
@@ -64,7 +64,7 @@ func (e *engine) snapshot() snapshot {
 		s.cluster, s.epoch, s.shards = configuration.Cluster, configuration.Epoch, len(configuration.Shards)
 		s.replica, s.shard, s.have = m.Replica(), m.Shard(), covered(m.Have())
 		for i, member := range configuration.Members {
-			s.members = append(s.members, memberFigures{
+			s.members = append(s.members, memberStats{
 				Member: member, state: stateOf(configuration, i), up: m.Up(i), silent: m.Silent(i), unconfirmed: m.Unconfirmed(i), full: m.Full(i),
 			})
 		}

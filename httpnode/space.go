@@ -24,11 +24,11 @@ const recordOverhead = 32
 
 // diskSpace is what the engine knows of the free space.
 type diskSpace struct {
-	log         Bounded // nil: there is no bound
-	free, least uint64
-	left        int64 // what may be appended before the next look
-	full        bool
-	blind       bool // the last look failed
+	log           Bounded // nil: there is no bound
+	free, minFree uint64
+	left          int64 // what may be appended before the next look
+	full          bool
+	unknown       bool // the last look failed
 }
 
 // checkSpace asks for the free space before the machine boots, and from time to time until the engine is closed.
@@ -41,13 +41,13 @@ func (e *engine) checkSpace() {
 	defer e.mu.Unlock()
 	r := &e.space
 	if err != nil {
-		if !r.blind {
+		if !r.unknown {
 			e.logger.Warn("the free space of the data directory is unknown", "error", err)
 		}
-		r.blind, r.left = true, math.MaxInt64
+		r.unknown, r.left = true, math.MaxInt64
 		return
 	}
-	r.blind, r.free, r.least, r.left = false, free, least, int64(min(free, 1<<62))-int64(min(least, 1<<62))
+	r.unknown, r.free, r.minFree, r.left = false, free, least, int64(min(free, 1<<62))-int64(min(least, 1<<62))
 	switch {
 	case r.left < 0:
 		e.setFull(true)
@@ -64,15 +64,15 @@ func (e *engine) setFull(full bool) {
 	}
 	r.full = full
 	if full {
-		e.logger.Warn("the disk is full: the node goes on with reading alone until there is room", "free", r.free, "least", r.least)
+		e.logger.Warn("the disk is full: the node goes on with reading alone until there is room", "free", r.free, "least", r.minFree)
 	} else {
-		e.logger.Info("there is room on the disk again: the node writes again", "free", r.free, "least", r.least)
+		e.logger.Info("there is room on the disk again: the node writes again", "free", r.free, "least", r.minFree)
 	}
 	e.step(core.Input{Kind: core.InputWake})
 }
 
-// spend counts what was appended since the last look.
-func (r *diskSpace) spend(records []core.Record) {
+// account counts what was appended since the last look.
+func (r *diskSpace) account(records []core.Record) {
 	if r.log == nil {
 		return
 	}

@@ -18,9 +18,9 @@ type boundedLog struct {
 
 func (l *boundedLog) Space() (free, least uint64, err error) { return l.free.Load(), 4000, nil }
 
-// TestRoom lets the space of a log run out and come back: the machine is told when it boots, by the next look, and at
+// TestDiskSpace lets the space of a log run out and come back: the machine is told when it boots, by the next look, and at
 // once when what is appended between two looks takes all of it; and not to and fro.
-func TestRoom(t *testing.T) {
+func TestDiskSpace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var full bool
 		m := &fakeMachine{}
@@ -56,7 +56,7 @@ func TestRoom(t *testing.T) {
 			expect("after a look", step.full)
 		}
 		for range 3 {
-			e.ask(t.Context(), core.Request{Op: wire.OpPut}).release()
+			e.do(t.Context(), core.Request{Op: wire.OpPut}).release()
 		}
 		expect("when 2,000 bytes were left and 3,000 are appended", true)
 		time.Sleep(checkInterval)

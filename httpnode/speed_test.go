@@ -21,7 +21,7 @@ import (
 
 // TestKeysTakeShortcut wants requests about keys answered without net/http, whatever came before them.
 func TestKeysTakeShortcut(t *testing.T) {
-	n := newStore(t, 1, Config{})[0]
+	n := newCluster(t, 1, Config{})[0]
 	var short atomic.Int64
 	handler := n.handler
 	n.handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -47,8 +47,8 @@ func TestKeysTakeShortcut(t *testing.T) {
 		{"GET", keyPrefix + "a", "", 200, `"small"`, 1},
 		{"DELETE", keyPrefix + "c", "", 404, "does not exist", 1},
 	} {
-		c.say(string(rawRequest(step.method, step.path, step.body)))
-		if c.wantAnswer(t, step.status, step.part); short.Swap(0) != step.short {
+		c.send(string(rawRequest(step.method, step.path, step.body)))
+		if c.wantResponse(t, step.status, step.part); short.Swap(0) != step.short {
 			t.Errorf("%s %s: want %d by the shortcut", step.method, step.path, step.short)
 		}
 	}
@@ -81,9 +81,9 @@ func TestAbandonedWrite(t *testing.T) {
 		near, far := net.Pipe()
 		_ = n.newServer().Serve(&oneConn{conn: far}) // it says that the listener is closed
 		c := &client{near, bufio.NewReader(near)}
-		c.say(string(rawRequest("GET", "/nothing", "")))
-		c.wantAnswer(t, http.StatusNotFound, "")
-		c.say(string(rawRequest("PUT", keyPrefix+"a", `{"value":1}`)))
+		c.send(string(rawRequest("GET", "/nothing", "")))
+		c.wantResponse(t, http.StatusNotFound, "")
+		c.send(string(rawRequest("PUT", keyPrefix+"a", `{"value":1}`)))
 		time.Sleep(time.Millisecond)
 		c.Close()
 		if synctest.Wait(); !cancelled.Load() {
@@ -131,7 +131,7 @@ func TestOnlyStreamsAreLazy(t *testing.T) {
 	}
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()
-	e.ask(gone, core.Request{Op: wire.OpGet}).release()
+	e.do(gone, core.Request{Op: wire.OpGet}).release()
 	if want := strings.Fields("postpone append append postpone append hurry postpone append hurry"); !slices.Equal(log.asked, want) {
 		t.Errorf("the log is asked %q, want %q", log.asked, want)
 	}
@@ -168,8 +168,8 @@ func TestLoneChangesAtOnce(t *testing.T) {
 				t.Fatalf("write %d: %d events", i, events)
 			}
 		}
-		n.hub.publish(&moment{known: n.hub.now.known, entries: make([]wire.Entry, 2*hubBusy)})
-		if rest := n.hub.rest(); rest != hubRest+hubWake {
+		n.hub.publish(&update{known: n.hub.now.known, entries: make([]wire.Entry, 2*hubBusy)})
+		if rest := n.hub.batchDelay(); rest != hubBatchDelay+hubWakeDelay {
 			t.Errorf("after many changes the hub rests for %v", rest)
 		}
 	})

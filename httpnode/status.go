@@ -84,12 +84,12 @@ type MemberStatus struct {
 func (n *Node) Status() Status {
 	s := n.engine.snapshot()
 	status := Status{
-		Message: "Status retrieved successfully", Address: n.Address(), Release: n.releaseOf(n.Address()), Uptime: time.Since(n.made).Seconds(),
-		Serving: s.obstacle == "", Obstacle: s.obstacle, Unready: n.unready(), Volatile: n.config.Machine.Volatile,
+		Message: "Status retrieved successfully", Address: n.Address(), Release: n.releaseOf(n.Address()), Uptime: time.Since(n.created).Seconds(),
+		Serving: s.notServing == "", Obstacle: s.notServing, Unready: n.unready(), Volatile: n.config.Machine.Volatile,
 		Epoch: s.epoch, Leader: s.Leader, Voters: s.Voters, Shards: s.shards, Replica: uint32(s.replica), Keys: s.Keys, Tombstones: s.Tombstones, KeptFor: s.KeptFor, KeptWhy: s.KeptWhy,
 		Waiting: s.Waiting, Parked: s.Parked, Forwarded: s.Outstanding, Copying: s.Copying, Restored: s.Restored, ToRestore: s.ToRestore,
-		Position: uint64(s.position), Durable: uint64(s.durable), Full: s.space.full, Free: s.space.free, Least: s.space.least,
-		Short: s.memory.state != core.MemoryFree, Live: s.memory.live, Most: s.memory.most, ClockLead: uint64(s.ClockLead / time.Second),
+		Position: uint64(s.position), Durable: uint64(s.durable), Full: s.space.full, Free: s.space.free, Least: s.space.minFree,
+		Short: s.memory.state != core.MemoryFree, Live: s.memory.live, Most: s.memory.softLimit, ClockLead: uint64(s.ClockLead / time.Second),
 		CertificateEnd: n.door.Expires(),
 		Have:           make(map[string]uint64, len(s.have)), Members: make([]MemberStatus, len(s.members)),
 	}
@@ -120,7 +120,7 @@ func (n *Node) Status() Status {
 func (n *Node) status(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
 	text, err := json.Marshal(n.Status())
 	if err != nil { // impossible: there is nothing but numbers and text
-		unavailable(w, r, sentence(err))
+		unavailable(w, r, clientMessage(err))
 		return
 	}
 	write(w, http.StatusOK, text)

@@ -20,25 +20,25 @@ type Stop struct {
 // DefaultStopWithin is less than the 10 s after which containers are killed.
 const DefaultStopWithin = 8 * time.Second
 
-// farewell is for how long clients that keep a connection open are told to close it, at least. Who sends on one that
+// minDrainNotice is for how long clients that keep a connection open are told to close it, at least. Who sends on one that
 // the node has just closed cannot know whether the request was carried out.
-const farewell = 100 * time.Millisecond
+const minDrainNotice = 100 * time.Millisecond
 
-// leave has the node end in order: the others hand it nothing more, and get what only it has.
-func (n *Node) leave() {
+// stopGracefully has the node end in order: the others hand it nothing more, and get what only it has.
+func (n *Node) stopGracefully() {
 	n.leaving.Store(true)
 	n.engine.wait(nil, n.config.Stop.After)
-	n.turnClientsAway()
-	told := time.After(min(farewell, n.config.Stop.Within))
+	n.startDraining()
+	told := time.After(min(minDrainNotice, n.config.Stop.Within))
 	n.engine.stop()
-	n.engine.wait(n.engine.free, n.config.Stop.Within)
+	n.engine.wait(n.engine.exitAllowed, n.config.Stop.Within)
 	<-told
 	if n.config.Stop.Together {
 		return
 	}
 	n.engine.inspect(func(m machine) {
-		alone := n.engine.alone
-		if !n.engine.freed {
+		alone := n.engine.unreplicated
+		if !n.engine.mayExit {
 			alone = m.Alone()
 		}
 		if alone != "" && n.config.Machine.Volatile {
@@ -52,8 +52,8 @@ func (n *Node) leave() {
 	})
 }
 
-// turnClientsAway refuses new requests, and ends all streams of changes.
-func (n *Node) turnClientsAway() {
+// startDraining refuses new requests, and ends all streams of changes.
+func (n *Node) startDraining() {
 	n.draining.Store(true)
 	n.hub.close()
 }
@@ -77,14 +77,14 @@ func (e *engine) wait(done <-chan struct{}, most time.Duration) {
 	}
 }
 
-// tell closes the channels that others wait for, as soon as what they wait for is so.
-func (e *engine) tell() {
-	if !e.served && e.machine.Unready() == "" && e.refused(e.machine) == "" {
-		e.served = true
+// signalWaiters closes the channels that others wait for, as soon as what they wait for is so.
+func (e *engine) signalWaiters() {
+	if !e.wasReady && e.machine.Unready() == "" && e.rejectedByPeers(e.machine) == "" {
+		e.wasReady = true
 		close(e.ready)
 	}
-	if e.stopping && !e.freed && e.machine.MayEnd() {
-		e.freed, e.alone = true, e.machine.Alone()
-		close(e.free)
+	if e.stopping && !e.mayExit && e.machine.MayEnd() {
+		e.mayExit, e.unreplicated = true, e.machine.Alone()
+		close(e.exitAllowed)
 	}
 }

@@ -17,9 +17,9 @@ func listen(t testing.TB) net.Listener {
 	return listener
 }
 
-// listening is a node on a listener, which does not run yet. m stands in for the real machine unless
+// nodeOnListener is a node on a listener, which does not run yet. m stands in for the real machine unless
 // it is nil.
-func listening(t testing.TB, listener net.Listener, m machine, config Config) *Node {
+func nodeOnListener(t testing.TB, listener net.Listener, m machine, config Config) *Node {
 	t.Helper()
 	config.Machine.Address, config.Listener = listener.Addr().String(), listener
 	n, err := New(config)
@@ -45,13 +45,13 @@ func newListeners(t testing.TB, count int) (listeners []net.Listener, config Con
 	return listeners, config
 }
 
-// newStore makes the nodes of one store, which do not run yet.
-func newStore(t testing.TB, count int, config Config) (nodes []*Node) {
+// newCluster makes the nodes of one store, which do not run yet.
+func newCluster(t testing.TB, count int, config Config) (nodes []*Node) {
 	t.Helper()
 	listeners, view := newListeners(t, count)
 	config.Machine.View = append(config.Machine.View, view.Machine.View...)
 	for _, listener := range listeners {
-		nodes = append(nodes, listening(t, listener, nil, config))
+		nodes = append(nodes, nodeOnListener(t, listener, nil, config))
 	}
 	return nodes
 }
@@ -80,10 +80,10 @@ func run(t testing.TB, nodes ...*Node) (stop func()) {
 	return stop
 }
 
-// served is a node that runs behind a real listener.
-func served(t testing.TB, m machine, config Config) (n *Node, address string) {
+// serveNode is a node that runs behind a real listener.
+func serveNode(t testing.TB, m machine, config Config) (n *Node, address string) {
 	t.Helper()
-	n = listening(t, listen(t), m, config)
+	n = nodeOnListener(t, listen(t), m, config)
 	run(t, n)
 	return n, n.Address()
 }

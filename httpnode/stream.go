@@ -15,12 +15,12 @@ import (
 
 // Times of a stream.
 const (
-	watchPatience = time.Minute      // for a client to take what it is sent
-	watchPulse    = 15 * time.Second // after which a client is told where it stands, though nothing has happened
+	watchWriteTimeout = time.Minute      // for a client to take what it is sent
+	watchHeartbeat    = 15 * time.Second // after which a client is told where it stands, though nothing has happened
 )
 
-// watches tells whether a client wants to be told of changes.
-func watches(r *http.Request) bool {
+// isWatch tells whether a client wants to be told of changes.
+func isWatch(r *http.Request) bool {
 	return strings.Contains(strings.ToLower(r.Header.Get("Accept")), "text/event-stream")
 }
 
@@ -32,12 +32,12 @@ func isEventSource(r *http.Request) bool {
 
 // streamQuery is what a client asks of a stream.
 type streamQuery struct {
-	prefix string
-	values bool
-	pulse  time.Duration // between two signs of life
-	pulses bool          // they are events, which an EventSource shows
-	last   string        // id of the event behind which the stream goes on
-	seen   string        // tokens
+	prefix          string
+	values          bool
+	heartbeat       time.Duration // between two signs of life
+	heartbeatEvents bool          // they are events, which an EventSource shows
+	lastEventID     string        // id of the event behind which the stream goes on
+	seen            string        // tokens
 }
 
 func parseStreamQuery(r *http.Request) (q streamQuery, problem string) {
@@ -45,7 +45,7 @@ func parseStreamQuery(r *http.Request) (q streamQuery, problem string) {
 	if err != nil {
 		return q, fmt.Sprintf(malformedQuery, err)
 	}
-	q.values, q.pulse = true, watchPulse
+	q.values, q.heartbeat = true, watchHeartbeat
 	for name, texts := range given {
 		switch text := texts[0]; {
 		case name == "causal-metadata":
@@ -55,21 +55,21 @@ func parseStreamQuery(r *http.Request) (q streamQuery, problem string) {
 		case name == "prefix":
 			q.prefix = text
 		case name == "last-event-id":
-			q.last = text
+			q.lastEventID = text
 		case name == "values":
 			if q.values = text == "true"; !q.values && text != "false" {
 				return q, fmt.Sprintf("values is %.100q; true or false is expected", text)
 			}
 		case name == "pulse":
 			seconds, err := strconv.ParseUint(text, 10, 8)
-			if q.pulse, q.pulses = time.Duration(seconds)*time.Second, true; err != nil || seconds == 0 || q.pulse > watchPulse {
-				return q, fmt.Sprintf("pulse is %.100q; a whole number of seconds from 1 to %d is expected", text, watchPulse/time.Second)
+			if q.heartbeat, q.heartbeatEvents = time.Duration(seconds)*time.Second, true; err != nil || seconds == 0 || q.heartbeat > watchHeartbeat {
+				return q, fmt.Sprintf("pulse is %.100q; a whole number of seconds from 1 to %d is expected", text, watchHeartbeat/time.Second)
 			}
 		default:
 			return q, fmt.Sprintf("%.100q is no parameter of a stream of changes: there are prefix, values, pulse, causal-metadata and last-event-id", name)
 		}
 	}
-	q.last = cmp.Or(r.Header.Get("Last-Event-ID"), q.last) // a browser that connects again keeps its URL
+	q.lastEventID = cmp.Or(r.Header.Get("Last-Event-ID"), q.lastEventID) // a browser that connects again keeps its URL
 	return q, ""
 }
 
@@ -97,9 +97,9 @@ func newStream(allowed context.Context, w http.ResponseWriter, q streamQuery) *s
 	return s
 }
 
-// refuse says why there is no stream, unless it has begun. Any status but 200 closes an EventSource for
+// reject says why there is no stream, unless it has begun. Any status but 200 closes an EventSource for
 // good, so a browser gets a stream that ends at once: then it tries again.
-func (s *stream) refuse(r *http.Request, reason string) {
+func (s *stream) reject(r *http.Request, reason string) {
 	switch {
 	case !s.wrote.IsZero():
 	case isEventSource(r):
@@ -111,9 +111,9 @@ func (s *stream) refuse(r *http.Request, reason string) {
 	}
 }
 
-// tell sends an event, or a comment if there is nothing to tell but where the client stands.
-func (s *stream) tell(entries []wire.Entry, token string) bool {
-	if len(entries) > 0 || s.all || s.more || s.pulses {
+// sendOrKeepAlive sends an event, or a comment if there is nothing to tell but where the client stands.
+func (s *stream) sendOrKeepAlive(entries []wire.Entry, token string) bool {
+	if len(entries) > 0 || s.all || s.more || s.heartbeatEvents {
 		return s.send(entries, token, false)
 	}
 	return s.write(fmt.Appendf(s.buffer[:0], ": age-ms %d\nid: %s\n\n", time.Since(s.asOf).Milliseconds(), token))
@@ -176,7 +176,7 @@ func (s *stream) Write(p []byte) (n int, err error) {
 		s.begin()
 	}
 	s.wrote = time.Now()
-	_ = s.controller.SetWriteDeadline(s.wrote.Add(watchPatience))
+	_ = s.controller.SetWriteDeadline(s.wrote.Add(watchWriteTimeout))
 	n, s.err = s.w.Write(p)
 	return n, s.err
 }

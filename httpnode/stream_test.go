@@ -15,10 +15,10 @@ import (
 
 const eventStream = "text/event-stream"
 
-// opened is the answer to a request for a stream, once its header is there.
-func opened(t *testing.T, client *http.Client, url string, header ...string) *http.Response {
+// openStream is the answer to a request for a stream, once its header is there.
+func openStream(t *testing.T, client *http.Client, url string, header ...string) *http.Response {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), plenty)
+	ctx, cancel := context.WithTimeout(t.Context(), longTimeout)
 	t.Cleanup(cancel)
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, url, http.NoBody)
 	if err != nil {
@@ -36,8 +36,8 @@ func opened(t *testing.T, client *http.Client, url string, header ...string) *ht
 	return response
 }
 
-// upTo reads a stream until it has some text; "" stands for its end.
-func upTo(t *testing.T, response *http.Response, want string) string {
+// readUntil reads a stream until it has some text; "" stands for its end.
+func readUntil(t *testing.T, response *http.Response, want string) string {
 	t.Helper()
 	var text strings.Builder
 	for want == "" || !strings.HasSuffix(text.String(), want) {
@@ -53,43 +53,43 @@ func upTo(t *testing.T, response *http.Response, want string) string {
 // wantRefusal wants 503 for a program, and for a browser a stream that has it try again.
 func wantRefusal(t *testing.T, url, reason string) {
 	t.Helper()
-	r := opened(t, http.DefaultClient, url)
-	if text := upTo(t, r, ""); r.StatusCode != 503 || !strings.Contains(text, reason) {
+	r := openStream(t, http.DefaultClient, url)
+	if text := readUntil(t, r, ""); r.StatusCode != 503 || !strings.Contains(text, reason) {
 		t.Errorf("a program gets %s %s", r.Status, text)
 	}
-	r = opened(t, http.DefaultClient, url, "User-Agent", "Mozilla/5.0", "Cache-Control", "no-cache")
-	if text := upTo(t, r, ""); r.StatusCode != 200 || r.Header.Get("Content-Type") != eventStream || !strings.Contains(text, reason) {
+	r = openStream(t, http.DefaultClient, url, "User-Agent", "Mozilla/5.0", "Cache-Control", "no-cache")
+	if text := readUntil(t, r, ""); r.StatusCode != 200 || r.Header.Get("Content-Type") != eventStream || !strings.Contains(text, reason) {
 		t.Errorf("a browser gets %s %s", r.Status, text)
 	}
 }
 
 func TestStreamAtDeletedNode(t *testing.T) {
 	t.Parallel()
-	nodes := newStore(t, 3, Config{})
+	nodes := newCluster(t, 3, Config{})
 	run(t, nodes...)
 	url := "http://" + nodes[2].Address() + listingPath
-	r := opened(t, http.DefaultClient, url)
+	r := openStream(t, http.DefaultClient, url)
 	send(t, "DELETE", "http://"+nodes[0].Address()+"/key-value-store-view", `{"socket-address":"`+nodes[2].Address()+`"}`)
-	upTo(t, r, "")
+	readUntil(t, r, "")
 	wantRefusal(t, url, "was deleted")
 }
 
 // TestStreamAtStop wants a stream to go on as long as requests are served, and to end then.
 func TestStreamAtStop(t *testing.T) {
-	n, address := served(t, nil, Config{})
+	n, address := serveNode(t, nil, Config{})
 	n.leaving.Store(true)
-	r := opened(t, http.DefaultClient, "http://"+address+listingPath)
+	r := openStream(t, http.DefaultClient, "http://"+address+listingPath)
 	send(t, "PUT", "http://"+address+keyPrefix+"a", `{"value":"late"}`)
-	upTo(t, r, "late")
-	n.turnClientsAway()
-	upTo(t, r, "")
+	readUntil(t, r, "late")
+	n.startDraining()
+	readUntil(t, r, "")
 	wantRefusal(t, "http://"+address+listingPath, "stops")
 }
 
 func TestStreamBegins(t *testing.T) {
 	t.Parallel()
-	n, address := served(t, nil, Config{})
-	other, _ := served(t, nil, Config{})
+	n, address := serveNode(t, nil, Config{})
+	other, _ := serveNode(t, nil, Config{})
 	tokenOf := func(n *Node) string {
 		return do(n.Handler(), "PUT", keyPrefix+"a", `{"value":1}`).Header().Get(tokenHeader)
 	}
@@ -102,8 +102,8 @@ func TestStreamBegins(t *testing.T) {
 		{"pulse=1&last-event-id=" + own, "", `data: {"entries":[],"age-ms":`},
 		{"last-event-id=" + foreign, own, ": age-ms "},
 	} {
-		r := opened(t, http.DefaultClient, "http://"+address+listingPath+"?"+test.query, "Last-Event-ID", test.last)
-		if text := upTo(t, r, "\n\n"); !strings.Contains(text, test.want) {
+		r := openStream(t, http.DefaultClient, "http://"+address+listingPath+"?"+test.query, "Last-Event-ID", test.last)
+		if text := readUntil(t, r, "\n\n"); !strings.Contains(text, test.want) {
 			t.Errorf("%+v: %q", test, text)
 		}
 	}
@@ -117,34 +117,34 @@ func TestStreamBegins(t *testing.T) {
 	}
 }
 
-// TestStreamsOfClosedStore has streams share a connection of HTTP/2, and takes the right of one away.
-func TestStreamsOfClosedStore(t *testing.T) {
+// TestStreamsOfSecuredCluster has streams share a connection of HTTP/2, and takes the right of one away.
+func TestStreamsOfSecuredCluster(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	authority, cert, key := issue(t)
+	authority, cert, key := issueCert(t)
 	list := func(prefix string) string {
-		return put(t, dir, "clients", fmt.Appendf(nil, "app %s read,write\npage %s read,write %s\n", door.Hash("a"), door.Hash("p"), prefix))
+		return writeTestFile(t, dir, "clients", fmt.Appendf(nil, "app %s read,write\npage %s read,write %s\n", door.Hash("a"), door.Hash("p"), prefix))
 	}
-	_, address := served(t, nil, Config{MaxConnections: 2, Doors: Doors{CertFile: put(t, dir, "cert", cert), KeyFile: put(t, dir, "key", key), ClientsFile: list("b")}})
-	client := pinned(t, authority.PEM, true)
+	_, address := serveNode(t, nil, Config{MaxConnections: 2, Doors: Doors{CertFile: writeTestFile(t, dir, "cert", cert), KeyFile: writeTestFile(t, dir, "key", key), ClientsFile: list("b")}})
+	client := tlsClient(t, authority.PEM, true)
 	client.Transport.(*http.Transport).ForceAttemptHTTP2 = true
 	base, cookie := "https://"+address, secretCookie+"=p"
-	wide, narrow := opened(t, client, base+listingPath+"?prefix=b", "Cookie", cookie), opened(t, client, base+listingPath+"?prefix=bb", "Cookie", cookie)
+	wide, narrow := openStream(t, client, base+listingPath+"?prefix=b", "Cookie", cookie), openStream(t, client, base+listingPath+"?prefix=bb", "Cookie", cookie)
 	if wide.ProtoMajor != 2 || wide.StatusCode != 200 {
 		t.Fatal(wide.Proto, wide.Status)
 	}
 	for path, want := range map[string]int{listingPath + "?prefix=b": 503, listingPath + "?prefix=a": 403, listingPath + "?key=b": 400, keyPrefix + "b": 401} {
-		if r := opened(t, client, base+path, "Cookie", cookie); r.StatusCode != want {
+		if r := openStream(t, client, base+path, "Cookie", cookie); r.StatusCode != want {
 			t.Errorf("%s with the cookie: %s, want %d", path, r.Status, want)
 		}
 	}
-	if r := opened(t, client, base+keyPrefix+"b?session=cookie", "Authorization", "Bearer a"); len(r.Cookies()) == 0 || !r.Cookies()[0].Secure {
+	if r := openStream(t, client, base+keyPrefix+"b?session=cookie", "Authorization", "Bearer a"); len(r.Cookies()) == 0 || !r.Cookies()[0].Secure {
 		t.Errorf("cookies of a session: %v", r.Cookies())
 	}
 	list("bb")
-	upTo(t, wide, "")
-	if _, err := ask(client, "PUT", base+keyPrefix+"bb", `{"value":"news"}`, "a"); err != nil {
+	readUntil(t, wide, "")
+	if _, err := httpStatus(client, "PUT", base+keyPrefix+"bb", `{"value":"news"}`, "a"); err != nil {
 		t.Fatal(err)
 	}
-	upTo(t, narrow, "news")
+	readUntil(t, narrow, "news")
 }

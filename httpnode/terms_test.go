@@ -64,7 +64,7 @@ func TestTerms(t *testing.T) {
 		{"PUT", "px=5000", `{"value":1}`, nil, 0, 0, "", "px" + useTTL},
 	} {
 		var asked []core.Request
-		n := fakeNode(t, answering(core.Response{Status: wire.StatusNotFound}, &asked), Config{})
+		n := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusNotFound}, &asked), Config{})
 		w := do(n.Handler(), test.method, "/key-value-store/x?"+test.query, test.body, test.header...)
 		name := strings.Join(append([]string{test.method, test.query, test.body}, test.header...), " ")
 		switch {
@@ -81,10 +81,10 @@ func TestTerms(t *testing.T) {
 	}
 }
 
-// TestMeanings wants every name to be found as it stands there.
-func TestMeanings(t *testing.T) {
-	for name, want := range meanings {
-		if got := meaningOf(strings.ToUpper(name[:1]) + "-" + name[1:]); got != want {
+// TestOptionKinds wants every name to be found as it stands there.
+func TestOptionKinds(t *testing.T) {
+	for name, want := range optionKinds {
+		if got := optionKindOf(strings.ToUpper(name[:1]) + "-" + name[1:]); got != want {
 			t.Errorf("%s is longer than all others, or not plain: it means %d", name, got)
 		}
 	}
@@ -93,7 +93,7 @@ func TestMeanings(t *testing.T) {
 // TestUntil sends a write that has been on its way for too long.
 func TestUntil(t *testing.T) {
 	var asked []core.Request
-	n := fakeNode(t, answering(core.Response{Status: wire.StatusCreated}, &asked), Config{})
+	n := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusCreated}, &asked), Config{})
 	w := do(n.Handler(), "PUT", "/key-value-store/x?until=2026-01-31T12:00:00Z", `{"value":1}`)
 	wantJSON(t, w, http.StatusServiceUnavailable, `{"error":"It is later than until, by the clock of this node; nothing was written","message":"Error in PUT"}`)
 	if len(asked) != 0 {

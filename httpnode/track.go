@@ -11,8 +11,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/peers"
 )
 
-// apart tells which paths are answered in any state of the node, and are no requests of clients.
-func apart(path string) bool {
+// isOpsPath tells which paths are answered in any state of the node, and are no requests of clients.
+func isOpsPath(path string) bool {
 	switch path {
 	case peers.Path, healthPath, readyPath, startupPath, metricsPath, statusPath, nodesPath, backupPath, openAPIPath:
 		return true
@@ -28,7 +28,7 @@ func (n *Node) track(next http.Handler) http.Handler {
 	debug, recorded := n.logger.Enabled(context.Background(), slog.LevelDebug), n.config.Recording.Dir != ""
 	ids := newRequestIDs()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if apart(r.URL.Path) {
+		if isOpsPath(r.URL.Path) {
 			next.ServeHTTP(w, r)
 			return
 		}
@@ -44,27 +44,27 @@ func (n *Node) track(next http.Handler) http.Handler {
 		if n.leaving.Load() || n.draining.Load() { // its client's next request could meet a closed connection
 			w.Header().Set("Connection", "close")
 		}
-		if n.draining.Load() && (r.URL.Path != listingPath || !watches(r)) { // streams have a refusal of their own
-			unavailable(w, r, sentence(errClosed))
+		if n.draining.Load() && (r.URL.Path != listingPath || !isWatch(r)) { // streams have a refusal of their own
+			unavailable(w, r, clientMessage(errClosed))
 			return
 		}
 		if !debug && !recorded {
 			next.ServeHTTP(w, r)
 			return
 		}
-		t := &traced{ResponseWriter: w, logger: n.logger, begin: time.Now()}
+		t := &traceWriter{ResponseWriter: w, logger: n.logger, begin: time.Now()}
 		next.ServeHTTP(t, r)
 		if debug {
 			t.log(r, id[0])
 		}
 		if recorded {
-			n.engine.name(id[0], t.number, t.parts...)
+			n.engine.recordRequestID(id[0], t.number, t.parts...)
 		}
 	})
 }
 
-// traced notes what a log line about a request tells.
-type traced struct {
+// traceWriter notes what a log line about a request tells.
+type traceWriter struct {
 	http.ResponseWriter
 	logger *slog.Logger
 	begin  time.Time
@@ -79,34 +79,34 @@ type traced struct {
 	parts []core.RequestID // that a page of keys was made of
 }
 
-func (t *traced) WriteHeader(status int) {
+func (t *traceWriter) WriteHeader(status int) {
 	t.status = status
 	t.ResponseWriter.WriteHeader(status)
 }
 
 // Unwrap lets http.ResponseController reach the connection.
-func (t *traced) Unwrap() http.ResponseWriter { return t.ResponseWriter }
+func (t *traceWriter) Unwrap() http.ResponseWriter { return t.ResponseWriter }
 
-// note adds what the machine said, if the request is logged or recorded.
-func note(w http.ResponseWriter, request *core.Request, c *call) {
-	if a, ok := w.(*audited); ok {
+// traceCall adds what the machine said, if the request is logged or recorded.
+func traceCall(w http.ResponseWriter, request *core.Request, c *call) {
+	if a, ok := w.(*auditWriter); ok {
 		w = a.ResponseWriter
 	}
-	if t, ok := w.(*traced); ok {
+	if t, ok := w.(*traceWriter); ok {
 		t.op, t.key, t.number, t.response = request.Op, request.Key, c.id, c.response
 	}
 }
 
-// noteParts adds what the machine was asked for a page of keys.
-func noteParts(w http.ResponseWriter, l *lister) {
-	if t, ok := w.(*traced); ok {
+// traceParts adds what the machine was asked for a page of keys.
+func traceParts(w http.ResponseWriter, l *lister) {
+	if t, ok := w.(*traceWriter); ok {
 		for i := range l.fetched {
 			t.parts = append(t.parts, l.fetched[i].asked...)
 		}
 	}
 }
 
-func (t *traced) log(r *http.Request, id string) {
+func (t *traceWriter) log(r *http.Request, id string) {
 	attributes := []any{
 		"request_id", id, "method", r.Method, "path", clip(r.URL.Path), "status", t.status,
 		"duration", time.Since(t.begin), "remote", r.RemoteAddr,

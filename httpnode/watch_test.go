@@ -21,11 +21,11 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/spool"
 )
 
-// watched is a node of a store of three in one shard, whose machine says what a test wants.
-func watched(t *testing.T, config Config, onStep func(core.Input, *core.Output)) *Node {
+// monitoredNode is a node of a store of three in one shard, whose machine says what a test wants.
+func monitoredNode(t *testing.T, config Config, onStep func(core.Input, *core.Output)) *Node {
 	first := shard.Initial(2).SlotsOf(1)
 	m := &fakeMachine{
-		configuration: founded(1, testAddress, "a:1", "b:1"), down: 1, onStep: onStep,
+		configuration: bootstrapConfig(1, testAddress, "a:1", "b:1"), down: 1, onStep: onStep,
 		have: causal.Coverage{
 			{Slots: first, Vector: causal.Vector{{Replica: 1, Seq: 7}, {Replica: 2, Seq: 9}}},
 			{Slots: shard.Initial(2).SlotsOf(2), Vector: causal.Vector{{Replica: 2, Seq: 11}, {Replica: 3, Seq: 4}}},
@@ -56,7 +56,7 @@ func wantMetrics(t *testing.T, n *Node, lines ...string) string {
 
 func TestMetrics(t *testing.T) {
 	statuses := []wire.Status{wire.StatusFound, wire.StatusBadToken, wire.StatusUnknown, wire.StatusCreated, wire.StatusNotFound}
-	n := watched(t, Config{}, func(input core.Input, out *core.Output) {
+	n := monitoredNode(t, Config{}, func(input core.Input, out *core.Output) {
 		if input.Kind != core.InputRequest {
 			return
 		}
@@ -133,9 +133,9 @@ func TestMetricsInText(t *testing.T) {
 			}
 		}
 	}
-	_, address := served(t, nil, Config{})
+	_, address := serveNode(t, nil, Config{})
 	c := connect(t, address)
-	c.say("GET /metrics HTTP/1.0\r\n\r\n")
+	c.send("GET /metrics HTTP/1.0\r\n\r\n")
 	var exported []string
 	for line, err := c.reader.ReadString('\n'); err == nil; line, err = c.reader.ReadString('\n') {
 		if name, ok := strings.CutPrefix(line, "# TYPE sequitur_"); ok {
@@ -156,7 +156,7 @@ func TestMetricsInText(t *testing.T) {
 }
 
 func TestStatus(t *testing.T) {
-	n := watched(t, Config{}, nil)
+	n := monitoredNode(t, Config{}, nil)
 	w := do(n.Handler(), "GET", "/sequitur/status", "")
 	var got Status
 	if err := json.Unmarshal(w.Body.Bytes(), &got); err != nil || w.Code != 200 {
@@ -181,7 +181,7 @@ func TestStatus(t *testing.T) {
 
 // TestMemberStates applies entries to a configuration: the figures of a member are its own whatever its index.
 func TestMemberStates(t *testing.T) {
-	m := &fakeMachine{configuration: founded(1, testAddress, "c:1"), down: -1}
+	m := &fakeMachine{configuration: bootstrapConfig(1, testAddress, "c:1"), down: -1}
 	n := fakeNode(t, m, Config{})
 	index, number := m.configuration.Index, uint64(0)
 	apply := func(entry view.Entry) {
@@ -286,7 +286,7 @@ func TestRequestLog(t *testing.T) {
 func TestLogWithoutReader(t *testing.T) {
 	reader, writer := io.Pipe()
 	t.Cleanup(func() { _ = reader.Close() })
-	n := watched(t, Config{Logger: slog.New(slog.NewTextHandler(writer, nil))}, func(input core.Input, out *core.Output) {
+	n := monitoredNode(t, Config{Logger: slog.New(slog.NewTextHandler(writer, nil))}, func(input core.Input, out *core.Output) {
 		if input.Kind == core.InputRequest {
 			out.Logs = slices.Repeat([]string{"a sentence"}, 10_000)
 			out.Replies = append(out.Replies, core.Response{ID: input.Request.ID, Status: wire.StatusNotFound, Shard: 1})

@@ -18,23 +18,23 @@ import (
 
 // Limits of those who watch.
 const (
-	watchAgain    = 250 * time.Millisecond
-	watchJoins    = time.Second // what takes longer has to be caught up with once more
-	watchTogether = 16          // catch up at a time, and the others wait for their turn
-	watchTurn     = 10 * time.Second
-	watchApart    = 3 * time.Second // for which a stream goes on at a node that is cut off
+	watchRetryDelay       = 250 * time.Millisecond
+	maxJoinLag            = time.Second // what takes longer has to be caught up with once more
+	maxConcurrentCatchUps = 16          // catch up at a time, and the others wait for their turn
+	catchUpWait           = 10 * time.Second
+	partitionGrace        = 3 * time.Second // for which a stream goes on at a node that is cut off
 )
 
 // watcher tells one client of the changes of some keys. After each event that has an id, what the client has been told is closed under
 // causes.
 type watcher struct {
 	*stream
-	pages  *pages
+	pages  *listHandler
 	tokens string // of what the client has seen elsewhere
 
-	known page.Known // by the client
-	token string     // of that
-	turn  bool       // it is this one's turn to catch up
+	known    page.Known // by the client
+	token    string     // of that
+	admitted bool       // it is this one's turn to catch up
 
 	topic  *topic
 	next   int                   // moment of the hub
@@ -47,13 +47,13 @@ type watcher struct {
 }
 
 // watch answers with a stream of events. It ends when the client goes or loses its right, and when the node cannot tell of changes any more.
-func (p *pages) watch(w http.ResponseWriter, r *http.Request) {
+func (p *listHandler) watch(w http.ResponseWriter, r *http.Request) {
 	q, problem := parseStreamQuery(r)
 	if problem != "" {
 		fail(w, r, http.StatusBadRequest, problem)
 		return
 	}
-	tokens, ok := p.metadata(w, r, new(cookies))
+	tokens, ok := p.metadata(w, r, new(cookieSession))
 	if !ok {
 		return
 	}
@@ -61,45 +61,45 @@ func (p *pages) watch(w http.ResponseWriter, r *http.Request) {
 	defer end()
 	defer context.AfterFunc(p.hub.open, end)()
 	t := &watcher{stream: newStream(ctx, w, q), pages: p}
-	t.topic, ok = p.hub.enter(q.prefix)
-	defer p.hub.leave(t.topic)
-	switch obstacle := p.obstacle(); {
+	t.topic, ok = p.hub.subscribe(q.prefix)
+	defer p.hub.unsubscribe(t.topic)
+	switch obstacle := p.notServingReason(); {
 	case obstacle != "":
-		t.refuse(r, obstacle)
+		t.reject(r, obstacle)
 	case !ok:
-		t.refuse(r, "Too many clients watch at this node; try again later")
+		t.reject(r, "Too many clients watch at this node; try again later")
 	case r.Method == http.MethodHead:
 		t.begin()
 	default:
 		t.resume(tokens)
 		for t.catchUp(ctx) && t.live(ctx) {
 		}
-		t.refuse(r, cmp.Or(p.obstacle(), "The shards cannot tell all of their keys now; try again later"))
+		t.reject(r, cmp.Or(p.notServingReason(), "The shards cannot tell all of their keys now; try again later"))
 	}
 }
 
-// obstacle says why nobody can watch at this node, "" if they can.
-func (p *pages) obstacle() string {
+// notServingReason says why nobody can watch at this node, "" if they can.
+func (p *listHandler) notServingReason() string {
 	if p.hub.open.Err() != nil {
 		return "This node stops; watch at another one"
 	}
-	return p.engine.obstacle()
+	return p.engine.notServingReason()
 }
 
 // resume takes what the client has seen. Ids and tokens of another store say nothing: a browser sends
 // them again and again, and could not obey a refusal.
 func (t *watcher) resume(tokens string) {
 	list := strings.Fields(strings.ReplaceAll(tokens+","+t.seen, ",", " "))
-	t.tokens = strings.Join(t.pages.engine.known(list), ",")
-	if c := t.pages.engine.currentConfiguration(); c != nil && t.last != "" {
-		if known, err := page.Resume(c, t.last); err == nil {
-			t.known, t.token, t.all = *known, t.last, false
+	t.tokens = strings.Join(t.pages.engine.knownTokens(list), ",")
+	if c := t.pages.engine.currentConfiguration(); c != nil && t.lastEventID != "" {
+		if known, err := page.Resume(c, t.lastEventID); err == nil {
+			t.known, t.token, t.all = *known, t.lastEventID, false
 		}
 	}
 }
 
-// anew has the client told of all keys, none of them older than what it was told before.
-func (t *watcher) anew() {
+// restart has the client told of all keys, none of them older than what it was told before.
+func (t *watcher) restart() {
 	if t.token != "" {
 		t.tokens += "," + t.token
 	}
@@ -108,31 +108,31 @@ func (t *watcher) anew() {
 
 // catchUp tells the client what it has missed, and has it join the hub; false: the client is gone, or nothing can be told.
 func (t *watcher) catchUp(ctx context.Context) bool {
-	defer t.endTurn()
-	for inVain := time.Duration(0); inVain < hubPatience; {
-		if ctx.Err() != nil || t.pages.obstacle() != "" || !t.awaitTurn(ctx) {
+	defer t.release()
+	for wasted := time.Duration(0); wasted < hubShardTimeout; {
+		if ctx.Err() != nil || t.pages.notServingReason() != "" || !t.acquire(ctx) {
 			return false
 		}
-		next, hub, running := t.pages.hub.here()
+		next, hub, running := t.pages.hub.current()
 		began, f := time.Now(), follower{engine: t.pages.engine, query: page.Query{Prefix: t.prefix, Values: t.values, Since: &t.known}}
 		if running {
 			f.query.Least, t.asOf = &hub.known.Context, hub.asOf
 		}
 		t.newest = make(map[string]wire.Entry)
 		p, outcome := f.follow(ctx, t.tokens, func(p *page.Page) bool {
-			if p.Size() <= maxPageBytes && (f.skipped || time.Since(began) < watchJoins || time.Since(t.wrote) < watchJoins) {
+			if p.Size() <= maxPageBytes && (f.skipped || time.Since(began) < maxJoinLag || time.Since(t.wrote) < maxJoinLag) {
 				return true
 			}
-			t.endTurn() // nobody waits for a client that takes its time
-			return t.send(t.take(p, hub.known.Vector, running), "", true) && t.awaitTurn(ctx)
+			t.release() // nobody waits for a client that takes its time
+			return t.send(t.take(p, hub.known.Vector, running), "", true) && t.acquire(ctx)
 		})
-		t.endTurn()
+		t.release()
 		if outcome != followDone {
-			if outcome == followForgotten || len(t.known.Vector) == 0 {
-				t.anew()
+			if outcome == followCompacted || len(t.known.Vector) == 0 {
+				t.restart()
 			}
-			pause(ctx, watchAgain)
-			inVain += time.Since(began)
+			pause(ctx, watchRetryDelay)
+			wasted += time.Since(began)
 			continue
 		}
 		entries := t.take(p, hub.known.Vector, running)
@@ -140,12 +140,12 @@ func (t *watcher) catchUp(ctx context.Context) bool {
 		_, _, token := p.End()
 		t.known, t.token, t.asOf = p.Known(), string(token), f.asOf(t.asOf)
 		switch {
-		case !t.tell(entries, t.token):
+		case !t.sendOrKeepAlive(entries, t.token):
 			return false
 		case !running:
-			t.pages.hub.start(moment{known: t.known, token: t.token, asOf: t.asOf}) // it goes on from here, or from where somebody else was
-		case time.Since(began) <= watchJoins:
-			if t.next, t.ahead, t.held = next, (time.Time{}), nil; p.Traces() != 0 && !t.isBehind(&hub) {
+			t.pages.hub.start(update{known: t.known, token: t.token, asOf: t.asOf}) // it goes on from here, or from where somebody else was
+		case time.Since(began) <= maxJoinLag:
+			if t.next, t.ahead, t.held = next, (time.Time{}), nil; p.Traces() != 0 && !t.isCoveredBy(&hub) {
 				t.ahead, t.newest = time.Now(), nil
 			}
 			return true
@@ -166,23 +166,23 @@ func (t *watcher) take(p *page.Page, hub causal.Vector, running bool) []wire.Ent
 	return entries
 }
 
-// awaitTurn waits until others have caught up; false: that takes too long, or the client is gone.
-func (t *watcher) awaitTurn(ctx context.Context) bool {
-	late := time.NewTimer(watchTurn)
+// acquire waits until others have caught up; false: that takes too long, or the client is gone.
+func (t *watcher) acquire(ctx context.Context) bool {
+	late := time.NewTimer(catchUpWait)
 	defer late.Stop()
 	select {
-	case t.pages.joining <- struct{}{}:
-		t.turn = true
+	case t.pages.catchingUp <- struct{}{}:
+		t.admitted = true
 	case <-late.C:
 	case <-ctx.Done():
 	}
-	return t.turn
+	return t.admitted
 }
 
-func (t *watcher) endTurn() {
-	if t.turn {
-		<-t.pages.joining
-		t.turn = false
+func (t *watcher) release() {
+	if t.admitted {
+		<-t.pages.catchingUp
+		t.admitted = false
 	}
 }
 
@@ -195,38 +195,38 @@ func pause(ctx context.Context, d time.Duration) {
 
 // live tells the client of each moment of the hub that concerns it; true: it was too slow, and has to catch up.
 func (t *watcher) live(ctx context.Context) bool {
-	pulse := time.NewTimer(rand.N(t.pulse)) // thousands who began together do not go on so
+	pulse := time.NewTimer(rand.N(t.heartbeat)) // thousands who began together do not go on so
 	defer pulse.Stop()
 	for quiet := false; ; {
 		news, late := t.pages.hub.after(t.topic, t.next)
 		if late {
 			return true
 		}
-		for _, m := range news.moments {
-			if entries := t.reach(m); len(entries) > 0 && !t.send(entries, t.token, false) {
+		for _, m := range news.updates {
+			if entries := t.advanceTo(m); len(entries) > 0 && !t.send(entries, t.token, false) {
 				return false
 			}
 		}
-		if t.next = news.next; len(news.moments) > 0 {
+		if t.next = news.next; len(news.updates) > 0 {
 			continue
 		}
 		var look <-chan time.Time // a moment without a change of its keys wakes no client
 		if !t.ahead.IsZero() {
-			if entries := t.await(&news.now); len(entries) > 0 && !t.send(entries, t.token, false) {
+			if entries := t.awaitHub(&news.now); len(entries) > 0 && !t.send(entries, t.token, false) {
 				return false
 			}
-			if !t.ahead.IsZero() && time.Since(t.ahead) > hubStuck {
+			if !t.ahead.IsZero() && time.Since(t.ahead) > hubStallTimeout {
 				return true
 			}
-			look = time.After(hubLook / 8)
+			look = time.After(hubRetryDelay / 8)
 		}
 		if quiet {
-			t.reach(&news.now)
-			if !t.tell(nil, t.token) || t.isCutOff() {
+			t.advanceTo(&news.now)
+			if !t.sendOrKeepAlive(nil, t.token) || t.isCutOff() {
 				return false
 			}
 			quiet = false
-			pulse.Reset(t.pulse)
+			pulse.Reset(t.heartbeat)
 		}
 		select {
 		case <-ctx.Done():
@@ -239,17 +239,17 @@ func (t *watcher) live(ctx context.Context) bool {
 	}
 }
 
-// isBehind tells whether a moment has all that the client knows.
-func (t *watcher) isBehind(m *moment) bool {
+// isCoveredBy tells whether a moment has all that the client knows.
+func (t *watcher) isCoveredBy(m *update) bool {
 	c := t.pages.engine.currentConfiguration()
 	known := causal.Context{Epoch: t.known.Epoch, Vector: t.known.Vector}
 	return c != nil && hidden.Includes(c, &m.known.Context, &known)
 }
 
-// await is reach for a client that is ahead of the hub.
-func (t *watcher) await(m *moment) (entries []wire.Entry) {
+// awaitHub is reach for a client that is ahead of the hub.
+func (t *watcher) awaitHub(m *update) (entries []wire.Entry) {
 	t.held = append(t.held, m.entries...)
-	if !t.isBehind(m) {
+	if !t.isCoveredBy(m) {
 		return nil
 	}
 	told := make(map[string]bool)
@@ -265,13 +265,13 @@ func (t *watcher) await(m *moment) (entries []wire.Entry) {
 
 // isCutOff tells whether the client is better off at another node.
 func (t *watcher) isCutOff() bool {
-	return time.Since(t.asOf) >= watchApart && time.Since(t.opened) >= watchApart && t.pages.hub.isApart()
+	return time.Since(t.asOf) >= partitionGrace && time.Since(t.opened) >= partitionGrace && t.pages.hub.isPartitioned()
 }
 
-// reach goes on to a moment, and returns what the client has to be told then.
-func (t *watcher) reach(m *moment) (entries []wire.Entry) {
+// advanceTo goes on to a moment, and returns what the client has to be told then.
+func (t *watcher) advanceTo(m *update) (entries []wire.Entry) {
 	if !t.ahead.IsZero() {
-		return t.await(m)
+		return t.awaitHub(m)
 	}
 	t.asOf = m.asOf
 	for _, e := range m.entries {

@@ -71,10 +71,10 @@ func events(ctx context.Context, t testing.TB, url, last string) <-chan event {
 	return told
 }
 
-// copied is what a client knows that keeps a copy.
-type copied map[string]string
+// replicaView is what a client knows that keeps a copy.
+type replicaView map[string]string
 
-func (c copied) take(e event) {
+func (c replicaView) take(e event) {
 	if e.All {
 		clear(c)
 	}
@@ -88,7 +88,7 @@ func (c copied) take(e event) {
 }
 
 // follow takes events until the copy is as it is to be.
-func (c copied) follow(t testing.TB, told <-chan event, want copied) (id string) {
+func (c replicaView) follow(t testing.TB, told <-chan event, want replicaView) (id string) {
 	t.Helper()
 	for late := time.After(20 * time.Second); ; {
 		if id != "" && maps.Equal(c, want) {
@@ -127,7 +127,7 @@ func send(t testing.TB, method, url, body string) {
 func TestWatching(t *testing.T) {
 	var config Config
 	config.Machine.ShardCount = 2
-	nodes := newStore(t, 4, config)
+	nodes := newCluster(t, 4, config)
 	run(t, nodes...)
 	at := func(i int) string { return "http://" + nodes[i%4].Address() }
 	const key = keyPrefix + "w/"
@@ -137,32 +137,32 @@ func TestWatching(t *testing.T) {
 
 	ctx, hangUp := context.WithCancel(t.Context())
 	told := events(ctx, t, at(2)+listingPath+"?prefix=w/", "")
-	c := copied{}
-	c.follow(t, told, copied{"w/a": "1", "w/b": "2"})
+	c := replicaView{}
+	c.follow(t, told, replicaView{"w/a": "1", "w/b": "2"})
 	send(t, "PUT", at(3)+key+"a", `{"value":{"n":3}}`)
 	send(t, "DELETE", at(0)+key+"b", ``)
 	send(t, "PUT", at(1)+key+"c", `{"value":4,"ttl":1}`)
-	c.follow(t, told, copied{"w/a": `{"n":3}`, "w/c": "4"})
-	id := c.follow(t, told, copied{"w/a": `{"n":3}`}) // it expired
+	c.follow(t, told, replicaView{"w/a": `{"n":3}`, "w/c": "4"})
+	id := c.follow(t, told, replicaView{"w/a": `{"n":3}`}) // it expired
 
 	hangUp()
 	for i := range 20 {
 		send(t, "PUT", at(i)+fmt.Sprintf("%s%d", key, i%7), fmt.Sprintf(`{"value":%d}`, i))
 	}
 	send(t, "DELETE", at(2)+key+"a", ``)
-	want := copied{}
+	want := replicaView{}
 	for i := 13; i < 20; i++ {
 		want[fmt.Sprintf("w/%d", i%7)] = fmt.Sprint(i)
 	}
 	c.follow(t, events(t.Context(), t, at(3)+listingPath+"?prefix=w/", id), want)
-	copied{}.follow(t, events(t.Context(), t, at(0)+listingPath+"?prefix=w/1&values=false", ""), copied{"w/1": ""})
+	replicaView{}.follow(t, events(t.Context(), t, at(0)+listingPath+"?prefix=w/1&values=false", ""), replicaView{"w/1": ""})
 }
 
-// TestWatchingIsClosed: whoever has been told of a reply has been told of what it answers, while many write at all nodes.
-func TestWatchingIsClosed(t *testing.T) {
+// TestWatchIsCausallyComplete: whoever has been told of a reply has been told of what it answers, while many write at all nodes.
+func TestWatchIsCausallyComplete(t *testing.T) {
 	var config Config
 	config.Machine.ShardCount = 2
-	nodes := newStore(t, 4, config)
+	nodes := newCluster(t, 4, config)
 	run(t, nodes...)
 	at := func() string { return "http://" + nodes[rand.IntN(4)].Address() }
 	ctx, hangUp := context.WithCancel(t.Context())
@@ -172,7 +172,7 @@ func TestWatchingIsClosed(t *testing.T) {
 	for w := range 3 {
 		told := events(ctx, t, "http://"+nodes[w].Address()+listingPath+"?prefix=t", "")
 		watching.Go(func() {
-			c, done := copied{}, 0
+			c, done := replicaView{}, 0
 			for e := range told {
 				c.take(e)
 				if e.id == "" {
@@ -237,7 +237,7 @@ func TestWatchingIsClosed(t *testing.T) {
 func TestSeveralKeys(t *testing.T) {
 	var config Config
 	config.Machine.ShardCount = 2
-	nodes := newStore(t, 4, config)
+	nodes := newCluster(t, 4, config)
 	run(t, nodes...)
 	h, token := nodes[0].Handler(), ""
 	for _, key := range []string{"a", "b", "c", "d%2Fe"} {

@@ -42,8 +42,8 @@ const (
 	releaseCounter = math.MaxUint64 - 1
 )
 
-// formFor is the form in which a node of a release reads a body.
-func formFor(body Body, to release.Number) form {
+// encodingFor is the form in which a node of a release reads a body.
+func encodingFor(body Body, to release.Number) encoder {
 	if to >= release.V040 {
 		return body
 	}
@@ -66,8 +66,8 @@ func formFor(body Body, to release.Number) form {
 	return body
 }
 
-// readDisguised reads a body of one of the three kinds, and returns the plain one.
-func readDisguised(k kind, encoded []byte) (Body, error) {
+// readLegacy reads a body of one of the three kinds, and returns the plain one.
+func readLegacy(k kind, encoded []byte) (Body, error) {
 	r := codec.NewReader(encoded)
 	switch k {
 	case kindOldPull:
@@ -91,7 +91,7 @@ func readDisguised(k kind, encoded []byte) (Body, error) {
 		case err == nil && reply.Counter == releaseCounter:
 			return unwrap(kindRelease, reply.Value, encoded)
 		case reply.Counter == 0:
-			return &NotUnderstood{said: reply}, err
+			return &NotUnderstood{reply: reply}, err
 		default:
 			return reply, err
 		}
@@ -101,7 +101,7 @@ func readDisguised(k kind, encoded []byte) (Body, error) {
 // unwrap reads the plain body in the value of another one, whose other fields must say nothing.
 func unwrap(k kind, value, encoded []byte) (Body, error) {
 	body, err := readBody(new(codec.Reader), k, value)
-	if err == nil && !bytes.Equal(formFor(body, 0).append(nil), encoded) {
+	if err == nil && !bytes.Equal(encodingFor(body, 0).append(nil), encoded) {
 		err = codec.ErrMalformed
 	}
 	return body, err
@@ -109,15 +109,15 @@ func unwrap(k kind, value, encoded []byte) (Body, error) {
 
 // NotUnderstood is the answer to Holdings or a Mandate of a release that does not know them. No
 // node of this release sends it.
-type NotUnderstood struct{ said *Reply }
+type NotUnderstood struct{ reply *Reply }
 
 func (*NotUnderstood) kind() kind { return kindOldReply }
 
 func (b *NotUnderstood) append(buf []byte) []byte {
-	return (*oldReply)(cmp.Or(b.said, &Reply{Status: StatusMoved})).append(buf)
+	return (*oldReply)(cmp.Or(b.reply, &Reply{Status: StatusMoved})).append(buf)
 }
 
-func (b *NotUnderstood) read(r *codec.Reader) { b.said = readOldReply(r) }
+func (b *NotUnderstood) read(r *codec.Reader) { b.reply = readOldReply(r) }
 
 type oldPull Pull
 
@@ -128,12 +128,12 @@ func (b *oldPull) append(buf []byte) []byte {
 	if b.Full && b.Cursor == 0 {
 		old.Boot = uint64(b.Watermark)
 	}
-	return old.appendQuestion(buf)
+	return old.appendCommon(buf)
 }
 
 func readOldPull(r *codec.Reader) *Pull {
 	b := new(Pull)
-	if b.readQuestion(r); b.Full && b.Cursor == 0 {
+	if b.readCommon(r); b.Full && b.Cursor == 0 {
 		b.Boot, b.Watermark = 0, hlc.Time(b.Boot)
 	}
 	return b

@@ -85,11 +85,11 @@ type Pull struct {
 func (*Pull) kind() kind { return kindPull }
 
 func (b *Pull) append(buf []byte) []byte {
-	return codec.AppendUint(b.appendQuestion(buf), uint64(b.Watermark))
+	return codec.AppendUint(b.appendCommon(buf), uint64(b.Watermark))
 }
 
-// appendQuestion appends the fields that every release knows.
-func (b *Pull) appendQuestion(buf []byte) []byte {
+// appendCommon appends the fields that every release knows.
+func (b *Pull) appendCommon(buf []byte) []byte {
 	buf = codec.AppendUint(buf, b.Transfer)
 	buf = codec.AppendBool(buf, b.Full)
 	buf = shard.AppendSet(buf, &b.Slots)
@@ -99,11 +99,11 @@ func (b *Pull) appendQuestion(buf []byte) []byte {
 }
 
 func (b *Pull) read(r *codec.Reader) {
-	b.readQuestion(r)
+	b.readCommon(r)
 	b.Watermark = hlc.Time(r.Uint())
 }
 
-func (b *Pull) readQuestion(r *codec.Reader) {
+func (b *Pull) readCommon(r *codec.Reader) {
 	b.Transfer, b.Full = r.Uint(), r.Bool()
 	b.Slots, b.Have = shard.ReadSet(r), causal.ReadVector(r, nil)
 	b.Boot, b.Cursor = r.Fixed64(), r.Uint()

@@ -36,12 +36,12 @@ type Message struct {
 
 // Body is one of the message types of this package, by pointer.
 type Body interface {
-	form
+	encoder
 	read(r *codec.Reader)
 }
 
-// form is how a body is written.
-type form interface {
+// encoder is how a body is written.
+type encoder interface {
 	kind() kind
 	append(buf []byte) []byte
 }
@@ -125,7 +125,7 @@ func Append(buf []byte, m *Message) []byte { return AppendFor(buf, m, 0) }
 
 // AppendFor appends the encoding of m for a node of a release; zero: the release is not known.
 func AppendFor(buf []byte, m *Message, to release.Number) []byte {
-	body := formFor(m.Body, to)
+	body := encodingFor(m.Body, to)
 	return body.append(appendHeader(buf, m, body.kind()))
 }
 
@@ -140,7 +140,7 @@ type Encoder struct {
 
 // Append does what AppendFor does.
 func (e *Encoder) Append(buf []byte, m *Message) []byte {
-	form := formFor(m.Body, e.To)
+	form := encodingFor(m.Body, e.To)
 	if e.body != m.Body {
 		e.body, e.encoded = m.Body, form.append(e.encoded[:0])
 	}
@@ -191,7 +191,7 @@ func (m *Message) readHeader(data []byte) (k kind, body []byte, err error) {
 func readBody(r *codec.Reader, k kind, encoded []byte) (Body, error) {
 	body := newBody(k)
 	if body == nil {
-		return readDisguised(k, encoded)
+		return readLegacy(k, encoded)
 	}
 	*r = codec.NewReader(encoded)
 	body.read(r)

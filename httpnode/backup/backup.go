@@ -19,7 +19,7 @@ const (
 	firstFormat = 1
 )
 
-const title = "Sequitur backup, format "
+const magic = "Sequitur backup, format "
 
 // Kinds of blocks.
 const (

@@ -31,19 +31,19 @@ type Reader struct {
 // NewReader reads the header. Errors: ErrForeign, ErrNewer, ErrDamaged, or those of from.
 func NewReader(from io.Reader) (*Reader, error) {
 	r := &Reader{from: bufio.NewReaderSize(from, 64<<10), sum: xxhash.New()}
-	line, err := r.from.Peek(len(title))
+	line, err := r.from.Peek(len(magic))
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}
-	if string(line) != title {
+	if string(line) != magic {
 		return nil, fmt.Errorf("%w: it begins with %q", ErrForeign, line)
 	}
 	first, err := r.from.ReadSlice('\n')
 	if err != nil {
-		return nil, r.short(err)
+		return nil, r.readError(err)
 	}
 	_, _ = r.sum.Write(first)
-	format, err := strconv.Atoi(strings.TrimSpace(string(first[len(title):])))
+	format, err := strconv.Atoi(strings.TrimSpace(string(first[len(magic):])))
 	switch {
 	case err != nil || format < 1:
 		return nil, fmt.Errorf("%w: its first line is %q", ErrForeign, first)
@@ -69,7 +69,7 @@ func (r *Reader) Next() (core.Saved, error) {
 		case kind == entriesBlock:
 			r.rest = codec.NewReader(payload)
 		case kind == summaryBlock:
-			return core.Saved{}, r.end(payload)
+			return core.Saved{}, r.checkSummary(payload)
 		default:
 			return core.Saved{}, damaged("it has a block of kind %q in its middle", kind)
 		}
@@ -86,10 +86,10 @@ func (r *Reader) Next() (core.Saved, error) {
 	return s, nil
 }
 
-// end compares what was read with the summary; nothing may follow.
-func (r *Reader) end(payload []byte) error {
-	var told Summary
-	if json.Unmarshal(payload, &told) != nil || told != r.Summary {
+// checkSummary compares what was read with the summary; nothing may follow.
+func (r *Reader) checkSummary(payload []byte) error {
+	var want Summary
+	if json.Unmarshal(payload, &want) != nil || want != r.Summary {
 		return damaged("it says that it has %s, and has %+v", payload, r.Summary)
 	}
 	_, err := r.from.ReadByte()
@@ -103,7 +103,7 @@ func (r *Reader) end(payload []byte) error {
 func (r *Reader) next() (kind byte, payload []byte, err error) {
 	var length [4]byte
 	if _, err := io.ReadFull(r.from, length[:]); err != nil {
-		return 0, nil, r.short(err)
+		return 0, nil, r.readError(err)
 	}
 	size := binary.BigEndian.Uint32(length[:])
 	if size == 0 || size > maxBlockSize {
@@ -111,7 +111,7 @@ func (r *Reader) next() (kind byte, payload []byte, err error) {
 	}
 	r.block.Reset()
 	if _, err := io.CopyN(&r.block, r.from, int64(size)+8); err != nil {
-		return 0, nil, r.short(err)
+		return 0, nil, r.readError(err)
 	}
 	text := r.block.Bytes()
 	_, _ = r.sum.Write(length[:])
@@ -123,8 +123,8 @@ func (r *Reader) next() (kind byte, payload []byte, err error) {
 	return text[0], text[1:size], nil
 }
 
-// short says what it means that nothing more can be read.
-func (r *Reader) short(err error) error {
+// readError says what it means that nothing more can be read.
+func (r *Reader) readError(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return damaged("it ends after %d entries", r.Summary.Keys+r.Summary.Deletions)
 	}

@@ -26,7 +26,7 @@ func NewWriter(to io.Writer, header Header) (*Writer, error) {
 	if header.Expiring {
 		format = Format
 	}
-	first := fmt.Appendf(nil, "%s%d\n", title, format)
+	first := fmt.Appendf(nil, "%s%d\n", magic, format)
 	_, _ = w.sum.Write(first)
 	if _, err := to.Write(first); err != nil {
 		return nil, err

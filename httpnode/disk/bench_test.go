@@ -44,7 +44,7 @@ func BenchmarkLog(b *testing.B) {
 			group.Wait()
 			b.StopTimer()
 			b.ReportMetric(float64(b.N)/float64(max(1, a.advances)), "steps/sync")
-			shut(b, log)
+			mustClose(b, log)
 		})
 	}
 }

@@ -18,24 +18,24 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// troubledLog is a log of a node whose file system fails to make tables, with what it says.
-type troubledLog struct {
+// faultyLog is a log of a node whose file system fails to make tables, with what it says.
+type faultyLog struct {
 	*appender
 	cause  atomic.Pointer[syscall.Errno] // nil: none
 	tables atomic.Int64                  // attempts to make one
-	said   bytes.Buffer                  // to be read when all is quiet
+	logged bytes.Buffer                  // to be read when all is quiet
 }
 
-// roomy is a file system with plenty of space.
-type roomy struct{ vfs.FS }
+// largeFS is a file system with plenty of space.
+type largeFS struct{ vfs.FS }
 
-func (roomy) GetDiskUsage(string) (vfs.DiskUsage, error) {
+func (largeFS) GetDiskUsage(string) (vfs.DiskUsage, error) {
 	return vfs.DiskUsage{AvailBytes: 1 << 40, TotalBytes: 1 << 41, UsedBytes: 1 << 40}, nil
 }
 
-func newTroubledLog(t *testing.T) *troubledLog {
-	l := new(troubledLog)
-	fs := onWrites(roomy{vfs.NewMem()}, func(op errorfs.Op) error {
+func newFaultyLog(t *testing.T) *faultyLog {
+	l := new(faultyLog)
+	fs := onWrites(largeFS{vfs.NewMem()}, func(op errorfs.Op) error {
 		if op.Kind == errorfs.OpCreate && strings.HasSuffix(op.Path, ".sst") {
 			l.tables.Add(1)
 			if cause := l.cause.Load(); cause != nil {
@@ -44,7 +44,7 @@ func newTroubledLog(t *testing.T) *troubledLog {
 		}
 		return nil
 	})
-	log, err := Open(dir, Options{FS: fs, Logger: slog.New(slog.NewTextHandler(&l.said, nil))})
+	log, err := Open(dir, Options{FS: fs, Logger: slog.New(slog.NewTextHandler(&l.logged, nil))})
 	must(t, err)
 	l.appender, _, _ = begin(t, log)
 	l.Append(false, []core.Record{{Key: []byte("k"), Value: []byte("v")}}, 1)
@@ -52,8 +52,8 @@ func newTroubledLog(t *testing.T) *troubledLog {
 	return l
 }
 
-// fails has Pebble move what was written into a table, which fails for a reason.
-func (l *troubledLog) fails(t *testing.T, cause syscall.Errno) {
+// failFlush has Pebble move what was written into a table, which fails for a reason.
+func (l *faultyLog) failFlush(t *testing.T, cause syscall.Errno) {
 	t.Helper()
 	l.cause.Store(&cause)
 	_, err := l.store.db.AsyncFlush()
@@ -61,7 +61,7 @@ func (l *troubledLog) fails(t *testing.T, cause syscall.Errno) {
 }
 
 // free is the free space as a node hears of it.
-func (l *troubledLog) free(t *testing.T) uint64 {
+func (l *faultyLog) free(t *testing.T) uint64 {
 	t.Helper()
 	free, _, err := l.Space()
 	must(t, err)
@@ -73,11 +73,11 @@ func (l *troubledLog) free(t *testing.T) uint64 {
 func TestNoRoomForTables(t *testing.T) {
 	for _, cause := range []syscall.Errno{syscall.ENOSPC, syscall.EDQUOT} {
 		synctest.Test(t, func(t *testing.T) {
-			l := newTroubledLog(t)
+			l := newFaultyLog(t)
 			if l.free(t) == 0 {
 				t.Error("there is no room at first")
 			}
-			l.fails(t, cause)
+			l.failFlush(t, cause)
 			const minutes = 5
 			time.Sleep(minutes * time.Minute)
 			if free := l.free(t); free != 0 {
@@ -87,8 +87,8 @@ func TestNoRoomForTables(t *testing.T) {
 			if n := l.tables.Load(); n < minutes*30 || n > minutes*60+1 {
 				t.Errorf("%v: %d attempts in %d minutes", cause, n, minutes)
 			}
-			if lines := strings.Count(l.said.String(), "\n"); lines < 2 || lines > minutes+1 || !strings.Contains(l.said.String(), cause.Error()) {
-				t.Errorf("%v: in %d minutes:\n%s", cause, minutes, &l.said)
+			if lines := strings.Count(l.logged.String(), "\n"); lines < 2 || lines > minutes+1 || !strings.Contains(l.logged.String(), cause.Error()) {
+				t.Errorf("%v: in %d minutes:\n%s", cause, minutes, &l.logged)
 			}
 			l.cause.Store(nil)
 			time.Sleep(2 * retryInterval)
@@ -97,7 +97,7 @@ func TestNoRoomForTables(t *testing.T) {
 			}
 			l.Append(false, []core.Record{{Key: []byte("k"), Value: []byte("w")}}, 2)
 			must(t, l.wait(2))
-			shut(t, l)
+			mustClose(t, l)
 		})
 	}
 }
@@ -107,17 +107,17 @@ func TestNoRoomForTables(t *testing.T) {
 func TestTablesFail(t *testing.T) {
 	for _, cause := range []syscall.Errno{syscall.EMFILE, syscall.EIO} {
 		synctest.Test(t, func(t *testing.T) {
-			l := newTroubledLog(t)
+			l := newFaultyLog(t)
 			for position := core.Position(2); position < 5; position++ {
-				l.fails(t, cause)
-				time.Sleep(patience / 2)
+				l.failFlush(t, cause)
+				time.Sleep(failureTimeout / 2)
 				l.cause.Store(nil)
-				time.Sleep(patience)
+				time.Sleep(failureTimeout)
 				l.Append(false, []core.Record{{Key: []byte("k"), Value: []byte("w")}}, position)
 				must(t, l.wait(position))
 			}
-			l.fails(t, cause)
-			time.Sleep(patience + 2*retryInterval)
+			l.failFlush(t, cause)
+			time.Sleep(failureTimeout + 2*retryInterval)
 			if err := l.wait(100); !errors.Is(err, cause) || errors.Is(err, ErrCorrupt) {
 				t.Errorf("%v: %v", cause, err)
 			}
@@ -149,35 +149,35 @@ func TestSlowDisk(t *testing.T) {
 		a.Append(false, []core.Record{{Key: []byte("k"), Value: []byte("v")}}, 1)
 		must(t, a.wait(1))
 		slow.Store(false)
-		shut(t, a)
+		mustClose(t, a)
 		if text := said.String(); strings.Count(text, "the disk is slow") != 1 || strings.Count(text, "\n") != 1 {
 			t.Errorf("%q", text)
 		}
 	})
 }
 
-// plain is a file system that cannot set space aside, and does not know its size.
-type plain struct{ vfs.FS }
+// minimalFS is a file system that cannot set space aside, and does not know its size.
+type minimalFS struct{ vfs.FS }
 
-type plainFile struct{ vfs.File }
+type minimalFile struct{ vfs.File }
 
-func (plainFile) Preallocate(_, _ int64) error { return syscall.ENOTSUP }
+func (minimalFile) Preallocate(_, _ int64) error { return syscall.ENOTSUP }
 
-func (p plain) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+func (p minimalFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	f, err := p.FS.Create(name, category)
-	return plainFile{f}, err
+	return minimalFile{f}, err
 }
 
-func (p plain) ReuseForWrite(old, name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+func (p minimalFS) ReuseForWrite(old, name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	f, err := p.FS.ReuseForWrite(old, name, category)
-	return plainFile{f}, err
+	return minimalFile{f}, err
 }
 
-func (plain) GetDiskUsage(string) (vfs.DiskUsage, error) { return vfs.DiskUsage{}, nil }
+func (minimalFS) GetDiskUsage(string) (vfs.DiskUsage, error) { return vfs.DiskUsage{}, nil }
 
 // TestPlainFileSystem writes where space cannot be set aside. How much is free is unknown there, whatever is to be left.
 func TestPlainFileSystem(t *testing.T) {
-	options := Options{FS: plain{vfs.Default}}
+	options := Options{FS: minimalFS{vfs.Default}}
 	dir := t.TempDir()
 	for range 2 {
 		log, err := Open(dir, options)
@@ -188,7 +188,7 @@ func TestPlainFileSystem(t *testing.T) {
 		if free, least, err := a.Space(); err == nil {
 			t.Errorf("%d bytes are free, of which %d are to be left", free, least)
 		}
-		shut(t, a)
+		mustClose(t, a)
 		options.MinFree = 1
 	}
 }
@@ -204,8 +204,8 @@ func TestFirstLogDamaged(t *testing.T) {
 		a.Append(false, []core.Record{{Key: []byte(key), Value: []byte(value)}}, position)
 		must(t, a.wait(position))
 	}
-	crashed := copied(memory)
-	shut(t, a)
+	crashed := cloneFS(memory)
+	mustClose(t, a)
 	must(t, errors.Join(crashed.Remove(dir+"/"+watermarkName), syncDirectory(crashed, dir)))
 	logs := 0
 	for _, name := range files(t, crashed, dir+"/"+storeName) {
@@ -216,7 +216,7 @@ func TestFirstLogDamaged(t *testing.T) {
 		}
 		logs++
 		for at := 0; at < len(text)/2; at += max(1, len(text)/50) {
-			fs := copied(crashed)
+			fs := cloneFS(crashed)
 			damaged := bytes.Clone(text)
 			damaged[at] ^= 0x55
 			write(t, fs, path, damaged)

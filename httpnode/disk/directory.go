@@ -21,8 +21,8 @@ const (
 	lockName      = "LOCK"       // locked by the process that uses it
 	storeName     = "store"      // of Pebble
 	watermarkName = "POSITION"   // see watermark
-	freshSuffix   = ".new"       // of a file that is not whole yet
-	asidePart     = "set-aside-" // and the time: damaged data that was moved out of the way
+	tmpSuffix     = ".new"       // of a file that is not whole yet
+	asidePrefix   = "set-aside-" // and the time: damaged data that was moved out of the way
 )
 
 // format is the version of what the directory consists of; the records have one of their own.
@@ -30,8 +30,8 @@ const format = 1
 
 // What the marker of a directory says in which everything is that should be.
 const (
-	markerText = "Data directory of a Sequitur node, format "
-	wholeText  = markerText + "1\n"
+	markerText     = "Data directory of a Sequitur node, format "
+	completeMarker = markerText + "1\n"
 )
 
 // Why a directory cannot be used. The text that wraps them names the directory and says what to do.
@@ -47,39 +47,39 @@ var (
 // claim makes the directory if there is none, locks it, and checks that it is one of ours or empty.
 func (l *Log) claim() (err error) {
 	if err := l.fs.MkdirAll(l.dir, 0o700); err != nil {
-		return l.refusal("cannot be made", err)
+		return l.dirError("cannot be made", err)
 	}
 	names, err := l.fs.List(l.dir)
 	if err != nil {
-		return l.refusal("cannot be read", err)
+		return l.dirError("cannot be read", err)
 	}
 	begun := slices.Contains(names, markerName)
-	if l.fills {
+	if l.filling {
 		if err := Vacant(l.fs, l.dir); err != nil {
 			return err
 		}
 	} else if !begun {
-		if other := foreign(names); other != "" {
+		if other := foreignFile(names); other != "" {
 			return fmt.Errorf("%w: %s holds %s; name a new or empty directory", ErrForeign, l.dir, other)
 		}
 	}
 	if l.lock, err = l.fs.Lock(l.path(lockName)); err != nil {
 		// The lock itself fails with EAGAIN, or, within one process, with no error of the operating system.
 		if reason := syscall.Errno(0); errors.As(err, &reason) && reason != syscall.EAGAIN {
-			return l.refusal("cannot be written", err)
+			return l.dirError("cannot be written", err)
 		}
 		return fmt.Errorf("%w: %s; each node needs a directory of its own (%w)", ErrInUse, l.dir, err)
 	}
 	if !begun {
-		err = anchor(l.fs, l.dir)
+		err = syncAncestors(l.fs, l.dir)
 	}
 	switch {
 	case err != nil:
-		err = l.refusal("cannot be written", err)
-	case l.fills:
-		err = l.vacate()
+		err = l.dirError("cannot be written", err)
+	case l.filling:
+		err = l.prepareFill()
 	case !begun:
-		err = l.mark(wholeText)
+		err = l.writeMarker(completeMarker)
 	default:
 		err = l.checkMarker()
 	}
@@ -89,10 +89,10 @@ func (l *Log) claim() (err error) {
 	return nil
 }
 
-// anchor makes sure that a directory outlives a power cut: all above it are synced, up to the root. Who made them does
+// syncAncestors makes sure that a directory outlives a power cut: all above it are synced, up to the root. Who made them does
 // not matter: it may have been a start that was killed before it had synced them. What this process may not
 // read, or what cannot be synced at all, was not made by a node.
-func anchor(fs vfs.FS, dir string) error {
+func syncAncestors(fs vfs.FS, dir string) error {
 	for {
 		parent := fs.PathDir(dir)
 		if parent == dir {
@@ -117,35 +117,35 @@ func syncDirectory(fs vfs.FS, dir string) error {
 
 func (l *Log) path(name string) string { return l.fs.PathJoin(l.dir, name) }
 
-func (l *Log) refusal(what string, err error) error {
+func (l *Log) dirError(what string, err error) error {
 	if errors.Is(err, os.ErrPermission) {
 		return fmt.Errorf("disk: the data directory %s %s by user %d: give it to that user, or name another one (%w)", l.dir, what, os.Getuid(), err)
 	}
 	return fmt.Errorf("disk: the data directory %s %s: %w", l.dir, what, err)
 }
 
-// foreign names something that no new data directory contains; "" if there is nothing. An attempt that
+// foreignFile names something that no new data directory contains; "" if there is nothing. An attempt that
 // was interrupted leaves a lock and half a marker behind, some file systems have a lost+found.
-func foreign(names []string) string {
+func foreignFile(names []string) string {
 	for _, name := range names {
-		if name != lockName && name != markerName+freshSuffix && name != "lost+found" {
+		if name != lockName && name != markerName+tmpSuffix && name != "lost+found" {
 			return strconv.Quote(name)
 		}
 	}
 	return ""
 }
 
-// mark writes the marker; something is there before anything else.
-func (l *Log) mark(text string) error {
+// writeMarker writes the marker; something is there before anything else.
+func (l *Log) writeMarker(text string) error {
 	if err := writeFile(l.fs, l.path(markerName), []byte(text)); err != nil {
-		return l.refusal("cannot be written", err)
+		return l.dirError("cannot be written", err)
 	}
 	return nil
 }
 
 // writeFile makes text the durable content of a file, in one step.
 func writeFile(fs vfs.FS, path string, text []byte) error {
-	f, err := fs.Create(path+freshSuffix, vfs.WriteCategoryUnspecified)
+	f, err := fs.Create(path+tmpSuffix, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return err
 	}
@@ -156,7 +156,7 @@ func writeFile(fs vfs.FS, path string, text []byte) error {
 	if err = errors.Join(err, f.Close()); err != nil {
 		return err
 	}
-	if err := fs.Rename(path+freshSuffix, path); err != nil {
+	if err := fs.Rename(path+tmpSuffix, path); err != nil {
 		return err
 	}
 	return syncDirectory(fs, fs.PathDir(path))
@@ -165,9 +165,9 @@ func writeFile(fs vfs.FS, path string, text []byte) error {
 func (l *Log) checkMarker() error {
 	text, err := readFile(l.fs, l.path(markerName))
 	if err != nil {
-		return l.refusal("cannot be read", err)
+		return l.dirError("cannot be read", err)
 	}
-	if string(text) == partText {
+	if string(text) == partialMarker {
 		return fmt.Errorf("%w: that into %s is not done or was interrupted; run kvnode restore again, which begins anew there, or name an empty directory", ErrPartial, l.dir)
 	}
 	number, found := bytes.CutPrefix(text, []byte(markerText))
@@ -194,12 +194,12 @@ func clip(text []byte) []byte { return text[:min(len(text), 64)] }
 
 // setAside renames the store, so that somebody can look into it, and makes room for an empty one.
 func (l *Log) setAside() (path string, err error) {
-	path = l.path(asidePart + time.Now().UTC().Format("20060102T150405.000"))
+	path = l.path(asidePrefix + time.Now().UTC().Format("20060102T150405.000"))
 	if err := l.fs.Rename(l.path(storeName), path); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return "", l.refusal("cannot be tidied", err)
+		return "", l.dirError("cannot be tidied", err)
 	}
 	if err := syncDirectory(l.fs, l.dir); err != nil {
-		return "", l.refusal("cannot be tidied", err)
+		return "", l.dirError("cannot be tidied", err)
 	}
 	return path, nil
 }

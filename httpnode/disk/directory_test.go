@@ -33,13 +33,13 @@ func filled(t *testing.T) (fs *vfs.MemFS, want map[string]string) {
 				t.Fatal(err)
 			}
 		}
-		shut(t, log)
+		mustClose(t, log)
 	}
 	return fs, want
 }
 
-// copied is the same file system once more.
-func copied(fs *vfs.MemFS) *vfs.MemFS {
+// cloneFS is the same file system once more.
+func cloneFS(fs *vfs.MemFS) *vfs.MemFS {
 	return fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: rand.New(rand.NewPCG(0, 0))})
 }
 
@@ -110,7 +110,7 @@ func TestDamage(t *testing.T) {
 		text := read(t, fs, path)
 		step := max(1, len(text)/5)
 		for at := 0; at < len(text); at += step {
-			fs := copied(fs)
+			fs := cloneFS(fs)
 			damaged := slices.Clone(text)
 			damaged[at] ^= 0x55
 			write(t, fs, path, damaged)
@@ -131,7 +131,7 @@ func TestDamage(t *testing.T) {
 			if got, err := restore(Options{FS: fs, SetAside: true}); err != nil || len(got) != 0 {
 				t.Errorf("%s, byte %d: set aside: %d records, %v", name, at, len(got), err)
 			}
-			aside := slices.DeleteFunc(files(t, fs, dir), func(name string) bool { return !strings.HasPrefix(name, asidePart) })
+			aside := slices.DeleteFunc(files(t, fs, dir), func(name string) bool { return !strings.HasPrefix(name, asidePrefix) })
 			if len(aside) != 1 || !slices.Contains(files(t, fs, dir+"/"+aside[0]), name) {
 				t.Errorf("%s, byte %d: set aside: %v", name, at, aside)
 			}
@@ -160,7 +160,7 @@ func TestNoStoreDirectory(t *testing.T) {
 // aside does not come back.
 func TestSetAsideDurably(t *testing.T) {
 	fs, _ := filled(t)
-	fs = copied(fs) // all of it is synced
+	fs = cloneFS(fs) // all of it is synced
 	for _, name := range files(t, fs, dir+"/"+storeName) {
 		if strings.HasSuffix(name, ".log") {
 			write(t, fs, dir+"/"+storeName+"/"+name, nil)
@@ -175,7 +175,7 @@ func TestSetAsideDurably(t *testing.T) {
 	a.Append(false, []core.Record{{Key: []byte("k"), Value: []byte("v")}}, 1)
 	must(t, a.wait(1))
 	crashed := fs.CrashClone(vfs.CrashCloneCfg{})
-	shut(t, a)
+	mustClose(t, a)
 	if got, err := restore(Options{FS: crashed}); err != nil || !maps.Equal(got, map[string]string{"k": "v"}) {
 		t.Errorf("after a power cut: %v, %v", got, err)
 	}
@@ -211,7 +211,7 @@ func TestTruncated(t *testing.T) {
 			if left < 0 || left == len(text) {
 				continue
 			}
-			fs := copied(fs)
+			fs := cloneFS(fs)
 			write(t, fs, path, text[:left])
 			got, err := restore(Options{FS: fs})
 			if err != nil && !errors.Is(err, ErrCorrupt) || err == nil && !maps.Equal(got, want) {
@@ -249,7 +249,7 @@ func TestRefused(t *testing.T) {
 		}, nil, "cannot be made"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			fs := copied(original)
+			fs := cloneFS(original)
 			tt.spoil(fs)
 			before := fs.String()
 			if _, err := restore(Options{FS: fs}); err == nil || tt.want != nil && !errors.Is(err, tt.want) || !strings.Contains(err.Error(), tt.explain) {
@@ -286,17 +286,17 @@ func TestInUse(t *testing.T) {
 	if _, err := Open(dir, Options{}); !errors.Is(err, ErrInUse) || !strings.Contains(err.Error(), dir) {
 		t.Errorf("%v", err)
 	}
-	shut(t, first)
+	mustClose(t, first)
 	again, err := Open(dir, Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	shut(t, again)
+	mustClose(t, again)
 }
 
 // TestInterrupted begins directories that an earlier attempt did not finish.
 func TestInterrupted(t *testing.T) {
-	for _, left := range []string{lockName, markerName + freshSuffix, storeName + "/000002.log"} {
+	for _, left := range []string{lockName, markerName + tmpSuffix, storeName + "/000002.log"} {
 		fs := vfs.NewMem()
 		if err := fs.MkdirAll(dir+"/lost+found", 0o700); err != nil {
 			t.Fatal(err)

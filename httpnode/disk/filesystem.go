@@ -33,10 +33,10 @@ func (fs fileSystem) Create(name string, category vfs.DiskWriteCategory) (vfs.Fi
 		return fs.createManifest(name, base, category)
 	}
 	if strings.HasSuffix(name, ".sst") {
-		fs.store.pace()
+		fs.store.throttleRetry()
 	}
 	f, err := fs.FS.Create(name, category)
-	return fs.guard(name, f, err)
+	return fs.wrapWAL(name, f, err)
 }
 
 func (fs fileSystem) createManifest(name, base string, category vfs.DiskWriteCategory) (vfs.File, error) {
@@ -53,48 +53,48 @@ func (fs fileSystem) createManifest(name, base string, category vfs.DiskWriteCat
 // ReuseForWrite makes a file of one that is not needed any more.
 func (fs fileSystem) ReuseForWrite(old, name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	f, err := fs.FS.ReuseForWrite(old, name, category)
-	return fs.guard(name, f, err)
+	return fs.wrapWAL(name, f, err)
 }
 
-// guard looks after a file of the write-ahead log, from its beginning on.
-func (fs fileSystem) guard(name string, f vfs.File, err error) (vfs.File, error) {
+// wrapWAL looks after a file of the write-ahead log, from its beginning on.
+func (fs fileSystem) wrapWAL(name string, f vfs.File, err error) (vfs.File, error) {
 	if !strings.HasSuffix(name, ".log") {
 		return f, err
 	}
-	if err = fs.store.check(err); err != nil {
+	if err = fs.store.checkWAL(err); err != nil {
 		return nil, err
 	}
-	return writeAhead{f, fs.store}, nil
+	return walFile{f, fs.store}, nil
 }
 
-// check does not return when the write-ahead log cannot be written: where Pebble goes from one of its files to the
+// checkWAL does not return when the write-ahead log cannot be written: where Pebble goes from one of its files to the
 // next it would panic in a place where the whole process ends, whoever recovers.
-func (s *store) check(err error) error {
+func (s *store) checkWAL(err error) error {
 	if err != nil && s.open.Load() {
-		s.strand(err)
+		s.abandonGoroutine(err)
 	}
 	return err
 }
 
-// writeAhead is a file of the write-ahead log. That space cannot be set aside for it is no failure: not every file
+// walFile is a file of the write-ahead log. That space cannot be set aside for it is no failure: not every file
 // system can, and Pebble writes all the same.
-type writeAhead struct {
+type walFile struct {
 	vfs.File
 	store *store
 }
 
-func (w writeAhead) Write(p []byte) (int, error) {
+func (w walFile) Write(p []byte) (int, error) {
 	n, err := w.File.Write(p)
-	return n, w.store.check(err)
+	return n, w.store.checkWAL(err)
 }
 
-func (w writeAhead) Sync() error { return w.store.check(w.File.Sync()) }
+func (w walFile) Sync() error { return w.store.checkWAL(w.File.Sync()) }
 
-func (w writeAhead) SyncData() error { return w.store.check(w.File.SyncData()) }
+func (w walFile) SyncData() error { return w.store.checkWAL(w.File.SyncData()) }
 
-func (w writeAhead) SyncTo(length int64) (bool, error) {
+func (w walFile) SyncTo(length int64) (bool, error) {
 	full, err := w.File.SyncTo(length)
-	return full, w.store.check(err)
+	return full, w.store.checkWAL(err)
 }
 
 // Unwrap is for Pebble, which asks what it really works on.
@@ -109,7 +109,7 @@ type directory struct {
 func (d directory) Sync() error {
 	err := d.File.Sync()
 	if err != nil {
-		d.store.strand(err)
+		d.store.abandonGoroutine(err)
 	}
 	return nil
 }

@@ -11,9 +11,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// partText is what the marker says as long as a directory is being filled. Releases that do not know it refuse the
+// partialMarker is what the marker says as long as a directory is being filled. Releases that do not know it refuse the
 // directory as well, since it names no format.
-const partText = "Data directory of a Sequitur node, not whole: a restore is under way or was interrupted\n"
+const partialMarker = "Data directory of a Sequitur node, not whole: a restore is under way or was interrupted\n"
 
 // unitSize is how many bytes become durable together, at least.
 const unitSize = 1 << 20
@@ -21,12 +21,12 @@ const unitSize = 1 << 20
 // Filling is a data directory that is being filled with records, as by a restore. Until it is complete, Open refuses
 // the directory with ErrPartial, whenever this process ends, and whatever a power cut leaves. Use it from one goroutine.
 type Filling struct {
-	log      *Log
-	position core.Position
-	unit     []core.Record
-	size     int        // of the records of unit, in bytes
-	enough   int        // of them, in bytes, to become durable together
-	reached  chan error // one element for each position, or one if there will be no more
+	log       *Log
+	position  core.Position
+	unit      []core.Record
+	size      int        // of the records of unit, in bytes
+	flushSize int        // of them, in bytes, to become durable together
+	reached   chan error // one element for each position, or one if there will be no more
 }
 
 // Vacant tells whether Fill can have a directory: there is none, or nothing is in it but what another Filling left
@@ -48,7 +48,7 @@ func Vacant(fs vfs.FS, dir string) error {
 			return name == markerName || name == storeName || name == watermarkName
 		})
 	}
-	if other := foreign(names); other != "" {
+	if other := foreignFile(names); other != "" {
 		return fmt.Errorf("%w: %s is not empty (it holds %s); restore into a new or empty directory", ErrOccupied, dir, other)
 	}
 	return nil
@@ -57,18 +57,18 @@ func Vacant(fs vfs.FS, dir string) error {
 // partial tells whether the marker says that a directory is not whole.
 func partial(fs vfs.FS, dir string) bool {
 	text, err := readFile(fs, fs.PathJoin(dir, markerName))
-	return err == nil && string(text) == partText
+	return err == nil && string(text) == partialMarker
 }
 
 // Fill begins to fill a directory, which is made if there is none. Errors: those of Vacant, ErrInUse. The caller
 // closes the result.
 func Fill(dir string, options Options) (*Filling, error) {
 	l := newLog(dir, options)
-	l.fills = true
+	l.filling = true
 	if err := l.open(); err != nil {
 		return nil, err
 	}
-	f := &Filling{log: l, enough: unitSize, reached: make(chan error, 1)}
+	f := &Filling{log: l, flushSize: unitSize, reached: make(chan error, 1)}
 	if _, _, err := l.Restore(); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
@@ -76,13 +76,13 @@ func Fill(dir string, options Options) (*Filling, error) {
 	return f, nil
 }
 
-// vacate marks a directory as one that is being filled, before anything is in it, and removes what another Filling
+// prepareFill marks a directory as one that is being filled, before anything is in it, and removes what another Filling
 // left there. Nobody else gets at the directory any more, but somebody may have had it since it was looked at.
-func (l *Log) vacate() error {
+func (l *Log) prepareFill() error {
 	if err := Vacant(l.fs, l.dir); err != nil {
 		return err
 	}
-	err := l.mark(partText)
+	err := l.writeMarker(partialMarker)
 	if err == nil {
 		err = l.fs.RemoveAll(l.path(storeName))
 	}
@@ -97,7 +97,7 @@ func (l *Log) vacate() error {
 // Add adds a record; it may wait until those before it are durable. No key may be there twice.
 func (f *Filling) Add(r core.Record) error {
 	f.unit = append(f.unit, r)
-	if f.size += len(r.Key) + len(r.Value); f.size < f.enough {
+	if f.size += len(r.Key) + len(r.Value); f.size < f.flushSize {
 		return nil
 	}
 	return f.flush()
@@ -119,7 +119,7 @@ func (f *Filling) Complete() error {
 	if err := errors.Join(f.log.closeStore(), f.log.store.err()); err != nil {
 		return f.log.explain(err)
 	}
-	return f.log.mark(wholeText)
+	return f.log.writeMarker(completeMarker)
 }
 
 // Close frees everything.

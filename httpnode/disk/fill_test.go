@@ -36,7 +36,7 @@ func fill(fs vfs.FS, records []core.Record) error {
 	if err != nil {
 		return err
 	}
-	f.enough = 1000
+	f.flushSize = 1000
 	for _, r := range records {
 		if err = f.Add(r); err != nil {
 			break
@@ -48,10 +48,10 @@ func fill(fs vfs.FS, records []core.Record) error {
 	return errors.Join(err, f.Close())
 }
 
-// begun tells whether anything is in a directory that a new one has not.
-func begun(fs vfs.FS) bool {
+// hasContent tells whether anything is in a directory that a new one has not.
+func hasContent(fs vfs.FS) bool {
 	names, err := fs.List(dir)
-	return err == nil && foreign(names) != ""
+	return err == nil && foreignFile(names) != ""
 }
 
 // TestFillInterrupted ends a restore at each of its writes, with any part of what was not synced: nothing is left, or
@@ -75,8 +75,8 @@ func TestFillInterrupted(t *testing.T) {
 	must(t, crash(errorfs.Op{}))
 	nothing, refused, whole := 0, 0, 0
 	for i, fs := range left {
-		something := begun(fs)
-		got, err := restore(Options{FS: copied(fs), SetAside: true})
+		something := hasContent(fs)
+		got, err := restore(Options{FS: cloneFS(fs), SetAside: true})
 		switch {
 		case err == nil && !something && len(got) == 0:
 			nothing++
@@ -119,9 +119,9 @@ func TestFillFails(t *testing.T) {
 			return nil
 		}), records)
 	}
-	atOnce(80, func(n int64) {
+	inParallel(80, func(n int64) {
 		fs, err := failing(n)
-		something := begun(fs)
+		something := hasContent(fs)
 		got, start := restore(Options{FS: fs})
 		switch {
 		case err == nil:
@@ -148,7 +148,7 @@ func TestVacant(t *testing.T) {
 	f, err := Fill(dir, Options{FS: half})
 	must(t, err)
 	must(t, errors.Join(f.Add(records[0]), f.Close()))
-	other := copied(half)
+	other := cloneFS(half)
 	write(t, other, dir+"/thesis", nil)
 	used, _ := filled(t)
 	foreign := vfs.NewMem()
@@ -200,5 +200,5 @@ func TestFillInUse(t *testing.T) {
 	}
 	l, err := Open(dir, Options{})
 	must(t, err)
-	shut(t, l)
+	mustClose(t, l)
 }

@@ -15,9 +15,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// moments starts a log on a file system that holds nothing that was acknowledged, and adds what is there before each
+// collectCrashStates starts a log on a file system that holds nothing that was acknowledged, and adds what is there before each
 // change: what a process leaves that is killed, or a computer whose power is cut.
-func moments(t *testing.T, fs *vfs.MemFS, to map[string]*vfs.MemFS) {
+func collectCrashStates(t *testing.T, fs *vfs.MemFS, to map[string]*vfs.MemFS) {
 	t.Helper()
 	var mu sync.Mutex
 	got, err := restore(Options{FS: onWrites(fs, func(errorfs.Op) error {
@@ -42,9 +42,9 @@ func moments(t *testing.T, fs *vfs.MemFS, to map[string]*vfs.MemFS) {
 // nothing to complain about.
 func TestKilledTwice(t *testing.T) {
 	once, twice := map[string]*vfs.MemFS{}, map[string]*vfs.MemFS{}
-	moments(t, vfs.NewCrashableMem(), once)
+	collectCrashStates(t, vfs.NewCrashableMem(), once)
 	for _, fs := range once {
-		moments(t, fs, twice)
+		collectCrashStates(t, fs, twice)
 	}
 	for left, fs := range twice {
 		if got, err := restore(Options{FS: fs}); err != nil || len(got) != 0 {
@@ -70,7 +70,7 @@ func TestKilledWhileClaiming(t *testing.T) {
 			return nil
 		})})
 		if whole = err == nil; whole {
-			shut(t, killed)
+			mustClose(t, killed)
 		}
 		log, err := Open(dir, Options{FS: fs})
 		must(t, err)
@@ -78,13 +78,13 @@ func TestKilledWhileClaiming(t *testing.T) {
 		a.Append(false, []core.Record{{Key: []byte("k"), Value: []byte("v")}}, 1)
 		must(t, a.wait(1))
 		crashed := fs.CrashClone(vfs.CrashCloneCfg{})
-		shut(t, a)
+		mustClose(t, a)
 		after, err := Open(dir, Options{FS: crashed})
 		must(t, err)
 		b, got, _ := begin(t, after)
 		if !maps.Equal(got, map[string]string{"k": "v"}) {
 			t.Errorf("killed after %d changes, then a power cut: %v", n, got)
 		}
-		shut(t, b)
+		mustClose(t, b)
 	}
 }

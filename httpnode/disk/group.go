@@ -38,7 +38,7 @@ func (g *group) reset() {
 // records, those with keys of one byte: of these only the last one counts.
 func (g *group) encode(batch *pebble.Batch, position core.Position) (err error) {
 	if g.forget {
-		err = batch.DeleteRange(firstRecord, beyond, nil)
+		err = batch.DeleteRange(firstRecord, recordsEnd, nil)
 	}
 	var last [256]int
 	for i := range g.records {

@@ -38,7 +38,7 @@ import (
 var (
 	positionKey = []byte{0} // the position up to which everything is there, 8 bytes, most significant first
 	firstRecord = []byte{1}
-	beyond      = []byte{0xFF}
+	recordsEnd  = []byte{0xFF}
 )
 
 // Options of Open. The zero value is ready to use.
@@ -65,33 +65,33 @@ type Log struct {
 	fs        vfs.FS
 	logger    *slog.Logger
 	setsAside bool
-	fills     bool // see Filling
+	filling   bool // see Filling
 	minFree   uint64
 	maxMemory uint64
 	lock      io.Closer // on the directory
 
-	watermark *watermark
-	known     mark // where the watermark was
-	store     *store
-	shut      bool // the store is closed
-	advanced  func(core.Position, error)
-	written   chan struct{} // closed when the writer has ended; nil before Start
+	watermark   *watermark
+	known       mark // where the watermark was
+	store       *store
+	storeClosed bool // the store is closed
+	advanced    func(core.Position, error)
+	written     chan struct{} // closed when the writer has ended; nil before Start
 
 	committing chan struct{}  // holds an element while something is written that is not synced yet
 	reading    sync.WaitGroup // snapshots that are open
 
-	restored atomic.Uint64 // records that were read back
-	told     time.Time     // when a log line said so
+	restored     atomic.Uint64 // records that were read back
+	lastProgress time.Time     // when a log line said so
 
-	mu        sync.Mutex
-	work      sync.Cond     // signalled when there is more to write, or nothing more will come
-	pending   group         // appended, and not being written yet
-	end       core.Position // of what was appended
-	durable   core.Position
-	closing   bool
-	postponed bool        // the next Append does not make pending wanted
-	wanted    bool        // somebody waits for what is pending
-	lull      *time.Timer // makes pending wanted; nil before Start
+	mu            sync.Mutex
+	work          sync.Cond     // signalled when there is more to write, or nothing more will come
+	pending       group         // appended, and not being written yet
+	end           core.Position // of what was appended
+	durable       core.Position
+	closing       bool
+	postponed     bool        // the next Append does not make pending wanted
+	wanted        bool        // somebody waits for what is pending
+	postponeTimer *time.Timer // makes pending wanted; nil before Start
 }
 
 // Open claims the directory, which is made if there is none. It changes nothing in a directory that it
@@ -159,26 +159,26 @@ func (l *Log) read() ([]core.Record, core.Position, error) {
 	case !info.IsDir():
 		return nil, 0, l.explain(fmt.Errorf("%s is no directory", l.path(storeName)))
 	}
-	if whole, err := l.known.holds(l.fs, l.path(storeName)); err != nil || !whole {
+	if whole, err := l.known.manifestIntact(l.fs, l.path(storeName)); err != nil || !whole {
 		return nil, 0, l.explain(cmp.Or(err, fmt.Errorf("%s is not as it was", l.known.manifest)))
 	}
 	s, err := l.openStore(forReading)
 	switch {
 	case errors.Is(err, pebble.ErrDBDoesNotExist) && l.known.position == 0:
-		return nil, 0, l.unmade()
+		return nil, 0, l.checkUninitialized()
 	case err != nil:
 		return nil, 0, err
 	}
-	records, position, err := s.read(l.found)
+	records, position, err := s.read(l.countRestored)
 	if err == nil && position < l.known.position {
 		err = fmt.Errorf("it ends at position %d, and was durable up to %d", position, l.known.position)
 	}
 	return records, position, l.explain(errors.Join(err, s.close()))
 }
 
-// unmade checks a store that has no manifest, and of which nothing was durable as far as is known: the first start
+// checkUninitialized checks a store that has no manifest, and of which nothing was durable as far as is known: the first start
 // ended before Pebble had made it, and then nothing was written either.
-func (l *Log) unmade() error {
+func (l *Log) checkUninitialized() error {
 	names, err := l.fs.List(l.path(storeName))
 	if err != nil {
 		return l.explain(err)
@@ -198,18 +198,18 @@ func (l *Log) unmade() error {
 	return nil
 }
 
-// found counts a record that is read back, and tells of it now and then.
-func (l *Log) found() {
+// countRestored counts a record that is read back, and tells of it now and then.
+func (l *Log) countRestored() {
 	const often, interval = 1 << 12, 2 * time.Second
 	n := l.restored.Add(1)
 	if n%often != 0 {
 		return
 	}
 	switch now := time.Now(); {
-	case l.told.IsZero():
-		l.told = now
-	case now.Sub(l.told) >= interval:
-		l.told = now
+	case l.lastProgress.IsZero():
+		l.lastProgress = now
+	case now.Sub(l.lastProgress) >= interval:
+		l.lastProgress = now
 		l.logger.Info("reading back what was stored", "records", n)
 	}
 }
@@ -248,7 +248,7 @@ func (l *Log) Replace(damage error) error {
 func (l *Log) Start(advanced func(core.Position, error)) {
 	l.advanced = advanced
 	l.written = make(chan struct{})
-	l.lull = time.AfterFunc(lullTime, l.Hurry)
+	l.postponeTimer = time.AfterFunc(maxPostpone, l.Hurry)
 	go l.write()
 	go l.reportFailure()
 }
@@ -269,7 +269,7 @@ func (l *Log) Space() (free, least uint64, err error) {
 	if free, least = usage.AvailBytes, l.minFree; least == 0 {
 		least = min(DefaultMinFree, usage.TotalBytes/20)
 	}
-	if l.store.cramped() {
+	if l.store.outOfSpace() {
 		free = 0
 	}
 	return free, least, nil
@@ -298,10 +298,10 @@ func (l *Log) closeStore() error {
 	l.closing = true
 	l.work.Signal()
 	l.mu.Unlock()
-	if l.store == nil || l.shut {
+	if l.store == nil || l.storeClosed {
 		return nil
 	}
-	l.shut = true
+	l.storeClosed = true
 	_ = l.store.guard(func() error { // reportFailure tells of the error
 		if l.written != nil {
 			<-l.written

@@ -98,7 +98,7 @@ func content(t fataler, records []core.Record) map[string]string {
 	return all
 }
 
-func shut(t fataler, log interface{ Close() error }) {
+func mustClose(t fataler, log interface{ Close() error }) {
 	t.Helper()
 	if err := log.Close(); err != nil {
 		t.Fatal(err)
@@ -152,15 +152,15 @@ func TestCrash(t *testing.T) {
 					UnsyncedDataPercent: rapid.SampledFrom([]int{0, 50, 100}).Draw(t, "percent"),
 					RNG:                 rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0)),
 				})
-				shut(t, log)
+				mustClose(t, log)
 				reopen(crashed, durable)
 			},
 			"restart": func(t *rapid.T) {
-				shut(t, log)
+				mustClose(t, log)
 				reopen(fs, position)
 			},
 		})
-		shut(t, log)
+		mustClose(t, log)
 	})
 }
 
@@ -168,12 +168,12 @@ func TestCrash(t *testing.T) {
 // durable, and can be closed.
 func TestFailure(t *testing.T) {
 	causes := []error{syscall.ENOSPC, syscall.EIO, syscall.EACCES}
-	atOnce(40, func(n int64) { // every place, for one cause
+	inParallel(40, func(n int64) { // every place, for one cause
 		cause := causes[n%int64(len(causes))]
 		memory := vfs.NewMem()
 		log, _, _ := open(t, memory)
 		log.Append(false, []core.Record{{Key: []byte("1"), Value: []byte("1")}}, 1)
-		shut(t, log)
+		mustClose(t, log)
 
 		var done atomic.Int64
 		durable, err := appendUntilFailure(t, onWrites(memory, func(errorfs.Op) error {
@@ -189,7 +189,7 @@ func TestFailure(t *testing.T) {
 		if position < durable || len(state) != int(position) {
 			t.Errorf("from write %d on %v: durable up to %d, restored %d records at %d", n, cause, durable, len(state), position)
 		}
-		shut(t, log)
+		mustClose(t, log)
 	})
 }
 
@@ -203,8 +203,8 @@ func onWrites(fs vfs.FS, f func(op errorfs.Op) error) vfs.FS {
 	}))
 }
 
-// atOnce calls f with each number below n; a store that fails is waited for.
-func atOnce(n int64, f func(i int64)) {
+// inParallel calls f with each number below n; a store that fails is waited for.
+func inParallel(n int64, f func(i int64)) {
 	var all sync.WaitGroup
 	for i := range n {
 		all.Go(func() { f(i) })
@@ -217,7 +217,7 @@ func atOnce(n int64, f func(i int64)) {
 func TestFailureBetweenFiles(t *testing.T) {
 	const writes = 90
 	var between atomic.Int64 // attempts that ended after another file was begun
-	atOnce(writes, func(n int64) {
+	inParallel(writes, func(n int64) {
 		memory := vfs.NewMem()
 		var done, logs atomic.Int64
 		durable, err := appendUntilFailure(t, onWrites(memory, func(op errorfs.Op) error {

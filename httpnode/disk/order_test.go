@@ -68,7 +68,7 @@ func TestMarkFollows(t *testing.T) {
 			must(t, log.store.db.Flush())
 		}
 	}
-	shut(t, log)
+	mustClose(t, log)
 	if seen < 3 {
 		t.Errorf("a manifest was synced %d times", seen)
 	}

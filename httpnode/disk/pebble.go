@@ -39,8 +39,8 @@ type store struct {
 	open  atomic.Bool // Pebble has opened it
 	ready atomic.Bool // it can be written to
 
-	chores chores
-	slow   seldom // log lines
+	background backgroundStatus
+	slow       logLimiter // log lines
 }
 
 // What a store is opened for. Reading changes nothing in the directory.
@@ -52,10 +52,10 @@ const (
 // openStore opens the database of a log, and makes it if it is opened for writing.
 func openStore(l *Log, readOnly bool) (*store, error) {
 	s := &store{logger: l.logger, watermark: l.watermark, failed: make(chan struct{}), ending: make(chan struct{})}
-	s.chores.finite = l.fills
+	s.background.noSpaceIsFatal = l.filling
 	// Pebble looks for a slow disk only if it is left to choose the file system.
 	var fs vfs.FS
-	fs, s.health = vfs.WithDiskHealthChecks(l.fs, slowAfter, nil, s.slowed)
+	fs, s.health = vfs.WithDiskHealthChecks(l.fs, slowAfter, nil, s.onDiskSlow)
 	err := s.guard(func() (err error) {
 		if s.db, err = pebble.Open(l.path(storeName), s.options(fs, readOnly, l.maxMemory)); err != nil {
 			return err // Pebble has closed what it had opened
@@ -146,9 +146,9 @@ func (s *store) options(fs vfs.FS, readOnly bool, memory uint64) *pebble.Options
 		// WAL chunks that tell a torn end from damage, so that damage is never taken for the end.
 		FormatMajorVersion: pebble.FormatWALSyncChunks,
 		EventListener: &pebble.EventListener{
-			BackgroundError: s.troubled,
-			FlushEnd:        func(info pebble.FlushInfo) { s.did(info.Err) },
-			CompactionEnd:   func(info pebble.CompactionInfo) { s.did(info.Err) },
+			BackgroundError: s.onBackgroundError,
+			FlushEnd:        func(info pebble.FlushInfo) { s.onBackgroundDone(info.Err) },
+			CompactionEnd:   func(info pebble.CompactionInfo) { s.onBackgroundDone(info.Err) },
 			DataCorruption: func(info pebble.DataCorruptionInfo) {
 				s.fail(fmt.Errorf("%s: %w", info.Path, info.Details))
 			},
@@ -200,12 +200,12 @@ func (s *store) Fatalf(format string, args ...any) {
 			err = cause
 		}
 	}
-	s.strand(err)
+	s.abandonGoroutine(err)
 }
 
-// strand leaves a goroutine of Pebble behind, which cannot go on. It must not even end: what it defers would unlock
+// abandonGoroutine leaves a goroutine of Pebble behind, which cannot go on. It must not even end: what it defers would unlock
 // what is not locked, and that ends the process.
-func (s *store) strand(err error) {
+func (s *store) abandonGoroutine(err error) {
 	s.stuck.Store(true)
 	s.fail(err)
 	select {}
@@ -216,13 +216,13 @@ func (l *Log) explain(err error) error {
 	switch {
 	case err == nil, errors.Is(err, ErrCorrupt):
 		return err
-	case errors.Is(err, syscall.ENOSPC) && l.fills:
+	case errors.Is(err, syscall.ENOSPC) && l.filling:
 		return fmt.Errorf("disk: no space left for the data directory %s: make room (%w)", l.dir, err)
 	case errors.Is(err, syscall.ENOSPC):
 		return fmt.Errorf("disk: no space left for the data directory %s: make room and start the node again, nothing that was acknowledged is lost (%w)", l.dir, err)
 	case errors.Is(err, os.ErrPermission):
-		return l.refusal("cannot be written", err)
-	case l.fills, errors.As(err, new(syscall.Errno)) && !errors.Is(err, syscall.ENOENT):
+		return l.dirError("cannot be written", err)
+	case l.filling, errors.As(err, new(syscall.Errno)) && !errors.Is(err, syscall.ENOENT):
 		return fmt.Errorf("disk: the data directory %s: %w", l.dir, err)
 	default: // what is no trouble of the operating system is one of the content
 		return fmt.Errorf("%w: the data in %s cannot be trusted any more; the other nodes have copies: start with --replace-corrupt to set it aside and return without memory (%w)", ErrCorrupt, l.dir, err)

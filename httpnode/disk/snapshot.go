@@ -14,8 +14,8 @@ import (
 // ErrClosed says that a log is closed, or not open yet.
 var ErrClosed = errors.New("disk: the log is not open")
 
-// readAhead is how many records are read before anybody looks whether to go on.
-const readAhead = 256
+// cancelCheckInterval is how many records are read before anybody looks whether to go on.
+const cancelCheckInterval = 256
 
 // Snapshot calls begin with a position, and then record with all records as they were there: all of them are durable,
 // and what is written meanwhile is not among them. The node goes on writing. What record is given is valid during the call. The
@@ -79,7 +79,7 @@ func positionOf(snapshot *pebble.Snapshot) (position core.Position, err error) {
 }
 
 func (l *Log) each(ctx context.Context, snapshot *pebble.Snapshot, record func(core.Record) error) (err error) {
-	iterator, err := snapshot.NewIter(&pebble.IterOptions{LowerBound: firstRecord, UpperBound: beyond})
+	iterator, err := snapshot.NewIter(&pebble.IterOptions{LowerBound: firstRecord, UpperBound: recordsEnd})
 	if err != nil {
 		return l.explain(err)
 	}
@@ -90,7 +90,7 @@ func (l *Log) each(ctx context.Context, snapshot *pebble.Snapshot, record func(c
 	}()
 	n := 0
 	for valid := iterator.First(); valid; valid = iterator.Next() {
-		if n++; n%readAhead == 0 {
+		if n++; n%cancelCheckInterval == 0 {
 			if err := ctx.Err(); err != nil {
 				return err
 			}

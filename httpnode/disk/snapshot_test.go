@@ -71,7 +71,7 @@ func TestSnapshot(t *testing.T) {
 	}
 	close(stop)
 	writing.Wait()
-	shut(t, log)
+	mustClose(t, log)
 }
 
 // TestSnapshotIsDurable has a sync take its time: what it makes durable is in no snapshot before.
@@ -110,7 +110,7 @@ func TestSnapshotIsDurable(t *testing.T) {
 	if err := <-result; err != nil {
 		t.Error(err)
 	}
-	shut(t, log)
+	mustClose(t, log)
 }
 
 // TestSnapshotEnds ends snapshots before they are whole.
@@ -118,7 +118,7 @@ func TestSnapshotEnds(t *testing.T) {
 	fs := vfs.NewMem()
 	log, _, _ := open(t, fs)
 	var records []core.Record
-	for i := range 3 * readAhead {
+	for i := range 3 * cancelCheckInterval {
 		records = append(records, core.Record{Key: fmt.Append(nil, i), Value: []byte("v")})
 	}
 	log.Append(false, records, 1)

@@ -55,7 +55,7 @@ func (w *watermark) update(change func(*mark)) error {
 	return err
 }
 
-func (w *watermark) reach(position core.Position) error {
+func (w *watermark) setPosition(position core.Position) error {
 	return w.update(func(m *mark) { m.position = position })
 }
 
@@ -114,8 +114,8 @@ func decodeMark(text []byte) (m mark) {
 	}
 }
 
-// holds tells whether the manifest that a mark names, if it is still there, begins as it should.
-func (m *mark) holds(fs vfs.FS, store string) (bool, error) {
+// manifestIntact tells whether the manifest that a mark names, if it is still there, begins as it should.
+func (m *mark) manifestIntact(fs vfs.FS, store string) (bool, error) {
 	if m.manifest == "" {
 		return true, nil
 	}

@@ -20,17 +20,17 @@ func (l *Log) Append(forget bool, records []core.Record, position core.Position)
 	case !l.postponed:
 		l.want()
 	case first && !l.wanted:
-		l.lull.Reset(lullTime)
+		l.postponeTimer.Reset(maxPostpone)
 	}
 	l.postponed = false
 	return l.durable
 }
 
-// lullTime is how long records wait for which nobody else does. A sync costs as much as many records in
+// maxPostpone is how long records wait for which nobody else does. A sync costs as much as many records in
 // it, and holds up the syncs for which somebody waits.
-const lullTime = 10 * time.Millisecond
+const maxPostpone = 10 * time.Millisecond
 
-// Postpone lets the records of the next Append wait until another Append or Hurry, or for lullTime.
+// Postpone lets the records of the next Append wait until another Append or Hurry, or for maxPostpone.
 func (l *Log) Postpone() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -86,7 +86,7 @@ func (l *Log) commit(batch *pebble.Batch, position core.Position) error {
 	if err := batch.Commit(pebble.Sync); err != nil {
 		return err
 	}
-	return l.watermark.reach(position)
+	return l.watermark.setPosition(position)
 }
 
 // take waits for something to write, and swaps it for an empty group. There is nothing more when the log closes.
@@ -106,6 +106,6 @@ func (l *Log) take(g *group, busy bool) (position core.Position, more bool) {
 	}
 	l.pending, *g = *g, l.pending
 	l.wanted = false
-	l.lull.Stop()
+	l.postponeTimer.Stop()
 	return l.end, l.end != l.durable
 }

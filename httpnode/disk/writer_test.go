@@ -13,21 +13,21 @@ import (
 // TestLazily tells how long records wait, and what ends that.
 func TestLazily(t *testing.T) {
 	records := []core.Record{{Key: []byte("key"), Value: []byte("v")}}
-	const early = lullTime / 4
+	const early = maxPostpone / 4
 	for _, test := range []struct {
 		name string
 		then func(*appender)
 		want time.Duration
 	}{
-		{"nobody waits", func(*appender) {}, lullTime},
-		{"more come", func(a *appender) { a.Postpone(); a.Append(false, records, 3) }, lullTime},
+		{"nobody waits", func(*appender) {}, maxPostpone},
+		{"more come", func(a *appender) { a.Postpone(); a.Append(false, records, 3) }, maxPostpone},
 		{"somebody waits", func(a *appender) { a.Hurry() }, early},
 		{"others cannot wait", func(a *appender) { a.Append(false, records, 3) }, early},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				log, _, _ := open(t, vfs.NewMem())
-				defer shut(t, log)
+				defer mustClose(t, log)
 				log.Append(false, records, 1)
 				must(t, log.wait(1))
 				log.Hurry() // it is about what is durable already

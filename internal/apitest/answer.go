@@ -35,8 +35,8 @@ type Answer struct {
 // Token is the causal metadata that the client should send next.
 func (a Answer) Token() string { return a.Header.Get(TokenHeader) }
 
-// streams tells whether the answer is a stream of changes. Text is the data of its first event then.
-func (a Answer) streams() bool {
+// isStream tells whether the answer is a stream of changes. Text is the data of its first event then.
+func (a Answer) isStream() bool {
 	return strings.HasPrefix(a.Header.Get("Content-Type"), "text/event-stream")
 }
 
@@ -62,10 +62,10 @@ func (a Answer) Check(status int, want string) error {
 		}
 		return nil
 	}
-	if got := a.Header.Get("Content-Type"); got != "application/json" && !a.streams() {
+	if got := a.Header.Get("Content-Type"); got != "application/json" && !a.isStream() {
 		return fmt.Errorf("header Content-Type is %q", got)
 	}
-	if token, ok := a.Members["causal-metadata"]; ok && token != a.Token() && !a.streams() {
+	if token, ok := a.Members["causal-metadata"]; ok && token != a.Token() && !a.isStream() {
 		return fmt.Errorf("the token is %q in the body, %q in the header", token, a.Token())
 	}
 	var wanted, got map[string]json.RawMessage

@@ -6,13 +6,13 @@ import (
 )
 
 const (
-	severalPath = "/key-value-store-keys"
-	versioned   = `"causal-metadata":"*","shard-id":"*"`
+	transactionPath = "/key-value-store-keys"
+	versioned       = `"causal-metadata":"*","shard-id":"*"`
 )
 
 // changes takes keys through all writes that are POSTs or have an id, in one session.
 func changes() []Row {
-	rows := slices.Concat(repetitions(), counterAndSet(), lease(), severalKeys())
+	rows := slices.Concat(idempotentWrites(), counterAndSet(), lease(), transactions())
 	for i := range rows {
 		if rows[i].Status != 422 {
 			rows[i].Save = "c"
@@ -24,8 +24,8 @@ func changes() []Row {
 	return rows
 }
 
-// twice is a row with an id, and its repetition.
-func twice(id string, r Row) []Row {
+// withRetry is a row with an id, and its repetition.
+func withRetry(id string, r Row) []Row {
 	r.Header = "Idempotency-Key: " + id
 	again := r
 	again.Replayed = true
@@ -49,15 +49,15 @@ func post(key, body string, status int, members string) Row {
 	return Row{Method: "POST", Path: key, Body: body, Status: status, Want: begin + members + versioned + `}`}
 }
 
-func repetitions() []Row {
+func idempotentWrites() []Row {
 	const key = KeysPath + "once-{node}"
-	put := twice("put", Row{Method: "PUT", Path: key, Body: `{"value":1}`, Status: 201, Want: Added})
-	alone := twice("alone", Row{Method: "PUT", Path: key, Body: `{"value":3}`, Status: 201, Want: Added})
+	put := withRetry("put", Row{Method: "PUT", Path: key, Body: `{"value":1}`, Status: 201, Want: Added})
+	alone := withRetry("alone", Row{Method: "PUT", Path: key, Body: `{"value":3}`, Status: 201, Want: Added})
 	alone[0].Path += "?w=1"
 	return slices.Concat(
-		twice("nothing", Row{Method: "DELETE", Path: key, Status: 404, Want: Gone("DELETE", "*")}), put,
+		withRetry("nothing", Row{Method: "DELETE", Path: key, Status: 404, Want: Gone("DELETE", "*")}), put,
 		[]Row{{Method: "PUT", Path: key, Body: `{"value":2}`, Header: `Idempotency-Key: "put"`, Status: 422, Want: Refused("*", "PUT")}},
-		twice("delete", deletes(key)), put[1:],
+		withRetry("delete", deletes(key)), put[1:],
 		[]Row{{Method: "GET", Path: key, Status: 404, Want: Gone("GET", "*")}},
 		alone, []Row{deletes(key)},
 	)
@@ -67,9 +67,9 @@ func counterAndSet() []Row {
 	const counter, set = KeysPath + "counter-{node}", KeysPath + "set-{node}"
 	return slices.Concat(
 		[]Row{post(counter, `{"add":5}`, 201, `"value":5,`)},
-		twice("add", post(counter, `{"add":2,"max":7}`, 200, `"value":7,`)),
-		twice("bound", post(counter, `{"add":-8,"min":0}`, 412, `"error":"Condition does not hold: the sum would be out of bounds","value":7,`)),
-		twice("unfit", post(counter, `{"insert":[1]}`, 409, `"error":"*","value":7,`)),
+		withRetry("add", post(counter, `{"add":2,"max":7}`, 200, `"value":7,`)),
+		withRetry("bound", post(counter, `{"add":-8,"min":0}`, 412, `"error":"Condition does not hold: the sum would be out of bounds","value":7,`)),
+		withRetry("unfit", post(counter, `{"insert":[1]}`, 409, `"error":"*","value":7,`)),
 		[]Row{
 			post(counter, `{"add":9007199254740991}`, 409, `"error":"*","value":7,`),
 			reads(counter, "7"), deletes(counter),
@@ -83,9 +83,9 @@ func counterAndSet() []Row {
 
 func lease() []Row {
 	const key, take = KeysPath + "lease-{node}", `{"lease":"ada","ttl":600}`
-	return append(twice("take", post(key, take, 201, `"value":"{}","expires":"*",`)),
+	return append(withRetry("take", post(key, take, 201, `"value":"{}","expires":"*",`)),
 		post(key, take, 412, `"error":"Condition does not hold: the key exists","value":"{}","expires":"*",`),
-		Row{Method: "POST", Path: severalPath, Body: `{"changes":[{"key":"lease-{node}","if-lease":1},{"key":"fenced-{node}","value":1}]}`, Status: 412,
+		Row{Method: "POST", Path: transactionPath, Body: `{"changes":[{"key":"lease-{node}","if-lease":1},{"key":"fenced-{node}","value":1}]}`, Status: 412,
 			Want: `{"error":"Condition does not hold: the key is not the lease with this number","message":"Error in POST",` +
 				`"key":"lease-{node}","doesExist":true,"value":"{}","expires":"*","causal-metadata":"*"}`},
 		Row{Method: "GET", Path: KeysPath + "fenced-{node}", Status: 404, Want: Gone("GET", "*")},
@@ -93,7 +93,7 @@ func lease() []Row {
 	)
 }
 
-func severalKeys() []Row {
+func transactions() []Row {
 	// The tags are those of the values 8, 9 and 10.
 	names := strings.NewReplacer("ADA", `"key":"ada-{node}"`, "BO", `"key":"bo-{node}"`, "NOBODY", `"key":{"url":"%FFnobody"}`,
 		"EIGHT", `"\"LGJCMs3SIXcSlN-7\""`, "NINE", `"\"GVgeJ9587QD_HOUL\""`, "TEN", `"\"SkTcFTZCBKgP6A6Q\""`)
@@ -102,14 +102,14 @@ func severalKeys() []Row {
 		if status == 200 {
 			begin = `{"message":"Written successfully",`
 		}
-		return Row{Method: "POST", Path: severalPath, Body: names.Replace(`{"changes":[` + changes + `]}`), Status: status,
+		return Row{Method: "POST", Path: transactionPath, Body: names.Replace(`{"changes":[` + changes + `]}`), Status: status,
 			Want: names.Replace(begin + members + `,"causal-metadata":"*"}`)}
 	}
 	return slices.Concat(
 		[]Row{several(`{ADA,"value":10},{BO,"value":8}`, 200, `"results":[{ADA,"existed":false,"tag":TEN},{BO,"existed":false,"tag":EIGHT}]`)},
-		twice("transfer", several(`{ADA,"add":-1,"min":0,"if-match":TEN},{BO,"add":1}`, 200,
+		withRetry("transfer", several(`{ADA,"add":-1,"min":0,"if-match":TEN},{BO,"add":1}`, 200,
 			`"results":[{ADA,"existed":true,"value":9,"tag":NINE},{BO,"existed":true,"value":9,"tag":NINE}]`)),
-		twice("too much", several(`{ADA,"add":10},{BO,"add":-10,"min":0}`, 412, `BO,"doesExist":true,"value":9`)),
+		withRetry("too much", several(`{ADA,"add":10},{BO,"add":-10,"min":0}`, 412, `BO,"doesExist":true,"value":9`)),
 		[]Row{
 			several(`{ADA,"delete":true},{BO,"insert":[1]}`, 409, `"code":"invalid",BO,"doesExist":true,"value":9`),
 			several(`{ADA,"delete":true},{NOBODY,"if-value":9}`, 412, `NOBODY,"doesExist":false`),
@@ -125,11 +125,11 @@ func severalKeys() []Row {
 func badPosts(key string) []Row {
 	var rows []Row
 	for _, body := range []string{``, `{"value":1}`, `{"add":0.5}`, `{"add":1,"insert":[]}`, `{"add":1,"ttl":5}`, `{"lease":"ada"}`} {
-		rows = append(rows, refusal("POST", key, body, 400, "*"))
+		rows = append(rows, errorRow("POST", key, body, 400, "*"))
 	}
 	change := `{"key":"` + strings.TrimPrefix(key, KeysPath) + `","value":1}`
 	for _, second := range []string{change, `{"key":"other","valeu":1}`} {
-		rows = append(rows, refusal("POST", severalPath, `{"changes":[`+change+`,`+second+`]}`, 400, "*"))
+		rows = append(rows, errorRow("POST", transactionPath, `{"changes":[`+change+`,`+second+`]}`, 400, "*"))
 	}
 	return rows
 }

@@ -46,7 +46,7 @@ func (c Client) Try(url, method, path, body string, header ...string) (a Answer,
 	}
 	defer response.Body.Close()
 	read := io.ReadAll
-	if (Answer{Header: response.Header}).streams() {
+	if (Answer{Header: response.Header}).isStream() {
 		read = firstEvent
 	}
 	raw, err := read(response.Body)

@@ -9,9 +9,9 @@ import (
 // key, and of the JSON text of a value.
 type Limits struct{ KeyLength, ValueSize int }
 
-// keyLife takes a key of the node through all that can happen to it. It always
+// keyLifecycle takes a key of the node through all that can happen to it. It always
 // lives in the shard that its first PUT has named.
-func keyLife() []Row {
+func keyLifecycle() []Row {
 	const (
 		key       = KeysPath + "story-{node}"
 		readded   = `{"message":"Added successfully","causal-metadata":"*","shard-id":"{a.shard}","replaced":false}`

@@ -60,12 +60,12 @@ func badListings() []Row {
 		"limit=0", "limit=-1", "limit=10001", "limit=x", "limit=1e2", "limit=99999999999999999999", "values=yes", "values=", "values",
 		"prefix=a&prefix=b", "perfix=a", "prefix=%zz", "prefix=a;b", "prefix=a&b", "after=a&after-prefix=b",
 	} {
-		rows = append(rows, refusal("GET", ListingPath+"?"+query, ``, 400, "*"))
+		rows = append(rows, errorRow("GET", ListingPath+"?"+query, ``, 400, "*"))
 	}
 	return append(rows,
-		refusal("GET", ListingPath, `{"causal-metadata":7}`, 400, "*"),
-		refusal("GET", ListingPath, `{"causal-metadata":"nonsense"}`, 400, "*"),
-		refusal("GET", ListingPath+"/", ``, 404, "*"),
-		refusal("DELETE", ListingPath, ``, 405, "*"),
+		errorRow("GET", ListingPath, `{"causal-metadata":7}`, 400, "*"),
+		errorRow("GET", ListingPath, `{"causal-metadata":"nonsense"}`, 400, "*"),
+		errorRow("GET", ListingPath+"/", ``, 404, "*"),
+		errorRow("DELETE", ListingPath, ``, 405, "*"),
 	)
 }

@@ -43,7 +43,7 @@ func Play(t *testing.T, c Client, urls []string, variables map[string]string, ro
 
 func play(t *testing.T, c Client, url string, variables map[string]string, r Row) {
 	t.Helper()
-	fill := filler(variables)
+	fill := expander(variables)
 	var header []string
 	if r.Token != "" {
 		header = []string{TokenHeader, fill(r.Token)}
@@ -71,8 +71,8 @@ func play(t *testing.T, c Client, url string, variables map[string]string, r Row
 	}
 }
 
-// filler puts values in the place of variables.
-func filler(variables map[string]string) func(string) string {
+// expander puts values in the place of variables.
+func expander(variables map[string]string) func(string) string {
 	var pairs []string
 	for name, value := range variables {
 		pairs = append(pairs, "{"+name+"}", value)

@@ -144,10 +144,10 @@ func tokensShape(text string) string {
 	return fmt.Sprintf("%s tokens, spaces %t", size(len(tokens), 0, 1), strings.ContainsFunc(text, unicode.IsSpace))
 }
 
-// among connects to some addresses, and to no others.
-type among []string
+// allowlistDialer connects to some addresses, and to no others.
+type allowlistDialer []string
 
-func (a among) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+func (a allowlistDialer) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
 	if !slices.Contains(a, address) {
 		return nil, fmt.Errorf("%s is no node of the test", address)
 	}
@@ -172,7 +172,7 @@ func playRows(t *testing.T) []core.Request {
 	var urls []string
 	for _, address := range addresses {
 		node, err := httpnode.New(httpnode.Config{
-			Machine: core.Config{Address: address, View: addresses, ShardCount: 2}, Listener: listeners[address], Dialer: among(addresses),
+			Machine: core.Config{Address: address, View: addresses, ShardCount: 2}, Listener: listeners[address], Dialer: allowlistDialer(addresses),
 			Recording: httpnode.Recording{Dir: dir},
 		})
 		if err != nil {

@@ -4,7 +4,7 @@ package apitest
 // nodes and two shards; see Variables.
 func Everywhere() []Story {
 	return []Story{
-		{"a key's life", keyLife()},
+		{"a key's life", keyLifecycle()},
 		{"conditions", conditions()},
 		{"counters, sets, leases, ids and several keys", changes()},
 		{"a listing", listing()},

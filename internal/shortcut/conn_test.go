@@ -36,22 +36,22 @@ func connect(t *testing.T, handler http.HandlerFunc) *client {
 		}
 	})
 	c := &client{Conn: near, t: t, reader: bufio.NewReader(near), shortcut: Attach(server, "/k/")}
-	_ = c.shortcut.Serve(&once{conn: far}) // it says that the listener is closed
+	_ = c.shortcut.Serve(&oneConnListener{conn: far}) // it says that the listener is closed
 	t.Cleanup(func() { near.Close() })
-	c.say("GET /first HTTP/1.1\r\nHost: h\r\n\r\n")
-	c.answer()
+	c.send("GET /first HTTP/1.1\r\nHost: h\r\n\r\n")
+	c.readResponse()
 	synctest.Wait()
 	return c
 }
 
-func (c *client) say(text string) {
+func (c *client) send(text string) {
 	c.t.Helper()
 	if _, err := io.WriteString(c, text); err != nil {
 		c.t.Fatal(err)
 	}
 }
 
-func (c *client) answer() string {
+func (c *client) readResponse() string {
 	c.t.Helper()
 	response, err := http.ReadResponse(c.reader, nil)
 	if err != nil {
@@ -91,21 +91,21 @@ func waiting(d time.Duration, ended chan<- time.Duration) http.HandlerFunc {
 
 func TestClientGoes(t *testing.T) {
 	for _, goes := range []time.Duration{0, time.Second, 2 * idleTimeout} {
-		for _, before := range []time.Duration{0, patience / 2, time.Second} {
+		for _, before := range []time.Duration{0, watchDelay / 2, time.Second} {
 			synctest.Test(t, func(t *testing.T) {
 				ended := make(chan time.Duration, 1)
 				wait := before
 				c := connect(t, func(w http.ResponseWriter, r *http.Request) { waiting(wait, ended)(w, r) })
-				c.say(plainGet)
-				c.answer()
+				c.send(plainGet)
+				c.readResponse()
 				wait = time.Hour
-				c.say(plainGet)
+				c.send(plainGet)
 				time.Sleep(goes)
 				if synctest.Wait(); !c.shortcut.Busy() {
 					t.Error("not busy while a handler waits")
 				}
 				c.Close()
-				if took := <-ended; took < goes || took > max(goes, 2*patience) {
+				if took := <-ended; took < goes || took > max(goes, 2*watchDelay) {
 					t.Errorf("the client goes after %v, and the context ends after %v", goes, took)
 				}
 				if synctest.Wait(); c.shortcut.Busy() {
@@ -125,10 +125,10 @@ func TestClientGoesAtOnce(t *testing.T) {
 				WatchClient(r.Context())
 				waiting(time.Hour, ended)(w, r)
 			})
-			c.say(text)
-			time.Sleep(patience / 10)
+			c.send(text)
+			time.Sleep(watchDelay / 10)
 			c.Close()
-			if took := <-ended; took != patience/10 {
+			if took := <-ended; took != watchDelay/10 {
 				t.Errorf("%q: the context ends after %v", text, took)
 			}
 		})
@@ -140,14 +140,14 @@ func TestNextWhileWaiting(t *testing.T) {
 	for first, want := range map[string]string{plainGet: "short", "GET /other HTTP/1.1\r\nHost: h\r\n\r\n": ""} {
 		synctest.Test(t, func(t *testing.T) {
 			c := connect(t, waiting(time.Second, nil))
-			c.say(first)
+			c.send(first)
 			time.Sleep(time.Second / 2)
-			c.say(plainGet[:1])
-			if got := c.answer(); got != want {
+			c.send(plainGet[:1])
+			if got := c.readResponse(); got != want {
 				t.Errorf("first answer: %q", got)
 			}
-			c.say(plainGet[1:])
-			if got := c.answer(); got != "short" {
+			c.send(plainGet[1:])
+			if got := c.readResponse(); got != "short" {
 				t.Errorf("second answer: %q", got)
 			}
 			c.wantEnd(idleTimeout)
@@ -158,17 +158,17 @@ func TestNextWhileWaiting(t *testing.T) {
 func TestTimeouts(t *testing.T) {
 	for name, end := range map[string]func(*client){
 		"idle":        func(c *client) { c.wantEnd(idleTimeout) },
-		"slow header": func(c *client) { c.say("GET /k/a HTTP/1.1\r\nHo"); c.wantEnd(headerTimeout) },
+		"slow header": func(c *client) { c.send("GET /k/a HTTP/1.1\r\nHo"); c.wantEnd(headerTimeout) },
 		"slow body": func(c *client) {
-			c.say("PUT /k/a HTTP/1.1\r\nHost: h\r\nContent-Length: 2\r\n\r\n{")
+			c.send("PUT /k/a HTTP/1.1\r\nHost: h\r\nContent-Length: 2\r\n\r\n{")
 			time.Sleep(time.Minute / 2)
-			c.say("}")
-			if got := c.answer(); got != "{}" {
+			c.send("}")
+			if got := c.readResponse(); got != "{}" {
 				c.t.Errorf("answer %q", got)
 			}
 		},
 		"answer is not read": func(c *client) {
-			c.say(plainGet)
+			c.send(plainGet)
 			time.Sleep(writeTimeout + time.Second)
 			if _, err := c.reader.ReadByte(); !errors.Is(err, io.EOF) {
 				c.t.Errorf("the connection is open: %v", err)
@@ -180,8 +180,8 @@ func TestTimeouts(t *testing.T) {
 				c := connect(t, func(w http.ResponseWriter, r *http.Request) { _, _ = io.Copy(w, r.Body) })
 				for range 1000 { // much longer than any time-out
 					time.Sleep(700 * time.Millisecond)
-					c.say(plainGet)
-					c.answer()
+					c.send(plainGet)
+					c.readResponse()
 				}
 				end(c)
 			})
@@ -192,8 +192,8 @@ func TestTimeouts(t *testing.T) {
 func TestShutdownClosesIdle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := connect(t, func(http.ResponseWriter, *http.Request) {})
-		c.say(plainGet)
-		c.answer()
+		c.send(plainGet)
+		c.readResponse()
 		if err := c.shortcut.server.Shutdown(t.Context()); err != nil {
 			t.Error(err)
 		}

@@ -69,7 +69,7 @@ func parse(text []byte, prefix string, r *request) (length int64, plain bool) {
 			plain = plain && strings.EqualFold(value, "keep-alive")
 		case "Host":
 			if hosts++; plain {
-				r.Host, plain = value, only(value, inHost)
+				r.Host, plain = value, allInClass(value, inHost)
 			}
 			continue
 		}
@@ -113,13 +113,13 @@ func parseLine(line string) (method, target string, ok bool) {
 	case http.MethodGet, http.MethodPut, http.MethodPost, http.MethodDelete, http.MethodHead:
 		target, ok = strings.CutSuffix(line, " HTTP/1.1")
 	}
-	return method, target, ok && strings.HasPrefix(target, "/") && only(target, inTarget)
+	return method, target, ok && strings.HasPrefix(target, "/") && allInClass(target, inTarget)
 }
 
 // parseField reads a line of the header, and gives its name the canonical spelling.
 func parseField(line string) (name, value string, ok bool) {
 	name, value, ok = strings.Cut(line, ":")
-	if !ok || name == "" || !only(name, inName) || !only(value, inValue) {
+	if !ok || name == "" || !allInClass(name, inName) || !allInClass(value, inValue) {
 		return "", "", false
 	}
 	return textproto.CanonicalMIMEHeaderKey(name), textproto.TrimString(value), true
@@ -133,8 +133,8 @@ const (
 	inValue
 )
 
-// places has them for each byte. Names and hosts have only the usual characters here.
-var places = func() (p [256]uint8) {
+// byteClasses has them for each byte. Names and hosts have only the usual characters here.
+var byteClasses = func() (p [256]uint8) {
 	for c := range p {
 		switch {
 		case c >= 'a' && c <= 'z', c >= 'A' && c <= 'Z', c >= '0' && c <= '9', c == '-', c == '_', c == '.':
@@ -150,10 +150,10 @@ var places = func() (p [256]uint8) {
 	return p
 }()
 
-// only tells whether all bytes of a text may stand at a place.
-func only(text string, place uint8) bool {
+// allInClass tells whether all bytes of a text may stand at a place.
+func allInClass(text string, place uint8) bool {
 	for i := range len(text) {
-		if places[text[i]]&place == 0 {
+		if byteClasses[text[i]]&place == 0 {
 			return false
 		}
 	}

@@ -20,14 +20,14 @@ type response struct {
 	header  http.Header
 	names   []string // of the header, sorted
 
-	status       int // 0: the header is not written yet
-	sized, typed bool
-	closes       bool
-	sent         bool   // the head is on its way
-	err          error  // of the first write that failed
-	*parts              // nil between answers, so that a quiet connection holds no buffers
-	date         []byte // the line of the header,
-	second       int64  // for this Unix time
+	status             int // 0: the header is not written yet
+	hasLength, hasType bool
+	closes             bool
+	sent               bool   // the head is on its way
+	err                error  // of the first write that failed
+	*parts                    // nil between answers, so that a quiet connection holds no buffers
+	date               []byte // the line of the header,
+	second             int64  // for this Unix time
 }
 
 // parts are the buffers of an answer.
@@ -35,7 +35,7 @@ type parts struct{ head, body []byte }
 
 const (
 	maxCopied   = 8 << 10  // a larger body goes out by a write of its own
-	maxGathered = 32 << 10 // bytes of a body with a Content-Length
+	maxBuffered = 32 << 10 // bytes of a body with a Content-Length
 	maxPooled   = 2 << 20  // bytes of a body whose buffer is used again
 )
 
@@ -55,7 +55,7 @@ func (w *response) WriteHeader(status int) {
 		return
 	}
 	w.status, w.parts = status, partsPool.Get().(*parts)
-	w.sized, w.typed, w.closes = false, false, false
+	w.hasLength, w.hasType, w.closes = false, false, false
 	w.names = w.names[:0]
 	for name := range w.header {
 		w.names = append(w.names, name)
@@ -67,18 +67,18 @@ func (w *response) WriteHeader(status int) {
 		values := w.header[name]
 		switch name {
 		case "Content-Length":
-			if w.sized = true; !w.hasBody() {
+			if w.hasLength = true; !w.hasBody() {
 				continue
 			}
 		case "Content-Type":
-			if w.typed = true; status == http.StatusNotModified {
+			if w.hasType = true; status == http.StatusNotModified {
 				continue
 			}
 		case "Connection":
 			w.closes = len(values) > 0 && values[0] == "close"
 		}
 		for _, value := range values {
-			if !only(value, inValue) {
+			if !allInClass(value, inValue) {
 				value = lineEnds.Replace(value)
 			}
 			head = append(append(head, name...), ": "...)
@@ -97,13 +97,13 @@ func (w *response) Write(p []byte) (int, error) {
 	if !w.hasBody() {
 		return 0, http.ErrBodyNotAllowed
 	}
-	if !w.sent && (!w.sized || !w.typed || len(w.body)+len(p) <= maxGathered) {
+	if !w.sent && (!w.hasLength || !w.hasType || len(w.body)+len(p) <= maxBuffered) {
 		w.body = append(w.body, p...)
 		return len(p), nil
 	}
 	if !w.sent {
 		now := time.Now()
-		_ = w.conn.SetWriteDeadline(after(now, w.timeout)) // on a closed connection the write fails too
+		_ = w.conn.SetWriteDeadline(deadlineAfter(now, w.timeout)) // on a closed connection the write fails too
 		w.send(now)
 	}
 	if w.err != nil {
@@ -134,10 +134,10 @@ func (w *response) send(now time.Time) {
 		w.second, w.date = second, append(now.UTC().AppendFormat(append(w.date[:0], "Date: "...), http.TimeFormat), "\r\n"...)
 	}
 	head, body := append(w.head, w.date...), w.body
-	if !w.sized && w.hasBody() {
+	if !w.hasLength && w.hasBody() {
 		head = append(strconv.AppendInt(append(head, "Content-Length: "...), int64(len(body)), 10), "\r\n"...)
 	}
-	if !w.typed && len(body) > 0 {
+	if !w.hasType && len(body) > 0 {
 		head = append(append(append(head, "Content-Type: "...), http.DetectContentType(body)...), "\r\n"...)
 	}
 	copied := min(len(body), maxCopied)

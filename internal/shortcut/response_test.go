@@ -9,7 +9,7 @@ import (
 
 // TestLargeBodyIsNotGathered checks that a large body reaches the connection before the handler returns.
 func TestLargeBodyIsNotGathered(t *testing.T) {
-	conn, body := new(script), bytes.Repeat([]byte("x"), 2*maxGathered)
+	conn, body := new(script), bytes.Repeat([]byte("x"), 2*maxBuffered)
 	var w response
 	w.begin(conn, time.Minute)
 	w.Header().Set("Content-Type", "text/plain")
@@ -19,10 +19,10 @@ func TestLargeBodyIsNotGathered(t *testing.T) {
 			t.Fatalf("Write of %d bytes returned %d, %v", len(part), n, err)
 		}
 	}
-	if _, sent, _ := bytes.Cut(conn.answers.Bytes(), []byte("\r\n\r\n")); !bytes.Equal(sent, body) {
+	if _, sent, _ := bytes.Cut(conn.responses.Bytes(), []byte("\r\n\r\n")); !bytes.Equal(sent, body) {
 		t.Errorf("%d bytes of the body were sent, want %d", len(sent), len(body))
 	}
-	if sent := conn.answers.Len(); !w.finish(time.Now()) || conn.answers.Len() != sent {
-		t.Errorf("finish closed the connection, or sent %d more bytes", conn.answers.Len()-sent)
+	if sent := conn.responses.Len(); !w.finish(time.Now()) || conn.responses.Len() != sent {
+		t.Errorf("finish closed the connection, or sent %d more bytes", conn.responses.Len()-sent)
 	}
 }

@@ -23,10 +23,10 @@ import (
 // script is a connection whose client sends some segments, and then closes its half.
 type script struct {
 	net.Conn
-	mu       sync.Mutex
-	segments [][]byte
-	answers  bytes.Buffer
-	closed   chan struct{}
+	mu        sync.Mutex
+	segments  [][]byte
+	responses bytes.Buffer
+	closed    chan struct{}
 }
 
 func (s *script) Read(p []byte) (int, error) {
@@ -43,27 +43,27 @@ func (s *script) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-func (s *script) Write(p []byte) (int, error)    { return s.answers.Write(p) }
+func (s *script) Write(p []byte) (int, error)    { return s.responses.Write(p) }
 func (s *script) Close() error                   { close(s.closed); return nil }
 func (*script) LocalAddr() net.Addr              { return &net.TCPAddr{Port: 1} }
 func (*script) RemoteAddr() net.Addr             { return &net.TCPAddr{Port: 2} }
 func (*script) SetReadDeadline(time.Time) error  { return nil }
 func (*script) SetWriteDeadline(time.Time) error { return nil }
 
-// once is a listener with one connection.
-type once struct {
+// oneConnListener is a listener with one connection.
+type oneConnListener struct {
 	net.Listener
 	conn net.Conn
 }
 
-func (o *once) Accept() (conn net.Conn, err error) {
+func (o *oneConnListener) Accept() (conn net.Conn, err error) {
 	if conn, o.conn = o.conn, nil; conn == nil {
 		err = net.ErrClosed
 	}
 	return conn, err
 }
 
-func (*once) Close() error { return nil }
+func (*oneConnListener) Close() error { return nil }
 
 // echo tells all that it knows of a request. Its query says how.
 func echo(w http.ResponseWriter, r *http.Request) {
@@ -123,9 +123,9 @@ func play(segments []string, attached bool) (answers string, short int) {
 	if attached {
 		serve = Attach(server, "/k/").Serve
 	}
-	_ = serve(&once{conn: s}) // it says that the listener is closed
+	_ = serve(&oneConnListener{conn: s}) // it says that the listener is closed
 	<-s.closed
-	return date.ReplaceAllString(s.answers.String(), "\r\nDate: now\r\n"), short
+	return date.ReplaceAllString(s.responses.String(), "\r\nDate: now\r\n"), short
 }
 
 const plainGet = "GET /k/a HTTP/1.1\r\nHost: h\r\n\r\n"

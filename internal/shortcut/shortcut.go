@@ -25,10 +25,10 @@ func Attach(server *http.Server, prefix string) *Shortcut {
 		if before != nil {
 			ctx = before(ctx, c.Conn)
 		}
-		c.hangup.begin(context.WithValue(ctx, http.LocalAddrContextKey, c.LocalAddr()), c.Conn)
+		c.ctx.begin(context.WithValue(ctx, http.LocalAddrContextKey, c.LocalAddr()), c.Conn)
 		return ctx
 	}
-	server.ConnState = func(accepted net.Conn, state http.ConnState) { accepted.(*conn).follow(state) }
+	server.ConnState = func(accepted net.Conn, state http.ConnState) { accepted.(*conn).onConnState(state) }
 	return s
 }
 
