@@ -8,13 +8,13 @@ import (
 	"strings"
 )
 
-// ErrAddress reports text that is not host:port.
+// ErrAddress is returned for an address that is not of the form host:port.
 var ErrAddress = errors.New("httpnode: an address is host:port with a port from 1 to 65535")
 
 const maxHost = 255 // bytes; the limit of the domain name system
 
-// CheckAddress returns ErrAddress unless text is host:port: a name, an IPv4 address or an IPv6
-// address in brackets. Addresses are compared as text, so nothing is rewritten.
+// CheckAddress returns ErrAddress unless text is host:port, where host is a name, an IPv4 address or an IPv6 address
+// in brackets. Addresses are compared as strings, so it does not normalize them.
 func CheckAddress(text string) error {
 	_, _, err := splitAddress(text)
 	return err
@@ -50,10 +50,9 @@ func isHostByte(c byte) bool {
 	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '.' || c == '-' || c == '_'
 }
 
-// DefaultListenAddress is where the node of an address listens when nothing else is said: on every
-// interface, so that losing and regaining one is survived; but on the loopback alone if the address is
-// there, and on exactly that IP address, so that several nodes on one machine share a port. The address must
-// be valid.
+// DefaultListenAddress returns the address on which a node listens if none is configured. That is normally all
+// interfaces, so that the node survives an interface going down and up. A node with a loopback address listens on
+// exactly that IP address, so that several nodes on one host can use the same port. The address must be valid.
 func DefaultListenAddress(address string) string {
 	host, port, err := splitAddress(address)
 	if err != nil || OnLoopback(address) {
@@ -68,7 +67,7 @@ func DefaultListenAddress(address string) string {
 	return net.JoinHostPort(interfaces, strconv.Itoa(int(port)))
 }
 
-// OnLoopback tells whether an address has an IP address of the loopback.
+// OnLoopback reports whether the host of address is a loopback IP address.
 func OnLoopback(address string) bool {
 	host, _, err := splitAddress(address)
 	if err != nil {
@@ -78,8 +77,8 @@ func OnLoopback(address string) bool {
 	return err == nil && ip.Unmap().IsLoopback()
 }
 
-// loopbackName returns the IP address of a name that means the loopback on every machine, "" for any other. A name is not
-// looked up: that of a machine often leads to the loopback there, and to the machine from elsewhere.
+// loopbackName returns the IP address for a well-known loopback name, and "" for any other name. It does no lookup,
+// because a host's own name often resolves to the loopback on that host and to its real address elsewhere.
 func loopbackName(host string) string {
 	name := strings.ToLower(strings.TrimSuffix(host, "."))
 	switch name {

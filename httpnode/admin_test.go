@@ -17,7 +17,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// viewMachine answers the questions about membership for a store of five nodes, of which e:1 is down.
+// viewMachine returns a machine that responds to membership queries for a five-node cluster in which e:1 is down.
 func viewMachine(configuration *view.Configuration) *fakeMachine {
 	m := &fakeMachine{configuration: configuration}
 	m.onStep = func(input core.Input, out *core.Output) {
@@ -71,7 +71,7 @@ func TestViewAndShards(t *testing.T) {
 	}
 }
 
-// change is an administrative request, and what the machine must be asked for it.
+// change is an administrative request, and the request that the machine must receive for it.
 type change struct {
 	method, target, body string
 	asked                core.Request
@@ -87,7 +87,7 @@ func changes() (invite, remove, add, reshard change) {
 		change{"PUT", "/key-value-store-shard/reshard", `{"shard-count":3}`, core.Request{Op: wire.OpReshard, Count: 3}}
 }
 
-// make asks a machine that answers with response for the change.
+// make sends the change to a node whose machine responds with response.
 func (c change) make(t *testing.T, response core.Response) *httptest.ResponseRecorder {
 	t.Helper()
 	var asked []core.Request
@@ -99,7 +99,8 @@ func (c change) make(t *testing.T, response core.Response) *httptest.ResponseRec
 	return w
 }
 
-// TestMemberAddressSpelling names a member otherwise than the store does, and one that is none.
+// TestMemberAddressSpelling checks that a member's address is mapped to its spelling in the configuration, and that
+// other addresses are left alone.
 func TestMemberAddressSpelling(t *testing.T) {
 	var asked []core.Request
 	m := respondingMachine(core.Response{Status: wire.StatusAnswered}, &asked)
@@ -127,8 +128,8 @@ func TestChanges(t *testing.T) {
 		change
 		response core.Response
 		status   int
-		want     string // with the error alone, if it does not begin with {
-		again    bool   // says when to try again
+		want     string // the body, or only the error text if it does not begin with {
+		again    bool   // Retry-After is expected
 	}{
 		{invite, core.Response{Status: wire.StatusAnswered}, 201, `{"message":"Replica added successfully to the view"}`, false},
 		{invite, declined(view.Exists), 404, "Socket address already exists in the view", false},
@@ -192,7 +193,8 @@ func TestChanges(t *testing.T) {
 	}
 }
 
-// TestChangeInput wants bad input to be told before the machine is asked, and what is good to reach it.
+// TestChangeInput checks that invalid input is rejected before it reaches the machine, and that valid input reaches
+// it.
 func TestChangeInput(t *testing.T) {
 	const view, reshard = "/key-value-store-view", "/key-value-store-shard/reshard"
 	const tooMany = shard.MaxShards + 1
@@ -200,7 +202,7 @@ func TestChangeInput(t *testing.T) {
 	n := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusForming, Reason: "R"}, &asked), Config{})
 	for _, test := range []struct {
 		method, target, body string
-		want                 string // the error; "" if the machine is asked
+		want                 string // the error; "" if the request reaches the machine
 		asked                core.Request
 	}{
 		{"PUT", view, ``, "Socket address is missing", core.Request{}},
@@ -246,7 +248,7 @@ func TestReshardProgress(t *testing.T) {
 	}
 }
 
-// TestChangeGivenUp loses the client of a change.
+// TestChangeGivenUp disconnects the client during a membership change.
 func TestChangeGivenUp(t *testing.T) {
 	n := fakeNode(t, &fakeMachine{}, Config{})
 	ctx, cancel := context.WithCancel(context.Background())
@@ -260,7 +262,7 @@ func TestChangeGivenUp(t *testing.T) {
 	}
 }
 
-// TestLongChange has a change take longer than the server gives any other request.
+// TestLongChange checks that a membership change may outlast the server's timeouts.
 func TestLongChange(t *testing.T) {
 	asked := make(chan core.RequestID, 1)
 	var id core.RequestID
@@ -297,7 +299,7 @@ func TestLongChange(t *testing.T) {
 	}
 }
 
-// TestNotServing goes through a store that is forming: bad input is still told first.
+// TestNotServing checks the responses during bootstrap. Invalid input is still reported first.
 func TestNotServing(t *testing.T) {
 	const reason = "Cluster is forming: 1 of 2 nodes seen; missing b:1"
 	var asked []core.Request

@@ -18,13 +18,13 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/peers"
 )
 
-// shape is an input that takes as much memory as it can for its size.
+// shape is an input designed to use as much memory as possible for its size.
 type shape struct {
 	name        string
 	query, body string
 	header      []string
 	status      int // 0: any
-	factor      int // most bytes allocated for each byte of input
+	factor      int // maximum bytes allocated per byte of input
 }
 
 // sequence joins as many items as fit into size bytes with commas. The format gets the number of the item, if it has a verb.
@@ -139,7 +139,7 @@ func routeShapes(size int) map[string]routeRow {
 	}
 }
 
-// allocated serves a request, and returns its status and the bytes of heap and stack that it has allocated.
+// allocated serves a request, and returns its status and the bytes of heap and stack that it allocated.
 func allocated(n *Node, r *http.Request) (status, size int) {
 	w := &discardWriter{header: http.Header{}, status: http.StatusOK}
 	var before, after runtime.MemStats

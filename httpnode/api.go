@@ -7,14 +7,14 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// api is what the handlers of all resources share.
+// api holds the state shared by all client handlers.
 type api struct {
 	engine *engine
 	stats  *requestStats
 	budgets
 }
 
-// writeRejection answers for every status that is not a success of its operation.
+// writeRejection writes the error response for a call that did not succeed.
 func (a *api) writeRejection(w http.ResponseWriter, r *http.Request, op wire.Op, c *call) {
 	switch response := &c.response; response.Status {
 	case wire.StatusBadToken:
@@ -58,7 +58,8 @@ func (a *api) writeRejection(w http.ResponseWriter, r *http.Request, op wire.Op,
 	}
 }
 
-// unavailableNeeds is unavailable with a word for what the write needs: a client may know one that does without it.
+// unavailableNeeds is like unavailable, but adds a "needs" field that names what the write lacked. The client may be
+// able to fall back to a write that does not need it.
 func unavailableNeeds(w http.ResponseWriter, r *http.Request, needs, text string) {
 	w.Header()["Retry-After"] = retryAfter
 	body := append(appendError(nil, r.Method, codeUnavailable, text), `,"needs":`...)
@@ -81,8 +82,8 @@ func noShard(op wire.Op) string {
 	return "Shard ID does not exist"
 }
 
-// writeNoResponse answers a request to which the machine gave no answer, because the node does not run, stops, or
-// the client went away.
+// writeNoResponse handles a request to which the machine did not respond, because the node is not running or is
+// stopping, or because the client disconnected.
 func (a *api) writeNoResponse(w http.ResponseWriter, r *http.Request, op wire.Op, c *call) {
 	switch {
 	case c.accepted && op.Writes():
@@ -101,8 +102,8 @@ func (a *api) writeNoResponse(w http.ResponseWriter, r *http.Request, op wire.Op
 
 const panicked = "This node has failed and serves nothing more; its log says why; use another node"
 
-// stoppedReason is what others are told of why the engine does not run. What went wrong inside the machine
-// is for the log.
+// stoppedReason returns the client-facing reason why the engine is not running. The details of a panic go only to the
+// log.
 func stoppedReason(err error) string {
 	if errors.Is(err, ErrPanic) {
 		return panicked
@@ -110,7 +111,7 @@ func stoppedReason(err error) string {
 	return clientMessage(err)
 }
 
-// rejectStopped answers for a node that does not run. After a failure it is in vain to try it again.
+// rejectStopped rejects a request because the node is not running. After a permanent failure it omits Retry-After.
 func rejectStopped(w http.ResponseWriter, r *http.Request, err error) {
 	if errors.Is(err, errNotStarted) || errors.Is(err, errClosed) {
 		unavailable(w, r, clientMessage(err))

@@ -15,22 +15,24 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/door"
 )
 
-// snapshotter is a Log that can be read while it is written; disk.Log says how.
+// snapshotter is a Log that can be read while it is being written. See disk.Log.Snapshot.
 type snapshotter interface {
 	Snapshot(ctx context.Context, begin func(core.Position) error, record func(core.Record) error) error
 }
 
-// backupWriteTimeout is how long a client may take to read one block of a backup. The whole may take any time.
+// backupWriteTimeout is how long a client may take to read one block of a backup. The backup as a whole has no time
+// limit.
 const backupWriteTimeout = time.Minute
 
-// backupHandler sends what the node has on disk, to one client at a time.
+// backupHandler streams the node's on-disk data to one client at a time.
 type backupHandler struct {
 	node *Node
-	busy chan struct{} // holds one element while a backup is read
+	busy chan struct{} // semaphore, held while a backup is being sent
 }
 
-// get answers in every state in which the log can be read: a node that cannot serve any more may be the one that has the
-// keys. An answer that ends before its summary is no backup, and the connection says so, too.
+// get serves a backup in every state in which the log is readable, because a node that no longer serves may hold the
+// only copy of some keys. If the backup fails before its summary is written, get aborts the connection so that the
+// client notices.
 func (b *backupHandler) get(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
 	log, ok := b.node.config.Log.(snapshotter)
 	if !ok {
@@ -75,11 +77,11 @@ func (b *backupHandler) get(w http.ResponseWriter, r *http.Request, _ httprouter
 		if !errors.Is(err, context.Canceled) {
 			b.node.logger.Warn("a backup was broken off", "error", err, "remote", r.RemoteAddr)
 		}
-		panic(http.ErrAbortHandler) // the one way to tell the client
+		panic(http.ErrAbortHandler) // the only way to signal failure after the header
 	}
 }
 
-// header says where a backup comes from.
+// header returns the backup header, which identifies the node and the log position.
 func (b *backupHandler) header(position core.Position) backup.Header {
 	s := b.node.engine.snapshot()
 	header := backup.Header{
@@ -95,7 +97,8 @@ func (b *backupHandler) header(position core.Position) backup.Header {
 	return header
 }
 
-// deadlineWriter is a response that may take any time as long as it goes on.
+// deadlineWriter extends the write deadline on every Write, so a response may take any time as long as it makes
+// progress.
 type deadlineWriter struct {
 	http.ResponseWriter
 	controller *http.ResponseController

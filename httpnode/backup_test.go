@@ -16,7 +16,7 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode/backup"
 )
 
-// readableLog is a log that keeps nothing, and shows what a test wants.
+// readableLog is an in-memory log whose snapshots are supplied by the test.
 type readableLog struct {
 	memoryLog
 	show atomic.Pointer[shown]
@@ -101,12 +101,12 @@ func TestNoBackup(t *testing.T) {
 	}
 }
 
-// slowLog is a log that has read back some records, and goes on.
+// slowLog is a log that is in the middle of restoring its records.
 type slowLog struct{ memoryLog }
 
 func (slowLog) Restored() uint64 { return 400_000 }
 
-// TestStarting wants everybody told how far a node is with what it had stored.
+// TestStarting checks that responses report the progress of recovery.
 func TestStarting(t *testing.T) {
 	n, err := New(Config{Machine: core.Config{Address: testAddress}, Log: slowLog{}})
 	if err != nil {
@@ -120,7 +120,7 @@ func TestStarting(t *testing.T) {
 	}
 }
 
-// TestReadyAfterRestore wants a node that restores to be served from, and not to be ready.
+// TestReadyAfterRestore checks that a node serves during a restore, but is not ready until it ends.
 func TestReadyAfterRestore(t *testing.T) {
 	m := &fakeMachine{configuration: bootstrapConfig(1, testAddress, "a:1", "b:1"), figures: core.Figures{Restored: 40_000, ToRestore: 1_000_000}}
 	n := fakeNode(t, m, Config{})

@@ -17,10 +17,10 @@ import (
 	"github.com/julienschmidt/httprouter"
 )
 
-// BenchmarkServe compares GET and PUT on one node with the ceiling: a handler behind the same router
-// and server that returns a constant of the same size. The metric "of-ceiling" is the share of its
-// throughput that is reached. The two take turns, so that both see the same moods of the machine; the
-// load generator shares the processors with them.
+// BenchmarkServe compares GET and PUT on one node with a ceiling: a handler behind the same router and server that
+// returns a constant of the same size. The metric "of-ceiling" is the node's throughput as a fraction of the
+// ceiling's. The two run in alternating rounds, so that background noise affects both equally. The load generator
+// shares the CPUs with them.
 func BenchmarkServe(b *testing.B) {
 	n := realNode(b, Config{})
 	if w := do(n.Handler(), "PUT", "/key-value-store/key", `{"value":"0123456789"}`); w.Code != http.StatusCreated {
@@ -41,7 +41,7 @@ func BenchmarkServe(b *testing.B) {
 	b.Run("put", func(b *testing.B) { compare(b, n.Handler(), put, router, get) })
 }
 
-// compare sends b.N requests to handler and as many to ceiling, in turns.
+// compare sends b.N requests each to handler and ceiling, in alternating rounds.
 func compare(b *testing.B, handler http.Handler, request []byte, ceiling http.Handler, constant []byte) {
 	const turns = 20
 	own, other := newLoad(b, handler, request), newLoad(b, ceiling, constant)
@@ -56,7 +56,7 @@ func compare(b *testing.B, handler http.Handler, request []byte, ceiling http.Ha
 	b.ReportMetric(float64(ceilingTook)/float64(took), "of-ceiling")
 }
 
-// load is a server with connections that send it one request again and again.
+// load is a server and a set of connections that repeatedly send it one request.
 type load struct {
 	request     []byte
 	connections []net.Conn
@@ -134,7 +134,7 @@ func skipResponse(r *bufio.Reader) error {
 	}
 }
 
-// BenchmarkHandler leaves the network out.
+// BenchmarkHandler measures the handler without the network.
 func BenchmarkHandler(b *testing.B) {
 	n := realNode(b, Config{})
 	h := n.Handler()
@@ -175,7 +175,7 @@ func (w *discardWriter) Header() http.Header         { return w.header }
 func (w *discardWriter) WriteHeader(status int)      { w.status = status }
 func (w *discardWriter) Write(p []byte) (int, error) { return len(p), nil }
 
-// BenchmarkReplicated puts at one node of a shard of three, in one process.
+// BenchmarkReplicated writes to one node of a three-node shard, all in one process.
 func BenchmarkReplicated(b *testing.B) {
 	nodes := newCluster(b, 3, Config{})
 	run(b, nodes...)

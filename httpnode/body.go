@@ -11,7 +11,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/budget"
 )
 
-// Errors of reading a body; each becomes a response.
+// Errors from reading a request body. failBody maps them to responses.
 var (
 	errBodyTooLarge   = errors.New("httpnode: body is too large")
 	errBodyBusy       = errors.New("httpnode: too many large requests are under way; try again later")
@@ -19,19 +19,19 @@ var (
 	errBodyCompressed = errors.New("httpnode: body is compressed; send it as it is, without Content-Encoding")
 )
 
-// bodySlack is what a body may have beside the value: white space, metadata, unknown members.
+// bodySlack is the room in a body for everything but the value: white space, metadata and unknown members.
 const bodySlack = 64 << 10
 
-// maxDiscarded bounds what is read and thrown away of a body that is too large. A client that still
-// writes would see a broken connection in place of the response that explains it. Nothing is read if that would not
-// help, or if the client waits for leave to send.
+// maxDiscarded limits how much of an oversized body is read and discarded. Without draining, a client that is still
+// writing would see a connection reset instead of the error response. Nothing is read if the body exceeds this limit
+// too, or if the client is waiting for 100 Continue.
 const maxDiscarded = 64 << 20
 
-// firstRead is how much of a body must arrive before memory is reserved for the rest. An announced length alone reserves
-// nothing.
+// firstRead is how many bytes of a body must arrive before memory is reserved for the rest. Content-Length alone
+// reserves nothing.
 const firstRead = 4 << 10
 
-// body is the memory that a request's body is read into. Spans of it are valid until release.
+// body is the buffer for a request body. Spans that point into it are valid until release.
 type body struct {
 	buf    *[]byte
 	memory budget.Reservation // for buf
@@ -76,7 +76,7 @@ func (b *body) read(r *http.Request, limit int64) error {
 
 // grow enlarges the full buffer, and reports whether there was memory for that.
 func (b *body) grow(r *http.Request, limit int64) bool {
-	// One byte more than the body shows its end without another allocation.
+	// One extra byte lets read see EOF without another allocation.
 	have := int64(len(*b.buf))
 	size := min(max(512, 2*have), limit+1)
 	if r.ContentLength >= have {
@@ -97,8 +97,8 @@ func (b *body) grow(r *http.Request, limit int64) bool {
 	return true
 }
 
-// expectsContinue tells whether a client sends its body only when the server has said that it may, as net/http does at the first
-// attempt to read it.
+// expectsContinue reports whether the client waits for 100 Continue before it sends the body. net/http sends that on
+// the first read of the body.
 func expectsContinue(r *http.Request) bool {
 	return r.ProtoAtLeast(1, 1) && strings.EqualFold(r.Header.Get("Expect"), "100-continue")
 }
@@ -113,8 +113,8 @@ func (b *body) discard(r *http.Request, reason error) error {
 	return reason
 }
 
-// bodyMember reads a body that is one object, and returns a copy of one member of it; an empty body
-// has none. If the body is wrong it answers, and returns false.
+// bodyMember reads a body that is a JSON object and returns a copy of the named member. An empty body has no members.
+// If the body is invalid, bodyMember writes an error response and returns false.
 func (a *api) bodyMember(w http.ResponseWriter, r *http.Request, limit int64, name string) (found span, ok bool) {
 	decoded := a.decoded.Reserve()
 	defer decoded.Release()
@@ -127,8 +127,8 @@ func (a *api) bodyMember(w http.ResponseWriter, r *http.Request, limit int64, na
 	return span{text: found.compact()}, err == nil
 }
 
-// object reads a body that is one object, and shows its members to visit; an empty body has none. Before the scan
-// it raises decoded to the most that a request with this body can need.
+// object reads a body that is a JSON object and calls visit for each member. An empty body has no members. Before
+// scanning, it raises the reservation decoded to the most memory that a request with this body can need.
 func (b *body) object(r *http.Request, limit int64, decoded *budget.Reservation, f footprint, visit func(name []byte, value span)) error {
 	if err := b.read(r, limit); err != nil {
 		return err
@@ -148,8 +148,8 @@ func (b *body) object(r *http.Request, limit int64, decoded *budget.Reservation,
 	return nil
 }
 
-// isCompressed tells whether a body that is no JSON is compressed. The header alone proves nothing: some clients name a
-// character set there.
+// isCompressed reports whether a body that failed to parse as JSON is compressed. Content-Encoding is not trusted by
+// itself, because some clients put a character set there.
 func isCompressed(r *http.Request, body []byte) bool {
 	switch strings.ToLower(r.Header.Get("Content-Encoding")) {
 	case "gzip", "x-gzip", "compress", "x-compress", "deflate", "br", "zstd":
@@ -158,7 +158,7 @@ func isCompressed(r *http.Request, body []byte) bool {
 	return bytes.HasPrefix(body, []byte("\x1f\x8b")) || bytes.HasPrefix(body, []byte("\x28\xb5\x2f\xfd")) // gzip, zstd
 }
 
-// failBody answers for an error of object.
+// failBody writes the response for an error returned by body.object.
 func failBody(w http.ResponseWriter, r *http.Request, err error) {
 	switch {
 	case errors.Is(err, errBodyTooLarge):
@@ -173,8 +173,8 @@ func failBody(w http.ResponseWriter, r *http.Request, err error) {
 	}
 }
 
-// requestTokens returns the causal-metadata of a request. A member of the body, empty or null too, beats
-// the header. ok is false when the member has a type that no token has.
+// requestTokens returns the causal-metadata of a request. The body member overrides the header, even if it is empty
+// or null. ok is false if the member is neither a string nor null.
 func requestTokens(r *http.Request, member span) (text string, ok bool) {
 	switch {
 	case member.isString():

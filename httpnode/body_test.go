@@ -9,7 +9,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// TestEncodedBody sends bodies that are not plain UTF-8. What a header says of a body that is plain makes no difference.
+// TestEncodedBody sends compressed bodies and byte order marks. Content-Encoding is ignored if the body is valid
+// JSON.
 func TestEncodedBody(t *testing.T) {
 	var packed bytes.Buffer
 	w := gzip.NewWriter(&packed)

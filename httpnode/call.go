@@ -6,16 +6,16 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// call is a client's request on its way through the machine. Its fields are guarded by the engine's
-// mutex until done is signalled or the answer was seen under the mutex.
+// call is a client request that the machine is processing. The engine's mutex guards its fields until done is
+// signalled or the response has been observed under the mutex.
 type call struct {
 	pool      *callPool
 	id        core.RequestID
 	accepted  bool // the machine has seen the request
 	responded bool
-	response  core.Response // its token is in the call's own memory
+	response  core.Response // its Token aliases token
 	token     []byte
-	done      chan struct{} // capacity 1; signalled when the answer comes after ask has left the mutex
+	done      chan struct{} // capacity 1; signalled if the response arrives after exchange has unlocked
 }
 
 // callPool reuses calls. It belongs to one engine, because channels must not cross the bubbles of
@@ -29,7 +29,7 @@ func (p *callPool) take() *call {
 	return &call{pool: p, done: make(chan struct{}, 1)}
 }
 
-// release gives the call back; its response must not be used any more.
+// release returns the call to its pool. Its response must not be used afterwards.
 func (c *call) release() {
 	if cap(c.token) > 4<<10 {
 		c.token = nil
@@ -38,7 +38,7 @@ func (c *call) release() {
 	c.pool.pool.Put(c)
 }
 
-// setResponse copies what is valid only until the next Step.
+// setResponse stores the response and copies its token, which is valid only until the next Step.
 func (c *call) setResponse(response *core.Response) {
 	c.responded = true
 	c.token = append(c.token[:0], response.Token...)

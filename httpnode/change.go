@@ -12,29 +12,30 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// The body of a POST on a key is one change, and that of a write of several keys has a list of them. Unknown members are refused
-// here: a misspelled bound or condition must not let a write pass.
+// The body of a POST on a key is one change, and the body of a transaction has a list of changes. Unknown members are
+// rejected here, so that a misspelled bound or condition cannot let a write through.
 
 const (
 	reservedKey = "Key begins with bytes that the store keeps for itself"
 	keyActions  = `{"add":1} counts, {"insert":[…],"remove":[…]} changes a set, {"lease":"holder","ttl":10} takes a lease, and PUT writes a value`
 )
 
-// leaseOverhead is what the value of a lease has beside its holder, in bytes.
+// leaseOverhead is the size in bytes of a lease value, excluding the holder.
 var leaseOverhead = len(wire.LeaseValue(wire.MaxCount, nil))
 
-// changeDraft is a change while its members are read.
+// changeDraft is a change that is being parsed.
 type changeDraft struct {
 	wire.Change
-	opts      *requestOptions // of its request; they get its problems
-	action    string          // the member that has named the action
-	condition string          // the member that has named If
+	opts      *requestOptions // of the request; collects errors
+	action    string          // name of the member that set Action
+	condition string          // name of the member that set If
 
 	// These alias the body. They are copied and split only when the request is known to be within its limits.
 	value, insert, remove span
 }
 
-// member takes a member that says what is done to a counter, a set or a lease; false: it is none of them.
+// member parses a member that describes an operation on a counter, set or lease. It returns false for any other
+// member.
 func (d *changeDraft) member(name string, value span) bool {
 	switch name {
 	case "add":
@@ -61,7 +62,8 @@ func (d *changeDraft) member(name string, value span) bool {
 	return true
 }
 
-// listedMember takes a member of a change in a list, which has no path and no headers of its own.
+// listedMember parses a member of a change in a transaction. Such a change carries its key and conditions in the
+// body, since it has no path or headers.
 func (d *changeDraft) listedMember(name []byte, value span) {
 	if d.opts.problem != "" {
 		return
@@ -150,7 +152,8 @@ func (d *changeDraft) list(name string, value span) span {
 	return value
 }
 
-// tags reads "*", a tag, or a list of tags. They mean what they mean in a header, and need no quotes.
+// tags parses "*", a tag or a list of tags. They have the same meaning as in a header, but the inner quotes are
+// optional.
 func (d *changeDraft) tags(name string, value span, not bool) wire.Condition {
 	c := wire.Condition{Asked: true, Not: not}
 	texts := [][]byte{value.text}
@@ -181,9 +184,9 @@ func (d *changeDraft) tags(name string, value span, not bool) wire.Condition {
 	return c
 }
 
-// finish checks that the members go together. ttl is 0 for none.
+// finish checks that the members are consistent with each other. A ttl of 0 means none.
 func (d *changeDraft) finish(ttl uint32, maxKeyLength int) {
-	if d.Action == wire.Delete || d.Action == wire.Check { // the key may be from a time with a higher limit
+	if d.Action == wire.Delete || d.Action == wire.Check { // the key may have been written under a higher limit
 		maxKeyLength = LargestMaxKeyLength
 	}
 	switch d.TTL = ttl; {
@@ -208,7 +211,7 @@ func (d *changeDraft) finish(ttl uint32, maxKeyLength int) {
 	}
 }
 
-// readChanges reads the list of a write of several keys. A problem goes to t, and names its change.
+// readChanges parses the changes of a transaction. It reports an error to t, prefixed with the index of the change.
 func readChanges(t *requestOptions, list span, maxKeyLength int) (drafts []changeDraft) {
 	if !list.isArray() {
 		t.reject(`changes is missing, or no array; {"changes":[{"key":"a","value":1},{"key":"b","delete":true}]} writes two keys`)
@@ -242,7 +245,7 @@ func readChanges(t *requestOptions, list span, maxKeyLength int) (drafts []chang
 	return drafts
 }
 
-// size is how many bytes of the change count against the largest size of a value.
+// size returns how many bytes of the change count against the value size limit.
 func (d *changeDraft) size() int {
 	size := d.value.size()
 	if d.Action == wire.Acquire {
@@ -267,8 +270,8 @@ func (d *changeDraft) decode(maxSetSize int) (fits bool) {
 }
 
 // elementsOf copies the elements of a list, unless they need a set of more than limit bytes. The limit is at least
-// maxSetBytes. Only a list longer than that loses its duplicates. Others stay as they were sent, because the fingerprint
-// of a write with an id must be the same in every release.
+// maxSetBytes. Only a list longer than that is deduplicated. Shorter ones stay as they were sent, because the
+// fingerprint of an idempotent write must be the same in every release.
 func elementsOf(list span, limit int) (elements [][]byte, ok bool) {
 	switch size := list.size(); {
 	case size <= len("[]"):

@@ -2,23 +2,24 @@ package httpnode
 
 import "net/http"
 
-// code tells programs what the sentence of an error tells people: whether anything was done, and what helps. Released codes keep
-// their meaning.
+// code is the machine-readable class of an error response. It indicates whether the request had an effect, and what
+// the client can do next. The meaning of a released code never changes.
 type code string
 
 const (
-	codeInvalid      code = "invalid"       // nothing was done, nor will it be until the request is another one
-	codeDenied       code = "denied"        // likewise, for this client
-	codeNotFound     code = "not-found"     // there is no such key, shard, member or path
-	codeConflict     code = "conflict"      // nothing was done: something else has to end first
-	codeNotMet       code = "not-met"       // nothing was done: the key has another value than the client wants it to have
-	codeDropMetadata code = "drop-metadata" // nothing was done: the store cannot read the metadata, ever
-	codeUnavailable  code = "unavailable"   // nothing was done: later, or another node
-	codeTookEffect   code = "took-effect"   // it was done, and is not as safe or not as complete yet as it was asked for
-	codeUnknown      code = "unknown"       // it may have been done
+	codeInvalid      code = "invalid"       // no effect; the request must be corrected
+	codeDenied       code = "denied"        // no effect; this client is not permitted
+	codeNotFound     code = "not-found"     // no such key, shard, member or path
+	codeConflict     code = "conflict"      // no effect; another operation must finish first
+	codeNotMet       code = "not-met"       // no effect; the condition does not hold
+	codeDropMetadata code = "drop-metadata" // no effect; this cluster can never read the metadata
+	codeUnavailable  code = "unavailable"   // no effect; retry later or at another node
+	codeTookEffect   code = "took-effect"   // took effect, but is not yet as replicated or complete as requested
+	codeUnknown      code = "unknown"       // may have taken effect
 )
 
-// codeOf is the code of an error that nobody says more of, as refuse does in api.go. A 503 says so if more than nothing may have been done.
+// codeOf returns the default code for an HTTP status. A 503 for a request that may have had an effect must set its
+// code explicitly, as writeRejection does.
 func codeOf(status int) code {
 	switch status {
 	case http.StatusUnauthorized, http.StatusForbidden:

@@ -11,19 +11,20 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A value has an entity-tag, as RFC 9110 has them: it names the value, wherever and whenever that is read. If-Match and
-// If-None-Match make a write depend on it.
+// Every value has an entity tag (RFC 9110) that depends only on the value, not on where or when it is read. If-Match
+// and If-None-Match make a write conditional on the tag.
 
 const (
 	ifMatch     = "If-Match"
 	ifNoneMatch = "If-None-Match"
-	tagLength   = 16 // for 12 bytes
+	tagLength   = 16 // base64 characters for 12 bytes
 )
 
-// isConditional tells whether a request has one of them. Its answer may show the value.
+// isConditional reports whether a request has If-Match or If-None-Match. The response to such a write may reveal the
+// value.
 func isConditional(header http.Header) bool { return len(header[ifMatch])+len(header[ifNoneMatch]) > 0 }
 
-// entityTag is the tag of a value as headers have it.
+// entityTag returns the tag of a value, quoted for use in a header.
 func entityTag(value []byte) string {
 	tag := wire.TagOf(value)
 	var text [2 + tagLength]byte
@@ -32,12 +33,12 @@ func entityTag(value []byte) string {
 	return string(text[:])
 }
 
-// setETag has an answer name the value that its key has.
+// setETag sets the ETag header to the tag of value.
 func setETag(w http.ResponseWriter, value []byte) { w.Header()["Etag"] = []string{entityTag(value)} }
 
-// readTag reads an entity-tag; ok is false if the text is none. Proxies that compress answers make
-// tags weak, or append a word such as "-gzip": the tag names the same value then. A tag that no
-// store has made is read as foreignTag.
+// readTag parses an entity tag; ok is false if text is malformed. Compressing proxies weaken tags or append a suffix
+// such as "-gzip", so both are ignored. A well-formed tag that Sequitur cannot have produced is returned as
+// foreignTag.
 func readTag(text string) (tag wire.Tag, ok bool) {
 	text = strings.TrimPrefix(strings.TrimPrefix(text, "W/"), "w/")
 	if len(text) < 2 || text[0] != '"' || text[len(text)-1] != '"' || text == `"*"` {
@@ -54,12 +55,14 @@ func readTag(text string) (tag wire.Tag, ok bool) {
 	return wire.Tag(decoded), true
 }
 
-// foreignTag is the hash of no value that anybody will find.
+// foreignTag stands for any tag that Sequitur did not produce. It is the zero hash, which in practice matches no
+// value.
 var foreignTag wire.Tag
 
 const noTag = " is neither * nor a tag with its quotes, as this store gave it in ETag"
 
-// readCondition reads If-Match or If-None-Match. problem is a sentence for the client, "" for none.
+// readCondition parses the header name, which is If-Match or If-None-Match. problem is an error message for the
+// client, or "".
 func readCondition(header http.Header, name string) (c core.Condition, problem string) {
 	if len(header[name]) == 0 {
 		return c, ""
@@ -71,7 +74,7 @@ func readCondition(header http.Header, name string) (c core.Condition, problem s
 	}
 	count := 0
 	for text := range strings.SplitSeq(list, ",") {
-		if text = strings.TrimSpace(text); text == "" { // lists may have empty places
+		if text = strings.TrimSpace(text); text == "" { // lists may have empty elements
 			continue
 		}
 		tag, ok := readTag(text)
@@ -91,7 +94,7 @@ func readCondition(header http.Header, name string) (c core.Condition, problem s
 	return c, ""
 }
 
-// conditionOf reads the header that makes a write depend on the value of its key.
+// conditionOf parses the condition of a write from its headers.
 func conditionOf(header http.Header) (c core.Condition, problem string) {
 	switch {
 	case len(header[ifNoneMatch]) == 0:
@@ -100,14 +103,15 @@ func conditionOf(header http.Header) (c core.Condition, problem string) {
 		return c, ifMatch + " and " + ifNoneMatch + " are both given; one of them is expected"
 	}
 	c, problem = readCondition(header, ifNoneMatch)
-	if slices.Contains(c.Tags, foreignTag) { // the write would pass the value that it is meant to spare
+	if slices.Contains(c.Tags, foreignTag) { // the write would overwrite the value that it is meant to protect
 		problem = ifNoneMatch + noTag
 	}
 	return c, problem
 }
 
-// readPreconditionStatus tells whether a read is answered without the value that it found, and how: the client
-// wants another one, or has it already. The order is that of RFC 9110, section 13.2.2.
+// readPreconditionStatus evaluates the conditions of a read in the order of RFC 9110, section 13.2.2. If ok is true,
+// the response omits the value and has the returned status: 412 if the client wants another value, 304 if it already
+// has this one.
 func readPreconditionStatus(r *http.Request, value []byte) (status int, ok bool) {
 	fails := func(name string) bool {
 		c, problem := readCondition(r.Header, name)
@@ -119,7 +123,7 @@ func readPreconditionStatus(r *http.Request, value []byte) (status int, ok bool)
 	return http.StatusNotModified, fails(ifNoneMatch)
 }
 
-// writeUnmetRead answers a read whose condition does not hold.
+// writeUnmetRead writes the response to a read whose condition does not hold.
 func (k *keyHandler) writeUnmetRead(w http.ResponseWriter, r *http.Request, status int, response *core.Response) {
 	if status == http.StatusNotModified {
 		setNoStore(w.Header())
@@ -132,13 +136,13 @@ func (k *keyHandler) writeUnmetRead(w http.ResponseWriter, r *http.Request, stat
 	write(w, status, *buf)
 }
 
-// headerUnmet says why the condition in the header of a request does not hold.
+// headerUnmet explains why the condition in the request's headers does not hold.
 func headerUnmet(r *http.Request, response *core.Response) string {
 	c, _ := conditionOf(r.Header)
 	return unmetText(&c, response.Value)
 }
 
-// unmetText says why a condition does not hold of a value.
+// unmetText explains why a condition does not hold for a value.
 func unmetText(c *core.Condition, value []byte) string {
 	switch {
 	case len(value) == 0:
@@ -154,7 +158,7 @@ func unmetText(c *core.Condition, value []byte) string {
 	}
 }
 
-// appendUnmet shows what the key has: who wants to write on top of that need not read it first.
+// appendUnmet appends the current state of the key, so that the client can retry without reading it first.
 func appendUnmet(buf []byte, response *core.Response) []byte {
 	if len(response.Value) == 0 {
 		return appendToken(append(buf, `,"doesExist":false`...), response)

@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// TestConditionOf reads headers as RFC 9110 has them.
+// TestConditionOf checks the parsing of conditional headers against RFC 9110.
 func TestConditionOf(t *testing.T) {
 	one, two := wire.TagOf([]byte("1")), wire.TagOf([]byte("2"))
 	for _, test := range []struct {
@@ -34,7 +34,7 @@ func TestConditionOf(t *testing.T) {
 	}
 }
 
-// TestConditionalAnswers wants the status, the tag and the body of each way that a request with a condition can end.
+// TestConditionalAnswers checks the status, tag and body for each result of a conditional request.
 func TestConditionalAnswers(t *testing.T) {
 	five, other := entityTag([]byte("5")), entityTag([]byte("6"))
 	found := core.Response{Status: wire.StatusFound, Value: []byte("5"), Shard: 1, Token: []byte("T")}

@@ -24,17 +24,17 @@ const (
 	DefaultMaxConnections = 16_384
 
 	defaultRepeatWindow = 5 * time.Minute
-	minRepeatWindow     = time.Minute // clients repeat a write for some time, and nodes finish open writes within half of it
+	minRepeatWindow     = time.Minute // clients retry for some time, and nodes finish open writes within half the window
 
-	// maxSetBytes bounds the text of a set. Its version is up to five times as large, and grows when replicas join their sets.
-	// Each change works through all of it, within a step of the machine.
+	// maxSetBytes limits the JSON text of a set. The stored version is up to five times as large, and grows when
+	// replicas merge their sets. Each change processes the whole set within one step of the machine.
 	maxSetBytes = 128 << 10
 
-	// LargestMaxValueSize bounds Config.MaxValueSize: a value, and all that a message may carry beside
-	// it, fits into a frame, or its replicas would never get it.
+	// LargestMaxValueSize is the upper bound for Config.MaxValueSize. A value and the rest of its message must fit
+	// into one frame, or it could never be replicated.
 	LargestMaxValueSize = 32 << 20 // bytes
 
-	// LargestMaxKeyLength bounds Config.MaxKeyLength by the size of a request's header.
+	// LargestMaxKeyLength is the upper bound for Config.MaxKeyLength. A key must fit into a request header.
 	LargestMaxKeyLength = 8 << 10 // bytes
 )
 
@@ -43,15 +43,15 @@ type Dialer interface {
 	DialContext(ctx context.Context, network, address string) (net.Conn, error)
 }
 
-// Config is what a node is started with.
+// Config configures a node.
 type Config struct {
-	// Machine configures the core. Address is required; Entropy, when zero, is drawn from the
-	// operating system; Volatile follows from Log.
+	// Machine configures the state machine. Address is required. If Entropy is zero, it is read from the operating
+	// system. Volatile is derived from Log.
 	Machine core.Config
 
-	// ListenAddress is where Run listens; "" stands for DefaultListenAddress of the node's address.
+	// ListenAddress is the address on which Run listens. If empty, it is DefaultListenAddress of the node's address.
 	ListenAddress string
-	// Listener, if not nil, is used instead, and closed when Run ends.
+	// Listener, if not nil, is used instead of ListenAddress. It is closed when Run returns.
 	Listener net.Listener
 
 	// Dialer, if not nil, makes the connections to peers.
@@ -60,28 +60,27 @@ type Config struct {
 	MaxKeyLength int // bytes of a key after decoding; 0: DefaultMaxKeyLength
 	MaxValueSize int // bytes of a value's JSON text without white space; 0: DefaultMaxValueSize
 
-	MaxConnections int // open at a time, those of peers included; 0: DefaultMaxConnections, or fewer if MaxMemory is small
+	MaxConnections int // including those of peers; 0: DefaultMaxConnections, or fewer if MaxMemory is small
 
-	// MaxMemory is how many bytes the process may take. Before all keys and values take too much of it the node refuses
-	// values; it still reads and deletes. 0: no limit.
+	// MaxMemory is the memory limit of the process in bytes, or 0 for none. Near the limit the node rejects new
+	// values, but still serves reads and deletions.
 	MaxMemory uint64
 
-	// NoPage leaves out the page that browsers get at the address of the node.
+	// NoPage disables the web page that browsers get at the node's root URL.
 	NoPage bool
 
 	Recording Recording
 	Stop      Stop
 	Doors     Doors
 
-	// Logger, if not nil, is told what people should know. The node never waits for it: lines that its handler takes too slowly, or
-	// not at all, are dropped and counted. A process that logs to its standard error does well to ignore SIGPIPE.
+	// Logger, if not nil, receives the node's log. Logging never blocks the node: if the handler is too slow or
+	// fails, lines are dropped and counted. A process that logs to standard error should ignore SIGPIPE.
 	Logger *slog.Logger
-	Log    Log // nil: keep nothing
+	Log    Log // nil: nothing is persisted
 }
 
-// Check tells what is wrong with the first members: it names addresses that are none, and refuses
-// a number of shards that cannot have two nodes each, and limits that other limits do not bear. A single node with one shard is allowed, for
-// trying the store out.
+// Check validates the configuration. It rejects malformed addresses, limits that are out of range, and a shard count
+// that leaves fewer than two nodes per shard. A single node with one shard is allowed, for trying out the store.
 func (c Config) Check() error {
 	nodes := []string{c.Machine.Address}
 	for _, address := range append(nodes, c.Machine.View...) {
@@ -112,10 +111,10 @@ func (c Config) Check() error {
 	return nil
 }
 
-// connectionMemory is about what a connection takes, in bytes.
+// connectionMemory is the approximate memory of one connection, in bytes.
 const connectionMemory = 32 << 10
 
-// memoryShare is how many bytes something may take that takes so many where memory has no limit.
+// memoryShare caps a memory budget at one sixteenth of MaxMemory, if that is set.
 func (c *Config) memoryShare(bytes int64) int64 {
 	if c.MaxMemory == 0 {
 		return bytes
@@ -125,7 +124,7 @@ func (c *Config) memoryShare(bytes int64) int64 {
 
 func (c *Config) setDefaults() {
 	if c.Machine.Entropy == ([32]byte{}) {
-		rand.Read(c.Machine.Entropy[:]) // never fails: it ends the program instead
+		rand.Read(c.Machine.Entropy[:]) // never returns an error; it crashes the program instead
 	}
 	if c.MaxKeyLength == 0 {
 		c.MaxKeyLength = DefaultMaxKeyLength

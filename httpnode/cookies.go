@@ -8,20 +8,21 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/jar"
 )
 
-// A client asks once to have what it has seen as a cookie.
+// A client sends session=cookie once to have its causal-metadata kept in cookies.
 const (
 	sessionParameter = "session"
 	sessionAsCookie  = "cookie"
 )
 
-// cookieSession are what a client that keeps cookies has seen.
+// cookieSession is the causal-metadata that a client keeps in cookies.
 type cookieSession struct {
-	sent   []string // tokens of this store; others belong to one that was here before, or that is at another port
-	wanted bool     // the client asks for one
-	active bool     // it has some
+	sent   []string // this cluster's tokens; others are from an earlier cluster or one on another port
+	wanted bool     // the request has session=cookie
+	active bool     // the client already has session cookies
 }
 
-// read reads the cookies of a request. What its body says it has seen counts more than they do: then only a new one is given.
+// read reads the session cookies of a request. If the body has causal-metadata (said is true), that overrides the
+// cookies: they are ignored, but the response still sets a new one.
 func (c *cookieSession) read(e *engine, r *http.Request, said bool) {
 	if !jar.Wants(r) {
 		return
@@ -32,7 +33,7 @@ func (c *cookieSession) read(e *engine, r *http.Request, said bool) {
 	}
 }
 
-// tokens is what was sent as a list that follows another one.
+// tokens returns the tokens from the cookies, each preceded by a comma, for appending to another list.
 func (c *cookieSession) tokens() string {
 	if len(c.sent) == 0 {
 		return ""
@@ -40,7 +41,7 @@ func (c *cookieSession) tokens() string {
 	return "," + strings.Join(c.sent, ",")
 }
 
-// store has the client keep the token of its answer, which covers what was sent.
+// store sets a cookie with the response's token, which covers the tokens that the client sent.
 func (c *cookieSession) store(w http.ResponseWriter, r *http.Request, token []byte) {
 	switch {
 	case !c.wanted && !c.active:
@@ -51,7 +52,7 @@ func (c *cookieSession) store(w http.ResponseWriter, r *http.Request, token []by
 	}
 }
 
-// knownTokens returns those of some tokens that belong to this store.
+// knownTokens filters tokens in place, keeping those that belong to this cluster.
 func (e *engine) knownTokens(tokens []string) []string {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// cookieClient is a client that keeps cookies and knows nothing else.
+// cookieClient is a client that keeps cookies and has no other state.
 type cookieClient map[string]string
 
 func (v cookieClient) do(h http.Handler, method, target, body string) *httptest.ResponseRecorder {
@@ -25,7 +25,7 @@ func (v cookieClient) do(h http.Handler, method, target, body string) *httptest.
 	return w
 }
 
-// token is the only one that is kept.
+// token returns the value of the client's only cookie.
 func (v cookieClient) token(t *testing.T) string {
 	t.Helper()
 	if len(v) != 1 {
@@ -37,7 +37,8 @@ func (v cookieClient) token(t *testing.T) string {
 	return ""
 }
 
-// TestCookies wants a session to go on without a word of the client, and nobody to get a cookie who has not asked.
+// TestCookies checks that a session continues through cookies alone, and that only clients that request a cookie get
+// one.
 func TestCookies(t *testing.T) {
 	h := realNode(t, Config{}).Handler()
 	v := cookieClient{"theme": "dark"}
@@ -64,7 +65,8 @@ func TestCookies(t *testing.T) {
 	}
 }
 
-// TestForeignCookies has cookies of a store that is there no more, of one that was changed, and metadata in the body, which counts more.
+// TestForeignCookies checks that cookies from another cluster and corrupt cookies are ignored, and that metadata in
+// the body overrides cookies.
 func TestForeignCookies(t *testing.T) {
 	other, h := realNode(t, Config{}).Handler(), realNode(t, Config{}).Handler()
 	v := cookieClient{}
@@ -82,8 +84,8 @@ func TestForeignCookies(t *testing.T) {
 	wantJSON(t, v.do(h, "GET", "/key-value-store-keys?session=yes", ""), 400, `{"error":"session is \"yes\"; cookie is expected","message":"Error in GET"}`)
 }
 
-// TestCookiesBegin has a session that begins with nothing seen, one whose only cookie is damaged, and one that sends its own metadata:
-// each goes on in cookies.
+// TestCookiesBegin checks that a session continues in cookies if it starts without a token, if its only cookie is
+// corrupt, and if it sends its own metadata.
 func TestCookiesBegin(t *testing.T) {
 	h := realNode(t, Config{}).Handler()
 	for name, begin := range map[string]func(v cookieClient){

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestDashboard wants every metric that the dashboard shows to be one of docs/reference.md.
+// TestDashboard checks that every metric on the dashboard is documented in docs/reference.md.
 func TestDashboard(t *testing.T) {
 	text, err := os.ReadFile("../deploy/grafana-dashboard.json")
 	if err != nil {

@@ -23,7 +23,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/peers"
 )
 
-// writeClientsFile is a list of clients with one right each, on all keys, and their secrets.
+// writeClientsFile writes a clients file with one client per permission, each for all keys. It returns the file and
+// the clients' secrets.
 func writeClientsFile(t testing.TB) (file string, secrets map[door.Right]string) {
 	t.Helper()
 	var text bytes.Buffer
@@ -35,8 +36,8 @@ func writeClientsFile(t testing.TB) (file string, secrets map[door.Right]string)
 	return writeTestFile(t, t.TempDir(), "clients", text.Bytes()), secrets
 }
 
-// TestEveryRouteRequiresAuth asks for all that the router knows without, with a wrong, and with every secret that is too weak. The
-// machine hears of nothing, and the answer is the same whatever the store has.
+// TestEveryRouteRequiresAuth requests every route with no secret, a wrong secret, and each secret that lacks the
+// permission. No request may reach the machine, and no response may reveal anything about the cluster.
 func TestEveryRouteRequiresAuth(t *testing.T) {
 	file, secrets := writeClientsFile(t)
 	inputs := 0
@@ -98,7 +99,7 @@ func TestEveryRouteRequiresAuth(t *testing.T) {
 	}
 }
 
-// TestPrefixes has clients that may touch some keys only.
+// TestPrefixes checks permissions that are limited to key prefixes.
 func TestPrefixes(t *testing.T) {
 	secret, admin := door.NewSecret(), door.NewSecret()
 	list := "app " + door.Hash(secret) + " read,write app/\napp " + door.Hash(secret) + " read shared%20/ %FF\n" +
@@ -149,7 +150,7 @@ func TestPrefixes(t *testing.T) {
 	}
 }
 
-// TestAuditLog wants the file to say what the log would, whatever its level.
+// TestAuditLog checks that the audit file gets every entry, regardless of the log level.
 func TestAuditLog(t *testing.T) {
 	file, secrets := writeClientsFile(t)
 	log := filepath.Join(t.TempDir(), "audit")
@@ -181,7 +182,7 @@ func TestAuditLog(t *testing.T) {
 	}
 }
 
-// TestPeerAuthentication has nodes without the right proof send messages in every way, beside one that has it.
+// TestPeerAuthentication checks which combinations of secrets and certificates let one node send messages to another.
 func TestPeerAuthentication(t *testing.T) {
 	secret := door.NewSecret()
 	authority, cert, key := issueCert(t)
@@ -193,7 +194,7 @@ func TestPeerAuthentication(t *testing.T) {
 		name          string
 		doors, sender Doors
 		accepted      bool
-		reason        string // in the log of the sender
+		reason        string // expected in the sender's log
 	}{
 		{"the secret", Doors{Secret: secret}, Doors{Secret: secret}, true, ""},
 		{"one of two secrets", Doors{Secret: door.NewSecret() + " " + secret}, Doors{Secret: secret + " " + door.NewSecret()}, true, ""},
@@ -240,7 +241,8 @@ func TestPeerAuthentication(t *testing.T) {
 	}
 }
 
-// TestPeerTrafficCannotBeReplayed listens to two nodes, and says to one of them what the other has said.
+// TestPeerTrafficCannotBeReplayed records the traffic from one node to another and replays it. The recording must not
+// reveal the secret, and the replay must be rejected.
 func TestPeerTrafficCannotBeReplayed(t *testing.T) {
 	secret := door.NewSecret()
 	taken := make(chan uint64, 100)
@@ -288,13 +290,13 @@ func TestPeerTrafficCannotBeReplayed(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = conn.SetReadDeadline(time.Now().Add(longTimeout))
-	answer, _ := io.ReadAll(conn) // an error is an answer, too
+	answer, _ := io.ReadAll(conn) // an error is an acceptable result
 	if len(taken) > 0 || bytes.Contains(answer, []byte("HTTP/1.1")) {
 		t.Errorf("the node has taken what was copied, and answers %q", answer)
 	}
 }
 
-// TestClientsSpeakTLS has clients speak in the clear where that is not wanted, and where it is for a time.
+// TestClientsSpeakTLS checks that plaintext requests are rejected unless PlainToo is set.
 func TestClientsSpeakTLS(t *testing.T) {
 	authority, cert, key := issueCert(t)
 	dir := t.TempDir()
@@ -321,7 +323,7 @@ func TestClientsSpeakTLS(t *testing.T) {
 	}
 }
 
-// TestOpenPaths has what watches over nodes ask a closed one without anything.
+// TestOpenPaths checks which paths of a secured node monitoring can reach without TLS or a secret.
 func TestOpenPaths(t *testing.T) {
 	_, cert, key := issueCert(t)
 	file, _ := writeClientsFile(t)

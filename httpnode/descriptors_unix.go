@@ -4,7 +4,7 @@ package httpnode
 
 import "syscall"
 
-// maxOpenFiles is how many files and connections this process may have open, 0 if that is not known.
+// maxOpenFiles returns the file descriptor limit of the process, or 0 if it is unknown.
 func maxOpenFiles() uint64 {
 	var limit syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) != nil {

@@ -1,59 +1,59 @@
-// Package httpnode is the shell that makes a core.Machine a node on a network: HTTP for clients and
-// peers, clocks, one timer, and a log that says what is durable. The machine decides about data. This package
-// checks a request's form, limits and deadline, and turns the answer into JSON.
+// Package httpnode is the production shell: it runs a core.Machine as a network node. It provides HTTP for clients
+// and peers, clocks, one timer, and a log that reports what is durable. All decisions about data are made by the
+// machine. This package validates the syntax, limits and deadline of a request, and encodes the response as JSON.
 //
-// One machine per node, stepped under a mutex by whoever brings an input: request handlers, peer
-// handlers, the timer and the log. That is measurably faster than a hop to an owner goroutine.
+// A node has one machine. Whichever goroutine has an input (a request handler, a peer handler, the timer or the log)
+// steps it under a mutex. That is measurably faster than handing inputs to a dedicated goroutine.
 //
 // # Reading order
 //
 // The node and its machine:
 //
-//	config.go, address.go  Config, its defaults and checks; what a valid host:port is, where a node listens by default
-//	node.go, server.go     New, Run (errors.go) and the heap ballast; the http.Server: time-outs, HTTP/2, draining,
-//	                       and the shortcut for keys (package internal/shortcut)
-//	stopping.go, ready.go  an orderly stop (--stop-after, --stop-within); /healthz, /readyz and /startupz
-//	engine.go, machine.go  stepping the machine (feed), halting on a panic; call.go is a request that waits for the machine
-//	durable.go             giving records to the log, letting output out once it is durable, halting on a failed write
-//	log.go                 the interface of a log on disk (package disk), and the log of --in-memory
-//	space.go, memory.go    when the disk counts as full, and as free again; when memory does (--max-memory)
-//	peers.go               the route of peer messages, which package internal/peers carries
-//	recorder.go            when a recording begins and ends (--record, --record-again)
+//	config.go, address.go    Config, its defaults and validation; address syntax and the default listen address
+//	node.go, server.go       New, Run (errors.go) and the heap ballast; the http.Server: timeouts, HTTP/2, draining,
+//	                         and the fast path for key requests (package internal/shortcut)
+//	shutdown.go, health.go   graceful shutdown (--stop-after, --stop-within); /healthz, /readyz and /startupz
+//	engine.go, machine.go    stepping the machine (feed), halting on a panic; call.go is a request in flight
+//	durable.go               appending records, releasing outputs once they are durable, halting on a failed write
+//	log.go                   the Log interface (implemented by package disk), and the log for --in-memory
+//	diskspace.go, memory.go  detecting a full disk; detecting full memory (--max-memory)
+//	peers.go                 the route for peer messages; the transport is package internal/peers
+//	recorder.go              starting and ending recordings (--record, --record-again)
 //
 // A request:
 //
-//	guard.go                "too many connections" (descriptors_unix.go, descriptors_other.go); JSON for malformed HTTP
-//	doors.go                applies internal/door to a request: --open-paths, a secret in a cookie, what is audited
-//	track.go, requestid.go  a request's line in the log, its refusal while the node drains; the header with its id
-//	router.go               every route, with the right that a client needs for it; 404, 405 and OPTIONS
-//	openapi.go              serves openapi.yaml, the description of the routes, which tests compare with the node
-//	body.go, scanner.go     a body, its limits and causal-metadata; strict JSON: nesting, duplicate names (quote.go)
-//	span.go, offsetset.go   scanned values, and arrays that are counted in place; finding duplicates in little memory
-//	footprint.go, large.go  the memory budgets and size estimates of requests; large responses without copies
-//	keys.go                 GET, PUT and DELETE of a key: the limits of key and value, the JSON of the answer
-//	post.go, change.go      POST of a key and of several keys; the members of a change, and which go together
-//	outcome.go              a POST or a write with an id at the machine, and the JSON of its answer
-//	terms.go                w=, ttl=, until= (checked here) and Idempotency-Key; refused parameters such as nx and ex
-//	conditional.go          If-Match, If-None-Match and ETag; 304 and 412
-//	cookies.go              a session in cookies; package internal/jar has their names and limits
-//	reply.go, code.go       how an answer is written, with Retry-After and no caching; the code of an error
-//	api.go                  the HTTP status and text of each refusal (refuse); a cause is core.Response.Reason
+//	connlimit.go              the connection limit (descriptors_unix.go, descriptors_other.go); JSON for malformed HTTP
+//	auth.go                   TLS, permissions and auditing (package internal/door); --open-paths; the secret cookie
+//	requestlog.go             request logging, and rejection while the node drains; requestid.go has X-Request-Id
+//	router.go                 every route and the permission that it requires; 404, 405 and OPTIONS
+//	openapi.go                serves openapi.yaml, which tests compare with the node's behavior
+//	body.go, scanner.go       reading a body, its limits and causal-metadata; the strict JSON scanner (quote.go)
+//	span.go, offsetset.go     scanned values and arrays; finding duplicates with little memory
+//	budgets.go, largebody.go  memory budgets and size estimates of requests; large responses without copies
+//	keys.go                   GET, PUT and DELETE of a key: size limits and the JSON response
+//	post.go, change.go        parsing a POST on a key and a transaction; parsing and validating one change
+//	outcome.go                executing a POST or an idempotent write, and its JSON response
+//	terms.go                  w=, ttl=, until= (checked here) and Idempotency-Key; rejected options such as nx and ex
+//	conditional.go            If-Match, If-None-Match and ETag; 304 and 412
+//	cookies.go                sessions in cookies; package internal/jar has their names and limits
+//	response.go, errorcode.go writing responses, Retry-After and Cache-Control; error codes
+//	api.go                    the HTTP status and text for each failure (writeRejection); see core.Response.Reason
 //
-// Pages of keys, and the event stream:
+// Listing and watching keys:
 //
-//	listing.go, lister.go  a page of keys: its parameters and next link; fetching it from the shards (entry.go: a key)
-//	stream.go              writes the event stream: its parameters, headers, the text of events and keep-alives
-//	watching.go            what one subscriber is told: resuming at Last-Event-ID, catching up, when its stream ends
-//	hub.go, topic.go       recent changes, kept once for all subscribers of a node; whom a change wakes, by prefix
-//	sentinel.go            the question that waits at each shard for the next change
-//	follower.go            how the hub asks the shards for changes, and asks anew when a slot has moved
+//	listing.go, lister.go  a page of keys: parameters and next link; fetching it from the shards (entry.go: one key)
+//	stream.go              server-sent events: parameters, headers, event format and keep-alives
+//	watcher.go             one watcher: resuming from Last-Event-ID, catching up, ending the stream
+//	hub.go, topic.go       recent updates, shared by all watchers of a node; waking watchers by key prefix
+//	longpoll.go            the long poll that waits at each shard for the next write
+//	follower.go            fetching updates from the shards, and retrying when a slot has moved
 //
-// Administration, and what operators see:
+// Administration and monitoring:
 //
-//	shards.go, membership.go  the routes of view, shards and reshard; the answer to a declined or unfinished change
-//	backup.go                 the route that sends a backup, one at a time, in the format of package backup
-//	figures.go, snapshot.go   counters and histograms of requests; all figures of a node at one moment
-//	metrics.go, status.go     the names of /metrics; /sequitur/status, and the list of nodes for clients
-//	frontpage.go              who gets the node's page (--no-page). The page itself is in frontpage/: page.html, node.js
-//	                          (status, members), keys.js (keys), follow.js (changes), ask.js (requests)
+//	shards.go, membership.go  the view, shard and reshard routes; responses to declined or unfinished changes
+//	backup.go                 the backup route, which uses the format of package backup
+//	stats.go, snapshot.go     request counters and histograms; a consistent snapshot of all stats
+//	metrics.go, status.go     /metrics; /sequitur/status and the node list for clients
+//	frontpage.go              serves the node's web page (--no-page). The page is in frontpage/: page.html, node.js
+//	                          (status, members), keys.js (keys), follow.js (watch events), ask.js (requests)
 package httpnode

@@ -14,7 +14,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/door"
 )
 
-// TestRollingSecretRotation takes a store of six nodes from open to closed, and on to another secret, node by node. No request fails.
+// TestRollingSecretRotation secures a six-node cluster and then rotates its secret, one node at a time. No request
+// may fail.
 func TestRollingSecretRotation(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it takes long")
@@ -42,7 +43,7 @@ func TestRollingSecretRotation(t *testing.T) {
 			load.waitForMore(t)
 		}
 	}
-	time.Sleep(door.Lifetime + time.Second) // every connection is made anew
+	time.Sleep(door.Lifetime + time.Second) // every connection is re-established
 	load.waitForMore(t)
 	load.stop()
 	if text := logged.String(); strings.Contains(text, "refuses") || strings.Contains(text, "do not accept") || strings.Contains(text, "is down") {
@@ -50,7 +51,7 @@ func TestRollingSecretRotation(t *testing.T) {
 	}
 }
 
-// clientLoad is what clients do meanwhile. Each request has to succeed.
+// clientLoad is background client traffic in which every request must succeed.
 type clientLoad struct {
 	done atomic.Int64
 	stop func()
@@ -88,7 +89,7 @@ func startLoad(t *testing.T, nodes []*Node) *clientLoad {
 	return l
 }
 
-// waitForMore waits for more requests.
+// waitForMore waits until more requests have completed.
 func (l *clientLoad) waitForMore(t *testing.T) {
 	t.Helper()
 	before := l.done.Load()

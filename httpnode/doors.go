@@ -13,11 +13,11 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/peers"
 )
 
-// Doors says who gets in; the zero value lets everybody in. Peers can prove themselves to a node that runs by Run, not to one whose
-// Handler somebody else serves.
+// Doors configures TLS and authentication. The zero value allows all access. Peer authentication works only if the
+// node is served by Run, not if the caller serves Handler itself.
 type Doors = door.Config
 
-// checkOpenPaths finds what may not be open while the rest is closed.
+// checkOpenPaths returns an error if one of the paths cannot be exempted from authentication.
 func checkOpenPaths(paths []string) error {
 	for _, path := range paths {
 		switch path {
@@ -29,14 +29,14 @@ func checkOpenPaths(paths []string) error {
 	return nil
 }
 
-// denial is why a request was not let in.
+// denial is the reason why a request was denied.
 type denial uint8
 
 const (
-	deniedPeer       denial = iota // no proof of a peer
+	deniedPeer       denial = iota // not an authenticated peer
 	deniedPlain                    // no TLS
-	deniedSecret                   // no secret of a client that is known
-	deniedPermission               // not for this client
+	deniedSecret                   // missing or unknown secret
+	deniedPermission               // the client lacks the permission
 	denialsEnd
 )
 
@@ -46,7 +46,8 @@ func (d denial) String() string {
 
 type connKey struct{}
 
-// connContext lets requests know their connection; nil if nobody asks.
+// connContext returns the ConnContext hook that lets handlers find their connection, or nil if the node is not
+// secured.
 func (n *Node) connContext() func(context.Context, net.Conn) context.Context {
 	if n.door == nil {
 		return nil
@@ -59,13 +60,14 @@ func (n *Node) connContext() func(context.Context, net.Conn) context.Context {
 	}
 }
 
-// isLocalListener tells whether only this machine reaches a listener.
+// isLocalListener reports whether listener is bound to a loopback address.
 func isLocalListener(listener net.Listener) bool {
 	address, ok := listener.Addr().(*net.TCPAddr)
 	return ok && address.IP.IsLoopback()
 }
 
-// checkConnection takes peer messages from peers alone, and has clients speak TLS if they have to.
+// checkConnection is middleware that accepts peer messages only from authenticated peers, and rejects plaintext
+// client requests where TLS is required.
 func (n *Node) checkConnection(next http.Handler) http.Handler {
 	if n.door == nil {
 		return next
@@ -73,13 +75,13 @@ func (n *Node) checkConnection(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		conn, _ := r.Context().Value(connKey{}).(*door.Conn)
 		if conn != nil {
-			r.TLS = conn.TLS() // the server does not know: the door speaks TLS for it
+			r.TLS = conn.TLS() // package door terminates TLS, so net/http has not set it
 		}
 		switch {
 		case r.URL.Path == peers.Path:
 			if conn == nil || r.ProtoMajor != 1 || !conn.IsPeer() {
 				n.denied[deniedPeer].Add(1)
-				w.Header().Set("Connection", "close") // its body may have no end
+				w.Header().Set("Connection", "close") // the body may be endless
 				fail(w, r, http.StatusForbidden, "Peers have to prove that they belong to this store")
 				return
 			}
@@ -93,7 +95,7 @@ func (n *Node) checkConnection(next http.Handler) http.Handler {
 	})
 }
 
-// authorized asks who sends a request before it is handled.
+// authorized wraps the handler of a route with authentication, the permission check and auditing.
 func (n *Node) authorized(t *route) httprouter.Handle {
 	if n.door == nil || t.permission == door.Free {
 		return t.handle
@@ -106,7 +108,7 @@ func (n *Node) authorized(t *route) httprouter.Handle {
 		if t.prefix != nil {
 			prefix = t.prefix(r, params)
 		}
-		if t.path == listingPath && t.permission == door.Write { // its keys are in the body
+		if t.path == listingPath && t.permission == door.Write { // a transaction has its keys in the body
 			n.handleOrDeny(w, r, params, t, n.door.AdmitSome(r, t.permission))
 			return
 		}
@@ -125,7 +127,7 @@ func (n *Node) authorized(t *route) httprouter.Handle {
 	}
 }
 
-// requireRead denies a write whose answer shows the value of a key, unless its client may read that.
+// requireRead returns a denial unless the client may read key. It applies to writes whose response reveals the value.
 func (n *Node) requireRead(r *http.Request, key string) *door.Denial {
 	if _, blind := n.door.Admit(r, door.Read, key); blind != nil {
 		return &door.Denial{Status: http.StatusForbidden, Reason: "A write that depends on the value of its key takes the right to read it. Nothing was written"}
@@ -133,7 +135,8 @@ func (n *Node) requireRead(r *http.Request, key string) *door.Denial {
 	return nil
 }
 
-// authorizeChanges tells whether a client has the rights for each of some changes; if not it answers.
+// authorizeChanges reports whether the client has the permissions for all changes. If not, it writes the error
+// response.
 func (n *Node) authorizeChanges(w http.ResponseWriter, r *http.Request, changes []wire.Change) bool {
 	for i := range changes {
 		c, right := &changes[i], door.Write
@@ -152,12 +155,12 @@ func (n *Node) authorizeChanges(w http.ResponseWriter, r *http.Request, changes 
 	return true
 }
 
-// secretCookie has the secret of a client for an EventSource, which can send no header. It counts for
-// streams alone: browsers send cookies along with the requests of other sites, too, and those can
-// change nothing by a stream, nor read it.
+// secretCookie is the cookie that carries the client's secret for an EventSource, which cannot set headers. It is
+// accepted only for watch streams. Browsers also attach cookies to cross-site requests, but another site can neither
+// modify data through a stream nor read it.
 const secretCookie = "sequitur_secret"
 
-// withSecretOfCookie returns the request as if its cookie had come as Authorization.
+// withSecretOfCookie returns r with the secret cookie copied to the Authorization header, unless that is already set.
 func withSecretOfCookie(r *http.Request) *http.Request {
 	if cookie, err := r.Cookie(secretCookie); err == nil && len(r.Header["Authorization"]) == 0 {
 		r = r.Clone(r.Context())
@@ -166,7 +169,7 @@ func withSecretOfCookie(r *http.Request) *http.Request {
 	return r
 }
 
-// handleOrDeny handles a request unless it is denied.
+// handleOrDeny calls the route's handler, or writes the denial if there is one.
 func (n *Node) handleOrDeny(w http.ResponseWriter, r *http.Request, params httprouter.Params, t *route, denied *door.Denial) {
 	if denied != nil {
 		n.deny(w, r, denied)
@@ -185,11 +188,11 @@ func (n *Node) deny(w http.ResponseWriter, r *http.Request, denied *door.Denial)
 	fail(w, r, denied.Status, denied.Reason)
 }
 
-// auditWriter notes how a request ends.
+// auditWriter records the status of a response for the audit log.
 type auditWriter struct {
 	http.ResponseWriter
 	status    int
-	completed bool // the handler has not broken the answer off
+	completed bool // the handler did not abort the response
 }
 
 func (a *auditWriter) WriteHeader(status int) {
@@ -200,7 +203,7 @@ func (a *auditWriter) WriteHeader(status int) {
 // Unwrap lets http.ResponseController reach the connection.
 func (a *auditWriter) Unwrap() http.ResponseWriter { return a.ResponseWriter }
 
-// audit says who has asked for what, and how it ended. A status of 0 is that of an answer that was broken off.
+// audit logs the client, request and status. Status 0 means that the response was aborted.
 func (n *Node) audit(r *http.Request, client *door.Client, a *auditWriter) {
 	if !a.completed {
 		a.status = 0

@@ -19,7 +19,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/door"
 )
 
-// tlsClient is a client of TLS that trusts one authority. It makes a connection for each request if it is not to keep them.
+// tlsClient returns a client that trusts only the given CA. Unless keep is set, it opens a new connection for each
+// request.
 func tlsClient(t testing.TB, authority []byte, keep bool) *http.Client {
 	t.Helper()
 	roots := x509.NewCertPool()
@@ -56,7 +57,7 @@ func writeTestFile(t testing.TB, dir, name string, text []byte) string {
 	return path
 }
 
-// waitFor waits until something is so.
+// waitFor polls until is returns true, and fails the test on a timeout.
 func waitFor(t testing.TB, what string, is func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(longTimeout); !is(); time.Sleep(5 * time.Millisecond) {
@@ -66,8 +67,8 @@ func waitFor(t testing.TB, what string, is func() bool) {
 	}
 }
 
-// TestCertificateReloads changes the certificate of a node under load. No request fails, and new connections get the new
-// one. A broken file changes nothing, and the log says so.
+// TestCertificateReloads replaces a node's certificate under load. No request may fail, and new connections must get
+// the new certificate. An invalid file is logged and ignored.
 func TestCertificateReloads(t *testing.T) {
 	dir := t.TempDir()
 	first, cert, key := issueCert(t)
@@ -105,7 +106,7 @@ func TestCertificateReloads(t *testing.T) {
 	if !reached(old) {
 		t.Error("a broken file has closed the door")
 	}
-	writeTestFile(t, dir, "cert", nextCert) // one after the other, as people do it
+	writeTestFile(t, dir, "cert", nextCert) // one file at a time, as an operator would
 	writeTestFile(t, dir, "key", nextKey)
 	waitFor(t, "the second certificate", func() bool { return reached(fresh) })
 	if reached(old) {
@@ -117,7 +118,7 @@ func TestCertificateReloads(t *testing.T) {
 	clients.Wait()
 }
 
-// httpStatus returns the status of an answer; secret is that of a client.
+// httpStatus sends a request with an optional client secret, and returns the status of the response.
 func httpStatus(client *http.Client, method, url, body, secret string) (int, error) {
 	request, err := http.NewRequestWithContext(context.Background(), method, url, strings.NewReader(body))
 	if err != nil {
@@ -141,7 +142,7 @@ func httpStatus(client *http.Client, method, url, body, secret string) (int, err
 	return response.StatusCode, nil
 }
 
-// lockedBuffer is written and read at the same time.
+// lockedBuffer is a buffer that is safe for concurrent use.
 type lockedBuffer struct {
 	mu  sync.Mutex
 	buf bytes.Buffer

@@ -7,8 +7,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// append gives the records of a step to the log, and returns up to where that is durable. Nobody waits
-// for the writes of another replica's stream, unless an output shows them: hurry says so then.
+// append passes the records of a step to the log and returns the durable position. Records from a replication batch
+// are postponed, since nothing waits for them. If an output later depends on them, hurry is called.
 func (e *engine) append(cause *wire.Message, out *core.Output) core.Position {
 	if log, ok := e.log.(Lazy); ok && isReplicationBatch(cause) && !out.Forget {
 		log.Postpone()
@@ -25,7 +25,7 @@ func isReplicationBatch(message *wire.Message) (ok bool) {
 	return ok
 }
 
-// hurry tells the log that an output waits for a position.
+// hurry notifies the log that an output is waiting for the position after.
 func (e *engine) hurry(after core.Position) {
 	if log, ok := e.log.(Lazy); ok && after > e.hurried {
 		e.hurried = e.position
@@ -33,7 +33,7 @@ func (e *engine) hurry(after core.Position) {
 	}
 }
 
-// onDurable is called by the log.
+// onDurable is the log's callback for a new durable position or a write error.
 func (e *engine) onDurable(durable core.Position, err error) {
 	defer e.flushDirectly()
 	e.mu.Lock()
@@ -46,7 +46,7 @@ func (e *engine) onDurable(durable core.Position, err error) {
 	e.feed(core.Input{Kind: core.InputWake})
 }
 
-// advance lets out what waited for the log.
+// advance releases the outputs that were waiting for the log to reach durable.
 func (e *engine) advance(durable core.Position) {
 	if durable <= e.durable {
 		return

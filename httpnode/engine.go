@@ -19,60 +19,60 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/words"
 )
 
-// engine steps a machine: it serializes the inputs, reads the clocks, arms the timer, and lets no
-// output out before the log is durable up to its After position.
+// engine drives a machine. It serializes inputs, reads the clocks, arms the timer, and holds each output until the
+// log is durable up to the output's After position.
 type engine struct {
 	log           Log
 	logger        *slog.Logger
 	send          func(to string, message *wire.Message) // must not block
-	flush         func()                                 // nothing more follows send for now; must not block
-	flushDirectly func()                                 // the same, for a caller that has time to write, and does not hold the mutex
-	setPeers      func(members []string)                 // the configuration has other members now; must not block
+	flush         func()                                 // ends a series of sends; must not block
+	flushDirectly func()                                 // like flush, but may write; called without the mutex
+	setPeers      func(members []string)                 // called on a new configuration; must not block
 
-	rejectedByPeers func(machine) string // says that peers refuse the node, "" if they do not; must not block
+	rejectedByPeers func(machine) string // returns a message if peers reject this node, else ""; must not block
 
 	mu      sync.Mutex
 	machine machine
 	output  core.Output
 
-	configuration *view.Configuration // that is followed
+	configuration *view.Configuration // last passed to setPeers
 	origin        time.Time           // of the machine's monotonic clock
 	lastID        core.RequestID
-	current       *call // the request that is being stepped: not in calls yet
+	current       *call // the request being stepped; not yet in calls
 	calls         map[core.RequestID]*call
 	pool          callPool
 
 	position core.Position // of the machine's state
 	durable  core.Position // of the log
-	hurried  core.Position // up to where the log knows that somebody waits
+	hurried  core.Position // up to here the log knows that outputs are waiting
 	replies  held.Queue[core.Position, core.Response]
 	sends    held.Queue[core.Position, core.Send]
 	space    diskSpace
 	memory   memory
 
-	recording      *recording.File // nil: none
-	recordingEnded chan struct{}   // closed when it is full
+	recording      *recording.File // nil if not recording
+	recordingEnded chan struct{}   // closed when the recording is full or its file is gone
 
 	stats    engineStats
 	requests requestStats // not guarded by the mutex
-	debug    bool         // log which request minted a dot
+	debug    bool         // log the request behind each new dot
 
 	timer   *time.Timer
 	armed   time.Duration // monotonic time at which the timer fires; 0: not armed
 	started bool
 	closed  bool
-	fault   error // why the machine must not be stepped any more
+	fault   error // why the machine has halted
 
-	ready        chan struct{} // closed when others may count on the node for the first time
+	ready        chan struct{} // closed when the node first becomes ready
 	wasReady     bool
-	exitAllowed  chan struct{} // closed when a node that was asked to stop may end
+	exitAllowed  chan struct{} // closed when a stopping node may exit
 	mayExit      bool
-	unreplicated string // what only this node had then; later writes are with others as well, who have not told so yet
+	unreplicated string // Machine.Alone when mayExit was set; later writes are replicated, if not yet confirmed
 	stopping     bool
 	halted       chan struct{} // closed when fault is set
 
 	ended   chan struct{} // closed by close
-	checked chan struct{} // closed when checkLimits has ended; nil: it never ran
+	checked chan struct{} // closed when checkLimits returns; nil if it never ran
 }
 
 func newEngine(log Log, logger *slog.Logger, send func(string, *wire.Message)) *engine {
@@ -104,7 +104,7 @@ func (e *engine) start(m machine, position core.Position) {
 	e.step(core.Input{Kind: core.InputWake})
 }
 
-// close ends all stepping. Requests that wait are not answered any more.
+// close stops the engine. Pending requests get no response.
 func (e *engine) close() {
 	e.mu.Lock()
 	if !e.closed {
@@ -120,8 +120,8 @@ func (e *engine) close() {
 	}
 }
 
-// do has the machine answer a request. When ctx ends first the machine is told to forget the
-// request, and the response has status zero. The caller releases the call.
+// do submits a request to the machine, waits for the response and updates the stats. If ctx ends first, the request
+// is canceled and the response has status zero. The caller must release the call.
 func (e *engine) do(ctx context.Context, request core.Request) *call {
 	begin := time.Now()
 	c := e.pool.take()
@@ -146,7 +146,7 @@ func (e *engine) exchange(ctx context.Context, c *call, request core.Request) {
 	revocable := request.Op.Writes() && !dispatchedWrite(&e.output)
 	e.mu.Unlock()
 
-	if revocable { // it must not be made after its client has given it up
+	if revocable { // the write must not happen after its client has disconnected
 		shortcut.WatchClient(ctx)
 	}
 	select {
@@ -158,7 +158,7 @@ func (e *engine) exchange(ctx context.Context, c *call, request core.Request) {
 	}
 }
 
-// dispatchedWrite tells whether a step has made a write, or has handed one to its owner.
+// dispatchedWrite reports whether a step applied a write or forwarded one to its owner.
 func dispatchedWrite(out *core.Output) bool {
 	return len(out.Accepted) > 0 || slices.ContainsFunc(out.Sends, func(s core.Send) bool {
 		f, ok := s.Message.Body.(*wire.Forward)
@@ -181,7 +181,7 @@ func (e *engine) forget(c *call) {
 	e.detach(c)
 }
 
-// detach makes sure that nobody touches c after it.
+// detach removes all of the engine's references to c and clears any pending signal.
 func (e *engine) detach(c *call) {
 	delete(e.calls, c.id)
 	select {
@@ -190,8 +190,8 @@ func (e *engine) detach(c *call) {
 	}
 }
 
-// receive feeds messages of a peer, one after the other. The caller flushes what they make this
-// node send, so that it leaves together. The error is that of err.
+// receive feeds a peer's messages to the machine in order. The caller flushes afterwards, so that the resulting
+// messages are sent together. The result is the same as that of err.
 func (e *engine) receive(messages []*wire.Message) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -201,7 +201,7 @@ func (e *engine) receive(messages []*wire.Message) error {
 	return e.errLocked()
 }
 
-// inspect calls f with the machine, which f must only look at.
+// inspect calls f with the machine, under the mutex, if the engine is running. f must not modify the machine.
 func (e *engine) inspect(f func(machine)) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -210,14 +210,14 @@ func (e *engine) inspect(f func(machine)) {
 	}
 }
 
-// err is why the engine does not run: not started, closed, or halted; nil when it runs.
+// err returns nil if the engine is running. Otherwise it returns the reason: not started, closed or halted.
 func (e *engine) err() error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.errLocked()
 }
 
-// errLocked is err for who holds the mutex.
+// errLocked is err for callers that hold the mutex.
 func (e *engine) errLocked() error {
 	switch {
 	case e.fault != nil:
@@ -231,7 +231,7 @@ func (e *engine) errLocked() error {
 	}
 }
 
-// startingError says that the node is, and how far it is with reading back what it had stored.
+// startingError returns errNotStarted, with the progress of recovery if the log reports it.
 func (e *engine) startingError() error {
 	if log, ok := e.log.(interface{ Restored() uint64 }); ok {
 		if n := log.Restored(); n > 0 {
@@ -250,7 +250,7 @@ func (e *engine) wake() {
 
 func (e *engine) isRunning() bool { return e.started && !e.closed && e.fault == nil }
 
-// step is feed with the messages on their way when it returns.
+// step calls feed and flushes the outgoing messages.
 func (e *engine) step(input core.Input) {
 	e.feed(input)
 	e.flush()
@@ -261,7 +261,7 @@ func (e *engine) feed(input core.Input) {
 	if !e.isRunning() {
 		return
 	}
-	// A machine that panicked is in no state to go on from; the process may still say so.
+	// After a panic the machine's state cannot be trusted. Halt it, but keep the process alive to report the failure.
 	defer func() {
 		if p := recover(); p != nil {
 			e.logger.Error("the machine panicked", "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
@@ -318,8 +318,8 @@ func (e *engine) feed(input core.Input) {
 	}
 }
 
-// updatePeers tells the transport of a new configuration. Sends of the same step are for its
-// members.
+// updatePeers passes the members of a new configuration to the transport. It must run before the messages of the same
+// step are sent, since they may address new members.
 func (e *engine) updatePeers() {
 	configuration := e.machine.Configuration()
 	if configuration == nil || configuration == e.configuration {
@@ -337,7 +337,7 @@ func (e *engine) reply(response *core.Response) {
 	c := e.current
 	if c == nil || c.id != response.ID {
 		if c = e.calls[response.ID]; c == nil {
-			return // its client is gone
+			return // the client is gone
 		}
 	}
 	if response.After > e.durable {
@@ -354,8 +354,8 @@ func (e *engine) reply(response *core.Response) {
 	}
 }
 
-// arm makes sure that the timer fires at wakeAt or before. A timer that fires too early costs one
-// step that does nothing; moving it at every step would cost more.
+// arm ensures that the timer fires no later than wakeAt. Firing early costs one empty step, which is cheaper than
+// resetting the timer on every step.
 func (e *engine) arm(now, wakeAt time.Duration) {
 	if e.armed != 0 && e.armed <= wakeAt {
 		return

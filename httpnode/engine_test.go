@@ -18,7 +18,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/spool"
 )
 
-// sent collects what an engine sends.
+// sent collects the epochs of the messages that an engine sends.
 type sent struct {
 	mu     sync.Mutex
 	epochs []uint64
@@ -36,10 +36,10 @@ func (s *sent) all() []uint64 {
 	return slices.Clone(s.epochs)
 }
 
-// TestLateLog steps a machine whose outputs reveal more than the log has, and lets the log follow.
+// TestLateLog checks that outputs are held until the log is durable up to their position.
 func TestLateLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var durable []core.Position // as the machine was told
+		var durable []core.Position // as passed to the machine
 		m := &fakeMachine{}
 		m.onStep = func(input core.Input, out *core.Output) {
 			durable = append(durable, input.Durable)
@@ -47,13 +47,13 @@ func TestLateLog(t *testing.T) {
 				return
 			}
 			switch id := input.Request.ID; input.Request.Op {
-			case wire.OpPut: // changes state; everything about it waits
+			case wire.OpPut: // modifies state, so dependent outputs wait
 				out.Position++
 				out.Records = append(out.Records, core.Record{Key: []byte("k")})
 				out.Replies = append(out.Replies, core.Response{ID: id, After: out.Position, Status: wire.StatusCreated, Token: []byte("new")})
 				out.Sends = append(out.Sends, core.Send{To: "b:1", After: out.Position, Message: heartbeat(uint64(out.Position))},
 					core.Send{To: "b:1", Message: heartbeat(100 + uint64(out.Position))})
-			case wire.OpGet: // something that has long been durable
+			case wire.OpGet: // reads data that is already durable
 				out.Replies = append(out.Replies, core.Response{ID: id, Status: wire.StatusFound, Token: []byte("old")})
 			}
 		}
@@ -67,7 +67,7 @@ func TestLateLog(t *testing.T) {
 		var mu sync.Mutex
 		var order []string
 		ask := func(op wire.Op) {
-			ctx, cancel := context.WithTimeout(context.Background(), time.Minute) // an answer that never comes fails the test
+			ctx, cancel := context.WithTimeout(context.Background(), time.Minute) // fail instead of hanging
 			defer cancel()
 			c := e.do(ctx, core.Request{Op: op})
 			defer c.release()
@@ -114,7 +114,7 @@ func TestLateLog(t *testing.T) {
 	})
 }
 
-// TestForget has a machine begin a new life: what it had on record is void.
+// TestForget checks that a new incarnation discards all earlier records.
 func TestForget(t *testing.T) {
 	m := &fakeMachine{onStep: func(input core.Input, out *core.Output) {
 		out.Position++
@@ -135,7 +135,7 @@ func TestForget(t *testing.T) {
 	}
 }
 
-// TestFollow wants to hear of every configuration once, before what its step sends.
+// TestFollow checks that the transport learns of each configuration once, before the messages of the same step.
 func TestFollow(t *testing.T) {
 	var order []string
 	m := &fakeMachine{}
@@ -161,7 +161,7 @@ func TestFollow(t *testing.T) {
 	}
 }
 
-// TestLateReplyOfCancelled loses the client of a write before the log has it.
+// TestLateReplyOfCancelled cancels a write before it is durable.
 func TestLateReplyOfCancelled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var kinds []core.InputKind
@@ -205,7 +205,7 @@ func TestAnswerOnCancel(t *testing.T) {
 	n := fakeNode(t, m, Config{})
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	for range 100 { // calls are reused: a left-over signal would show
+	for range 100 { // calls are reused, so a stale signal would show up
 		c := n.engine.do(ctx, core.Request{Op: wire.OpPut})
 		if c.response.Status != wire.StatusUnsatisfied {
 			t.Fatalf("status %v", c.response.Status)
@@ -214,7 +214,7 @@ func TestAnswerOnCancel(t *testing.T) {
 	}
 }
 
-// TestTokenIsCopied has a machine that reuses the memory of tokens, as the real one does.
+// TestTokenIsCopied uses a machine that reuses its token buffer, as the real one does.
 func TestTokenIsCopied(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		token := []byte("first")
@@ -254,7 +254,7 @@ func TestTokenIsCopied(t *testing.T) {
 	})
 }
 
-// TestTimer wants a step at each WakeAt, also when it moves forward or back.
+// TestTimer checks that the machine is stepped at each WakeAt, even if that moves earlier or later.
 func TestTimer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var wakes []time.Duration
@@ -267,7 +267,7 @@ func TestTimer(t *testing.T) {
 					next += 10 * time.Second
 				}
 			} else {
-				next = input.Mono + time.Second // sooner than what is armed
+				next = input.Mono + time.Second // earlier than the armed timer
 			}
 			out.WakeAt = next
 		}
@@ -354,7 +354,7 @@ func TestHandlersConcurrently(t *testing.T) {
 		if input.Kind == core.InputRequest && len(waiting) < 4 {
 			return
 		}
-		for _, id := range waiting { // the fourth, or the timer, answers all
+		for _, id := range waiting { // the fourth request, or the timer, completes all of them
 			out.Replies = append(out.Replies, core.Response{ID: id, After: out.Position, Status: wire.StatusCreated, Token: []byte("T"), Shard: 1})
 		}
 		waiting = waiting[:0]
@@ -372,8 +372,8 @@ func TestHandlersConcurrently(t *testing.T) {
 	clients.Wait()
 }
 
-// TestDroppedWriteDidNotRun gives up a write that waits for what it depends on: it has run nowhere, and nobody is
-// told that its outcome is unknown.
+// TestDroppedWriteDidNotRun cancels a write that is waiting for its dependencies. It has not run anywhere, so its
+// outcome must not be reported as unknown.
 func TestDroppedWriteDidNotRun(t *testing.T) {
 	s := newPartitionable(t, 3, core.Config{ShardCount: 1})
 	s.cut.Store(true)

@@ -13,14 +13,14 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// An entry is a key with its value as an object on one line: so it stands on a page, and in the file of an export.
+// An entry is a key and its value, encoded as a one-line JSON object. Listings and export files use this format.
 
 // Entry is a key with its value.
 type Entry struct {
 	Key     string
 	Value   []byte        // JSON text
-	Expires time.Time     // when the key is deleted by itself; the zero value: never, or as TTL says
-	TTL     time.Duration // likewise, from when it is written; 0: not said. Only ReadEntry sets it, and Expires counts more
+	Expires time.Time     // absolute expiry; if zero, TTL applies
+	TTL     time.Duration // expiry relative to the write; 0: none. Set only by ReadEntry; Expires takes precedence
 }
 
 // AppendEntry appends an entry as JSON text.
@@ -43,14 +43,14 @@ func spillEntry(w io.Writer, buf []byte, e *wire.Entry) []byte {
 	return append(buf, '}')
 }
 
-// appendExpires appends the member that says when a key is deleted by itself.
+// appendExpires appends the "expires" member.
 func appendExpires(buf []byte, at time.Time) []byte {
 	buf = at.UTC().AppendFormat(append(buf, `,"expires":"`...), "2006-01-02T15:04:05.000Z")
 	return append(buf, '"')
 }
 
-// appendKey appends a key as a JSON string. One that is no UTF-8 has no such string: it is an object with the key as it is
-// written in a URL.
+// appendKey appends a key as a JSON string. A key that is not valid UTF-8 is instead encoded as an object with the
+// URL-escaped key: {"url":"%FF"}.
 func appendKey(buf, key []byte) []byte {
 	if utf8.Valid(key) {
 		return appendQuoted(buf, key)
@@ -59,7 +59,7 @@ func appendKey(buf, key []byte) []byte {
 	return append(buf, '}')
 }
 
-// Errors of ReadEntry, beside those of text that is no JSON object.
+// Errors of ReadEntry, in addition to JSON syntax errors.
 var (
 	errNoKey    = errors.New("httpnode: it has no key")
 	errNoValue  = errors.New("httpnode: it has no value")
@@ -69,12 +69,12 @@ var (
 
 const expiryHint = `"ttl":60 says in how many seconds the key ends, and "expires":"2026-01-31T12:00:00Z" when`
 
-// ReadEntry reads an entry by the rules for the body of a PUT: members of other names are ignored. The value comes without
-// insignificant white space. When a key ends may stand there as other programs write it, or else is an error: a session must not
-// stay for ever because nobody understood when it ends.
+// ReadEntry parses an entry by the rules for a PUT body: unknown members are ignored, and insignificant white space
+// is removed from the value. The expiry may be given in the formats of other stores. An expiry that cannot be parsed
+// is an error, because ignoring it would keep a key such as a session forever.
 func ReadEntry(text []byte) (e Entry, err error) {
 	var key, value span
-	var wrong error // of a time
+	var wrong error // the first invalid expiry
 	err = scanObject(text, func(name []byte, member span) {
 		switch string(name) {
 		case "key":
@@ -127,8 +127,9 @@ func (e *Entry) setKey(name span) (err error) {
 	return nil
 }
 
-// readExpiry reads a member that says when the key ends: as a time, in seconds since 1970, or in seconds or milliseconds from now on.
-// false: it cannot be understood. -1 is never, as for Redis. 0 is over for one program and never for another.
+// readExpiry parses an expiry member: a timestamp, Unix seconds, or seconds or milliseconds from now. It returns
+// false if the member cannot be parsed. -1 means never, as in Redis. 0 is rejected, because it means "expired" to
+// some programs and "never" to others.
 func (e *Entry) readExpiry(name []byte, member span) bool {
 	text := string(member.text)
 	if member.isString() {
@@ -157,7 +158,8 @@ func (e *Entry) readExpiry(name []byte, member span) bool {
 	return err == nil && n > 0 && n <= lastTime
 }
 
-// Seconds since 1970 are between these: less is a time from now on, more are milliseconds.
+// The plausible range of a Unix time in seconds. Smaller numbers are probably durations, and larger ones
+// milliseconds.
 const (
 	firstTime = 1e9
 	lastTime  = 9e9

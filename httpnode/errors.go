@@ -2,7 +2,7 @@ package httpnode
 
 import "errors"
 
-// ErrPanic is wrapped by the error of Run when the machine panicked: an error of this program.
+// ErrPanic is wrapped by the error that Run returns if the machine panicked. It indicates a bug in Sequitur.
 var ErrPanic = errors.New("httpnode: the machine panicked, please report this")
 
 var (

@@ -18,7 +18,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// fakeMachine does what a test says.
+// fakeMachine is a machine that is scripted by the test.
 type fakeMachine struct {
 	onStep        func(input core.Input, out *core.Output)
 	configuration *view.Configuration
@@ -26,7 +26,7 @@ type fakeMachine struct {
 	position      core.Position
 	have          causal.Coverage
 	figures       core.Figures
-	down          int // member that is down; 0: the first one
+	down          int // index of the member that is down
 }
 
 func (m *fakeMachine) Step(input core.Input, out *core.Output) {
@@ -66,7 +66,7 @@ func (m *fakeMachine) Full(member int) bool { return member == 1 }
 
 func (m *fakeMachine) Unconfirmed(member int) uint64 { return uint64(10 * member) }
 
-// respondingMachine makes a machine that gives every request this response, and notes what it was asked.
+// respondingMachine returns a machine that gives every request this response, and appends the requests to asked.
 func respondingMachine(response core.Response, asked *[]core.Request) *fakeMachine {
 	return &fakeMachine{onStep: func(input core.Input, out *core.Output) {
 		if input.Kind == core.InputRequest {
@@ -80,7 +80,7 @@ func respondingMachine(response core.Response, asked *[]core.Request) *fakeMachi
 
 const testAddress = "127.0.0.1:8081"
 
-// fakeNode is a node around a fake machine.
+// fakeNode returns a started node that runs m.
 func fakeNode(t testing.TB, m machine, config Config) *Node {
 	t.Helper()
 	config.Machine.Address = testAddress
@@ -112,7 +112,7 @@ func do(h http.Handler, method, target, body string, header ...string) *httptest
 	return w
 }
 
-// wantJSON checks a response; want is "STATUS BODY".
+// wantJSON checks the status, body and content type of a response.
 func wantJSON(t *testing.T, w *httptest.ResponseRecorder, status int, body string) {
 	t.Helper()
 	body = withDefaultCode(status, body)
@@ -124,7 +124,7 @@ func wantJSON(t *testing.T, w *httptest.ResponseRecorder, status int, body strin
 	}
 }
 
-// withDefaultCode adds to an error the code that most errors of this status have, unless it has one.
+// withDefaultCode adds the status's default code to an error body that has no code.
 func withDefaultCode(status int, body string) string {
 	usual := map[int]string{401: "denied", 403: "denied", 404: "not-found", 409: "conflict", 503: "unavailable"}[status]
 	if before, after, found := strings.Cut(body, `","message":"Error in `); found && !strings.Contains(before, `","code":"`) {
@@ -133,7 +133,7 @@ func withDefaultCode(status int, body string) string {
 	return body
 }
 
-// manualLog is a log that becomes durable when the test says so.
+// manualLog is a log whose durable position is advanced by the test.
 type manualLog struct {
 	mu       sync.Mutex
 	appended core.Position
@@ -161,7 +161,7 @@ func (l *manualLog) Close() error {
 	return nil
 }
 
-// bootstrapConfig is a configuration of nodes a:1, b:1, … in the given number of shards.
+// bootstrapConfig returns the initial configuration for the addresses and the number of shards.
 func bootstrapConfig(shards int, addresses ...string) *view.Configuration {
 	f := view.Founding{ShardCount: shards}
 	for i, address := range addresses {
@@ -170,7 +170,7 @@ func bootstrapConfig(shards int, addresses ...string) *view.Configuration {
 	return view.Found(f)
 }
 
-// heartbeat is a message that says nothing.
+// heartbeat returns an empty heartbeat with epoch n.
 func heartbeat(n uint64) *wire.Message {
 	return &wire.Message{Epoch: n, From: 1, To: 2, Body: new(wire.Heartbeat)}
 }

@@ -8,22 +8,22 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// outcome is how a request ended, for the figures: a wire.Status, or one of those below.
+// outcome is the result of a request in the stats: a wire.Status or one of the constants below.
 type outcome uint8
 
-// Outcomes that no machine gives. They begin above every wire.Status.
+// Outcomes that do not come from the machine. They are greater than every wire.Status.
 const (
-	outcomeInvalid   outcome = iota + 32 // refused before the machine saw it: 400, 404 or 413
-	outcomeAbandoned                     // no answer: the client went away, or the node stops; nothing is said about the store
-	outcomeUnknown                       // the same of a write or of a change, which may have taken effect
+	outcomeInvalid   outcome = iota + 32 // rejected before reaching the machine: 400, 404 or 413
+	outcomeAbandoned                     // no response, because the client disconnected or the node is stopping
+	outcomeUnknown                       // an abandoned write or membership change, which may have taken effect
 	outcomeEnd
 )
 
-// Operations on keys are counted one by one.
+// Operation classes for the stats. GET, PUT and DELETE each have their own class, whose number is the wire.Op.
 const (
-	classOther          = 0                       // questions that concern no key
-	classAdministration = int(wire.OpDelete) + 1  // changes of members and shards
-	classPost           = classAdministration + 1 // counters, sets, leases and writes of several keys
+	classOther          = 0                       // queries that involve no key
+	classAdministration = int(wire.OpDelete) + 1  // membership and shard changes
+	classPost           = classAdministration + 1 // counters, sets, leases and transactions
 	classEnd            = classPost + 1
 )
 
@@ -50,14 +50,13 @@ func (h *histogram) observe(d time.Duration) {
 	h.total.Add(int64(d))
 }
 
-// requestStats are what the requests of clients came to. Each counter is moved by whoever brings
-// the request, without the engine's mutex.
+// requestStats counts client requests by class and outcome. Handlers update it without the engine's mutex.
 type requestStats struct {
 	ended    [classEnd][outcomeEnd]atomic.Uint64
-	duration [classEnd]histogram // of what the machine was asked
+	duration [classEnd]histogram // of requests that reached the machine
 }
 
-// opClass is as what an operation is counted.
+// opClass returns the class under which op is counted.
 func opClass(op wire.Op) int {
 	switch {
 	case op.OnKey():
@@ -71,12 +70,12 @@ func opClass(op wire.Op) int {
 	}
 }
 
-// isWriteClass tells whether the operations that are counted so write keys.
+// isWriteClass reports whether the operations of a class write keys.
 func isWriteClass(as int) bool {
 	return as == classPost || as < classAdministration && wire.Op(as).Writes()
 }
 
-// end counts a request that a machine was asked.
+// end counts a request that was submitted to the machine.
 func (f *requestStats) end(op wire.Op, c *call, took time.Duration) {
 	result := outcome(c.response.Status)
 	if result == 0 {
@@ -93,17 +92,18 @@ func (f *requestStats) end(op wire.Op, c *call, took time.Duration) {
 	f.duration[as].observe(took)
 }
 
-// invalid counts a request that was refused without asking.
+// invalid counts a request that was rejected before reaching the machine.
 func (f *requestStats) invalid(op wire.Op) { f.ended[opClass(op)][outcomeInvalid].Add(1) }
 
-// engineStats are counted under the engine's mutex.
+// engineStats holds the counters that are guarded by the engine's mutex.
 type engineStats struct {
-	probes    map[core.Probe]uint64 // all that the machine knows, from the beginning
-	forwarded uint64                // requests handed to an owner of their key, other tries included
-	proxied   uint64                // reads that a sibling was asked to answer meanwhile
+	probes    map[core.Probe]uint64 // has an entry for every probe from the start
+	forwarded uint64                // requests forwarded to an owner of their key, including retries
+	proxied   uint64                // waiting reads that were also sent to a sibling
 }
 
-// newEngineStats begins every probe at zero, or the first time of each would be invisible to rate().
+// newEngineStats initializes every probe to zero. Otherwise Prometheus's rate() would miss the first occurrence of
+// each.
 func newEngineStats() (f engineStats) {
 	f.probes = map[core.Probe]uint64{}
 	for _, probe := range core.Probes() {
@@ -112,7 +112,7 @@ func newEngineStats() (f engineStats) {
 	return f
 }
 
-// observe counts what a step did. There are few probes and most steps have none.
+// observe counts the probes and forwards of a step. Most steps have no probes.
 func (f *engineStats) observe(out *core.Output) {
 	for _, probe := range out.Probes {
 		f.probes[probe]++

@@ -19,20 +19,20 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/peers"
 )
 
-// partitionable is a store whose nodes hear nothing of each other while it is cut.
+// partitionable is a cluster whose peer messages are dropped while cut is set.
 type partitionable struct {
 	nodes []*Node
-	among []*Node // the cut is between these only; nil: all. Set before the first cut
+	among []*Node // the nodes to partition; nil: all. Set before the first cut
 	cut   atomic.Bool
 }
 
-// severs tells whether a message between nodes is lost while the store is cut.
+// severs reports whether the partition applies to a message from one node to another.
 func (s *partitionable) severs(from string, to *Node) bool {
 	return s.among == nil || slices.Contains(s.among, to) &&
 		slices.ContainsFunc(s.among, func(n *Node) bool { return n.Address() == from })
 }
 
-// severedBody breaks off while its way is cut.
+// severedBody is a request body that aborts while the link is cut.
 type severedBody struct {
 	io.ReadCloser
 	cut func() bool
@@ -63,8 +63,7 @@ func newPartitionable(t *testing.T, count int, machine core.Config) *partitionab
 	return s
 }
 
-// flood is many clients that send requests to one node at a time, each as soon as the one before was
-// answered.
+// flood is a set of concurrent clients that send back-to-back requests to one node.
 type flood struct {
 	t       *testing.T
 	node    *Node
@@ -74,11 +73,11 @@ type flood struct {
 	clients sync.WaitGroup
 
 	mu      sync.Mutex
-	answers map[string]int // by status and, if it is an error, body
-	refused int            // answers that the node has too much waiting
+	answers map[string]int // counts by status and, for errors, body
+	refused int            // responses that report too many waiting requests
 }
 
-// startFlood sends total requests over the given number of connections; request makes the i-th.
+// startFlood sends total requests over the given number of connections. request returns the i-th one.
 func startFlood(t *testing.T, node *Node, total, connections int, request func(i int) (method, key, body string)) *flood {
 	ctx, giveUp := context.WithCancel(context.Background())
 	f := &flood{t: t, node: node, limit: node.config.Machine, giveUp: giveUp, answers: map[string]int{}}
@@ -95,7 +94,7 @@ func startFlood(t *testing.T, node *Node, total, connections int, request func(i
 	return f
 }
 
-// send sends one request. An error is an answer only to a client that has given up.
+// send sends one request. A transport error is acceptable only after the clients have been canceled.
 func (f *flood) send(ctx context.Context, method, key, body string) {
 	r, err := http.NewRequestWithContext(ctx, method, "http://"+f.node.Address()+keyPrefix+key, strings.NewReader(body))
 	if err != nil {
@@ -123,7 +122,7 @@ func (f *flood) send(ctx context.Context, method, key, body string) {
 	f.checkBound()
 }
 
-// overloaded is the refusal that SPEC.md documents: status, Retry-After, body.
+// overloaded returns the rejection that SPEC.md documents: status, Retry-After and body.
 func overloaded(method string) string {
 	return `503 1 {"error":"Too many requests wait for their dependencies; try again later","code":"unavailable","message":"Error in ` + method + `"}`
 }
@@ -137,7 +136,7 @@ func (f *flood) count(answer string, refused bool) {
 	}
 }
 
-// checkBound tells whether the requests that wait are few enough.
+// checkBound reports whether the waiting requests are within the limits.
 func (f *flood) checkBound() bool {
 	s := f.node.engine.snapshot()
 	if s.Waiting > f.limit.MaxWaiting || s.WaitingBytes > f.limit.MaxWaitingBytes {
@@ -147,7 +146,8 @@ func (f *flood) checkBound() bool {
 	return true
 }
 
-// until polls for a condition; when it does not come, or too much waits, all clients give up.
+// until polls for a condition. On a timeout, or if too many requests are waiting, it cancels the clients and fails
+// the test.
 func (f *flood) until(what string, condition func() bool) {
 	f.t.Helper()
 	ticker := time.NewTicker(2 * time.Millisecond)
@@ -169,14 +169,14 @@ func (f *flood) untilRefused(count int) {
 	})
 }
 
-// end has the clients that still wait give up, and returns when all are gone.
+// end cancels the remaining clients and waits for them to exit.
 func (f *flood) end() {
 	f.giveUp()
 	f.clients.Wait()
 	f.client.CloseIdleConnections()
 }
 
-// wantAll wants each request answered: so many refused, and the rest as other says.
+// wantAll checks that every request completed: refused of them were rejected, and other accepts the rest.
 func (f *flood) wantAll(total, refused int, other func(answer string) bool) {
 	f.t.Helper()
 	rest, unexpected := 0, 0
@@ -204,21 +204,21 @@ func (f *flood) wantNothingLeft() {
 	})
 }
 
-// wantNoLeak has the end of a test compare the goroutines with those there are now.
+// wantNoLeak checks at the end of the test that no new goroutines remain.
 func wantNoLeak(t *testing.T) {
 	before := goleak.IgnoreCurrent()
 	t.Cleanup(func() { goleak.VerifyNone(t, before) })
 }
 
-// TestFloodOfUncovered asks a node for writes that it has not got, while its sibling, which has them, cannot
-// be reached. In the end it can.
+// TestFloodOfUncovered floods a node with requests that depend on a write that only its unreachable sibling has. The
+// partition heals at the end.
 func TestFloodOfUncovered(t *testing.T) {
 	const total, valueSize = 800, 16 << 10
 	tests := []struct {
 		name       string
 		machine    core.Config
-		writesOnly bool // all of one size
-		holds      int  // requests
+		writesOnly bool // all of the same size
+		holds      int  // requests that can wait
 	}{
 		{"count", core.Config{MaxWaiting: 60, MaxWaitingBytes: 1 << 20}, false, 60},
 		{"bytes", core.Config{MaxWaiting: 1000, MaxWaitingBytes: 512 << 10}, true, 31},
@@ -263,7 +263,7 @@ func TestFloodOfUncovered(t *testing.T) {
 	}
 }
 
-// TestFloodOfUnsatisfied is the same, but the wait ends before the sibling comes back.
+// TestFloodOfUnsatisfied is like TestFloodOfUncovered, but the requests time out before the partition heals.
 func TestFloodOfUnsatisfied(t *testing.T) {
 	wantNoLeak(t)
 	const total = 1000
@@ -288,8 +288,7 @@ func TestFloodOfUnsatisfied(t *testing.T) {
 	f.end()
 }
 
-// TestFloodOfForwarded asks a node for a key of another shard, which cannot be reached, until the clients
-// go away.
+// TestFloodOfForwarded floods a node with requests for a key of an unreachable shard, until the clients disconnect.
 func TestFloodOfForwarded(t *testing.T) {
 	wantNoLeak(t)
 	const total, holds = 1000, 40
@@ -318,7 +317,7 @@ func TestFloodOfForwarded(t *testing.T) {
 	}
 }
 
-// foreignKey writes a key that lives in another shard than a node, and names the shard.
+// foreignKey writes a key that is not in the shard of n, and returns the key and its shard.
 func foreignKey(t *testing.T, n *Node) (key, shard string) {
 	t.Helper()
 	for i := range 100 {
@@ -338,8 +337,8 @@ func foreignKey(t *testing.T, n *Node) (key, shard string) {
 	return "", ""
 }
 
-// TestFloodAtOwner has two nodes forward writes that none of the owners can run yet: each owner lacks a
-// write of the other one. The owner has less room than the two nodes together.
+// TestFloodAtOwner has two nodes forward writes that no owner can apply yet, because each owner lacks a write of the
+// other. An owner's limit is lower than that of the two senders combined.
 func TestFloodAtOwner(t *testing.T) {
 	wantNoLeak(t)
 	const total, holds = 400, 30

@@ -14,38 +14,41 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// follower gets what has changed since a state: from the owners of all shards, until it is closed under causes.
+// follower fetches the writes since a known state from the owners of all shards, until the result is causally
+// complete.
 type follower struct {
 	engine *engine
 	query  page.Query
 
 	began   time.Time
-	skipped bool // a shard has told nothing
+	skipped bool // a shard did not respond
 }
 
-// followResult says how that ended.
+// followResult is the result of follower.follow. Greater values are worse.
 type followResult uint8
 
 const (
 	followDone      followResult = iota
-	followSkipped                // one shard tells nothing now; the others go on without it
-	followFailed                 // it may go better later
-	followCompacted              // nobody knows any more what was deleted since that state
+	followSkipped                // one shard is not responding; continue with the others
+	followFailed                 // a retry may succeed
+	followCompacted              // tombstones since the known state have been dropped
 )
 
-// byTime is an order in which each change comes after those that it follows, unless these were overtaken by a later one of their key.
+// byTime orders entries by timestamp. Each write then comes after its dependencies, unless a dependency was
+// overwritten by a later write to its key.
 func byTime(a, b wire.Entry) int {
 	return cmp.Or(cmp.Compare(a.Clock, b.Clock), cmp.Compare(a.Dot.Replica, b.Dot.Replica), bytes.Compare(a.Key, b.Key))
 }
 
-// currentConfiguration is that in force, nil while there is no store.
+// currentConfiguration returns the configuration in force, or nil before bootstrap or if the engine is not running.
 func (e *engine) currentConfiguration() (c *view.Configuration) {
 	e.inspect(func(m machine) { c = m.Configuration() })
 	return c
 }
 
-// follow asks for the changes on behalf of somebody who has seen some tokens. After each part, between is called if it is not nil;
-// it returns false to end this. It fails if the changes of one shard follow those of another one that stays silent.
+// follow fetches the writes for a client that has seen tokens. If between is not nil, it is called after each round
+// of parts and returns false to abort. follow fails if one shard's writes depend on those of a shard that stays
+// unresponsive.
 func (f *follower) follow(ctx context.Context, tokens string, between func(*page.Page) bool) (*page.Page, followResult) {
 	c := f.engine.currentConfiguration()
 	if c == nil {
@@ -59,7 +62,7 @@ func (f *follower) follow(ctx context.Context, tokens string, between func(*page
 			answered = time.Now()
 		case followSkipped:
 			if _, ofShard := f.engine.silence(); ofShard < 3*hubPollInterval {
-				return nil, followFailed // no shard is down: its owners lack some of what is known already
+				return nil, followFailed // no shard is down, so its owners merely lack writes that are already known
 			}
 			f.skipped = true
 		default:
@@ -74,8 +77,8 @@ func (f *follower) follow(ctx context.Context, tokens string, between func(*page
 	}
 }
 
-// asOf is the time up to which all changes are known after follow; before is that time as it was. An
-// owner that answers may be cut off together with this node, so the silence of others counts, too.
+// asOf returns the time up to which all writes are known after follow; before is the previous such time. An owner
+// that responds may be partitioned away together with this node, so the silence of other members counts too.
 func (f *follower) asOf(before time.Time) time.Time {
 	if !f.skipped {
 		before = f.began
@@ -85,8 +88,8 @@ func (f *follower) asOf(before time.Time) time.Time {
 	return now.Add(-max(now.Sub(before), ofMost, ofShard))
 }
 
-// silence is for how long the node has not heard of more than half of the members, itself included,
-// and of any owner of some shard.
+// silence returns how long ago the node last heard from a majority of the members (counting itself), and the longest
+// time for which it has heard from no owner of some shard.
 func (e *engine) silence() (ofMost, ofShard time.Duration) {
 	e.inspect(func(m machine) {
 		c := m.Configuration()
@@ -95,7 +98,7 @@ func (e *engine) silence() (ofMost, ofShard time.Duration) {
 		}
 		var all []time.Duration
 		for i := range c.Members {
-			if c.Members[i].Life != 0 { // else it is only invited
+			if c.Members[i].Life != 0 { // skip members that are only invited
 				all = append(all, m.Silent(i))
 			}
 		}
@@ -111,7 +114,7 @@ func (e *engine) silence() (ofMost, ofShard time.Duration) {
 	return ofMost, ofShard
 }
 
-// fetch gets one part of each shard that is to tell something.
+// fetch gets one part from each shard that the page still needs.
 func (f *follower) fetch(ctx context.Context, p *page.Page) followResult {
 	var fetching sync.WaitGroup
 	outcomes, tokens := make([]followResult, len(p.Sources)), make([]string, len(p.Sources))
@@ -133,7 +136,7 @@ func (f *follower) fetch(ctx context.Context, p *page.Page) followResult {
 	return worst
 }
 
-// ask gets one part.
+// ask fetches one part from a shard and returns the response's token.
 func (f *follower) ask(ctx context.Context, p *page.Page, s *page.Source) (followResult, string) {
 	question := p.Question(s)
 	began := time.Now()
@@ -149,16 +152,16 @@ func (f *follower) ask(ctx context.Context, p *page.Page, s *page.Source) (follo
 		return followCompacted, ""
 	case status != wire.StatusAnswered:
 		if len(f.query.Since.Vector) == 0 {
-			return followFailed, "" // a beginning has everything
+			return followFailed, "" // the initial state must include every shard
 		}
 		p.Skip(s)
-		throttle(ctx, time.Since(began)) // it is asked again if others follow what it has
+		throttle(ctx, time.Since(began)) // the shard is retried if other writes depend on it
 		return followSkipped, ""
 	case s.Take(c.response.Value, c.response.Have, c.response.Clock) != nil:
 		return followFailed, ""
 	}
 	if len(question.After) > 0 {
-		throttle(ctx, time.Since(began)) // other requests want to be served meanwhile
+		throttle(ctx, time.Since(began)) // leave time for other requests
 	}
 	return followDone, string(c.response.Token)
 }

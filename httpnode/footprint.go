@@ -10,8 +10,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/budget"
 )
 
-// budgets bound the memory of requests, one for each stage. A request waits for bodies first and for decoded second,
-// and only while it holds none of that budget. This order rules out deadlocks.
+// budgets limit the memory of requests, with one budget per stage. A request waits for bodies first and for decoded
+// second, and only while it holds none of that budget. This order rules out deadlocks.
 type budgets struct {
 	bodies    budget.Budget // from the first bytes of a body until it is decoded
 	decoded   budget.Budget // from before the scan until the response is written
@@ -47,7 +47,8 @@ const (
 	fewFields = connectionMemory / perField
 )
 
-// limitHeaders charges a request with very many header fields for them, as long as it lasts.
+// limitHeaders is middleware that charges a request with very many header fields for their memory, until it
+// completes.
 func (b *budgets) limitHeaders(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if len(r.Header) > fewFields {
@@ -89,7 +90,7 @@ func (f footprint) ofBody(text []byte) int64 {
 	return charge(int(min(size, math.MaxInt)))
 }
 
-// ofRequest is the footprint of a decoded request.
+// ofRequest returns the footprint of a decoded request.
 func (f footprint) ofRequest(o *keyRequest) int64 {
 	size := len(o.request.Tokens) + f.perByte*max(len(o.request.Value), sizeOf(o.Changes))
 	for i := range o.Changes {
@@ -98,7 +99,7 @@ func (f footprint) ofRequest(o *keyRequest) int64 {
 	return charge(size)
 }
 
-// sizeOf is how many bytes the values of some changes have together.
+// sizeOf returns the total size in bytes of the values and set elements of changes.
 func sizeOf(changes []wire.Change) (size int) {
 	for i := range changes {
 		c := &changes[i]

@@ -12,12 +12,12 @@ import (
 //go:embed frontpage
 var pageFiles embed.FS
 
-// pageScripts are the parts of the page's program, in the order in which they run.
+// pageScripts lists the page's scripts in execution order.
 const pageScripts = "ask.js keys.js follow.js node.js"
 
-// frontPage is what a browser gets that opens the address of a node. It has nothing of the store in it: its program asks for that like any
-// client, with the secret that somebody types in. What users stored reaches the screen as text, and the policy lets nothing run but
-// the program. Config.NoPage, or kvnode --no-page, leaves it out: see notFound.
+// frontPage is the web page served to browsers at the node's root URL. It contains no data: its script fetches that
+// like any other client, with a secret that the user enters. Stored data is rendered only as text, and the
+// Content-Security-Policy allows no other script. Config.NoPage (kvnode --no-page) disables the page; see notFound.
 type frontPage struct{ text, policy string }
 
 var loadFrontPage = sync.OnceValue(func() frontPage {
@@ -34,7 +34,7 @@ var loadFrontPage = sync.OnceValue(func() frontPage {
 	}
 })
 
-// pageFile is an embedded file; one that is missing is a mistake in this package.
+// pageFile returns an embedded file. It panics if the file is missing, which is a bug in this package.
 func pageFile(name string) string {
 	text, err := pageFiles.ReadFile("frontpage/" + name)
 	if err != nil {
@@ -43,13 +43,13 @@ func pageFile(name string) string {
 	return string(text)
 }
 
-// hashOf names an element with that content in a policy.
+// hashOf returns the Content-Security-Policy hash source for an inline element with the given content.
 func hashOf(text string) string {
 	sum := sha256.Sum256([]byte(text))
 	return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
 }
 
-// wantsFrontPage tells whether a request is that of a browser whose user has opened the address of the node.
+// wantsFrontPage reports whether r is a browser's request for the root URL.
 func wantsFrontPage(r *http.Request) bool {
 	return r.URL.Path == "/" && (r.Method == http.MethodGet || r.Method == http.MethodHead) && strings.Contains(r.Header.Get("Accept"), "text/html")
 }

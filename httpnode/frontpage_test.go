@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestFrontPage wants browsers alone to get the page, and only if it is wanted.
+// TestFrontPage checks that only browsers get the page, and only if it is enabled.
 func TestFrontPage(t *testing.T) {
 	const browser = "text/html,application/xhtml+xml,*/*;q=0.8"
 	for _, test := range []struct {

@@ -19,7 +19,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/peers"
 )
 
-// wantValidResponse fails for what no client may ever get: a 500, or a body that is not JSON.
+// wantValidResponse fails the test on a response that no client may ever get: a 500, or a body that is not JSON.
 func wantValidResponse(t *testing.T, r *http.Request, w *httptest.ResponseRecorder) {
 	t.Helper()
 	if w.Code == http.StatusNoContent {
@@ -39,7 +39,7 @@ func wantValidResponse(t *testing.T, r *http.Request, w *httptest.ResponseRecord
 	}
 }
 
-// FuzzHandler sends anything to a store of one node: never a 500, never a body that is not JSON.
+// FuzzHandler sends arbitrary requests to a one-node cluster.
 func FuzzHandler(f *testing.F) {
 	f.Add("PUT", "/key-value-store/x", `{"value":{"a":[1,"\u00e9"]},"causal-metadata":""}`, "")
 	f.Add("GET", "/key-value-store/x%2F..//", `{"causal-metadata":"AAAA"}`, "AAAA,BBBB")
@@ -67,7 +67,7 @@ func FuzzHandler(f *testing.F) {
 	})
 }
 
-// FuzzAdmin sends any body to the resources that administrators use.
+// FuzzAdmin sends arbitrary bodies to the administrative routes.
 func FuzzAdmin(f *testing.F) {
 	f.Add(uint8(0), "", `{"socket-address":"a:1"}`)
 	f.Add(uint8(1), "", `{"socket-address":"127.0.0.1:8081"}`)
@@ -98,7 +98,7 @@ func FuzzAdmin(f *testing.F) {
 	})
 }
 
-// FuzzHeaders sends any headers; those of the answer must be fit for a client and for a log.
+// FuzzHeaders sends arbitrary headers. The response's headers must be safe for a client and for a log.
 func FuzzHeaders(f *testing.F) {
 	f.Add("abc", "", "", "application/json", "w=1")
 	f.Add("a b", "AAAA", "AAAA,BBBB", "", "w=majority")
@@ -122,7 +122,7 @@ func FuzzHeaders(f *testing.F) {
 	})
 }
 
-// FuzzPeer posts anything to the resource of peers, then wants the node to serve a client.
+// FuzzPeer posts arbitrary bytes to the peer route, and checks that the node still serves clients.
 func FuzzPeer(f *testing.F) {
 	for _, body := range []wire.Body{
 		new(wire.Heartbeat), &wire.Hello{}, &wire.Pull{Slots: shard.Initial(1).SlotsOf(1)},
@@ -149,7 +149,7 @@ func FuzzPeer(f *testing.F) {
 	})
 }
 
-// noNetwork keeps a node from looking for the addresses that a fuzzer adds to the view.
+// noNetwork keeps a node from dialing the addresses that the fuzzer adds to the view.
 type noNetwork struct{}
 
 func (noNetwork) DialContext(context.Context, string, string) (net.Conn, error) {

@@ -15,8 +15,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/socket"
 )
 
-// limitListener is a listener with a bound on its connections. One more is answered with a 503 at once, so
-// that its client learns why.
+// limitListener is a listener that limits the number of open connections. A connection over the limit immediately
+// gets a 503, so that the client learns the reason.
 type limitListener struct {
 	net.Listener
 	limit   int64
@@ -24,15 +24,15 @@ type limitListener struct {
 	refused atomic.Uint64
 	door    *door.Door
 	logger  *slog.Logger
-	warned  time.Time // of a connection that could not be accepted; Accept has one caller
+	warned  time.Time // time of the last logged Accept error; only one goroutine calls Accept
 }
 
-// reservedDescriptors is how many file descriptors a node keeps for itself: for its data, of which up to a thousand files are
-// open, and for its connections to peers. It takes no more than half of them all.
+// reservedDescriptors is the number of file descriptors that a node reserves for its data files (up to a thousand are
+// open) and its outgoing peer connections. At most half of the process's limit is reserved.
 const reservedDescriptors = 1280
 
-// connectionLimit is how many connections a process may accept that is to have this many, and whose file descriptors
-// are so many; 0: not known. Without one it could neither accept a connection nor write its data.
+// connectionLimit returns wanted, reduced so that the reserved descriptors stay free. descriptors is the process's
+// limit, or 0 if unknown. A process that runs out of descriptors can neither accept connections nor write its data.
 func connectionLimit(wanted int, descriptors uint64) int64 {
 	if descriptors == 0 {
 		return int64(wanted)
@@ -40,7 +40,8 @@ func connectionLimit(wanted int, descriptors uint64) int64 {
 	return int64(min(uint64(wanted), descriptors-min(descriptors/2, reservedDescriptors)))
 }
 
-// newLimitListener guards a listener, and says so if fewer connections fit than were asked for.
+// newLimitListener wraps listener, and logs a warning if the descriptor limit allows fewer connections than
+// configured.
 func (n *Node) newLimitListener(listener net.Listener) *limitListener {
 	most := maxOpenFiles()
 	g := &limitListener{Listener: listener, limit: connectionLimit(n.config.MaxConnections, most), door: n.door, logger: n.logger}
@@ -51,7 +52,7 @@ func (n *Node) newLimitListener(listener net.Listener) *limitListener {
 	return g
 }
 
-// logAcceptError says that connections cannot be accepted, at most once a minute: the server tries again and again.
+// logAcceptError logs an Accept error at most once a minute, since the server keeps retrying.
 func (g *limitListener) logAcceptError(err error) {
 	if now := time.Now(); !errors.Is(err, net.ErrClosed) && now.Sub(g.warned) >= time.Minute {
 		g.warned = now
@@ -75,7 +76,8 @@ func (g *limitListener) Accept() (net.Conn, error) {
 	}
 }
 
-// rejectConn never blocks: what it writes fits into the buffer of any new connection.
+// rejectConn sends a 503 and closes conn. It never blocks, because the response fits into the send buffer of any new
+// connection.
 func rejectConn(conn net.Conn) {
 	defer conn.Close()
 	if conn.SetWriteDeadline(time.Now().Add(time.Second)) != nil {
@@ -83,29 +85,30 @@ func rejectConn(conn net.Conn) {
 	}
 	text := appendRawError(nil, "HTTP/1.1 503 Service Unavailable\r\nRetry-After: 1", codeUnavailable, "Too many connections; try again later")
 	if _, err := conn.Write(text); err == nil {
-		_ = closeWrite(conn) // it is closed right after
+		_ = closeWrite(conn) // conn is closed next anyway
 	}
 }
 
-// limitedConn is a connection of an http.Server. It makes JSON of the texts with which net/http
-// refuses requests that never reach a handler.
+// limitedConn is a connection accepted by a limitListener. It also converts to JSON the plain-text errors with which
+// net/http rejects requests that never reach a handler.
 type limitedConn struct {
 	net.Conn
 	listener *limitListener
 	closed   atomic.Bool
 	writeBy  time.Time // the write deadline; zero: none
-	lastRead []byte    // what was read last; it belongs to the server, which leaves it alone while it refuses a request
+	lastRead []byte    // aliases the server's buffer, which does not change while the server rejects a request
 }
 
-// Read notes what the server gets to see: its refusals do not say what is wrong.
+// Read remembers the bytes that it returns, because the errors of net/http do not explain what is wrong with a
+// request.
 func (c *limitedConn) Read(p []byte) (n int, err error) {
 	n, err = c.Conn.Read(p)
 	c.lastRead = p[:n]
 	return n, err
 }
 
-// SetWriteDeadline bounds Write. The server moves its deadline of minutes with each request: by less than a
-// second, it stays where it is, because a move costs as much as routing the request.
+// SetWriteDeadline sets the deadline for Write. The server extends its deadline, which is minutes away, on every
+// request. An extension of less than a second is skipped, because it costs as much as routing the request.
 func (c *limitedConn) SetWriteDeadline(t time.Time) error {
 	if later := t.Sub(c.writeBy); later >= 0 && later < time.Second {
 		return nil
@@ -122,7 +125,7 @@ func (c *limitedConn) Close() error {
 	return c.Conn.Close()
 }
 
-// CloseWrite tells the other side that nothing more comes.
+// CloseWrite shuts down the writing side of the connection.
 func (c *limitedConn) CloseWrite() error { return closeWrite(c.Conn) }
 
 func closeWrite(conn net.Conn) error {
@@ -132,7 +135,7 @@ func closeWrite(conn net.Conn) error {
 	return errors.ErrUnsupported
 }
 
-// Write writes p, or a JSON text in place of it if net/http refuses a request by it.
+// Write writes p, or its JSON equivalent if p is an error response generated by net/http.
 func (c *limitedConn) Write(p []byte) (int, error) {
 	if raw := c.rewriteServerError(p); raw != nil {
 		if _, err := c.Conn.Write(raw); err != nil {
@@ -143,7 +146,7 @@ func (c *limitedConn) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-// How net/http answers what is no request. TestRefusedByServer finds out when that changes.
+// Fragments of net/http's responses to malformed requests. TestRefusedByServer detects if they change.
 var (
 	clientError      = []byte("HTTP/1.1 4")
 	serverError      = []byte("HTTP/1.1 5")
@@ -151,8 +154,8 @@ var (
 	unmetExpectation = []byte("HTTP/1.1 417 Expectation Failed\r\n")
 )
 
-// rewriteServerError returns the same refusal with a JSON body, nil if p is something else. No response of a
-// handler looks like it: they are JSON.
+// rewriteServerError returns p with a JSON body if p is an error response generated by net/http, and nil otherwise.
+// Responses from handlers never match, because they are JSON.
 func (c *limitedConn) rewriteServerError(p []byte) []byte {
 	const longest = 1 << 10
 	if len(p) > longest || !bytes.HasPrefix(p, clientError) && !bytes.HasPrefix(p, serverError) {
@@ -160,7 +163,7 @@ func (c *limitedConn) rewriteServerError(p []byte) []byte {
 	}
 	if status, reason, found := bytes.Cut(p, serversHeaders); found {
 		text := string(reason)
-		if text == "400 Bad Request" { // nobody reads meanwhile, as somebody may while a handler writes
+		if text == "400 Bad Request" { // no Read is in progress here, unlike when a handler writes
 			text = cmp.Or(pathProblem(c.lastRead), text)
 		}
 		return appendRawError(nil, string(status), codeInvalid, "Request is not valid HTTP: "+text)
@@ -171,7 +174,8 @@ func (c *limitedConn) rewriteServerError(p []byte) []byte {
 	return nil
 }
 
-// pathProblem says what is wrong with the path of a request that the server could not read, "" for nothing.
+// pathProblem explains what is wrong with the path of a request that the server could not parse. It returns "" if it
+// finds nothing.
 func pathProblem(request []byte) string {
 	line, _, _ := bytes.Cut(request, []byte("\n"))
 	_, rest, _ := bytes.Cut(line, []byte(" "))
@@ -189,7 +193,7 @@ func pathProblem(request []byte) string {
 	return ""
 }
 
-// appendRawError appends a whole response, after which the connection is closed.
+// appendRawError appends a complete HTTP error response with "Connection: close".
 func appendRawError(buf []byte, status string, as code, text string) []byte {
 	body := append(appendError(nil, "request", as, text), '}')
 	buf = append(buf, status...)

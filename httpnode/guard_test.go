@@ -15,7 +15,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// deadlines notes the write deadlines that it is given, in seconds since 2000.
+// deadlines records its write deadlines, in seconds since 2000.
 type deadlines struct {
 	net.Conn
 	given []float64
@@ -28,7 +28,7 @@ func (d *deadlines) SetWriteDeadline(t time.Time) error {
 
 var millennium = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// TestWriteDeadline moves the deadline by little and by much, forth and back.
+// TestWriteDeadline moves the deadline by small and large amounts in both directions.
 func TestWriteDeadline(t *testing.T) {
 	d := new(deadlines)
 	c := &limitedConn{Conn: d}
@@ -45,11 +45,11 @@ func TestWriteDeadline(t *testing.T) {
 	}
 }
 
-// TestBallast wants the collector to be lazy while a node runs, and only then.
+// TestBallast checks that the ballast exists only while a node is running.
 func TestBallast(t *testing.T) {
 	live := func() uint64 {
 		runtime.GC()
-		runtime.GC() // what is pooled outlives one
+		runtime.GC() // pooled objects survive one collection
 		var stats runtime.MemStats
 		runtime.ReadMemStats(&stats)
 		return stats.HeapAlloc
@@ -90,7 +90,7 @@ func TestConnectionLimitFitsFiles(t *testing.T) {
 	}
 }
 
-// exhaustedListener is a listener of a process without a free file descriptor, which is closed in the end.
+// exhaustedListener fails with EMFILE a number of times, and then reports that it is closed.
 type exhaustedListener struct {
 	net.Listener
 	left int
@@ -103,7 +103,7 @@ func (e *exhaustedListener) Accept() (net.Conn, error) {
 	return nil, &net.OpError{Op: "accept", Net: "tcp", Err: os.NewSyscallError("accept4", syscall.EMFILE)}
 }
 
-// TestNotAccepted wants one warning of many failures in a row, which the server gets to see all the same.
+// TestNotAccepted checks that repeated Accept errors are logged once, and are all returned to the server.
 func TestNotAccepted(t *testing.T) {
 	var log logLines
 	g := &limitListener{Listener: &exhaustedListener{left: 10}, limit: 1, logger: log.logger()}

@@ -24,7 +24,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/peers"
 )
 
-// client is a connection on which a test writes what it likes.
+// client is a raw connection to a node.
 type client struct {
 	net.Conn
 	reader *bufio.Reader
@@ -43,10 +43,10 @@ func connect(t testing.TB, address string) *client {
 	return &client{conn, bufio.NewReader(conn)}
 }
 
-// send writes text; an error means that the node has answered and closed already.
+// send writes text. It ignores errors, since the node may have responded and closed already.
 func (c *client) send(text string) { _, _ = io.WriteString(c, text) }
 
-// wantResponse reads one response, which must be JSON with this status.
+// wantResponse reads one response, which must be JSON with the given status and contain part.
 func (c *client) wantResponse(t testing.TB, status int, part string) {
 	t.Helper()
 	response, err := http.ReadResponse(c.reader, nil)
@@ -64,7 +64,7 @@ func (c *client) wantResponse(t testing.TB, status int, part string) {
 	}
 }
 
-// TestRefusedByServer sends what net/http refuses before a handler sees it.
+// TestRefusedByServer sends requests that net/http rejects before they reach a handler.
 func TestRefusedByServer(t *testing.T) {
 	_, address := serveNode(t, nil, Config{})
 	tests := []struct {
@@ -112,7 +112,7 @@ func TestRefusedByServer(t *testing.T) {
 	defer response.Body.Close()
 }
 
-// TestEndlessBody sends chunks until the node has had enough.
+// TestEndlessBody sends chunks until the node rejects the body.
 func TestEndlessBody(t *testing.T) {
 	_, address := serveNode(t, nil, Config{MaxValueSize: 1 << 10})
 	c := connect(t, address)
@@ -121,7 +121,7 @@ func TestEndlessBody(t *testing.T) {
 	go func() {
 		for range 2 * maxDiscarded >> 20 {
 			if _, err := c.Write(chunk); err != nil {
-				return // the node has answered and closed
+				return // the node has responded and closed
 			}
 		}
 	}()
@@ -151,7 +151,7 @@ func TestConnectionLimit(t *testing.T) {
 	}
 }
 
-// inUse is the memory that Go's heap and stacks hold.
+// inUse returns the memory used by the heap and the stacks.
 func inUse() int64 {
 	runtime.GC()
 	var m runtime.MemStats
@@ -159,8 +159,7 @@ func inUse() int64 {
 	return int64(m.HeapInuse + m.StackInuse)
 }
 
-// TestFloodOfWaiting has many writes wait that came with much white space: they must not hold
-// the memory of their bodies.
+// TestFloodOfWaiting checks that waiting writes release their bodies, which are padded with white space.
 func TestFloodOfWaiting(t *testing.T) {
 	const count = 100
 	var waiting sync.WaitGroup
@@ -174,7 +173,7 @@ func TestFloodOfWaiting(t *testing.T) {
 	body := `{"value":1` + strings.Repeat(" ", 256<<10) + `}`
 	ctx, giveUp := context.WithCancel(context.Background())
 	var clients sync.WaitGroup
-	slots := make(chan struct{}, 16) // requests that are being read at a time
+	slots := make(chan struct{}, 16) // limits the bodies that are read concurrently
 	before := inUse()
 	for range count {
 		clients.Go(func() {
@@ -200,7 +199,7 @@ func TestFloodOfWaiting(t *testing.T) {
 	clients.Wait()
 }
 
-// notify calls done when everything was read.
+// notify calls done at the end of its reader.
 type notify struct {
 	io.Reader
 	done func()
@@ -217,7 +216,7 @@ func (n *notify) Read(p []byte) (int, error) {
 
 func (n *notify) Close() error { return nil }
 
-// TestBodyBudget has more large bodies under way than the node has memory for.
+// TestBodyBudget sends more large bodies concurrently than the budget allows.
 func TestBodyBudget(t *testing.T) { synctest.Test(t, testBodyBudget) }
 
 func testBodyBudget(t *testing.T) {
@@ -265,7 +264,7 @@ func testBodyBudget(t *testing.T) {
 	}
 }
 
-// TestSlowHeader has a client that never ends its header, behind a server with less patience.
+// TestSlowHeader checks that a client that never completes its header is disconnected. It shortens the timeout.
 func TestSlowHeader(t *testing.T) {
 	n := realNode(t, Config{})
 	server := n.newServer()
@@ -298,7 +297,7 @@ func TestSlowHeader(t *testing.T) {
 	}
 }
 
-// TestFrameBudget has no memory left for a large frame; a small one still arrives.
+// TestFrameBudget checks that a large frame is rejected for lack of memory while a small one still arrives.
 func TestFrameBudget(t *testing.T) {
 	received := make(chan uint64, 3)
 	n := fakeNode(t, epochsOf(received), Config{})
@@ -310,7 +309,7 @@ func TestFrameBudget(t *testing.T) {
 	if got := <-received; got != 2 {
 		t.Errorf("received %d", got)
 	}
-	for range 2 { // what the first one took is free again
+	for range 2 { // the first frame's memory is released
 		n.receiver.Frames.Limit = int64(len(large))
 		if w := do(n.Handler(), "POST", peers.Path, string(large)); w.Code != http.StatusNoContent || <-received != 1 {
 			t.Errorf("%d %s", w.Code, w.Body)

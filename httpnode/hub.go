@@ -11,57 +11,57 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// hub follows the changes of the whole store for all who watch it at this node. It keeps the last of them: who is slower than that, or
-// comes later, asks the owners itself for what it has missed.
+// hub follows the writes of the whole cluster on behalf of all watchers at this node, and buffers the most recent
+// updates. A watcher that starts later or falls behind the buffer fetches what it missed from the owners itself.
 type hub struct {
 	engine      *engine
-	maxWatchers int             // who may watch: with HTTP/2, the limit of connections is none for them
-	open        context.Context // ends when the node does, and all streams with it
+	maxWatchers int             // needed because the connection limit does not bound HTTP/2 streams
+	open        context.Context // canceled when the node stops, which ends all streams
 	close       context.CancelFunc
 
 	mu       sync.Mutex
 	running  bool
-	watchers int               // by so many
-	woken    int               // by the last moment
-	entries  int               // of the last moment
+	watchers int               // current number
+	woken    int               // watchers woken by the last update
+	entries  int               // size of the last update
 	topics   map[string]*topic // by prefix
-	now      update            // without entries
-	changed  time.Time         // when the last moment with entries came
+	now      update            // the latest state, without entries
+	changed  time.Time         // time of the last update with entries
 	updates  []*update
-	first    int // number of the first of them, from the start of the node on
-	began    int // number of the first one since the hub runs
-	size     int // of their keys and values
+	first    int // number of updates[0], counted since the node started
+	began    int // number of the first update of the current run
+	size     int // bytes in updates
 }
 
-// update is a step from one state that is closed under causes to the next one.
+// update is a transition from one causally complete state to the next.
 type update struct {
-	entries []wire.Entry // by time
-	known   page.Known   // after it
-	token   string       // of that
-	asOf    time.Time    // all that was written before is known then
-	topics  []*topic     // that it concerns
+	entries []wire.Entry // sorted with byTime
+	known   page.Known   // the state after the update
+	token   string       // encodes known
+	asOf    time.Time    // all writes before this time are included
+	topics  []*topic     // affected by the update
 	size    int
 }
 
-// backlog is what a watcher has to look at.
+// backlog holds the updates that a watcher has yet to process.
 type backlog struct {
-	updates []*update // that concern its topic
-	now     update    // without entries: nothing else has happened to the topic until then
-	next    int       // number of the next moment
+	updates []*update // those that affect its topic
+	now     update    // the latest state, without entries; the topic has no other updates up to it
+	next    int       // number of the next update
 	more    <-chan struct{}
 }
 
 const (
-	hubMemory       = 8 << 20                // of the moments that are kept
-	hubBatchDelay   = 5 * time.Millisecond   // between two moments of a busy store: what changes meanwhile is one
-	hubBusy         = 10                     // entries of a moment from which on the store is busy
-	hubWakeDelay    = 20 * time.Microsecond  // of rest for each whom the last moment woke
-	hubMinDelay     = time.Millisecond / 4   // a shorter rest is left out: timers take a millisecond
-	hubIdle         = 30 * time.Second       // after which it ends when nobody watches
-	hubRetryDelay   = 250 * time.Millisecond // before a shard is asked again that has refused
-	hubPollInterval = 500 * time.Millisecond // between two moments at most: the owner at which a question waits may hang
-	hubStallTimeout = 5 * time.Second        // without a moment, after which it ends: it may know of writes that only a dead node has
-	hubShardTimeout = 2 * time.Second        // for a shard, before the others go on without it
+	hubMemory       = 8 << 20                // bytes of buffered updates
+	hubBatchDelay   = 5 * time.Millisecond   // between updates under load; writes in between are batched
+	hubBusy         = 10                     // entries per update at which the full hubBatchDelay applies
+	hubWakeDelay    = 20 * time.Microsecond  // extra delay per watcher woken by the last update
+	hubMinDelay     = time.Millisecond / 4   // shorter delays are skipped, since a timer takes a millisecond
+	hubIdle         = 30 * time.Second       // the hub stops after this long without watchers
+	hubRetryDelay   = 250 * time.Millisecond // before retrying a shard that rejected a request
+	hubPollInterval = 500 * time.Millisecond // longest time between updates; the owner holding a long poll may hang
+	hubStallTimeout = 5 * time.Second        // stop after this long without progress; known writes may exist only on a dead node
+	hubShardTimeout = 2 * time.Second        // after this, the hub continues without the shard
 )
 
 func newHub(e *engine, most int) *hub {
@@ -70,7 +70,7 @@ func newHub(e *engine, most int) *hub {
 	return h
 }
 
-// start has the hub go on from a state, if it does not run.
+// start starts the hub from the given state, unless it is already running.
 func (h *hub) start(from update) {
 	if h.begin(from) {
 		go h.run()
@@ -84,7 +84,7 @@ func (h *hub) begin(from update) bool {
 		return false
 	}
 	h.running, h.now = true, from
-	h.first += len(h.updates) + 1 // who counts on an earlier one has missed something
+	h.first += len(h.updates) + 1 // skip a number, so that watchers of the previous run see a gap
 	h.updates, h.size, h.began = nil, 0, h.first
 	for _, t := range h.topics {
 		t.updates = nil
@@ -92,14 +92,14 @@ func (h *hub) begin(from update) bool {
 	return true
 }
 
-// current is the number that the next moment will have, and what is known before it; ok is false while the hub does not run.
+// current returns the number of the next update and the state before it. ok is false if the hub is not running.
 func (h *hub) current() (next int, now update, ok bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.first + len(h.updates), h.now, h.running
 }
 
-// after returns what has happened to a topic from a moment on; late: some of that is gone.
+// after returns the updates for a topic, starting at number. late is true if some of them are no longer available.
 func (h *hub) after(t *topic, number int) (p backlog, late bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -114,8 +114,8 @@ func (h *hub) after(t *topic, number int) (p backlog, late bool) {
 	return p, false
 }
 
-// subscribe and leave count those who watch. All that happens after enter is told to whoever asks for it. ok is false if
-// they are too many.
+// subscribe registers a watcher for a prefix. All later updates for the prefix are available through after. ok is
+// false if there are too many watchers. The caller must call unsubscribe in either case.
 func (h *hub) subscribe(prefix string) (t *topic, ok bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -137,8 +137,8 @@ func (h *hub) unsubscribe(t *topic) {
 	}
 }
 
-// batchDelay is the time between two moments. With it, those who watch leave the processors to others, however many they are.
-// A lone change for a few of them is followed by none.
+// batchDelay returns the pause before the next update. It keeps watchers, however many there are, from monopolizing
+// the CPU. There is no pause after a single write with few watchers.
 func (h *hub) batchDelay() time.Duration {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -149,8 +149,8 @@ func (h *hub) batchDelay() time.Duration {
 	return rest
 }
 
-// isPartitioned tells whether the node hears too few members, and nothing was written on its side since. No
-// other node could go on with a stream that has seen such a write.
+// isPartitioned reports whether the node has lost contact with a majority, and nothing has been written on its side
+// of the partition since. After such a write, no other node could resume a stream that has seen it.
 func (h *hub) isPartitioned() bool {
 	ofMost, _ := h.engine.silence()
 	h.mu.Lock()
@@ -158,7 +158,7 @@ func (h *hub) isPartitioned() bool {
 	return ofMost >= partitionGrace && time.Since(h.changed) > ofMost-2*hubPollInterval
 }
 
-// publish adds a moment, and wakes those whom it concerns.
+// publish adds an update and wakes the watchers that it affects.
 func (h *hub) publish(m *update) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -185,7 +185,7 @@ func (h *hub) publish(m *update) {
 	}
 }
 
-// end tells those who watch that no moment will come any more from here.
+// end marks the hub as stopped and wakes all watchers.
 func (h *hub) end() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -195,9 +195,9 @@ func (h *hub) end() {
 	}
 }
 
-// run goes from moment to moment.
+// run is the hub's main loop. It fetches and publishes one update per iteration.
 func (h *hub) run() {
-	defer h.end() // everybody asks for what has been missed, and one of them begins anew, or learns why not
+	defer h.end() // all watchers then catch up; one restarts the hub or gets an error
 	ctx, cancel := context.WithCancel(h.open)
 	defer cancel()
 	told := make(chan shardSignal)
@@ -248,7 +248,7 @@ func (h *hub) run() {
 	}
 }
 
-// advance gets what has changed since the last moment.
+// advance fetches the writes since the last update and publishes them.
 func (h *hub) advance(ctx context.Context) followResult {
 	ctx, cancel := context.WithTimeout(ctx, 5*hubShardTimeout)
 	defer cancel()

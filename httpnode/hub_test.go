@@ -11,8 +11,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// TestTopics: whoever goes on from a moment is told of each later one that concerns its keys, or that some of them are gone; and is woken
-// by those alone.
+// TestTopics checks that a watcher gets every later update for its prefix, or learns that some were dropped, and that
+// no other update wakes it.
 func TestTopics(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := newHub(nil, 0)
@@ -21,7 +21,7 @@ func TestTopics(t *testing.T) {
 			topic *topic
 			next  int
 			more  <-chan struct{}
-			due   []string // keys that have changed since
+			due   []string // keys written since its last read
 		}
 		var readers []*reader
 		join := func(prefix string) {

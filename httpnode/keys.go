@@ -18,7 +18,7 @@ const keyPrefix = "/key-value-store/"
 
 const wrongMetadata = "causal-metadata has the wrong type; send the string that a response gave, or null, or nothing"
 
-// MaxTTL is the longest time that a key can be written for.
+// MaxTTL is the longest time to live of a key.
 const MaxTTL = math.MaxUint32 * time.Second
 
 // keyHandler serves /key-value-store/<key>.
@@ -27,17 +27,17 @@ type keyHandler struct {
 	maxKeyLength     int
 	maxValueSize     int
 	maxSetSize       int                                                          // no owner of a key accepts a larger set
-	authorizeChanges func(http.ResponseWriter, *http.Request, []wire.Change) bool // answers if the client lacks a right
+	authorizeChanges func(http.ResponseWriter, *http.Request, []wire.Change) bool // responds if the client lacks a permission
 }
 
-// key is the decoded key: whatever follows the prefix, byte for byte.
+// key returns the decoded key: the rest of the path after the prefix, byte for byte.
 func key(params httprouter.Params) string { return params[0].Value[1:] }
 
 func (k *keyHandler) get(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
 	k.serve(w, r, core.Request{Op: wire.OpGet, Key: key(params)})
 }
 
-// Writes give the machine a key of its own: it is kept, and must not keep the whole request line with it.
+// Writes clone the key, because the machine retains it and a substring would keep the whole request line alive.
 
 func (k *keyHandler) delete(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
 	k.serve(w, r, core.Request{Op: wire.OpDelete, Key: strings.Clone(key(params))})
@@ -47,7 +47,7 @@ func (k *keyHandler) put(w http.ResponseWriter, r *http.Request, params httprout
 	k.serve(w, r, core.Request{Op: wire.OpPut, Key: strings.Clone(key(params))})
 }
 
-// serve validates the request, asks the machine, and answers.
+// serve validates the request, submits it to the machine and writes the response.
 func (k *keyHandler) serve(w http.ResponseWriter, r *http.Request, request core.Request) {
 	o := keyRequest{request: request, memory: k.decoded.Reserve()}
 	defer o.memory.Release()
@@ -59,7 +59,7 @@ func (k *keyHandler) serve(w http.ResponseWriter, r *http.Request, request core.
 		k.changeKey(w, r, &o)
 		return
 	}
-	c := k.engine.do(r.Context(), o.request) // the body's memory is free again: this may take long
+	c := k.engine.do(r.Context(), o.request) // may take long; the body buffer is already released
 	defer c.release()
 	traceCall(w, &o.request, c)
 	o.session.store(w, r, c.response.Token)
@@ -69,7 +69,7 @@ func (k *keyHandler) serve(w http.ResponseWriter, r *http.Request, request core.
 	k.respond(w, r, request.Op, c)
 }
 
-// checkKey tells whether a path has a key of clients; if not it answers.
+// checkKey reports whether key is non-empty and not a system key. If not, it writes the error response.
 func checkKey(w http.ResponseWriter, r *http.Request, key string) bool {
 	switch {
 	case key == "":
@@ -82,10 +82,12 @@ func checkKey(w http.ResponseWriter, r *http.Request, key string) bool {
 	return false
 }
 
-// bodyLimit bounds a body with one value. That counts twice, since white space is no part of its size.
+// bodyLimit returns the size limit for a body with one value. It allows twice the value limit, because white space
+// does not count toward the size of a value.
 func (k *keyHandler) bodyLimit() int64 { return 2*int64(k.maxValueSize) + bodySlack }
 
-// validate fills in what the body and the header say; when they are wrong it answers and returns false.
+// validate parses the body, query and headers into o. If they are invalid, it writes the error response and returns
+// false.
 func (k *keyHandler) validate(w http.ResponseWriter, r *http.Request, o *keyRequest) bool {
 	b := k.takeBody()
 	defer b.release()
@@ -126,7 +128,7 @@ func (k *keyHandler) validate(w http.ResponseWriter, r *http.Request, o *keyRequ
 	return false
 }
 
-// timeOf is a hybrid time as people write it, to the millisecond; the zero value stays that.
+// timeOf converts a hybrid time to a time.Time with millisecond precision. Zero maps to the zero time.
 func timeOf(t hlc.Time) time.Time {
 	if t == 0 {
 		return time.Time{}
@@ -134,7 +136,7 @@ func timeOf(t hlc.Time) time.Time {
 	return time.UnixMilli(t.Millis())
 }
 
-// respond answers for every status that a request on a key can end with.
+// respond writes the response to a request on one key, for any status.
 func (k *keyHandler) respond(w http.ResponseWriter, r *http.Request, op wire.Op, c *call) {
 	response := &c.response
 	buf := getBuffer()
@@ -194,7 +196,7 @@ func setTokenHeader(w http.ResponseWriter, response *core.Response) {
 	}
 }
 
-// appendValue appends the member of a value, if there is one.
+// appendValue appends the "value" member, unless value is empty.
 func appendValue(buf, value []byte) []byte {
 	if len(value) == 0 {
 		return buf

@@ -124,7 +124,7 @@ func TestKeyRequests(t *testing.T) {
 	}
 }
 
-// TestBadInput lists what is refused before the machine is asked.
+// TestBadInput lists requests that are rejected before they reach the machine.
 func TestBadInput(t *testing.T) {
 	const key = "/key-value-store/x"
 	syntax := func(method, what string) string {
@@ -200,7 +200,7 @@ func TestBadInput(t *testing.T) {
 	}
 }
 
-// TestLimits stands exactly on the limits.
+// TestLimits sends requests that are exactly at the limits.
 func TestLimits(t *testing.T) {
 	var asked []core.Request
 	n := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusCreated, Shard: 1}, &asked), Config{MaxKeyLength: 50, MaxValueSize: 100})
@@ -219,7 +219,7 @@ func TestLimits(t *testing.T) {
 		t.Errorf("%d requests reached the machine, want %d", len(asked), len(accepted))
 	}
 	long := "/key-value-store/" + strings.Repeat("a", 51)
-	for _, method := range []string{"GET", "DELETE"} { // such a key cannot exist, which is no error of the client
+	for _, method := range []string{"GET", "DELETE"} { // such a key cannot exist, but requesting it is not an error
 		if w := do(n.Handler(), method, long, ""); w.Code == http.StatusBadRequest {
 			t.Errorf("%s of a long key: %d %s", method, w.Code, w.Body)
 		}

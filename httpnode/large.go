@@ -9,8 +9,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// A response is alive until its client has read it, and a small request can have a large response. So large values are
-// written from where they are, without a copy for each client.
+// A response stays in memory until the client has read it, and a small request can have a large response. Large
+// values are therefore written directly, without a copy per client.
 
 const (
 	// maxBuffered is the size above which a value is not copied into a response, and a list of entries is sent in pieces.
@@ -19,7 +19,8 @@ const (
 	placeholder = 0
 )
 
-// appendValueOrPlaceholder appends the current value of a key to a response for writeValue.
+// appendValueOrPlaceholder appends a key's current value to a response. For a large value it appends a placeholder,
+// which writeValue replaces.
 func appendValueOrPlaceholder(buf, value []byte) []byte {
 	if len(value) > maxBuffered {
 		return append(buf, placeholder)
@@ -27,8 +28,9 @@ func appendValueOrPlaceholder(buf, value []byte) []byte {
 	return append(buf, value...)
 }
 
-// writeValue is write for a body that may have the value of a response from appendValueOrPlaceholder. Such a request has written
-// nothing, so it gets a 503 if its value is a copy for which there is no memory. A value from another shard always is one.
+// writeValue is like write, but replaces the placeholder in body, if any, with the response's value. If the value is
+// a copy, as one from another shard always is, it is charged to the response budget. If that is exhausted the client
+// gets a 503, which is safe because such a request has written nothing.
 func (a *api) writeValue(w http.ResponseWriter, r *http.Request, status int, body []byte, response *core.Response, copied bool) {
 	value := response.Value
 	at := -1

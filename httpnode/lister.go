@@ -15,11 +15,11 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/budget"
 )
 
-// lister makes one page of keys: it asks an owner of each shard for parts, and joins them.
+// lister builds one page of a listing. It fetches parts from an owner of each shard and merges them.
 type lister struct {
 	engine   *engine
 	query    pageQuery
-	tokens   string // what the client has seen
+	tokens   string // the client's causal-metadata
 	deadline time.Time
 
 	mu     sync.Mutex         // guards the next three: parts are fetched concurrently
@@ -29,26 +29,26 @@ type lister struct {
 
 	configuration *view.Configuration // of the page
 	page          *page.Page
-	fetched       []shardFetch // by source of the page
+	fetched       []shardFetch // indexed like page.Sources
 
-	torn    bool   // a value may lack what it follows
-	lastKey string // all keys up to this one are on this page, or before it
-	more    bool   // there may be keys behind it
+	torn    bool   // the page may not be causally complete
+	lastKey string // this page and earlier ones cover all keys up to this one
+	more    bool   // there may be keys after lastKey
 	token   []byte
 }
 
-// shardFetch is what came of asking a shard.
+// shardFetch holds the results of the requests to one shard.
 type shardFetch struct {
 	tokens []string // of its parts
 	failed *call
 	asked  []core.RequestID
 }
 
-// movedPause is how long a node gives the store to agree on who owns what before it begins a page anew.
+// movedPause is how long to wait for the nodes to agree on slot ownership before restarting a page.
 const movedPause = 25 * time.Millisecond
 
-// list makes the page, or says why there is none: by a sentence, or else by the status of the call. The caller releases the
-// call.
+// list builds the page. A failure is reported in problem, as a message for the client, or else in the status of the
+// call. The caller must release the call.
 func (l *lister) list(ctx context.Context) (problem string, c *call) {
 	for {
 		l.begin()
@@ -66,7 +66,7 @@ func (l *lister) list(ctx context.Context) (problem string, c *call) {
 			return "The nodes do not agree on who owns what yet; try again later", c
 		}
 		select {
-		case <-ctx.Done(): // the next answer will say so
+		case <-ctx.Done(): // the next attempt reports the cancellation
 		case <-time.After(movedPause):
 		}
 		c.release()
@@ -80,7 +80,8 @@ func (l *lister) begin() {
 	l.fetched, l.size = make([]shardFetch, len(l.page.Sources)), 0
 }
 
-// reserve reserves memory for the part that a call has fetched, and reports whether there was enough. If not, it fails the call.
+// reserve reserves memory for the part that a call has fetched, and reports whether there was enough. If not, it
+// fails the call.
 func (l *lister) reserve(c *call, f *shardFetch) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -90,10 +91,10 @@ func (l *lister) reserve(c *call, f *shardFetch) bool {
 	return !l.busy
 }
 
-// isLate tells whether the page is to end with what it has.
+// isLate reports whether the deadline has passed and the page may end with the keys that it has.
 func (l *lister) isLate(now time.Time) bool { return !now.Before(l.deadline) && l.page.MayEndEarly() }
 
-// join fetches parts until the page has all that it is to have.
+// join fetches parts until the page is complete.
 func (l *lister) join(ctx context.Context) *call {
 	for waits := true; waits; waits = l.page.Proceed(l.isLate(time.Now())) {
 		if failed := l.fetch(ctx); failed != nil {
@@ -107,7 +108,8 @@ func (l *lister) join(ctx context.Context) *call {
 	return c
 }
 
-// fetch gets the next part of every shard whose keys have run out, from all of them at a time. It returns a call that failed.
+// fetch concurrently gets the next part from every shard whose fetched keys are used up. It returns a failed call, if
+// there is one.
 func (l *lister) fetch(ctx context.Context) (failed *call) {
 	var fetching sync.WaitGroup
 	for i := range l.fetched {
@@ -134,7 +136,7 @@ func (l *lister) fetch(ctx context.Context) (failed *call) {
 	return failed
 }
 
-// fetchFrom asks a shard for parts until there is a key in one, or the time is over.
+// fetchFrom requests parts from a shard until one contains a key or the deadline passes.
 func (l *lister) fetchFrom(ctx context.Context, s *page.Source, f *shardFetch) {
 	for s.Lacks() {
 		begin := time.Now()
@@ -159,11 +161,11 @@ func (l *lister) fetchFrom(ctx context.Context, s *page.Source, f *shardFetch) {
 			return
 		}
 		if err := s.Take(c.response.Value, c.response.Have, c.response.Clock); err != nil {
-			c.response.Status = wire.StatusNoAnswer // it is none
+			c.response.Status = wire.StatusNoAnswer // a malformed response counts as none
 			f.failed = c
 			return
 		}
-		f.tokens = append(f.tokens, string(c.response.Token)) // also of a part without a key: it may have met tombstones
+		f.tokens = append(f.tokens, string(c.response.Token)) // even an empty part may have seen tombstones
 		c.release()
 		if l.query.Keys == nil {
 			throttle(ctx, time.Since(begin))
@@ -171,10 +173,12 @@ func (l *lister) fetchFrom(ctx context.Context, s *page.Source, f *shardFetch) {
 	}
 }
 
-// dependencyTimeout is how long a page waits for what its values follow. Mostly that is there, or comes within milliseconds.
+// dependencyTimeout is how long a page waits for the causal dependencies of its values. They are usually present, or
+// arrive within milliseconds.
 const dependencyTimeout = 2 * time.Second
 
-// fetchChanges asks a shard for what has changed since it told its keys. If it cannot tell that in time, the page is torn.
+// fetchChanges requests the writes that a shard has applied since it listed its keys. If the shard does not respond
+// in time, the page is torn.
 func (l *lister) fetchChanges(ctx context.Context, s *page.Source, f *shardFetch, question wire.Listing) {
 	ctx, cancel := context.WithTimeout(ctx, dependencyTimeout)
 	defer cancel()
@@ -191,8 +195,8 @@ func (l *lister) fetchChanges(ctx context.Context, s *page.Source, f *shardFetch
 	f.tokens = append(f.tokens, string(c.response.Token))
 }
 
-// Pauses after each part of a listing, as long as some parts take: other requests want to be served meanwhile. Where nodes are
-// busy, parts take long and pauses are long.
+// After each part, a listing pauses for throttleFactor times as long as the part took, up to maxThrottle, to leave
+// time for other requests. On busy nodes parts take longer, and so do the pauses.
 const (
 	throttleFactor = 4
 	maxThrottle    = 15 * time.Millisecond
@@ -205,7 +209,7 @@ func throttle(ctx context.Context, took time.Duration) {
 	}
 }
 
-// owners names those who could answer for a shard.
+// owners lists the owners of an unresponsive shard, for an error message.
 func (l *lister) owners(id shard.ID) string {
 	if l.configuration == nil || l.configuration.Shard(id) == nil {
 		return "it has no nodes"

@@ -24,13 +24,13 @@ const listingPath = "/key-value-store-keys"
 const (
 	defaultPage        = 1000
 	maxPage            = 10_000
-	maxPageBytes       = 1 << 20          // of keys and values, beyond which nothing is added
-	pageTimeout        = 20 * time.Second // after which a page ends with what it has
-	maxConcurrentPages = 16               // that are made at a time
-	maxSnapshotBytes   = 32 << 20         // of keys and values that are read together
+	maxPageBytes       = 1 << 20          // of keys and values; a page ends once it exceeds this
+	pageTimeout        = 20 * time.Second // a page ends early after this time
+	maxConcurrentPages = 16               // per node
+	maxSnapshotBytes   = 32 << 20         // of keys and values in one multi-key read
 )
 
-// requestedPrefix is the longest prefix that all keys have which a request is about.
+// requestedPrefix returns the longest common prefix of all keys that a listing request can return.
 func requestedPrefix(r *http.Request, _ httprouter.Params) string {
 	query := r.URL.Query()
 	keys := query["key"]
@@ -45,32 +45,32 @@ func requestedPrefix(r *http.Request, _ httprouter.Params) string {
 	return least[:n]
 }
 
-// listHandler serves the keys of the store, page by page.
+// listHandler serves listings, multi-key reads and watches.
 type listHandler struct {
 	*api
-	busy       chan struct{} // holds an element for each page that is being made
+	busy       chan struct{} // semaphore for pages being built
 	door       *door.Door
-	hub        *hub          // for those who watch
-	catchingUp chan struct{} // holds an element for each of them that catches up
+	hub        *hub          // for watchers
+	catchingUp chan struct{} // semaphore for watchers that are catching up
 }
 
 func newListHandler(a *api, h *hub, d *door.Door) *listHandler {
 	return &listHandler{api: a, busy: make(chan struct{}, maxConcurrentPages), door: d, hub: h, catchingUp: make(chan struct{}, maxConcurrentCatchUps)}
 }
 
-// pageQuery is what a client asks for.
+// pageQuery holds the parameters of a listing request.
 type pageQuery struct {
 	page.Query
 
-	cookie bool // the client wants to keep what it has seen as a cookie
+	cookie bool // session=cookie was given
 }
 
 const malformedQuery = "The query is malformed: %v; a percent sign is %%25, a semicolon %%3B"
 
 func parsePageQuery(raw string) (q pageQuery, problem string) {
 	q.Limit, q.Bytes = defaultPage, maxPageBytes
-	var rest []string // of the key that the prefix begins
-	others := false   // what says nothing of single keys
+	var rest []string // the value of after-prefix
+	others := false   // a range parameter was given
 	parameters, err := url.ParseQuery(raw)
 	if err != nil {
 		return q, fmt.Sprintf(malformedQuery, err)
@@ -126,7 +126,8 @@ func parsePageQuery(raw string) (q pageQuery, problem string) {
 	return q, ""
 }
 
-// link leads to the page behind a key. Long keys fit into it, as it has their prefix once.
+// link returns the URL of the page that follows the key after. It includes the prefix only once, so that long keys
+// fit.
 func (q pageQuery) link(after string) string {
 	link := listingPath + "?"
 	rest, within := strings.CutPrefix(after, q.Prefix)
@@ -192,7 +193,7 @@ func (p *listHandler) get(w http.ResponseWriter, r *http.Request, _ httprouter.P
 	}
 }
 
-// metadata is what a client has seen; when it is wrong it answers and returns false.
+// metadata returns the request's causal-metadata. If that is invalid, it writes the error response and returns false.
 func (p *listHandler) metadata(w http.ResponseWriter, r *http.Request, session *cookieSession) (texts string, ok bool) {
 	member, ok := p.bodyMember(w, r, bodySlack, "causal-metadata")
 	if !ok {

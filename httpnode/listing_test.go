@@ -16,8 +16,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// listingMachine is a machine of a store in two shards whose keys are sorted. It answers with parts of two keys; strange, if it is not
-// nil, may answer instead.
+// listingMachine returns a machine for two shards with the given sorted keys. It responds with parts of two keys. If
+// strange is not nil, it may override the response.
 func listingMachine(shards map[shard.ID][]string, strange func(shard.ID, *wire.Listing) *core.Response) *fakeMachine {
 	m := &fakeMachine{configuration: bootstrapConfig(2, "a:1", "b:1", "c:1", "d:1")}
 	m.onStep = func(input core.Input, out *core.Output) {
@@ -100,8 +100,8 @@ func TestListing(t *testing.T) {
 	}
 }
 
-// A node may be deleted while it makes a page. However late it is then, the client gets the refusal:
-// an empty page would come with an empty token.
+// A node may be deleted while it builds a page. The client must get the error even after the deadline, because an
+// empty page would come with an empty token.
 func TestLateListingWithoutStore(t *testing.T) {
 	m := listingMachine(nil, func(shard.ID, *wire.Listing) *core.Response { return &core.Response{Status: wire.StatusRefused} })
 	m.configuration = nil
@@ -117,7 +117,7 @@ func TestLateListingWithoutStore(t *testing.T) {
 func TestListingOfLargeValues(t *testing.T) {
 	large := `"` + strings.Repeat("v", 400<<10) + `"`
 	n := fakeNode(t, listingMachine(nil, func(id shard.ID, l *wire.Listing) *core.Response {
-		key := fmt.Sprintf("%d-%d", len(l.After)+1, id) // each after the one before
+		key := fmt.Sprintf("%d-%d", len(l.After)+1, id) // keys in ascending order
 		if l.After != "" {
 			key = l.After + "+"
 		}
@@ -139,7 +139,7 @@ func TestListingOfLargeValues(t *testing.T) {
 	}
 }
 
-// The node accepts the links that it gives, whatever the length of keys.
+// The node accepts its own next links, however long the keys are.
 func TestListingOfLongKeys(t *testing.T) {
 	prefix := strings.Repeat("é", LargestMaxKeyLength/2-1)
 	keys := []string{prefix, prefix + "1", prefix + "2", "ü"}
@@ -171,7 +171,7 @@ func TestListingOfLongKeys(t *testing.T) {
 	}
 }
 
-// TestEntryExpiry reads when a key ends as other programs write it.
+// TestEntryExpiry parses expiries in the formats of other programs.
 func TestEntryExpiry(t *testing.T) {
 	at := time.Unix(1_900_000_000, 0)
 	for member, want := range map[string]Entry{

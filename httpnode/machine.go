@@ -19,7 +19,7 @@ type machine interface {
 	Alone() string
 	Needed() string
 
-	// For figures.
+	// For stats.
 	Life() view.LifeID
 	Replica() causal.ReplicaID
 	Shard() shard.ID

@@ -14,8 +14,8 @@ import (
 // maxAdminBody bounds the bodies of administrative requests, in bytes.
 const maxAdminBody = 64 << 10
 
-// serveQuery asks the machine a question, and answers with a message and the members that describe makes,
-// each with a comma before it; or with the refusal of the machine.
+// serveQuery submits a read-only query to the machine. On success it responds with message and the JSON members that
+// describe returns, each preceded by a comma. Otherwise it writes the error response.
 func (a *api) serveQuery(w http.ResponseWriter, r *http.Request, question core.Request, message string, describe func(*core.Response) []byte) {
 	c := a.engine.do(r.Context(), question)
 	defer c.release()
@@ -26,13 +26,13 @@ func (a *api) serveQuery(w http.ResponseWriter, r *http.Request, question core.R
 	}
 }
 
-// administer has the machine change who belongs to the store or who owns what. It tells whether that
-// is done; if not, it answers.
+// administer submits a membership or shard change and reports whether it completed. If not, it writes the error
+// response.
 func (a *api) administer(w http.ResponseWriter, r *http.Request, request core.Request) (done bool) {
 	c := a.engine.do(r.Context(), request)
 	defer c.release()
-	// The machine bounds the wait, which may be as long as data is copied: the deadline for the answer has run
-	// on meanwhile. What is no connection of a server has none.
+	// The call may have lasted as long as a state transfer, so renew the write deadline. A ResponseWriter without a
+	// connection has no deadline; ignore that error.
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(writeTimeout))
 	if c.response.Status == wire.StatusAnswered {
 		return true
@@ -41,7 +41,7 @@ func (a *api) administer(w http.ResponseWriter, r *http.Request, request core.Re
 	return false
 }
 
-// writeDeclined answers a change that the store declined: nothing has happened.
+// writeDeclined writes the response to a membership change that the cluster declined. The change had no effect.
 func writeDeclined(w http.ResponseWriter, r *http.Request, response *core.Response) {
 	text := response.Outcome.Result.String()
 	switch response.Outcome.Result {
@@ -55,12 +55,12 @@ func writeDeclined(w http.ResponseWriter, r *http.Request, response *core.Respon
 		write(w, http.StatusBadRequest, append(appendQuoted([]byte(`{"message":`), text), `,"code":"invalid"}`...))
 	case view.Busy, view.Leaving:
 		fail(w, r, http.StatusConflict, text)
-	default: // another change came in between
+	default: // lost a race with another change
 		unavailable(w, r, text)
 	}
 }
 
-// writeIncomplete answers a change that was not decided, or not completed.
+// writeIncomplete writes the response to a membership change that was not decided or not completed.
 func writeIncomplete(w http.ResponseWriter, r *http.Request, op wire.Op, response *core.Response) {
 	switch response.Status {
 	case wire.StatusUnknown:
@@ -85,7 +85,7 @@ func withReason(text, reason string) string {
 	return text + ": " + reason
 }
 
-// rolledBack says of a change that was decided what has come of it.
+// rolledBack returns the message for a change that was decided but then undone.
 func rolledBack(op wire.Op) string {
 	if op == wire.OpAddMember {
 		return "The node has not come to serve the shard: a reshard placed it anew, or it was deleted or lost its memory"
@@ -93,7 +93,7 @@ func rolledBack(op wire.Op) string {
 	return "Resharding made no progress or lost a node that it needs; it is rolled back, every shard is as it was"
 }
 
-// unfinished says of a change that is decided how it goes on.
+// unfinished returns the message for a change that is decided and still in progress.
 func unfinished(op wire.Op) string {
 	switch op {
 	case wire.OpRemove:
@@ -105,7 +105,8 @@ func unfinished(op wire.Op) string {
 	}
 }
 
-// socketAddress reads {"socket-address":"host:port"}, or answers 400.
+// socketAddress parses the body {"socket-address":"host:port"}. If that is invalid, it writes the error response and
+// returns false.
 func (a *api) socketAddress(w http.ResponseWriter, r *http.Request) (address string, ok bool) {
 	member, ok := a.bodyMember(w, r, maxAdminBody, "socket-address")
 	switch {
@@ -122,8 +123,8 @@ func (a *api) socketAddress(w http.ResponseWriter, r *http.Request) (address str
 	return "", false
 }
 
-// canonicalAddress returns an address as the store writes it, if it has a member there: in its configuration addresses are
-// compared as text.
+// canonicalAddress returns the configuration's spelling of address if it refers to a member, and otherwise address
+// itself. The configuration compares addresses as strings.
 func (a *api) canonicalAddress(address string) string {
 	if c := a.engine.currentConfiguration(); c != nil && c.MemberAt(address) < 0 {
 		for _, member := range slices.Backward(c.Members) {

@@ -8,30 +8,30 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// A node has all keys and values in memory. Once what is alive there has taken its share of what the process may have,
-// the node makes no new values; the rest is for garbage, for requests, and for starting again: reading everything back
-// takes more than having it.
+// A node keeps all keys and values in memory. Once the live heap exceeds a share of the memory limit, the node
+// rejects new values. The remainder is headroom for garbage, for requests and for restarts, since recovery needs more
+// memory than the recovered data.
 
-// Bytes that a process takes without keys, and a key beside the length of its record, about.
+// Approximate sizes in bytes: of a process without keys, and of a key in addition to the length of its record.
 const (
 	memoryBase  = 24 << 20
 	keyOverhead = 100
 )
 
-// memory is what the engine knows of the memory of its process.
+// memory tracks the memory use of the process.
 type memory struct {
-	softLimit uint64                      // bytes alive above which no client's value is taken; 0: no limit
-	hardLimit uint64                      // above which nobody's is
-	gauge     func() (live, cycle uint64) // as the last garbage collection found it, and which one that was
+	softLimit uint64                      // live bytes above which client values are rejected; 0: no limit
+	hardLimit uint64                      // live bytes above which replicated values are dropped too
+	gauge     func() (live, cycle uint64) // returns the live heap at the last GC, and that GC's number
 	collect   func()
 
 	state       core.Memory
 	live, cycle uint64
-	added       uint64    // by records since; some of it may be in live
-	fresh       uint64    // of added, since the last look
-	changed     bool      // something was written or dropped since a collection was asked for
-	estimated   bool      // state follows from added
-	nextGC      time.Time // until then there is no collection just to see whether deletions have helped
+	added       uint64    // bytes of records since that GC; may overlap with live
+	fresh       uint64    // the part of added since the last check
+	changed     bool      // data was written or dropped since the last forced GC
+	estimated   bool      // state is based on added, not on a measurement
+	nextGC      time.Time // until then, do not force a GC just to see if deletions helped
 }
 
 func newMemory(limit uint64) memory {
@@ -49,8 +49,8 @@ func gaugeMemory() (live, cycle uint64) {
 	return sample[0].Value.Uint64(), sample[1].Value.Uint64()
 }
 
-// account counts what the records of a change add. Those with keys of one byte take the place of others; a node without a disk
-// has none.
+// account adds the size of a step's records to the estimate. Records with one-byte keys only replace earlier ones, so
+// they are skipped. An in-memory node produces no records.
 func (m *memory) account(records []core.Record) {
 	if m.softLimit == 0 {
 		return
@@ -63,21 +63,21 @@ func (m *memory) account(records []core.Record) {
 			m.fresh += size
 		}
 	}
-	// More came between two looks than there is for that: the next look tells whether it was garbage.
+	// The estimate passed the hard limit between two checks. The next check finds out whether the excess was garbage.
 	if m.state == core.MemoryFree && m.live+m.added > m.hardLimit {
 		m.state, m.estimated = core.MemoryShort, true
 	}
 }
 
-// observe takes a reading.
+// observe records a reading of the gauge.
 func (m *memory) observe(live, cycle uint64) {
-	if cycle != m.cycle { // what came since the last look may be in it or not
+	if cycle != m.cycle { // this GC may not have seen the records since the last check
 		m.live, m.cycle, m.added = live, cycle, m.fresh
 	}
 	m.fresh = 0
 }
 
-// needsCollection tells whether only a collection can say how much is alive.
+// needsCollection reports whether a forced GC is needed to determine the state.
 func (m *memory) needsCollection(now time.Time) bool {
 	if m.state != core.MemoryFree && !m.estimated {
 		return m.changed && now.After(m.nextGC)
@@ -85,7 +85,8 @@ func (m *memory) needsCollection(now time.Time) bool {
 	return m.estimated || m.live+m.added > m.softLimit && m.added > m.softLimit/10
 }
 
-// nextState says what state the memory is in. It is left well below where it was entered, or it would come and go.
+// nextState returns the state for the current live size. To avoid flapping, a state is left only 10% below its
+// threshold.
 func (m *memory) nextState() core.Memory {
 	before := m.state
 	if m.estimated {
@@ -101,14 +102,14 @@ func (m *memory) nextState() core.Memory {
 	}
 }
 
-// isMemoryFull tells whether the node takes no values, since its memory is full.
+// isMemoryFull reports whether the node is rejecting values for lack of memory.
 func (e *engine) isMemoryFull() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.memory.state != core.MemoryFree
 }
 
-// checkMemory looks at how much memory is taken, before the machine boots and from time to time.
+// checkMemory updates the memory state. It runs before the machine boots and then periodically.
 func (e *engine) checkMemory() {
 	m := &e.memory
 	if m.softLimit == 0 {

@@ -11,9 +11,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// heap is the memory of a process as a test has it.
+// heap simulates the heap of a process.
 type heap struct {
-	live, found, cycle atomic.Uint64 // found by the last collection
+	live, found, cycle atomic.Uint64 // found is the live size at the last collection
 }
 
 func (h *heap) gauge() (live, cycle uint64) { return h.found.Load(), h.cycle.Load() }
@@ -23,8 +23,8 @@ func (h *heap) collect() {
 	h.cycle.Add(1)
 }
 
-// TestMemory fills the memory of a process with values and with garbage: the machine is told what is alive, in time, and
-// collections are few.
+// TestMemory fills the heap with values and with garbage. The machine must learn the memory state in time, with few
+// forced collections.
 func TestMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const size = 1 << 20
@@ -44,7 +44,7 @@ func TestMemory(t *testing.T) {
 		config.setDefaults()
 		e := newEngine(memoryLog{}, config.Logger, new(sent).send)
 		process := &heap{}
-		e.memory = newMemory(memoryBase + 100*size/6*10) // most is 100 values, last is 120
+		e.memory = newMemory(memoryBase + 100*size/6*10) // the soft limit is 100 values, the hard limit 120
 		e.memory.gauge, e.memory.collect = process.gauge, process.collect
 		e.start(m, 0)
 		defer e.close()
@@ -102,9 +102,10 @@ func TestMemory(t *testing.T) {
 	})
 }
 
-// TestMemoryShort has a node take no more values, and say so wherever somebody looks.
+// TestMemoryShort checks that a node with full memory rejects values, and reports that in /readyz, its metrics and
+// its status.
 func TestMemoryShort(t *testing.T) {
-	n, _ := serveNode(t, nil, Config{MaxMemory: 1 << 20}) // less than any process has
+	n, _ := serveNode(t, nil, Config{MaxMemory: 1 << 20}) // less than any process needs
 	for _, test := range []struct {
 		method, path, body string
 		status             int

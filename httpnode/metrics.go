@@ -17,13 +17,13 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/spool"
 )
 
-// metrics reads the figures of a node when it is scraped; nothing is computed before.
+// metrics is a prometheus.Collector that reads the node's stats at scrape time.
 type metrics struct{ node *Node }
 
-// Describe says that every scrape tells what there is: peers come and go.
+// Describe sends nothing, which makes the collector unchecked: the set of series changes as peers come and go.
 func (metrics) Describe(chan<- *prometheus.Desc) {}
 
-// Collect sends all figures.
+// Collect sends all metrics.
 func (m metrics) Collect(out chan<- prometheus.Metric) {
 	s := m.node.engine.snapshot()
 	counter(out, "log_lines_lost_total", spool.Lost(m.node.logger), "Lines of the log that could not be written.")
@@ -33,7 +33,7 @@ func (m metrics) Collect(out chan<- prometheus.Metric) {
 	m.transport(out)
 }
 
-// gauge sends the value of a metric. labels are names and values in turns.
+// gauge sends one gauge. labels alternates names and values.
 func gauge[T int | int64 | uint64](out sink, name string, value T, help string, labels ...string) {
 	out.send(prometheus.GaugeValue, name, float64(value), help, labels)
 }
@@ -42,7 +42,7 @@ func counter(out sink, name string, value uint64, help string, labels ...string)
 	out.send(prometheus.CounterValue, name, float64(value), help, labels)
 }
 
-// sink takes the metrics of one scrape. A new metric is one call of gauge or counter, and a row in docs/reference.md.
+// sink receives the metrics of one scrape. To add a metric, call gauge or counter and add a row to docs/reference.md.
 type sink chan<- prometheus.Metric
 
 func (out sink) send(kind prometheus.ValueType, name string, value float64, help string, labels []string) {
@@ -60,7 +60,7 @@ func boolToInt(yes bool) int {
 	return 0
 }
 
-// operationName is the label of what operations are counted as.
+// operationName returns the label for an operation class.
 func operationName(as int) string {
 	switch as {
 	case classOther:
@@ -74,7 +74,7 @@ func operationName(as int) string {
 	}
 }
 
-// outcomeName is the label of an outcome, "" for one that no such request can have.
+// outcomeName returns the label for an outcome, or "" if requests of the class cannot have that outcome.
 func outcomeName(as int, o outcome) string {
 	status := wire.Status(o)
 	switch {
@@ -109,8 +109,8 @@ func outcomeName(as int, o outcome) string {
 	return strings.ReplaceAll(status.String(), " ", "_")
 }
 
-// requests sends what the requests came to. Every series of an operation on keys exists from the beginning,
-// or the first event of each would be invisible to rate().
+// requests sends the request metrics. Every possible series exists from the start, because rate() would otherwise
+// miss its first event.
 func (m metrics) requests(out sink) {
 	f := &m.node.engine.requests
 	var indeterminate, refused uint64
@@ -118,7 +118,7 @@ func (m metrics) requests(out sink) {
 		ended := &f.ended[as]
 		for o := range outcomeEnd {
 			count := ended[o].Load()
-			if wire.Status(o) == wire.StatusUnknown { // whoever found it out
+			if wire.Status(o) == wire.StatusUnknown { // whether the machine or the shell determined it
 				count += ended[outcomeUnknown].Load()
 				if isWriteClass(as) {
 					indeterminate += count
@@ -136,7 +136,7 @@ func (m metrics) requests(out sink) {
 	gauge(out, "requests_in_flight", m.node.inFlight.Load(), "Requests of clients under way.")
 }
 
-// metric is the histogram as it is now. Its count is the sum of its buckets, so that it agrees with itself.
+// metric returns the current state of the histogram. The count is computed from the buckets, so the two always agree.
 func (h *histogram) metric(operation string) prometheus.Metric {
 	buckets := make(map[float64]uint64, len(durationBounds))
 	count := uint64(0)
@@ -214,7 +214,7 @@ func (m metrics) members(out sink, s *snapshot) {
 
 func (m metrics) transport(out sink) {
 	for _, p := range m.node.transport.Figures() {
-		if p.Stranger { // its series would come and go
+		if p.Stranger { // its series would be short-lived
 			continue
 		}
 		gauge(out, "peer_queue_bytes", p.QueuedBytes, "Estimated memory of the messages queued for a peer.", "peer", p.Address)
@@ -242,7 +242,7 @@ func (m metrics) transport(out sink) {
 	gauge(out, "certificate_end_timestamp_seconds", end, "When the certificate for clients ends, in seconds since 1970; 0 without one.")
 }
 
-// maxScrapes bounds the scrapes at a time: each looks at everything.
+// maxScrapes limits concurrent scrapes, since each one reads all stats.
 const maxScrapes = 4
 
 // newMetrics serves the metrics of a node, of its process and of the Go runtime.

@@ -18,7 +18,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/spool"
 )
 
-// Node is one member of a store. Make one with New.
+// Node is one member of a cluster. Create one with New.
 type Node struct {
 	config    Config
 	created   time.Time
@@ -29,18 +29,18 @@ type Node struct {
 	hub       *hub
 	receiver  *peers.Receiver
 	handler   http.Handler
-	listener  atomic.Pointer[limitListener] // of the listener; nil until Run
-	door      *door.Door                    // nil: everybody gets in
+	listener  atomic.Pointer[limitListener] // nil until Run
+	door      *door.Door                    // nil if the node is not secured
 	denied    [denialsEnd]atomic.Uint64
 	start     func() error // boots the machine; tests replace it
 
-	inFlight atomic.Int64 // requests of clients
-	leaving  atomic.Bool  // it is to stop, and is not ready any more
-	draining atomic.Bool  // refuse requests of clients
+	inFlight atomic.Int64 // client requests
+	leaving  atomic.Bool  // shutdown has begun; the node reports not ready
+	draining atomic.Bool  // client requests are rejected
 	started  atomic.Bool
 }
 
-// New makes a node, which does nothing until Run or Start. Errors say what is wrong with the configuration.
+// New returns a node that is idle until Run or Start is called. It returns an error if the configuration is invalid.
 func New(config Config) (*Node, error) {
 	if err := config.Check(); err != nil {
 		return nil, err
@@ -61,14 +61,14 @@ func New(config Config) (*Node, error) {
 	return n, nil
 }
 
-// Address is the node's own host:port, as peers reach it.
+// Address returns the host:port at which peers reach the node.
 func (n *Node) Address() string { return n.config.Machine.Address }
 
-// Handler serves clients and peers. Before Start it answers 503 to everything but /healthz.
+// Handler returns the handler for clients and peers. Before Start, requests that need the machine get 503.
 func (n *Node) Handler() http.Handler { return n.handler }
 
-// Start boots the machine, for callers that serve Handler themselves; Run does it too. Every node that was
-// started must be closed, if not by Run.
+// Start boots the machine, for callers that serve Handler themselves. Such callers must also call Close. Run does
+// both.
 func (n *Node) Start() error {
 	if n.started.Swap(true) {
 		return errors.New("httpnode: the node was started before; make a new one")
@@ -107,14 +107,14 @@ func (n *Node) boot() error {
 	return nil
 }
 
-// Ready is closed when the store has formed and others may count on this node for the first time: it serves, and holds its share of
-// the copies.
+// Ready returns a channel that is closed when the node first becomes ready: the cluster has bootstrapped, and the
+// node is serving and holds the data of its replicas.
 func (n *Node) Ready() <-chan struct{} { return n.engine.ready }
 
-// Obstacle says why the node does not serve, "" when it does.
+// Obstacle returns the reason why the node is not serving, or "" if it is.
 func (n *Node) Obstacle() string { return n.engine.notServingReason() }
 
-// Close stops the machine, tries to deliver what it has sent, and closes the log.
+// Close stops the machine, tries to deliver queued peer messages, and closes the log.
 func (n *Node) Close() error {
 	defer spool.Drain(n.logger)
 	n.hub.close()
@@ -128,13 +128,13 @@ func (n *Node) Close() error {
 	return nil
 }
 
-// ballast makes the heap of a running node look larger than it is, in bytes. The collector runs when the heap
-// has doubled: dozens of times a second for a small store under load, which took a tenth of its
-// processor time. The memory is never touched, so it costs address space only, and at most as much garbage.
+// ballast is the size in bytes of an allocation that inflates the heap. The GC runs whenever the heap has doubled.
+// With little data under load, that is dozens of times a second and costs a tenth of the CPU time. The ballast is
+// never touched, so it costs only address space and at most the same amount of extra garbage.
 const ballast = 32 << 20
 
-// Run listens, boots the machine and serves until ctx ends; then it stops in order, see Stop, and returns nil. Other errors: the address cannot be listened on, the log failed, or
-// the machine panicked.
+// Run listens, boots the machine and serves until ctx is done. It then shuts down gracefully (see Stop) and returns
+// nil. It returns an error if it cannot listen, the log fails or the machine panics.
 func (n *Node) Run(ctx context.Context) (err error) {
 	listener := n.config.Listener
 	if listener == nil {
@@ -156,19 +156,19 @@ func (n *Node) Run(ctx context.Context) (err error) {
 		served <- server.Serve(guarded)
 		close(served)
 	}()
-	// Who asks meanwhile is told that the node is starting: reading back what it had stored may take a while.
+	// Serve before booting: recovery may take a while, and clients should learn that the node is starting.
 	if err = n.Start(); err == nil {
 		if err = n.await(ctx, served); err == nil || errors.Is(err, ErrRecorded) {
 			n.stopGracefully()
 		}
 	}
 	n.shutdown(server)
-	for range served { // it is closed once serving has ended
+	for range served { // closed once Serve has returned
 	}
 	return errors.Join(err, n.Close())
 }
 
-// await returns nil when ctx ends, or why the node does not go on.
+// await blocks until ctx is done, and returns nil, or until the node must stop for another reason, which it returns.
 func (n *Node) await(ctx context.Context, served <-chan error) error {
 	recorded, leave := n.engine.recordingEnded, (<-chan time.Time)(nil)
 	if !n.config.Recording.Again {
@@ -199,9 +199,9 @@ func (n *Node) await(ctx context.Context, served <-chan error) error {
 	}
 }
 
-// Times of what follows when a node may end, or has to; together less than 2 s.
+// Timeouts of the final phases of shutdown. Together they take less than 2 s.
 const (
 	drainTime  = 800 * time.Millisecond // for requests that wait for other nodes
-	cancelTime = 300 * time.Millisecond // for answering that they were given up
+	cancelTime = 300 * time.Millisecond // for responding to canceled requests
 	flushTime  = 300 * time.Millisecond // for messages to peers
 )

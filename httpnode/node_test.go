@@ -19,7 +19,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/peers"
 )
 
-// realNode is a store of one node with the real machine.
+// realNode returns a one-node cluster with the real machine.
 func realNode(t testing.TB, config Config) *Node {
 	t.Helper()
 	config.Machine.Address = testAddress
@@ -39,7 +39,7 @@ func realNode(t testing.TB, config Config) *Node {
 	return n
 }
 
-// tokenOf is the causal-metadata of a response.
+// tokenOf returns the causal-metadata of a response.
 func tokenOf(t *testing.T, w *httptest.ResponseRecorder) string {
 	t.Helper()
 	var body struct {
@@ -92,7 +92,7 @@ func TestOneNode(t *testing.T) {
 	}
 }
 
-// TestForming has a node whose peers do not answer.
+// TestForming starts a node whose peers do not respond.
 func TestForming(t *testing.T) {
 	n, err := New(Config{Machine: core.Config{Address: testAddress, View: []string{testAddress, "127.0.0.1:1", "127.0.0.1:2"}}})
 	if err != nil {
@@ -180,7 +180,7 @@ func TestRun(t *testing.T) {
 	}
 }
 
-// TestStopWithRequestWaiting stops a node while a request can get no answer.
+// TestStopWithRequestWaiting stops a node while a request is waiting for a response that never comes.
 func TestStopWithRequestWaiting(t *testing.T) {
 	waiting := make(chan struct{})
 	m := &fakeMachine{onStep: func(input core.Input, _ *core.Output) {
@@ -216,7 +216,7 @@ func TestStopWithRequestWaiting(t *testing.T) {
 	}
 }
 
-// TestStopFinishesRequests stops a node while a request waits for a peer, which answers then, over a new
+// TestStopFinishesRequests stops a node while a request is waiting for a peer, which then replies over a new
 // connection.
 func TestStopFinishesRequests(t *testing.T) {
 	waiting := make(chan core.RequestID, 1)
@@ -281,7 +281,7 @@ func TestRunCannotListen(t *testing.T) {
 	}
 }
 
-// TestRunHalts wants Run to end by itself when the machine panics.
+// TestRunHalts checks that Run returns when the machine panics.
 func TestRunHalts(t *testing.T) {
 	n := nodeOnListener(t, listen(t), &fakeMachine{onStep: func(core.Input, *core.Output) { panic("planted") }}, Config{})
 	if err := n.Run(context.Background()); err == nil || !strings.Contains(err.Error(), "planted") {

@@ -11,12 +11,12 @@ import (
 
 const openAPIPath = "/sequitur/openapi.yaml"
 
-// openAPI describes every route but that of peers.
+// openAPI describes every route except the peer route.
 //
 //go:embed openapi.yaml
 var openAPI string
 
-// serveOpenAPI sends the description. It has nothing of the store in it, so every known client may ask.
+// serveOpenAPI serves the OpenAPI description. It contains no data, so any authenticated client may fetch it.
 func serveOpenAPI(w http.ResponseWriter, _ *http.Request, _ httprouter.Params) {
 	header := w.Header()
 	header.Set("Content-Type", "application/yaml")

@@ -57,10 +57,10 @@ func inspectSource(t *testing.T, visit func(file string, n ast.Node)) {
 	}
 }
 
-// textOf is the text of a string literal, "" for anything else.
+// textOf returns the value of a string literal, and "" for any other node.
 func textOf(n ast.Node) (text string) {
 	if literal, ok := n.(*ast.BasicLit); ok && literal.Kind == token.STRING {
-		text, _ = strconv.Unquote(literal.Value) // it has compiled
+		text, _ = strconv.Unquote(literal.Value) // the source compiles, so the literal is valid
 	}
 	return text
 }
@@ -109,7 +109,8 @@ func TestDescribedCodes(t *testing.T) {
 	sameNames(t, "codes of responses", used, actual)
 }
 
-// queryReaders tell whether an operation understands a parameter. Other operations understand none.
+// queryReaders returns, for each operation that has query parameters, a function that reports whether it accepts a
+// parameter.
 func queryReaders() map[string]func(query string) bool {
 	onKey := func(op wire.Op) func(string) bool {
 		return func(query string) bool {
@@ -137,7 +138,8 @@ func queryReaders() map[string]func(query string) bool {
 	}
 }
 
-// TestDescribedParameters offers every text of the source to the code that reads queries.
+// TestDescribedParameters finds the actual parameters by passing every string literal of the package to the query
+// parsers.
 func TestDescribedParameters(t *testing.T) {
 	candidates := map[string]bool{}
 	inspectSource(t, func(file string, n ast.Node) {
@@ -149,7 +151,7 @@ func TestDescribedParameters(t *testing.T) {
 			}
 		}
 	})
-	spelling := strings.NewReplacer("-", "", "_", "") // as in meanings
+	spelling := strings.NewReplacer("-", "", "_", "") // as in optionKinds
 	readers := queryReaders()
 	for _, o := range loadSpec(t).operations() {
 		id, forms := o.text("operationId"), []string{""}
@@ -180,7 +182,7 @@ func TestDescribedParameters(t *testing.T) {
 	}
 }
 
-// TestDescribedStatus covers the fields that a node shows only now and then.
+// TestDescribedStatus covers the status fields that appear only occasionally.
 func TestDescribedStatus(t *testing.T) {
 	schemas := loadSpec(t).at("components", "schemas")
 	for _, kind := range []reflect.Type{reflect.TypeFor[Status](), reflect.TypeFor[MemberStatus]()} {

@@ -22,12 +22,13 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/door"
 )
 
-// conformance compares answers with the description. As a transport it does so for all that pass.
+// conformance checks responses against openapi.yaml. Used as a transport, it checks every response that passes
+// through.
 type conformance struct {
 	t          *testing.T
 	operations []*specOperation
 	transport  http.Transport
-	succeeded  map[string]bool // by the name of an operation
+	succeeded  map[string]bool // by operation name
 }
 
 func newConformance(t *testing.T) *conformance {
@@ -58,7 +59,7 @@ func (c *conformance) RoundTrip(r *http.Request) (*http.Response, error) {
 	return response, nil
 }
 
-// find returns the operation of a request, nil for none. A parameter is the rest of a path.
+// find returns the operation of a request, or nil. A path parameter matches the rest of the path.
 func (c *conformance) find(r *http.Request) *specOperation {
 	method := strings.Replace(r.Method, http.MethodHead, http.MethodGet, 1)
 	for _, o := range c.operations {
@@ -94,7 +95,7 @@ func (c *conformance) check(r *http.Request, status int, header http.Header, bod
 	}
 }
 
-// hasRequestHeaders wants the headers of a request that succeeded among the parameters.
+// hasRequestHeaders checks that all headers of a successful request are described as parameters.
 func (o *specOperation) hasRequestHeaders(r *http.Request, status int) error {
 	for name := range r.Header {
 		known := slices.Contains([]string{"Accept", "Authorization", "Cookie"}, name) ||
@@ -118,7 +119,7 @@ func (d specObject) hasHeaders(header http.Header) error {
 }
 
 func (d specObject) hasBody(contentType string, body []byte) (err error) {
-	kind, _, _ := mime.ParseMediaType(contentType) // else it is not found
+	kind, _, _ := mime.ParseMediaType(contentType) // on an error, the lookup below fails
 	content := d.at("content", kind)
 	switch {
 	case content == nil:
@@ -150,7 +151,7 @@ func (c *conformance) askEverything(h http.Handler, wanted func(*specOperation) 
 	}
 }
 
-// TestDescribedAnswers plays the rows of package apitest, and what they leave out, against a store.
+// TestDescribedAnswers runs the rows of package apitest against a cluster, plus requests that those do not cover.
 func TestDescribedAnswers(t *testing.T) {
 	limits := apitest.Limits{KeyLength: 50, ValueSize: 10_000}
 	listeners, config := newListeners(t, 6)
@@ -210,7 +211,7 @@ func TestDescribedAnswers(t *testing.T) {
 		if row.Header != "" {
 			header = strings.Split(row.Header, ": ")
 		}
-		// The client complains of an answer that is no JSON; the transport has checked its type.
+		// The client returns an error for a body that is not JSON. Ignore it: the transport has checked the type.
 		if a, err := client.Try(urls[0], row.Method, row.Path, row.Body, header...); a.Status != row.Status {
 			t.Errorf("%s %s: %v, %v; want %d", row.Method, row.Path, a, err, row.Status)
 		}
@@ -222,8 +223,8 @@ func TestDescribedAnswers(t *testing.T) {
 	}
 }
 
-// TestDescribedRefusals asks for everything where it is refused: at a closed node, at one that has not
-// started, and at machines that fail in each way.
+// TestDescribedRefusals sends every operation to nodes that reject it: a secured node, one that has not started, and
+// machines that fail in each way.
 func TestDescribedRefusals(t *testing.T) {
 	c := newConformance(t)
 	all := func(*specOperation) bool { return true }

@@ -15,7 +15,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// specObject is an object of openapi.yaml. References are replaced by what they name.
+// specObject is an object of openapi.yaml, with its references resolved.
 type specObject map[string]any
 
 func loadSpec(t *testing.T) specObject {
@@ -49,7 +49,7 @@ func loadSpec(t *testing.T) specObject {
 	return root
 }
 
-// at is the object at the end of a path, nil for none.
+// at returns the object at a path, or nil.
 func (d specObject) at(path ...string) specObject {
 	for _, name := range path {
 		d, _ = d[name].(map[string]any)
@@ -72,7 +72,7 @@ func (d specObject) list(name string) (objects []specObject) {
 	return objects
 }
 
-// texts reads a list of texts, or a single one.
+// texts returns a field that is a string or a list of strings.
 func (d specObject) texts(name string) (texts []string) {
 	if text, ok := d[name].(string); ok {
 		return []string{text}
@@ -87,7 +87,7 @@ func (d specObject) texts(name string) (texts []string) {
 type specOperation struct {
 	specObject
 	method, path string
-	parameters   []specObject // with those of its path
+	parameters   []specObject // including those of its path
 }
 
 func (o *specOperation) name() string { return o.method + " " + o.path }
@@ -105,8 +105,8 @@ func (d specObject) operations() (all []*specOperation) {
 	return all
 }
 
-// fitsText checks a JSON text against a schema. Unlike JSON Schema, it refuses fields that the
-// schema does not name: the description stays open for later releases, and is complete for this one.
+// fitsText validates JSON text against a schema. Unlike JSON Schema, it rejects unknown fields. The description can
+// thus stay open for later releases, and is still checked to be complete for this one.
 func (d specObject) fitsText(text []byte) error {
 	var value any
 	if err := json.Unmarshal(text, &value); err != nil {
@@ -124,7 +124,7 @@ func (d specObject) fits(value any) error {
 	return nil
 }
 
-// obeys checks one keyword. One that it does not know is an error, so none goes unchecked.
+// obeys checks one keyword. An unknown keyword is an error, so that none goes unchecked.
 func (d specObject) obeys(keyword string, value any) (err error) {
 	text, _ := value.(string)
 	object, _ := value.(map[string]any)
@@ -140,7 +140,7 @@ func (d specObject) obeys(keyword string, value any) (err error) {
 	case "pattern":
 		holds = regexp.MustCompile(d.text(keyword)).MatchString(text)
 	case "format":
-		_, err = time.Parse(time.RFC3339, text) // answers have no other one
+		_, err = time.Parse(time.RFC3339, text) // the only format used in responses
 	case "required":
 		holds = !slices.ContainsFunc(d.texts(keyword), func(name string) bool { _, ok := object[name]; return !ok })
 	case "oneOf":

@@ -9,13 +9,13 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// replayedHeader marks the answer to a repetition.
+// replayedHeader marks the response to a retry of an idempotent write.
 const replayedHeader = "Idempotent-Replayed"
 
 var replayed = []string{"true"}
 
-// run has the machine make the write of an order. A response about one key is left as that of a request on this key would be. The
-// outcome has no effects if the write was refused. The caller releases the call.
+// run submits o.Write to the machine. For a single key, it rewrites the call's response to look like that of a plain
+// request on the key. The outcome has no effects if the write was rejected. The caller must release the call.
 func (k *keyHandler) run(w http.ResponseWriter, r *http.Request, o *keyRequest) (c *call, outcome wire.Outcome) {
 	begin := time.Now()
 	text := make([]byte, 0, 32+len(o.ID)+len(o.request.Key)+sizeOf(o.Changes))
@@ -43,7 +43,8 @@ func (k *keyHandler) run(w http.ResponseWriter, r *http.Request, o *keyRequest) 
 	return c, outcome
 }
 
-// outcomeMatches tells whether an outcome can be that of some changes. Ids are told apart by hashes, which two writes may share.
+// outcomeMatches reports whether o can be the outcome of changes. It may belong to another write, because idempotency
+// keys are compared by hash.
 func outcomeMatches(o *wire.Outcome, changes []wire.Change) bool {
 	if len(o.Effects) == 1 && o.Effects[0].Failed() {
 		return o.Failed < len(changes)
@@ -51,7 +52,7 @@ func outcomeMatches(o *wire.Outcome, changes []wire.Change) bool {
 	return len(o.Effects) == len(changes)
 }
 
-// changeKey runs the order of a request on a key, and answers.
+// changeKey executes a change of one key and writes the response.
 func (k *keyHandler) changeKey(w http.ResponseWriter, r *http.Request, o *keyRequest) {
 	if o.oversized != nil {
 		k.rejectOversized(w, r, o)
@@ -73,7 +74,7 @@ func (k *keyHandler) changeKey(w http.ResponseWriter, r *http.Request, o *keyReq
 	k.respond(w, r, o.request.Op, c)
 }
 
-// written is the value that a change has left; nil: none, or it is not known.
+// written returns the key's value after a change, or nil if there is none or it is unknown.
 func written(change *wire.Change, effect *wire.Effect) []byte {
 	if change.Action == wire.Put {
 		return change.Value
@@ -81,7 +82,7 @@ func written(change *wire.Change, effect *wire.Effect) []byte {
 	return effect.Value
 }
 
-// runTransaction runs the order of a write of several keys, and answers.
+// runTransaction executes a transaction and writes the response.
 func (k *keyHandler) runTransaction(w http.ResponseWriter, r *http.Request, o *keyRequest) {
 	if o.oversized != nil {
 		k.rejectOversized(w, r, o)
@@ -160,7 +161,8 @@ func (k *keyHandler) rejectOversized(w http.ResponseWriter, r *http.Request, o *
 	k.rejectChange(w, r, o.oversized, response, o.request.Key == "")
 }
 
-// rejectChange answers that a change could not be made, and shows what its key has. listed: the request has a list of changes.
+// rejectChange writes the response to a failed change, including the key's current value. listed is true for a
+// transaction.
 func (k *keyHandler) rejectChange(w http.ResponseWriter, r *http.Request, change *wire.Change, response *core.Response, listed bool) {
 	buf := getBuffer()
 	defer putBuffer(buf)
@@ -186,7 +188,7 @@ func (k *keyHandler) rejectChange(w http.ResponseWriter, r *http.Request, change
 	k.writeValue(w, r, status, *buf, response, true)
 }
 
-// whyUnmet says why a change was not made on a value; nil: the key does not exist.
+// whyUnmet explains why a change failed on value, which is nil if the key does not exist.
 func whyUnmet(change *wire.Change, value []byte) string {
 	exists := value != nil
 	switch {
@@ -194,7 +196,7 @@ func whyUnmet(change *wire.Change, value []byte) string {
 		return unmetText(&change.If, value)
 	case change.Holds(exists, value) && change.Bounds != nil:
 		return "Condition does not hold: the sum would be out of bounds"
-	case change.Holds(exists, value): // a repetition that shows the value of now
+	case change.Holds(exists, value): // a replayed failure, with the current value
 		return "Condition did not hold when the write was first sent"
 	case change.Action == wire.Acquire:
 		return "Condition does not hold: the key exists"

@@ -13,7 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/door"
 )
 
-// TestOutcomes has the answers that a healthy store does not give, and compares them with the description, too.
+// TestOutcomes covers the responses that a healthy cluster does not produce, and checks them against openapi.yaml.
 func TestOutcomes(t *testing.T) {
 	told := func(status wire.Status, o wire.Outcome) core.Response {
 		return core.Response{Status: status, Value: wire.AppendOutcome(nil, &o), Reason: "why", Shard: 2, Token: []byte("T")}
@@ -71,7 +71,7 @@ func TestOutcomes(t *testing.T) {
 	}
 }
 
-// TestWritesAreCountedByMethod wants a PUT with an id counted like one without.
+// TestWritesAreCountedByMethod checks that an idempotency key does not change how a write is counted.
 func TestWritesAreCountedByMethod(t *testing.T) {
 	h := realNode(t, Config{}).Handler()
 	do(h, "PUT", keyX, `{"value":1}`, idempotencyKey, "1")
@@ -141,7 +141,7 @@ func TestPermissionsOfChanges(t *testing.T) {
 	want(http.StatusUnauthorized, listingPath, "unread", "Authorization", "Bearer "+door.NewSecret())
 }
 
-// TestSettingsOfChanges wants the settings of a node to reach its machine, and its clients.
+// TestSettingsOfChanges checks that the repeat window and the set size limit reach the machine and the clients.
 func TestSettingsOfChanges(t *testing.T) {
 	if _, err := New(Config{Machine: core.Config{Address: testAddress, RepeatWindow: 59 * time.Second}}); err == nil || !strings.Contains(err.Error(), "a minute or more") {
 		t.Errorf("a window of 59 s: %v", err)

@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/peers"
 )
 
-// connect gives the engine its ways to and from the peers.
+// connect creates the engine, the peer transport and the receiver, and wires them together.
 func (n *Node) connect() {
 	n.transport = peers.NewTransport(n.Address(), n.logger, n.door, n.config.Dialer)
 	n.engine = newEngine(n.config.Log, n.logger, n.transport.Queue)
@@ -21,7 +21,7 @@ func (n *Node) connect() {
 	n.receiver.Frames.Limit = max(n.config.memoryShare(peers.MaxFrames), 8*int64(n.config.MaxValueSize))
 }
 
-// servePeer answers 204 when every message of a peer was fed to the machine.
+// servePeer feeds a peer's messages to the machine, and responds with 204 after the last one.
 func (n *Node) servePeer(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
 	err := n.receiver.Receive(w, r)
 	switch stopped := n.engine.err(); {
@@ -36,8 +36,8 @@ func (n *Node) servePeer(w http.ResponseWriter, r *http.Request, _ httprouter.Pa
 	}
 }
 
-// releaseOf names the release of a member: its number, "earlier" before 0.4.0, and "" if nothing
-// was heard of the member.
+// releaseOf returns the release of a member: its number, "earlier" for a release before 0.4.0, or "" if the node has
+// not heard from the member.
 func (n *Node) releaseOf(address string) string {
 	runs, heard := n.transport.Release(address)
 	switch {

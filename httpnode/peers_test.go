@@ -42,23 +42,23 @@ func (l *logLines) count(part string) int {
 
 func (l *logLines) logger() *slog.Logger { return slog.New(slog.NewTextHandler(l, nil)) }
 
-// longTimeout is more time than anything takes that is to happen.
+// longTimeout is longer than any expected event takes.
 const longTimeout = 20 * time.Second
 
-// startServer is a server of one handler.
+// startServer starts a server for handler and returns its address.
 func startServer(t *testing.T, handler http.HandlerFunc) (address string) {
 	server := httptest.NewServer(handler)
 	t.Cleanup(server.Close)
 	return server.Listener.Addr().String()
 }
 
-// sendTo has a transport deliver one message.
+// sendTo sends one message through a transport.
 func sendTo(tr *peers.Transport, to string, message *wire.Message) {
 	tr.Queue(to, message)
 	tr.Flush()
 }
 
-// TestPeerOtherVersion gets messages of peers that speak another version.
+// TestPeerOtherVersion sends messages with another wire version.
 func TestPeerOtherVersion(t *testing.T) {
 	lines := new(logLines)
 	n := fakeNode(t, &fakeMachine{}, Config{Logger: lines.logger()})
@@ -74,7 +74,7 @@ func TestPeerOtherVersion(t *testing.T) {
 	}
 }
 
-// epochsOf makes a machine that passes on the epochs of the messages it receives.
+// epochsOf returns a machine that reports the epoch of each message that it receives.
 func epochsOf(received chan<- uint64) *fakeMachine {
 	return &fakeMachine{onStep: func(input core.Input, _ *core.Output) {
 		if input.Kind == core.InputMessage {
@@ -83,11 +83,11 @@ func epochsOf(received chan<- uint64) *fakeMachine {
 	}}
 }
 
-// TestCloseDelivers closes a node while a message is under way and another waits for it.
+// TestCloseDelivers closes a node while one message is in flight and another is queued.
 func TestCloseDelivers(t *testing.T) {
 	entered, leave := make(chan struct{}, 2), make(chan struct{})
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		_, err := io.Copy(io.Discard, r.Body) // the first request ends when nothing more comes
+		_, err := io.Copy(io.Discard, r.Body) // the first request ends when the queue is idle
 		if entered <- struct{}{}; err != nil {
 			t.Error(err)
 		}
@@ -127,7 +127,7 @@ func TestPeerGarbage(t *testing.T) {
 	}
 }
 
-// TestRefusedWhileDraining checks what a stopping node still does.
+// TestRefusedWhileDraining checks that a draining node rejects clients and still serves peers.
 func TestRefusedWhileDraining(t *testing.T) {
 	received := make(chan uint64, 1)
 	n := fakeNode(t, epochsOf(received), Config{})
@@ -148,7 +148,7 @@ func TestRefusedWhileDraining(t *testing.T) {
 	}
 }
 
-// TestPeerStream feeds a node messages of a request without an end, until the node stops.
+// TestPeerStream streams messages to a node in one endless request, until the node stops.
 func TestPeerStream(t *testing.T) {
 	received := make(chan uint64, 10)
 	n := fakeNode(t, epochsOf(received), Config{})

@@ -12,10 +12,11 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/budget"
 )
 
-// keyRequest is what a client asks for. The machine gets the Write in place of the request if that has changes.
+// keyRequest is a parsed request on a key, or a transaction. If Write has changes, it is submitted to the machine
+// instead of request.
 type keyRequest struct {
 	wire.Write
-	request core.Request // its Op is that of the method; a write of several keys has no Key
+	request core.Request // Op follows the HTTP method; a transaction has no Key
 	session cookieSession
 	memory  budget.Reservation // for the decoded request
 
@@ -33,7 +34,7 @@ func (k *keyHandler) post(w http.ResponseWriter, r *http.Request, params httprou
 	k.changeKey(w, r, &o)
 }
 
-// postTransaction writes several keys as one.
+// postTransaction writes several keys atomically.
 func (k *keyHandler) postTransaction(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
 	o := keyRequest{request: core.Request{Op: wire.OpChange}, memory: k.decoded.Reserve()}
 	defer o.memory.Release()
@@ -45,7 +46,7 @@ func (k *keyHandler) postTransaction(w http.ResponseWriter, r *http.Request, _ h
 	}
 }
 
-// readPost reads the request of post; if that is wrong it answers and returns false.
+// readPost parses a POST on a key. If that is invalid, it writes the error response and returns false.
 func (k *keyHandler) readPost(w http.ResponseWriter, r *http.Request, o *keyRequest) bool {
 	b := k.takeBody()
 	defer b.release()
@@ -74,14 +75,14 @@ func (k *keyHandler) readPost(w http.ResponseWriter, r *http.Request, o *keyRequ
 	return k.finishPost(w, r, &t, o, []changeDraft{d})
 }
 
-// readTransaction reads the request of postTransaction; if that is wrong it answers and returns false.
+// readTransaction parses a transaction. If that is invalid, it writes the error response and returns false.
 func (k *keyHandler) readTransaction(w http.ResponseWriter, r *http.Request, o *keyRequest) bool {
 	b := k.takeBody()
 	defer b.release()
 	t := requestOptions{op: wire.OpChange}
 	var list span
 	keys := wire.MaxChanges * int64(len(`\u0000`)*k.maxKeyLength)
-	limit := k.bodyLimit() + int64(k.maxValueSize) + keys // a value more, for if-value
+	limit := k.bodyLimit() + int64(k.maxValueSize) + keys // room for one more value, for if-value
 	err := b.object(r, limit, &o.memory, changeFootprint, func(name []byte, value span) {
 		switch m := optionKindOf(name); {
 		case t.problem != "":
@@ -106,7 +107,8 @@ func (k *keyHandler) readTransaction(w http.ResponseWriter, r *http.Request, o *
 	return k.finishPost(w, r, &t, o, readChanges(&t, list, k.maxKeyLength))
 }
 
-// finishPost completes the order of a POST; if that is wrong it answers and returns false.
+// finishPost checks the options and size of a POST and decodes the drafts into o. On failure it writes the error
+// response and returns false.
 func (k *keyHandler) finishPost(w http.ResponseWriter, r *http.Request, t *requestOptions, o *keyRequest, drafts []changeDraft) bool {
 	size := 0
 	o.Changes = make([]wire.Change, len(drafts))
@@ -138,8 +140,9 @@ func (k *keyHandler) finishPost(w http.ResponseWriter, r *http.Request, t *reque
 
 var sites = http.NewCrossOriginProtection()
 
-// checkOrigin refuses a POST that a page of another site can have a browser send unasked. Browsers ask the server before a PUT, a
-// DELETE or a POST of JSON, so a proxy can allow those.
+// checkOrigin rejects a cross-site POST that a browser would send without a preflight request, and reports whether
+// the request may proceed. Browsers do send a preflight for PUT, DELETE and a POST of JSON, so a proxy can allow
+// those.
 func checkOrigin(w http.ResponseWriter, r *http.Request) bool {
 	if sites.Check(r) == nil {
 		return true

@@ -27,7 +27,7 @@ func byteTexts(texts ...string) (all [][]byte) {
 	return all
 }
 
-// TestWritesSentToMachine wants the write that the machine gets for a request.
+// TestWritesSentToMachine checks the wire.Write that each request produces.
 func TestWritesSentToMachine(t *testing.T) {
 	one, two := wire.TagOf([]byte("1")), wire.TagOf([]byte(`{"a":[2]}`))
 	quoted := entityTag([]byte("1"))
@@ -97,7 +97,7 @@ func TestWritesKeepTerms(t *testing.T) {
 	}
 }
 
-// TestBadWrites wants each mistake named, and kept from the machine.
+// TestBadWrites checks that each invalid write gets a specific error and does not reach the machine.
 func TestBadWrites(t *testing.T) {
 	var asked []core.Request
 	n := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusShardDown}, &asked), Config{MaxKeyLength: 20, MaxValueSize: 100})
@@ -110,7 +110,7 @@ func TestBadWrites(t *testing.T) {
 		}
 		asked = nil
 	}
-	for members, want := range map[string]string{ // of a change, wherever it stands
+	for members, want := range map[string]string{ // invalid both in a POST on a key and in a transaction
 		`"add":1,"add":2`:                 "duplicate member",
 		`"add":1,"mni":0`:                 `"mni"`,
 		`"add":1,"insert":[1]`:            "add and insert are both given",
@@ -186,7 +186,7 @@ func TestBadWrites(t *testing.T) {
 	sixty := `"` + strings.Repeat("v", 58) + `"`
 	refused(413, "Values are too large", "POST", listingPath, list(`{"key":"a","value":`+sixty+`}`, `{"key":"b","insert":[`+sixty+`]}`))
 	refused(413, "Value is too large", "POST", keyX, `{"insert":[`+sixty+`],"remove":[`+sixty+`]}`)
-	refused(413, "Value is too large", "POST", keyX, `{"lease":[`+sixty+`,1234567],"ttl":1}`) // the value of the lease would be
+	refused(413, "Value is too large", "POST", keyX, `{"lease":[`+sixty+`,1234567],"ttl":1}`) // too large once wrapped in a lease value
 	refused(413, "Value is too large", "PUT", keyX, `{"value":[`+sixty+`,`+sixty+`]}`, idempotencyKey, "1")
 
 	for _, request := range [][3]string{{"PUT", keyX, `{"value":1}`}, {"DELETE", keyX, ``}, {"POST", keyX, `{"add":1}`}, {"POST", listingPath, list(one)}} {
@@ -206,7 +206,7 @@ func TestBadWrites(t *testing.T) {
 	refused(400, reservedKey, "GET", listingPath+"?key=a&key="+hidden, ``)
 }
 
-// TestPostOfOtherSites refuses what a foreign page can send without the browser asking first.
+// TestPostOfOtherSites checks that cross-site POSTs that need no preflight are rejected.
 func TestPostOfOtherSites(t *testing.T) {
 	n := realNode(t, Config{})
 	for _, test := range []struct {

@@ -25,7 +25,7 @@ import (
 
 var cuts = flag.Int("cuts", 8, "how often TestPowerCuts cuts the power of nodes")
 
-// powerCutLog is a log that calls nothing durable once its power is cut: what is written then is written nowhere.
+// powerCutLog is a log that reports nothing as durable after its power is cut, since later writes are lost.
 type powerCutLog struct {
 	*disk.Log
 	off atomic.Bool
@@ -47,13 +47,13 @@ func (p *powerCutLog) Append(forget bool, records []core.Record, position core.P
 	return durable
 }
 
-// identity is what a node must not lose with its power.
+// identity is the state that must survive a power failure.
 type identity struct {
 	life    view.LifeID
 	replica causal.ReplicaID
 }
 
-// host is where one node of a store runs, again and again.
+// host runs one node of a cluster across restarts.
 type host struct {
 	address string
 	config  Config
@@ -62,10 +62,10 @@ type host struct {
 	log    *powerCutLog
 	node   *Node
 	server runningServer
-	past   *sync.WaitGroup // what nodes whose power was cut still do, to no effect
+	past   *sync.WaitGroup // goroutines of earlier runs, which no longer have any effect
 }
 
-// slow makes syncing take as long as on a disk: most cuts come while something is not synced.
+// slow makes syncs take as long as on a real disk, so that most power cuts find unsynced data.
 func slow(op errorfs.Op) error {
 	if op.Kind == errorfs.OpFileSync || op.Kind == errorfs.OpFileSyncData {
 		<-time.After(5 * time.Millisecond)
@@ -73,7 +73,7 @@ func slow(op errorfs.Op) error {
 	return nil
 }
 
-// start starts the node on what its file system holds.
+// start starts the node on the host's file system.
 func (c *host) start(t *testing.T) {
 	t.Helper()
 	log, err := disk.Open("/data", disk.Options{FS: errorfs.Wrap(c.fs, errorfs.InjectorFunc(slow))})
@@ -97,10 +97,10 @@ func (c *host) start(t *testing.T) {
 	}
 }
 
-// cut cuts the power. Of what is not synced so many percent are there afterwards.
+// cut cuts the power. The given percentage of unsynced data survives.
 func (c *host) cut(t *testing.T, percent int, seed uint64) {
 	c.log.off.Store(true)
-	// What leaves the node from here on left it before.
+	// Anything that the node still sends was released before the cut.
 	c.node.engine.close()
 	c.fs = c.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: percent, RNG: rand.New(rand.NewPCG(seed, 0))})
 	c.stop(t)
@@ -117,7 +117,7 @@ func (c *host) stop(t *testing.T) {
 	})
 }
 
-// serves returns once the node does.
+// serves waits until the node is ready.
 func (c *host) serves(t *testing.T) {
 	t.Helper()
 	select {
@@ -132,8 +132,8 @@ func (c *host) identity() (id identity) {
 	return id
 }
 
-// restartable are free addresses that stay free while nobody listens there. Where Linux assigns the
-// port of a connection, its address is 127.0.0.1: no connection takes a port of 127.0.0.2.
+// restartable returns addresses whose ports stay free while their nodes are down. Linux assigns ephemeral ports for
+// loopback connections on 127.0.0.1, so it never takes one on 127.0.0.2.
 func restartable(t *testing.T, n int) []string {
 	t.Helper()
 	addresses := make([]string, n)
@@ -176,7 +176,7 @@ func TestPowerCuts(t *testing.T) {
 	}
 
 	patient := new(http.Transport)
-	hasty := &http.Transport{ResponseHeaderTimeout: 300 * time.Millisecond} // or it would mostly wait for nodes that are down
+	hasty := &http.Transport{ResponseHeaderTimeout: 300 * time.Millisecond} // otherwise clients would mostly wait for nodes that are down
 	defer patient.CloseIdleConnections()
 	defer hasty.CloseIdleConnections()
 	ledgers, acknowledged := make([]*apitest.Ledger, sessions), make([]int, sessions)
@@ -190,7 +190,7 @@ func TestPowerCuts(t *testing.T) {
 	for i := range ledgers {
 		padding := 0
 		if i == 0 {
-			padding = 100_000 // so that Pebble has something to tidy up
+			padding = 100_000 // so that Pebble has something to compact
 		}
 		ledgers[i] = apitest.NewLedger(i, padding)
 		running.Go(func() {

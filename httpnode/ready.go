@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/words"
 )
 
-// Paths for those who watch a node. They answer in every state of the store.
+// Paths of the operational endpoints, which are served in every state of the cluster.
 const (
 	healthPath  = "/healthz"
 	readyPath   = "/readyz"
@@ -21,13 +21,13 @@ const (
 	backupPath  = "/sequitur/backup"
 )
 
-// health answers while the process serves HTTP at all, whatever state the store is in.
+// health responds with 200 as long as the process serves HTTP, regardless of the cluster's state.
 func health(w http.ResponseWriter, _ *http.Request, _ httprouter.Params) {
 	write(w, http.StatusOK, []byte(`{"message":"OK"}`))
 }
 
-// startup answers 200 once the node has been ready since its start, whatever has become of it: so it says when the next node
-// may be restarted, and is no reason to restart this one.
+// startup responds with 200 once the node has been ready, even if it no longer is. It signals when a rolling restart
+// may move on to the next node, and never gives a reason to restart this one.
 func (n *Node) startup(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
 	select {
 	case <-n.Ready():
@@ -37,8 +37,8 @@ func (n *Node) startup(w http.ResponseWriter, r *http.Request, params httprouter
 	}
 }
 
-// unready says why others may not count on the node, "" if they may: it does not serve, does not hold its share of the copies, has
-// not brought what it is to restore into the store, is refused by its peers, or stops.
+// unready returns the reason why the node is not ready, or "" if it is. A node is not ready if it is not serving,
+// lacks data of its replicas, is still restoring a backup, is rejected by its peers or is stopping.
 func (n *Node) unready() (text string) {
 	if err := n.engine.err(); err != nil {
 		return stoppedReason(err)
@@ -50,7 +50,8 @@ func (n *Node) unready() (text string) {
 	return cmp.Or(text, n.restoring())
 }
 
-// ready answers 200 while others may count on the node, else 503 with the reason. One whose memory is full serves clients, and says so.
+// ready responds with 200 if the node is ready, and otherwise with 503 and the reason. A node with full memory is
+// still ready, and mentions it in the message.
 func (n *Node) ready(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
 	switch unready := n.unready(); {
 	case unready != "":
@@ -62,7 +63,8 @@ func (n *Node) ready(w http.ResponseWriter, r *http.Request, _ httprouter.Params
 	}
 }
 
-// restoring says how far a restore is, "" if there is none. Clients are served meanwhile, but may miss keys.
+// restoring describes the progress of a restore, or returns "" if none is running. During a restore clients are
+// served, but keys may be missing.
 func (n *Node) restoring() (text string) {
 	n.engine.inspect(func(m machine) {
 		if f := m.Figures(); f.ToRestore > 0 {
@@ -72,7 +74,7 @@ func (n *Node) restoring() (text string) {
 	return text
 }
 
-// notServingReason says why the node does not serve, "" when it does.
+// notServingReason returns the reason why the node is not serving, or "" if it is.
 func (e *engine) notServingReason() (text string) {
 	if err := e.err(); err != nil {
 		return stoppedReason(err)

@@ -9,30 +9,30 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/recording"
 )
 
-// DefaultMaxRecording is how many bytes the recordings of a node take at most.
+// DefaultMaxRecording is the default limit, in bytes, for the total size of a node's recordings.
 const DefaultMaxRecording = 1 << 30
 
-// Recording says where all that happens to the machine is written, so that it can be replayed.
+// Recording configures the recording of the machine's inputs and outputs for later replay.
 type Recording struct {
-	Dir        string // "": nothing is recorded
-	MaxBytes   int64  // of the recordings of this node, half of it of one; 0: DefaultMaxRecording
-	HideValues bool   // of keys: their length is recorded alone
-	Again      bool   // Run ends with ErrRecorded when the recording is full, or its file gone: a new node begins the next one. None is no reason to stop
-	Program    string // version of the program, for who replays it
+	Dir        string // if empty, nothing is recorded
+	MaxBytes   int64  // total for this node; one recording may use half; 0: DefaultMaxRecording
+	HideValues bool   // record only the length of values
+	Again      bool   // Run returns ErrRecorded when the recording is full or its file is gone, so that a new node can start the next; failing to record is not fatal
+	Program    string // version of the program, shown on replay
 }
 
-// ErrRecorded is why Run ends when Recording.Again is set and the recording is full, or its file gone.
+// ErrRecorded is returned by Run if Recording.Again is set and the recording is full or its file is gone.
 var ErrRecorded = errors.New("httpnode: the recording has ended")
 
-// A node with little room for recordings must not do nothing but start.
+// These limits keep a node with little room for recordings out of a restart loop.
 const (
-	minRecordingUptime = 30 * time.Second // is how old it gets at least
-	minRecordingTime   = 5 * time.Second  // a recording that is full by then has no room for more than what was stored
+	minRecordingUptime = 30 * time.Second // minimum uptime before a restart
+	minRecordingTime   = 5 * time.Second  // a recording that fills up sooner has room only for the initial state
 )
 
-// mayRestart tells whether a node can leave its work to the others for the next recording. Under the same load all are done at the
-// same time, so they take turns of ten seconds by their clocks, and each leaves early in its own: then it is back in the next one, or
-// known to be down.
+// mayRestart reports whether the node may restart now to begin a new recording. Under equal load all recordings fill
+// up at the same time, so the members get ten-second windows in rotation, by their own clocks. A node restarts early
+// in its window, and only if all others are up. By the next window it is either back or known to be down.
 func (n *Node) mayRestart(now time.Time) (may bool) {
 	const turn, early = 10, 3
 	n.engine.inspect(func(m machine) {
@@ -49,7 +49,7 @@ func (n *Node) mayRestart(now time.Time) (may bool) {
 	return may
 }
 
-// startRecording begins a recording of the machine that is made of the same.
+// startRecording starts a recording of the machine that is created from records and position.
 func (n *Node) startRecording(records []core.Record, position core.Position) error {
 	r := n.config.Recording
 	if r.Dir == "" {
@@ -65,13 +65,13 @@ func (n *Node) startRecording(records []core.Record, position core.Position) err
 		return err
 	}
 	n.logger.Info("everything that happens to the node is recorded", "file", file.Path())
-	n.engine.mu.Lock() // requests are refused already, and look at it
+	n.engine.mu.Lock() // handlers are already running, and read the field
 	defer n.engine.mu.Unlock()
 	n.engine.recording = file
 	return nil
 }
 
-// recordOutput is called when the machine has taken an input. A recording that cannot go on ends, and the node goes on.
+// recordOutput records the output of a step. If the recording fails, it ends and the node keeps running.
 func (e *engine) recordOutput() {
 	e.recording.Output(&e.output, e.machine.Have())
 	if err := e.recording.Err(); err != nil {
@@ -87,11 +87,12 @@ func (e *engine) recordOutput() {
 			close(e.recordingEnded)
 		}
 		e.logger.Warn("the recording has ended; a start of the node begins a new one", "file", file.Path(), "error", err)
-		go func() { _ = file.Close() }() // it waits for the disk
+		go func() { _ = file.Close() }() // Close waits for the disk
 	}
 }
 
-// recordRequestID has the recording know by which name a client knows what it asked.
+// recordRequestID records that the machine's requests id and more belong to the client request with the X-Request-Id
+// name.
 func (e *engine) recordRequestID(name string, id core.RequestID, more ...core.RequestID) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -105,13 +106,13 @@ func (e *engine) recordRequestID(name string, id core.RequestID, more ...core.Re
 	}
 }
 
-// stopRecording writes what is left of the recording, if there is one.
+// stopRecording flushes and closes the recording, if there is one.
 func (e *engine) stopRecording() {
 	e.mu.Lock()
 	file := e.recording
 	e.recording = nil
 	e.mu.Unlock()
-	if file != nil { // nothing happens to the machine any more
-		_ = file.Close() // the node has done its work all the same
+	if file != nil { // the machine takes no more steps
+		_ = file.Close() // a failed recording does not fail the node
 	}
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/recording"
 )
 
-// recordCluster sends requests to each of four nodes in two shards, and returns their recordings. A request is a method, a path,
-// a body and an id, which gets the number of the node.
+// recordCluster sends the requests to each of four nodes in two shards, and returns the recordings. A request is a
+// method, a path, a body and an idempotency key, to which the node's number is appended.
 func recordCluster(t *testing.T, hide bool, requests [][4]string) (files [][]byte) {
 	t.Helper()
 	dir := t.TempDir()
@@ -54,7 +54,7 @@ func recordCluster(t *testing.T, hide bool, requests [][4]string) (files [][]byt
 	return files
 }
 
-// replays has a recording happen again, and returns why that ends.
+// replays replays a recording and returns the error that ends it.
 func replays(data []byte) error {
 	p, err := recording.Play(bytes.NewReader(data))
 	for err == nil {
@@ -65,7 +65,7 @@ func replays(data []byte) error {
 	return err
 }
 
-// TestHiddenValuesOfChanges looks for values in the recordings of all kinds of writes.
+// TestHiddenValuesOfChanges checks that HideValues removes the values of every kind of write from the recordings.
 func TestHiddenValuesOfChanges(t *testing.T) {
 	const amount = 77_777_777_777
 	add := fmt.Sprintf(`"add":%d,"min":%d`, amount, -amount)
@@ -101,7 +101,7 @@ func TestHiddenValuesOfChanges(t *testing.T) {
 	}
 }
 
-// TestHiddenValuesReplay has writes that do not depend on values.
+// TestHiddenValuesReplay checks that a recording without values can be replayed if no write depends on a value.
 func TestHiddenValuesReplay(t *testing.T) {
 	several := list(`{"key":"a","value":"secret"}`, `{"key":"b","value":[1,2]}`, `{"key":"c","delete":true}`)
 	for _, file := range recordCluster(t, true, [][4]string{

@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 )
 
-// tokenHeader carries causal-metadata beside the body. The spelling is the canonical one.
+// tokenHeader is the header for causal-metadata, in canonical spelling.
 const tokenHeader = "X-Causal-Metadata"
 
 // Header values that many responses share; net/http does not modify them.
@@ -33,13 +33,13 @@ func putBuffer(buf *[]byte) {
 	}
 }
 
-// setNoStore forbids browsers and caches to keep an answer. A kept one would come back with its old
-// token, and in place of the newer value that the client has seen.
+// setNoStore forbids caching of a response. A cached response would carry a stale token, and could replace a newer
+// value that the client has seen.
 func setNoStore(header http.Header) { header["Cache-Control"] = noStore }
 
 // write sends body, a JSON text.
 func write(w http.ResponseWriter, status int, body []byte) {
-	if len(body) > 1024 { // net/http counts short bodies itself, without an allocation here
+	if len(body) > 1024 { // net/http sets it for short bodies, which saves an allocation
 		w.Header()["Content-Length"] = []string{strconv.Itoa(len(body))}
 	}
 	writeHeader(w, status)
@@ -54,12 +54,12 @@ func writeHeader(w http.ResponseWriter, status int) {
 	w.WriteHeader(status)
 }
 
-// fail answers {"error":…,"code":…,"message":"Error in METHOD"}.
+// fail writes the error response {"error":…,"code":…,"message":"Error in METHOD"}.
 func fail(w http.ResponseWriter, r *http.Request, status int, text string) {
 	failAs(w, r, status, codeOf(status), text)
 }
 
-// failAs is fail with another code than that of the status.
+// failAs is like fail, with an explicit error code.
 func failAs(w http.ResponseWriter, r *http.Request, status int, as code, text string) {
 	buf := getBuffer()
 	*buf = appendError((*buf)[:0], r.Method, as, text)
@@ -68,13 +68,13 @@ func failAs(w http.ResponseWriter, r *http.Request, status int, as code, text st
 	putBuffer(buf)
 }
 
-// unavailable is fail with 503, for what the client may try again.
+// unavailable writes a 503 with Retry-After, for a request that the client may retry.
 func unavailable(w http.ResponseWriter, r *http.Request, text string) {
 	w.Header()["Retry-After"] = retryAfter
 	fail(w, r, http.StatusServiceUnavailable, text)
 }
 
-// appendError appends an object without its closing brace.
+// appendError appends an error object without its closing brace.
 func appendError(buf []byte, method string, as code, text string) []byte {
 	buf = append(buf, `{"error":`...)
 	buf = appendQuoted(buf, text)
@@ -84,7 +84,7 @@ func appendError(buf []byte, method string, as code, text string) []byte {
 	return appendQuoted(buf, "Error in "+method)
 }
 
-// succeed answers 200 {"message":…} with further members, which begin with a comma.
+// succeed writes a 200 with {"message":…} and further members, which must begin with a comma.
 func succeed(w http.ResponseWriter, message string, members []byte) {
 	buf := getBuffer()
 	*buf = append((*buf)[:0], `{"message":`...)
@@ -95,7 +95,7 @@ func succeed(w http.ResponseWriter, message string, members []byte) {
 	putBuffer(buf)
 }
 
-// clientMessage makes an error text fit for a client: without the package prefix, with a capital letter.
+// clientMessage formats an error for a client: it removes the package prefix and capitalizes the first letter.
 func clientMessage(err error) string {
 	text := err.Error()
 	for _, prefix := range []string{"httpnode: ", "peers: ", "wire: ", "codec: "} {

@@ -8,13 +8,13 @@ import (
 	"sync/atomic"
 )
 
-// idHeader names a request, in logs and for its client. The spelling is the canonical one.
+// idHeader is the header that identifies a request in logs and responses, in canonical spelling.
 const idHeader = "X-Request-Id"
 
-// maxRequestID bounds what is taken over from a client, in bytes.
+// maxRequestID is the maximum length of a client's request id, in bytes.
 const maxRequestID = 128
 
-// requestIDs makes names that no other node makes, nor this one after a restart.
+// requestIDs generates ids that are unique across nodes and restarts.
 type requestIDs struct {
 	prefix string
 	last   atomic.Uint64
@@ -22,17 +22,17 @@ type requestIDs struct {
 
 func newRequestIDs() *requestIDs {
 	var random [6]byte
-	rand.Read(random[:]) // never fails: it ends the program instead
+	rand.Read(random[:]) // never returns an error; it crashes the program instead
 	return &requestIDs{prefix: hex.EncodeToString(random[:]) + "-"}
 }
 
-// next is the header's value for a request that brought none.
+// next returns the header value for a request that has no id.
 func (ids *requestIDs) next() []string {
 	var text [32]byte
 	return []string{string(strconv.AppendUint(append(text[:0], ids.prefix...), ids.last.Add(1), 10))}
 }
 
-// sentRequestID is the header's value that the client chose; nil if there is none that is fit for a log line.
+// sentRequestID returns the client's request id as a header value, or nil if it is missing or unsafe to log.
 func sentRequestID(r *http.Request) []string {
 	if sent := r.Header[idHeader]; len(sent) > 0 && isRequestID(sent[0]) {
 		return sent[:1:1]

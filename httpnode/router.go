@@ -9,16 +9,16 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/peers"
 )
 
-// route is what a node understands, and the right that a client needs for it.
+// route is an endpoint and the permission that it requires.
 type route struct {
 	method, path string
 	permission   door.Right
-	prefix       func(*http.Request, httprouter.Params) string // of the keys that it is about; nil: all
+	prefix       func(*http.Request, httprouter.Params) string // returns the prefix of the affected keys; nil: all keys
 	audited      bool
 	handle       httprouter.Handle
 }
 
-// routes are all there are.
+// routes returns all of the node's routes.
 func (n *Node) routes(a *api) []route {
 	const get, put, del, post = http.MethodGet, http.MethodPut, http.MethodDelete, http.MethodPost
 	const shards = "/key-value-store-shard/"
@@ -32,7 +32,7 @@ func (n *Node) routes(a *api) []route {
 		{put, keyPrefix + "*key", door.Write, one, false, k.put},
 		{del, keyPrefix + "*key", door.Write, one, false, k.delete},
 		{post, keyPrefix + "*key", door.Write, one, false, k.post},
-		{post, listingPath, door.Write, nil, false, k.postTransaction}, // authorizeChanges looks at each key
+		{post, listingPath, door.Write, nil, false, k.postTransaction}, // authorizeChanges checks each key
 		{get, listingPath, door.Read, requestedPrefix, false, newListHandler(a, n.hub, n.door).get},
 
 		{get, "/key-value-store-view", door.Observe, nil, false, a.getView},
@@ -54,12 +54,12 @@ func (n *Node) routes(a *api) []route {
 		{get, openAPIPath, door.Known, nil, false, serveOpenAPI},
 		{get, metricsPath, door.Observe, nil, false, n.newMetrics()},
 		{get, backupPath, door.Read, nil, true, (&backupHandler{node: n, busy: make(chan struct{}, 1)}).get},
-		{post, peers.Path, door.Free, nil, false, n.servePeer}, // entrance looks at who sends it
+		{post, peers.Path, door.Free, nil, false, n.servePeer}, // checkConnection authenticates the peer
 	}
 }
 
-// newRouter routes on the decoded path, exactly as it came: nothing is cleaned and nobody is
-// redirected, because slashes and dots are bytes of a key.
+// newRouter returns a router that matches the decoded path exactly as it was sent. It neither cleans paths nor
+// redirects, because slashes and dots can be part of a key.
 func (n *Node) newRouter(routes []route) http.Handler {
 	router := &httprouter.Router{
 		HandleMethodNotAllowed: true,
@@ -79,7 +79,7 @@ func (n *Node) newRouter(routes []route) http.Handler {
 	return router
 }
 
-// options answers with the Allow header that the router has set.
+// options responds to OPTIONS. The router has already set the Allow header.
 func options(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) }
 
 func (n *Node) notFound(w http.ResponseWriter, r *http.Request) {

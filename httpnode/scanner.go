@@ -12,18 +12,17 @@ import (
 // maxNesting bounds how deep arrays and objects may nest inside a member of a body.
 const maxNesting = 10_000
 
-// fewNames is the number of members of one object up to which duplicates are found by comparing
-// each with each; above, a hash set is cheaper.
+// fewNames is the number of members of an object up to which duplicates are found by pairwise comparison. Above it, a
+// hash set is cheaper.
 const fewNames = 16
 
 var errNesting = fmt.Errorf("nested deeper than %d levels", maxNesting)
 
-// byteOrderMark is what some editors begin a file in UTF-8 with.
+// byteOrderMark is the UTF-8 byte order mark, which some editors write at the start of a file.
 var byteOrderMark = []byte("\ufeff")
 
-// scanner reads JSON text strictly by RFC 8259 and, beyond it, refuses two members of one name and
-// text that is not UTF-8. A lone surrogate in a \u escape is grammatical and therefore kept: some
-// clients send it, and get back the escape that they sent.
+// scanner is a strict RFC 8259 JSON scanner that also rejects duplicate member names and invalid UTF-8. It accepts a
+// lone surrogate in a \u escape, as the grammar does: some clients send one, and they get the same escape back.
 //
 // It does not recurse: 20 KB of brackets would grow the stack of a connection's goroutine to megabytes.
 type scanner struct {
@@ -66,7 +65,7 @@ func push[T any](list []T, item T) []T {
 	return append(list, item)
 }
 
-// finder visits the members of an object, and keeps the value of the one with a name.
+// finder returns a visitor for scanObject that stores the value of the member wanted in found.
 func finder(wanted string, found *span) func(name []byte, value span) {
 	return func(name []byte, value span) {
 		if string(name) == wanted {
@@ -75,7 +74,8 @@ func finder(wanted string, found *span) func(name []byte, value span) {
 	}
 }
 
-// scanObject scans text as one object, and shows its members to visit as they come: an error may follow.
+// scanObject scans text as one JSON object and calls visit for each member as it goes. It may return an error after
+// some members have been visited.
 func scanObject(text []byte, visit func(name []byte, value span)) error {
 	if isUTF16(text) {
 		return errors.New("it is in UTF-16; send UTF-8")
@@ -102,7 +102,7 @@ func scanObject(text []byte, visit func(name []byte, value span)) error {
 	return nil
 }
 
-// isUTF16 looks for the byte order mark of UTF-16, or the zero in one of the first two bytes that an ASCII character has there.
+// isUTF16 reports whether text begins with a UTF-16 byte order mark or a UTF-16 encoded ASCII character.
 func isUTF16(text []byte) bool {
 	if len(text) < 2 {
 		return false
@@ -135,7 +135,7 @@ func (s *scanner) next(c byte) bool {
 	return false
 }
 
-// comma scans what stands between two members or elements.
+// comma scans a comma and any white space after it, and reports whether there was one.
 func (s *scanner) comma() bool {
 	if !s.next(',') {
 		return false
@@ -160,7 +160,7 @@ func (s *scanner) members(visit func(name []byte, value span)) error {
 	}
 }
 
-// value scans one value that begins right here.
+// value scans the value at the current position.
 func (s *scanner) value() error {
 	for outside := len(s.open); ; {
 		depth := len(s.open)
@@ -318,7 +318,7 @@ func (s *scanner) number() error {
 	return nil
 }
 
-// string scans a string that begins at its opening quote and returns what is between the quotes.
+// string scans a string that begins at its opening quote and returns its raw contents.
 func (s *scanner) string() ([]byte, error) {
 	s.at++
 	start := s.at

@@ -148,7 +148,7 @@ func FuzzScanner(f *testing.F) {
 		err := scanMembers(text, []string{"value", "causal-metadata"}, found[:])
 		if err != nil {
 			if errors.Is(err, errNesting) || strings.HasPrefix(err.Error(), "duplicate member") || !utf8.Valid(text) {
-				return // encoding/json does not mind
+				return // encoding/json accepts these
 			}
 			var object map[string]json.RawMessage
 			if json.Unmarshal(text, &object) == nil && object != nil {

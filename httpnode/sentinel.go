@@ -10,10 +10,12 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// shardSignal says that a shard may have changed. The hub closes it when it has looked, and rested.
+// shardSignal signals that a shard may have new writes. The hub closes the channel after it has fetched them and
+// paused.
 type shardSignal chan struct{}
 
-// startLongPolls has one question wait for changes at each shard, so that news come at once and nobody asks in vain.
+// startLongPolls starts one long poll per shard, so that the hub learns of writes immediately without busy polling.
+// The returned function stops them.
 func (h *hub) startLongPolls(ctx context.Context, c *view.Configuration, to chan<- shardSignal) context.CancelFunc {
 	ctx, cancel := context.WithCancel(ctx)
 	if c == nil {
@@ -25,7 +27,7 @@ func (h *hub) startLongPolls(ctx context.Context, c *view.Configuration, to chan
 	return cancel
 }
 
-// longPoll notifies the hub when there may be something new in a shard, and asks again once the hub has looked.
+// longPoll signals the hub whenever a shard may have new writes, and polls again once the hub has fetched them.
 func (h *hub) longPoll(ctx context.Context, c *view.Configuration, id shard.ID, to chan<- shardSignal) {
 	for _, now, _ := h.current(); ctx.Err() == nil; {
 		known := now.known
@@ -48,7 +50,7 @@ func (h *hub) longPoll(ctx context.Context, c *view.Configuration, id shard.ID, 
 		switch _, now, _ = h.current(); {
 		case !answered:
 			pause(ctx, hubRetryDelay)
-		case slices.Equal(now.known.Vector, known.Vector): // the same question could get the same answer at once
+		case slices.Equal(now.known.Vector, known.Vector): // the same poll could return again immediately
 			pause(ctx, hubBatchDelay)
 		default:
 			continue
@@ -57,7 +59,7 @@ func (h *hub) longPoll(ctx context.Context, c *view.Configuration, id shard.ID, 
 	}
 }
 
-// drainSignals adds the news that are there already: one look serves them all.
+// drainSignals appends the signals that are already pending, so that one fetch serves them all.
 func drainSignals(all []shardSignal, from <-chan shardSignal) []shardSignal {
 	for {
 		select {

@@ -10,8 +10,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/shortcut"
 )
 
-// Limits of the server. A request may take as long as the machine lets it wait, so the times for
-// reading and writing are well above that: both deadlines run on while the handler works.
+// Limits of the server. The read and write deadlines keep running while a handler works, so they are well above the
+// longest time that the machine lets a request wait.
 const (
 	readHeaderTimeout = 10 * time.Second
 	readTimeout       = 2 * time.Minute
@@ -19,7 +19,7 @@ const (
 	idleTimeout       = 2 * time.Minute
 	maxHeaderBytes    = 32 << 10 // net/http allows 4 KiB more
 
-	// Of one connection of HTTP/2.
+	// Per HTTP/2 connection.
 	maxStreams    = 250
 	maxUnread     = 256 << 10 // bytes of bodies
 	maxHTTP2Frame = 16 << 10
@@ -28,19 +28,19 @@ const (
 // runningServer is an http.Server with the context of its requests.
 type runningServer struct {
 	*http.Server
-	shortcut       *shortcut.Shortcut // for requests about a key
-	cancelRequests context.CancelFunc // ends the contexts of all requests
+	shortcut       *shortcut.Shortcut // the fast path for key requests
+	cancelRequests context.CancelFunc // cancels the contexts of all requests
 }
 
 func (n *Node) newServer() runningServer {
 	ctx, cancel := context.WithCancel(context.Background())
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(true)
-	protocols.SetUnencryptedHTTP2(n.config.Doors.CertFile != "") // as the server sees it: the door takes TLS off
+	protocols.SetUnencryptedHTTP2(n.config.Doors.CertFile != "") // package door terminates TLS, so the server sees plaintext
 	s := runningServer{
 		Server: &http.Server{
 			Handler:                      n.handler,
-			DisableGeneralOptionsHandler: true, // the router answers OPTIONS *
+			DisableGeneralOptionsHandler: true, // the router handles OPTIONS *
 			ReadHeaderTimeout:            readHeaderTimeout,
 			ReadTimeout:                  readTimeout,
 			WriteTimeout:                 writeTimeout,
@@ -64,8 +64,8 @@ func (n *Node) newServer() runningServer {
 // Serve serves the connections of a listener.
 func (s runningServer) Serve(listener net.Listener) error { return s.shortcut.Serve(listener) }
 
-// shutdown refuses new requests but goes on listening for peers, whose answers the requests in
-// flight wait for; then it gives up the rest of them, and closes.
+// shutdown rejects new client requests but keeps serving peers, whose responses the requests in flight need. It then
+// cancels the remaining requests and closes the server.
 func (n *Node) shutdown(server runningServer) {
 	n.startDraining()
 	n.drain(server, drainTime)
@@ -78,7 +78,7 @@ func (n *Node) shutdown(server runningServer) {
 	}
 }
 
-// drain waits until no request of a client is in flight.
+// drain waits until no client request is in flight, or until the timeout.
 func (n *Node) drain(server runningServer, timeout time.Duration) {
 	const interval = 2 * time.Millisecond
 	ticker := time.NewTicker(interval)

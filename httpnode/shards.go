@@ -56,10 +56,10 @@ func (a *api) keyCount(w http.ResponseWriter, r *http.Request, params httprouter
 	})
 }
 
-// shardRequest is a request about the shard that the path names.
+// shardRequest returns a request for the shard whose id is in the path.
 func shardRequest(op wire.Op, params httprouter.Params) core.Request {
-	// Text that is no id names a shard that does not exist, which the machine says of zero as well;
-	// it also says that the store is forming, which comes first.
+	// An invalid id becomes 0, which the machine reports as a nonexistent shard. Leaving that to the machine lets the
+	// "cluster is forming" error take precedence.
 	id, _ := shard.ParseID(key(params))
 	return core.Request{Op: op, Shard: id}
 }
@@ -101,8 +101,8 @@ func (a *api) reshard(w http.ResponseWriter, r *http.Request, _ httprouter.Param
 	}
 }
 
-// shardCount reads {"shard-count":n}, or answers 400. The count is at least 1, and tooMany stands for every
-// number above what a store can have.
+// shardCount parses the body {"shard-count":n}. If that is invalid, it writes the error response and returns false.
+// The count is at least 1, and is capped at one more than the maximum number of shards.
 func (a *api) shardCount(w http.ResponseWriter, r *http.Request) (count int, ok bool) {
 	const tooMany = shard.MaxShards + 1
 	member, ok := a.bodyMember(w, r, maxAdminBody, "shard-count")
@@ -113,19 +113,19 @@ func (a *api) shardCount(w http.ResponseWriter, r *http.Request) (count int, ok 
 	case text[0] == '0' || strings.Trim(text, "0123456789") != "":
 		fail(w, r, http.StatusBadRequest, "Shard count is not valid: a whole number from 1 is expected")
 	default:
-		count, _ = strconv.Atoi(text) // the greatest int if it is out of range
+		count, _ = strconv.Atoi(text) // returns the largest int on overflow
 		return min(count, tooMany), true
 	}
 	return 0, false
 }
 
-// Shard is a shard and who is assigned to it.
+// Shard describes a shard and the members assigned to it.
 type Shard struct {
 	ID      string
 	Members []string // addresses, sorted
 }
 
-// Shards lists the shards in the order of their ids; nil until the store has formed.
+// Shards returns the shards, ordered by id, or nil before the cluster has bootstrapped.
 func (n *Node) Shards() []Shard {
 	configuration := n.engine.currentConfiguration()
 	if configuration == nil {

@@ -13,16 +13,16 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// snapshot is what a node knows of itself and of the others at one moment.
+// snapshot is a node's view of itself and the other members at one instant.
 type snapshot struct {
-	notServing string // why it does not serve, "" when it does
+	notServing string // the reason; "" while serving
 	life       view.LifeID
-	cluster    token.ClusterID // zero until the store has formed, like all below
+	cluster    token.ClusterID // this and the next fields are zero before bootstrap
 	epoch      uint64
 	replica    causal.ReplicaID
 	shard      shard.ID
 	shards     int
-	have       causal.Vector // of each replica, what is covered in every slot where any of it is
+	have       causal.Vector // the applied vector; see covered
 	members    []memberStats
 
 	core.Figures
@@ -31,20 +31,20 @@ type snapshot struct {
 	held              int // outputs that wait for the log
 	space             diskSpace
 	memory            memory
-	recorded          bool // all that happens is
+	recorded          bool // a recording is in progress
 }
 
-// memberStats are what a node knows of a member.
+// memberStats is a node's view of one member.
 type memberStats struct {
 	view.Member
 	state       memberState
 	up          bool
 	silent      time.Duration
-	unconfirmed uint64 // own writes that it has not told it holds
-	full        bool   // its disk is
+	unconfirmed uint64 // this node's writes that the member has not acknowledged
+	full        bool   // its disk is full
 }
 
-// snapshot looks at everything in one go. A node that does not run has no figures.
+// snapshot collects all stats under one lock. If the engine is not running, only notServing is set.
 func (e *engine) snapshot() snapshot {
 	if err := e.err(); err != nil {
 		return snapshot{notServing: stoppedReason(err)}
@@ -72,7 +72,8 @@ func (e *engine) snapshot() snapshot {
 	return s
 }
 
-// covered is of each replica what have covers in every slot where it covers any of it.
+// covered reduces per-slot applied vectors to one vector. Each replica id gets its minimum over the slots that
+// mention it.
 func covered(have causal.Coverage) (least causal.Vector) {
 	for i := range have {
 		for _, dot := range have[i].Vector {
@@ -86,7 +87,7 @@ func covered(have causal.Coverage) (least causal.Vector) {
 	return least
 }
 
-// memberState is what a member is in the configuration.
+// memberState is the role of a member in the configuration.
 type memberState string
 
 const (
@@ -94,7 +95,7 @@ const (
 	stateUnassigned memberState = "unassigned" // has no shard
 	stateLearning   memberState = "learning"   // copies its shard
 	stateServing    memberState = "serving"    // owns its shard
-	stateLeaving    memberState = "leaving"    // is being deleted, and hands over what only it holds
+	stateLeaving    memberState = "leaving"    // is being deleted, and hands over unreplicated data
 )
 
 var memberStates = []memberState{stateInvited, stateUnassigned, stateLearning, stateServing, stateLeaving}

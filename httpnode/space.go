@@ -7,31 +7,32 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// Bounded is a Log that has room for only so much. The node goes on with reading alone while there is less than
-// the log wants to be left: what was begun has to find room still.
+// Bounded is a Log with limited space. The node becomes read-only while the free space is below the log's minimum,
+// which leaves room for the writes in progress.
 type Bounded interface {
 	Log
-	// Space tells how many bytes are free, and how many are to be left. It is called several times a second, from
-	// one goroutine at a time, after Restore; it may block.
+	// Space returns the free bytes and the minimum that must stay free. It is called several times a second after
+	// Restore, from one goroutine at a time. It may block.
 	Space() (free, least uint64, err error)
 }
 
-// checkInterval is how often a node looks at the free space. What it appends meanwhile is counted.
+// checkInterval is how often the node checks free space and memory. Between checks it estimates them from the
+// appended records.
 const checkInterval = 250 * time.Millisecond
 
-// recordOverhead is about what a record takes beside its key and value, in bytes.
+// recordOverhead is the approximate size in bytes of a record, excluding its key and value.
 const recordOverhead = 32
 
-// diskSpace is what the engine knows of the free space.
+// diskSpace tracks the free disk space.
 type diskSpace struct {
-	log           Bounded // nil: there is no bound
+	log           Bounded // nil if the log is unbounded
 	free, minFree uint64
-	left          int64 // what may be appended before the next look
+	left          int64 // bytes that may be appended before the next check
 	full          bool
-	unknown       bool // the last look failed
+	unknown       bool // the last check failed
 }
 
-// checkSpace asks for the free space before the machine boots, and from time to time until the engine is closed.
+// checkSpace updates the free space. It runs before the machine boots and then periodically.
 func (e *engine) checkSpace() {
 	if e.space.log == nil {
 		return
@@ -51,12 +52,12 @@ func (e *engine) checkSpace() {
 	switch {
 	case r.left < 0:
 		e.setFull(true)
-	case r.left >= int64(least/4): // well above, or it would come and go
+	case r.left >= int64(least/4): // require a margin, to avoid flapping
 		e.setFull(false)
 	}
 }
 
-// setFull begins or ends the time in which the node writes nothing. The caller holds the mutex.
+// setFull switches read-only mode on or off. The caller holds the mutex.
 func (e *engine) setFull(full bool) {
 	r := &e.space
 	if r.full == full {
@@ -71,7 +72,7 @@ func (e *engine) setFull(full bool) {
 	e.step(core.Input{Kind: core.InputWake})
 }
 
-// account counts what was appended since the last look.
+// account subtracts the size of appended records from the remaining space.
 func (r *diskSpace) account(records []core.Record) {
 	if r.log == nil {
 		return
@@ -81,7 +82,7 @@ func (r *diskSpace) account(records []core.Record) {
 	}
 }
 
-// checkLimits looks at the free space and the memory until the engine ends.
+// checkLimits periodically checks disk space and memory until the engine is closed or halts.
 func (e *engine) checkLimits() {
 	defer close(e.checked)
 	ticker := time.NewTicker(checkInterval)

@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// boundedLog has as much room as a test says.
+// boundedLog is a log whose free space is set by the test.
 type boundedLog struct {
 	memoryLog
 	free atomic.Uint64
@@ -18,8 +18,8 @@ type boundedLog struct {
 
 func (l *boundedLog) Space() (free, least uint64, err error) { return l.free.Load(), 4000, nil }
 
-// TestDiskSpace lets the space of a log run out and come back: the machine is told when it boots, by the next look, and at
-// once when what is appended between two looks takes all of it; and not to and fro.
+// TestDiskSpace exhausts and frees the log's space. The machine must learn of it at boot, at the next check, and
+// immediately if appends use up the space between checks. The state must not flap.
 func TestDiskSpace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var full bool

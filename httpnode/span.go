@@ -7,7 +7,7 @@ import (
 
 // span is the text of one JSON value that the scanner has accepted.
 type span struct {
-	text   []byte // aliases the scanned text; nil: not there
+	text   []byte // aliases the scanned text; nil if the value is absent
 	spaced bool   // contains white space between tokens
 }
 

@@ -19,7 +19,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// TestKeysTakeShortcut wants requests about keys answered without net/http, whatever came before them.
+// TestKeysTakeShortcut checks that key requests take the fast path, whatever preceded them on the connection.
 func TestKeysTakeShortcut(t *testing.T) {
 	n := newCluster(t, 1, Config{})[0]
 	var short atomic.Int64
@@ -69,7 +69,7 @@ func (l *oneConn) Accept() (conn net.Conn, err error) {
 
 func (*oneConn) Close() error { return nil }
 
-// TestAbandonedWrite wants the machine told at once when the client of a waiting write goes.
+// TestAbandonedWrite checks that a waiting write is canceled as soon as its client disconnects.
 func TestAbandonedWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var cancelled atomic.Bool
@@ -79,7 +79,7 @@ func TestAbandonedWrite(t *testing.T) {
 			}
 		}}, Config{})
 		near, far := net.Pipe()
-		_ = n.newServer().Serve(&oneConn{conn: far}) // it says that the listener is closed
+		_ = n.newServer().Serve(&oneConn{conn: far}) // returns net.ErrClosed
 		c := &client{near, bufio.NewReader(near)}
 		c.send(string(rawRequest("GET", "/nothing", "")))
 		c.wantResponse(t, http.StatusNotFound, "")
@@ -92,7 +92,7 @@ func TestAbandonedWrite(t *testing.T) {
 	})
 }
 
-// lazyLog notes what it is asked for.
+// lazyLog records the calls that it receives.
 type lazyLog struct {
 	memoryLog
 	asked []string
@@ -107,7 +107,8 @@ func (l *lazyLog) Append(bool, []core.Record, core.Position) core.Position { ret
 func (l *lazyLog) Postpone()                                               { l.note("postpone") }
 func (l *lazyLog) Hurry()                                                  { l.note("hurry") }
 
-// TestOnlyStreamsAreLazy wants the log told as soon as a message or an answer waits for it.
+// TestOnlyStreamsAreLazy checks that only replication batches are postponed, and that Hurry is called as soon as an
+// output waits for them.
 func TestOnlyStreamsAreLazy(t *testing.T) {
 	log := new(lazyLog)
 	e := newEngine(log, slog.New(slog.DiscardHandler), func(string, *wire.Message) {})
@@ -137,7 +138,7 @@ func TestOnlyStreamsAreLazy(t *testing.T) {
 	}
 }
 
-// flushed passes on when events leave.
+// flushed counts the events that are flushed.
 type flushed struct {
 	*httptest.ResponseRecorder
 	events atomic.Int64
@@ -145,7 +146,7 @@ type flushed struct {
 
 func (f *flushed) Flush() { f.events.Add(1) }
 
-// TestLoneChangesAtOnce wants no timer between a write and its event, unless writes come in crowds.
+// TestLoneChangesAtOnce checks that a watch event follows its write without delay, unless there are many writes.
 func TestLoneChangesAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := realNode(t, Config{})

@@ -12,75 +12,75 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// Status is what a node says of itself at GET /sequitur/status. Members before the store has formed: none.
+// Status is the response to GET /sequitur/status. Members is empty before the cluster has bootstrapped.
 type Status struct {
 	Message  string  `json:"message"`
 	Address  string  `json:"address"`
 	Release  string  `json:"release"` // "" in the status of a release before 0.4.0
 	Uptime   float64 `json:"uptime-seconds"`
 	Serving  bool    `json:"serving"`
-	Obstacle string  `json:"obstacle"` // why it does not serve
-	Unready  string  `json:"unready"`  // why others may not count on it yet, or any more: see GET /readyz
+	Obstacle string  `json:"obstacle"` // why the node is not serving
+	Unready  string  `json:"unready"`  // why the node is not ready; see GET /readyz
 	Volatile bool    `json:"in-memory"`
 
-	Cluster string            `json:"cluster"` // 16 hexadecimal digits, "" until the store has formed
+	Cluster string            `json:"cluster"` // 16 hexadecimal digits; "" before bootstrap
 	Epoch   uint64            `json:"epoch"`
-	Leader  string            `json:"leader"`   // address of the voting member that leads the others; "" for nobody known
-	Voters  int               `json:"voters"`   // members that vote on who belongs to the store, and who owns what
+	Leader  string            `json:"leader"`   // address of the configuration log's leader; "" if unknown
+	Voters  int               `json:"voters"`   // members that vote on the configuration
 	Shard   string            `json:"shard-id"` // "" for none
 	Shards  int               `json:"shard-count"`
 	Reshard ReshardStatus     `json:"reshard"`
 	Life    string            `json:"life"`
 	Replica uint32            `json:"replica"`
-	Have    map[string]uint64 `json:"have"` // by replica id: so many of its writes are applied here
+	Have    map[string]uint64 `json:"have"` // the applied vector: writes applied here, by replica id
 	Members []MemberStatus    `json:"members"`
 
 	Keys       uint64 `json:"keys"`
 	Tombstones uint64 `json:"tombstones"`
-	KeptFor    string `json:"tombstones-kept-for"` // the member for whose sake they have been kept for a while, "" for nobody
-	KeptWhy    string `json:"tombstones-kept-why"` // what it is or does
-	Waiting    int    `json:"waiting"`             // requests, for dependencies or other nodes
-	Parked     int    `json:"parked"`              // of these, for dependencies
-	Forwarded  int    `json:"forwarded"`           // of these, at other nodes
-	Copying    bool   `json:"copying"`             // from a sibling
-	Restored   uint64 `json:"keys-restored"`       // of those that are to be restored: in the store
-	ToRestore  uint64 `json:"keys-to-restore"`     // from a backup; 0 when all are
+	KeptFor    string `json:"tombstones-kept-for"` // the member that has been delaying their removal; "" if none
+	KeptWhy    string `json:"tombstones-kept-why"` // why that member delays it
+	Waiting    int    `json:"waiting"`             // requests waiting for dependencies or other nodes
+	Parked     int    `json:"parked"`              // those waiting for dependencies
+	Forwarded  int    `json:"forwarded"`           // those waiting for other nodes
+	Copying    bool   `json:"copying"`             // a state transfer from a sibling is in progress
+	Restored   uint64 `json:"keys-restored"`       // keys restored so far
+	ToRestore  uint64 `json:"keys-to-restore"`     // keys to restore from a backup; 0 once done
 	Position   uint64 `json:"log-position"`
 	Durable    uint64 `json:"log-durable"`
-	Full       bool   `json:"disk-full"`        // it goes on with reading alone
-	Free       uint64 `json:"disk-free-bytes"`  // as of the last look; 0 in memory
-	Least      uint64 `json:"disk-least-bytes"` // free, for writing; 0 in memory
+	Full       bool   `json:"disk-full"`        // the node is read-only
+	Free       uint64 `json:"disk-free-bytes"`  // at the last check; 0 in memory
+	Least      uint64 `json:"disk-least-bytes"` // free space required for writing; 0 in memory
 
-	Short bool   `json:"memory-full"`       // it reads and deletes, and takes no values of clients
-	Live  uint64 `json:"memory-live-bytes"` // of the process, without garbage, as of the last look; 0 without a limit
-	Most  uint64 `json:"memory-most-bytes"` // alive, for taking values; 0 without a limit
+	Short bool   `json:"memory-full"`       // client values are rejected; reads and deletions work
+	Live  uint64 `json:"memory-live-bytes"` // live heap at the last check; 0 without a limit
+	Most  uint64 `json:"memory-most-bytes"` // live heap above which values are rejected; 0 without a limit
 
-	ClockLead uint64 `json:"clock-lead-seconds"` // by which the newest write that it knows is ahead of its clock
+	ClockLead uint64 `json:"clock-lead-seconds"` // how far the newest known write is ahead of the node's clock
 
-	CertificateEnd time.Time `json:"certificate-end,omitzero"` // zero: it has none
+	CertificateEnd time.Time `json:"certificate-end,omitzero"` // expiry; zero without a certificate
 }
 
-// ReshardStatus is how far the last reshard has come, in the whole store.
+// ReshardStatus is the cluster-wide progress of the last reshard.
 type ReshardStatus struct {
 	Phase  string `json:"phase"` // idle, copying, switched
 	Moved  uint64 `json:"keys-moved"`
 	ToMove uint64 `json:"keys-to-move"`
 }
 
-// MemberStatus is what a node knows of a member.
+// MemberStatus is a node's view of one member.
 type MemberStatus struct {
 	Address     string `json:"address"`
 	State       string `json:"state"` // invited (never seen), unassigned, learning (copies its shard), serving, leaving
 	Shard       string `json:"shard-id"`
 	Replica     uint32 `json:"replica"`
 	Up          bool   `json:"up"`
-	Silent      uint64 `json:"silent-seconds"` // since it was last heard of
-	Full        bool   `json:"disk-full"`      // it takes no writes
-	Unconfirmed uint64 `json:"unconfirmed"`    // writes of the node that answers which the member has not told it holds
-	Release     string `json:"release"`        // as it has last told: a number, "earlier" before 0.4.0, "" if it was not heard
+	Silent      uint64 `json:"silent-seconds"` // since its last message
+	Full        bool   `json:"disk-full"`      // it accepts no writes
+	Unconfirmed uint64 `json:"unconfirmed"`    // this node's writes that the member has not acknowledged
+	Release     string `json:"release"`        // last reported: a number, "earlier" before 0.4.0, or "" if unknown
 }
 
-// Status looks at the node.
+// Status returns the node's current status.
 func (n *Node) Status() Status {
 	s := n.engine.snapshot()
 	status := Status{
@@ -116,18 +116,18 @@ func (n *Node) Status() Status {
 	return status
 }
 
-// status answers 200 in every state: what stands in the way is a member of the answer.
+// status responds with 200 in every state. The reason for not serving is a field of the response.
 func (n *Node) status(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
 	text, err := json.Marshal(n.Status())
-	if err != nil { // impossible: there is nothing but numbers and text
+	if err != nil { // cannot happen: the status has only numbers and strings
 		unavailable(w, r, clientMessage(err))
 		return
 	}
 	write(w, http.StatusOK, text)
 }
 
-// nodes tells clients whom else they can ask: less than the status, and to everybody who is known. A node that does not serve names
-// nobody.
+// nodes lists the members that are up, so that clients can fail over. It reveals less than the status, and any
+// authenticated client may call it. A node that is not serving returns an empty list.
 func (n *Node) nodes(w http.ResponseWriter, _ *http.Request, _ httprouter.Params) {
 	s := n.Status()
 	text := appendQuoted([]byte(`{"message":"Nodes retrieved successfully","address":`), s.Address)

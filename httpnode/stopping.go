@@ -6,25 +6,26 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// Stop says how a node ends that was asked to.
+// Stop configures graceful shutdown.
 type Stop struct {
-	// After is for how long it serves on, although it says that it is not ready: for load balancers that learn of it late.
+	// After is how long the node keeps serving after it starts to report not ready. It gives load balancers time to
+	// notice.
 	After time.Duration
-	// Within is how long it goes on at most after that, to finish what it has begun, and to give others what only it has.
-	// 0: DefaultStopWithin.
+	// Within limits the time after that for finishing requests and handing over unreplicated data. If 0, it is
+	// DefaultStopWithin.
 	Within time.Duration
-	// Together is for stores whose nodes all end at once: then the log does not say what only one of them has.
+	// Together is for clusters whose nodes all stop at once. It suppresses the log messages about unreplicated data.
 	Together bool
 }
 
-// DefaultStopWithin is less than the 10 s after which containers are killed.
+// DefaultStopWithin is the default for Stop.Within. It is below the 10 s after which containers are killed.
 const DefaultStopWithin = 8 * time.Second
 
-// minDrainNotice is for how long clients that keep a connection open are told to close it, at least. Who sends on one that
-// the node has just closed cannot know whether the request was carried out.
+// minDrainNotice is the minimum time for which responses ask keep-alive clients to close their connections. A client
+// that sends on a connection that the node has just closed cannot know whether its request was executed.
 const minDrainNotice = 100 * time.Millisecond
 
-// stopGracefully has the node end in order: the others hand it nothing more, and get what only it has.
+// stopGracefully performs a graceful shutdown: peers stop forwarding to the node, and receive its unreplicated data.
 func (n *Node) stopGracefully() {
 	n.leaving.Store(true)
 	n.engine.wait(nil, n.config.Stop.After)
@@ -52,13 +53,13 @@ func (n *Node) stopGracefully() {
 	})
 }
 
-// startDraining refuses new requests, and ends all streams of changes.
+// startDraining makes the node reject new requests, and ends all watch streams.
 func (n *Node) startDraining() {
 	n.draining.Store(true)
 	n.hub.close()
 }
 
-// stop tells the machine that the process is to end.
+// stop notifies the machine that the process is shutting down.
 func (e *engine) stop() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -66,7 +67,7 @@ func (e *engine) stop() {
 	e.step(core.Input{Kind: core.InputStop})
 }
 
-// wait returns when done is closed, after a while, or when the machine does not go on.
+// wait blocks until done is closed, the duration most has passed or the machine halts.
 func (e *engine) wait(done <-chan struct{}, most time.Duration) {
 	timer := time.NewTimer(most)
 	defer timer.Stop()
@@ -77,7 +78,7 @@ func (e *engine) wait(done <-chan struct{}, most time.Duration) {
 	}
 }
 
-// signalWaiters closes the channels that others wait for, as soon as what they wait for is so.
+// signalWaiters closes the channels ready and exitAllowed once their conditions hold.
 func (e *engine) signalWaiters() {
 	if !e.wasReady && e.machine.Unready() == "" && e.rejectedByPeers(e.machine) == "" {
 		e.wasReady = true

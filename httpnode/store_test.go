@@ -17,8 +17,7 @@ func listen(t testing.TB) net.Listener {
 	return listener
 }
 
-// nodeOnListener is a node on a listener, which does not run yet. m stands in for the real machine unless
-// it is nil.
+// nodeOnListener returns a node that will run on listener. If m is not nil, it replaces the real machine.
 func nodeOnListener(t testing.TB, listener net.Listener, m machine, config Config) *Node {
 	t.Helper()
 	config.Machine.Address, config.Listener = listener.Addr().String(), listener
@@ -35,7 +34,7 @@ func nodeOnListener(t testing.TB, listener net.Listener, m machine, config Confi
 	return n
 }
 
-// newListeners opens ports for a store, whose configuration names them.
+// newListeners opens the ports for a cluster, and returns a configuration with their addresses as the view.
 func newListeners(t testing.TB, count int) (listeners []net.Listener, config Config) {
 	t.Helper()
 	for i := range count {
@@ -45,7 +44,7 @@ func newListeners(t testing.TB, count int) (listeners []net.Listener, config Con
 	return listeners, config
 }
 
-// newCluster makes the nodes of one store, which do not run yet.
+// newCluster returns the nodes of one cluster, not yet running.
 func newCluster(t testing.TB, count int, config Config) (nodes []*Node) {
 	t.Helper()
 	listeners, view := newListeners(t, count)
@@ -56,8 +55,8 @@ func newCluster(t testing.TB, count int, config Config) (nodes []*Node) {
 	return nodes
 }
 
-// run runs nodes and returns when all of them serve. stop, which the end of the test calls if it has not
-// been called, returns when they have ended; they must do so without an error.
+// run runs the nodes and returns when all are ready. stop shuts them down and waits for them, and fails the test if
+// Run returns an error. It is also called at the end of the test.
 func run(t testing.TB, nodes ...*Node) (stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -80,7 +79,7 @@ func run(t testing.TB, nodes ...*Node) (stop func()) {
 	return stop
 }
 
-// serveNode is a node that runs behind a real listener.
+// serveNode runs a node on a real listener.
 func serveNode(t testing.TB, m machine, config Config) (n *Node, address string) {
 	t.Helper()
 	n = nodeOnListener(t, listen(t), m, config)

@@ -13,30 +13,30 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// Times of a stream.
+// Timeouts of a watch stream.
 const (
-	watchWriteTimeout = time.Minute      // for a client to take what it is sent
-	watchHeartbeat    = 15 * time.Second // after which a client is told where it stands, though nothing has happened
+	watchWriteTimeout = time.Minute      // for the client to read what is sent
+	watchHeartbeat    = 15 * time.Second // default and maximum interval between heartbeats
 )
 
-// isWatch tells whether a client wants to be told of changes.
+// isWatch reports whether r requests an event stream.
 func isWatch(r *http.Request) bool {
 	return strings.Contains(strings.ToLower(r.Header.Get("Accept")), "text/event-stream")
 }
 
-// isEventSource tells whether a request is that of a browser's EventSource, by the headers that each one has.
+// isEventSource reports whether r has the headers that a browser's EventSource always sends.
 func isEventSource(r *http.Request) bool {
 	browser := strings.HasPrefix(r.UserAgent(), "Mozilla/") || r.Header.Get("Sec-Fetch-Mode") != ""
 	return browser && r.Header.Get("Cache-Control") == "no-cache"
 }
 
-// streamQuery is what a client asks of a stream.
+// streamQuery holds the parameters of a watch request.
 type streamQuery struct {
 	prefix          string
 	values          bool
-	heartbeat       time.Duration // between two signs of life
-	heartbeatEvents bool          // they are events, which an EventSource shows
-	lastEventID     string        // id of the event behind which the stream goes on
+	heartbeat       time.Duration // interval
+	heartbeatEvents bool          // send heartbeats as events, since an EventSource hides comments
+	lastEventID     string        // resume after this event
 	seen            string        // tokens
 }
 
@@ -69,41 +69,42 @@ func parseStreamQuery(r *http.Request) (q streamQuery, problem string) {
 			return q, fmt.Sprintf("%.100q is no parameter of a stream of changes: there are prefix, values, pulse, causal-metadata and last-event-id", name)
 		}
 	}
-	q.lastEventID = cmp.Or(r.Header.Get("Last-Event-ID"), q.lastEventID) // a browser that connects again keeps its URL
+	q.lastEventID = cmp.Or(r.Header.Get("Last-Event-ID"), q.lastEventID) // a reconnecting browser reuses its URL, so the header wins
 	return q, ""
 }
 
-// stream writes changes as server-sent events.
+// stream writes watch events as server-sent events.
 type stream struct {
 	streamQuery
-	allowed    context.Context // nothing is written after its end
+	allowed    context.Context // nothing is written once it is done
 	w          http.ResponseWriter
 	controller *http.ResponseController
 	buffer     []byte
 	err        error // of the first write that failed
 
 	opened time.Time
-	wrote  time.Time // zero: the answer can still be another one
-	asOf   time.Time // the client is told of all that was written before
-	all    bool      // the next event begins with everything
-	more   bool      // the last event has announced another one
+	wrote  time.Time // time of the last write; zero until the header is sent
+	asOf   time.Time // the client has been sent all writes before this time
+	all    bool      // the next event starts a full state
+	more   bool      // the last event had "more":true
 }
 
 func newStream(allowed context.Context, w http.ResponseWriter, q streamQuery) *stream {
 	now := time.Now()
 	s := &stream{streamQuery: q, allowed: allowed, w: w, controller: http.NewResponseController(w), opened: now, asOf: now, all: true}
-	// The time for a whole request and its answer does not count here. Where there are no deadlines, there is nothing to lift.
+	// The server's request timeout does not apply to a stream. An error only means that there is no deadline to
+	// clear.
 	_ = s.controller.SetReadDeadline(time.Time{})
 	return s
 }
 
-// reject says why there is no stream, unless it has begun. Any status but 200 closes an EventSource for
-// good, so a browser gets a stream that ends at once: then it tries again.
+// reject writes an error response, unless the stream has already begun. Any status but 200 closes an EventSource
+// permanently, so a browser instead gets a stream that ends at once, which makes it retry.
 func (s *stream) reject(r *http.Request, reason string) {
 	switch {
 	case !s.wrote.IsZero():
 	case isEventSource(r):
-		s.w.Header().Set("Connection", "close") // a balancer of connections may choose another node
+		s.w.Header().Set("Connection", "close") // lets a TCP load balancer choose another node
 		s.begin()
 		s.w.Write(append(appendQuoted([]byte(": "), reason), "\nretry: 1000\n"...))
 	default:
@@ -111,7 +112,7 @@ func (s *stream) reject(r *http.Request, reason string) {
 	}
 }
 
-// sendOrKeepAlive sends an event, or a comment if there is nothing to tell but where the client stands.
+// sendOrKeepAlive sends an event, or only a comment with the current id if no event is due.
 func (s *stream) sendOrKeepAlive(entries []wire.Entry, token string) bool {
 	if len(entries) > 0 || s.all || s.more || s.heartbeatEvents {
 		return s.send(entries, token, false)
@@ -119,7 +120,8 @@ func (s *stream) sendOrKeepAlive(entries []wire.Entry, token string) bool {
 	return s.write(fmt.Appendf(s.buffer[:0], ": age-ms %d\nid: %s\n\n", time.Since(s.asOf).Milliseconds(), token))
 }
 
-// send sends an event. Without a token there is more to come before what the client knows is closed.
+// send sends an event. If more is true, the event has no id or token, because the client's state is not causally
+// complete until a later event.
 func (s *stream) send(entries []wire.Entry, token string, more bool) bool {
 	out := s.buffer[:0]
 	if s.more = more; !more {
@@ -158,11 +160,11 @@ func (s *stream) appendEntry(out []byte, e *wire.Entry) []byte {
 	return spillEntry(s, out, e)
 }
 
-// begin sends the header of the answer.
+// begin sends the response header.
 func (s *stream) begin() {
 	header := s.w.Header()
 	header.Set("Content-Type", "text/event-stream")
-	header.Set("Cache-Control", "no-store, no-transform") // a proxy that compresses keeps events back,
+	header.Set("Cache-Control", "no-store, no-transform") // compressing proxies delay events,
 	header.Set("X-Accel-Buffering", "no")                 // and so does nginx
 	s.w.WriteHeader(http.StatusOK)
 }
@@ -181,7 +183,8 @@ func (s *stream) Write(p []byte) (n int, err error) {
 	return n, s.err
 }
 
-// write sends some bytes at once; false: the client is gone, does not take them, or may not have them.
+// write sends out and flushes it. It returns false if the client has disconnected, stopped reading or lost its
+// permission.
 func (s *stream) write(out []byte) bool {
 	_, err := s.Write(out)
 	if s.buffer = out[:0]; cap(out) > maxPooled {

@@ -15,7 +15,7 @@ import (
 
 const eventStream = "text/event-stream"
 
-// openStream is the answer to a request for a stream, once its header is there.
+// openStream requests a stream and returns the response once its header has arrived.
 func openStream(t *testing.T, client *http.Client, url string, header ...string) *http.Response {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), longTimeout)
@@ -36,7 +36,7 @@ func openStream(t *testing.T, client *http.Client, url string, header ...string)
 	return response
 }
 
-// readUntil reads a stream until it has some text; "" stands for its end.
+// readUntil reads a stream up to the text want, or to its end if want is "".
 func readUntil(t *testing.T, response *http.Response, want string) string {
 	t.Helper()
 	var text strings.Builder
@@ -50,7 +50,7 @@ func readUntil(t *testing.T, response *http.Response, want string) string {
 	return text.String()
 }
 
-// wantRefusal wants 503 for a program, and for a browser a stream that has it try again.
+// wantRefusal checks that a program gets 503, and that a browser gets a stream that makes it retry.
 func wantRefusal(t *testing.T, url, reason string) {
 	t.Helper()
 	r := openStream(t, http.DefaultClient, url)
@@ -74,7 +74,7 @@ func TestStreamAtDeletedNode(t *testing.T) {
 	wantRefusal(t, url, "was deleted")
 }
 
-// TestStreamAtStop wants a stream to go on as long as requests are served, and to end then.
+// TestStreamAtStop checks that a stream continues during shutdown for as long as requests are served, and then ends.
 func TestStreamAtStop(t *testing.T) {
 	n, address := serveNode(t, nil, Config{})
 	n.leaving.Store(true)
@@ -117,7 +117,7 @@ func TestStreamBegins(t *testing.T) {
 	}
 }
 
-// TestStreamsOfSecuredCluster has streams share a connection of HTTP/2, and takes the right of one away.
+// TestStreamsOfSecuredCluster opens streams on one HTTP/2 connection, and revokes the permission for one of them.
 func TestStreamsOfSecuredCluster(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

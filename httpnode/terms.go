@@ -14,25 +14,27 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A client that asks for more than it gets must be told, or it trusts in a lock that two have, in copies that are not there, or
-// in the end of a session that stays. So what the store understands counts in the body and in the query, however its name is
-// spelled, and what it does not have is refused. Other names are ignored: clients send all kinds of things.
+// Silently ignoring a write option is dangerous: a client could rely on a lock that two clients hold, on replicas
+// that do not exist, or on an expiry that never happens. So supported options are recognized in both the body and the
+// query, in any spelling, and known options of other stores are rejected. All other names are ignored, because
+// clients send many unrelated fields.
 
-// optionKind is what the name of a member or of a parameter asks for.
+// optionKind classifies the name of a body member or query parameter.
 type optionKind uint8
 
 const (
-	optUnknown      optionKind = iota // that the store could fail to do
-	optMetadata                       // an answer that has what the client has seen
-	optWriteConcern                   // more replicas before the answer
-	optUntil                          // that it is written by a time, or never
-	optTTL                            // an end of the key
-	optCondition                      // a write only if something holds
-	optForeignW                       // what another store calls replicas
-	optForeignTTL                     // what another store calls lifetime
+	optUnknown      optionKind = iota // safe to ignore
+	optMetadata                       // causal-metadata
+	optWriteConcern                   // w
+	optUntil                          // until
+	optTTL                            // ttl
+	optCondition                      // another store's name for a condition
+	optForeignW                       // another store's name for w
+	optForeignTTL                     // another store's name for ttl
 )
 
-// optionKinds has the names in lower case, without hyphens and underscores. Of other stores it has those that mean nothing else.
+// optionKinds maps normalized option names to their kinds. It includes names from other stores only if they are
+// unambiguous.
 var optionKinds = map[string]optionKind{
 	"causalmetadata": optMetadata, "w": optWriteConcern, "ttl": optTTL, "until": optUntil,
 
@@ -50,11 +52,11 @@ var optionKinds = map[string]optionKind{
 	"expiry": optForeignTTL, "expiration": optForeignTTL, "expirationttl": optForeignTTL,
 }
 
-// maxOptionName is the length of the longest name in meanings.
+// maxOptionName is the length of the longest name in optionKinds.
 const maxOptionName = len("conditionexpression")
 
-// otherConditions are headers that forbid a write unless something holds that this store does not know. RFC 9110 gives If-Modified-Since
-// and If-Range no meaning for writes.
+// otherConditions lists the conditional headers that are not supported for writes. If-Modified-Since and If-Range are
+// absent because RFC 9110 gives them no meaning for writes.
 var otherConditions = [...]string{"If-Unmodified-Since", "If"}
 
 func optionKindOf[text string | []byte](name text) optionKind {
@@ -62,7 +64,8 @@ func optionKindOf[text string | []byte](name text) optionKind {
 	return optionKinds[string(normalizeName(name, &buf))]
 }
 
-// normalizeName writes a name as meanings has it; nil: it is too long to be there.
+// normalizeName converts name to lower case and removes hyphens and underscores. It returns nil if the result is too
+// long to be in optionKinds.
 func normalizeName[text string | []byte](name text, buf *[maxOptionName]byte) []byte {
 	n := 0
 	for i := range len(name) {
@@ -81,20 +84,20 @@ func normalizeName[text string | []byte](name text, buf *[maxOptionName]byte) []
 	return buf[:n]
 }
 
-// requestOptions are the value of a request on a key, and what it asks for beside that.
+// requestOptions holds the value and the options of a request on a key.
 type requestOptions struct {
 	op        wire.Op
 	value     span
-	token     span   // what the client has seen, as the body says it
-	tokens    []byte // and as the query does
-	cookie    bool   // the client wants to keep it as a cookie
+	token     span   // causal-metadata from the body
+	tokens    []byte // causal-metadata from the query
+	cookie    bool   // session=cookie was given
 	copies    core.Copies
-	hasCopies bool // copies is given
+	hasCopies bool // w was given
 	ttl       uint32
 	cond      core.Condition
-	id        string // of a write; "": none
-	late      bool   // its time is over
-	problem   string // the first one; "": none
+	id        string // the idempotency key, or ""
+	late      bool   // until has passed
+	problem   string // the first error, or ""
 }
 
 func (t *requestOptions) reject(format string, args ...any) {
@@ -103,7 +106,7 @@ func (t *requestOptions) reject(format string, args ...any) {
 	}
 }
 
-// member takes a member of the body. One that is null asks for nothing, and neither does a condition that is false.
+// member parses a member of the body. It ignores options that are null, and options of other stores that are false.
 func (t *requestOptions) member(name []byte, value span) {
 	if string(name) == "value" {
 		t.value = value
@@ -123,7 +126,8 @@ func (t *requestOptions) member(name []byte, value span) {
 	}
 }
 
-// query takes the parameters. A write whose query cannot be read is refused, since nobody knows what it asks for.
+// query parses the query parameters. A write with a malformed query is rejected, because the query may contain
+// options.
 func (t *requestOptions) query(raw string) {
 	parameters, err := url.ParseQuery(raw)
 	if err != nil && t.op.Writes() {
@@ -132,7 +136,7 @@ func (t *requestOptions) query(raw string) {
 	t.cookie = parameters.Get(sessionParameter) == sessionAsCookie
 	for name, texts := range parameters {
 		m := optionKindOf(name)
-		if m == optUnknown && t.op == wire.OpChange && name != sessionParameter { // it may be a bound that belongs into the body
+		if m == optUnknown && t.op == wire.OpChange && name != sessionParameter { // it may be a bound that belongs in the body
 			t.reject("%.100q is no parameter of a POST: there are w, until, ttl, causal-metadata and session", name)
 		}
 		for _, text := range texts {
@@ -145,7 +149,7 @@ func (t *requestOptions) query(raw string) {
 	}
 }
 
-// headers takes the id of a write and what the value of its key is to be, and refuses other conditions of writes.
+// headers parses the idempotency key and the condition of a write, and rejects unsupported conditional headers.
 func (t *requestOptions) headers(header http.Header) {
 	if t.op.Writes() {
 		when, problem := conditionOf(header)
@@ -163,7 +167,7 @@ func (t *requestOptions) headers(header http.Header) {
 	}
 }
 
-// complete takes all that stands outside the body, and gives the request its tokens and its copies.
+// complete parses the query, headers and cookies, and sets the request's Tokens and Copies.
 func (t *requestOptions) complete(e *engine, r *http.Request, request *core.Request, session *cookieSession) {
 	if r.URL.RawQuery != "" {
 		t.query(r.URL.RawQuery)
@@ -181,8 +185,9 @@ func (t *requestOptions) complete(e *engine, r *http.Request, request *core.Requ
 	request.Copies = t.copies
 }
 
-// apply gives a write its id, and has it made alone if the client has asked for that. Without an id w=1 is the least that a client
-// takes, as for a conditional PUT.
+// apply sets the idempotency key of a write, and sets Alone if the client requested w=1 and the write needs no
+// quorum. If it does need one, w=1 with an idempotency key is an error. Without a key, w=1 is only a lower bound, as
+// for a conditional PUT.
 func (t *requestOptions) apply(write *wire.Write) {
 	write.ID = t.id
 	if !t.hasCopies || t.copies != core.CopiesOne || t.problem != "" {
@@ -193,7 +198,7 @@ func (t *requestOptions) apply(write *wire.Write) {
 	}
 }
 
-// check tells whether the request can be made; if not it answers.
+// check reports whether the request is valid and in time. If not, it writes the error response.
 func (t *requestOptions) check(w http.ResponseWriter, r *http.Request) bool {
 	switch {
 	case t.problem != "":
@@ -228,7 +233,7 @@ func (t *requestOptions) setID(ids []string) {
 	}
 }
 
-// set notes what a write is to have. Reads have none of it.
+// set applies a write option. Reads ignore these options.
 func (t *requestOptions) set(m optionKind, name, text string) {
 	switch {
 	case !t.op.Writes():
@@ -259,8 +264,8 @@ func (t *requestOptions) setCopies(text string) {
 	t.copies, t.hasCopies = copies, true
 }
 
-// setUntil has a write made now or never. A request can lie on the way for long, as behind a broken link, and its client has gone on
-// meanwhile: made late, it would undo what was written since.
+// setUntil checks the deadline of a write. A request can be delayed for a long time, for example by a broken link,
+// while its client moves on. Applying it late would undo newer writes.
 func (t *requestOptions) setUntil(text string) {
 	until, err := time.Parse(time.RFC3339, text)
 	if err != nil {

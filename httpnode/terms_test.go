@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// TestTerms wants what a request asks for to reach the machine, however it is written, or to be refused.
+// TestTerms checks that each option of a request either reaches the machine, in any spelling, or is rejected.
 func TestTerms(t *testing.T) {
 	const (
 		one, half, all = core.CopiesOne, core.CopiesMajority, core.CopiesAll
@@ -33,7 +33,7 @@ func TestTerms(t *testing.T) {
 		{"GET", "causal-metadata=A&causal-metadata=B", ``, []string{tokenHeader, "C"}, one, 0, "C,A,B", ""},
 		{"GET", "causal-metadata=A", `{"causalMetadata":"B"}`, nil, one, 0, "B", ""},
 		{"PUT", "causal_metadata=A", `{"value":1}`, nil, one, 0, ",A", ""},
-		// What means nothing for the request is ignored.
+		// Options that do not apply to the request are ignored.
 		{"PUT", "v=3&pretty&timeout=5", `{"value":1,"flags":0,"metadata":{"nx":true},"type":"string","a-name-that-is-longer-than-all-others":1}`,
 			[]string{"If-Modified-Since", "x", "If-Range", "x", "Cache-Control", "no-cache"}, one, 0, "", ""},
 		{"GET", "w=9&ttl=x&nx=1&%zz", `{"ttl":"x","w":[],"cas":1}`, []string{"If-None-Match", `"x"`, "If-Match", "*"}, one, 0, "", ""},
@@ -81,7 +81,7 @@ func TestTerms(t *testing.T) {
 	}
 }
 
-// TestOptionKinds wants every name to be found as it stands there.
+// TestOptionKinds checks that every name in optionKinds can be looked up.
 func TestOptionKinds(t *testing.T) {
 	for name, want := range optionKinds {
 		if got := optionKindOf(strings.ToUpper(name[:1]) + "-" + name[1:]); got != want {
@@ -90,7 +90,7 @@ func TestOptionKinds(t *testing.T) {
 	}
 }
 
-// TestUntil sends a write that has been on its way for too long.
+// TestUntil sends a write whose deadline has passed.
 func TestUntil(t *testing.T) {
 	var asked []core.Request
 	n := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusCreated}, &asked), Config{})

@@ -1,12 +1,12 @@
 package httpnode
 
-// topic is what some of those who watch have in common: how their keys begin. A moment wakes nobody whose keys it leaves alone.
+// topic groups the watchers of one key prefix. An update wakes only the topics whose keys it affects.
 type topic struct {
 	prefix   string
-	watchers int           // by so many
-	updates  []int         // numbers of those that concern it and are kept
-	oldest   int           // who goes on from an earlier moment than this has missed something
-	more     chan struct{} // closed when there is another moment, or none will come
+	watchers int           // current number
+	updates  []int         // numbers of the buffered updates that affect it
+	oldest   int           // resuming from an update before this one would miss events
+	more     chan struct{} // closed on the next update, or when the hub stops
 }
 
 func (t *topic) wake() {
@@ -14,7 +14,7 @@ func (t *topic) wake() {
 	t.more = make(chan struct{})
 }
 
-// topicsOf returns the topics that a moment concerns.
+// topicsOf returns the topics that an update affects.
 func (h *hub) topicsOf(m *update) (topics []*topic) {
 	seen := make(map[*topic]bool)
 	for i := range m.entries {

@@ -11,7 +11,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/peers"
 )
 
-// isOpsPath tells which paths are answered in any state of the node, and are no requests of clients.
+// isOpsPath reports whether path is the peer route or an operational endpoint. These are served in every node state
+// and do not count as client requests.
 func isOpsPath(path string) bool {
 	switch path {
 	case peers.Path, healthPath, readyPath, startupPath, metricsPath, statusPath, nodesPath, backupPath, openAPIPath:
@@ -21,9 +22,9 @@ func isOpsPath(path string) bool {
 	}
 }
 
-// track counts the requests of clients in flight, refuses them while the node drains, and logs them at
-// level debug. A request keeps the name that its client gave it; another gets one where a log or a recording tells of
-// it: a name costs a tenth of what the node adds to a GET.
+// track is middleware that counts client requests in flight, rejects them while the node drains, and logs them at
+// debug level. A request keeps the id that its client sent. Others get an id only if they are logged or recorded,
+// because generating one costs a tenth of the node's overhead for a GET.
 func (n *Node) track(next http.Handler) http.Handler {
 	debug, recorded := n.logger.Enabled(context.Background(), slog.LevelDebug), n.config.Recording.Dir != ""
 	ids := newRequestIDs()
@@ -41,10 +42,10 @@ func (n *Node) track(next http.Handler) http.Handler {
 		}
 		n.inFlight.Add(1)
 		defer n.inFlight.Add(-1)
-		if n.leaving.Load() || n.draining.Load() { // its client's next request could meet a closed connection
+		if n.leaving.Load() || n.draining.Load() { // the client's next request could hit a closed connection
 			w.Header().Set("Connection", "close")
 		}
-		if n.draining.Load() && (r.URL.Path != listingPath || !isWatch(r)) { // streams have a refusal of their own
+		if n.draining.Load() && (r.URL.Path != listingPath || !isWatch(r)) { // watches are rejected by stream.reject
 			unavailable(w, r, clientMessage(errClosed))
 			return
 		}
@@ -63,20 +64,20 @@ func (n *Node) track(next http.Handler) http.Handler {
 	})
 }
 
-// traceWriter notes what a log line about a request tells.
+// traceWriter collects the details of a request for the debug log and the recording.
 type traceWriter struct {
 	http.ResponseWriter
 	logger *slog.Logger
 	begin  time.Time
 	status int
 
-	// Of requests about a key.
+	// Set for requests on a key.
 	op       wire.Op
 	key      string
 	number   core.RequestID
 	response core.Response
 
-	parts []core.RequestID // that a page of keys was made of
+	parts []core.RequestID // the machine's requests for a listing
 }
 
 func (t *traceWriter) WriteHeader(status int) {
@@ -87,7 +88,7 @@ func (t *traceWriter) WriteHeader(status int) {
 // Unwrap lets http.ResponseController reach the connection.
 func (t *traceWriter) Unwrap() http.ResponseWriter { return t.ResponseWriter }
 
-// traceCall adds what the machine said, if the request is logged or recorded.
+// traceCall saves the machine's response, if the request is logged or recorded.
 func traceCall(w http.ResponseWriter, request *core.Request, c *call) {
 	if a, ok := w.(*auditWriter); ok {
 		w = a.ResponseWriter
@@ -97,7 +98,7 @@ func traceCall(w http.ResponseWriter, request *core.Request, c *call) {
 	}
 }
 
-// traceParts adds what the machine was asked for a page of keys.
+// traceParts saves the ids of the machine's requests for a listing.
 func traceParts(w http.ResponseWriter, l *lister) {
 	if t, ok := w.(*traceWriter); ok {
 		for i := range l.fetched {
@@ -118,7 +119,7 @@ func (t *traceWriter) log(r *http.Request, id string) {
 	t.logger.Debug("request", attributes...)
 }
 
-// clip bounds what a client can put into one log line.
+// clip truncates client-supplied text for a log line.
 func clip(text string) string {
 	const longest = 256
 	if len(text) <= longest {
@@ -127,7 +128,8 @@ func clip(text string) string {
 	return text[:longest] + "…"
 }
 
-// logAccepted tells which request, of which node's client, minted a dot here.
+// logAccepted logs a new dot with the request that created it, and the incarnation of the node that received the
+// request.
 func logAccepted(logger *slog.Logger, accepted *core.Accepted) {
 	logger.Debug("write accepted", "dot", accepted.Dot.String(), "life", accepted.Life.String(), "request", uint64(accepted.Request))
 }

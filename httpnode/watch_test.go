@@ -21,7 +21,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/spool"
 )
 
-// monitoredNode is a node of a store of three in one shard, whose machine says what a test wants.
+// monitoredNode returns a node of a three-node, one-shard cluster, with a fake machine that reports fixed stats.
 func monitoredNode(t *testing.T, config Config, onStep func(core.Input, *core.Output)) *Node {
 	first := shard.Initial(2).SlotsOf(1)
 	m := &fakeMachine{
@@ -38,7 +38,7 @@ func monitoredNode(t *testing.T, config Config, onStep func(core.Input, *core.Ou
 	return fakeNode(t, m, config)
 }
 
-// wantMetrics wants each of these lines, without the prefix sequitur_, exactly once.
+// wantMetrics checks that each line, with the prefix sequitur_, occurs exactly once in the metrics.
 func wantMetrics(t *testing.T, n *Node, lines ...string) string {
 	t.Helper()
 	w := do(n.Handler(), "GET", "/metrics", "")
@@ -93,7 +93,7 @@ func TestMetrics(t *testing.T) {
 		`reshard_phase{phase="idle"} 0`, `reshard_phase{phase="copying"} 1`, `reshard_phase{phase="switched"} 0`, `reshard_keys_moved 8`, `reshard_keys_to_move 11`,
 		`requests_total{operation="administration",outcome="declined"} 0`, `requests_total{operation="administration",outcome="answered"} 0`,
 	)
-	var never []string // met, but known from the beginning
+	var never []string // probes that never fired must still be exported
 	for _, probe := range core.Probes() {
 		if probe != core.ProbeParked {
 			never = append(never, `situations_total{name="`+string(probe)+`"} 0`)
@@ -114,7 +114,7 @@ func TestMetrics(t *testing.T) {
 	}
 }
 
-// TestMetricsInText wants every metric named in docs/reference.md, and every name there to exist.
+// TestMetricsInText checks that docs/reference.md lists exactly the exported metrics.
 func TestMetricsInText(t *testing.T) {
 	spec, err := os.ReadFile("../docs/reference.md")
 	if err != nil {
@@ -147,7 +147,7 @@ func TestMetricsInText(t *testing.T) {
 			t.Errorf("docs/reference.md does not name %s", name)
 		}
 	}
-	// Those of peers come with the first one.
+	// Peer metrics appear only once there is a peer.
 	for _, name := range named {
 		if !slices.Contains(exported, name) && !strings.HasPrefix(name, "peer_") && name != "replication_lag" && name != "tombstones_kept_for" {
 			t.Errorf("%s is not exported", name)
@@ -179,7 +179,7 @@ func TestStatus(t *testing.T) {
 	}
 }
 
-// TestMemberStates applies entries to a configuration: the figures of a member are its own whatever its index.
+// TestMemberStates changes the membership, and checks that each member keeps its own stats when its index changes.
 func TestMemberStates(t *testing.T) {
 	m := &fakeMachine{configuration: bootstrapConfig(1, testAddress, "c:1"), down: -1}
 	n := fakeNode(t, m, Config{})
@@ -261,7 +261,7 @@ func TestRequestIDs(t *testing.T) {
 	}
 }
 
-// TestRequestLog follows a write from its line to the one about its dot.
+// TestRequestLog checks that the log links a write's request line to the line about its dot.
 func TestRequestLog(t *testing.T) {
 	lines := new(logLines)
 	n := realNode(t, Config{Logger: slog.New(slog.NewTextHandler(lines, &slog.HandlerOptions{Level: slog.LevelDebug}))})
@@ -282,7 +282,7 @@ func TestRequestLog(t *testing.T) {
 	}
 }
 
-// TestLogWithoutReader has a machine say more than fits into its log, which nobody reads. The node goes on, and counts what is lost.
+// TestLogWithoutReader overflows a log that is never read. The node must keep running and count the dropped lines.
 func TestLogWithoutReader(t *testing.T) {
 	reader, writer := io.Pipe()
 	t.Cleanup(func() { _ = reader.Close() })

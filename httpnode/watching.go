@@ -16,37 +16,38 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/door"
 )
 
-// Limits of those who watch.
+// Limits of watchers.
 const (
 	watchRetryDelay       = 250 * time.Millisecond
-	maxJoinLag            = time.Second // what takes longer has to be caught up with once more
-	maxConcurrentCatchUps = 16          // catch up at a time, and the others wait for their turn
+	maxJoinLag            = time.Second // a catch-up that takes longer is repeated
+	maxConcurrentCatchUps = 16          // further watchers wait, for at most catchUpWait
 	catchUpWait           = 10 * time.Second
-	partitionGrace        = 3 * time.Second // for which a stream goes on at a node that is cut off
+	partitionGrace        = 3 * time.Second // how long a stream continues on a partitioned node
 )
 
-// watcher tells one client of the changes of some keys. After each event that has an id, what the client has been told is closed under
-// causes.
+// watcher sends one client the watch events for a key prefix. After each event with an id, the client's state is
+// causally complete.
 type watcher struct {
 	*stream
 	pages  *listHandler
-	tokens string // of what the client has seen elsewhere
+	tokens string // the client's causal-metadata from other requests
 
-	known    page.Known // by the client
-	token    string     // of that
-	admitted bool       // it is this one's turn to catch up
+	known    page.Known // the client's state
+	token    string     // encodes known
+	admitted bool       // holds the catchingUp semaphore
 
 	topic  *topic
-	next   int                   // moment of the hub
-	newest map[string]wire.Entry // what the client knows and the hub did not when the client joined; nil: the hub knows all that
+	next   int                   // number of the hub's next update
+	newest map[string]wire.Entry // entries that the client had before the hub did; nil once the hub has them all
 
-	// Counters, sets and writes of several keys are not ordered by their times. Where the store has them, a client that is
-	// ahead of the hub is told nothing until the hub knows as much.
-	ahead time.Time    // since when it is; zero: it is not
-	held  []wire.Entry // what the hub has told meanwhile
+	// Timestamps do not order counters, sets and transactions. If the cluster has any, a client that is ahead of the
+	// hub gets no events until the hub has caught up.
+	ahead time.Time    // since when the client is ahead; zero if it is not
+	held  []wire.Entry // the hub's entries in the meantime
 }
 
-// watch answers with a stream of events. It ends when the client goes or loses its right, and when the node cannot tell of changes any more.
+// watch serves an event stream. The stream ends when the client disconnects or loses its permission, or when the node
+// can no longer follow the cluster's writes.
 func (p *listHandler) watch(w http.ResponseWriter, r *http.Request) {
 	q, problem := parseStreamQuery(r)
 	if problem != "" {
@@ -78,7 +79,7 @@ func (p *listHandler) watch(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// notServingReason says why nobody can watch at this node, "" if they can.
+// notServingReason returns the reason why the node cannot serve watches, or "" if it can.
 func (p *listHandler) notServingReason() string {
 	if p.hub.open.Err() != nil {
 		return "This node stops; watch at another one"
@@ -86,8 +87,8 @@ func (p *listHandler) notServingReason() string {
 	return p.engine.notServingReason()
 }
 
-// resume takes what the client has seen. Ids and tokens of another store say nothing: a browser sends
-// them again and again, and could not obey a refusal.
+// resume initializes the watcher from the client's tokens and Last-Event-ID. It ignores those of another cluster,
+// because a browser would keep resending them and cannot react to an error.
 func (t *watcher) resume(tokens string) {
 	list := strings.Fields(strings.ReplaceAll(tokens+","+t.seen, ",", " "))
 	t.tokens = strings.Join(t.pages.engine.knownTokens(list), ",")
@@ -98,7 +99,7 @@ func (t *watcher) resume(tokens string) {
 	}
 }
 
-// restart has the client told of all keys, none of them older than what it was told before.
+// restart makes the next event a full state that is no older than what the client has already received.
 func (t *watcher) restart() {
 	if t.token != "" {
 		t.tokens += "," + t.token
@@ -106,7 +107,8 @@ func (t *watcher) restart() {
 	t.known, t.token, t.all = page.Known{}, "", true
 }
 
-// catchUp tells the client what it has missed, and has it join the hub; false: the client is gone, or nothing can be told.
+// catchUp sends the client the events that it has missed, and attaches it to the hub. It returns false if the client
+// is gone or the events cannot be fetched.
 func (t *watcher) catchUp(ctx context.Context) bool {
 	defer t.release()
 	for wasted := time.Duration(0); wasted < hubShardTimeout; {
@@ -123,7 +125,7 @@ func (t *watcher) catchUp(ctx context.Context) bool {
 			if p.Size() <= maxPageBytes && (f.skipped || time.Since(began) < maxJoinLag || time.Since(t.wrote) < maxJoinLag) {
 				return true
 			}
-			t.release() // nobody waits for a client that takes its time
+			t.release() // a slow client must not block other watchers
 			return t.send(t.take(p, hub.known.Vector, running), "", true) && t.acquire(ctx)
 		})
 		t.release()
@@ -143,7 +145,7 @@ func (t *watcher) catchUp(ctx context.Context) bool {
 		case !t.sendOrKeepAlive(entries, t.token):
 			return false
 		case !running:
-			t.pages.hub.start(update{known: t.known, token: t.token, asOf: t.asOf}) // it goes on from here, or from where somebody else was
+			t.pages.hub.start(update{known: t.known, token: t.token, asOf: t.asOf}) // no effect if another watcher has started it
 		case time.Since(began) <= maxJoinLag:
 			if t.next, t.ahead, t.held = next, (time.Time{}), nil; p.Traces() != 0 && !t.isCoveredBy(&hub) {
 				t.ahead, t.newest = time.Now(), nil
@@ -154,7 +156,8 @@ func (t *watcher) catchUp(ctx context.Context) bool {
 	return false
 }
 
-// take takes what has changed off a page, and remembers what the hub does not know yet, if it runs.
+// take removes and returns the entries of a page. If the hub is running, it remembers those that the hub has not seen
+// yet.
 func (t *watcher) take(p *page.Page, hub causal.Vector, running bool) []wire.Entry {
 	entries := p.Drain()
 	for _, e := range entries {
@@ -166,7 +169,7 @@ func (t *watcher) take(p *page.Page, hub causal.Vector, running bool) []wire.Ent
 	return entries
 }
 
-// acquire waits until others have caught up; false: that takes too long, or the client is gone.
+// acquire waits for the catchingUp semaphore. It returns false on a timeout or if the client is gone.
 func (t *watcher) acquire(ctx context.Context) bool {
 	late := time.NewTimer(catchUpWait)
 	defer late.Stop()
@@ -193,9 +196,10 @@ func pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-// live tells the client of each moment of the hub that concerns it; true: it was too slow, and has to catch up.
+// live sends the client each of the hub's updates for its topic. It returns true if the client has fallen behind and
+// must catch up, and false if the stream must end.
 func (t *watcher) live(ctx context.Context) bool {
-	pulse := time.NewTimer(rand.N(t.heartbeat)) // thousands who began together do not go on so
+	pulse := time.NewTimer(rand.N(t.heartbeat)) // jitter, since thousands of watchers may start together
 	defer pulse.Stop()
 	for quiet := false; ; {
 		news, late := t.pages.hub.after(t.topic, t.next)
@@ -210,7 +214,7 @@ func (t *watcher) live(ctx context.Context) bool {
 		if t.next = news.next; len(news.updates) > 0 {
 			continue
 		}
-		var look <-chan time.Time // a moment without a change of its keys wakes no client
+		var look <-chan time.Time // poll, since updates of other topics do not wake the watcher
 		if !t.ahead.IsZero() {
 			if entries := t.awaitHub(&news.now); len(entries) > 0 && !t.send(entries, t.token, false) {
 				return false
@@ -239,14 +243,15 @@ func (t *watcher) live(ctx context.Context) bool {
 	}
 }
 
-// isCoveredBy tells whether a moment has all that the client knows.
+// isCoveredBy reports whether the state after m includes the client's state.
 func (t *watcher) isCoveredBy(m *update) bool {
 	c := t.pages.engine.currentConfiguration()
 	known := causal.Context{Epoch: t.known.Epoch, Vector: t.known.Vector}
 	return c != nil && hidden.Includes(c, &m.known.Context, &known)
 }
 
-// awaitHub is reach for a client that is ahead of the hub.
+// awaitHub is advanceTo for a client that is ahead of the hub. It buffers entries until the hub covers the client's
+// state, and then returns the last entry of each key.
 func (t *watcher) awaitHub(m *update) (entries []wire.Entry) {
 	t.held = append(t.held, m.entries...)
 	if !t.isCoveredBy(m) {
@@ -263,12 +268,12 @@ func (t *watcher) awaitHub(m *update) (entries []wire.Entry) {
 	return entries
 }
 
-// isCutOff tells whether the client is better off at another node.
+// isCutOff reports whether the node is partitioned, so that the client should reconnect to another node.
 func (t *watcher) isCutOff() bool {
 	return time.Since(t.asOf) >= partitionGrace && time.Since(t.opened) >= partitionGrace && t.pages.hub.isPartitioned()
 }
 
-// advanceTo goes on to a moment, and returns what the client has to be told then.
+// advanceTo advances the client's state to m and returns the entries to send.
 func (t *watcher) advanceTo(m *update) (entries []wire.Entry) {
 	if !t.ahead.IsZero() {
 		return t.awaitHub(m)

@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// event is what a client is told of changes.
+// event is a decoded watch event.
 type event struct {
 	id      string
 	All     bool
@@ -71,7 +71,7 @@ func events(ctx context.Context, t testing.TB, url, last string) <-chan event {
 	return told
 }
 
-// replicaView is what a client knows that keeps a copy.
+// replicaView is a client's copy of the watched keys.
 type replicaView map[string]string
 
 func (c replicaView) take(e event) {
@@ -87,7 +87,7 @@ func (c replicaView) take(e event) {
 	}
 }
 
-// follow takes events until the copy is as it is to be.
+// follow applies events until the copy equals want.
 func (c replicaView) follow(t testing.TB, told <-chan event, want replicaView) (id string) {
 	t.Helper()
 	for late := time.After(20 * time.Second); ; {
@@ -123,7 +123,7 @@ func send(t testing.TB, method, url, body string) {
 	}
 }
 
-// Whoever watches is told of what there is, then of all changes, and after a while without a connection of what was missed.
+// A watcher gets the current state, then all later writes, and after reconnecting the writes that it missed.
 func TestWatching(t *testing.T) {
 	var config Config
 	config.Machine.ShardCount = 2
@@ -158,7 +158,8 @@ func TestWatching(t *testing.T) {
 	replicaView{}.follow(t, events(t.Context(), t, at(0)+listingPath+"?prefix=w/1&values=false", ""), replicaView{"w/1": ""})
 }
 
-// TestWatchIsCausallyComplete: whoever has been told of a reply has been told of what it answers, while many write at all nodes.
+// TestWatchIsCausallyComplete checks that a watcher never sees a write without its dependencies, while many clients
+// write at all nodes.
 func TestWatchIsCausallyComplete(t *testing.T) {
 	var config Config
 	config.Machine.ShardCount = 2
@@ -179,7 +180,7 @@ func TestWatchIsCausallyComplete(t *testing.T) {
 					continue
 				}
 				done = 0
-				for i := range threads { // each number is written to one key after the other
+				for i := range threads { // each number is written to the four keys in order
 					last := posts + 1
 					for k := range 4 {
 						var n int
@@ -233,7 +234,7 @@ func TestWatchIsCausallyComplete(t *testing.T) {
 	}
 }
 
-// TestSeveralKeys: they are read as one, as far as they exist.
+// TestSeveralKeys checks that a multi-key read returns the keys that exist.
 func TestSeveralKeys(t *testing.T) {
 	var config Config
 	config.Machine.ShardCount = 2

@@ -9,43 +9,43 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// Verdict is how a write of several keys has ended.
+// Verdict is the result of a transaction.
 type Verdict uint8
 
 // The verdicts.
 const (
 	Undecided Verdict = iota
 	Committed
-	Failed // a change could not be made. Only a write with an id has this on record
+	Failed // a change failed. Persisted only if the transaction has an idempotency key
 )
 
-// Decision is the one place that says whether a write of several keys takes place. The first verdict stands.
+// Decision is the single record of whether a transaction commits. The first verdict is binding.
 type Decision struct {
-	Final   bool     // a quorum has it, or its arbiter has made it. Otherwise another leaseholder may yet decide otherwise
-	Fence   hlc.Time // no attempt up to this time commits
+	Final   bool     // confirmed by a quorum or made by the arbiter; until then a new leaseholder may overrule it
+	Fence   hlc.Time // no attempt with a time up to this one can commit
 	Verdict Verdict
 
-	Attempt Attempt // that has got the verdict. Without one, only its arbiter says anything
+	Attempt Attempt // the attempt with the verdict; without a verdict, only Arbiter is meaningful
 	Print   uint32
-	Outcome []byte // a wire.Outcome
-	Large   bool   // that lacks the value which a failed change has met
+	Outcome []byte // an encoded wire.Outcome
+	Large   bool   // Outcome omits the current value of the key that failed
 
-	// Of a commit.
-	Context causal.Context // all intents, what the write follows, and the commit itself. Its time is that of the write
-	Keys    []string       // that have intents
+	// Set for a commit.
+	Context causal.Context // covers all intents, the dependencies and the commit; its time is the transaction's
+	Keys    []string       // the keys that have intents
 }
 
-// DecisionKey is the hidden key of a decision. It lies in the slot of the first key of the write.
+// DecisionKey returns the system key of a decision. It is in the slot of the transaction's first key.
 func DecisionKey(first string, id ID) string {
 	return shard.Hide(shard.SlotOf(first), append([]byte{store.KindDecision}, id[:]...))
 }
 
-// Commits tells whether the decision is that an attempt takes place.
+// Commits reports whether d commits the attempt a.
 func (d *Decision) Commits(a *Attempt) bool {
 	return d.Verdict == Committed && d.Attempt.Nonce == a.Nonce
 }
 
-// Settles tells whether nothing is left to decide on a proposal.
+// Settles reports whether d already determines the result of proposal, by a verdict or by its fence.
 func (d *Decision) Settles(proposal *Decision) bool {
 	return d.Verdict != Undecided || proposal.Verdict != Failed && proposal.Attempt.Time <= d.Fence
 }
@@ -62,7 +62,7 @@ func AppendDecision(buf []byte, d *Decision) []byte {
 	return buf
 }
 
-// DecisionOf reads what AppendDecision wrote; Outcome aliases it. Nothing reads as the zero value.
+// DecisionOf decodes the output of AppendDecision. Outcome aliases value. Empty input yields the zero Decision.
 func DecisionOf(value []byte) Decision {
 	r := codec.NewReader(value)
 	return readDecision(&r)

@@ -11,13 +11,14 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// Attempt is one try to make a write of several keys. Of all attempts with one decision, at most one commits.
+// Attempt is one attempt to commit a transaction. Of all attempts that share a decision, at most one commits.
 type Attempt struct {
-	Decision string   // the hidden key of that decision
-	Time     hlc.Time // later attempts have later times, as far as their nodes know of each other
-	Nonce    uint64   // names the attempt; never zero
+	Decision string   // the system key of that decision
+	Time     hlc.Time // greater for later attempts, if their nodes have communicated
+	Nonce    uint64   // identifies the attempt; never zero
 	Life     view.LifeID
-	// Arbiter is the one replica that decides, without a quorum; zero: the leaseholder decides, and the intents lock their keys.
+	// Arbiter is the one replica that decides, without a quorum. If it is zero, the leaseholder decides, and the
+	// intents lock their keys.
 	Arbiter causal.ReplicaID
 }
 
@@ -33,21 +34,21 @@ func readAttempt(r *codec.Reader) Attempt {
 	}
 }
 
-// Intent is what an attempt does to a key if it commits.
+// Intent is the provisional write of an attempt to one key. It takes effect if the attempt commits.
 type Intent struct {
 	Attempt
-	Writes bool          // else the key is only checked
-	Next   store.Version // of the key, without dot and context
+	Writes bool          // false if the key is only checked
+	Next   store.Version // the key's next version, without dot and context
 }
 
 const nonceBytes = 8
 
-// IntentKey is the hidden key of the intent of an attempt on a key. It lies in the slot of that key.
+// IntentKey returns the system key of an attempt's intent on key. It is in the same slot as key.
 func IntentKey(key string, nonce uint64) string {
 	return shard.Hide(shard.SlotOf(key), append(codec.AppendFixed64([]byte{store.KindIntent}, nonce), key...))
 }
 
-// KeyOf is the key that an intent is about; ok is false for other hidden keys.
+// KeyOf returns the key to which an intent applies. ok is false if intentKey is not the key of an intent.
 func KeyOf(intentKey string) (key string, ok bool) {
 	const before = shard.HiddenPrefix + 1 + nonceBytes
 	if store.KindOf(intentKey) != store.KindIntent || len(intentKey) < before {
@@ -56,14 +57,14 @@ func KeyOf(intentKey string) (key string, ok bool) {
 	return intentKey[before:], true
 }
 
-// Encode makes the value of the intent's key.
+// Encode returns the value to store under the intent's key.
 func (i *Intent) Encode() []byte {
 	buf := codec.AppendBool(appendAttempt(nil, &i.Attempt), i.Writes)
 	buf = store.AppendLifetime(buf, i.Next.Deleted, i.Next.TTL)
 	return codec.AppendBytes(codec.AppendBytes(buf, i.Next.Notes), i.Next.Value)
 }
 
-// IntentOf reads the version of an intent's key, which the result aliases.
+// IntentOf decodes the version of an intent's key. The result aliases v.
 func IntentOf(v *store.Version) Intent {
 	r := codec.NewReader(v.Value)
 	i := Intent{Attempt: readAttempt(&r), Writes: r.Bool()}
@@ -78,13 +79,13 @@ func IntentOf(v *store.Version) Intent {
 	return i
 }
 
-// Pending tells a page of an intent on one of its keys.
+// Pending is an intent as reported in a listing.
 type Pending struct {
 	Intent  store.Version
-	Current *store.Version // of the key at the same moment; nil: none
+	Current *store.Version // the key's version at the same instant, or nil
 }
 
-// Encode makes an item of wire.Part.Pending.
+// Encode encodes p as an item of wire.Part.Pending.
 func (p *Pending) Encode() []byte {
 	buf := store.AppendVersion(nil, &p.Intent)
 	if p.Current != nil {
@@ -93,7 +94,7 @@ func (p *Pending) Encode() []byte {
 	return buf
 }
 
-// ReadPending reads what Encode wrote. The error is codec.ErrMalformed.
+// ReadPending decodes the output of Encode. The error is codec.ErrMalformed.
 func ReadPending(data []byte) (Pending, error) {
 	r := codec.NewReader(data)
 	p := Pending{Intent: store.ReadVersion(&r)}
@@ -104,12 +105,13 @@ func ReadPending(data []byte) (Pending, error) {
 	return p, r.Close()
 }
 
-// Within tells whether a context stands for a write: it names that write, or the replica had retired by its epoch.
+// Within reports whether the context seen includes the write dot: either its vector covers the dot, or the dot's
+// replica had retired by its epoch.
 func Within(c *view.Configuration, seen *causal.Context, dot causal.Dot) bool {
 	return seen.Vector.Covers(dot) || c.Retired(dot.Replica, seen.Epoch)
 }
 
-// Includes tells whether a context stands for all that another one does.
+// Includes reports whether the context seen includes everything that other does.
 func Includes(c *view.Configuration, seen, other *causal.Context) bool {
 	for _, dot := range other.Vector {
 		if !Within(c, seen, dot) {

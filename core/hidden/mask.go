@@ -9,8 +9,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// Mask makes a text that says nothing of a value. Its methods put such texts in place of all values in an encoding, which stays
-// well-formed. Amounts, bounds, fingerprints and the elements of a set's state are dropped. No method modifies its argument.
+// Mask is a function that redacts a value. Its methods apply it to every value in an encoding, which stays
+// well-formed. They also drop amounts, bounds, fingerprints and the elements of a set's state. No method modifies its
+// argument.
 type Mask func(value []byte) []byte
 
 // Version masks a version of any key.
@@ -70,8 +71,8 @@ func (m Mask) Request(op wire.Op, value []byte) []byte {
 	}
 }
 
-// Reply masks the value of a reply that is no wire.Part. A reply does not say what it answers. But an outcome and a decision
-// begin with a byte that no JSON text has.
+// Reply masks the value of a reply other than a wire.Part. A reply does not name its operation, but outcomes and
+// decisions begin with a byte that cannot start JSON text.
 func (m Mask) Reply(value []byte) []byte {
 	if len(value) == 0 || value[0] > 1 {
 		return m(value)

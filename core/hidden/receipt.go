@@ -1,11 +1,12 @@
-// Package hidden is the state that the store keeps for itself, in keys that clients cannot see, and the steps that change it.
-// Hidden keys are replicated, copied and resharded like all others. SPEC §36 and §37 have the rules.
+// Package hidden defines the system keys, which clients cannot see, and the internal operations (steps) on them. They
+// implement idempotent writes and transactions. System keys are replicated, transferred and resharded like all other
+// keys. SPEC §36 and §37 have the rules.
 //
-//	receipt.go   the first answer to a write with an id
-//	intent.go    what a write of several keys is about to do to one of them
-//	decision.go  whether such a write takes place
-//	step.go      what one node asks of an owner for all this
-//	mask.go      all of this without the values, for recordings
+//	receipt.go   idempotency records: the first response to a write with an idempotency key
+//	intent.go    a transaction's provisional write to one key
+//	decision.go  the record of whether a transaction commits
+//	step.go      the requests that a coordinating node sends to owners
+//	mask.go      redacting values from all of these, for recordings
 package hidden
 
 import (
@@ -20,17 +21,18 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// ID is the hash of a key and the id of a write. The zero value is that of a write without id.
+// ID is the hash of a key and an idempotency key. It is zero for a write without an idempotency key.
 type ID [12]byte
 
-// IDOf is the ID of a write whose first key is key.
+// IDOf returns the ID of a write whose first key is key and whose idempotency key is id.
 func IDOf(key, id string) (hash ID) {
 	sum := sha256.Sum256(append(codec.AppendString(make([]byte, 0, 128), key), id...))
 	copy(hash[:], sum[:])
 	return hash
 }
 
-// PrintOf is a fingerprint of changes. It tells a repetition from another write under the same id.
+// PrintOf returns a fingerprint of changes. It distinguishes a retry from a different write with the same idempotency
+// key.
 func PrintOf(changes []wire.Change) uint32 {
 	var buf []byte
 	for i := range changes {
@@ -39,29 +41,30 @@ func PrintOf(changes []wire.Change) uint32 {
 	return uint32(xxhash.Sum64(buf))
 }
 
-// MaxShown bounds the value that a receipt or a decision keeps of a key on which a change has failed.
+// MaxShown is the largest current value that a receipt or a decision stores for a failed change.
 const MaxShown = 1 << 10
 
-// Receipt is the first answer to a write of one key.
+// Receipt is an idempotency record: the first response to a write of one key.
 type Receipt struct {
 	ID     ID
 	Print  uint32
 	Clock  hlc.Time // of the decision
 	Effect wire.Effect
-	Large  bool // the value that a failed change has met is left out
+	Large  bool // Effect omits the current value, which exceeded MaxShown
 }
 
-// Wrote tells whether the key was written.
+// Wrote reports whether the key was written.
 func (r *Receipt) Wrote() bool {
 	return r.Effect.Status >= wire.StatusCreated && r.Effect.Status <= wire.StatusDeleted
 }
 
-// ReceiptKey is the hidden key of a receipt. It lies in the slot of the key that was written.
+// ReceiptKey returns the system key of a receipt. It is in the same slot as the written key.
 func ReceiptKey(slot shard.Slot, id ID) string {
 	return shard.Hide(slot, append([]byte{store.KindReceipt}, id[:]...))
 }
 
-// AppendReceipt appends the encoding of a receipt. A list of receipts is their encodings, the oldest first.
+// AppendReceipt appends the encoding of a receipt. A list of receipts is the concatenation of their encodings, oldest
+// first.
 func AppendReceipt(buf []byte, r *Receipt) []byte {
 	var body [48]byte
 	rest := codec.AppendUint(codec.AppendUint(body[:0], uint64(r.Print)), uint64(r.Clock))
@@ -69,7 +72,7 @@ func AppendReceipt(buf []byte, r *Receipt) []byte {
 	return codec.AppendBytes(append(buf, r.ID[:]...), rest)
 }
 
-// Next cuts the first receipt off a list. first is empty at the end, and if the list is malformed.
+// Next splits a list of receipts into the first one and the rest. first is empty if the list is empty or malformed.
 func Next(list []byte) (id ID, first, rest []byte) {
 	r := codec.NewReader(list)
 	copy(id[:], r.Raw(len(id)))
@@ -80,7 +83,7 @@ func Next(list []byte) (id ID, first, rest []byte) {
 	return id, list[:end], list[end:]
 }
 
-// ReadReceipt reads the first receipt of a list, which its value aliases.
+// ReadReceipt decodes the first receipt of a list. The receipt's value aliases list.
 func ReadReceipt(list []byte) (receipt Receipt) {
 	r := codec.NewReader(list)
 	copy(receipt.ID[:], r.Raw(len(receipt.ID)))

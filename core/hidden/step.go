@@ -6,19 +6,19 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// Kind is what a step does. The zero value is invalid.
+// Kind is the operation of a Step. The zero value is invalid.
 type Kind uint8
 
-// The kinds of steps. The first two are answered with a wire.Outcome of one effect.
+// The kinds of steps. The reply to the first two is a wire.Outcome with one effect.
 const (
-	Apply   Kind = iota + 1 // makes the Change of a key
-	Prepare                 // makes an intent of it
-	Decide                  // on the key of a decision: makes the Proposal the decision, unless one stands. It is answered with that
-	Settle                  // on a key with an intent: writes the key if the attempt has committed, and deletes the intent
-	Finish                  // on the key of a commit whose intents are gone: lets it expire
+	Apply   Kind = iota + 1 // applies Change to its key
+	Prepare                 // stores Change as an intent
+	Decide                  // on a decision's key: records Proposal unless a decision exists, and returns the decision
+	Settle                  // on a key with an intent: writes the key if the attempt committed, and deletes the intent
+	Finish                  // on a commit's key, once its intents are gone: lets it expire
 )
 
-// Step is what a node asks of an owner on behalf of a wire.Write. It is the value of an OpStep.
+// Step is a request to an owner that executes one phase of a wire.Write. It is the value of an OpStep.
 type Step struct {
 	Kind   Kind
 	Change wire.Change // Apply, Prepare
@@ -27,14 +27,14 @@ type Step struct {
 	Print uint32 // Apply
 
 	Attempt Attempt  // Prepare, Settle
-	Waits   bool     // Prepare: for a key that is locked. Else the answer is StatusBusy
-	At      hlc.Time // Settle: the time of the commit; zero: the attempt has ended without one
-	Here    bool     // Settle: a reader waits at this owner, so the step does not go on to the leaseholder
+	Waits   bool     // Prepare: wait for a locked key instead of returning StatusBusy
+	At      hlc.Time // Settle: the commit timestamp; zero if the attempt aborted
+	Here    bool     // Settle: a reader is waiting at this owner, so do not forward to the leaseholder
 
-	Proposal Decision // Decide. Undecided asks for a fence behind its attempt
+	Proposal Decision // Decide. The verdict Undecided requests a fence that aborts its attempt
 }
 
-// Encode makes the value of the OpStep.
+// Encode returns the value of the OpStep.
 func (s *Step) Encode() []byte {
 	buf := append(make([]byte, 0, 64+len(s.Change.Key)+len(s.Change.Value)), byte(s.Kind))
 	switch s.Kind {
@@ -51,7 +51,7 @@ func (s *Step) Encode() []byte {
 	return buf
 }
 
-// ReadStep reads what Encode wrote; the values alias data. The error is codec.ErrMalformed.
+// ReadStep decodes the output of Encode; the values alias data. The error is codec.ErrMalformed.
 func ReadStep(data []byte) (*Step, error) {
 	r := codec.NewReader(data)
 	s := &Step{Kind: Kind(r.Byte())}

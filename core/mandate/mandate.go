@@ -1,15 +1,17 @@
-// Package mandate has the owners of some keys lend one of them the right to decide on conditional writes, one holder after the
-// other. A holder makes a conditional write like any other, and calls it done when more than half of the owners have it and say
-// that they have lent the right to nobody else since. That is the vote of Paxos, with two differences:
+// Package mandate implements the leader lease: the owners of a set of keys grant one of them at a time the right to
+// decide conditional writes. The holder makes a conditional write like any other write. It acknowledges the write
+// once a majority of the owners has it and confirms that it has not granted the lease to another replica since. This
+// is the vote of Paxos, with two differences:
 //
-//   - What is voted on is the write itself, which spreads as all writes do. So nothing is accepted and unfinished, and a new holder
-//     has nothing to finish: it begins with everything that more than half of the owners have.
-//   - A holder that was superseded, and does not know it, may go on for a while. What it writes then must not win over what was
-//     decided since, and writes win by their time. So the right ends at a hybrid time, which the owners know, and the next
-//     holder dates what it decides after that. No clock has to be right for this.
+//   - The value voted on is the write itself, which replicates like all writes. So there are no accepted but
+//     uncommitted proposals for a new holder to complete. It starts from everything that a majority of the owners
+//     has.
+//   - A superseded holder may keep writing for a while without knowing. Conflicts are resolved by timestamp, and its
+//     writes must not win over later decisions. So a lease ends at a hybrid time that the owners know, and the next
+//     holder uses later timestamps. This does not depend on correct clocks.
 //
-// The test finds every state of three owners and two holders. Without any one of the rules it finds two writes that both succeeded
-// where only one may.
+// The test explores every state of three owners and two holders. If any one rule is removed, it finds two writes that
+// both succeed where only one may.
 package mandate
 
 import (
@@ -22,25 +24,27 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hlc"
 )
 
-// Ballot names a mandate: when its holder first asked for it, and who that is. The zero value is that of nobody.
+// Ballot identifies a leader lease by the time of its first request and by its holder. The zero value means no lease.
 type Ballot struct {
 	Time    hlc.Time
 	Replica causal.ReplicaID
 }
 
-// Compare orders ballots: a later one ends those before it.
+// Compare orders ballots. A later ballot supersedes all earlier ones.
 func (b Ballot) Compare(other Ballot) int {
 	return cmp.Or(cmp.Compare(b.Time, other.Time), cmp.Compare(b.Replica, other.Replica))
 }
 
-// Voter is what an owner has lent. It is on record before anybody is told of it. The zero value has lent nothing.
+// Voter is an owner's record of the leases that it has granted. It must be durable before the owner replies. The zero
+// value has granted nothing.
 type Voter struct {
-	Ballot Ballot   // the latest: no earlier one decides anything any more
-	Until  hlc.Time // its holder may date what it decides up to here
-	Before hlc.Time // and must date it after this, up to which earlier holders could
+	Ballot Ballot   // the latest ballot; earlier ones can no longer decide
+	Until  hlc.Time // its holder may use timestamps up to this one
+	Before hlc.Time // and only after this one, where earlier leases ended
 }
 
-// Vote lends the right to a ballot up to a time, unless a later ballot has it. changed says that the voter is another one since.
+// Vote grants the lease to b until the given time, unless a later ballot holds it. changed reports whether v was
+// modified.
 func (v *Voter) Vote(b Ballot, until hlc.Time) (agrees, changed bool) {
 	if b.Compare(v.Ballot) < 0 {
 		return false, false
@@ -53,8 +57,8 @@ func (v *Voter) Vote(b Ballot, until hlc.Time) (agrees, changed bool) {
 	return true, *v != before
 }
 
-// Lent is the time up to which more than half of the voters have lent the right: one time for each of them, in any order, which it
-// changes.
+// Lent returns the time up to which a majority of the voters has granted the lease. until has one time per voter, in
+// any order, and is sorted in place.
 func Lent(until []hlc.Time) hlc.Time {
 	if len(until) == 0 {
 		return 0
@@ -63,18 +67,20 @@ func Lent(until []hlc.Time) hlc.Time {
 	return until[(len(until)-1)/2]
 }
 
-// Unknown is what an owner says that has not voted: no holder may begin before it.
+// Unknown is the value of Before for an owner that has not voted. It is later than every timestamp.
 const Unknown hlc.Time = math.MaxUint64
 
-// Begins is the time after which a holder dates what it decides. Up to there an earlier one could, to whom more than half of the voters
-// had lent the right: at least one of any other half and more, who says so. One time for each voter, in any order, which it changes.
+// Begins returns the time that a new holder's timestamps must exceed. An earlier holder's lease was granted by a
+// majority, so every majority includes a voter that reports its end. before has one time per voter, in any order, and
+// is sorted in place.
 func Begins(before []hlc.Time) hlc.Time {
 	slices.Sort(before)
 	return before[len(before)/2]
 }
 
-// WaitForLease is how long a conditional write waits at its holder. The node that forwarded it still waits then.
+// WaitForLease returns how long a conditional write may wait for the lease. It is shorter than the timeout of the
+// node that forwarded the write.
 func WaitForLease(forwardTimeout time.Duration) time.Duration { return forwardTimeout * 3 / 5 }
 
-// WaitForVotes is how much longer a write waits for its votes, if it had to wait for the lease.
+// WaitForVotes returns how much longer a write may wait for its votes after it had to wait for the lease.
 func WaitForVotes(forwardTimeout time.Duration) time.Duration { return forwardTimeout / 6 }

@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hlc"
 )
 
-// Append appends the encoding of s. Writes comes first, so that it can be read alone.
+// Append appends the encoding of s. Writes comes first, so that it can be decoded without the rest.
 func Append(buf []byte, s *State) []byte {
 	buf = causal.AppendVector(buf, s.Writes)
 	buf = codec.AppendUint(codec.AppendUint(buf, uint64(s.Floor.Clock)), s.Floor.Joint)
@@ -37,7 +37,7 @@ func appendMark(buf []byte, m Mark) []byte {
 	return codec.AppendUint(codec.AppendUint(buf, uint64(m.Author)), m.Seq)
 }
 
-// Read reads what Append wrote. The texts of the elements alias the input.
+// Read decodes the output of Append. The texts of the elements alias the input.
 func Read(r *codec.Reader) State {
 	s := State{Writes: causal.ReadVector(r, nil)}
 	s.Floor = Rank{Clock: hlc.Time(r.Uint()), Joint: r.Uint(), Replica: readReplica(r)}

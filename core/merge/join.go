@@ -6,12 +6,14 @@ import (
 	"slices"
 )
 
-// Outlives tells whether a state is not ended by a plain write of some rank. empty says that the write left no value.
+// Outlives reports whether s survives a plain write with the given rank. empty is true if that write left the key
+// without a value.
 func (s *State) Outlives(write Rank, empty bool) bool {
 	return write.Compare(s.Floor) <= 0 || empty && write.Clock <= s.Since
 }
 
-// Meet makes two states such that they join. If it cannot, the one with the later Floor has begun anew, and ends the other.
+// Meet prepares a and b for Join, possibly modifying one of them. It returns false if they cannot be joined, in which
+// case the state with the later Floor replaces the other.
 func Meet(a, b *State) bool {
 	if a.Floor.Compare(b.Floor) > 0 {
 		a, b = b, a
@@ -28,7 +30,7 @@ func Meet(a, b *State) bool {
 	return true
 }
 
-// Join is what two states come to that have met. It shares the texts of their elements.
+// Join merges two states for which Meet returned true. The result shares the texts of their elements.
 func Join(a, b *State) State {
 	if a.Floor.Compare(b.Floor) < 0 {
 		a, b = b, a

@@ -1,18 +1,21 @@
-// Package merge is the state of a counter or a set: values whose concurrent changes join, instead of one replacing the other.
+// Package merge implements counters and sets as CRDTs: concurrent updates are merged instead of overwriting each
+// other (SPEC §38).
 //
-// A state is founded on a plain write of its key, or on nothing. Each replica changes only its own share, so the later of two
-// shares has all of the earlier one. The decisions of all leaseholders make one further share, ordered by their times. So a
-// decision that never got its quorum loses against the next one, and the repetition of a write does not count twice.
+// A state is based on a plain write of its key, or on no write. Each replica updates only its own share, so a later
+// version of a share includes the earlier one. Updates decided under the leader lease form one additional share,
+// ordered by timestamp. A decision that never reached a quorum therefore loses to the next one, and a retried write
+// does not count twice.
 //
-// A plain write begins anew, and ends the shares that do not know of it. The exception is a counter with a later decision: the
-// value of that decision stays. So the unconfirmed write of an earlier leaseholder cannot undo confirmed additions.
+// A plain write resets the key, and discards the shares that did not see it. The exception is a counter with a later
+// decision, which keeps the value of that decision. This keeps an unconfirmed write of an earlier leaseholder from
+// undoing confirmed additions.
 //
-// A set is an observed-remove set without tombstones (Bieniusa and others, 2012). An element names the changes that inserted
-// it. A state that has such a change and lacks the element has removed it.
+// A set is an observed-remove set without tombstones (Bieniusa and others, 2012). Each element lists the updates that
+// inserted it. A state that includes such an update but lacks the element has removed it.
 //
-//	state.go     the state, its changes and its value
-//	join.go      which of two states lives, and what they come to together
-//	encoding.go  its bytes
+//	state.go     the state, its updates and its value
+//	join.go      whether two states can be merged, and merging them
+//	encoding.go  the binary encoding
 package merge
 
 import (
@@ -28,16 +31,17 @@ import (
 // Rank orders the plain writes of a key.
 type Rank struct {
 	Clock   hlc.Time
-	Joint   uint64           // names the write of several keys that this is a part of; else zero
-	Replica causal.ReplicaID // zero with Joint: any replica may make such a part
+	Joint   uint64           // identifies the write's transaction; else zero
+	Replica causal.ReplicaID // zero in a transaction, which any replica may apply
 }
 
-// Compare is negative if r is the earlier one.
+// Compare returns a negative number if r is earlier than other, zero if they are equal, and a positive number
+// otherwise.
 func (r Rank) Compare(other Rank) int {
 	return cmp.Or(cmp.Compare(r.Clock, other.Clock), cmp.Compare(r.Joint, other.Joint), cmp.Compare(r.Replica, other.Replica))
 }
 
-// Kind is what a value is. If concurrent changes disagree, the greater kind shows.
+// Kind is the type of a value. If concurrent updates disagree, the greater kind wins.
 type Kind uint8
 
 // The kinds.
@@ -47,34 +51,35 @@ const (
 	Set
 )
 
-// State is a counter or a set. The zero value is founded on nothing.
+// State is a counter or a set. The zero value has no base write.
 type State struct {
-	Floor   Rank // of the last plain write that it knows; zero: none was there
-	OnValue bool // that write has left a value
-	// Since is the watermark under which the key was found missing. Deletions up to that time were before this state.
+	Floor   Rank // rank of the base write, the last known plain write; zero if none
+	OnValue bool // the base write left a value
+	// Since is the tombstone watermark at which the key was found missing. Deletions up to that time precede this
+	// state.
 	Since hlc.Time
 
-	// These belong to the share of the leaseholders.
-	Founded  Kind  // of the value that the state began with
-	Base     int64 // that value, of a counter
-	Absorbed int64 // the sum of the other shares, as the last decision has seen them
+	// These fields belong to the leaseholders' share.
+	Founded  Kind  // kind of the initial value
+	Base     int64 // initial value of a counter
+	Absorbed int64 // sum of the other shares, as seen by the last decision
 
-	Writes   causal.Vector // the last write of each replica that went into the state
-	Shares   []Share       // by author
-	Elements []Element     // by text
+	Writes   causal.Vector // the last included write of each replica
+	Shares   []Share       // sorted by author
+	Elements []Element     // sorted by text
 }
 
-// Mark names a change. The author is a replica, and Seq the number of its write. Or the author is Decided, and Seq the time of the
-// decision. The zero value names the plain write that a state is founded on.
+// Mark identifies an update. Either Author is a replica and Seq the sequence number of its write, or Author is
+// Decided and Seq the timestamp of the decision. The zero value identifies the base write.
 type Mark struct {
 	Author causal.ReplicaID
 	Seq    uint64
 }
 
-// Decided is the author of what leaseholders decide.
+// Decided is the author of all updates decided under the leader lease.
 const Decided causal.ReplicaID = 0
 
-// Share is what one author has done, up to its last change.
+// Share is one author's contribution, up to its last update.
 type Share struct {
 	Mark
 	Kind   Kind
@@ -84,10 +89,11 @@ type Share struct {
 // Element is a member of a set.
 type Element struct {
 	Text  []byte
-	Marks []Mark // of the insertions that nobody has removed, by author
+	Marks []Mark // the insertions not yet removed, sorted by author
 }
 
-// Found makes a state of a plain value, compact JSON text. ok is false unless that is a whole number or an array.
+// Found returns the state based on a plain value, which is compact JSON text. ok is false unless the value is an
+// integer or an array.
 func Found(floor Rank, value []byte) (s State, ok bool) {
 	s.Floor, s.OnValue = floor, true
 	if len(value) > 0 && value[0] == '[' {
@@ -128,7 +134,7 @@ func split(array []byte) (elements [][]byte) {
 	return elements
 }
 
-// Kind is what the value is.
+// Kind returns the type of the value.
 func (s *State) Kind() Kind {
 	kind := s.Founded
 	for i := range s.Shares {
@@ -137,7 +143,7 @@ func (s *State) Kind() Kind {
 	return kind
 }
 
-// Sum is the value of a counter.
+// Sum returns the value of a counter.
 func (s *State) Sum() int64 {
 	sum := s.Base
 	for i := range s.Shares {
@@ -146,7 +152,7 @@ func (s *State) Sum() int64 {
 	return sum
 }
 
-// Value is the JSON text of the value; nil for Nothing.
+// Value returns the value as JSON text, or nil if its kind is Nothing.
 func (s *State) Value() []byte {
 	switch s.Kind() {
 	case Counter:
@@ -173,7 +179,7 @@ func (s *State) textSize() (size int) {
 	return size
 }
 
-// DecidedAt is the time of the last decision; zero for none.
+// DecidedAt returns the timestamp of the last decision, or zero if there is none.
 func (s *State) DecidedAt() hlc.Time { return hlc.Time(s.last(Decided)) }
 
 func (s *State) last(author causal.ReplicaID) uint64 {
@@ -187,7 +193,8 @@ func (s *State) find(author causal.ReplicaID) (int, bool) {
 	return slices.BinarySearchFunc(s.Shares, author, func(share Share, a causal.ReplicaID) int { return cmp.Compare(share.Author, a) })
 }
 
-// Touch makes a change that leaves the value as it is. Its mark must be later than all of its author.
+// Touch records an update that does not change the value, and returns the author's share. by must be later than all
+// of the author's earlier marks.
 func (s *State) Touch(by Mark) *Share {
 	at, found := s.find(by.Author)
 	if !found {
@@ -206,7 +213,7 @@ func (s *State) Add(by Mark, amount int64) {
 	share.Kind, share.Amount = max(share.Kind, Counter), share.Amount+amount
 }
 
-// Amend takes elements out of a set, and then puts others in.
+// Amend removes elements from a set and then inserts others.
 func (s *State) Amend(by Mark, insert, remove [][]byte) {
 	s.Touch(by).Kind = Set
 	gone := make([]bool, len(s.Elements)) // a long list of removals is not copied

@@ -1,5 +1,5 @@
-// Package release is the table of releases. Programs print their number from it, nodes compare
-// their numbers by it, and tools find the commit of an earlier release in it.
+// Package release holds the table of releases. Programs use it to print their version, nodes to compare versions, and
+// tools to find the commit of an earlier release.
 package release
 
 import (
@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// Number is the number of a release: major, minor and patch, three decimal digits each. A later
-// release has a greater number. Zero means that no number is known.
+// Number is a release number: major, minor and patch, with three decimal digits each. Later releases have greater
+// numbers. Zero means unknown.
 type Number uint32
 
 // The numbers of the releases.
@@ -27,7 +27,7 @@ const (
 // Release is a row of the table.
 type Release struct {
 	Number Number
-	Commit string // "" for Current: a commit cannot name itself
+	Commit string // "" for Current, since a commit cannot contain its own hash
 	Date   string // or "unreleased"
 }
 
@@ -49,19 +49,18 @@ func Earlier() []Release {
 	return all[:len(all)-1]
 }
 
-// Tag is the name of the git tag of a release.
+// Tag returns the git tag of the release.
 func (r Release) Tag() string { return "v" + r.Number.String() }
 
-// String writes a number as "0.4.0".
+// String formats the number like "0.4.0".
 func (n Number) String() string {
 	return fmt.Sprintf("%d.%d.%d", n/1_000_000, n/1000%1000, n%1000)
 }
 
-// Parse reads what String wrote, also for a release that the table does not have yet. It returns
-// zero for any other text.
+// Parse parses the output of String, even for a release that is not in the table. It returns zero for any other text.
 func Parse(text string) (n Number) {
 	for part := range strings.SplitSeq(text, ".") {
-		digits, _ := strconv.ParseUint(part, 10, 16) // the comparison below finds every error
+		digits, _ := strconv.ParseUint(part, 10, 16) // the comparison below catches all errors
 		n = n*1000 + Number(digits)
 	}
 	if n.String() != text {

@@ -9,37 +9,38 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hlc"
 )
 
-// Write asks for changes of one key or of several: all of them, or none. It is the value of an OpChange.
+// Write is an atomic set of changes to one or more keys. It is the value of an OpChange.
 type Write struct {
-	// ID names the write, so that a repetition gets the first answer; "": none. With one change, the id belongs to its key.
+	// ID is the idempotency key, or "". A retry with the same ID gets the original response. If there is one change,
+	// the ID is scoped to its key.
 	ID string
-	// Alone has the write made without a quorum, even if there is one. It cannot go with a change that NeedsQuorum, nor with an id
-	// unless the write is one Put or Delete.
+	// Alone makes the write without a quorum, even if one is available. It must be false if NeedsQuorum reports true.
 	Alone   bool
-	Changes []Change // 1 to MaxChanges, of different keys
+	Changes []Change // 1 to MaxChanges, with distinct keys
 }
 
 // MaxChanges bounds the keys of one write.
 const MaxChanges = 128
 
-// MaxCount bounds a counter and its additions in both directions: up to here every JSON reader keeps whole numbers exact.
+// MaxCount limits the magnitude of a counter and of an addition. All JSON parsers represent integers up to it
+// exactly.
 const MaxCount = 1<<53 - 1
 
-// Action is what a change does to its key. The zero value is invalid.
+// Action is the operation of a Change. The zero value is invalid.
 type Action uint8
 
 // The actions.
 const (
-	Check   Action = iota + 1 // nothing: the key only has to meet the conditions
+	Check   Action = iota + 1 // only checks the conditions
 	Put                       // writes Value
 	Delete                    // deletes the key
-	Add                       // adds Amount to a whole number; a missing key counts as 0
-	Amend                     // takes Remove out of an array, then puts Insert into it; a missing key counts as empty
-	Acquire                   // creates the key as a lease of the holder Value, see LeaseValue; the key must not exist
+	Add                       // adds Amount to an integer; a missing key counts as 0
+	Amend                     // removes Remove from a set, then adds Insert; a missing key counts as empty
+	Acquire                   // creates a lease with the holder Value (see LeaseValue); the key must not exist
 	actionEnd
 )
 
-// Change is what a write does to one key, and what has to hold of the key.
+// Change is the operation of a write on one key, with its conditions.
 type Change struct {
 	Key    string
 	Action Action
@@ -47,23 +48,24 @@ type Change struct {
 	TTL    uint32 // Put, Acquire: seconds after which the key is deleted; 0: never
 
 	Amount int64   // Add
-	Bounds *Bounds // Add: that the sum has to keep; nil: none
+	Bounds *Bounds // Add: limits for the sum, or nil
 
 	Insert, Remove [][]byte // Amend: elements as compact JSON text; equal elements have equal text
 
 	If    Condition
-	Lease uint64 // the key must be the lease with this number; 0: it need not
+	Lease uint64 // if not 0, the key must be a lease with this fencing token
 }
 
-// Bounds are the least and the greatest value that an addition may lead to.
+// Bounds is the inclusive range in which the result of an addition must lie.
 type Bounds struct{ Min, Max int64 }
 
-// NeedsQuorum tells whether the change depends on what its key has, so that only the leaseholder can decide on it.
+// NeedsQuorum reports whether the change depends on the key's current value, so that only the holder of the leader
+// lease can decide it.
 func (c *Change) NeedsQuorum() bool {
 	return c.If.Asked || c.Lease != 0 || c.Bounds != nil || c.Action == Check || c.Action == Acquire
 }
 
-// NeedsQuorum tells whether the write cannot be made Alone.
+// NeedsQuorum reports whether the write requires a quorum, which rules out Alone.
 func (w *Write) NeedsQuorum() bool {
 	merges := func(c Change) bool { return c.Action == Add || c.Action == Amend }
 	if slices.ContainsFunc(w.Changes, func(c Change) bool { return c.NeedsQuorum() }) {
@@ -75,7 +77,7 @@ func (w *Write) NeedsQuorum() bool {
 	return w.ID != "" && merges(w.Changes[0])
 }
 
-// LeaseValue is the value of a key that is a lease: {"number":7,"holder":"ada"}.
+// LeaseValue returns the value of a lease key, such as {"number":7,"holder":"ada"}. number is the fencing token.
 func LeaseValue(number uint64, holder []byte) []byte {
 	return append(append(leasePrefix(number), holder...), '}')
 }
@@ -84,7 +86,7 @@ func leasePrefix(number uint64) []byte {
 	return append(strconv.AppendUint([]byte(`{"number":`), number, 10), `,"holder":`...)
 }
 
-// Holds tells whether the conditions of a change hold of a key with a value, or without one. Bounds are not among them.
+// Holds reports whether the conditions of the change hold for a key in the given state. It does not check Bounds.
 func (c *Change) Holds(exists bool, value []byte) bool {
 	if c.Lease != 0 {
 		prefix := leasePrefix(c.Lease)
@@ -105,7 +107,7 @@ func AppendWrite(buf []byte, w *Write) []byte {
 	return buf
 }
 
-// ReadWrite reads what AppendWrite wrote; the values alias data. The error is codec.ErrMalformed.
+// ReadWrite decodes the output of AppendWrite; the values alias data. The error is codec.ErrMalformed.
 func ReadWrite(data []byte) (w Write, err error) {
 	r := codec.NewReader(data)
 	w.ID, w.Alone = r.String(), r.Bool()
@@ -139,7 +141,7 @@ func AppendChangeOfKey(buf []byte, c *Change) []byte {
 	return codec.AppendUint(buf, c.Lease)
 }
 
-// ReadChangeOfKey reads what AppendChangeOfKey wrote; the values alias the input.
+// ReadChangeOfKey decodes the output of AppendChangeOfKey; the values alias the input.
 func ReadChangeOfKey(r *codec.Reader) Change {
 	c := Change{Key: r.String(), Action: Action(r.Byte())}
 	switch c.Action {
@@ -185,24 +187,26 @@ func readElements(r *codec.Reader) (elements [][]byte) {
 	return elements
 }
 
-// Outcome says what a Write came to. It is the value of the answers StatusAnswered, StatusUnconfirmed, StatusUnmet and StatusUnfit.
+// Outcome is the result of a Write. It is the value of a response with StatusAnswered, StatusUnconfirmed, StatusUnmet
+// or StatusUnfit.
 type Outcome struct {
-	Repeated bool     // an earlier request with the same id has decided this
-	Failed   int      // StatusUnmet, StatusUnfit: the index of the change that could not be made
-	Effects  []Effect // one for each change; StatusUnmet, StatusUnfit: only that of Failed
+	Repeated bool     // replayed from an earlier request with the same idempotency key
+	Failed   int      // StatusUnmet, StatusUnfit: index of the change that failed
+	Effects  []Effect // one for each change; StatusUnmet, StatusUnfit: only the failed one
 }
 
-// Effect is what a change did to its key, or met there.
+// Effect is the result of one change.
 type Effect struct {
 	// Status is StatusCreated, StatusReplaced or StatusDeleted if the key was written. It is StatusFound or StatusNotFound for a
 	// Check, and StatusNotFound for a Delete of nothing. It is StatusUnmet or StatusUnfit for a change that failed.
 	Status Status
-	// Value is the new value after Add and Acquire. After a failure it is what the key has; nil: nothing.
+	// Value is the new value after Add and Acquire. After a failure it is the key's current value, or nil if there is
+	// none.
 	Value   []byte
-	Expires hlc.Time // when the value that was written or met is deleted; zero: never
+	Expires hlc.Time // expiry of the value that was written or found; zero: never
 }
 
-// Failed tells whether the change could not be made.
+// Failed reports whether the change failed.
 func (e *Effect) Failed() bool { return e.Status == StatusUnmet || e.Status == StatusUnfit }
 
 // AppendOutcome appends the encoding of o.
@@ -215,7 +219,7 @@ func AppendOutcome(buf []byte, o *Outcome) []byte {
 	return buf
 }
 
-// ReadOutcome reads what AppendOutcome wrote; the values alias data. The error is codec.ErrMalformed.
+// ReadOutcome decodes the output of AppendOutcome; the values alias data. The error is codec.ErrMalformed.
 func ReadOutcome(data []byte) (o Outcome, err error) {
 	r := codec.NewReader(data)
 	o = Outcome{Repeated: r.Bool(), Failed: int(r.UintMax(MaxChanges - 1))}
@@ -230,7 +234,7 @@ func AppendEffect(buf []byte, e *Effect) []byte {
 	return codec.AppendUint(codec.AppendBytes(append(buf, byte(e.Status)), e.Value), uint64(e.Expires))
 }
 
-// ReadEffect reads what AppendEffect wrote; the value aliases the input.
+// ReadEffect decodes the output of AppendEffect; the value aliases the input.
 func ReadEffect(r *codec.Reader) Effect {
 	e := Effect{Status: Status(r.Byte()), Value: r.Bytes(), Expires: hlc.Time(r.Uint())}
 	if len(e.Value) == 0 {

@@ -7,34 +7,35 @@ import (
 	"github.com/sequitur-kv/sequitur/core/codec"
 )
 
-// Tag names a value, wherever it is read: whoever has seen it can ask for a write that takes the place of that value and of no other.
-// It says nothing of when it was written: a value that was changed and changed back has the tag that it had.
+// Tag is the hash of a value, used as its entity tag. A client that has read a value can make a write conditional on
+// it. A tag does not depend on when or where the value was written, so a value that is changed and changed back has
+// its old tag.
 type Tag [12]byte
 
-// TagOf is the tag of a value, JSON text.
+// TagOf returns the tag of a value, which is JSON text.
 func TagOf(value []byte) (t Tag) {
 	sum := sha256.Sum256(value)
 	copy(t[:], sum[:])
 	return t
 }
 
-// Condition is what must hold of a key, or its write is not made. The zero value is none.
+// Condition is the precondition of a write. The zero value means that the write is unconditional.
 type Condition struct {
 	Asked bool
-	Not   bool  // the opposite of what follows must hold
-	Tags  []Tag // the key has a value with one of these tags; nil: it has a value
+	Not   bool  // negates the condition
+	Tags  []Tag // the key must have a value with one of these tags; nil: any value
 }
 
-// Holds tells whether a condition holds of a key with a value, or without one.
+// Holds reports whether the condition holds for a key in the given state.
 func (c *Condition) Holds(exists bool, value []byte) bool {
 	is := exists && (len(c.Tags) == 0 || slices.Contains(c.Tags, TagOf(value)))
 	return is != c.Not
 }
 
-// MaxTags bounds what one condition names.
+// MaxTags is the maximum number of tags in a condition.
 const MaxTags = 256
 
-// AppendCondition appends the encoding of a condition that is asked for.
+// AppendCondition appends the encoding of c. Asked is not encoded, and is assumed to be true.
 func AppendCondition(buf []byte, c *Condition) []byte {
 	buf = codec.AppendBool(buf, c.Not)
 	buf = codec.AppendUint(buf, uint64(len(c.Tags)))
@@ -44,7 +45,7 @@ func AppendCondition(buf []byte, c *Condition) []byte {
 	return buf
 }
 
-// ReadCondition reads what AppendCondition wrote.
+// ReadCondition decodes the output of AppendCondition.
 func ReadCondition(r *codec.Reader) Condition {
 	c := Condition{Asked: true, Not: r.Bool()}
 	if n := r.UintMax(MaxTags); n > 0 {

@@ -12,22 +12,22 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// A release before 0.4.0 drops all that follows a message of an unknown kind, and reads a known one
-// to its last byte. So all that came after 0.1.0 travels to such a release inside the pull, the
-// forward and the reply of 0.1.0. This file translates both ways; no other code knows of it.
+// Releases before 0.4.0 drop everything after a message of an unknown kind, and reject trailing bytes in a known one.
+// So every message and field added after 0.1.0 is sent to them disguised as a pull, forward or reply of 0.1.0. This
+// file translates in both directions, and no other code knows about the legacy encoding.
 //
-//	what                     travels as                          a release that does not know it
-//	holdings, mandate        a key count with that word as key   answers forward 0: NotUnderstood
-//	listing                  a key count with a value            answers without a part, or "moved"
+//	message or field         is sent as                          a release that does not know it
+//	holdings, mandate        a key count with that word as key   replies to forward 0: NotUnderstood
+//	listing                  a key count with a value            replies without a part, or "moved"
 //	notice                   the reply to forward 2^64-1         drops it
 //	release                  the reply to forward 2^64-2         drops it
-//	time to live, condition  other operations, with more fields  refuses it, so it gets none
+//	time to live, condition  other operations, with more fields  rejects it, so it is never sent one
 //	stamp of a write         the shard                           ignores it
 //	expiry in a reply        the count                           ignores it
 //	vector in a reply        the reason                          ignores it
 //	watermark in a pull      the boot                            ignores it
 //
-// Recordings of format 1 have this form, too.
+// Recordings of format 1 also use the legacy encoding.
 const (
 	kindOldPull    kind = 6
 	kindOldForward kind = 8
@@ -42,7 +42,7 @@ const (
 	releaseCounter = math.MaxUint64 - 1
 )
 
-// encodingFor is the form in which a node of a release reads a body.
+// encodingFor returns the encoder of body for a receiver that runs the release to.
 func encodingFor(body Body, to release.Number) encoder {
 	if to >= release.V040 {
 		return body
@@ -66,7 +66,7 @@ func encodingFor(body Body, to release.Number) encoder {
 	return body
 }
 
-// readLegacy reads a body of one of the three kinds, and returns the plain one.
+// readLegacy decodes a body of one of the three legacy kinds, and returns the message that it stands for.
 func readLegacy(k kind, encoded []byte) (Body, error) {
 	r := codec.NewReader(encoded)
 	switch k {
@@ -98,7 +98,8 @@ func readLegacy(k kind, encoded []byte) (Body, error) {
 	}
 }
 
-// unwrap reads the plain body in the value of another one, whose other fields must say nothing.
+// unwrap decodes the body that is embedded in the value of a legacy message. To keep the encoding canonical, it
+// rejects the message if any other field is set.
 func unwrap(k kind, value, encoded []byte) (Body, error) {
 	body, err := readBody(new(codec.Reader), k, value)
 	if err == nil && !bytes.Equal(encodingFor(body, 0).append(nil), encoded) {
@@ -107,8 +108,8 @@ func unwrap(k kind, value, encoded []byte) (Body, error) {
 	return body, err
 }
 
-// NotUnderstood is the answer to Holdings or a Mandate of a release that does not know them. No
-// node of this release sends it.
+// NotUnderstood is the reply to Holdings or a Mandate from a release that does not know them. This release never
+// sends it.
 type NotUnderstood struct{ reply *Reply }
 
 func (*NotUnderstood) kind() kind { return kindOldReply }
@@ -153,7 +154,7 @@ func (b *oldForward) append(buf []byte) []byte {
 	case b.TTL != 0:
 		old.Op = opExpiring
 	}
-	if b.Sent != 0 { // the key says of which shard it is
+	if b.Sent != 0 { // a write's shard follows from its key, so the field is free
 		old.Shard = shard.ID(b.Sent)
 	}
 	buf = old.appendRequest(buf)
@@ -203,7 +204,8 @@ func (b *oldReply) append(buf []byte) []byte {
 	return old.appendResult(buf)
 }
 
-// readOldReply tells a count from an expiry by the status: no request on a key is "answered".
+// readOldReply uses the status to distinguish a count from an expiry: requests on a key never end with
+// StatusAnswered.
 func readOldReply(r *codec.Reader) *Reply {
 	b := new(Reply)
 	if b.readResult(r); b.Status != StatusAnswered {
@@ -214,7 +216,7 @@ func readOldReply(r *codec.Reader) *Reply {
 	return b
 }
 
-// IsLater tells whether 0.2.0 does not understand a question.
+// IsLater reports whether the listing uses features that 0.2.0 does not understand.
 //
-// Deprecated: the machine learns that from the answer.
+// Deprecated: the machine learns that from the reply.
 func (l *Listing) IsLater() bool { return len(l.Keys) > 0 || l.Since != nil }

@@ -14,10 +14,11 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// header is what follows the kind in the messages below.
+// header is the encoded header after the kind, for all messages below.
 const header = "00000000000000070100000000000000010000000000000002"
 
-// TestReleasedBytes pins each body that has two forms. The disguised bytes are those that 0.3.0 writes.
+// TestReleasedBytes pins both encodings of each body that has a legacy one. The legacy bytes are those that 0.3.0
+// writes.
 func TestReleasedBytes(t *testing.T) {
 	none := causal.Pack(causal.Context{})
 	for _, test := range []struct {
@@ -55,7 +56,7 @@ func TestReleasedBytes(t *testing.T) {
 	}
 }
 
-// TestNotUnderstood reads what 0.1.0 answers to the key count that it takes holdings for.
+// TestNotUnderstood decodes the replies of 0.1.0 to a durability report, which it takes for a key count.
 func TestNotUnderstood(t *testing.T) {
 	for _, said := range []wire.Body{&wire.Reply{Status: wire.StatusMoved}, &wire.Reply{Status: wire.StatusAnswered, Count: 7}, &wire.NotUnderstood{}} {
 		m, err := wire.Decode(wire.Append(nil, &wire.Message{From: 1, To: 2, Body: said}))
@@ -68,7 +69,7 @@ func TestNotUnderstood(t *testing.T) {
 	}
 }
 
-// Only key counts hide other messages. A client's key may have the same name as these.
+// Only key counts carry disguised messages, so a client may use "holdings" or "mandate" as a key.
 func TestKeysThatNameMessages(t *testing.T) {
 	for _, key := range []string{"holdings", "mandate"} {
 		sent := &wire.Message{Cluster: 7, Epoch: 1, From: 1, To: 2, Body: &wire.Forward{Counter: 5, Op: wire.OpGet, Key: key}}

@@ -8,13 +8,13 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// Hello asks whoever lives at an address who it is. The answer repeats the challenge, so that it
-// is known to be younger than the question.
+// Hello requests the identity of the node at an address. The Welcome echoes the challenge, which proves that it was
+// sent after the Hello.
 type Hello struct {
 	Address    string // of the sender
 	Challenge  uint64
-	View       []string // as the sender was started, sorted
-	ShardCount int      // likewise; zero: not given
+	View       []string // the sender's initial view, sorted
+	ShardCount int      // the sender's initial shard count; zero if not given
 }
 
 func (*Hello) kind() kind { return kindHello }
@@ -31,17 +31,17 @@ func (b *Hello) read(r *codec.Reader) {
 	b.View, b.ShardCount = readStart(r)
 }
 
-// Welcome answers a Hello; the life is in the message's header.
+// Welcome is the reply to a Hello. The sender's incarnation is in the message header.
 type Welcome struct {
 	Address    string
 	Challenge  uint64
 	Key        view.Key
 	View       []string
 	ShardCount int
-	Formed     bool   // the sender belongs to a store:
-	Store      []byte // this configuration of it, as view.AppendConfiguration writes it; nil if not Formed
-	Decides    bool   // a majority of its voting members seems to be up; false too where nobody has said who votes
-	Missing    string // those of them who are not up, "" for nobody
+	Formed     bool   // the sender belongs to a cluster
+	Store      []byte // its configuration, encoded by view.AppendConfiguration; nil unless Formed
+	Decides    bool   // a majority of the voters seems to be up; false if the voters are unknown
+	Missing    string // the voters that are down, or ""
 }
 
 func (*Welcome) kind() kind { return kindWelcome }
@@ -69,8 +69,8 @@ func (b *Welcome) read(r *codec.Reader) {
 	}
 }
 
-// Pledge says that the sender, durably, forms the store with this list or not at all unless one of
-// its lives ends.
+// Pledge is a bootstrap vote. The sender has durably promised to bootstrap the cluster only with this list of initial
+// members, unless one of their incarnations ends.
 type Pledge struct {
 	Founding view.Founding
 }
@@ -97,10 +97,10 @@ func readStart(r *codec.Reader) (addresses []string, shardCount int) {
 	return addresses, int(r.UintMax(1<<31 - 1))
 }
 
-// Enter asks a member to have the sender's life entered in the configuration log.
+// Enter is a request to a member to add the sender's incarnation through the configuration log.
 type Enter struct {
 	Address string
-	Instead view.LifeID // the life at that address in the configuration that the sender was told; zero for none
+	Instead view.LifeID // the incarnation to replace, from the configuration that the sender received; zero for none
 }
 
 func (*Enter) kind() kind { return kindEnter }
@@ -111,7 +111,7 @@ func (b *Enter) append(buf []byte) []byte {
 
 func (b *Enter) read(r *codec.Reader) { b.Address, b.Instead = r.String(), view.LifeID(r.Fixed64()) }
 
-// Configuration hands a configuration to a member that has an older one.
+// Configuration sends a configuration to a member that has an older one.
 type Configuration struct {
 	Encoded []byte // as view.AppendConfiguration writes it
 }
@@ -133,8 +133,8 @@ func (b *Raft) append(buf []byte) []byte { return codec.AppendBytes(buf, b.Paylo
 
 func (b *Raft) read(r *codec.Reader) { b.Payload = bytes.Clone(r.Bytes()) }
 
-// Propose asks a member to propose an entry of the configuration log: for one that does not know who
-// leads the log, as it is no part of it yet or any more.
+// Propose is a request to a member to propose an entry for the configuration log. It is sent by a node that does not
+// know the leader, because it is not yet or no longer part of the log.
 type Propose struct {
 	Entry []byte // as view.AppendEntry writes it
 }

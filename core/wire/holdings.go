@@ -6,14 +6,15 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hlc"
 )
 
-// Holdings is what a node holds, and promises, so that tombstones can be dropped and writes confirmed.
+// Holdings is a durability report. Its receivers use it to drop tombstones and to confirm that writes are replicated
+// (SPEC §29).
 type Holdings struct {
-	Have      causal.Coverage // what the sender holds durably
-	Promise   hlc.Time        // writes of the sender that Have does not cover will have a later time; zero: it promises nothing
-	Ready     bool            // the sender lets tombstones be dropped, and makes no write under an old time any more
+	Have      causal.Coverage // the sender's durable applied vector
+	Promise   hlc.Time        // the sender's writes beyond Have will have later timestamps; zero: no promise
+	Ready     bool            // the sender allows dropping tombstones, and makes no more writes with old timestamps
 	Wanted    bool            // the sender has tombstones
-	Asked     bool            // the receiver is to tell its own, as soon as all that it has now is durable
-	Watermark causal.Context  // the highest one that the sender has on record; zero for none
+	Asked     bool            // requests the receiver's report, once its current state is durable
+	Watermark causal.Context  // the sender's highest persisted watermark; zero for none
 }
 
 func (*Holdings) kind() kind { return kindHoldings }

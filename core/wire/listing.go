@@ -10,31 +10,32 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// Listing asks for a part of the keys of a shard, in the order of their bytes. It is the value of an OpList.
+// Listing is a query for some of a shard's keys, in byte order. It is the value of an OpList.
 type Listing struct {
-	Epoch  uint64 // of the configuration that the shard is one of: parts of different layouts make no whole
-	Prefix string // that the keys begin with
-	After  string // the keys are greater than this one
-	Limit  int    // at most so many
-	Values bool   // bring the values, too
+	Epoch  uint64 // of the shard's configuration; parts from different layouts cannot be combined
+	Prefix string // only keys with this prefix
+	After  string // only keys greater than this one
+	Limit  int    // maximum number of keys
+	Values bool   // include the values
 
-	Keys  []string // if there are any: these alone, in the order of their bytes
-	Since *Since   // if it is not nil: what has changed, in any order
+	Keys  []string // if not empty, only these keys; sorted
+	Since *Since   // if not nil, query recent writes instead, in any order
 
-	// Decisions asks instead which of the decisions that Keys names are commits: see package hidden. Since says nothing then.
+	// Decisions turns the listing into a query for which of the transaction decisions in Keys are commits; see
+	// package hidden. Since is then ignored.
 	Decisions bool
 }
 
-// Since asks for changes: the current versions that somebody lacks, deletions too. After is then where the last part ended, or
-// nothing.
+// Since makes a Listing a query for the current versions, including deletions, that the requester lacks.
+// Listing.After is then the cursor from the previous part, or empty.
 type Since struct {
-	Epoch   uint64        // whoever had retired then has no changes; zero: nothing is known, and all keys that exist are wanted
-	Vector  causal.Vector // what is known of the others
-	Expired hlc.Time      // up to when it is known which keys have expired
-	Wait    bool          // answer as soon as there is any, or after a while
+	Epoch   uint64        // writes of replicas retired by this epoch are known; zero requests all existing keys
+	Vector  causal.Vector // the known writes of the other replicas
+	Expired hlc.Time      // expiries up to this time are known
+	Wait    bool          // long poll: respond at the first new write, or after a timeout
 }
 
-// The optional fields that follow a question.
+// Flags for the optional fields at the end of an encoded Listing.
 const (
 	listingKeys = 1 << iota
 	listingSince
@@ -76,7 +77,7 @@ func AppendListing(buf []byte, l *Listing) []byte {
 	return buf
 }
 
-// ReadListing reads what AppendListing wrote. The error is codec.ErrMalformed.
+// ReadListing decodes the output of AppendListing. The error is codec.ErrMalformed.
 func ReadListing(data []byte) (l Listing, err error) {
 	r := codec.NewReader(data)
 	l = Listing{Epoch: r.Uint(), Prefix: r.String(), After: r.String(), Limit: int(r.UintMax(1 << 30)), Values: r.Bool()}
@@ -103,7 +104,7 @@ func ReadListing(data []byte) (l Listing, err error) {
 	return l, r.Close()
 }
 
-// Asks tells whether a key is asked for, as far as that depends on the key alone.
+// Asks reports whether key matches Keys or Prefix. System keys never match.
 func (l *Listing) Asks(key string) bool {
 	if shard.IsHidden(key) {
 		return false
@@ -115,41 +116,41 @@ func (l *Listing) Asks(key string) bool {
 	return strings.HasPrefix(key, l.Prefix)
 }
 
-// Part answers a Listing: entries, which are read one by one. It may have fewer than it was asked for, or none, and more may
-// follow all the same.
+// Part is the response to a Listing. Next iterates over its entries. A part may have fewer entries than requested, or
+// none, even if it is not the last.
 type Part struct {
-	Up   string // all keys up to this one are in this part or before it: the next part begins after it. Of changes: where that begins
-	Last bool   // there are no more
+	Up   string // the After of the next query: the last key covered, or the cursor of a Since query
+	Last bool   // no parts follow
 
-	Pending [][]byte // what writes of several keys are about to do to the keys of the part, each a hidden.Pending
-	Traces  byte     // of changes: the store.Traces of the owner, if it has met more than receipts
+	Pending [][]byte // transaction intents on the part's keys, each an encoded hidden.Pending
+	Traces  byte     // Since queries: the owner's store.Traces, if it has seen more than idempotency records
 
 	entries codec.Reader
 }
 
-// Entry is a key of a part.
+// Entry is one key in a Part.
 type Entry struct {
-	Key, Value []byte   // the value is JSON text, or nothing
+	Key, Value []byte   // Value is JSON text, or empty
 	Expires    hlc.Time // when the key expires; zero: it does not
 
-	// Of changes.
-	Deleted bool       // or expired
-	Clock   hlc.Time   // of the write,
-	Dot     causal.Dot // and its name
+	// Set only for Since queries.
+	Deleted bool       // deleted or expired
+	Clock   hlc.Time   // timestamp of the write
+	Dot     causal.Dot // identifies the write
 }
 
-// What an entry of a part begins with.
+// The first byte of an encoded entry, and the fields that precede its key.
 const (
 	entryNone byte = iota // the end of the part
 	entryPlain
-	entryExpires // the time of that comes first
-	entryChanged // so does the write, and when the key expires
-	entryDeleted // so does the write
-	entryPending // no key: Part.Pending. These and the next kind follow all keys
+	entryExpires // expiry
+	entryChanged // timestamp, dot and expiry
+	entryDeleted // timestamp and dot
+	entryPending // no key: an item of Part.Pending. This kind and the next follow all keys
 	entryTraces  // no key: Part.Traces
 )
 
-// AppendEntry appends the encoding of a key of a part, with its value, JSON text, or without.
+// AppendEntry appends the encoding of one key of a part. value is JSON text, or empty.
 func AppendEntry(buf []byte, key string, value []byte, expires hlc.Time) []byte {
 	if expires == 0 {
 		buf = append(buf, entryPlain)
@@ -159,7 +160,7 @@ func AppendEntry(buf []byte, key string, value []byte, expires hlc.Time) []byte 
 	return codec.AppendBytes(codec.AppendString(buf, key), value)
 }
 
-// AppendChange appends the encoding of a key that has changed.
+// AppendChange appends the encoding of an entry for a Since query.
 func AppendChange(buf []byte, e *Entry) []byte {
 	kind := entryChanged
 	if e.Deleted {
@@ -172,24 +173,24 @@ func AppendChange(buf []byte, e *Entry) []byte {
 	return codec.AppendBytes(codec.AppendBytes(buf, e.Key), e.Value)
 }
 
-// AppendPending appends one of Part.Pending to the keys of a part.
+// AppendPending appends an item of Part.Pending after the keys of a part.
 func AppendPending(buf, pending []byte) []byte {
 	return codec.AppendBytes(append(buf, entryPending), pending)
 }
 
-// AppendTraces appends Part.Traces to the keys of a part.
+// AppendTraces appends Part.Traces after the keys of a part.
 func AppendTraces(buf []byte, traces byte) []byte { return append(buf, entryTraces, traces) }
 
-// AppendEnd finishes a part that begins with its entries.
+// AppendEnd terminates a part after its entries.
 func AppendEnd(buf []byte, up string, last bool) []byte {
 	return codec.AppendBool(codec.AppendString(append(buf, entryNone), up), last)
 }
 
-// ReadPart checks a part. It aliases data. The error is codec.ErrMalformed.
+// ReadPart validates and decodes a part. The result aliases data. The error is codec.ErrMalformed.
 func ReadPart(data []byte) (p Part, err error) {
 	r := codec.NewReader(data)
 	p.entries = r
-	keys := r // behind the last key
+	keys := r // positioned after the last key
 	for _, ok := readEntry(&r); ok; _, ok = readEntry(&r) {
 		keys = r
 	}
@@ -211,7 +212,7 @@ func ReadPart(data []byte) (p Part, err error) {
 	return p, r.Close()
 }
 
-// Next returns the next entry, which aliases what ReadPart was given.
+// Next returns the next entry, which aliases the data passed to ReadPart.
 func (p *Part) Next() (e Entry, ok bool) { return readEntry(&p.entries) }
 
 func readEntry(r *codec.Reader) (e Entry, ok bool) {

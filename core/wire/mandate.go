@@ -7,15 +7,16 @@ import (
 	"github.com/sequitur-kv/sequitur/core/mandate"
 )
 
-// Mandate asks an owner to let the sender decide on conditional writes, or answers that.
+// Mandate is a request to an owner for the leader lease, which is the right to decide conditional writes, or the
+// reply to such a request (SPEC §34).
 type Mandate struct {
-	Owners uint64         // who they are, as a hash: others have nothing to say
-	Round  uint64         // of the question; the answer repeats it
-	Ballot mandate.Ballot // that is asked for; in an answer the one that the sender votes for
-	Until  hlc.Time       // up to which the holder may date what it decides
+	Owners uint64         // hash of the set of owners; only they may vote
+	Round  uint64         // chosen by the requester and echoed in the reply
+	Ballot mandate.Ballot // the requested ballot; in a reply, the one that the sender voted for
+	Until  hlc.Time       // the latest timestamp that the holder may use
 	Answer bool
-	Before hlc.Time        // in an answer: after which it must date that
-	Have   causal.Coverage // in an answer: what the sender holds durably
+	Before hlc.Time        // reply only: the holder must use later timestamps
+	Have   causal.Coverage // reply only: the sender's durable applied vector
 }
 
 func (*Mandate) kind() kind { return kindMandate }
@@ -42,7 +43,7 @@ func AppendBallot(buf []byte, b mandate.Ballot) []byte {
 	return codec.AppendUint(codec.AppendUint(buf, uint64(b.Time)), uint64(b.Replica))
 }
 
-// ReadBallot reads what AppendBallot wrote.
+// ReadBallot decodes the output of AppendBallot.
 func ReadBallot(r *codec.Reader) mandate.Ballot {
 	return mandate.Ballot{Time: hlc.Time(r.Uint()), Replica: causal.ReplicaID(r.UintMax(1<<32 - 1))}
 }

@@ -7,14 +7,14 @@ import (
 	"github.com/sequitur-kv/sequitur/core/release"
 )
 
-// Notice is what a node says of itself now and then, beside its heartbeats.
+// Notice is the message in which a node reports its clocks, or announces that it is shutting down (SPEC §31, §32).
 type Notice struct {
 	Wall     uint64 // the wall clock of the sender, in milliseconds since the Unix epoch
-	Stamp    Stamp  // what time it is for the sender
-	Sent     Stamp  // when it was sent, by the clock of the receiver; zero: not known
-	Asked    bool   // the receiver is to say the same of itself
-	Stopping bool   // the process of the sender is to end: it takes nothing more
-	Parted   bool   // the receiver has said that of itself, and the sender waits for no answer of it
+	Stamp    Stamp  // the sender's monotonic clock
+	Sent     Stamp  // send time by the receiver's clock; zero if unknown
+	Asked    bool   // requests a notice in return
+	Stopping bool   // the sender is shutting down and accepts no new requests
+	Parted   bool   // the sender knows that the receiver is stopping, and awaits no reply from it
 }
 
 func (*Notice) kind() kind { return kindNotice }
@@ -36,10 +36,10 @@ func (b *Notice) read(r *codec.Reader) {
 	}
 }
 
-// Release tells a member which release the sender runs. Releases before 0.4.0 do not answer.
+// Release reports which release the sender runs. Releases before 0.4.0 do not reply.
 type Release struct {
 	Number release.Number
-	Asked  bool // the receiver is to say the same of itself
+	Asked  bool // requests a Release in return
 }
 
 func (*Release) kind() kind { return kindRelease }
@@ -52,18 +52,17 @@ func (b *Release) read(r *codec.Reader) {
 	b.Number, b.Asked = release.Number(r.UintMax(math.MaxUint32)), r.Bool()
 }
 
-// Stamp is a time of a node's own, which others give back to it: milliseconds of its monotonic clock, counted from anywhere,
-// with the highest bit set. The zero value is no time.
+// Stamp is a reading of a node's monotonic clock, which peers echo back to it. It counts milliseconds from an
+// arbitrary origin, and has the highest bit set. The zero value means no time.
 type Stamp uint32
 
-// stampMark tells a stamp from no time.
+// stampMark is the bit that distinguishes a stamp from the zero value.
 const stampMark = 1 << 31
 
-// StampAt makes a stamp of milliseconds.
+// StampAt returns the stamp for a clock reading in milliseconds.
 func StampAt(millis uint64) Stamp { return Stamp(millis) | stampMark }
 
-// Since is how many milliseconds lie between another stamp and this one; negative if the other one is later. Stamps come again
-// after 24 days.
+// Since returns s minus other, in milliseconds. Stamps wrap around after 24 days.
 func (s Stamp) Since(other Stamp) int64 { return int64(int32((s-other)<<1) >> 1) }
 
 // readStamp reads a stamp, or zero.

@@ -8,15 +8,16 @@ import (
 	"github.com/sequitur-kv/sequitur/core/store"
 )
 
-// Heartbeat proves that the sender lives and says what of each stream it holds durably, and how far
-// its full copies have come since the last reshard began.
+// Heartbeat shows that the sender is alive. It carries the sender's durable applied vector, and the progress of its
+// full state transfers since the last reshard began.
 type Heartbeat struct {
 	Have   causal.Coverage
 	Copied uint64 // keys
 	ToCopy uint64 // keys, as far as the sender knows; not less than Copied
-	Full   bool   // its disk is full: it reads, and can write nothing down
+	Full   bool   // the sender's disk is full, so it is read-only
 
-	// Restoring says that it has keys from a backup that are not in the store yet. It is not told while the disk is full.
+	// Restoring is set while the sender has keys from a backup that are not yet imported. It is not transmitted while
+	// Full is set.
 	Restoring bool
 }
 
@@ -41,8 +42,7 @@ func (b *Heartbeat) read(r *codec.Reader) {
 	b.Copied, b.ToCopy = r.Uint(), r.Uint()
 }
 
-// Batch is a piece of the stream of a replica: all its writes with From < seq <= To that fall into
-// Slots, in order.
+// Batch is a segment of a replica's replication stream: all its writes to Slots with From < seq <= To, in order.
 type Batch struct {
 	Replica  causal.ReplicaID
 	From, To uint64
@@ -67,18 +67,18 @@ func (b *Batch) read(r *codec.Reader) {
 	b.Writes = readVersions(r)
 }
 
-// Pull asks for the state of Slots beyond Have. A first pull has Cursor zero; the next parts of the
-// same copy are asked for with the boot and the cursor of the part before.
+// Pull requests a state transfer: the versions in Slots that Have does not cover. The first pull has Cursor zero.
+// Later pulls of the same transfer carry the Boot and Cursor of the previous part.
 type Pull struct {
-	Transfer uint64 // chosen by the sender, repeated in the answer
-	Full     bool   // retired replicas' writes too: the sender has no full copy yet
+	Transfer uint64 // chosen by the sender and echoed in the reply
+	Full     bool   // full transfer: include the writes of retired replicas
 	Slots    shard.Set
-	Have     causal.Vector // covered at every one of the slots
+	Have     causal.Vector // the sender's applied vector, valid for all of Slots
 	Boot     uint64
 	Cursor   uint64
 
-	// Watermark is the time of the one that the sender has on record, 1 if it has none. Only the first
-	// pull of a full copy tells it, and only from 0.3.0 on; else it is zero.
+	// Watermark is the time of the sender's persisted tombstone watermark, or 1 if it has none. It is set only in the
+	// first pull of a full transfer, and only by 0.3.0 and later.
 	Watermark hlc.Time
 }
 
@@ -109,18 +109,18 @@ func (b *Pull) readCommon(r *codec.Reader) {
 	b.Boot, b.Cursor = r.Fixed64(), r.Uint()
 }
 
-// State answers a Pull: one part of the current versions that the requester does not have. When the
-// last part has arrived, and all of them are from one source in one boot, the requester covers To.
+// State is the reply to a Pull: one part of the current versions that the requester lacks. Once the last part has
+// arrived, and if all parts came from one boot of one source, the requester covers To.
 type State struct {
 	Transfer uint64
-	Asked    uint64 // cursor of the pull that is answered
-	First    bool   // this part begins the copy, whatever was asked for
+	Asked    uint64 // Cursor of the pull
+	First    bool   // the transfer starts, or restarts, with this part
 	Last     bool
 	Boot     uint64
 	Cursor   uint64          // where the next part begins
-	Keys     uint64          // live keys in the slots asked for; only in the first
-	Whole    shard.Set       // of a full copy: the slots of which the source itself has everything; only in the first
-	To       causal.Coverage // of the slots asked for, taken before the first part; only in the first
+	Keys     uint64          // first part only: live keys in the requested slots
+	Whole    shard.Set       // first part of a full transfer only: the slots that are complete at the source
+	To       causal.Coverage // first part only: the source's applied vector for the slots, at the start
 	Versions []store.Version
 }
 
@@ -151,7 +151,7 @@ func (b *State) read(r *codec.Reader) {
 	b.Versions = readVersions(r)
 }
 
-// minVersionSize is the least number of bytes that a version takes, see codec.Reader.Count.
+// minVersionSize is the minimum size of an encoded version, for codec.Reader.Count.
 const minVersionSize = 8
 
 func appendVersions(buf []byte, versions []store.Version) []byte {

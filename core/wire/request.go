@@ -11,7 +11,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// Op is what a request asks for. The zero value is invalid.
+// Op is the operation of a request. The zero value is invalid.
 type Op uint8
 
 // The operations. Those on keys, the key count and the list are forwarded to an owner.
@@ -27,30 +27,30 @@ const (
 	OpInvite       // add a member to the view
 	OpRemove       // delete a member from the view
 	OpAddMember    // assign a member to a shard
-	OpReshard      // another number of shards
-	OpProgress     // how far a reshard has come
+	OpReshard      // change the number of shards
+	OpProgress     // progress of a reshard
 	OpList         // some keys of a shard: see Listing
 )
 
-// The operations since 0.4.0. The two numbers before them are those of disguise.go.
+// Operations added in 0.4.0. The two preceding numbers are used by disguise.go.
 const (
-	OpChange Op = OpList + 3 + iota // a Write. The node that is asked makes steps of it
-	OpStep                          // between nodes only: a Step
+	OpChange Op = OpList + 3 + iota // a Write, which the receiving node turns into OpStep requests
+	OpStep                          // between nodes only: a hidden.Step
 )
 
-// Writes tells whether the operation changes a key.
+// Writes reports whether the operation modifies a key.
 func (o Op) Writes() bool { return o == OpPut || o == OpDelete || o == OpChange || o == OpStep }
 
-// OnKey tells whether the operation names a key.
+// OnKey reports whether the operation applies to the request's Key.
 func (o Op) OnKey() bool { return o == OpGet || o.Writes() && o != OpChange }
 
-// Follows tells whether the operation follows what its client has seen, and tells what it has met.
+// Follows reports whether the operation is causal: it waits for the client's context and returns a new one.
 func (o Op) Follows() bool { return o.OnKey() || o == OpList || o == OpChange }
 
-// Administers tells whether the operation changes who belongs to the store or who owns what.
+// Administers reports whether the operation changes the membership or the shards.
 func (o Op) Administers() bool { return o >= OpInvite && o <= OpReshard }
 
-// String is the name of the operation as in the HTTP API.
+// String returns the name of the operation as in the HTTP API.
 func (o Op) String() string {
 	names := [...]string{"invalid", "GET", "PUT", "DELETE", "key count", "view", "shard ids", "node shard", "shard members",
 		"add to view", "delete from view", "add member", "reshard", "reshard progress", "list", "invalid", "invalid", "POST", "step"}
@@ -60,55 +60,55 @@ func (o Op) String() string {
 	return names[o]
 }
 
-// Status is how a request ended. The zero value is invalid.
+// Status is the result of a request. The zero value is invalid.
 type Status uint8
 
-// The ways a request can end.
+// The statuses.
 const (
 	StatusFound     Status = iota + 1 // read: Value
 	StatusNotFound                    // read or deletion of a key that does not exist
 	StatusCreated                     // written; the key did not exist
 	StatusReplaced                    // written over a value
 	StatusDeleted                     // deleted
-	StatusAnswered                    // any other question: its answer
-	StatusWaiting                     // between nodes only: the request waits for its dependencies, the answer follows
-	StatusUncovered                   // never to clients: a proxied read needs what this replica has not got either; deletions were forgotten that somebody lacks who asks for changes
-	StatusMoved                       // between nodes only: not run here, this node is no owner in its newer configuration
+	StatusAnswered                    // any other operation succeeded
+	StatusWaiting                     // between nodes only: waiting for dependencies; the final reply follows
+	StatusUncovered                   // not for clients: the sibling also lacks a proxied read's dependencies, or a Since query needs dropped tombstones
+	StatusMoved                       // between nodes only: not executed; the target is not an owner in its newer configuration
 
-	// Nothing happened, and nothing will.
-	StatusBadToken    // the causal-metadata is not from this store; Reason says more
+	// The request had no effect and never will.
+	StatusBadToken    // the causal-metadata is not from this cluster; see Reason
 	StatusUnsatisfied // dependencies did not arrive in time
 	StatusShardDown   // every owner is known to be down
-	StatusOverloaded  // too many requests wait already
-	StatusForming     // the store is not formed; Reason says what is missing
-	StatusRefused     // this node cannot serve; Reason says why
+	StatusOverloaded  // too many requests are waiting
+	StatusForming     // the cluster has not bootstrapped; see Reason
+	StatusRefused     // this node cannot serve; see Reason
 	StatusNoShard     // unknown shard, or this node has none
-	StatusNoAnswer    // a read: no owner answered in time
-	StatusDeclined    // an administrative request that the configuration log declined: Outcome says why
-	StatusNoMajority  // an administrative request that was not decided: Reason says who is missing
-	StatusRolledBack  // a reshard that made no progress, or lost a node that it needs; an added member that was placed anew or ended
+	StatusNoAnswer    // no owner responded to a read in time
+	StatusDeclined    // the configuration log declined an administrative request; see Outcome
+	StatusNoMajority  // no majority was reachable; Reason names the missing members
+	StatusRolledBack  // a reshard stalled or lost a needed node, or an added member was reassigned or ended
 
-	// Something that may have taken effect, or may yet.
+	// The request may have taken effect, or may do so later.
 	StatusUnknown
-	StatusUnfinished // an administrative request that is decided and takes longer than the request may wait
+	StatusUnfinished // an administrative request is decided, but did not complete in time
 
-	// StatusFull tells a client that nothing happened and nothing will, since the disks of those who could write
-	// it down are full, or the memory of an owner: Reason says whose. Between nodes it promises nothing without a
-	// reason: it could not be put on record.
+	// StatusFull means that the write had no effect and never will, because the disks of all usable owners are full,
+	// or an owner's memory is. Reason names the nodes. Between nodes, a StatusFull without a Reason gives no such
+	// guarantee, because the rejection could not be persisted.
 	StatusFull
 
-	// StatusUnconfirmed is that of a write which took effect, though fewer replicas are known to have it than its client wants.
-	// Never between nodes.
+	// StatusUnconfirmed means that a write took effect, but fewer replicas than requested are known to have it. It is
+	// never sent between nodes.
 	StatusUnconfirmed
 
-	// StatusUnmet is that of a conditional write that was not made: the key has another value, which comes along, or none.
+	// StatusUnmet means that the condition of a write did not hold. The response has the key's current value, if any.
 	StatusUnmet
 
-	// More ways in which nothing happened, and nothing will. Only an OpChange or its steps end so; Reason says more.
-	StatusUnfit   // the value of a key is none that can be added to, or amended. Never between nodes
-	StatusReused  // the id is that of another write
-	StatusTooOld  // a member runs a release that knows no such write. Never between nodes
-	StatusBusy    // other writes of several keys hold a key
+	// More statuses that guarantee no effect. They apply only to an OpChange and its steps. Reason has the details.
+	StatusUnfit   // the key's value has the wrong type or size for Add or Amend. Never between nodes
+	StatusReused  // the idempotency key belongs to a different write
+	StatusTooOld  // a member's release does not support this write. Never between nodes
+	StatusBusy    // another transaction has locked a key
 	StatusInvalid // the Write is malformed, or contradicts itself
 	statusEnd
 )
@@ -123,31 +123,31 @@ func (s Status) String() string {
 	return names[min(int(s), len(names)-1)]
 }
 
-// Succeeded tells whether the request did what it asked for, or learned for certain that there is
-// nothing to read or delete.
+// Succeeded reports whether the request succeeded. StatusNotFound counts as success.
 func (s Status) Succeeded() bool { return s >= StatusFound && s <= StatusAnswered }
 
-// Tells tells whether the answer shows what the key has, so that its client depends on that.
+// Tells reports whether the response reveals the key's state, which makes that state a causal dependency of the
+// client.
 func (s Status) Tells() bool {
 	return s.Succeeded() || s == StatusUnconfirmed || s == StatusUnmet || s == StatusUnfit
 }
 
-// Forward hands a client's request to an owner, or a read to a sibling. The triple of the sender's
-// life, Counter and the target's life names it for ever: a target executes it at most once.
+// Forward passes a client's request to an owner, or a read to a sibling. The sender's incarnation, Counter and the
+// target's incarnation identify it uniquely, and a target executes it at most once.
 type Forward struct {
-	Counter uint64 // never used twice by a life, crashes included
-	Request uint64 // the client's request at the sender, for logs and histories
-	Final   bool   // the target answers from what it has, or not at all
+	Counter uint64 // never reused by an incarnation, even after a crash
+	Request uint64 // the sender's id for the client request, for logs and histories
+	Final   bool   // the target replies from its current state or not at all
 	Op      Op
 	Key     string
 	Value   []byte   // OpPut: the value; OpList: a Listing
 	Shard   shard.ID // OpKeyCount, OpList
 	Context causal.Context
-	Time    hlc.Time // of a write that is repeated from a backup; else zero
+	Time    hlc.Time // original timestamp of a write restored from a backup; else zero
 	TTL     uint32   // OpPut: see store.Version
-	Sent    Stamp    // of a write: when it was sent, by the clock of the target; zero: not known
+	Sent    Stamp    // writes: send time by the target's clock; zero if unknown
 	If      Condition
-	Client  view.LifeID // of a write with a condition: who got it from its client, if that is not the sender; else zero
+	Client  view.LifeID // conditional writes: the node that the client contacted, unless it is the sender
 }
 
 func (*Forward) kind() kind { return kindForward }
@@ -193,22 +193,22 @@ func (b *Forward) readRequest(r *codec.Reader) {
 	b.Shard, b.Context, b.Time = shard.ID(r.UintMax(math.MaxUint32)), causal.ReadContext(r, nil), hlc.Time(r.Uint())
 }
 
-// isValid tells whether the operation is one that is forwarded, and has a use for the fields that are set.
+// isValid reports whether the operation can be forwarded, and whether the fields that are set apply to it.
 func (b *Forward) isValid() bool {
 	return b.Op.Writes() && b.Op != OpChange || (b.Op == OpGet || b.Op == OpKeyCount || b.Op == OpList) && !b.If.Asked && b.Time == 0
 }
 
-// Reply answers a Forward; with the lives in the message's header it repeats the triple.
+// Reply is the response to a Forward. Counter and the incarnations in the message header identify the Forward.
 type Reply struct {
 	Counter uint64
 	Status  Status
 	Value   []byte
-	Context causal.Packed // of the request and the version read or written; without what had retired at its epoch
+	Context causal.Packed // of the request and the version read or written, without replicas retired by its epoch
 	Clock   hlc.Time      // of that version
 	Dot     causal.Dot
-	Count   uint64   // OpKeyCount; in the form of 0.3.0 also Expires
-	Reason  string   // StatusAnswered has none
-	Have    []byte   // OpList: the vector that the keys are at least of, as causal.AppendVector has it
+	Count   uint64   // OpKeyCount; the encoding of 0.3.0 also uses it for Expires
+	Reason  string   // empty for StatusAnswered
+	Have    []byte   // OpList: a vector that the returned keys cover, encoded by causal.AppendVector
 	Expires hlc.Time // of the version; zero if it does not expire
 }
 

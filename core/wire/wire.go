@@ -11,7 +11,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// Version is the first byte of every message. Nodes of different versions refuse each other.
+// Version is the first byte of every message. Nodes with different versions reject each other's messages.
 const Version = 1
 
 // VersionError reports a message of another wire version.
@@ -21,26 +21,26 @@ func (e *VersionError) Error() string {
 	return fmt.Sprintf("wire: the peer speaks version %d of the peer protocol, this node version %d; run the same release everywhere", e.Theirs, Version)
 }
 
-// ErrUnknownKind reports a message of a later release, which the receiver passes over. The error
-// that wraps it also wraps codec.ErrMalformed.
+// ErrUnknownKind is returned for a message from a later release, which the receiver skips. The error that wraps it
+// also wraps codec.ErrMalformed.
 var ErrUnknownKind = errors.New("wire: a message of an unknown type")
 
 // Message is one message between two nodes. It is shared freely and never modified.
 type Message struct {
-	Cluster token.ClusterID // zero while forming
-	Epoch   uint64          // configuration epoch of the sender; zero while forming
-	From    view.LifeID     // never zero
-	To      view.LifeID     // zero only in Hello: the life there is what it asks for
+	Cluster token.ClusterID // zero during bootstrap
+	Epoch   uint64          // the sender's configuration epoch; zero during bootstrap
+	From    view.LifeID     // the sender's incarnation; never zero
+	To      view.LifeID     // the target's incarnation; zero only in Hello, which discovers it
 	Body    Body
 }
 
-// Body is one of the message types of this package, by pointer.
+// Body is a pointer to one of the message types of this package.
 type Body interface {
 	encoder
 	read(r *codec.Reader)
 }
 
-// encoder is how a body is written.
+// encoder is a body in one particular encoding, current or legacy.
 type encoder interface {
 	kind() kind
 	append(buf []byte) []byte
@@ -48,7 +48,7 @@ type encoder interface {
 
 type kind byte
 
-// The numbers 6, 8 and 9 are those of disguise.go.
+// The numbers 6, 8 and 9 are the legacy kinds in disguise.go.
 const (
 	kindHello              kind = 1
 	kindWelcome            kind = 2
@@ -120,25 +120,25 @@ func newBody(k kind) Body {
 	}
 }
 
-// Append appends the encoding of m that every release reads.
+// Append appends an encoding of m that every release can decode.
 func Append(buf []byte, m *Message) []byte { return AppendFor(buf, m, 0) }
 
-// AppendFor appends the encoding of m for a node of a release; zero: the release is not known.
+// AppendFor appends the encoding of m for a receiver that runs the release to, which is zero if unknown.
 func AppendFor(buf []byte, m *Message, to release.Number) []byte {
 	body := encodingFor(m.Body, to)
 	return body.append(appendHeader(buf, m, body.kind()))
 }
 
-// Encoder appends messages, and encodes a body once that goes to several nodes, one after the other. The zero value is
+// Encoder encodes messages. If consecutive messages share a body, it encodes the body only once. The zero value is
 // ready to use.
 type Encoder struct {
-	To release.Number // of all receivers, as for AppendFor; it must not change
+	To release.Number // the release of all receivers, as for AppendFor; must not change
 
 	body    Body
 	encoded []byte
 }
 
-// Append does what AppendFor does.
+// Append is equivalent to AppendFor(buf, m, e.To).
 func (e *Encoder) Append(buf []byte, m *Message) []byte {
 	form := encodingFor(m.Body, e.To)
 	if e.body != m.Body {
@@ -155,8 +155,8 @@ func appendHeader(buf []byte, m *Message, k kind) []byte {
 	return codec.AppendFixed64(buf, uint64(m.To))
 }
 
-// Decode reads what Append or AppendFor wrote. The result shares no memory with data. Errors:
-// *VersionError for a message of another version, ErrUnknownKind, codec.ErrMalformed for anything else.
+// Decode decodes the output of Append or AppendFor. The result shares no memory with data. The error is a
+// *VersionError for another wire version, ErrUnknownKind for an unknown kind, and otherwise codec.ErrMalformed.
 func Decode(data []byte) (*Message, error) {
 	m := new(Message)
 	kind, encoded, err := m.readHeader(data)
@@ -170,7 +170,7 @@ func Decode(data []byte) (*Message, error) {
 	return m, nil
 }
 
-// readHeader reads a message but for its body, and returns that as it is encoded.
+// readHeader decodes the header into m and returns the encoded body.
 func (m *Message) readHeader(data []byte) (k kind, body []byte, err error) {
 	r := codec.NewReader(data)
 	if v := r.Byte(); v != Version && r.Err() == nil {
@@ -187,7 +187,7 @@ func (m *Message) readHeader(data []byte) (k kind, body []byte, err error) {
 	return k, r.Raw(r.Remaining()), r.Err()
 }
 
-// readBody works with the caller's reader, since one of its own would be allocated each time.
+// readBody decodes a body. It reuses the caller's reader, because a local one would be allocated on each call.
 func readBody(r *codec.Reader, k kind, encoded []byte) (Body, error) {
 	body := newBody(k)
 	if body == nil {
@@ -198,8 +198,9 @@ func readBody(r *codec.Reader, k kind, encoded []byte) (Body, error) {
 	return body, r.Close()
 }
 
-// Decoder decodes the messages of one sender, and what is repeated once only: a body that is encoded like the last one
-// of its kind is that one. Heartbeats go to everybody and rarely say anything new. The zero value is ready to use.
+// Decoder decodes the messages of one sender. If a body has the same bytes as the previous one of its kind, the
+// Decoder reuses the decoded value. That pays off for heartbeats, which go to every member and rarely change. The
+// zero value is ready to use.
 type Decoder struct {
 	message Message
 	reader  codec.Reader
@@ -209,8 +210,8 @@ type Decoder struct {
 	}
 }
 
-// Decode does what the function does, but that messages share their bodies, and the rest of the result is valid until
-// the next call only.
+// Decode is like the function Decode, except that messages may share bodies, and the rest of the result is valid only
+// until the next call.
 func (d *Decoder) Decode(data []byte) (*Message, error) {
 	kind, encoded, err := d.message.readHeader(data)
 	if err != nil {

@@ -74,7 +74,7 @@ func drawFounding(t *rapid.T) view.Founding {
 	return f
 }
 
-// bodies draws one of each kind of message.
+// bodies returns a generator for each kind of message.
 func bodies() []func(t *rapid.T) wire.Body {
 	number := func(t *rapid.T) uint64 { return rapid.Uint64().Draw(t, "number") }
 	return []func(t *rapid.T) wire.Body{
@@ -154,7 +154,7 @@ func bodies() []func(t *rapid.T) wire.Body {
 				b.Have, b.Count = []byte(text), number(t)
 			} else {
 				b.Reason, b.Count = text, number(t)
-				b.Expires = hlc.Time(b.Count) // the form of 0.3.0 has one place for both
+				b.Expires = hlc.Time(b.Count) // the encoding of 0.3.0 has one field for both
 			}
 			return b
 		},
@@ -177,7 +177,7 @@ func bodies() []func(t *rapid.T) wire.Body {
 	}
 }
 
-// drawCoverage draws a coverage of up to three parts.
+// drawCoverage generates a coverage of up to three parts.
 func drawCoverage(t *rapid.T) causal.Coverage {
 	var c causal.Coverage
 	for range rapid.IntRange(0, 3).Draw(t, "parts") {
@@ -199,12 +199,12 @@ func drawMessage(t *rapid.T) *wire.Message {
 	}
 }
 
-// drawRelease draws the release of a receiver, and so the form of messages.
+// drawRelease picks the receiver's release, which determines the encoding.
 func drawRelease(t *rapid.T) release.Number {
 	return rapid.SampledFrom([]release.Number{release.V030, release.Current}).Draw(t, "release")
 }
 
-// isWritten tells whether data is one of the two forms of a message.
+// isWritten reports whether data is one of the two encodings of m.
 func isWritten(m *wire.Message, data []byte) bool {
 	return bytes.Equal(wire.Append(nil, m), data) || bytes.Equal(wire.AppendFor(nil, m, release.Current), data)
 }
@@ -231,7 +231,7 @@ func TestRoundTrip(t *testing.T) {
 	})
 }
 
-// What was said before makes no difference to what an Encoder writes and a Decoder reads, and is made once.
+// The caches of Encoder and Decoder must not change their results, and a repeated body must be decoded only once.
 func TestRepeated(t *testing.T) {
 	sets := cmp.Comparer(func(a, b shard.Set) bool { return a == b })
 	rapid.Check(t, func(t *rapid.T) {
@@ -276,7 +276,7 @@ func TestPiecesAreRefused(t *testing.T) {
 	})
 }
 
-// Whatever becomes of a byte of a message, it is refused, or is another message: nothing has two encodings of one form.
+// The encoding is canonical: changing any byte of a message yields either an error or a different message.
 func TestOneEncoding(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		data := wire.AppendFor(nil, drawMessage(t), drawRelease(t))
@@ -314,7 +314,7 @@ func TestOtherVersionsAreRefused(t *testing.T) {
 	}
 }
 
-// A value outside its range is refused by the reader, not met later as a surprise.
+// The decoder must reject values that are out of range, so that later code need not.
 func TestRangesAreChecked(t *testing.T) {
 	for name, body := range map[string]wire.Body{
 		"no operation":                       &wire.Forward{},
@@ -342,7 +342,7 @@ func TestRangesAreChecked(t *testing.T) {
 	}
 }
 
-// FuzzDecode: no bytes make Decode panic, and what it accepts is one of the two forms of a message.
+// FuzzDecode checks that Decode never panics, and accepts only the two encodings of a message.
 func FuzzDecode(f *testing.F) {
 	f.Add(wire.Append(nil, &wire.Message{From: 1, Body: &wire.Hello{Address: "a:1", Challenge: 5, View: []string{"a:1", "b:1"}, ShardCount: 1}}))
 	for _, body := range []wire.Body{&wire.Pull{}, &wire.Forward{Op: wire.OpPut}, &wire.Reply{Status: wire.StatusFound}, &wire.Holdings{}, &wire.Mandate{}, &wire.Notice{Stamp: wire.StampAt(1)}, &wire.Release{}} {

@@ -1,11 +1,12 @@
-// Package backup is the file that a backup of a node is: what was in force of each key there at one moment.
+// Package backup reads and writes backup files. A backup holds the current version of each key of one node at one
+// instant.
 //
 //	Sequitur backup, format N⏎
 //	block…
 //
-// A block is a length (4 bytes, most significant first), a payload of so many bytes, and the XXH64 of everything in the
-// file before it (8 bytes). A payload is a letter and what it stands for: h, the header, first and once; e, entries; t, the
-// summary, last and once. So a file that is cut short, damaged, or put together from two is recognized.
+// A block consists of a length (4 bytes, big-endian), a payload of that length, and the XXH64 of all preceding bytes
+// of the file (8 bytes). The first byte of a payload is its kind: h for the header (once, first), e for entries, and
+// t for the summary (once, last). This detects files that are truncated, corrupt or spliced together.
 package backup
 
 import (
@@ -13,9 +14,9 @@ import (
 	"time"
 )
 
-// Format is the newest version of the file, which names the lowest that will do.
+// Format is the newest file format. A file declares the lowest format that can represent its contents.
 const (
-	Format      = 2 // keys expire
+	Format      = 2 // adds expiring keys
 	firstFormat = 1
 )
 
@@ -24,37 +25,37 @@ const magic = "Sequitur backup, format "
 // Kinds of blocks.
 const (
 	headerBlock  = 'h' // JSON
-	entriesBlock = 'e' // core.AppendSaved, one after the other
+	entriesBlock = 'e' // a sequence of core.AppendSaved encodings
 	summaryBlock = 't' // JSON
 )
 
-// Sizes of blocks, in bytes. An entry is never divided.
+// Block sizes in bytes. An entry is never split across blocks.
 const (
-	blockSize    = 256 << 10 // that is aimed at
-	maxBlockSize = 64 << 20  // no key with its value takes more
+	blockSize    = 256 << 10 // target size
+	maxBlockSize = 64 << 20  // enough for the largest key and value
 )
 
-// Errors of reading. The text that wraps them says more.
+// Errors returned by a Reader. They are wrapped with details.
 var (
 	ErrForeign = errors.New("backup: not a backup of a node")
 	ErrNewer   = errors.New("backup: written by a newer release")
 	ErrDamaged = errors.New("backup: damaged or cut short")
 )
 
-// Header says where a backup comes from.
+// Header describes the origin of a backup.
 type Header struct {
-	Cluster  string    `json:"cluster"`      // of the store; "": the node belonged to none
+	Cluster  string    `json:"cluster"`      // "" if the node belonged to no cluster
 	Address  string    `json:"address"`      // of the node
-	Shard    string    `json:"shard-id"`     // that it served; "": none
+	Shard    string    `json:"shard-id"`     // the shard that the node served, or ""
 	Epoch    uint64    `json:"epoch"`        // of its configuration
-	Position uint64    `json:"log-position"` // of what is in the file, all of it
-	Time     time.Time `json:"time"`         // when it was begun, by the clock of the node
-	Expected uint64    `json:"expected"`     // about so many entries follow
-	Expiring bool      `json:"-"`            // some may expire; the format says so
+	Position uint64    `json:"log-position"` // the log position of the snapshot
+	Time     time.Time `json:"time"`         // start of the backup, by the node's clock
+	Expected uint64    `json:"expected"`     // approximate number of entries
+	Expiring bool      `json:"-"`            // entries may expire; encoded in the format number
 }
 
-// Summary says how much a backup holds.
+// Summary counts the entries of a backup.
 type Summary struct {
 	Keys      uint64 `json:"keys"`
-	Deletions uint64 `json:"deletions"` // of other keys, or of the same ones at another time
+	Deletions uint64 `json:"deletions"` // tombstones; a key may also have an entry with another timestamp
 }

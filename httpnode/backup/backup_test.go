@@ -83,7 +83,7 @@ func entries(n int) (all []core.Saved) {
 	return all
 }
 
-// TestFormats: a backup names the lowest format that has what is in it, and the reader tells.
+// TestFormats checks that a backup declares the lowest sufficient format, and that the reader reports it.
 func TestFormats(t *testing.T) {
 	for format, expiring := range map[string]bool{"format 1\n": false, "format 2\n": true} {
 		var file bytes.Buffer
@@ -99,7 +99,7 @@ func TestFormats(t *testing.T) {
 	}
 }
 
-// TestDamage changes each byte, and cuts at each place: the file is refused.
+// TestDamage checks that a file is rejected if any byte is changed or if it is truncated anywhere.
 func TestDamage(t *testing.T) {
 	whole := encode(t, entries(3))
 	for at := range whole {
@@ -121,7 +121,7 @@ func known(err error) bool {
 	return errors.Is(err, backup.ErrDamaged) || errors.Is(err, backup.ErrForeign) || errors.Is(err, backup.ErrNewer)
 }
 
-// TestBlocks leaves a block out, and repeats one, of a file that has many.
+// TestBlocks checks that a file is rejected if a block is missing or repeated.
 func TestBlocks(t *testing.T) {
 	var blocks [][]byte
 	w, err := backup.NewWriter(writerFunc(func(p []byte) { blocks = append(blocks, slices.Clone(p)) }), header)

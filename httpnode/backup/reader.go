@@ -17,18 +17,18 @@ import (
 	"github.com/sequitur-kv/sequitur/core/codec"
 )
 
-// Reader reads a backup. Make one with NewReader.
+// Reader reads a backup. Create one with NewReader.
 type Reader struct {
 	Header  Header
-	Summary Summary // of the entries that were read
+	Summary Summary // of the entries read so far
 
 	from  *bufio.Reader
 	sum   *xxhash.Digest
 	block bytes.Buffer
-	rest  codec.Reader // of a block of entries
+	rest  codec.Reader // unread part of the current entries block
 }
 
-// NewReader reads the header. Errors: ErrForeign, ErrNewer, ErrDamaged, or those of from.
+// NewReader reads the header. It returns ErrForeign, ErrNewer, ErrDamaged or an error of the underlying reader.
 func NewReader(from io.Reader) (*Reader, error) {
 	r := &Reader{from: bufio.NewReaderSize(from, 64<<10), sum: xxhash.New()}
 	line, err := r.from.Peek(len(magic))
@@ -58,8 +58,8 @@ func NewReader(from io.Reader) (*Reader, error) {
 	return r, err
 }
 
-// Next returns the next entry, and io.EOF after the last one of a backup that is whole. Other errors: ErrDamaged, or those
-// of what it reads from.
+// Next returns the next entry, or io.EOF after the last entry of an intact backup. Other errors are ErrDamaged and
+// those of the underlying reader.
 func (r *Reader) Next() (core.Saved, error) {
 	for r.rest.Remaining() == 0 {
 		kind, payload, err := r.next()
@@ -86,7 +86,8 @@ func (r *Reader) Next() (core.Saved, error) {
 	return s, nil
 }
 
-// checkSummary compares what was read with the summary; nothing may follow.
+// checkSummary compares the entries read with the summary, and checks that no data follows. It returns io.EOF on
+// success.
 func (r *Reader) checkSummary(payload []byte) error {
 	var want Summary
 	if json.Unmarshal(payload, &want) != nil || want != r.Summary {
@@ -99,7 +100,7 @@ func (r *Reader) checkSummary(payload []byte) error {
 	return err
 }
 
-// next reads a block; what it returns is valid until the next call.
+// next reads a block. The payload is valid until the next call.
 func (r *Reader) next() (kind byte, payload []byte, err error) {
 	var length [4]byte
 	if _, err := io.ReadFull(r.from, length[:]); err != nil {
@@ -123,7 +124,7 @@ func (r *Reader) next() (kind byte, payload []byte, err error) {
 	return text[0], text[1:size], nil
 }
 
-// readError says what it means that nothing more can be read.
+// readError converts an unexpected end of file to ErrDamaged.
 func (r *Reader) readError(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return damaged("it ends after %d entries", r.Summary.Keys+r.Summary.Deletions)

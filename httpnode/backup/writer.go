@@ -11,15 +11,15 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// Writer writes a backup. Make one with NewWriter.
+// Writer writes a backup. Create one with NewWriter.
 type Writer struct {
 	to      io.Writer
 	sum     *xxhash.Digest
-	block   []byte // that is being filled: room for its length, and its payload
+	block   []byte // the current block: 4 bytes for the length, then the payload
 	summary Summary
 }
 
-// NewWriter begins a backup. Each block is one call of to.Write.
+// NewWriter starts a backup and writes its header. Each block is written with one call to to.Write.
 func NewWriter(to io.Writer, header Header) (*Writer, error) {
 	w := &Writer{to: to, sum: xxhash.New()}
 	format := firstFormat
@@ -56,7 +56,8 @@ func (w *Writer) Add(s *core.Saved) error {
 	return nil
 }
 
-// Close writes the rest, without which the backup is not whole. It does not close what it writes to.
+// Close writes the remaining entries and the summary, without which the backup is incomplete. It does not close the
+// underlying writer.
 func (w *Writer) Close() error {
 	if err := w.flush(); err != nil {
 		return err

@@ -9,8 +9,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// BenchmarkLog has writers append one step after the other, each when its last one is durable, on the disk of
-// temporary files. It tells how many steps share a sync.
+// BenchmarkLog runs concurrent writers in the temporary directory. Each appends a step as soon as its previous one is
+// durable. The benchmark reports how many steps share a sync.
 func BenchmarkLog(b *testing.B) {
 	for _, writers := range []int{1, 32, 256} {
 		b.Run(fmt.Sprint(writers), func(b *testing.B) {

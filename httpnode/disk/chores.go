@@ -9,27 +9,27 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// Pebble moves what was written from its log into tables, and merges these, beside what it is asked for. When that
-// fails it tries again at once, for ever, and writes stop when too much has piled up.
+// Pebble flushes and compacts in the background. When that fails, it retries immediately and forever, and it stalls
+// writes once the backlog is too large. These constants limit the retries and the logging.
 const (
-	retryInterval  = time.Second      // between two attempts
-	failureTimeout = 10 * time.Second // until a failure that no room would end ends the log
-	logInterval    = time.Minute      // between log lines that say the same
-	slowAfter      = 5 * time.Second  // a write, or a sync, is a matter for the log
+	retryInterval  = time.Second      // between attempts
+	failureTimeout = 10 * time.Second // an error other than "no space" is fatal after this long
+	logInterval    = time.Minute      // between identical log lines
+	slowAfter      = 5 * time.Second  // slower writes and syncs are logged
 )
 
-// backgroundStatus is how Pebble fares with its own work.
+// backgroundStatus tracks failures of Pebble's flushes and compactions.
 type backgroundStatus struct {
-	noSpaceIsFatal bool // no room is a failure like any other: nobody waits until there is some
+	noSpaceIsFatal bool // do not wait for space to become free
 
 	mu       sync.Mutex
-	err      error     // of the last attempt; nil: it was done
-	since    time.Time // it has failed
-	last     time.Time // it failed
+	err      error     // of the last attempt; nil if it succeeded
+	since    time.Time // first failure in the current series
+	last     time.Time // latest failure
 	logLimit logLimiter
 }
 
-// logLimiter says whether it is time for a log line again.
+// logLimiter limits a log line to once per logInterval.
 type logLimiter struct {
 	mu   sync.Mutex
 	next time.Time
@@ -46,13 +46,14 @@ func (s *logLimiter) allow() bool {
 	return true
 }
 
-// onBackgroundError hears of an attempt that failed. While the store is being opened, which waits for it, the first one counts.
+// onBackgroundError handles a failed flush or compaction. While the store is being opened the first failure is fatal,
+// because opening waits for the flush.
 func (s *store) onBackgroundError(err error) {
 	c := &s.background
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := time.Now()
-	if c.err == nil || now.Sub(c.last) > failureTimeout { // two failures that have nothing to do with each other
+	if c.err == nil || now.Sub(c.last) > failureTimeout { // unrelated to the previous failure
 		c.since = now
 	}
 	c.err, c.last = err, now
@@ -65,7 +66,7 @@ func (s *store) onBackgroundError(err error) {
 	}
 }
 
-// onBackgroundDone hears how an attempt ended; troubled hears of failures as well.
+// onBackgroundDone clears the error after a successful flush or compaction. Failures also go to onBackgroundError.
 func (s *store) onBackgroundDone(err error) {
 	if err != nil {
 		return
@@ -76,20 +77,21 @@ func (s *store) onBackgroundDone(err error) {
 	c.err = nil
 }
 
-// isNoSpace tells errors that end when something is deleted.
+// isNoSpace reports whether freeing disk space would fix err.
 func isNoSpace(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
-// outOfSpace tells whether Pebble finds no room for its own work, whatever the file system says is free: there may be a
-// quota, or no more files.
+// outOfSpace reports whether background work is failing for lack of space. That can happen while the file system
+// reports free space, because of a quota or a lack of inodes.
 func (s *store) outOfSpace() bool {
 	s.background.mu.Lock()
 	defer s.background.mu.Unlock()
 	return isNoSpace(s.background.err)
 }
 
-// throttleRetry lets some time pass between two attempts. It is called where Pebble holds no lock.
+// throttleRetry waits until retryInterval has passed since the last failure. It must be called where Pebble holds no
+// lock.
 func (s *store) throttleRetry() {
 	c := &s.background
 	c.mu.Lock()
@@ -107,7 +109,7 @@ func (s *store) throttleRetry() {
 	}
 }
 
-// onDiskSlow hears, again and again, of something that the disk has not done yet.
+// onDiskSlow is called repeatedly while a disk operation is overdue.
 func (s *store) onDiskSlow(info vfs.DiskSlowInfo) {
 	if s.slow.allow() {
 		s.logger.Warn("the disk is slow", "what", info.String())

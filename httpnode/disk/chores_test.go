@@ -18,12 +18,12 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// faultyLog is a log of a node whose file system fails to make tables, with what it says.
+// faultyLog is a log whose file system can fail to create tables. It captures the log output.
 type faultyLog struct {
 	*appender
-	cause  atomic.Pointer[syscall.Errno] // nil: none
-	tables atomic.Int64                  // attempts to make one
-	logged bytes.Buffer                  // to be read when all is quiet
+	cause  atomic.Pointer[syscall.Errno] // nil: no failure
+	tables atomic.Int64                  // attempts to create one
+	logged bytes.Buffer                  // read only while nothing is logging
 }
 
 // largeFS is a file system with plenty of space.
@@ -52,7 +52,7 @@ func newFaultyLog(t *testing.T) *faultyLog {
 	return l
 }
 
-// failFlush has Pebble move what was written into a table, which fails for a reason.
+// failFlush starts a flush that fails with cause.
 func (l *faultyLog) failFlush(t *testing.T, cause syscall.Errno) {
 	t.Helper()
 	l.cause.Store(&cause)
@@ -60,7 +60,7 @@ func (l *faultyLog) failFlush(t *testing.T, cause syscall.Errno) {
 	must(t, err)
 }
 
-// free is the free space as a node hears of it.
+// free returns the free space that the log reports.
 func (l *faultyLog) free(t *testing.T) uint64 {
 	t.Helper()
 	free, _, err := l.Space()
@@ -68,8 +68,8 @@ func (l *faultyLog) free(t *testing.T) uint64 {
 	return free
 }
 
-// TestNoRoomForTables has no room for another file, though the file system has space: there is none for the node
-// either, until a file can be made again. Attempts and log lines are few.
+// TestNoRoomForTables fails file creation for lack of space although the file system reports free bytes. The log must
+// report no free space until a file can be created again, and must limit its retries and log lines.
 func TestNoRoomForTables(t *testing.T) {
 	for _, cause := range []syscall.Errno{syscall.ENOSPC, syscall.EDQUOT} {
 		synctest.Test(t, func(t *testing.T) {
@@ -102,8 +102,8 @@ func TestNoRoomForTables(t *testing.T) {
 	}
 }
 
-// TestTablesFail has no table made for a reason that does not pass by itself: the log ends, after a while, and says why.
-// One that does pass is nothing to end for, however often it comes.
+// TestTablesFail checks that a persistent failure to create tables ends the log after a timeout and reports the
+// cause, and that transient failures never do, however often they occur.
 func TestTablesFail(t *testing.T) {
 	for _, cause := range []syscall.Errno{syscall.EMFILE, syscall.EIO} {
 		synctest.Test(t, func(t *testing.T) {
@@ -131,7 +131,7 @@ func TestTablesFail(t *testing.T) {
 	}
 }
 
-// TestSlowDisk has a sync take long: the log says so, and not again and again.
+// TestSlowDisk checks that a slow sync is logged exactly once.
 func TestSlowDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var slow atomic.Bool
@@ -156,7 +156,7 @@ func TestSlowDisk(t *testing.T) {
 	})
 }
 
-// minimalFS is a file system that cannot set space aside, and does not know its size.
+// minimalFS is a file system that cannot preallocate and does not report its size.
 type minimalFS struct{ vfs.FS }
 
 type minimalFile struct{ vfs.File }
@@ -175,7 +175,8 @@ func (p minimalFS) ReuseForWrite(old, name string, category vfs.DiskWriteCategor
 
 func (minimalFS) GetDiskUsage(string) (vfs.DiskUsage, error) { return vfs.DiskUsage{}, nil }
 
-// TestPlainFileSystem writes where space cannot be set aside. How much is free is unknown there, whatever is to be left.
+// TestPlainFileSystem checks that writes succeed without preallocation, and that Space fails there regardless of
+// MinFree.
 func TestPlainFileSystem(t *testing.T) {
 	options := Options{FS: minimalFS{vfs.Default}}
 	dir := t.TempDir()
@@ -193,8 +194,8 @@ func TestPlainFileSystem(t *testing.T) {
 	}
 }
 
-// TestFirstLogDamaged changes a byte of what the first life of a store has written, and loses the mark that says how
-// much that was: everything is restored, or refused. (Damage in the last 32 KiB may pass for a write that a crash tore.)
+// TestFirstLogDamaged corrupts one byte of the write-ahead log of a new store and removes the watermark. Restore must
+// return all records or fail. (Corruption in the last 32 KiB may look like a torn write.)
 func TestFirstLogDamaged(t *testing.T) {
 	memory := vfs.NewCrashableMem()
 	a, want, _ := open(t, memory)

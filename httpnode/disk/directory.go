@@ -17,24 +17,24 @@ import (
 
 // Names within a data directory.
 const (
-	markerName    = "SEQUITUR"   // says that this is one, and of which format
-	lockName      = "LOCK"       // locked by the process that uses it
-	storeName     = "store"      // of Pebble
+	markerName    = "SEQUITUR"   // identifies a data directory and its format
+	lockName      = "LOCK"       // locked by the process that uses the directory
+	storeName     = "store"      // Pebble's directory
 	watermarkName = "POSITION"   // see watermark
-	tmpSuffix     = ".new"       // of a file that is not whole yet
-	asidePrefix   = "set-aside-" // and the time: damaged data that was moved out of the way
+	tmpSuffix     = ".new"       // for a file that is still being written
+	asidePrefix   = "set-aside-" // followed by a timestamp; holds corrupt data that was set aside
 )
 
-// format is the version of what the directory consists of; the records have one of their own.
+// format is the version of the directory layout. Records are versioned separately.
 const format = 1
 
-// What the marker of a directory says in which everything is that should be.
+// Contents of the marker file of a complete directory.
 const (
 	markerText     = "Data directory of a Sequitur node, format "
 	completeMarker = markerText + "1\n"
 )
 
-// Why a directory cannot be used. The text that wraps them names the directory and says what to do.
+// Errors for a directory that cannot be used. They are wrapped with the directory's name and a remedy.
 var (
 	ErrForeign  = errors.New("disk: not the data directory of a node")
 	ErrNewer    = errors.New("disk: written by a newer release")
@@ -44,7 +44,7 @@ var (
 	ErrCorrupt  = errors.New("disk: damaged")
 )
 
-// claim makes the directory if there is none, locks it, and checks that it is one of ours or empty.
+// claim creates the directory if necessary, locks it, and checks that it is a data directory or empty.
 func (l *Log) claim() (err error) {
 	if err := l.fs.MkdirAll(l.dir, 0o700); err != nil {
 		return l.dirError("cannot be made", err)
@@ -64,7 +64,8 @@ func (l *Log) claim() (err error) {
 		}
 	}
 	if l.lock, err = l.fs.Lock(l.path(lockName)); err != nil {
-		// The lock itself fails with EAGAIN, or, within one process, with no error of the operating system.
+		// A held lock fails with EAGAIN, or with a non-system error if this process holds it. Anything else is an IO
+		// error.
 		if reason := syscall.Errno(0); errors.As(err, &reason) && reason != syscall.EAGAIN {
 			return l.dirError("cannot be written", err)
 		}
@@ -89,9 +90,9 @@ func (l *Log) claim() (err error) {
 	return nil
 }
 
-// syncAncestors makes sure that a directory outlives a power cut: all above it are synced, up to the root. Who made them does
-// not matter: it may have been a start that was killed before it had synced them. What this process may not
-// read, or what cannot be synced at all, was not made by a node.
+// syncAncestors syncs all ancestors of dir up to the root, so that dir survives a power failure. It syncs existing
+// ones too, since an earlier process may have been killed between creating and syncing them. It skips ancestors that
+// are unreadable or cannot be synced, because no node created those.
 func syncAncestors(fs vfs.FS, dir string) error {
 	for {
 		parent := fs.PathDir(dir)
@@ -124,8 +125,8 @@ func (l *Log) dirError(what string, err error) error {
 	return fmt.Errorf("disk: the data directory %s %s: %w", l.dir, what, err)
 }
 
-// foreignFile names something that no new data directory contains; "" if there is nothing. An attempt that
-// was interrupted leaves a lock and half a marker behind, some file systems have a lost+found.
+// foreignFile returns the quoted name of a file that does not belong in a new data directory, or "". An interrupted
+// start may leave the lock and a temporary marker, and some file systems have a lost+found.
 func foreignFile(names []string) string {
 	for _, name := range names {
 		if name != lockName && name != markerName+tmpSuffix && name != "lost+found" {
@@ -135,7 +136,7 @@ func foreignFile(names []string) string {
 	return ""
 }
 
-// writeMarker writes the marker; something is there before anything else.
+// writeMarker writes the marker file. A marker is always written before any data.
 func (l *Log) writeMarker(text string) error {
 	if err := writeFile(l.fs, l.path(markerName), []byte(text)); err != nil {
 		return l.dirError("cannot be written", err)
@@ -143,7 +144,7 @@ func (l *Log) writeMarker(text string) error {
 	return nil
 }
 
-// writeFile makes text the durable content of a file, in one step.
+// writeFile atomically and durably replaces the contents of a file.
 func writeFile(fs vfs.FS, path string, text []byte) error {
 	f, err := fs.Create(path+tmpSuffix, vfs.WriteCategoryUnspecified)
 	if err != nil {
@@ -192,7 +193,7 @@ func readFile(fs vfs.FS, path string) ([]byte, error) {
 
 func clip(text []byte) []byte { return text[:min(len(text), 64)] }
 
-// setAside renames the store, so that somebody can look into it, and makes room for an empty one.
+// setAside renames the store, which keeps it for inspection and makes room for an empty one.
 func (l *Log) setAside() (path string, err error) {
 	path = l.path(asidePrefix + time.Now().UTC().Format("20060102T150405.000"))
 	if err := l.fs.Rename(l.path(storeName), path); err != nil && !errors.Is(err, os.ErrNotExist) {

@@ -17,7 +17,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// filled is a data directory with a few records, some of them in a table, and what they are.
+// filled returns a data directory with a few records, some of them in a table, and the expected contents.
 func filled(t *testing.T) (fs *vfs.MemFS, want map[string]string) {
 	t.Helper()
 	fs, want = vfs.NewCrashableMem(), map[string]string{}
@@ -38,7 +38,7 @@ func filled(t *testing.T) (fs *vfs.MemFS, want map[string]string) {
 	return fs, want
 }
 
-// cloneFS is the same file system once more.
+// cloneFS returns a copy of fs, including unsynced data.
 func cloneFS(fs *vfs.MemFS) *vfs.MemFS {
 	return fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: rand.New(rand.NewPCG(0, 0))})
 }
@@ -62,7 +62,7 @@ func write(t *testing.T, fs vfs.FS, path string, text []byte) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = f.Write(slices.Clone(text)) // a file may change what it is given
+	_, err = f.Write(slices.Clone(text)) // Write may modify its argument
 	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
 		t.Fatal(err)
 	}
@@ -75,7 +75,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// restore is what somebody gets who opens the directory.
+// restore opens the directory and returns its records.
 func restore(options Options) (map[string]string, error) {
 	log, err := Open(dir, options)
 	if err != nil {
@@ -89,7 +89,7 @@ func restore(options Options) (map[string]string, error) {
 	return got, errors.Join(err, log.Close())
 }
 
-// files are the names in the directory of the store.
+// files returns the sorted names in dir.
 func files(t *testing.T, fs vfs.FS, dir string) []string {
 	t.Helper()
 	names, err := fs.List(dir)
@@ -100,8 +100,8 @@ func files(t *testing.T, fs vfs.FS, dir string) []string {
 	return names
 }
 
-// TestDamage changes one byte, in many places, in each file of a store: what is restored is right or it is
-// refused, and then nothing is changed, or the data is set aside.
+// TestDamage corrupts single bytes in each file of a store. Restore must either return the correct data, or fail
+// without modifying the file. With SetAside, it must move the store aside instead of failing.
 func TestDamage(t *testing.T) {
 	fs, want := filled(t)
 	refused := 0
@@ -142,7 +142,7 @@ func TestDamage(t *testing.T) {
 	}
 }
 
-// TestNoStoreDirectory has a file where the store should be.
+// TestNoStoreDirectory puts a regular file in place of the store's directory.
 func TestNoStoreDirectory(t *testing.T) {
 	fs, _ := filled(t)
 	path := dir + "/" + storeName
@@ -156,11 +156,11 @@ func TestNoStoreDirectory(t *testing.T) {
 	}
 }
 
-// TestSetAsideDurably cuts the power when damaged data was set aside and the node has gone on: the mark of what was set
-// aside does not come back.
+// TestSetAsideDurably cuts the power after corrupt data was set aside and new data written. The old watermark must
+// not reappear.
 func TestSetAsideDurably(t *testing.T) {
 	fs, _ := filled(t)
-	fs = cloneFS(fs) // all of it is synced
+	fs = cloneFS(fs) // everything in the copy is synced
 	for _, name := range files(t, fs, dir+"/"+storeName) {
 		if strings.HasSuffix(name, ".log") {
 			write(t, fs, dir+"/"+storeName+"/"+name, nil)
@@ -181,8 +181,8 @@ func TestSetAsideDurably(t *testing.T) {
 	}
 }
 
-// TestLostMarks loses what says which manifest counts, and how far the log was durable: what else is there is no
-// directory to begin in.
+// TestLostMarks removes Pebble's manifest marker and the watermark. The remaining files must not be mistaken for a
+// new store.
 func TestLostMarks(t *testing.T) {
 	fs, _ := filled(t)
 	inner := dir + "/" + storeName + "/"
@@ -221,7 +221,7 @@ func TestTruncated(t *testing.T) {
 	}
 }
 
-// TestRefused are directories that are not to be used; nothing in them changes.
+// TestRefused checks that unusable directories are rejected and left unchanged.
 func TestRefused(t *testing.T) {
 	original, _ := filled(t)
 	for _, tt := range []struct {
@@ -262,7 +262,7 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-// TestNoLock: what keeps a directory from being locked is not taken for another process.
+// TestNoLock checks that an IO error while locking is not reported as ErrInUse.
 func TestNoLock(t *testing.T) {
 	for _, cause := range []error{syscall.EROFS, syscall.ENOSPC, syscall.EIO, syscall.EACCES} {
 		fs := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
@@ -294,7 +294,7 @@ func TestInUse(t *testing.T) {
 	mustClose(t, again)
 }
 
-// TestInterrupted begins directories that an earlier attempt did not finish.
+// TestInterrupted opens directories whose initialization was interrupted.
 func TestInterrupted(t *testing.T) {
 	for _, left := range []string{lockName, markerName + tmpSuffix, storeName + "/000002.log"} {
 		fs := vfs.NewMem()

@@ -8,14 +8,14 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// fileSystem is what Pebble works on.
+// fileSystem wraps the file system that Pebble uses, to intercept errors and manifest writes.
 type fileSystem struct {
 	vfs.FS
 	store *store
 }
 
-// Lock locks nothing: the log has locked the directory around the store, and a database that cannot be
-// closed would not let go of a lock.
+// Lock does nothing. Log has already locked the parent directory, and a database that cannot be closed would never
+// release its own lock.
 func (fileSystem) Lock(string) (io.Closer, error) { return io.NopCloser(nil), nil }
 
 // OpenDir opens a directory, in order to sync it.
@@ -27,7 +27,7 @@ func (fs fileSystem) OpenDir(name string) (vfs.File, error) {
 	return directory{d, fs.store}, nil
 }
 
-// Create notes what is written to a manifest.
+// Create creates a file. It tracks manifests and write-ahead log files, and throttles retries for tables.
 func (fs fileSystem) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	if base := fs.PathBase(name); strings.HasPrefix(base, "MANIFEST-") {
 		return fs.createManifest(name, base, category)
@@ -50,13 +50,14 @@ func (fs fileSystem) createManifest(name, base string, category vfs.DiskWriteCat
 	return &manifest{File: f, watermark: fs.store.watermark, name: base, sum: xxhash.New()}, nil
 }
 
-// ReuseForWrite makes a file of one that is not needed any more.
+// ReuseForWrite recycles an obsolete file.
 func (fs fileSystem) ReuseForWrite(old, name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	f, err := fs.FS.ReuseForWrite(old, name, category)
 	return fs.wrapWAL(name, f, err)
 }
 
-// wrapWAL looks after a file of the write-ahead log, from its beginning on.
+// wrapWAL wraps f in a walFile if it belongs to the write-ahead log. It also checks the error from creating such a
+// file.
 func (fs fileSystem) wrapWAL(name string, f vfs.File, err error) (vfs.File, error) {
 	if !strings.HasSuffix(name, ".log") {
 		return f, err
@@ -67,8 +68,9 @@ func (fs fileSystem) wrapWAL(name string, f vfs.File, err error) (vfs.File, erro
 	return walFile{f, fs.store}, nil
 }
 
-// checkWAL does not return when the write-ahead log cannot be written: where Pebble goes from one of its files to the
-// next it would panic in a place where the whole process ends, whoever recovers.
+// checkWAL returns err, except that it never returns from a write-ahead log error once the database is open. Given
+// such an error while it rotates the log, Pebble would panic in a way that no recover can keep from ending the
+// process.
 func (s *store) checkWAL(err error) error {
 	if err != nil && s.open.Load() {
 		s.abandonGoroutine(err)
@@ -76,8 +78,8 @@ func (s *store) checkWAL(err error) error {
 	return err
 }
 
-// walFile is a file of the write-ahead log. That space cannot be set aside for it is no failure: not every file
-// system can, and Pebble writes all the same.
+// walFile is a file of the write-ahead log. Errors from Preallocate are not checked: some file systems do not support
+// it, and Pebble writes anyway.
 type walFile struct {
 	vfs.File
 	store *store
@@ -97,10 +99,10 @@ func (w walFile) SyncTo(length int64) (bool, error) {
 	return full, w.store.checkWAL(err)
 }
 
-// Unwrap is for Pebble, which asks what it really works on.
+// Unwrap returns the underlying file system, as vfs.FS requires.
 func (fs fileSystem) Unwrap() vfs.FS { return fs.FS }
 
-// directory is an open directory. Pebble panics when it cannot be synced.
+// directory is an open directory. It intercepts sync errors, on which Pebble would panic.
 type directory struct {
 	vfs.File
 	store *store
@@ -114,7 +116,8 @@ func (d directory) Sync() error {
 	return nil
 }
 
-// manifest is the file in which Pebble lists its tables, from one goroutine at a time.
+// manifest is the file in which Pebble lists its tables. Each sync records its size and checksum in the watermark.
+// Pebble uses it from one goroutine at a time.
 type manifest struct {
 	vfs.File
 	watermark *watermark

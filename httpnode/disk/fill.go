@@ -11,27 +11,28 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// partialMarker is what the marker says as long as a directory is being filled. Releases that do not know it refuse the
-// directory as well, since it names no format.
+// partialMarker is the content of the marker while a directory is being filled. It names no format, so older releases
+// reject the directory too.
 const partialMarker = "Data directory of a Sequitur node, not whole: a restore is under way or was interrupted\n"
 
-// unitSize is how many bytes become durable together, at least.
+// unitSize is the minimum number of bytes that are synced together.
 const unitSize = 1 << 20
 
-// Filling is a data directory that is being filled with records, as by a restore. Until it is complete, Open refuses
-// the directory with ErrPartial, whenever this process ends, and whatever a power cut leaves. Use it from one goroutine.
+// Filling is a data directory that is being filled with records, for example by a restore. Until Complete succeeds,
+// Open rejects the directory with ErrPartial, even after a crash or a power failure. A Filling is not safe for
+// concurrent use.
 type Filling struct {
 	log       *Log
 	position  core.Position
 	unit      []core.Record
-	size      int        // of the records of unit, in bytes
-	flushSize int        // of them, in bytes, to become durable together
-	reached   chan error // one element for each position, or one if there will be no more
+	size      int        // bytes in unit
+	flushSize int        // unit is flushed at this size
+	reached   chan error // receives nil for each durable position, or one final error
 }
 
-// Vacant tells whether Fill can have a directory: there is none, or nothing is in it but what another Filling left
-// that was never complete. A nil fs stands for that of the operating system. Errors: ErrOccupied, or those of the
-// operating system.
+// Vacant returns nil if Fill can use dir: it does not exist, is empty, or holds only the remains of an incomplete
+// Filling. Otherwise it returns ErrOccupied or an operating system error. If fs is nil, the operating system's file
+// system is used.
 func Vacant(fs vfs.FS, dir string) error {
 	if fs == nil {
 		fs = vfs.Default
@@ -54,14 +55,14 @@ func Vacant(fs vfs.FS, dir string) error {
 	return nil
 }
 
-// partial tells whether the marker says that a directory is not whole.
+// partial reports whether dir is marked as incomplete.
 func partial(fs vfs.FS, dir string) bool {
 	text, err := readFile(fs, fs.PathJoin(dir, markerName))
 	return err == nil && string(text) == partialMarker
 }
 
-// Fill begins to fill a directory, which is made if there is none. Errors: those of Vacant, ErrInUse. The caller
-// closes the result.
+// Fill starts to fill dir, creating it if necessary. It returns the errors of Vacant, or ErrInUse. The caller must
+// close the result.
 func Fill(dir string, options Options) (*Filling, error) {
 	l := newLog(dir, options)
 	l.filling = true
@@ -76,8 +77,9 @@ func Fill(dir string, options Options) (*Filling, error) {
 	return f, nil
 }
 
-// prepareFill marks a directory as one that is being filled, before anything is in it, and removes what another Filling
-// left there. Nobody else gets at the directory any more, but somebody may have had it since it was looked at.
+// prepareFill marks the directory as incomplete before any data is written, and removes the remains of an earlier
+// Filling. It repeats Vacant under the lock, because another process may have used the directory since the first
+// check.
 func (l *Log) prepareFill() error {
 	if err := Vacant(l.fs, l.dir); err != nil {
 		return err
@@ -94,7 +96,7 @@ func (l *Log) prepareFill() error {
 	return l.explain(err)
 }
 
-// Add adds a record; it may wait until those before it are durable. No key may be there twice.
+// Add adds a record. It may block until earlier records are durable. Each key may be added only once.
 func (f *Filling) Add(r core.Record) error {
 	f.unit = append(f.unit, r)
 	if f.size += len(r.Key) + len(r.Value); f.size < f.flushSize {
@@ -111,7 +113,7 @@ func (f *Filling) flush() error {
 	return <-f.reached
 }
 
-// Complete makes all of it durable and ends the filling: from now on the directory is one like any other.
+// Complete makes all records durable and marks the directory as complete, so that Open accepts it.
 func (f *Filling) Complete() error {
 	if err := f.flush(); err != nil {
 		return err
@@ -122,5 +124,5 @@ func (f *Filling) Complete() error {
 	return f.log.writeMarker(completeMarker)
 }
 
-// Close frees everything.
+// Close releases the directory and all other resources.
 func (f *Filling) Close() error { return f.log.Close() }

@@ -19,7 +19,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// toFill is what tests fill a directory with: a few units.
+// toFill returns enough records for a few units, and the expected contents.
 func toFill() (records []core.Record, want map[string]string) {
 	want = map[string]string{}
 	for i := range 8 {
@@ -30,7 +30,7 @@ func toFill() (records []core.Record, want map[string]string) {
 	return records, want
 }
 
-// fill is a restore from its beginning to its end.
+// fill runs a complete restore.
 func fill(fs vfs.FS, records []core.Record) error {
 	f, err := Fill(dir, Options{FS: fs})
 	if err != nil {
@@ -48,14 +48,14 @@ func fill(fs vfs.FS, records []core.Record) error {
 	return errors.Join(err, f.Close())
 }
 
-// hasContent tells whether anything is in a directory that a new one has not.
+// hasContent reports whether the directory has files that a new one would not have.
 func hasContent(fs vfs.FS) bool {
 	names, err := fs.List(dir)
 	return err == nil && foreignFile(names) != ""
 }
 
-// TestFillInterrupted ends a restore at each of its writes, with any part of what was not synced: nothing is left, or
-// all of it, or a directory that is refused, and that a restore fills anew.
+// TestFillInterrupted crashes a restore at each write, keeping none, some or all unsynced data. The directory must be
+// empty, complete, or rejected by Open and usable for another restore.
 func TestFillInterrupted(t *testing.T) {
 	records, want := toFill()
 	memory := vfs.NewCrashableMem()
@@ -106,7 +106,8 @@ func TestFillInterrupted(t *testing.T) {
 	}
 }
 
-// TestFillFails has the file system refuse every write from the n-th on: the restore says so, and no node starts.
+// TestFillFails fails every write from the n-th on. The restore must report the error, and no node may start with
+// partial data.
 func TestFillFails(t *testing.T) {
 	records, want := toFill()
 	failing := func(n int64) (fs *vfs.MemFS, err error) {
@@ -141,7 +142,7 @@ func TestFillFails(t *testing.T) {
 	}
 }
 
-// TestVacant are directories that are not filled; nothing in them changes.
+// TestVacant checks which directories Fill accepts, and that rejected ones stay unchanged.
 func TestVacant(t *testing.T) {
 	records, _ := toFill()
 	half := vfs.NewCrashableMem()
@@ -181,7 +182,7 @@ func TestVacant(t *testing.T) {
 	}
 }
 
-// TestFillInUse wants one restore at a time in a directory, and no node meanwhile.
+// TestFillInUse checks that a restore excludes both nodes and other restores from the directory.
 func TestFillInUse(t *testing.T) {
 	dir := t.TempDir()
 	first, err := Fill(dir, Options{})

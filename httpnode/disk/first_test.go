@@ -15,8 +15,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// collectCrashStates starts a log on a file system that holds nothing that was acknowledged, and adds what is there before each
-// change: what a process leaves that is killed, or a computer whose power is cut.
+// collectCrashStates opens a log on fs, which must hold no acknowledged data. Before each write it adds to the map
+// the states that a killed process and a power failure would leave.
 func collectCrashStates(t *testing.T, fs *vfs.MemFS, to map[string]*vfs.MemFS) {
 	t.Helper()
 	var mu sync.Mutex
@@ -38,8 +38,7 @@ func collectCrashStates(t *testing.T, fs *vfs.MemFS, to map[string]*vfs.MemFS) {
 	}
 }
 
-// TestKilledTwice ends the first start at every change of the directory, and the second one as well: the third finds
-// nothing to complain about.
+// TestKilledTwice crashes the first and the second start at every write. The third start must succeed.
 func TestKilledTwice(t *testing.T) {
 	once, twice := map[string]*vfs.MemFS{}, map[string]*vfs.MemFS{}
 	collectCrashStates(t, vfs.NewCrashableMem(), once)
@@ -56,8 +55,8 @@ func TestKilledTwice(t *testing.T) {
 	}
 }
 
-// TestKilledWhileClaiming ends the first start at each change until the directory is claimed. What the second start
-// calls durable is there after a power cut, and so are all directories above it.
+// TestKilledWhileClaiming aborts the first start at each write until the directory is claimed. Data that the second
+// start reports as durable must survive a power failure, along with all parent directories.
 func TestKilledWhileClaiming(t *testing.T) {
 	const dir = "/srv/nodes/first"
 	for n, whole := 0, false; !whole; n++ {

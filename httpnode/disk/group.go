@@ -9,9 +9,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// group is the records of consecutive steps, which are written as one.
+// group holds the records of consecutive steps, which are committed as one batch.
 type group struct {
-	forget  bool // what was written before is void
+	forget  bool // discard all earlier records
 	records []core.Record
 }
 
@@ -23,19 +23,19 @@ func (g *group) add(forget bool, records []core.Record) {
 	g.records = append(g.records, records...)
 }
 
-// maxSpare is how many records a group keeps room for while it is empty.
+// maxSpare is the largest capacity, in records, that an empty group retains.
 const maxSpare = 1 << 12
 
 func (g *group) reset() {
-	clear(g.records) // what they point to is free
+	clear(g.records) // let the GC free the keys and values
 	if g.records = g.records[:0]; cap(g.records) > maxSpare {
 		g.records = nil
 	}
 	g.forget = false
 }
 
-// encode puts a group, which ends at a position, into an empty batch. Nearly every step replaces the same few
-// records, those with keys of one byte: of these only the last one counts.
+// encode adds the group and its end position to an empty batch. Nearly every step overwrites the same few records,
+// those with one-byte keys, so only the last version of each is written.
 func (g *group) encode(batch *pebble.Batch, position core.Position) (err error) {
 	if g.forget {
 		err = batch.DeleteRange(firstRecord, recordsEnd, nil)

@@ -1,17 +1,17 @@
-// Package disk keeps what a node must not lose in a directory: the records of its machine, in Pebble.
-// It knows of a record only that it has a key, and replaces the earlier one with the same key.
+// Package disk stores the records of a node's machine durably in a directory, using Pebble. Records are opaque to it:
+// each has a key, and replaces the earlier record with that key.
 //
-// When a write or a sync fails, the log writes nothing more and says so: the node halts (advanced in httpnode/durable.go), and its
-// process ends.
+// When a write or a sync fails, the log stops writing and reports the error. The node then halts (onDurable in
+// httpnode/durable.go), and its process exits.
 //
 // # Reading order
 //
 //	log.go                    Log: Open, Restore, Close, the default of --min-free
-//	writer.go, group.go       one sync for many appends, and when it is put off; their batch
-//	directory.go              the data directory: its lock, marker and format, when it is refused, setting damage aside
-//	watermark.go              what is known to be durable, so that a lost end of the log is noticed
-//	pebble.go, filesystem.go  Pebble's options, and its errors in words; failed writes and syncs of its log and manifest
-//	chores.go                 failed or slow flushes and compactions: no space or an exceeded quota counts as a full disk
+//	writer.go, group.go       group commit and postponed syncs; encoding a batch
+//	directory.go              the data directory: lock, marker, format, unusable directories, setting corrupt data aside
+//	watermark.go              the recorded durable position, which detects a truncated log
+//	pebble.go, filesystem.go  Pebble's options and error messages; failed writes and syncs of its log and manifest
+//	background.go             failed or slow flushes and compactions; no space or an exceeded quota counts as a full disk
 //	snapshot.go, fill.go      reading all records for a backup; filling a directory for a restore
 package disk
 
@@ -34,32 +34,31 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/spool"
 )
 
-// Keys of Pebble. Those of records begin with a byte that is not zero.
+// Keys in Pebble. The keys of records begin with a nonzero byte.
 var (
-	positionKey = []byte{0} // the position up to which everything is there, 8 bytes, most significant first
+	positionKey = []byte{0} // holds the position of the last batch: 8 bytes, big-endian
 	firstRecord = []byte{1}
 	recordsEnd  = []byte{0xFF}
 )
 
 // Options of Open. The zero value is ready to use.
 type Options struct {
-	// SetAside has damaged data moved out of the way, into a directory within, where it is left. The
-	// node starts without memory then.
+	// SetAside moves corrupt data into a subdirectory, where it is kept, instead of failing. The node then starts
+	// without data.
 	SetAside bool
 
-	// MinFree is how many bytes of the file system are to be left free: with less nothing new is begun. 0 stands for
-	// DefaultMinFree, or a twentieth of the file system if that is less.
+	// MinFree is the free space, in bytes, below which the node starts no new writes. If 0, it is DefaultMinFree or a
+	// twentieth of the file system, whichever is less.
 	MinFree uint64
 
-	// MaxMemory is how many bytes the process may take. With little of it less is gathered there before it is written to
-	// a table. 0: no limit.
+	// MaxMemory is the memory limit of the process in bytes, or 0 for none. A low limit shrinks Pebble's memtables.
 	MaxMemory uint64
 
 	Logger *slog.Logger // nil: discard
-	FS     vfs.FS       // nil: that of the operating system; Pebble's others are for tests
+	FS     vfs.FS       // nil: the operating system's; others are for tests
 }
 
-// Log is the log of one node, as httpnode.Log wants it. Make one with Open.
+// Log is the on-disk log of one node. It implements httpnode.Log. Create one with Open.
 type Log struct {
 	dir       string
 	fs        vfs.FS
@@ -71,32 +70,32 @@ type Log struct {
 	lock      io.Closer // on the directory
 
 	watermark   *watermark
-	known       mark // where the watermark was
+	known       mark // the watermark found by Open
 	store       *store
-	storeClosed bool // the store is closed
+	storeClosed bool // set by closeStore
 	advanced    func(core.Position, error)
-	written     chan struct{} // closed when the writer has ended; nil before Start
+	written     chan struct{} // closed when the writer exits; nil before Start
 
-	committing chan struct{}  // holds an element while something is written that is not synced yet
-	reading    sync.WaitGroup // snapshots that are open
+	committing chan struct{}  // semaphore, held from the start of a commit until it is synced
+	reading    sync.WaitGroup // open snapshots
 
-	restored     atomic.Uint64 // records that were read back
-	lastProgress time.Time     // when a log line said so
+	restored     atomic.Uint64 // records read by Restore
+	lastProgress time.Time     // when Restore last logged its progress
 
 	mu            sync.Mutex
-	work          sync.Cond     // signalled when there is more to write, or nothing more will come
-	pending       group         // appended, and not being written yet
-	end           core.Position // of what was appended
+	work          sync.Cond     // signalled when there is work for the writer, or on close
+	pending       group         // appended, but not yet taken by the writer
+	end           core.Position // position of the last Append
 	durable       core.Position
 	closing       bool
-	postponed     bool        // the next Append does not make pending wanted
-	wanted        bool        // somebody waits for what is pending
-	postponeTimer *time.Timer // makes pending wanted; nil before Start
+	postponed     bool        // the next Append does not set wanted
+	wanted        bool        // pending is to be written now
+	postponeTimer *time.Timer // sets wanted; nil before Start
 }
 
-// Open claims the directory, which is made if there is none. It changes nothing in a directory that it
-// refuses. Errors: ErrForeign, ErrPartial, ErrNewer, ErrInUse, or those of the operating system, with a text that says what
-// to do. The caller closes the log.
+// Open locks the data directory, creating it if necessary. It does not modify a directory that it rejects. It returns
+// ErrForeign, ErrPartial, ErrNewer, ErrInUse or an operating system error, with a message that suggests a remedy. The
+// caller must close the log.
 func Open(dir string, options Options) (*Log, error) {
 	l := newLog(dir, options)
 	if err := l.open(); err != nil {
@@ -114,7 +113,7 @@ func newLog(dir string, options Options) *Log {
 	if l.logger == nil {
 		l.logger = slog.New(slog.DiscardHandler)
 	}
-	l.logger = spool.Logger(l.logger) // neither Pebble nor a start may wait for it
+	l.logger = spool.Logger(l.logger) // logging must block neither Pebble nor startup
 	return l
 }
 
@@ -128,8 +127,8 @@ func (l *Log) open() (err error) {
 	return nil
 }
 
-// Restore reads everything back, before anything is changed. Errors: ErrCorrupt, or those of the
-// operating system.
+// Restore reads all records, before anything in the store is modified. It returns ErrCorrupt or an operating system
+// error.
 func (l *Log) Restore() ([]core.Record, core.Position, error) {
 	records, position, err := l.read()
 	if errors.Is(err, ErrCorrupt) && l.setsAside {
@@ -176,8 +175,8 @@ func (l *Log) read() ([]core.Record, core.Position, error) {
 	return records, position, l.explain(errors.Join(err, s.close()))
 }
 
-// checkUninitialized checks a store that has no manifest, and of which nothing was durable as far as is known: the first start
-// ended before Pebble had made it, and then nothing was written either.
+// checkUninitialized checks a store that has no manifest and no known durable data. That is legitimate only if the
+// first start crashed before Pebble had created the database, in which case no data file has contents.
 func (l *Log) checkUninitialized() error {
 	names, err := l.fs.List(l.path(storeName))
 	if err != nil {
@@ -191,14 +190,14 @@ func (l *Log) checkUninitialized() error {
 		if err != nil {
 			return l.explain(err)
 		}
-		if info.Size() > 0 { // Pebble makes a first log before its manifest counts, and writes to it afterwards
+		if info.Size() > 0 { // Pebble creates its first log before the manifest is valid, but writes to it only afterwards
 			return l.explain(fmt.Errorf("it has %s and no manifest", name))
 		}
 	}
 	return nil
 }
 
-// countRestored counts a record that is read back, and tells of it now and then.
+// countRestored counts a restored record and periodically logs the progress.
 func (l *Log) countRestored() {
 	const often, interval = 1 << 12, 2 * time.Second
 	n := l.restored.Add(1)
@@ -214,7 +213,7 @@ func (l *Log) countRestored() {
 	}
 }
 
-// Restored counts the records that Restore has read back; it may be called meanwhile.
+// Restored returns the number of records that Restore has read so far. It may be called concurrently with Restore.
 func (l *Log) Restored() uint64 { return l.restored.Load() }
 
 // replace sets the damaged store aside, so that an empty one takes its place.
@@ -227,8 +226,8 @@ func (l *Log) replace(damage error) error {
 	return l.explain(l.watermark.clear())
 }
 
-// Replace sets aside what Restore has returned, as somebody who understands it finds it damaged, if Options.SetAside
-// says so. Errors: ErrCorrupt, or those of the operating system.
+// Replace is called if the machine finds the restored records damaged. If Options.SetAside is set, it moves the store
+// aside and opens an empty one. Otherwise it returns ErrCorrupt. It may also return an operating system error.
 func (l *Log) Replace(damage error) error {
 	damage = l.explain(damage)
 	if !l.setsAside {
@@ -244,7 +243,7 @@ func (l *Log) Replace(damage error) error {
 	return err
 }
 
-// Start begins to write.
+// Start starts the writer, which reports progress and failure to advanced.
 func (l *Log) Start(advanced func(core.Position, error)) {
 	l.advanced = advanced
 	l.written = make(chan struct{})
@@ -253,17 +252,17 @@ func (l *Log) Start(advanced func(core.Position, error)) {
 	go l.reportFailure()
 }
 
-// DefaultMinFree is Options.MinFree on a large disk: what was appended within a second, and what Pebble needs to
-// tidy up, fit into it.
+// DefaultMinFree is the default of Options.MinFree on a large disk. It leaves room for one second of appends and for
+// Pebble's compactions.
 const DefaultMinFree = 256 << 20 // bytes
 
-// Space tells how many bytes of the file system are free, and how many are to be left. It may block.
+// Space returns the free bytes of the file system and the minimum that must stay free. It may block.
 func (l *Log) Space() (free, least uint64, err error) {
 	usage, err := l.fs.GetDiskUsage(l.dir)
 	if err != nil {
 		return 0, 0, fmt.Errorf("disk: the file system of %s: %w", l.dir, err)
 	}
-	if usage.TotalBytes == 0 { // ramfs, say, and some that are reached over a network
+	if usage.TotalBytes == 0 { // for example ramfs and some network file systems
 		return 0, 0, fmt.Errorf("disk: the file system of %s does not tell its size", l.dir)
 	}
 	if free, least = usage.AvailBytes, l.minFree; least == 0 {
@@ -275,7 +274,8 @@ func (l *Log) Space() (free, least uint64, err error) {
 	return free, least, nil
 }
 
-// reportFailure tells of a failure: Pebble may find one with locks of its own held, so it is told from here.
+// reportFailure passes a failure of the store to advanced. It runs in its own goroutine, because Pebble may hold its
+// locks when it detects the failure.
 func (l *Log) reportFailure() {
 	select {
 	case <-l.store.failed:
@@ -286,13 +286,13 @@ func (l *Log) reportFailure() {
 	}
 }
 
-// Close writes what was appended and frees everything.
+// Close writes all appended records and releases the log's resources.
 func (l *Log) Close() error {
 	defer spool.Drain(l.logger)
 	return errors.Join(l.closeStore(), l.watermark.close(), l.lock.Close())
 }
 
-// closeStore writes what was appended and closes the store, if it is open.
+// closeStore writes all appended records and closes the store, if it is open.
 func (l *Log) closeStore() error {
 	l.mu.Lock()
 	l.closing = true
@@ -302,7 +302,7 @@ func (l *Log) closeStore() error {
 		return nil
 	}
 	l.storeClosed = true
-	_ = l.store.guard(func() error { // reportFailure tells of the error
+	_ = l.store.guard(func() error { // reportFailure reports the error
 		if l.written != nil {
 			<-l.written
 		}

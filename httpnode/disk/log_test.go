@@ -22,7 +22,7 @@ import (
 
 const dir = "/data"
 
-// fataler is what tests and rapid's have in common.
+// fataler is the common subset of testing.T and rapid.T.
 type fataler interface {
 	Helper()
 	Fatal(args ...any)
@@ -35,7 +35,7 @@ type appender struct {
 	mu       sync.Mutex
 	changed  sync.Cond
 	position core.Position
-	advances int // how often it was told of a position
+	advances int // calls of the advanced callback
 	err      error
 }
 
@@ -70,7 +70,7 @@ func begin(t fataler, log *Log) (*appender, map[string]string, core.Position) {
 	return a, content(t, records), position
 }
 
-// wait returns once everything up to a position is durable, or why it will not be.
+// wait blocks until position is durable or the log fails.
 func (a *appender) wait(position core.Position) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -105,8 +105,8 @@ func mustClose(t fataler, log interface{ Close() error }) {
 	}
 }
 
-// TestCrash is a state machine: after a crash that keeps any part of what was not synced, the log is what it was
-// at one of the positions since the last one that it called durable.
+// TestCrash is a state machine test. After a crash that keeps any part of the unsynced data, the log must equal its
+// state at some position no earlier than the last one reported durable.
 func TestCrash(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		fs := vfs.NewCrashableMem()
@@ -164,11 +164,11 @@ func TestCrash(t *testing.T) {
 	})
 }
 
-// TestFailure has the file system refuse every write from the n-th on: the log says so, keeps what it called
-// durable, and can be closed.
+// TestFailure fails every write from the n-th on. The log must report the error, keep all durable data, and remain
+// closable.
 func TestFailure(t *testing.T) {
 	causes := []error{syscall.ENOSPC, syscall.EIO, syscall.EACCES}
-	inParallel(40, func(n int64) { // every place, for one cause
+	inParallel(40, func(n int64) { // every write, each with one of the causes
 		cause := causes[n%int64(len(causes))]
 		memory := vfs.NewMem()
 		log, _, _ := open(t, memory)
@@ -193,7 +193,7 @@ func TestFailure(t *testing.T) {
 	})
 }
 
-// onWrites calls f before each change of a file system.
+// onWrites returns a file system that calls f before each modification.
 func onWrites(fs vfs.FS, f func(op errorfs.Op) error) vfs.FS {
 	return errorfs.Wrap(fs, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Kind.ReadOrWrite() == errorfs.OpIsWrite && op.Kind != errorfs.OpFileClose {
@@ -203,7 +203,7 @@ func onWrites(fs vfs.FS, f func(op errorfs.Op) error) vfs.FS {
 	}))
 }
 
-// inParallel calls f with each number below n; a store that fails is waited for.
+// inParallel calls f concurrently for each number below n, because each failing store takes time to give up.
 func inParallel(n int64, f func(i int64)) {
 	var all sync.WaitGroup
 	for i := range n {
@@ -212,11 +212,10 @@ func inParallel(n int64, f func(i int64)) {
 	all.Wait()
 }
 
-// TestFailureBetweenFiles has the file system refuse every write from the n-th on, until Pebble has gone from one file
-// of its log to the next.
+// TestFailureBetweenFiles fails every write from the n-th on, for n up to and beyond Pebble's first log rotation.
 func TestFailureBetweenFiles(t *testing.T) {
 	const writes = 90
-	var between atomic.Int64 // attempts that ended after another file was begun
+	var between atomic.Int64 // runs that failed after a second file was created
 	inParallel(writes, func(n int64) {
 		memory := vfs.NewMem()
 		var done, logs atomic.Int64
@@ -244,7 +243,7 @@ func TestFailureBetweenFiles(t *testing.T) {
 	}
 }
 
-// appendUntilFailure opens a log and appends values of some size.
+// appendUntilFailure opens a log and appends values of the given size until the log fails.
 func appendUntilFailure(t *testing.T, fs vfs.FS, size int) (durable core.Position, err error) {
 	t.Helper()
 	log, err := Open(dir, Options{FS: fs})

@@ -14,14 +14,14 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// large is a value of which a few make Pebble begin another file of its write-ahead log.
+// large is big enough that a few such values make Pebble rotate its write-ahead log.
 var large = []byte(strings.Repeat("large", 20_000))
 
 func largeRecord(at core.Position) []core.Record {
 	return []core.Record{{Key: fmt.Append(nil, at), Value: large}}
 }
 
-// TestMarkFollows looks at the mark before each sync: it never says that something is durable which is not.
+// TestMarkFollows checks before each sync that the watermark is never ahead of the durable data.
 func TestMarkFollows(t *testing.T) {
 	memory := vfs.NewMem()
 	var mu sync.Mutex

@@ -18,54 +18,54 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// Sizes of Pebble, in bytes. A node reads its records only when it starts, so there is no use for a cache.
+// Pebble's sizes, in bytes. The cache is small because a node serves reads from memory.
 const (
 	memTableSize = 16 << 20
 	cacheSize    = 1 << 20
 )
 
-// store is Pebble, opened once.
+// store is an open Pebble database.
 type store struct {
 	db        *pebble.DB
 	logger    *slog.Logger
 	watermark *watermark
-	health    io.Closer     // ends looking for a slow disk
-	failed    chan struct{} // closed when Pebble cannot go on
-	ending    chan struct{} // closed when it is about to be closed
+	health    io.Closer     // stops the slow-disk checks
+	failed    chan struct{} // closed on a fatal error
+	ending    chan struct{} // closed when close is called
 
 	once  sync.Once
-	fault error       // why; set before failed is closed
-	stuck atomic.Bool // a goroutine of Pebble was left behind: it cannot be closed any more
-	open  atomic.Bool // Pebble has opened it
-	ready atomic.Bool // it can be written to
+	fault error       // the fatal error; set before failed is closed
+	stuck atomic.Bool // a Pebble goroutine was abandoned, so the database cannot be closed
+	open  atomic.Bool // pebble.Open has returned
+	ready atomic.Bool // openStore has succeeded
 
 	background backgroundStatus
-	slow       logLimiter // log lines
+	slow       logLimiter // for slow-disk warnings
 }
 
-// What a store is opened for. Reading changes nothing in the directory.
+// Modes of openStore. Opening for reading does not modify the directory.
 const (
 	forReading = true
 	forWriting = false
 )
 
-// openStore opens the database of a log, and makes it if it is opened for writing.
+// openStore opens the log's database. When it opens for writing, it creates the database if necessary.
 func openStore(l *Log, readOnly bool) (*store, error) {
 	s := &store{logger: l.logger, watermark: l.watermark, failed: make(chan struct{}), ending: make(chan struct{})}
 	s.background.noSpaceIsFatal = l.filling
-	// Pebble looks for a slow disk only if it is left to choose the file system.
+	// Pebble adds slow-disk checks only to its default file system.
 	var fs vfs.FS
 	fs, s.health = vfs.WithDiskHealthChecks(l.fs, slowAfter, nil, s.onDiskSlow)
 	err := s.guard(func() (err error) {
 		if s.db, err = pebble.Open(l.path(storeName), s.options(fs, readOnly, l.maxMemory)); err != nil {
-			return err // Pebble has closed what it had opened
+			return err // Pebble has cleaned up
 		}
 		s.open.Store(true)
 		if readOnly || l.end > 0 {
 			return nil
 		}
-		// Pebble begins the log of a new store in its oldest format, in which damage in the middle may pass for the
-		// end. This begins another one, before anything is written.
+		// Pebble writes the first log of a new store in its oldest format, in which corruption can be mistaken for
+		// the end of the log. Flushing starts a new log before anything is written.
 		if err = s.db.Flush(); err != nil {
 			err = errors.Join(err, s.db.Close())
 		}
@@ -78,8 +78,8 @@ func openStore(l *Log, readOnly bool) (*store, error) {
 	return s, nil
 }
 
-// guard calls f. If Pebble finds meanwhile that it cannot go on, f may never return: then it is left behind, and
-// the database with it.
+// guard calls f. If Pebble hits a fatal error meanwhile, f may never return. guard then abandons both f and the
+// database.
 func (s *store) guard(f func() error) error {
 	result := make(chan error, 1)
 	go func() { result <- f() }()
@@ -89,7 +89,7 @@ func (s *store) guard(f func() error) error {
 	case <-s.failed:
 	}
 	select {
-	case err := <-result: // of damage, say, which f saw as well
+	case err := <-result: // f may have seen the same error, such as corruption
 		return errors.Join(s.fault, err)
 	case <-time.After(time.Second):
 		s.stuck.Store(true)
@@ -97,10 +97,11 @@ func (s *store) guard(f func() error) error {
 	}
 }
 
-// slabSize is how much memory for records is made at a time: a call for each takes longer than reading it.
+// slabSize is the unit in which memory for records is allocated. An allocation per record would take longer than
+// reading it.
 const slabSize = 256 << 10
 
-// read returns all records, and the position up to which they are there. It calls found with every one.
+// read returns all records and their position. It calls found once per record.
 func (s *store) read(found func()) (records []core.Record, position core.Position, err error) {
 	err = s.guard(func() error {
 		var slab []byte
@@ -131,7 +132,7 @@ func (s *store) read(found func()) (records []core.Record, position core.Positio
 		return errors.Join(err, iterator.Close())
 	})
 	if err != nil {
-		return nil, 0, err // what was read may still be written to
+		return nil, 0, err // an abandoned goroutine may still write to records
 	}
 	return records, position, nil
 }
@@ -143,7 +144,8 @@ func (s *store) options(fs vfs.FS, readOnly bool, memory uint64) *pebble.Options
 	}
 	return &pebble.Options{
 		FS: fileSystem{fs, s}, ReadOnly: readOnly, Logger: s, CacheSize: cacheSize, MemTableSize: tableSize,
-		// WAL chunks that tell a torn end from damage, so that damage is never taken for the end.
+		// This format distinguishes a torn final write from corruption, so corruption is never mistaken for the end
+		// of the log.
 		FormatMajorVersion: pebble.FormatWALSyncChunks,
 		EventListener: &pebble.EventListener{
 			BackgroundError: s.onBackgroundError,
@@ -156,7 +158,7 @@ func (s *store) options(fs vfs.FS, readOnly bool, memory uint64) *pebble.Options
 	}
 }
 
-// fail notes that nothing can be written any more. The first one says why.
+// fail records a fatal error. Only the first one is kept.
 func (s *store) fail(err error) {
 	s.once.Do(func() {
 		s.fault = err
@@ -164,7 +166,7 @@ func (s *store) fail(err error) {
 	})
 }
 
-// err is why nothing can be written any more; nil if it can.
+// err returns the fatal error, or nil if the store is writable.
 func (s *store) err() error {
 	select {
 	case <-s.failed:
@@ -183,7 +185,7 @@ func (s *store) close() error {
 	return errors.Join(s.guard(s.db.Close), s.health.Close())
 }
 
-// Infof, Errorf and Fatalf are Pebble's way to talk.
+// Infof, Errorf and Fatalf implement pebble.Logger.
 func (s *store) Infof(format string, args ...any) {
 	s.logger.Debug("pebble: " + fmt.Sprintf(format, args...))
 }
@@ -192,10 +194,10 @@ func (s *store) Errorf(format string, args ...any) {
 	s.logger.Warn("pebble: " + fmt.Sprintf(format, args...))
 }
 
-// Fatalf must not return. Who waits for the goroutine learns why from failed.
+// Fatalf must not return. Goroutines that wait for the caller learn of the error through failed.
 func (s *store) Fatalf(format string, args ...any) {
 	err := fmt.Errorf(format, args...)
-	for _, arg := range args { // the text alone would not tell what kind it is
+	for _, arg := range args { // keep the original error for errors.Is
 		if cause, ok := arg.(error); ok {
 			err = cause
 		}
@@ -203,15 +205,15 @@ func (s *store) Fatalf(format string, args ...any) {
 	s.abandonGoroutine(err)
 }
 
-// abandonGoroutine leaves a goroutine of Pebble behind, which cannot go on. It must not even end: what it defers would unlock
-// what is not locked, and that ends the process.
+// abandonGoroutine records a fatal error and blocks the calling Pebble goroutine forever. The goroutine must not even
+// exit: its deferred calls would unlock an unlocked mutex, which crashes the process.
 func (s *store) abandonGoroutine(err error) {
 	s.stuck.Store(true)
 	s.fail(err)
 	select {}
 }
 
-// explain says what an error of Pebble means to who runs the node.
+// explain turns an error from Pebble into a message for the operator.
 func (l *Log) explain(err error) error {
 	switch {
 	case err == nil, errors.Is(err, ErrCorrupt):
@@ -224,7 +226,7 @@ func (l *Log) explain(err error) error {
 		return l.dirError("cannot be written", err)
 	case l.filling, errors.As(err, new(syscall.Errno)) && !errors.Is(err, syscall.ENOENT):
 		return fmt.Errorf("disk: the data directory %s: %w", l.dir, err)
-	default: // what is no trouble of the operating system is one of the content
+	default: // any error that is not from the operating system indicates corrupt data
 		return fmt.Errorf("%w: the data in %s cannot be trusted any more; the other nodes have copies: start with --replace-corrupt to set it aside and return without memory (%w)", ErrCorrupt, l.dir, err)
 	}
 }

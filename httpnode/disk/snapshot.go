@@ -11,23 +11,25 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// ErrClosed says that a log is closed, or not open yet.
+// ErrClosed is returned if the log is closed or has not been restored yet.
 var ErrClosed = errors.New("disk: the log is not open")
 
-// cancelCheckInterval is how many records are read before anybody looks whether to go on.
+// cancelCheckInterval is the number of records that a snapshot reads between checks for cancellation.
 const cancelCheckInterval = 256
 
-// Snapshot calls begin with a position, and then record with all records as they were there: all of them are durable,
-// and what is written meanwhile is not among them. The node goes on writing. What record is given is valid during the call. The
-// first error ends it, or the end of ctx, or Close. Errors: those, ErrClosed, and those of the operating system.
+// Snapshot reads a consistent, durable snapshot while the node keeps writing. It calls begin with the snapshot's
+// position, and then record for each record. The argument of record is valid only during the call.
+//
+// Snapshot stops at the first error from a callback, when ctx ends, or when the log is closed. It returns that error,
+// ErrClosed or an operating system error.
 func (l *Log) Snapshot(ctx context.Context, begin func(core.Position) error, record func(core.Record) error) (err error) {
 	if !l.beginReading() {
 		return ErrClosed
 	}
 	defer l.reading.Done()
 	select {
-	case l.committing <- struct{}{}: // nothing is written that is not synced
-	case <-l.store.failed: // so that what is being written may never be
+	case l.committing <- struct{}{}: // no unsynced commit is in progress
+	case <-l.store.failed: // the commit in progress may never finish
 		return l.explain(l.store.err())
 	}
 	snapshot := l.store.db.NewSnapshot()
@@ -46,7 +48,7 @@ func (l *Log) Snapshot(ctx context.Context, begin func(core.Position) error, rec
 	return l.each(ctx, snapshot, record)
 }
 
-// beginReading announces a snapshot, unless the log is closing.
+// beginReading registers a snapshot. It returns false if the log is not open.
 func (l *Log) beginReading() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

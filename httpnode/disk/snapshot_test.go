@@ -18,7 +18,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// TestSnapshot reads a log while it is written: each snapshot is what was there at its position, which is durable.
+// TestSnapshot takes snapshots during writes. Each must match the state at its position, and that position must be
+// durable.
 func TestSnapshot(t *testing.T) {
 	fs := vfs.NewCrashableMem()
 	log, _, _ := open(t, fs)
@@ -74,7 +75,7 @@ func TestSnapshot(t *testing.T) {
 	mustClose(t, log)
 }
 
-// TestSnapshotIsDurable has a sync take its time: what it makes durable is in no snapshot before.
+// TestSnapshotIsDurable blocks a sync, and checks that no snapshot includes the unsynced data.
 func TestSnapshotIsDurable(t *testing.T) {
 	var slow, done atomic.Bool
 	entered, release := make(chan struct{}), make(chan struct{})
@@ -113,7 +114,7 @@ func TestSnapshotIsDurable(t *testing.T) {
 	mustClose(t, log)
 }
 
-// TestSnapshotEnds ends snapshots before they are whole.
+// TestSnapshotEnds checks each way to abort a snapshot.
 func TestSnapshotEnds(t *testing.T) {
 	fs := vfs.NewMem()
 	log, _, _ := open(t, fs)

@@ -12,8 +12,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// mark is what is known to be durable: everything up to a position, and that a file of Pebble, its manifest,
-// begins with so many bytes of this checksum.
+// mark describes the data known to be durable: all records up to a position, and a prefix of Pebble's manifest with
+// the given size and checksum.
 type mark struct {
 	position core.Position
 	manifest string // name; "": none
@@ -21,10 +21,12 @@ type mark struct {
 	sum      uint64 // xxhash
 }
 
-// A watermark keeps a mark in a file of its own. Where a store, or its manifest, ends before the mark it has
-// been damaged: Pebble takes damage at an end for a write that a crash tore, and goes on with what is before.
-// The file is written after each sync and not synced itself, which costs next to nothing: it
-// survives the end of the process, and after a power cut it may only be too low.
+// A watermark stores a mark in a separate file. If the store or its manifest ends before the mark, it is corrupt.
+// Pebble alone would not notice, since it treats corruption at the end of a file as a torn write and continues
+// without that data.
+//
+// The file is written after each sync but is not synced itself, so it costs almost nothing. It survives a process
+// crash, and after a power failure it can only be too low.
 type watermark struct {
 	file vfs.File
 
@@ -32,7 +34,7 @@ type watermark struct {
 	mark mark
 }
 
-// openWatermark returns the mark that was there as well; zero: none, or none that can be read.
+// openWatermark opens the watermark and also returns the stored mark, which is zero if it is missing or unreadable.
 func openWatermark(fs vfs.FS, path string) (*watermark, mark, error) {
 	text, err := readFile(fs, path)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -59,8 +61,8 @@ func (w *watermark) setPosition(position core.Position) error {
 	return w.update(func(m *mark) { m.position = position })
 }
 
-// clear begins anew with an empty store. This is synced: the mark of the old one, if it came back after a power cut, would
-// say that the new one is damaged.
+// clear resets the mark for an empty store. It syncs, because the old mark could otherwise reappear after a power
+// failure and make the new store look corrupt.
 func (w *watermark) clear() error {
 	if err := w.update(func(m *mark) { *m = mark{} }); err != nil {
 		return err
@@ -68,9 +70,9 @@ func (w *watermark) clear() error {
 	return w.file.Sync()
 }
 
-// forget takes a manifest out of the mark, before another file takes its name: a process that ended between making a
-// manifest and using it leaves one that does not count, and the next process gives its number away again. This is
-// synced, or a power cut could leave the new file with the mark of the old one.
+// forget removes a manifest from the mark before a new file reuses its name. That happens if a process crashed
+// between creating a manifest and activating it. forget syncs, because a power failure could otherwise pair the new
+// file with the old mark.
 func (w *watermark) forget(manifest string) error {
 	w.mu.Lock()
 	named := w.mark.manifest == manifest
@@ -86,8 +88,8 @@ func (w *watermark) forget(manifest string) error {
 
 func (w *watermark) close() error { return w.file.Close() }
 
-// markSize is the size of a mark that is encoded, in bytes: checksum, position, size, sum, and a name that is
-// filled up with zeros. A write of one sector is not torn.
+// markSize is the size of an encoded mark in bytes: checksum, position, size, sum and a zero-padded name. It fits
+// into one sector, so a write cannot be torn.
 const markSize = 4*8 + 32
 
 func (m *mark) encode() []byte {
@@ -114,14 +116,15 @@ func decodeMark(text []byte) (m mark) {
 	}
 }
 
-// manifestIntact tells whether the manifest that a mark names, if it is still there, begins as it should.
+// manifestIntact reports whether the manifest named in the mark has the recorded prefix. It also reports true if that
+// manifest no longer exists.
 func (m *mark) manifestIntact(fs vfs.FS, store string) (bool, error) {
 	if m.manifest == "" {
 		return true, nil
 	}
 	text, err := readFile(fs, fs.PathJoin(store, m.manifest))
 	if errors.Is(err, os.ErrNotExist) {
-		return true, nil // Pebble has begun another one
+		return true, nil // Pebble has switched to a new manifest
 	}
 	return len(text) >= m.size && xxhash.Sum64(text[:m.size]) == m.sum, err
 }

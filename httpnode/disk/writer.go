@@ -26,18 +26,18 @@ func (l *Log) Append(forget bool, records []core.Record, position core.Position)
 	return l.durable
 }
 
-// maxPostpone is how long records wait for which nobody else does. A sync costs as much as many records in
-// it, and holds up the syncs for which somebody waits.
+// maxPostpone is the longest delay for records that no output is waiting for. A sync costs as much as writing many
+// records, and it delays the syncs that clients are waiting for.
 const maxPostpone = 10 * time.Millisecond
 
-// Postpone lets the records of the next Append wait until another Append or Hurry, or for maxPostpone.
+// Postpone lets the records of the next Append wait until another Append or Hurry, for at most maxPostpone.
 func (l *Log) Postpone() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.postponed = true
 }
 
-// Hurry has all that was appended written as soon as may be.
+// Hurry makes the writer commit all appended records as soon as possible.
 func (l *Log) Hurry() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -50,10 +50,10 @@ func (l *Log) want() {
 	l.work.Signal()
 }
 
-// busyGroup is the number of records from which on a group counts as one of many steps.
+// busyGroup is the number of records in a group at which the log is considered to be under load.
 const busyGroup = 16
 
-// write writes one group after the other: what was appended while one was written makes the next.
+// write is the group commit loop. The records appended during one commit form the next group.
 func (l *Log) write() {
 	defer close(l.written)
 	batch := l.store.db.NewBatch()
@@ -89,7 +89,8 @@ func (l *Log) commit(batch *pebble.Batch, position core.Position) error {
 	return l.watermark.setPosition(position)
 }
 
-// take waits for something to write, and swaps it for an empty group. There is nothing more when the log closes.
+// take waits for records to write and swaps them with the empty group g. more is false once the log is closing and
+// everything is written.
 func (l *Log) take(g *group, busy bool) (position core.Position, more bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -97,8 +98,8 @@ func (l *Log) take(g *group, busy bool) (position core.Position, more bool) {
 		l.wanted = false
 		l.work.Wait()
 	}
-	// Whoever is about to append something does it first: groups grow with the load. Without load
-	// that would only wake another thread.
+	// Yield to goroutines that are about to append, so that groups grow with the load. Without load, yielding would
+	// only wake another thread.
 	if busy {
 		l.mu.Unlock()
 		runtime.Gosched()

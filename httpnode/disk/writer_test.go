@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// TestLazily tells how long records wait, and what ends that.
+// TestLazily checks how long postponed records wait, and which calls end the wait.
 func TestLazily(t *testing.T) {
 	records := []core.Record{{Key: []byte("key"), Value: []byte("v")}}
 	const early = maxPostpone / 4
@@ -30,7 +30,7 @@ func TestLazily(t *testing.T) {
 				defer mustClose(t, log)
 				log.Append(false, records, 1)
 				must(t, log.wait(1))
-				log.Hurry() // it is about what is durable already
+				log.Hurry() // no effect, since everything is durable
 				synctest.Wait()
 				begin := time.Now()
 				log.Postpone()

@@ -1,16 +1,16 @@
-// Package apitest holds what every store must answer through the HTTP API, as data, for tests of real nodes: whoever
-// has started six of them plays the rows. It knows neither how they were started nor how they are built.
+// Package apitest is a table-driven conformance suite for the HTTP API. A test starts six real nodes and runs the
+// rows against them. The package does not depend on how the nodes are built or started.
 //
 // # Reading order
 //
-//	row.go                a request and what must come back, and how rows are played
-//	client.go, answer.go  asking a node; comparing its answer
-//	store.go              the rows for a whole store; sentences.go has answers that many rows share
-//	keys.go, listing.go   the rows for keys, and for pages of keys
-//	conditions.go         the rows for conditional writes
-//	changes.go            the rows for ids, counters, sets, leases and several keys
-//	badinput.go           the rows for wrong requests
-//	ledger.go             a session that knows what its keys must hold
+//	row.go                  Row, a request with its expected response, and how rows are run
+//	client.go, response.go  sending a request; checking the response
+//	cluster.go              rows for the view, shards and node states; bodies.go has common expected bodies
+//	keys.go, listing.go     rows for keys and listings
+//	conditions.go           rows for conditional writes
+//	changes.go              rows for idempotency keys, counters, sets, leases and transactions
+//	badinput.go             rows for invalid requests
+//	ledger.go               a session that checks that no acknowledged write is lost
 package apitest
 
 import (
@@ -24,30 +24,31 @@ import (
 // TokenHeader is the header that carries causal metadata both ways.
 const TokenHeader = "X-Causal-Metadata"
 
-// An Answer is a response.
+// An Answer is an HTTP response.
 type Answer struct {
 	Status  int
 	Text    string         // the body
-	Members map[string]any // of the JSON object that the body is, nil if there is none
+	Members map[string]any // the body, decoded as a JSON object; nil if there is none
 	Header  http.Header
 }
 
-// Token is the causal metadata that the client should send next.
+// Token returns the causal metadata that the client should send next.
 func (a Answer) Token() string { return a.Header.Get(TokenHeader) }
 
-// isStream tells whether the answer is a stream of changes. Text is the data of its first event then.
+// isStream reports whether the response is an event stream. Text is then the data of its first event.
 func (a Answer) isStream() bool {
 	return strings.HasPrefix(a.Header.Get("Content-Type"), "text/event-stream")
 }
 
-// String shortens the body.
+// String returns the status and the beginning of the body.
 func (a Answer) String() string { return fmt.Sprintf("%d %.400s", a.Status, a.Text) }
 
-// Check compares an answer with a status and the members of a JSON object, in
-// any order but byte for byte, so that numbers keep their digits; "*" stands
-// for any text but "", "?" for any, "#" for any number, "{}" for any object. A want of "" is no body at all. In any case the token of
-// the body must be that of the header, and methods must be listed when another
-// one was wrong or when they were asked for.
+// Check compares the response with a status and a JSON object. Members may be in any order, but values are compared
+// byte for byte, so that numbers must keep their digits. In want, "*" matches any non-empty string, "?" any string,
+// "#" any non-negative number and "{}" any object. An empty want requires an empty body.
+//
+// Check also requires that the tokens in the body and the header are equal, and that exactly the responses 204 and
+// 405 have an Allow header.
 func (a Answer) Check(status int, want string) error {
 	if a.Status != status {
 		return fmt.Errorf("status is %d, want %d %.400s", a.Status, status, want)
@@ -91,7 +92,7 @@ func (a Answer) Check(status int, want string) error {
 	return nil
 }
 
-// checkCode wants the code of an error, as JSON text, to be one that its status allows.
+// checkCode checks that an error code, given as JSON text, is valid for the status.
 func checkCode(status int, code string) error {
 	allowed := map[int]string{
 		http.StatusUnauthorized: `"denied"`, http.StatusForbidden: `"denied"`, http.StatusNotFound: `"not-found" "invalid"`, http.StatusConflict: `"conflict"`,
@@ -107,7 +108,7 @@ func checkCode(status int, code string) error {
 	return nil
 }
 
-// matches compares a member, nil if it is absent, with what it should be.
+// matches reports whether a member matches the pattern want. got is nil if the member is absent.
 func matches(got, want json.RawMessage) bool {
 	switch string(want) {
 	case `"*"`:

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestCheck breaks a right answer in every way.
+// TestCheck checks that Check detects each kind of mismatch.
 func TestCheck(t *testing.T) {
 	const right, want = `{"value":1.10,"causal-metadata":"t"}`, `{"causal-metadata":"*","value":1.10}`
 	right405 := Refused("no such method", "PUT")
@@ -57,8 +57,8 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// TestEveryRowIsThereOnce compares what is sent and what must come back; a row
-// of keys differs from another one by what has been sent before.
+// TestEveryRowIsThereOnce looks for duplicate rows. It skips the stories about keys, where identical rows can differ
+// in the requests that precede them.
 func TestEveryRowIsThereOnce(t *testing.T) {
 	limits := Limits{KeyLength: 50, ValueSize: 10_000}
 	for name, rows := range map[string][]Row{

@@ -2,8 +2,8 @@ package apitest
 
 import "strings"
 
-// BadInput is what a client may get wrong, in any order, and at last a look at
-// the key: none of it has left anything.
+// BadInput returns rows with invalid requests, which may run in any order, and a final row that checks that none of
+// them created the key.
 func BadInput(limits Limits) []Row {
 	const key = KeysPath + "bad"
 	rows := append(badPuts(key, limits), badTokens(key)...)
@@ -41,7 +41,7 @@ func badPuts(key string, limits Limits) []Row {
 	)
 }
 
-// badTokens are requests whose metadata or write concern nobody can read.
+// badTokens returns requests with malformed metadata or write concerns.
 func badTokens(key string) []Row {
 	var rows []Row
 	for _, method := range []string{"GET", "DELETE"} {
@@ -58,7 +58,7 @@ func badTokens(key string) []Row {
 	return append(rows, Row{Method: "GET", Path: key, Token: "nonsense", Status: 400, Want: Refused("*", "GET")})
 }
 
-// unsupportedOptions are writes that ask for what no node can do, or for two things at once.
+// unsupportedOptions returns writes with unsupported or contradictory options.
 func unsupportedOptions(key string) []Row {
 	var rows []Row
 	for _, header := range []string{"If-None-Match: none", `If-None-Match: "x"`, "If-Match: x", "If-Unmodified-Since: Sat, 31 Jan 2026 12:00:00 GMT"} {
@@ -75,7 +75,7 @@ func unsupportedOptions(key string) []Row {
 	return append(rows, errorRow("PUT", key+"?w=1", `{"value":1,"w":"all"}`, 400, "*"))
 }
 
-// badRoutes are paths that do not exist, and methods that they do not have.
+// badRoutes returns requests for unknown paths and unsupported methods.
 func badRoutes(key string) []Row {
 	noKey := strings.TrimSuffix(KeysPath, "/")
 	rows := []Row{errorRow("DELETE", KeysPath, ``, 404, "*"), errorRow("PUT", noKey, `{"value":1}`, 404, "*")}

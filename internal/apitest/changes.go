@@ -10,7 +10,7 @@ const (
 	versioned       = `"causal-metadata":"*","shard-id":"*"`
 )
 
-// changes takes keys through all writes that are POSTs or have an id, in one session.
+// changes returns one session that exercises every kind of POST and idempotent write.
 func changes() []Row {
 	rows := slices.Concat(idempotentWrites(), counterAndSet(), lease(), transactions())
 	for i := range rows {
@@ -24,7 +24,7 @@ func changes() []Row {
 	return rows
 }
 
-// withRetry is a row with an id, and its repetition.
+// withRetry returns r with an idempotency key, followed by its retry.
 func withRetry(id string, r Row) []Row {
 	r.Header = "Idempotency-Key: " + id
 	again := r
@@ -40,7 +40,7 @@ func deletes(key string) Row {
 	return Row{Method: "DELETE", Path: key, Status: 200, Want: `{"message":"Deleted successfully","doesExist":true,` + versioned + `}`}
 }
 
-// post changes a key; members are those of its answer, each with a comma.
+// post returns a POST on a key. members holds additional expected members, each followed by a comma.
 func post(key, body string, status int, members string) Row {
 	begin := map[int]string{
 		200: `{"message":"Updated successfully","replaced":true,`, 201: `{"message":"Added successfully","replaced":false,`,
@@ -94,7 +94,7 @@ func lease() []Row {
 }
 
 func transactions() []Row {
-	// The tags are those of the values 8, 9 and 10.
+	// EIGHT, NINE and TEN are the tags of these values.
 	names := strings.NewReplacer("ADA", `"key":"ada-{node}"`, "BO", `"key":"bo-{node}"`, "NOBODY", `"key":{"url":"%FFnobody"}`,
 		"EIGHT", `"\"LGJCMs3SIXcSlN-7\""`, "NINE", `"\"GVgeJ9587QD_HOUL\""`, "TEN", `"\"SkTcFTZCBKgP6A6Q\""`)
 	several := func(changes string, status int, members string) Row {
@@ -121,7 +121,7 @@ func transactions() []Row {
 	)
 }
 
-// badPosts are changes of a key that are wrong.
+// badPosts returns invalid POST requests.
 func badPosts(key string) []Row {
 	var rows []Row
 	for _, body := range []string{``, `{"value":1}`, `{"add":0.5}`, `{"add":1,"insert":[]}`, `{"add":1,"ttl":5}`, `{"lease":"ada"}`} {

@@ -13,15 +13,14 @@ import (
 	"time"
 )
 
-// A Client sends requests to nodes, each known by its base URL. The zero value
-// is of no use.
+// A Client sends requests to nodes, which are identified by their base URLs. Create one with NewClient.
 type Client struct {
 	ctx  context.Context
 	http *http.Client
 }
 
-// NewClient makes a client whose requests end with ctx, and after 40 s. It
-// follows no redirect.
+// NewClient returns a client whose requests are canceled with ctx and time out after 40 s. It does not follow
+// redirects.
 func NewClient(ctx context.Context, transport http.RoundTripper) Client {
 	return Client{ctx: ctx, http: &http.Client{
 		Transport:     transport,
@@ -30,8 +29,8 @@ func NewClient(ctx context.Context, transport http.RoundTripper) Client {
 	}}
 }
 
-// Try sends a request; header is a list of names and values. A body that is
-// not a JSON object is an error, unless there must be none.
+// Try sends a request. header alternates names and values. A body that is not a JSON object is an error, except for
+// HEAD and status 204.
 func (c Client) Try(url, method, path, body string, header ...string) (a Answer, err error) {
 	request, err := http.NewRequestWithContext(c.ctx, method, url+path, strings.NewReader(body))
 	if err != nil {
@@ -73,7 +72,7 @@ func firstEvent(stream io.Reader) ([]byte, error) {
 	}
 }
 
-// Ask is Try that must succeed.
+// Ask is like Try, but fails the test on an error.
 func (c Client) Ask(t *testing.T, url, method, path, body string, header ...string) Answer {
 	t.Helper()
 	a, err := c.Try(url, method, path, body, header...)
@@ -83,7 +82,7 @@ func (c Client) Ask(t *testing.T, url, method, path, body string, header ...stri
 	return a
 }
 
-// Until sends GET until ok, for at most limit.
+// Until repeats a GET until ok accepts the response. It fails the test after limit.
 func (c Client) Until(t *testing.T, limit time.Duration, url, path string, ok func(Answer) bool) {
 	t.Helper()
 	deadline, ticker := time.After(limit), time.NewTicker(20*time.Millisecond)

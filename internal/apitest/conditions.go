@@ -2,7 +2,7 @@ package apitest
 
 import "strings"
 
-// conditions takes a key through lists of tags, their opposites, and conditions beside w and ttl.
+// conditions returns rows for If-Match and If-None-Match with lists of tags, also combined with w and ttl.
 func conditions() []Row {
 	const (
 		key     = KeysPath + "if-{node}"

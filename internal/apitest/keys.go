@@ -5,12 +5,11 @@ import (
 	"strings"
 )
 
-// Limits are what a node was told to accept at most, in bytes: of a decoded
-// key, and of the JSON text of a value.
+// Limits holds a node's configured size limits, in bytes: of a decoded key, and of the JSON text of a value.
 type Limits struct{ KeyLength, ValueSize int }
 
-// keyLifecycle takes a key of the node through all that can happen to it. It always
-// lives in the shard that its first PUT has named.
+// keyLifecycle returns rows that apply every operation to one key. The key must stay in the shard that the first PUT
+// reported.
 func keyLifecycle() []Row {
 	const (
 		key       = KeysPath + "story-{node}"
@@ -54,9 +53,9 @@ func keyLifecycle() []Row {
 	}
 }
 
-// Values are pairs of rows: a value of any kind is written, and comes back.
+// Values returns pairs of rows that write and read back each kind of JSON value.
 func Values(limits Limits) []Row {
-	// encoding/json reads 10,000 levels, one of which is the answer.
+	// encoding/json accepts 10,000 levels, and the response object uses one.
 	deep := min(9999, limits.ValueSize/2)
 	var rows []Row
 	for i, value := range []string{
@@ -69,8 +68,8 @@ func Values(limits Limits) []Row {
 	return rows
 }
 
-// KeyBytes are pairs of rows: any bytes make a key, and no two of these the
-// same one. What follows, alone, writes one of them another way.
+// KeyBytes returns pairs of rows that write and read back distinct keys with unusual bytes. A final row overwrites
+// one of them under another URL encoding.
 func KeyBytes(limits Limits) []Row {
 	var rows []Row
 	for i, key := range []string{

@@ -8,9 +8,8 @@ import (
 	"strings"
 )
 
-// A Ledger is what one session knows of its own keys, to which nobody else
-// writes: nothing that was acknowledged may be lost. A write without an answer
-// may take effect at any time, also after later ones. Make one with NewLedger.
+// A Ledger tracks the keys of one session, which is their only writer, and checks that no acknowledged write is lost.
+// An unacknowledged write may take effect at any time, even after later ones. Create one with NewLedger.
 type Ledger struct {
 	session int
 	padding int
@@ -22,14 +21,14 @@ type Ledger struct {
 type entry struct {
 	sent    int          // the last value that was sent
 	known   int          // the last value that was acknowledged, or read
-	unknown map[int]bool // values that got no answer, and were not read yet
+	unknown map[int]bool // unacknowledged values that have not been read yet
 }
 
 // LedgerKeys is how many keys a session has.
 const LedgerKeys = 8
 
-// NewLedger is the ledger of a session; sessions of one store need numbers of
-// their own. Values are longer by padding bytes than they need to be.
+// NewLedger returns the ledger of a session. Each session of a cluster needs a distinct number. Values are padded
+// with padding extra bytes.
 func NewLedger(session, padding int) *Ledger {
 	l := &Ledger{session: session, padding: padding}
 	for i := range l.keys {
@@ -42,8 +41,7 @@ func (l *Ledger) path(key int) string {
 	return fmt.Sprintf("/key-value-store/ledger-%d-%d", l.session, key)
 }
 
-// write sends the next value of a key to a node, which may be down, or lose the
-// answer.
+// write sends the next value of a key to a node. The node may be down, or the response may be lost.
 func (l *Ledger) write(c Client, url string, key int) (acknowledged bool) {
 	e := &l.keys[key]
 	e.sent++
@@ -57,7 +55,7 @@ func (l *Ledger) write(c Client, url string, key int) (acknowledged bool) {
 	return true
 }
 
-// read judges what a node says of a key.
+// read checks a response to a GET against the ledger.
 func (l *Ledger) read(a Answer, key int) error {
 	e := &l.keys[key]
 	text, _ := a.Members["value"].(string)
@@ -73,8 +71,8 @@ func (l *Ledger) read(a Answer, key int) error {
 	return nil
 }
 
-// Play writes and reads at random nodes until stop is closed. An error tells of
-// an answer that contradicts an earlier one; nodes may be down.
+// Play writes and reads at random nodes until stop is closed. It returns an error if a response contradicts an
+// earlier one. Nodes may be down.
 func (l *Ledger) Play(c Client, urls []string, stop <-chan struct{}) (acknowledged int, err error) {
 	random := rand.New(rand.NewPCG(uint64(l.session), 2))
 	for {
@@ -100,8 +98,7 @@ func (l *Ledger) Play(c Client, urls []string, stop <-chan struct{}) (acknowledg
 	}
 }
 
-// Audit reads every key at every node, with the session's token. Nothing may be
-// refused.
+// Audit reads every key at every node with the session's token. Every read must succeed.
 func (l *Ledger) Audit(c Client, urls []string) (err error) {
 	for _, url := range urls {
 		for key := range LedgerKeys {

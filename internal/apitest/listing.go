@@ -1,6 +1,6 @@
 package apitest
 
-// listing lists keys of the node that live in different shards, with their values and page by page.
+// listing returns rows that list keys from several shards, with values and with pagination.
 func listing() []Row {
 	const (
 		key   = KeysPath + "list-{node}-"
@@ -53,7 +53,7 @@ func listing() []Row {
 	return append(rows, page("", `"keys":[]`))
 }
 
-// badListings are questions for keys that cannot be answered.
+// badListings returns invalid listing requests.
 func badListings() []Row {
 	var rows []Row
 	for _, query := range []string{

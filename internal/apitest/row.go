@@ -8,28 +8,27 @@ import (
 	"testing"
 )
 
-// A Row is a request and what must come back. In Path, Body, Token, Want and
-// Returns {name} stands for a variable: see Variables, and Save.
+// A Row is a request and its expected response. In Path, Body, Token, Want and Returns, {name} expands to a variable;
+// see Variables and Save.
 type Row struct {
 	Method, Path, Body string
 	Token              string // to be sent in the header, "" for none
-	Header             string // another one, "Name: value", "" for none
+	Header             string // an extra header, "Name: value", or ""
 	Status             int
 	Want               string // see Answer.Check
-	Returns            string // token of the answer, where Want cannot tell; "" is not looked at
-	Retry              bool   // the answer must say when to try again
-	Replayed           bool   // the answer must say that it is that of an earlier request; no other one may
-	Save               string // variable that gets the token; with ".shard" the shard of the answer
+	Returns            string // the expected token, where Want cannot express it; "" is not checked
+	Retry              bool   // the response must have Retry-After
+	Replayed           bool   // whether the response must have Idempotent-Replayed
+	Save               string // variable for the response's token; Save+".shard" gets its shard
 }
 
-// A Story is rows whose order matters.
+// A Story is a named sequence of rows that must run in order.
 type Story struct {
 	Name string
 	Rows []Row
 }
 
-// Play sends rows to nodes in turn, again and again, and checks the answers.
-// It leaves the variables alone.
+// Play sends the rows to the nodes in round-robin order and checks the responses. It does not modify variables.
 func Play(t *testing.T, c Client, urls []string, variables map[string]string, rows []Row) {
 	t.Helper()
 	known := maps.Clone(variables)
@@ -71,7 +70,7 @@ func play(t *testing.T, c Client, url string, variables map[string]string, r Row
 	}
 }
 
-// expander puts values in the place of variables.
+// expander returns a function that replaces variables with their values.
 func expander(variables map[string]string) func(string) string {
 	var pairs []string
 	for name, value := range variables {
@@ -80,11 +79,9 @@ func expander(variables map[string]string) func(string) string {
 	return strings.NewReplacer(pairs...).Replace
 }
 
-// Variables are those that Everywhere needs for node i of a store of two
-// shards, the first of which has the first half of the addresses:
-// {node}, its number, counted from 1; {self}, its address; {shard} and
-// {othershard}; {view}; {members1} and {members2}; {stranger}, an address that
-// is none of theirs.
+// Variables returns the variables that Everywhere needs for node i of a cluster with two shards, where the first half
+// of the addresses forms shard 1. They are {node}, the node's number from 1; {self}, its address; {shard} and
+// {othershard}; {view}; {members1} and {members2}; and {stranger}, the address of a non-member.
 func Variables(addresses []string, i int) map[string]string {
 	half := len(addresses) / 2
 	quoted := func(list []string) string { return `"` + strings.Join(list, `","`) + `"` }
@@ -96,8 +93,7 @@ func Variables(addresses []string, i int) map[string]string {
 	}
 }
 
-// Pairs is an order of nodes for rows that come in pairs: each node, and then
-// one half a store away, which belongs to the other shard.
+// Pairs orders the nodes for rows that come in pairs: each node is followed by a node of the other shard.
 func Pairs(urls []string) []string {
 	var order []string
 	for i, url := range urls {

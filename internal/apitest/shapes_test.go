@@ -30,8 +30,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/recording"
 )
 
-// TestSimulatedClientsAskAsRowsDo plays the rows against real nodes, and looks for the shape of each
-// request that reaches a machine in simulated runs. A missing shape belongs into kvsim/variety.go.
+// TestSimulatedClientsAskAsRowsDo runs the rows against real nodes, and checks that the simulator also generates
+// every shape of request that reached a machine. Add a missing shape to kvsim/variety.go.
 func TestSimulatedClientsAskAsRowsDo(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it takes long")
@@ -62,8 +62,8 @@ func TestSimulatedClientsAskAsRowsDo(t *testing.T) {
 	}
 }
 
-// shapesOf reduces a request to what a machine may tell apart. Aspects that have nothing to do with
-// each other make shapes of their own, or no sweep would meet all their combinations.
+// shapesOf reduces a request to the features that a machine may distinguish. Independent features yield separate
+// shapes, because no sweep would cover all their combinations.
 func shapesOf(t *testing.T, r *core.Request) (shapes []string) {
 	add := func(format string, args ...any) {
 		shapes = append(shapes, r.Op.String()+": "+fmt.Sprintf(format, args...))
@@ -85,7 +85,7 @@ func shapesOf(t *testing.T, r *core.Request) (shapes []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if q.Since != nil { // how many rounds and parts changes take is a matter of chance
+	if q.Since != nil { // the number of rounds and parts of a watch varies between runs
 		add("changes, waits %t, prefix %t, values %t, named %t", q.Since.Wait, q.Prefix != "", q.Values, q.Keys != nil)
 		return shapes
 	}
@@ -99,7 +99,7 @@ func shapesOf(t *testing.T, r *core.Request) (shapes []string) {
 	return shapes
 }
 
-// fieldsOf names the fields of a struct that are set, so that a new field makes a new shape.
+// fieldsOf returns the names of a struct's nonzero fields, so that a new field yields a new shape.
 func fieldsOf(of any) (names []string) {
 	value := reflect.ValueOf(of)
 	for i := range value.NumField() {
@@ -110,7 +110,7 @@ func fieldsOf(of any) (names []string) {
 	return names
 }
 
-// size names the first bound that a number does not exceed.
+// size describes n by the first bound that it does not exceed.
 func size(n int, bounds ...int) string {
 	for _, bound := range bounds {
 		if n <= bound {
@@ -136,7 +136,7 @@ func keyShape(key string) string {
 }
 
 func tokensShape(text string) string {
-	const shortest = 24 // letters of a token
+	const shortest = 24 // minimum length of a token
 	tokens := strings.FieldsFunc(text, func(c rune) bool { return c == ',' || unicode.IsSpace(c) })
 	if slices.ContainsFunc(tokens, func(token string) bool { return len(token) < shortest }) {
 		return "a text that is no token"
@@ -144,7 +144,7 @@ func tokensShape(text string) string {
 	return fmt.Sprintf("%s tokens, spaces %t", size(len(tokens), 0, 1), strings.ContainsFunc(text, unicode.IsSpace))
 }
 
-// allowlistDialer connects to some addresses, and to no others.
+// allowlistDialer dials only the listed addresses.
 type allowlistDialer []string
 
 func (a allowlistDialer) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
@@ -154,7 +154,7 @@ func (a allowlistDialer) DialContext(ctx context.Context, network, address strin
 	return new(net.Dialer).DialContext(ctx, network, address)
 }
 
-// playRows plays the rows in a store of six nodes, and returns the requests that their machines took.
+// playRows runs the rows against a six-node cluster, and returns the requests that reached the machines.
 func playRows(t *testing.T) []core.Request {
 	listeners, dir := map[string]net.Listener{}, t.TempDir()
 	for range 6 {

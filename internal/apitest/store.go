@@ -1,7 +1,7 @@
 package apitest
 
-// Everywhere are the stories that hold at every node of a new store of six
-// nodes and two shards; see Variables.
+// Everywhere returns the stories that must pass at every node of a new cluster with six nodes and two shards. See
+// Variables.
 func Everywhere() []Story {
 	return []Story{
 		{"a key's life", keyLifecycle()},
@@ -35,8 +35,8 @@ func viewAndShards() []Row {
 	return rows
 }
 
-// administration adds a stranger, which never shows up, and deletes it again. It
-// leaves the shards as they were.
+// administration returns rows that add a member that never starts, and delete it again. They leave the shards
+// unchanged.
 func administration() []Row {
 	const (
 		self    = `{"socket-address":"{self}"}`
@@ -79,7 +79,7 @@ func administration() []Row {
 	}
 }
 
-// peers sends what no peer would.
+// peers returns invalid requests to the peer endpoint.
 func peers() []Row {
 	const version = "The peer speaks version 99 of the peer protocol, this node version 1; run the same release everywhere"
 	return []Row{
@@ -89,8 +89,8 @@ func peers() []Row {
 	}
 }
 
-// Forming is what a node answers before it has met the others; sentence is how
-// it says so. What it can judge alone, it does.
+// Forming returns the rows for a node that has not bootstrapped yet; sentence is the expected error text. Such a node
+// still rejects requests that it can validate locally.
 func Forming(sentence string) []Row {
 	var rows []Row
 	for _, request := range [][3]string{
@@ -109,7 +109,7 @@ func Forming(sentence string) []Row {
 	)
 }
 
-// Deleted is what a node answers that was deleted from the view and runs on.
+// Deleted returns the rows for a node that was deleted from the view and is still running.
 func Deleted() []Row {
 	const key = KeysPath + "x"
 	return []Row{

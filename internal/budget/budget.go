@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// Budget is a number of bytes. A small request needs none of it, so that large requests cannot keep
-// a small one out.
+// Budget limits the total memory of its users to Limit bytes. Small requests are exempt, so that large requests
+// cannot lock them out.
 type Budget struct {
 	Limit int64
 
@@ -41,7 +41,7 @@ func (b *Budget) Take(held *int64, size int64) bool {
 	return true
 }
 
-// Give returns everything that its caller holds.
+// Give returns *held bytes to the budget and sets *held to zero.
 func (b *Budget) Give(held *int64) { b.lower(held, 0) }
 
 func (b *Budget) lower(held *int64, size int64) {
@@ -102,7 +102,7 @@ func (b *Budget) await(ctx context.Context, size int64, timeout time.Duration) b
 	return false
 }
 
-// Used is the number of bytes that all callers hold.
+// Used returns the number of bytes that all callers hold.
 func (b *Budget) Used() int64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()

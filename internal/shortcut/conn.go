@@ -13,39 +13,39 @@ import (
 // States of a connection.
 const (
 	fresh     = iota // nothing was read yet
-	delegated        // net/http reads or answers one request
-	idle             // net/http waits for the next request, and has no byte of it
-	handedOff        // net/http has all further bytes
+	delegated        // net/http is handling one request
+	idle             // net/http is waiting for the next request and has read none of it
+	handedOff        // net/http gets all further bytes
 )
 
 const (
-	// window is how many bytes of a request are looked at. net/http reads as many at a time.
+	// window is the number of bytes of a request that are examined. It equals the read size of net/http.
 	window = 4 << 10
-	// minRequestStart is how many bytes end the idle time of a connection, as in net/http.
+	// minRequestStart is the number of bytes that end a connection's idle state, as in net/http.
 	minRequestStart = 4
 )
 
-// conn is a connection of the server. The server reads from one goroutine at a time.
+// conn wraps a connection of the server. The server reads from it in one goroutine at a time.
 type conn struct {
 	net.Conn
 	shortcut  *Shortcut
-	state     atomic.Int32 // HTTP/2 tells of its states while it reads
-	remaining int64        // bytes of the lent request that the server has not read yet
-	ahead     []byte       // read from Conn, and neither answered nor passed on
+	state     atomic.Int32 // atomic because HTTP/2 reports states during a Read
+	remaining int64        // bytes of the delegated request that the server has yet to read
+	ahead     []byte       // read from Conn, but not yet served or passed on
 	ctx       disconnectContext
 	exchange  *exchange // nil until the connection is idle
 
-	posted, delegatedPost bool // the last request was a POST; the last one that the server has seen was
+	posted, delegatedPost bool // whether the last request, and the last delegated one, was a POST
 }
 
-// exchange is the memory that the requests of a connection share.
+// exchange holds the buffers that are reused for all requests of a connection.
 type exchange struct {
 	request  request
 	response response
-	renewed  time.Time // when the deadlines were set; zero: the server has set others since
+	renewed  time.Time // when the deadlines were set; zero if they were changed elsewhere since
 }
 
-// onConnState takes note of what the server says of the connection.
+// onConnState handles a state change reported by the server.
 func (c *conn) onConnState(state http.ConnState) {
 	switch {
 	case state == http.StateClosed:
@@ -60,7 +60,7 @@ func (c *conn) onConnState(state http.ConnState) {
 	}
 }
 
-// Read returns the bytes of requests that the server has to answer.
+// Read returns the bytes of the requests that the server must handle. It serves plain requests itself while it waits.
 func (c *conn) Read(p []byte) (n int, err error) {
 	if state := c.state.Load(); state == fresh || state == idle {
 		if err = c.await(p, state == idle); err != nil {
@@ -74,14 +74,14 @@ func (c *conn) Read(p []byte) (n int, err error) {
 		n, err = c.pass(p[:min(int64(len(p)), c.remaining)])
 		c.remaining -= int64(n)
 		return n, err
-	case len(c.ahead) == 0: // the server only wants to know when the client goes
+	case len(c.ahead) == 0: // the server's background read, which only detects a disconnect
 		n, err = c.Conn.Read(p[:min(len(p), window)])
 		c.ahead = bytes.Clone(p[:n])
 	}
 	return 0, err
 }
 
-// pass reads on behalf of the server.
+// pass reads for the server, starting with any buffered bytes.
 func (c *conn) pass(p []byte) (int, error) {
 	if len(c.ahead) == 0 {
 		return c.Conn.Read(p)
@@ -93,8 +93,8 @@ func (c *conn) pass(p []byte) (int, error) {
 	return n, nil
 }
 
-// await returns when a request for the server has begun, and lends or gives the connection. Until
-// then it answers plain requests, if it may. It works in the server's buffer.
+// await returns when a request for the server has arrived, after moving the connection to the state delegated or
+// handedOff. Until then it serves plain requests, if mayServe is set. It uses the server's read buffer.
 func (c *conn) await(buf []byte, mayServe bool) error {
 	if len(buf) < window {
 		buf = make([]byte, window)
@@ -117,7 +117,7 @@ func (c *conn) await(buf []byte, mayServe bool) error {
 			}
 		}
 		length, plain := parse(buf[:n], c.shortcut.prefix, r)
-		if length < int64(n) { // its end is not known, or the client does not wait for answers
+		if length < int64(n) { // unknown length, or the client is pipelining
 			c.handOff(buf[:n])
 			return nil
 		}
@@ -132,8 +132,8 @@ func (c *conn) await(buf []byte, mayServe bool) error {
 	}
 }
 
-// handOff leaves the connection to the server, from text on. The server skips some line ends after a POST, and goes by the last
-// request that it has seen itself.
+// handOff passes the connection to the server permanently, starting with text. The server skips up to four CR or LF
+// bytes after a POST, but it knows only the last delegated request. handOff adjusts the bytes to compensate.
 func (c *conn) handOff(text []byte) {
 	const skipped = "\r\n\r\n" // at most
 	if c.posted {
@@ -147,23 +147,24 @@ func (c *conn) handOff(text []byte) {
 	c.state.Store(handedOff)
 }
 
-// serve has the handler answer the request that was parsed, and tells whether the connection goes on.
+// serve calls the handler for the parsed request, sends the response, and reports whether the connection stays open.
 func (c *conn) serve() bool {
 	e, server := c.exchange, c.shortcut.server
 	c.shortcut.busy.Add(1)
 	defer c.shortcut.busy.Add(-1)
 	c.handle()
-	// A deadline of minutes may be a second early: to move it costs as much as parsing a request.
+	// Renewing the deadlines costs as much as parsing a request, so do it about once a second. They are minutes away,
+	// and may expire a second early.
 	now := time.Now()
 	if now.Sub(e.renewed) >= min(time.Second, server.IdleTimeout/16) {
 		e.renewed = now
-		_ = c.SetReadDeadline(deadlineAfter(now, server.IdleTimeout)) // if the connection is closed, the write says so
+		_ = c.SetReadDeadline(deadlineAfter(now, server.IdleTimeout)) // if the connection is closed, the write fails too
 		_ = c.SetWriteDeadline(deadlineAfter(now, server.WriteTimeout))
 	}
 	return e.response.finish(now)
 }
 
-// handle calls the handler. A panic goes through Read to the server, which closes the connection.
+// handle calls the handler. A panic propagates through Read to the server, which closes the connection.
 func (c *conn) handle() {
 	e := c.exchange
 	c.ctx.enter()
@@ -176,7 +177,7 @@ func (c *conn) handle() {
 	c.shortcut.server.Handler.ServeHTTP(&e.response, &e.request.Request)
 }
 
-// deadlineAfter is the deadline for a time-out, of which 0 stands for none.
+// deadlineAfter returns the deadline for a timeout, or the zero time if the timeout is 0.
 func deadlineAfter(now time.Time, timeout time.Duration) time.Time {
 	if timeout <= 0 {
 		return time.Time{}
@@ -184,7 +185,7 @@ func deadlineAfter(now time.Time, timeout time.Duration) time.Time {
 	return now.Add(timeout)
 }
 
-// CloseWrite tells the other side that nothing more comes.
+// CloseWrite shuts down the writing side of the connection.
 func (c *conn) CloseWrite() error {
 	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
 		return half.CloseWrite()

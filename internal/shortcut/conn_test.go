@@ -18,7 +18,7 @@ const (
 	writeTimeout  = 2 * time.Minute
 )
 
-// client has a connection on which net/http has answered the first request.
+// client is a connection whose first request has been served by net/http.
 type client struct {
 	net.Conn
 	t        *testing.T
@@ -26,7 +26,7 @@ type client struct {
 	shortcut *Shortcut
 }
 
-// connect serves a handler, which gets all requests but the first.
+// connect starts a server and connects to it. handler gets all requests but the first.
 func connect(t *testing.T, handler http.HandlerFunc) *client {
 	near, far := net.Pipe()
 	server := &http.Server{ReadHeaderTimeout: headerTimeout, ReadTimeout: time.Minute, IdleTimeout: idleTimeout, WriteTimeout: writeTimeout}
@@ -36,7 +36,7 @@ func connect(t *testing.T, handler http.HandlerFunc) *client {
 		}
 	})
 	c := &client{Conn: near, t: t, reader: bufio.NewReader(near), shortcut: Attach(server, "/k/")}
-	_ = c.shortcut.Serve(&oneConnListener{conn: far}) // it says that the listener is closed
+	_ = c.shortcut.Serve(&oneConnListener{conn: far}) // returns net.ErrClosed
 	t.Cleanup(func() { near.Close() })
 	c.send("GET /first HTTP/1.1\r\nHost: h\r\n\r\n")
 	c.readResponse()
@@ -65,7 +65,7 @@ func (c *client) readResponse() string {
 	return string(text)
 }
 
-// wantEnd wants the server to close the connection after a time, or up to a second earlier.
+// wantEnd checks that the server closes the connection after the given time, or up to a second earlier.
 func (c *client) wantEnd(after time.Duration) {
 	c.t.Helper()
 	begin := time.Now()
@@ -74,7 +74,8 @@ func (c *client) wantEnd(after time.Duration) {
 	}
 }
 
-// waiting waits for a time, or for its client to go, and says who has served it and what has happened.
+// waiting returns a handler that waits for d or until the client disconnects, in which case it sends the elapsed time
+// to ended. It responds with "short" on the fast path.
 func waiting(d time.Duration, ended chan<- time.Duration) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		begin := time.Now()
@@ -116,7 +117,8 @@ func TestClientGoes(t *testing.T) {
 	}
 }
 
-// TestClientGoesAtOnce has no patience: if the handler says so, and if more has followed the request.
+// TestClientGoesAtOnce checks that after WatchClient a disconnect is detected immediately, even if extra bytes follow
+// the request.
 func TestClientGoesAtOnce(t *testing.T) {
 	for _, text := range []string{plainGet, plainGet + "\r\n", "GET /other HTTP/1.1\r\nHost: h\r\n\r\n\r\n"} {
 		synctest.Test(t, func(t *testing.T) {
@@ -135,7 +137,7 @@ func TestClientGoesAtOnce(t *testing.T) {
 	}
 }
 
-// TestNextWhileWaiting sends a request while the client is watched, whose first byte must not be lost.
+// TestNextWhileWaiting sends a request during the disconnect check, which must not lose its first byte.
 func TestNextWhileWaiting(t *testing.T) {
 	for first, want := range map[string]string{plainGet: "short", "GET /other HTTP/1.1\r\nHost: h\r\n\r\n": ""} {
 		synctest.Test(t, func(t *testing.T) {
@@ -178,7 +180,7 @@ func TestTimeouts(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := connect(t, func(w http.ResponseWriter, r *http.Request) { _, _ = io.Copy(w, r.Body) })
-				for range 1000 { // much longer than any time-out
+				for range 1000 { // much longer than any timeout
 					time.Sleep(700 * time.Millisecond)
 					c.send(plainGet)
 					c.readResponse()
@@ -201,7 +203,7 @@ func TestShutdownClosesIdle(t *testing.T) {
 	})
 }
 
-// TestAllocations counts what a request costs: its head as a string, and its URL.
+// TestAllocations checks that a request needs only two allocations: the head as a string, and the URL.
 func TestAllocations(t *testing.T) {
 	var r request
 	r.begin(t.Context(), "")

@@ -1,26 +1,28 @@
-// Package shortcut answers plain HTTP/1.1 requests while net/http waits for the next request.
+// Package shortcut is a fast path for simple HTTP/1.1 requests. It serves them while net/http is waiting for the next
+// request.
 //
-// net/http starts a goroutine, moves deadlines and allocates for each request. A node
-// needs none of that to answer about a key. So a connection of this package does not return from
-// the Read with which an idle server waits. It parses what arrives, calls the server's handler, and
-// writes the answer. Only a request that is not plain makes Read return.
+// For each request, net/http starts a goroutine, resets deadlines and allocates memory. A request on a key needs none
+// of that. So when an idle server calls Read on a connection of this package, Read does not return. It parses each
+// incoming request, calls the server's handler and writes the response. It returns only for a request that is not
+// "plain", as defined by parse.
 //
-// net/http keeps everything else: accepting, the first request of a connection, HTTP/2, large and
-// slow requests, pipelining, streams, and every refusal. A connection is in one of three states:
+// net/http still handles everything else: accepting connections, the first request of a connection, HTTP/2, large and
+// slow requests, pipelining, streams, and all malformed requests. After its first bytes, a connection is in one of
+// three states:
 //
-//	lent ──── net/http has answered ────► idle ──── a plain request: answered here
-//	 ▲                                     │
-//	 └──── a request of known length ──────┤
-//	                                       └──── anything else ────► given (for good)
+//	delegated ── net/http has responded ──► idle ──── a plain request: served here
+//	 ▲                                       │
+//	 └────── a request of known length ──────┤
+//	                                         └──── anything else ────► handedOff (permanently)
 //
-// While a connection is lent, net/http gets the bytes of one request and no more. So both sides
-// always agree on where the next request begins.
+// In the state delegated, net/http gets exactly the bytes of one request, so both sides always agree on where the
+// next request begins.
 //
 // # Reading order
 //
-//	shortcut.go  Shortcut: how it is attached to a server, and what it asks of handlers
-//	conn.go      the states of a connection, and the loop that answers
-//	request.go   which requests are plain, and their parser
-//	response.go  the ResponseWriter
-//	hangup.go    the context of a request, which ends when the client goes
+//	shortcut.go    Shortcut: attaching it to a server, and the restrictions on handlers
+//	conn.go        connection states and the serving loop
+//	request.go     the parser, which decides whether a request is plain
+//	response.go    the ResponseWriter
+//	disconnect.go  the request context, which is canceled when the client disconnects
 package shortcut

@@ -9,12 +9,12 @@ import (
 	"time"
 )
 
-// watchDelay is how long a handler waits at least, and half of how long at most, before a goroutine
-// looks whether its client is still there. Most requests that wait are answered much sooner.
+// watchDelay delays the goroutine that detects a disconnect. It starts once a handler has waited between one and two
+// times this long. Most requests complete much sooner.
 const watchDelay = 25 * time.Millisecond
 
-// disconnectContext is the context of the requests on a connection. It ends when the client goes while a
-// handler waits, and with the connection.
+// disconnectContext is the context of all requests on a connection. It is canceled when the connection is closed, or
+// when the client disconnects while a handler is waiting.
 type disconnectContext struct {
 	context.Context
 	cancel context.CancelFunc
@@ -23,9 +23,9 @@ type disconnectContext struct {
 	mu              sync.Mutex
 	timer           *time.Timer
 	armed           bool
-	running         bool          // a handler, which may be watched
-	startedAfterArm bool          // it has begun after the timer was set
-	reading         chan struct{} // closed when the goroutine that watches has read; nil: none does
+	running         bool          // a handler is running
+	startedAfterArm bool          // the handler started after the timer was set
+	reading         chan struct{} // closed when the watching goroutine's read returns; nil if there is none
 	read            []byte
 }
 
@@ -34,7 +34,7 @@ func (h *disconnectContext) begin(ctx context.Context, conn net.Conn) {
 	h.conn = conn
 }
 
-// Done begins to watch the client: only a handler that is about to wait asks for it.
+// Done also starts the timer for disconnect detection, since only a handler that is about to wait calls it.
 func (h *disconnectContext) Done() <-chan struct{} {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -44,8 +44,8 @@ func (h *disconnectContext) Done() <-chan struct{} {
 	return h.Context.Done()
 }
 
-// WatchClient has the context of a request end as soon as its client goes, without patience. It is
-// for a handler that is about to wait, and must not act for a client that is gone.
+// WatchClient starts disconnect detection for a request's context immediately instead of after a delay. It is for a
+// handler that is about to wait, and must not act once its client is gone.
 func WatchClient(ctx context.Context) {
 	if h, ok := ctx.(*disconnectContext); ok {
 		h.mu.Lock()
@@ -54,7 +54,7 @@ func WatchClient(ctx context.Context) {
 	}
 }
 
-// arm sets the timer. No request stops it, so a busy connection sets it once for many requests.
+// arm sets the timer. Requests never stop it, so a busy connection sets it once for many requests.
 func (h *disconnectContext) arm(after time.Duration) {
 	h.armed, h.startedAfterArm = true, false
 	if h.timer == nil {
@@ -64,15 +64,15 @@ func (h *disconnectContext) arm(after time.Duration) {
 	}
 }
 
-// enter says that a handler begins.
+// enter records that a handler has started.
 func (h *disconnectContext) enter() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.running, h.startedAfterArm = true, true
 }
 
-// leave says that the handler has returned. If the client was watched, the read deadline has changed,
-// and ahead is what has come of the next request.
+// leave records that the handler has returned. If watched is true, the read deadline has changed, and ahead holds any
+// bytes read from the next request.
 func (h *disconnectContext) leave() (ahead []byte, watched bool) {
 	h.mu.Lock()
 	reading := h.reading
@@ -86,7 +86,8 @@ func (h *disconnectContext) leave() (ahead []byte, watched bool) {
 	return h.read, true
 }
 
-// watch reads from the connection if the handler has waited long.
+// watch runs when the timer fires. If the handler has waited long enough, it reads from the connection to detect a
+// disconnect.
 func (h *disconnectContext) watch() {
 	reading := h.beginReading()
 	if reading == nil {

@@ -10,12 +10,12 @@ import (
 	"strings"
 )
 
-// request is an http.Request that is used again and again.
+// request is an http.Request that is reused for all requests of a connection.
 type request struct {
 	http.Request
-	blank  http.Request // what all requests of the connection have
+	blank  http.Request // the fields common to all those requests
 	body   body
-	values []string // of the header
+	values []string // backing array for the header values
 }
 
 // maxNames bounds the header fields of a plain request, because an idle connection keeps their memory.
@@ -30,9 +30,11 @@ func (r *request) begin(ctx context.Context, remote string) {
 	r.blank = *blank.WithContext(ctx)
 }
 
-// parse looks at the request with which text begins. Its length is 0 unless the head is complete and
-// so regular that net/http cannot see another end. A plain request is also complete, has a path with
-// the prefix, and asks nothing of the server. It is in r then. If r is nil, no request is plain.
+// parse examines the request at the start of text. It returns the request's length, or 0 unless the head is complete
+// and so regular that net/http would compute the same length.
+//
+// A request is plain if, in addition, it has arrived completely, its path has the prefix, and it needs no special
+// handling by the server. parse stores a plain request in r. If r is nil, no request is plain.
 func parse(text []byte, prefix string, r *request) (length int64, plain bool) {
 	end := bytes.Index(text, []byte("\r\n\r\n"))
 	if end < 0 {
@@ -84,7 +86,7 @@ func parse(text []byte, prefix string, r *request) (length int64, plain bool) {
 	return length, r.complete(method, target, text[head:length])
 }
 
-// complete fills in all but the header. It fails if the target is malformed.
+// complete fills in everything but the header. It returns false if the target is malformed.
 func (r *request) complete(method, target string, content []byte) (ok bool) {
 	var err error
 	r.URL, err = url.ParseRequestURI(target)
@@ -116,7 +118,7 @@ func parseLine(line string) (method, target string, ok bool) {
 	return method, target, ok && strings.HasPrefix(target, "/") && allInClass(target, inTarget)
 }
 
-// parseField reads a line of the header, and gives its name the canonical spelling.
+// parseField parses a header line and canonicalizes its name.
 func parseField(line string) (name, value string, ok bool) {
 	name, value, ok = strings.Cut(line, ":")
 	if !ok || name == "" || !allInClass(name, inName) || !allInClass(value, inValue) {
@@ -125,7 +127,7 @@ func parseField(line string) (name, value string, ok bool) {
 	return textproto.CanonicalMIMEHeaderKey(name), textproto.TrimString(value), true
 }
 
-// Places in a request where a byte may stand.
+// Byte classes: the parts of a request in which a byte is allowed.
 const (
 	inHost = 1 << iota
 	inName
@@ -133,7 +135,7 @@ const (
 	inValue
 )
 
-// byteClasses has them for each byte. Names and hosts have only the usual characters here.
+// byteClasses maps each byte to its classes. For names and hosts it allows only the common characters.
 var byteClasses = func() (p [256]uint8) {
 	for c := range p {
 		switch {
@@ -150,7 +152,7 @@ var byteClasses = func() (p [256]uint8) {
 	return p
 }()
 
-// allInClass tells whether all bytes of a text may stand at a place.
+// allInClass reports whether all bytes of text belong to the class.
 func allInClass(text string, place uint8) bool {
 	for i := range len(text) {
 		if byteClasses[text[i]]&place == 0 {

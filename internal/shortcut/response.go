@@ -11,9 +11,9 @@ import (
 	"time"
 )
 
-// response is the ResponseWriter of a connection. It gathers a response, and sends it with one write.
-// A large body with a Content-Length goes out as it is written, so that a slow client holds no copy of it.
-// The bytes are those of net/http, except that no body is sent in chunks.
+// response is the ResponseWriter of a connection. It buffers a response and sends it with one write. A large body
+// with a Content-Length is sent as it is written, so that a slow client does not pin a copy of it. The output is
+// identical to that of net/http, except that it never uses chunked encoding.
 type response struct {
 	conn    net.Conn
 	timeout time.Duration // for writing a response; 0: none
@@ -23,20 +23,20 @@ type response struct {
 	status             int // 0: the header is not written yet
 	hasLength, hasType bool
 	closes             bool
-	sent               bool   // the head is on its way
+	sent               bool   // the head has been written
 	err                error  // of the first write that failed
-	*parts                    // nil between answers, so that a quiet connection holds no buffers
-	date               []byte // the line of the header,
+	*parts                    // nil between responses, so that an idle connection holds no buffers
+	date               []byte // the cached Date header line,
 	second             int64  // for this Unix time
 }
 
-// parts are the buffers of an answer.
+// parts holds the buffers of a response.
 type parts struct{ head, body []byte }
 
 const (
-	maxCopied   = 8 << 10  // a larger body goes out by a write of its own
+	maxCopied   = 8 << 10  // the rest of a larger body is sent with a second write
 	maxBuffered = 32 << 10 // bytes of a body with a Content-Length
-	maxPooled   = 2 << 20  // bytes of a body whose buffer is used again
+	maxPooled   = 2 << 20  // a larger body buffer is not reused
 )
 
 var partsPool = sync.Pool{New: func() any { return new(parts) }}
@@ -49,7 +49,7 @@ func (w *response) begin(conn net.Conn, timeout time.Duration) {
 
 func (w *response) Header() http.Header { return w.header }
 
-// WriteHeader takes a final status.
+// WriteHeader formats the head. It does not support informational (1xx) statuses.
 func (w *response) WriteHeader(status int) {
 	if w.status != 0 {
 		return
@@ -114,7 +114,7 @@ func (w *response) Write(p []byte) (int, error) {
 	return n, w.err
 }
 
-// finish sends the rest of the response, and reports whether the connection goes on.
+// finish sends the rest of the response, and reports whether the connection stays open.
 func (w *response) finish(now time.Time) bool {
 	if w.WriteHeader(http.StatusOK); !w.sent {
 		w.send(now)
@@ -127,7 +127,7 @@ func (w *response) finish(now time.Time) bool {
 	return w.err == nil && !w.closes
 }
 
-// send writes the head, and the body that has been gathered.
+// send writes the head and the buffered part of the body.
 func (w *response) send(now time.Time) {
 	w.sent = true
 	if second := now.Unix(); second != w.second {

@@ -20,7 +20,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// script is a connection whose client sends some segments, and then closes its half.
+// script is a connection whose client sends fixed segments and then closes its sending side.
 type script struct {
 	net.Conn
 	mu        sync.Mutex
@@ -65,7 +65,7 @@ func (o *oneConnListener) Accept() (conn net.Conn, err error) {
 
 func (*oneConnListener) Close() error { return nil }
 
-// echo tells all that it knows of a request. Its query says how.
+// echo responds with a dump of the request. Query parameters vary the response.
 func echo(w http.ResponseWriter, r *http.Request) {
 	how := r.URL.Query()
 	var content []byte
@@ -106,7 +106,7 @@ func echo(w http.ResponseWriter, r *http.Request) {
 
 var date = regexp.MustCompile(`\r\nDate: \w{3}, \d\d \w{3} \d{4} \d\d:\d\d:\d\d GMT\r\n`)
 
-// play returns all that a server answers to some segments, and how many requests took the shortcut.
+// play sends segments to a server. It returns the server's output and the number of requests that took the fast path.
 func play(segments []string, attached bool) (answers string, short int) {
 	s := &script{closed: make(chan struct{})}
 	for _, segment := range segments {
@@ -123,7 +123,7 @@ func play(segments []string, attached bool) (answers string, short int) {
 	if attached {
 		serve = Attach(server, "/k/").Serve
 	}
-	_ = serve(&oneConnListener{conn: s}) // it says that the listener is closed
+	_ = serve(&oneConnListener{conn: s}) // returns net.ErrClosed
 	<-s.closed
 	return date.ReplaceAllString(s.responses.String(), "\r\nDate: now\r\n"), short
 }
@@ -135,7 +135,7 @@ const (
 	otherPost = "POST /other HTTP/1.1\r\nHost: h\r\nContent-Length: 2\r\n\r\n{}"
 )
 
-// wantSame compares the answers with those of net/http alone, byte by byte.
+// wantSame checks that the responses are byte for byte those of plain net/http.
 func wantSame(t interface{ Fatalf(string, ...any) }, segments []string) (short int) {
 	want, _ := play(segments, false)
 	got, short := play(segments, true)
@@ -145,8 +145,9 @@ func wantSame(t interface{ Fatalf(string, ...any) }, segments []string) (short i
 	return short
 }
 
-// requests says of each request how many take the shortcut if it stands between two pairs of plain ones:
-// 4 if it does itself, 3 if the connection is lent for it, 1 if it is given or closed.
+// requests maps each request to the number of requests that take the fast path when it is sent between two pairs of
+// plain ones: 4 if it takes the fast path itself, 3 if it is delegated, and 1 if the connection is handed off or
+// closed.
 var requests = map[string]int{
 	plainGet: 4,
 	"PUT /k/%2F/../%C3%A9?w=1&say=a%0Ab%20 HTTP/1.1\r\nhost: [::1]:80\r\ncontent-length: 02\r\nX:\ta é \r\nx: \r\n\r\n{}": 4,
@@ -199,7 +200,8 @@ func TestWhoAnswers(t *testing.T) {
 	})
 }
 
-// TestEmptyLinesAfterPost wants them skipped after a POST only, whoever has answered the requests before.
+// TestEmptyLinesAfterPost checks that empty lines are skipped only after a POST, whichever side served the earlier
+// requests.
 func TestEmptyLinesAfterPost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		kinds := []string{plainGet, plainPost, otherPost}
@@ -214,7 +216,7 @@ func TestEmptyLinesAfterPost(t *testing.T) {
 	})
 }
 
-// cutInto makes segments of the sizes, and one of the rest.
+// cutInto splits text into segments of the given sizes and a final one with the rest.
 func cutInto(text string, sizes []byte) (segments []string) {
 	for _, size := range sizes {
 		n := min(len(text), int(size))
@@ -223,7 +225,8 @@ func cutInto(text string, sizes []byte) (segments []string) {
 	return append(segments, text)
 }
 
-// TestSameAsServer damages requests, strings them together, and cuts them anywhere.
+// TestSameAsServer corrupts, pipelines and splits requests at random, and compares the responses with those of
+// net/http.
 func TestSameAsServer(t *testing.T) {
 	known := slices.Sorted(maps.Keys(requests))
 	pieces := []string{"", "\r", "\n", "\r\n", " ", "\t", ":", "%", "?", "0", "\x7f", "\xff", "Content-Length: 1\r\n", "Trailer: X\r\n"}

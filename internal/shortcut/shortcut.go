@@ -7,16 +7,16 @@ import (
 	"sync/atomic"
 )
 
-// Shortcut answers some requests in place of a server. Make one with Attach.
+// Shortcut serves some requests on behalf of an http.Server. Create one with Attach.
 type Shortcut struct {
 	server *http.Server
 	prefix string
 	busy   atomic.Int64
 }
 
-// Attach prepares a server, whose ConnState must be unset. The shortcut takes GET, PUT, POST and
-// DELETE of the paths that begin with prefix. Their handlers must keep neither the Request nor its
-// Header, and get a ResponseWriter that can neither flush nor hijack.
+// Attach adds a fast path to server, whose ConnState must be nil. The fast path serves GET, PUT, POST and DELETE for
+// paths that begin with prefix. Handlers for those paths must not retain the Request or its Header, and their
+// ResponseWriter supports neither flushing nor hijacking.
 func Attach(server *http.Server, prefix string) *Shortcut {
 	s := &Shortcut{server: server, prefix: prefix}
 	before := server.ConnContext
@@ -32,11 +32,11 @@ func Attach(server *http.Server, prefix string) *Shortcut {
 	return s
 }
 
-// Serve is the Serve of the server, and must be called in its place.
+// Serve must be called instead of the server's Serve.
 func (s *Shortcut) Serve(l net.Listener) error { return s.server.Serve(listener{l, s}) }
 
-// Busy tells whether a request is being answered. The server takes its connection for idle, so
-// Shutdown does not wait for it.
+// Busy reports whether the fast path is serving a request. The server considers such a connection idle, so Shutdown
+// does not wait for it.
 func (s *Shortcut) Busy() bool { return s.busy.Load() > 0 }
 
 type listener struct {
