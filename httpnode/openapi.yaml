@@ -4,22 +4,22 @@ info:
   version: "1"
   summary: A sharded, replicated key-value store with causal consistency.
   description: |
-    Every node answers every request. `docs/api.md` in the repository is the manual.
+    Any node can serve any request. The manual is `docs/api.md` in the repository.
 
-    - Send the `causal-metadata` of your last answer with your next request, to any node. You then
-      never read anything older than what you saw.
-    - The `code` of an error says whether the request took effect.
-    - HEAD works wherever GET does, except for a backup. OPTIONS gets 204, and a wrong method 405,
-      both with `Allow`. An unknown path gets 404.
-    - An answer repeats the request's `X-Request-Id`, except under the tag `node`.
-    - Later releases may add fields to answers.
+    - Send the `causal-metadata` of your last response with your next request, to any node. You then
+      never read data that is older than data you have already seen.
+    - The `code` of an error indicates whether the request took effect.
+    - HEAD works wherever GET does, except for backups. OPTIONS returns 204 and an unsupported method
+      405, both with `Allow`. An unknown path returns 404.
+    - A response echoes the request's `X-Request-Id`, except for operations with the tag `node`.
+    - Later releases may add fields to responses.
 servers:
   - {url: /, description: The node that serves this description.}
 tags:
   - {name: keys, description: "Reading, writing, listing and watching keys."}
-  - {name: view, description: The members of the store.}
-  - {name: shards, description: Which members have which keys.}
-  - {name: node, description: The node itself. It answers in every state of the store.}
+  - {name: view, description: Cluster membership.}
+  - {name: shards, description: The assignment of keys and members to shards.}
+  - {name: node, description: Monitoring and backup of one node. Available in every state of the cluster.}
 
 paths:
   /key-value-store/{key}:
@@ -28,8 +28,8 @@ paths:
         in: path
         required: true
         description: >-
-          The rest of the path, URL-decoded once. Any bytes make a key, by default up to 1,024.
-          Many clients resolve `.` and `..` in a path, so write the slashes next to them as `%2F`.
+          The rest of the path, URL-decoded once. A key may contain any bytes, by default up to 1,024.
+          Many clients resolve `.` and `..` in a path, so encode the slashes next to them as `%2F`.
         schema: {type: string, minLength: 1}
       - $ref: "#/components/parameters/TokenHeader"
       - $ref: "#/components/parameters/TokenQuery"
@@ -46,7 +46,7 @@ paths:
       responses:
         "200": {$ref: "#/components/responses/Found"}
         "304":
-          description: The value has a tag of `If-None-Match`.
+          description: The value matches a tag in `If-None-Match`.
           headers:
             X-Causal-Metadata: {$ref: "#/components/headers/Token"}
             ETag: {$ref: "#/components/headers/ETag"}
@@ -64,8 +64,8 @@ paths:
       tags: [keys]
       summary: Write a key.
       description: >-
-        Another store's name for a condition, for replicas or for expiry gets 400, such as `nx`,
-        `acks` or `ex`. A condition needs a quorum, and the right to read.
+        Options of other stores for conditions, replication or expiry, such as `nx`, `acks` or `ex`,
+        are rejected with 400. A conditional write requires a quorum and the read permission.
       security: [{secret: [write]}, {}]
       parameters:
         - $ref: "#/components/parameters/W"
@@ -129,10 +129,10 @@ paths:
     post:
       operationId: changeKey
       tags: [keys]
-      summary: Add to a counter, change a set, or take a lease.
+      summary: Add to a counter, update a set, or acquire a lease.
       description: >-
         The body has one action: `add`; `insert` and `remove`; or `lease` with `ttl`. Unknown fields
-        and parameters get 400. The request needs the right to read as well.
+        and parameters are rejected with 400. The request also requires the read permission.
       security: [{secret: [write]}, {}]
       parameters:
         - $ref: "#/components/parameters/W"
@@ -174,53 +174,53 @@ paths:
     get:
       operationId: listKeys
       tags: [keys]
-      summary: List keys, read several as one, or watch them.
+      summary: List keys, read a snapshot of several keys, or watch keys.
       description: >-
-        The answer is a page of keys in byte order. With `Accept: text/event-stream` it is a stream:
-        all keys of the prefix, and then each change. A parameter with `x-only` is for one of the
-        two. Unknown parameters get 400.
+        The response is a page of keys in byte order. With `Accept: text/event-stream` it is a watch
+        stream: all keys with the prefix, followed by an event for each update. A parameter with
+        `x-only` applies to only one of the two forms. Unknown parameters are rejected with 400.
       security: [{secret: [read]}, {secretCookie: [read]}, {}]
       parameters:
-        - {name: prefix, in: query, description: Only keys that begin with it., schema: {type: string}}
+        - {name: prefix, in: query, description: Return only keys with this prefix., schema: {type: string}}
         - name: values
           in: query
-          description: Whether keys come with values. By default a page has none, and a stream has.
+          description: Whether to include values. The default is false for a page and true for a stream.
           schema: {type: boolean}
-        - {name: after, in: query, x-only: page, description: Only keys after this one., schema: {type: string}}
+        - {name: after, in: query, x-only: page, description: Return only keys after this one., schema: {type: string}}
         - name: after-prefix
           in: query
           x-only: page
-          description: Like `after`, without the prefix.
+          description: Like `after`, with the prefix omitted.
           schema: {type: string}
         - name: limit
           in: query
           x-only: page
-          description: The most keys on a page. Leave it out beside `key`. Without it, 1,000.
+          description: The maximum number of keys on a page, by default 1,000. Not allowed with `key`.
           schema: {type: integer, minimum: 1, maximum: 10000}
         - name: key
           in: query
           x-only: page
-          description: Keys to read as one consistent snapshot. Only `session` is allowed beside it.
+          description: Keys to read as one consistent snapshot. It can be combined only with `session`.
           schema: {type: array, items: {type: string}}
         - name: session
           in: query
           x-only: page
-          description: Answers set cookies that carry the session.
+          description: Keep the session's tokens in cookies.
           schema: {type: string, enum: [cookie]}
         - name: pulse
           in: query
           x-only: stream
-          description: The most seconds between two events. Without changes, the event is empty.
+          description: The heartbeat interval in seconds. If no key was updated, an empty event is sent.
           schema: {type: integer, minimum: 1, maximum: 15}
         - name: causal-metadata
           in: query
           x-only: stream
-          description: In place of the header `X-Causal-Metadata`.
+          description: An alternative to the header `X-Causal-Metadata`.
           schema: {type: string}
         - name: last-event-id
           in: query
           x-only: stream
-          description: In place of the header `Last-Event-ID`.
+          description: An alternative to the header `Last-Event-ID`.
           schema: {type: string}
         - name: Last-Event-ID
           in: header
@@ -232,7 +232,7 @@ paths:
         - $ref: "#/components/parameters/RequestId"
       responses:
         "200":
-          description: A page, or a stream.
+          description: A page of keys, or a watch stream.
           headers:
             X-Causal-Metadata: {$ref: "#/components/headers/Token"}
             Set-Cookie: {$ref: "#/components/headers/SetCookie"}
@@ -243,9 +243,9 @@ paths:
               schema:
                 type: string
                 description: >-
-                  Server-sent events. The `data` of each is an `Event`, and its `id` a token. Without
-                  `pulse`, a comment with the current `id` comes at least every 15 s. When a stream
-                  ends, ask another node with `Last-Event-ID`.
+                  Server-sent events. The `data` of each event is an `Event`, and its `id` is a token.
+                  Without `pulse`, a comment with the current `id` is sent at least every 15 s. When a
+                  stream ends, reconnect to another node with `Last-Event-ID`.
               x-event-data: {$ref: "#/components/schemas/Event"}
         "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/NoSecret"}
@@ -256,11 +256,12 @@ paths:
     post:
       operationId: changeKeys
       tags: [keys]
-      summary: Write several keys as one.
+      summary: Write several keys in a transaction.
       description: >-
-        All changes are made, or none. Their values together may be as large as one value. Unknown
-        fields and parameters get 400. A key that is only checked needs the right to read. A key with
-        a condition, a counter, a set or a lease needs both rights.
+        Either all changes are applied or none. The size limit of one value applies to all their
+        values together. Unknown fields and parameters are rejected with 400. A key that is only
+        checked requires the read permission. A conditional write, a counter, a set or a lease
+        requires both the read and the write permission.
       security: [{secret: [write]}, {}]
       parameters:
         - $ref: "#/components/parameters/W"
@@ -313,7 +314,7 @@ paths:
                 required: [message, view]
                 properties:
                   message: {$ref: "#/components/schemas/Message"}
-                  view: {type: string, description: "Addresses, sorted, with commas."}
+                  view: {type: string, description: "A sorted, comma-separated list of addresses."}
         "401": {$ref: "#/components/responses/NoSecret"}
         "403": {$ref: "#/components/responses/NoRight"}
         "503": {$ref: "#/components/responses/Unavailable"}
@@ -321,7 +322,7 @@ paths:
       operationId: addNode
       tags: [view]
       summary: Add a member without a shard.
-      description: A node that is a member already gets 404 with the code `invalid`.
+      description: If the node is already a member, the response is 404 with the code `invalid`.
       security: [{secret: [administer]}, {}]
       requestBody: {$ref: "#/components/requestBodies/Member"}
       responses:
@@ -338,7 +339,7 @@ paths:
       operationId: deleteNode
       tags: [view]
       summary: Delete a member.
-      description: The last member of a shard gets 400.
+      description: Deleting the last member of a shard is rejected with 400.
       security: [{secret: [administer]}, {}]
       requestBody: {$ref: "#/components/requestBodies/Member"}
       responses:
@@ -362,7 +363,7 @@ paths:
       security: [{secret: [observe]}, {}]
       responses:
         "200":
-          description: Their ids.
+          description: The shard ids.
           content:
             application/json:
               schema:
@@ -381,11 +382,11 @@ paths:
     get:
       operationId: getNodeShard
       tags: [shards]
-      summary: Name the shard of this node.
+      summary: Get the shard of this node.
       security: [{secret: [observe]}, {}]
       responses:
         "200":
-          description: Its id. A node without a shard answers 404.
+          description: The shard id. A node without a shard responds with 404.
           content:
             application/json:
               schema:
@@ -410,7 +411,7 @@ paths:
       security: [{secret: [observe]}, {}]
       responses:
         "200":
-          description: Their addresses.
+          description: The addresses of the members.
           content:
             application/json:
               schema:
@@ -435,7 +436,7 @@ paths:
       security: [{secret: [observe]}, {}]
       responses:
         "200":
-          description: The count of one replica.
+          description: The number of keys at one replica.
           content:
             application/json:
               schema:
@@ -456,8 +457,8 @@ paths:
     put:
       operationId: addShardMember
       tags: [shards]
-      summary: Give a member to a shard.
-      description: A member that is down, or in another shard, gets 400.
+      summary: Assign a member to a shard.
+      description: If the member is down or belongs to another shard, the response is 400.
       security: [{secret: [administer]}, {}]
       requestBody: {$ref: "#/components/requestBodies/Member"}
       responses:
@@ -477,11 +478,11 @@ paths:
     get:
       operationId: getReshard
       tags: [shards]
-      summary: Show how far the last reshard has come.
+      summary: Get the progress of the last reshard.
       security: [{secret: [observe]}, {}]
       responses:
         "200":
-          description: Its progress, as far as this node knows.
+          description: The progress, as far as this node knows it.
           content:
             application/json:
               schema:
@@ -498,8 +499,8 @@ paths:
     put:
       operationId: reshard
       tags: [shards]
-      summary: Divide all keys and nodes among a number of shards.
-      description: Each shard needs two nodes that are up. The answer comes once the new replicas serve.
+      summary: Redistribute all keys and nodes across a number of shards.
+      description: Each shard needs two nodes that are up. The response is sent once the new replicas are serving.
       security: [{secret: [administer]}, {}]
       requestBody: {$ref: "#/components/requestBodies/ShardCount"}
       responses:
@@ -516,7 +517,7 @@ paths:
     get:
       operationId: getHealth
       tags: [node]
-      summary: Ask whether the process serves HTTP.
+      summary: Check whether the process is serving HTTP.
       security: [{secret: [observe]}, {}]
       responses:
         "200": {$ref: "#/components/responses/Done"}
@@ -527,7 +528,7 @@ paths:
     get:
       operationId: getReadiness
       tags: [node]
-      summary: Ask whether the node is ready.
+      summary: Check whether the node is ready.
       security: [{secret: [observe]}, {}]
       responses:
         "200": {$ref: "#/components/responses/Done"}
@@ -539,7 +540,7 @@ paths:
     get:
       operationId: getStartup
       tags: [node]
-      summary: Ask whether the node has been ready since its start.
+      summary: Check whether the node has been ready at any time since it started.
       security: [{secret: [observe]}, {}]
       responses:
         "200": {$ref: "#/components/responses/Done"}
@@ -551,11 +552,11 @@ paths:
     get:
       operationId: getMetrics
       tags: [node]
-      summary: Read the metrics.
+      summary: Get the metrics.
       security: [{secret: [observe]}, {}]
       responses:
         "200":
-          description: The text format of Prometheus.
+          description: The metrics in the Prometheus text format.
           content:
             text/plain:
               schema: {type: string}
@@ -566,11 +567,11 @@ paths:
     get:
       operationId: getStatus
       tags: [node]
-      summary: Read the state of the node.
+      summary: Get the status of the node.
       security: [{secret: [observe]}, {}]
       responses:
         "200":
-          description: The state.
+          description: The status.
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Status"}
@@ -581,11 +582,11 @@ paths:
     get:
       operationId: listNodes
       tags: [node]
-      summary: Learn which other nodes a client can ask.
+      summary: List the nodes that a client can use.
       security: [{secret: []}, {}]
       responses:
         "200":
-          description: The members that are up. A node that does not serve names none.
+          description: The members that are up. A node that is not serving returns an empty list.
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Nodes"}
@@ -596,12 +597,12 @@ paths:
     get:
       operationId: getBackup
       tags: [node]
-      summary: Read a backup of the node.
-      description: A node that keeps nothing on disk answers 409.
+      summary: Download a backup of the node.
+      description: An in-memory node responds with 409.
       security: [{secret: [read]}, {}]
       responses:
         "200":
-          description: A backup file. It needs the right to read all keys.
+          description: A backup file. Downloading it requires the read permission for all keys.
           content:
             application/octet-stream:
               schema: {type: string, format: binary}
@@ -614,7 +615,7 @@ paths:
     get:
       operationId: getDescription
       tags: [node]
-      summary: Read this description.
+      summary: Get this OpenAPI description.
       security: [{secret: []}, {}]
       responses:
         "200":
@@ -631,43 +632,44 @@ components:
       type: http
       scheme: bearer
       description: >-
-        A closed store needs https and the secret of a client. An operation names the right that it
-        needs; one that names none is for every known client. An open store needs no secret.
+        A secured cluster requires HTTPS and a client secret. Each operation lists the permission that
+        it requires. An operation that lists none is available to every authenticated client. An
+        unsecured cluster requires no secret.
     secretCookie:
       type: apiKey
       in: cookie
       name: sequitur_secret
-      description: The secret, for streams only. An `EventSource` cannot send headers.
+      description: The client secret, for watch streams only, because an `EventSource` cannot set headers.
 
   parameters:
     TokenHeader:
       name: X-Causal-Metadata
       in: header
       description: >-
-        What the client has seen. Several tokens, with commas, are merged. A field
-        `causal-metadata` in a JSON body overrides all other tokens, also in a GET.
+        The token from the client's last response. Several tokens, separated by commas, are merged. A
+        `causal-metadata` field in a JSON body overrides all other tokens, even in a GET.
       schema: {type: string}
     TokenQuery:
       name: causal-metadata
       in: query
-      description: Like the header `X-Causal-Metadata`.
+      description: An alternative to the header `X-Causal-Metadata`.
       schema: {type: string}
     Session:
       name: session
       in: query
-      description: Answers set cookies that carry the session.
+      description: Keep the session's tokens in cookies.
       schema: {type: string, enum: [cookie]}
     SessionCookie:
       name: sequitur-session
       in: cookie
       description: >-
-        Marks a session that has seen nothing yet. Each token is a cookie of its own, whose name
-        begins with `sequitur-`. Send back all cookies as they were set.
+        Marks a session that has no token yet. Each token is stored in a separate cookie, whose name
+        begins with `sequitur-`. Send all cookies back unchanged.
       schema: {type: string}
     IfMatch:
       name: If-Match
       in: header
-      description: The key has to exist (`*`), or to have a value with one of these tags.
+      description: The key must exist (`*`), or must have a value with one of these tags.
       schema: {type: string}
     IfNoneMatch:
       name: If-None-Match
@@ -678,13 +680,14 @@ components:
       name: Idempotency-Key
       in: header
       description: >-
-        The id of a write: 1 to 255 printable ASCII characters, with or without double quotes around
-        them. A repetition at any node gets the first answer, within `repeat-window-seconds`.
+        Identifies a write, so that it can be retried safely: 1 to 255 printable ASCII characters,
+        optionally in double quotes. A retry at any node within `repeat-window-seconds` gets the
+        original response.
       schema: {type: string, minLength: 1, maxLength: 257}
     RequestId:
       name: X-Request-Id
       in: header
-      description: Printable ASCII without space, quote or backslash. The answer and the log repeat it.
+      description: Printable ASCII without spaces, quotes or backslashes. It appears in the response and the log.
       schema: {type: string, minLength: 1, maxLength: 128}
     W: {name: w, in: query, schema: {$ref: "#/components/schemas/W"}}
     Until: {name: until, in: query, schema: {$ref: "#/components/schemas/Until"}}
@@ -692,19 +695,19 @@ components:
 
   headers:
     Token:
-      description: The `causal-metadata` of the answer, unless that is empty.
+      description: The `causal-metadata` of the response. Absent if that is empty.
       schema: {$ref: "#/components/schemas/Token"}
     ETag:
-      description: The tag of the value, with its quotes.
+      description: The entity tag of the value, in quotes.
       schema: {type: string}
     SetCookie:
-      description: Adds the token of the answer to a session in cookies, and removes those that it covers.
+      description: Adds the response's token to the session cookies, and removes the tokens that it covers.
       schema: {type: string}
     Replayed:
-      description: An earlier request with the same `Idempotency-Key` has decided this answer.
+      description: The response is replayed from an earlier request with the same `Idempotency-Key`.
       schema: {type: string, enum: ["true"]}
     RetryAfter:
-      description: The seconds after which a retry may help.
+      description: The number of seconds to wait before a retry.
       schema: {type: integer}
 
   requestBodies:
@@ -746,7 +749,7 @@ components:
         Set-Cookie: {$ref: "#/components/headers/SetCookie"}
       content: {application/json: {schema: {$ref: "#/components/schemas/Found"}}}
     Written:
-      description: The value is written. The status is 201 if the key is new.
+      description: The value was written. The status is 201 if the key is new.
       headers:
         X-Causal-Metadata: {$ref: "#/components/headers/Token"}
         ETag: {$ref: "#/components/headers/ETag"}
@@ -754,7 +757,7 @@ components:
         Idempotent-Replayed: {$ref: "#/components/headers/Replayed"}
       content: {application/json: {schema: {$ref: "#/components/schemas/Written"}}}
     Deleted:
-      description: The key existed, and is deleted.
+      description: The key existed and was deleted.
       headers:
         X-Causal-Metadata: {$ref: "#/components/headers/Token"}
         ETag: {$ref: "#/components/headers/ETag"}
@@ -762,14 +765,14 @@ components:
         Idempotent-Replayed: {$ref: "#/components/headers/Replayed"}
       content: {application/json: {schema: {$ref: "#/components/schemas/Deleted"}}}
     Results:
-      description: All changes are made.
+      description: The transaction committed.
       headers:
         X-Causal-Metadata: {$ref: "#/components/headers/Token"}
         Set-Cookie: {$ref: "#/components/headers/SetCookie"}
         Idempotent-Replayed: {$ref: "#/components/headers/Replayed"}
       content: {application/json: {schema: {$ref: "#/components/schemas/Results"}}}
     Invalid:
-      description: The request is wrong, or its token is damaged or of another store.
+      description: The request is invalid, or its token is corrupt or from another cluster.
       x-codes: [invalid, drop-metadata]
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     NoSecret:
@@ -779,11 +782,11 @@ components:
         WWW-Authenticate: {schema: {type: string}}
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     NoRight:
-      description: The client lacks the right. Or a page of another site has sent a POST whose type is not JSON.
+      description: The client lacks the permission, or the request is a cross-site POST whose content type is not JSON.
       x-codes: [denied]
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     NoKey:
-      description: The key does not exist. Keep the token of this answer, too.
+      description: The key does not exist. This response also has a token, which the client should keep.
       x-codes: [not-found]
       headers:
         X-Causal-Metadata: {$ref: "#/components/headers/Token"}
@@ -792,15 +795,15 @@ components:
         Idempotent-Replayed: {$ref: "#/components/headers/Replayed"}
       content: {application/json: {schema: {$ref: "#/components/schemas/KeyError"}}}
     NotFound:
-      description: There is no such shard or member, or the path names no key.
+      description: The shard or member does not exist, or the path has no key.
       x-codes: [not-found, invalid]
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     Conflict:
-      description: Something stands in the way, such as a reshard. The error names it.
+      description: The request conflicts with the current state, such as a running reshard. The error has the details.
       x-codes: [conflict]
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     NotMet:
-      description: The condition does not hold. The answer to a write has the current value.
+      description: The condition does not hold. The response to a write includes the current value.
       x-codes: [not-met]
       headers:
         X-Causal-Metadata: {$ref: "#/components/headers/Token"}
@@ -809,7 +812,7 @@ components:
         Idempotent-Replayed: {$ref: "#/components/headers/Replayed"}
       content: {application/json: {schema: {$ref: "#/components/schemas/KeyError"}}}
     Unfit:
-      description: The value is no counter or no set, or would become too large. The answer has it.
+      description: The value is not a counter or not a set, or would become too large. The response includes it.
       x-codes: [invalid]
       headers:
         X-Causal-Metadata: {$ref: "#/components/headers/Token"}
@@ -818,27 +821,27 @@ components:
         Idempotent-Replayed: {$ref: "#/components/headers/Replayed"}
       content: {application/json: {schema: {$ref: "#/components/schemas/KeyError"}}}
     Reused:
-      description: The `Idempotency-Key` is that of another write.
+      description: The `Idempotency-Key` was already used for a different write.
       x-codes: [invalid]
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     TooLarge:
-      description: The body, the value, or the values that are read or written as one are too large.
+      description: The body, the value, or the values of a snapshot read or a transaction are too large.
       x-codes: [invalid]
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     Compressed:
-      description: The body is compressed.
+      description: The body is compressed, which is not supported.
       x-codes: [invalid]
       headers:
         Accept-Encoding: {schema: {type: string}}
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     Unavailable:
-      description: Ask again later, or ask another node.
+      description: Retry later, or at another node.
       x-codes: [unavailable]
       headers:
         Retry-After: {$ref: "#/components/headers/RetryAfter"}
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     WriteFailed:
-      description: The code says whether the write was made. Without an `Idempotency-Key`, repeat it only after `unavailable`.
+      description: The code indicates whether the write took effect. Without an `Idempotency-Key`, retry only after `unavailable`.
       x-codes: [unavailable, took-effect, unknown]
       headers:
         Retry-After: {$ref: "#/components/headers/RetryAfter"}
@@ -848,53 +851,53 @@ components:
         Idempotent-Replayed: {$ref: "#/components/headers/Replayed"}
       content: {application/json: {schema: {$ref: "#/components/schemas/KeyError"}}}
     ChangeFailed:
-      description: The code says whether the change was made. Repeating it is safe.
+      description: The code indicates whether the change took effect. It is safe to retry.
       x-codes: [unavailable, took-effect, unknown]
       headers:
         Retry-After: {$ref: "#/components/headers/RetryAfter"}
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
 
   schemas:
-    Message: {type: string, description: A sentence for people.}
-    Value: {description: "Any JSON value, `null` too; by default up to 1 MiB. It comes back as the same text."}
-    Token: {type: string, pattern: "^[A-Za-z0-9_-]*$", description: All that the client has seen with this answer.}
-    SentToken: {type: [string, "null"], description: What the client has seen. It overrides all other tokens.}
+    Message: {type: string, description: A human-readable message.}
+    Value: {description: "Any JSON value, including `null`, by default up to 1 MiB. It is returned as the same text, minus insignificant white space."}
+    Token: {type: string, pattern: "^[A-Za-z0-9_-]*$", description: Covers everything that the client has seen up to this response.}
+    SentToken: {type: [string, "null"], description: The token from the client's last response. It overrides all other tokens.}
     Address: {type: string, description: "`host:port`, with an IPv6 address in brackets."}
     ShardId: {type: string, pattern: "^[1-9][0-9]*$"}
-    Expires: {type: string, format: date-time, description: When the key expires. Absent for never.}
-    TTL: {type: integer, minimum: 1, maximum: 4294967295, description: The seconds after which the key expires.}
-    W: {type: string, enum: ["1", majority, all], description: How many replicas the answer waits for.}
-    Until: {type: string, format: date-time, description: "A write that arrives later gets 503, and is not made."}
+    Expires: {type: string, format: date-time, description: When the key expires. Absent if it never does.}
+    TTL: {type: integer, minimum: 1, maximum: 4294967295, description: The time to live of the key in seconds.}
+    W: {type: string, enum: ["1", majority, all], description: How many replicas must have the write before the response.}
+    Until: {type: string, format: date-time, description: "A deadline. A write that arrives later is rejected with 503 and has no effect."}
     Amount:
       type: integer
       format: int64
       minimum: -9007199254740991
       maximum: 9007199254740991
-      description: What is added to a counter. A missing key counts as 0.
+      description: The amount to add to a counter. A missing key counts as 0.
     Bound:
       type: integer
       format: int64
       minimum: -9007199254740991
       maximum: 9007199254740991
-      description: The least or the greatest sum that the addition may lead to.
-    Elements: {type: array, items: {$ref: "#/components/schemas/Value"}, description: Elements of a set. Removals come first.}
-    Holder: {description: Any JSON value. It takes the key as a lease if the key does not exist.}
+      description: The minimum or maximum value that the counter may have after the addition.
+    Elements: {type: array, items: {$ref: "#/components/schemas/Value"}, description: Elements of a set. Removals are applied before insertions.}
+    Holder: {description: Any JSON value that identifies the holder. The lease is acquired if the key does not exist.}
     Tags:
-      description: "`*`, a tag, or a list of tags. Tags are those of `ETag`, with or without quotes."
+      description: "`*`, a tag, or a list of tags. Tags are values of `ETag`, with or without quotes."
       oneOf:
         - {type: string}
         - {type: array, minItems: 1, maxItems: 256, items: {type: string}}
     Phase: {type: string, enum: [idle, copying, switched]}
     Key:
-      description: A key that is not UTF-8 is URL-encoded, in an object.
+      description: A key. If it is not valid UTF-8, it is URL-encoded and wrapped in an object.
       oneOf:
         - {type: string}
         - {type: object, required: [url], properties: {url: {type: string}}}
     KeyChange:
       type: object
       description: >-
-        It has at most one action, and at most one condition beside `if-lease`. Without an action the
-        key only has to meet its conditions.
+        One change of a transaction. It has at most one action, and at most one condition in addition
+        to `if-lease`. A change without an action only checks its conditions.
       required: [key]
       properties:
         key: {$ref: "#/components/schemas/Key"}
@@ -910,7 +913,7 @@ components:
         if-match: {$ref: "#/components/schemas/Tags"}
         if-none-match: {$ref: "#/components/schemas/Tags"}
         if-value: {$ref: "#/components/schemas/Value"}
-        if-lease: {type: integer, format: int64, minimum: 1, description: The key is the lease with this number.}
+        if-lease: {type: integer, format: int64, minimum: 1, description: The key must be a lease with this fencing token.}
     Results:
       type: object
       required: [message, results, causal-metadata]
@@ -920,45 +923,45 @@ components:
         causal-metadata: {$ref: "#/components/schemas/Token"}
     Result:
       type: object
-      description: What a change did. Results stand in the order of the changes.
+      description: The result of one change. Results are in the same order as the changes.
       required: [key, existed]
       properties:
         key: {$ref: "#/components/schemas/Key"}
         existed: {type: boolean}
         value: {description: The new value of a counter or a lease.}
-        tag: {type: string, description: "The tag of a value written, a counter or a lease, with its quotes."}
+        tag: {type: string, description: "The entity tag of the written value, counter or lease, in quotes."}
         expires: {$ref: "#/components/schemas/Expires"}
     Code:
       type: string
       enum: [invalid, denied, not-found, conflict, not-met, drop-metadata, unavailable, took-effect, unknown]
       description: |
-        | code | was it done? | what to do |
+        | code | took effect? | what to do |
         |---|---|---|
         | `invalid` | no | correct the request |
-        | `denied` | no | get the right to it |
+        | `denied` | no | obtain the permission |
         | `not-found` | no | check the key, shard, member or path |
         | `conflict` | no | wait for the operation that the error names |
-        | `not-met` | no | see the current value in the answer |
-        | `drop-metadata` | no | ask again without the token |
-        | `unavailable` | no | ask again, or ask another node |
-        | `took-effect` | yes | nothing; it is not yet as safe or as complete as you asked for |
-        | `unknown` | perhaps | repeat the write with its `Idempotency-Key`; without one, read first |
+        | `not-met` | no | see the current value in the response |
+        | `drop-metadata` | no | retry without the token |
+        | `unavailable` | no | retry later, or at another node |
+        | `took-effect` | yes | nothing; it is not yet as replicated or complete as requested |
+        | `unknown` | maybe | retry the write with its `Idempotency-Key`; without one, read first |
     Error:
       type: object
       required: [code, message]
       properties:
-        error: {type: string, description: What is wrong. A reshard with too few nodes says it in `message`.}
+        error: {type: string, description: The error text. A reshard with too few nodes has it in `message` instead.}
         code: {$ref: "#/components/schemas/Code"}
         message: {$ref: "#/components/schemas/Message"}
     KeyError:
       type: object
-      description: An error, with what the node knows of the key. A write of several keys names that key.
+      description: An error with the current state of the key, if known. For a transaction, `key` is the key that failed.
       required: [error, code, message]
       properties:
         error: {type: string}
         code: {$ref: "#/components/schemas/Code"}
         message: {$ref: "#/components/schemas/Message"}
-        needs: {type: string, enum: [quorum, release], description: What the store lacks for this write.}
+        needs: {type: string, enum: [quorum, release], description: The unmet requirement of this write.}
         key: {$ref: "#/components/schemas/Key"}
         results: {type: array, items: {$ref: "#/components/schemas/Result"}}
         doesExist: {type: boolean}
@@ -996,13 +999,13 @@ components:
         causal-metadata: {$ref: "#/components/schemas/Token"}
     Page:
       type: object
-      description: It has `entries` if values were asked for, and `keys` otherwise.
+      description: A page has `entries` if values were requested, and `keys` otherwise.
       required: [message, causal-metadata]
       properties:
         message: {$ref: "#/components/schemas/Message"}
         keys: {type: array, items: {$ref: "#/components/schemas/Key"}}
         entries: {type: array, items: {$ref: "#/components/schemas/Entry"}}
-        next: {type: string, description: The path of the next page. A short or empty page may have one.}
+        next: {type: string, description: The path of the next page. Even a short or empty page may have one.}
         torn: {type: boolean, description: The page may not be causally consistent.}
         causal-metadata: {$ref: "#/components/schemas/Token"}
     Entry:
@@ -1014,13 +1017,13 @@ components:
         expires: {$ref: "#/components/schemas/Expires"}
     Event:
       type: object
-      description: Apply its entries together. They lead from one consistent state to the next.
+      description: A watch event. Apply its entries together, since they lead from one consistent state to the next.
       required: [entries]
       properties:
         entries: {type: array, items: {$ref: "#/components/schemas/Change"}}
-        all: {type: boolean, description: Forget what you have. A full state begins.}
-        more: {type: boolean, description: The next event belongs to this one. Drop both if the stream ends between.}
-        age-ms: {type: integer, description: The time since the node heard from every shard and most members.}
+        all: {type: boolean, description: Discard the local copy. This event starts a full state.}
+        more: {type: boolean, description: The next event continues this one. Discard this one if the stream ends first.}
+        age-ms: {type: integer, description: The time since the node last heard from every shard and a majority of the members.}
         elapsed-ms: {type: integer, description: The time since the stream began at the node.}
         causal-metadata: {$ref: "#/components/schemas/Token"}
     Change:
@@ -1037,8 +1040,8 @@ components:
       properties:
         message: {$ref: "#/components/schemas/Message"}
         address: {$ref: "#/components/schemas/Address"}
-        cluster: {type: string, description: The id of the store. Empty until it has formed.}
-        repeat-window-seconds: {type: integer, description: How long the id of a write is remembered. Absent before 0.4.0.}
+        cluster: {type: string, description: The cluster id. Empty until the cluster has bootstrapped.}
+        repeat-window-seconds: {type: integer, description: How long idempotency keys are remembered. Absent before 0.4.0.}
         nodes:
           type: array
           items:
@@ -1046,7 +1049,7 @@ components:
             required: [address, shard-id]
             properties:
               address: {$ref: "#/components/schemas/Address"}
-              shard-id: {type: string, description: Empty for none.}
+              shard-id: {type: string, description: Empty if the node has no shard.}
     Status:
       type: object
       required: [message, address, serving, members]
@@ -1056,14 +1059,14 @@ components:
         release: {type: string}
         uptime-seconds: {type: number}
         serving: {type: boolean}
-        obstacle: {type: string, description: Why the node does not serve.}
+        obstacle: {type: string, description: Why the node is not serving.}
         unready: {type: string, description: Why the node is not ready.}
-        in-memory: {type: boolean, description: The node keeps nothing on disk.}
-        cluster: {type: string, description: The id of the store. Empty until it has formed.}
-        epoch: {type: integer, description: The number of the configuration.}
-        leader: {type: string, description: The member that leads the voters. Empty if none is known.}
+        in-memory: {type: boolean, description: The node stores nothing on disk.}
+        cluster: {type: string, description: The cluster id. Empty until the cluster has bootstrapped.}
+        epoch: {type: integer, description: The version of the configuration.}
+        leader: {type: string, description: The leader of the configuration log. Empty if unknown.}
         voters: {type: integer}
-        shard-id: {type: string, description: Empty for none.}
+        shard-id: {type: string, description: Empty if the node has no shard.}
         shard-count: {type: integer}
         reshard:
           type: object
@@ -1073,26 +1076,26 @@ components:
             keys-to-move: {type: integer}
         life: {type: string, description: The incarnation of the node.}
         replica: {type: integer}
-        have: {type: object, additionalProperties: {type: integer}, description: Applied writes by replica id.}
+        have: {type: object, additionalProperties: {type: integer}, description: The number of applied writes by replica id.}
         members: {type: array, items: {$ref: "#/components/schemas/MemberStatus"}}
         keys: {type: integer}
         tombstones: {type: integer}
-        tombstones-kept-for: {type: string, description: The member that delays their removal.}
+        tombstones-kept-for: {type: string, description: The member that is delaying the removal of tombstones.}
         tombstones-kept-why: {type: string}
-        waiting: {type: integer, description: Requests that wait.}
-        parked: {type: integer, description: Requests that wait for dependencies.}
-        forwarded: {type: integer, description: Requests that wait for other nodes.}
-        copying: {type: boolean, description: The node copies keys from a sibling.}
+        waiting: {type: integer, description: Requests waiting for dependencies or other nodes.}
+        parked: {type: integer, description: Requests waiting for dependencies.}
+        forwarded: {type: integer, description: Requests waiting for other nodes.}
+        copying: {type: boolean, description: A state transfer from another replica is in progress.}
         keys-restored: {type: integer}
         keys-to-restore: {type: integer}
         log-position: {type: integer}
         log-durable: {type: integer}
         disk-full: {type: boolean}
         disk-free-bytes: {type: integer}
-        disk-least-bytes: {type: integer, description: The free space that writing needs.}
+        disk-least-bytes: {type: integer, description: The free space required for writing.}
         memory-full: {type: boolean}
         memory-live-bytes: {type: integer}
-        memory-most-bytes: {type: integer, description: The live memory up to which the node takes values.}
+        memory-most-bytes: {type: integer, description: The live memory above which the node rejects values.}
         clock-lead-seconds: {type: integer, description: How far the newest write is ahead of the node's clock.}
         certificate-end: {type: string, format: date-time}
     MemberStatus:
@@ -1101,10 +1104,10 @@ components:
       properties:
         address: {$ref: "#/components/schemas/Address"}
         state: {type: string, enum: [invited, unassigned, learning, serving, leaving]}
-        shard-id: {type: string, description: Empty for none.}
+        shard-id: {type: string, description: Empty if the node has no shard.}
         replica: {type: integer}
         up: {type: boolean}
         silent-seconds: {type: integer}
         disk-full: {type: boolean}
-        unconfirmed: {type: integer, description: Writes of this node that the member has not confirmed.}
+        unconfirmed: {type: integer, description: Writes of this node that the member has not acknowledged.}
         release: {type: string}
