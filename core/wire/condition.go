@@ -35,7 +35,7 @@ func (c *Condition) Holds(exists bool, value []byte) bool {
 // MaxTags is the maximum number of tags in a condition.
 const MaxTags = 256
 
-// AppendCondition appends the encoding of c. Asked is not encoded, and is assumed to be true.
+// AppendCondition appends the encoding of c. It must not be the zero Condition.
 func AppendCondition(buf []byte, c *Condition) []byte {
 	buf = codec.AppendBool(buf, c.Not)
 	buf = codec.AppendUint(buf, uint64(len(c.Tags)))

@@ -13,8 +13,8 @@
 //	condition.go    the condition of a write
 //	change.go       idempotent writes, transactions, counters, sets and leases; their outcome
 //	listing.go      queries for keys or recent writes, and the parts that are returned
-//	durability.go   the durability report (Holdings)
+//	durability.go   the durability report
 //	notice.go       a node's clocks, shutdown and release
-//	leaderlease.go  the leader lease for conditional writes (Mandate)
+//	leaderlease.go  the leader lease for conditional writes
 //	disguise.go     the legacy encoding for releases before 0.4.0
 package wire

@@ -26,7 +26,7 @@ type Listing struct {
 	Decisions bool
 }
 
-// Since makes a Listing a query for the current versions, including deletions, that the requester lacks.
+// Since makes a Listing a query for the current versions, including deletions, that are new to the requester.
 // Listing.After is then the cursor from the previous part, or empty.
 type Since struct {
 	Epoch   uint64        // writes of replicas retired by this epoch are known; zero requests all existing keys

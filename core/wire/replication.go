@@ -109,7 +109,7 @@ func (b *Pull) readCommon(r *codec.Reader) {
 	b.Boot, b.Cursor = r.Fixed64(), r.Uint()
 }
 
-// State is the reply to a Pull: one part of the current versions that the requester lacks. Once the last part has
+// State is the reply to a Pull: one part of the current versions that are new to the requester. Once the last part has
 // arrived, and if all parts came from one boot of one source, the requester covers To.
 type State struct {
 	Transfer uint64
