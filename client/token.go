@@ -49,7 +49,7 @@ func decodeToken(token string) []component {
 	return components
 }
 
-// prune removes duplicates, and every token that the remaining tokens of its store cover together. Each remaining token is the only one
+// prune removes duplicates, and every token that the remaining tokens of its cluster cover together. Each remaining token is the only one
 // with the maximum of some component, so at most one per replica remains, plus two. Tokens that cannot be decoded always remain.
 // prune modifies its argument, and takes time linear in its size.
 func prune(tokens []string) []string {

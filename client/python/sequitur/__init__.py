@@ -1,29 +1,29 @@
-"""A client of Sequitur, for any number of threads.
+"""A thread-safe client for Sequitur, a causally consistent key-value store.
 
     with sequitur.Store(["127.0.0.1:8081"]) as store:
         store.put("greeting", "hello")
         print(store.get("greeting"))
 
-Calls of one session see what it has written and read before. The client learns the other nodes
-from those that it is given, and fails over. It repeats a write under one id, so the store makes
-the write once.
+Each call observes everything that its session has written or read before. The client discovers the
+other nodes from the given ones, and fails over between them. It retries a write with the same
+idempotency key, so the cluster applies the write exactly once.
 
 Reading order:
 
-    _store.py    Store: a method for each request
-    _change.py   Change and Result, of a write of several keys
-    _lease.py    Lease, and its renewal
+    _store.py    Store, the public API
+    _change.py   Change and Result, for transactions
+    _lease.py    Lease and its renewal
     _errors.py   an exception for each code
     _session.py  the tokens of a session
-    _token.py    dropping tokens that others cover
-    _compact.py  having a node merge the rest
-    _request.py  requests and answers
-    _call.py     which failure leads to another node, and which to an exception
-    _once.py     which attempts of a write have its id, and for how long it is repeated
-    _nodes.py    which node is asked first; how members are learned
-    _http.py     one HTTP request; connections that rest
-    _watch.py    Watch: the event stream, and going on at another node
-    _entry.py    Entry, and how keys are written
+    _token.py    pruning redundant tokens
+    _compact.py  merging the remaining tokens on a node
+    _request.py  requests and decoded responses
+    _call.py     retries and failover
+    _once.py     which attempts of a write carry its idempotency key, and when retries stop
+    _nodes.py    node preference, discovery and health checks
+    _http.py     a single HTTP request; the connection pool
+    _watch.py    Watch: the event stream, and failover
+    _entry.py    Entry, and the encoding of keys
 """
 
 from ._change import Change, Result

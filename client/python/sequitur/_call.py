@@ -1,4 +1,4 @@
-"""A request on its way to an answer: which failure leads to another node, and which ends it."""
+"""The retry loop of a call: which failures lead to another node, and which end the call."""
 
 from __future__ import annotations
 
@@ -18,12 +18,14 @@ from ._request import Answer, Request, read_answer
 from ._session import Session
 from ._token import BRAND
 
-FIRST_PAUSE, LAST_PAUSE = 0.05, 1.0  # seconds between rounds in which nobody could answer
-READ_PATIENCE = 0.5  # with the first node of a read; it doubles with each one that is too slow
-FIRST_ANSWERS = (409, 412, 422)  # these refusals speak of a write, the others only of one attempt
+FIRST_PAUSE, LAST_PAUSE = 0.05, 1.0  # bounds of the backoff, in seconds, after a round in which all nodes failed
+READ_PATIENCE = 0.5  # seconds that a read waits for its first node; doubles after each slow node
+FIRST_ANSWERS = (409, 412, 422)  # these statuses are the result of a write; others concern only one attempt
 
 
 class Call:
+    """One request, with its retries and failover."""
+
     def __init__(self, nodes: Nodes, session: Session, request: Request, timeout: float) -> None:
         self._nodes, self._session, self._request = nodes, session, request
         self._deadline = time.monotonic() + timeout
@@ -41,7 +43,7 @@ class Call:
                 self._compact()
 
     def _compact(self) -> None:
-        """Have a node merge the tokens that a burst of calls left. A failure changes nothing."""
+        """Ask a node to merge the tokens left by concurrent calls. On failure the session is unchanged."""
         tokens = self._session.texts(self._nodes.brand)
         timeout = min(COMPACT_TIMEOUT, self._deadline - time.monotonic())
         if self._node and exceeds(tokens, MAX_IDLE) and timeout > 0:
@@ -63,43 +65,43 @@ class Call:
                 if self._is_final(node, answer):
                     return answer
                 distrusted &= isinstance(answer.cause, ssl.SSLCertVerificationError)
-            if distrusted or self._once.is_hopeless():  # waiting does not help
+            if distrusted or self._once.is_hopeless():  # retrying cannot help
                 self._give_up()
             time.sleep(min(pause, self._left()))
             pause = min(2 * pause, LAST_PAUSE)
 
     def _is_final(self, node: Node, answer: Answer) -> bool:
-        """Tell whether an answer is the result. Raise if no other node may be asked."""
+        """Return whether reply is the result of the call. Raise if the call must not be retried."""
         once = self._once
         if not answer.code or answer.code == "not-found" and "doesExist" in answer.fields:
             return True
         error = answer.error(self._request.key, node.base)
         if answer.code == "took-effect" or answer.status in FIRST_ANSWERS:
             raise error
-        if not once.doubt:  # a write that may have been made stays one
+        if not once.doubt:  # once a write may have been applied, its error stays unknown
             self._failure = error
         if answer.code not in ("unavailable", "unknown"):
             self._give_up()
         node.failed(silent=not answer.fields)
         once.failed(answer)
-        if answer.code == "unknown" and once.alone:  # a replica without the id could still make it
+        if answer.code == "unknown" and once.alone:  # a retry could not yet be deduplicated
             self._settle()
         return False
 
     def _give_up(self) -> NoReturn:
-        self._settle()  # so that the write cannot undo a later one
+        self._settle()  # so that the write cannot overwrite a later one
         raise self._failure
 
     def _settle(self) -> None:
         time.sleep(max(min(self._once.settled, self._deadline) - time.monotonic(), 0))
 
     def _ask_in_session(self, node: Node) -> Answer:
-        """Ask with the tokens of the session, without those that the store cannot read."""
+        """Send the request with the session's tokens, omitting any that the cluster rejects."""
         nodes, session, request = self._nodes, self._session, self._request
         answer = self._ask(node, request, session.texts(nodes.brand))
         if answer.code != "drop-metadata":
             return answer
-        # Nothing was done. A read with each token alone shows which of them still count.
+        # The request was not applied. Find the valid tokens by sending a read with each one alone.
         brand, nodes.brand = nodes.brand, ""
         read = Request("GET", path_of(request.key) if request.writes else request.path)
         pending, tried, good, bad = session.tokens(), set(), [], []
@@ -112,9 +114,9 @@ class Call:
                 pending += token.displaced
             else:
                 good.append(token.text)
-        session.reject([t for t in bad if t.text[:BRAND] == brand])  # other stores need theirs
+        session.reject([t for t in bad if t.text[:BRAND] == brand])  # keep other clusters' tokens
         answer = self._ask(node, request, good)
-        if answer.code == "drop-metadata":  # one of the reads has failed
+        if answer.code == "drop-metadata":  # one of the reads failed to detect a bad token
             answer.code = "unavailable"
         return answer
 
@@ -164,7 +166,7 @@ class Call:
         return answer
 
     def _waiting(self, node: Node, request: Request) -> Waiting:
-        """A write waits as long as its node lives. A read soon tries another node."""
+        """Return the wait policy: a write waits while its node is healthy, but a read soon fails over."""
         in_time, attend = until(time.monotonic() + self._left()), self._nodes.attend(node)
 
         def waiting(silent: float) -> None:

@@ -1,4 +1,4 @@
-"""The changes of a write of several keys, and their results."""
+"""The changes in a transaction, and their results."""
 
 from __future__ import annotations
 
@@ -11,15 +11,15 @@ from typing import Any, Final
 from ._entry import expiry_of, key_of, listed
 from ._errors import Invalid
 
-_UNSET: Final = object()  # None is a value
+_UNSET: Final = object()  # a sentinel, because None is a valid value
 
 
 @dataclass(frozen=True)
 class Change:
-    """What a write does to one key, and what has to hold of the key.
+    """A change to one key in a transaction, with the conditions that the key must meet.
 
-    A change has at most one of value, delete, add, insert with remove, and lease. Without any, the
-    key only has to meet the conditions. It may have if_lease and one other condition.
+    Set at most one action: value, delete, add, insert and/or remove, or lease. A change without an
+    action only checks its conditions. It may have if_lease and one other condition.
     """
 
     key: str
@@ -32,17 +32,17 @@ class Change:
     insert: Iterable[Any] | None = None
     remove: Iterable[Any] | None = None
     lease: Any = _UNSET
-    """The holder of a lease that nobody renews. It needs a ttl."""
+    """Acquires a lease for this holder, without renewing it. Requires ttl."""
     if_absent: bool = False
     if_match: str | None = None
-    """The tag of an entry, or "*" for any value."""
+    """The ETag of an entry, or "*" to match any value."""
     if_value: Any = _UNSET
     if_lease: int | None = None
 
 
 @dataclass(frozen=True)
 class Result:
-    """What a change has done. value is that of a counter or a lease."""
+    """The effect of one change. value is set for a counter or a lease."""
 
     key: str
     existed: bool
@@ -65,7 +65,7 @@ def fields_of(change: Change) -> dict[str, Any]:
 
 
 def tag_for(key: str, tag: str) -> str:
-    """Refuse an empty tag, which would leave a write without its condition."""
+    """Return tag. Reject an empty one, which would make the write unconditional."""
     if not (tag.strip() if isinstance(tag, str) else tag):
         reason = "if_match is empty; read, entries and watch give no tags, so use get_entry or if_value"
         raise Invalid(reason, key)
@@ -73,7 +73,7 @@ def tag_for(key: str, tag: str) -> str:
 
 
 def needs_quorum(changes: list[dict[str, Any]]) -> bool:
-    """Tell whether a write needs a quorum even without an id."""
+    """Return whether a transaction needs a quorum even without an idempotency key."""
     free = {"key", "value", "ttl", "delete", *(["add", "insert", "remove"] if len(changes) == 1 else [])}
     return any(len(change) == 1 or not free.issuperset(change) for change in changes)
 
@@ -84,7 +84,7 @@ def result_of(fields: dict[str, Any]) -> Result:
 
 
 def many(name: str, items: Iterable[Any] | None) -> list[Any] | None:
-    if isinstance(items, (str, bytes, dict)):  # its parts are not meant
+    if isinstance(items, (str, bytes, dict)):  # iterable, but not meant as a list
         raise Invalid(f"the {name} are a {type(items).__name__}; a list is expected")
     return None if items is None else list(items)
 

@@ -1,4 +1,4 @@
-"""Having a node merge tokens.
+"""Merging a session's tokens on a node.
 
 Pruning keeps the session of a small cluster far below the limits here. In a large cluster both the
 number and the size of the remaining tokens grow, and a node has to merge them, because only nodes

@@ -1,4 +1,4 @@
-"""Entries, and how keys are written in URLs and listings."""
+"""Entries, and the encoding of keys in URLs and listings."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ class Entry:
     value: Any
     expires: datetime | None = None
     tag: str = ""
-    """Names the value, for if_match. read, entries and watch leave it empty, which if_match refuses."""
+    """The ETag of the value, for if_match. read, entries and watch leave it empty, which if_match rejects."""
 
 
 def key_of(listed: str | dict[str, str]) -> str:
@@ -42,7 +42,10 @@ def expiry_of(fields: dict[str, Any]) -> datetime | None:
 
 
 def path_of(key: str) -> str:
-    """Slashes stay, since Apache refuses %2F, unless a proxy would tidy them up."""
+    """Return the URL path of a key.
+
+    Slashes are left unescaped, because Apache rejects %2F, unless a proxy would normalize the path.
+    """
     if not key:
         raise Invalid("the key is empty")
     tidy = posixpath.normpath(f"{KEY_PATH}/{key}") == f"{KEY_PATH}/{key}"

@@ -1,4 +1,4 @@
-"""Why a call fails. The class says what has become of the request."""
+"""Exceptions. The class of an exception indicates whether a write was applied."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ if TYPE_CHECKING:
 
 
 class Error(Exception):
-    """The base of all failures. key and node are empty if there is none."""
+    """The base class of all client errors. key and node are empty if they do not apply."""
 
     code = ""
 
@@ -23,38 +23,38 @@ class Error(Exception):
 
 
 class Invalid(Error):
-    """Nothing was done, nor will it be: the request is wrong."""
+    """Not applied: the request is invalid, and retrying cannot help."""
 
     code = "invalid"
 
 
 class Denied(Error):
-    """Nothing was done: this client has no right to it."""
+    """Not applied: the client lacks permission."""
 
     code = "denied"
 
 
 class NotMet(Error):
-    """Nothing was done: the condition does not hold. current is what the key has."""
+    """Not applied: a condition does not hold. current is the key's entry, or None if it is missing."""
 
     code = "not-met"
     current: Entry | None = None
 
 
 class Unavailable(Error):
-    """Nothing was done: no node could do it in time."""
+    """Not applied: no node could serve the request in time."""
 
     code = "unavailable"
 
 
 class TookEffect(Error):
-    """The write was made, and fewer replicas are known to have it than were asked for."""
+    """The write was applied, but confirmed by fewer replicas than requested."""
 
     code = "took-effect"
 
 
 class OutcomeUnknown(Error):
-    """The write may have been made, and no repetition has found that out."""
+    """The write may have been applied, and retries could not determine whether it was."""
 
     code = "unknown"
 

@@ -1,4 +1,4 @@
-"""One HTTP request to one node, over connections that are kept for the next ones."""
+"""Single HTTP requests, over a pool of keep-alive connections."""
 
 from __future__ import annotations
 
@@ -14,26 +14,26 @@ from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnec
 from typing import Any
 
 CONNECT_TIME = 2.0
-TICK = 0.05  # seconds between two calls of Waiting
-IDLE_TIME = 30.0  # nodes keep an idle connection for longer
-MOST_IDLE = 32  # connections to one node
+TICK = 0.05  # seconds between calls of a WaitCheck
+IDLE_TIME = 30.0  # seconds; nodes keep idle connections open for longer
+MOST_IDLE = 32  # idle connections per node
 
 BROKEN = (OSError, HTTPException)
 
 Waiting = Callable[[float], None]
-"""Is told again and again for how long a node has been silent. It gives up by an OSError."""
+"""Called repeatedly with the seconds that a node has been silent. It raises OSError to abort the request."""
 
 
 class NotSent(OSError):
-    """No connection came about, so the node has nothing of the request."""
+    """The connection could not be established, so the node received no part of the request."""
 
 
 class _Reader(io.RawIOBase):
-    """Stands in for the socket of an HTTPResponse, which cannot go on after a time-out."""
+    """Replaces the socket of an HTTPResponse, which cannot resume reading after a socket timeout."""
 
     def __init__(self, sock: socket.socket, waiting: Waiting) -> None:
         self._sock, self._waiting = sock, waiting
-        self._hold = sock.makefile("rb", buffering=0)  # keeps the socket open while this is
+        self._hold = sock.makefile("rb", buffering=0)  # keeps the socket open until close
 
     def makefile(self, _mode: str) -> io.BufferedReader:
         return io.BufferedReader(self, 1 << 16)
@@ -54,7 +54,7 @@ class _Reader(io.RawIOBase):
 
 
 def _is_open(sock: socket.socket) -> bool:
-    """Tell whether an idle connection still stands. A write on a closed one would be unknown."""
+    """Return whether an idle connection is still open. A write on a closed one has an unknown outcome."""
     try:
         sock.settimeout(0)
         sock.recv(1)
@@ -67,7 +67,7 @@ class Transport:
     def __init__(self, secret: str, tls: ssl.SSLContext | None) -> None:
         self._headers = {"Authorization": "Bearer " + secret} if secret else {}
         self._tls = tls
-        # By process, since a forked one must not share connections, and by node.
+        # Keyed by process id, because a forked process must not share connections, and by node.
         self._idle: dict[tuple[int, str], deque[tuple[HTTPConnection, float]]] = defaultdict(deque)
 
     @contextmanager
@@ -75,7 +75,7 @@ class Transport:
         self, base: str, method: str, path: str, headers: dict[str, str], body: bytes | None,
         timeout: float, waiting: Waiting,
     ) -> Iterator[HTTPResponse]:
-        """Send a request within timeout. waiting alone limits the time for the answer."""
+        """Send a request within timeout. Only wait_check limits the wait for the response."""
         idle = self._idle[os.getpid(), base]
         connection = self._reuse(idle) or self._connect(base, min(timeout, CONNECT_TIME))
         reusable = False

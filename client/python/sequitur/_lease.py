@@ -1,4 +1,4 @@
-"""A lease, and its renewal."""
+"""Leases and their renewal."""
 
 from __future__ import annotations
 
@@ -13,31 +13,33 @@ from ._errors import Error, NotMet, OutcomeUnknown, Unavailable
 if TYPE_CHECKING:
     from ._store import Store
 
-RENEW_AFTER = 1 / 3  # of the time to live
-TRUSTED = 0.95  # of the time to live; the rest is for clocks that differ
+RENEW_AFTER = 1 / 3  # fraction of the ttl
+TRUSTED = 0.95  # fraction of the ttl; the rest allows for clock differences
 
 
 class Lease:
-    """A key that this program holds, and a context manager that releases it."""
+    """A lock with a time to live, renewed by a background thread. As a context manager, it releases on
+    exit.
+    """
 
     def __init__(self, store: Store, key: str, holder: Any, ttl: int) -> None:
         self._store, self._ttl = store, ttl
-        self._since = time.monotonic()  # the time to live began no earlier
+        self._since = time.monotonic()  # the ttl cannot have started earlier
         self._value = store.write([Change(key, lease=holder, ttl=ttl)])[0].value
         self.key = key
         self.number: int = self._value["number"]
-        """Is greater than that of each earlier holder."""
+        """The fencing token, which is greater than that of every earlier holder."""
         self.holding = Change(key, if_lease=self.number)
-        """Beside other changes, it lets their write fail with NotMet unless the lease lasts."""
+        """Add this change to a write to make it raise NotMet unless the lease is still held."""
         self.ended = threading.Event()
-        """Is set when the lease is released or lost, or may have expired."""
-        self._own = store.session()  # a renewal must not wait for what the holder has seen
-        if self._left(TRUSTED - RENEW_AFTER) < 0:  # the answer took most of its time
+        """Set when the lease is released or lost, or may have expired."""
+        self._own = store.session()  # renewals must not wait for the holder's causal dependencies
+        if self._left(TRUSTED - RENEW_AFTER) < 0:  # a slow response used up most of the ttl
             self._renew(ttl)
         threading.Thread(target=self._keep, name="sequitur lease", daemon=True).start()
 
     def release(self) -> None:
-        """End the lease, and delete its key unless that is another's. Any thread may call this."""
+        """End the lease and delete its key, unless another client holds it now. Thread-safe."""
         self.ended.set()
         with suppress(NotMet):
             self._store.write([Change(self.key, delete=True, if_lease=self.number)])
@@ -51,13 +53,13 @@ class Lease:
 
     def _keep(self) -> None:
         while not self.ended.wait(self._left(RENEW_AFTER)):
-            expiry = threading.Timer(self._left(TRUSTED), self.ended.set)  # a call may overrun its time
+            expiry = threading.Timer(self._left(TRUSTED), self.ended.set)  # a call may overrun its timeout
             expiry.daemon = True
             expiry.start()
             try:
                 self._renew(self._left(TRUSTED))
             except (Unavailable, OutcomeUnknown):
-                pass  # it tries again until the lease ends
+                pass  # retry until the lease ends
             except Error:
                 self.ended.set()
             expiry.cancel()

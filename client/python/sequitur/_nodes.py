@@ -1,4 +1,4 @@
-"""The nodes that a client knows, and which of them it asks first."""
+"""Node discovery, health checks, and the order in which nodes are tried."""
 
 from __future__ import annotations
 
@@ -18,26 +18,26 @@ from urllib.parse import urlsplit
 from ._errors import Invalid
 from ._http import BROKEN, Transport, Waiting, until
 
-LOOK_EVERY = 30.0  # seconds between two looks at the members, as long as there are calls
-LOOK_AGAIN = 1.0  # likewise, after a failure
-LOOK_TIME = 2.0  # for one node
-REST_TIME = 2.0  # after a failure, others are asked first
-ATTEND_TIME = 1.0  # of silence before a node is asked whether it lives, and for its answer
-MOST_OWNERS = 10_000  # keys whose shards are remembered
+LOOK_EVERY = 30.0  # seconds between discoveries, while there are calls
+LOOK_AGAIN = 1.0  # seconds between discoveries after a failure
+LOOK_TIME = 2.0  # for the status request to one node
+REST_TIME = 2.0  # how long other nodes are preferred after a failure
+ATTEND_TIME = 1.0  # the silence before a health check, and the timeout of the check
+MOST_OWNERS = 10_000  # the number of keys whose shard is cached
 
 
 @dataclass(eq=False)
 class Node:
-    base: str  # of its URLs
+    base: str  # scheme and host of its URLs
     given: bool = False
     shard: str = ""
-    delay: float = math.inf  # of its answer to the last look
-    rest: float = -math.inf  # others are asked first until then
-    silent: bool = False  # its last answer has not come
-    window: float | None = None  # for which it keeps ids; 0: it tells none; None: it was not asked
+    delay: float = math.inf  # measured in the last discovery
+    rest: float = -math.inf  # other nodes are preferred until then
+    silent: bool = False  # its last response did not arrive
+    window: float | None = None  # how long it keeps idempotency keys; 0: not reported; None: not yet requested
     earlier: bool = False  # it runs a release before 0.4.0
-    clock: float | None = None  # its time less time.monotonic(), at least: Date tells the second
-    rank: float = field(default_factory=random.random)  # spreads clients over equal nodes
+    clock: float | None = None  # a lower bound on its time minus time.monotonic(); Date has whole seconds
+    rank: float = field(default_factory=random.random)  # spreads clients over equally good nodes
 
     def heard(self, response: HTTPResponse) -> None:
         with suppress(TypeError, ValueError):
@@ -61,8 +61,8 @@ def base_of(text: str, scheme: str) -> str:
 class Nodes:
     def __init__(self, bases: Iterable[str], transport: Transport, discover: bool) -> None:
         self.transport = transport
-        self.brand = ""  # how the tokens of the store begin, once it has given one
-        self.idless = -math.inf  # until then a member is too old for ids
+        self.brand = ""  # the common prefix of the cluster's tokens, once known
+        self.idless = -math.inf  # until then, some member is assumed not to support idempotency keys
         self._all = [Node(base, given=True) for base in bases]
         self._discover = discover
         self._owners: dict[str, str] = {}
@@ -72,7 +72,7 @@ class Nodes:
         self._trouble = ""
 
     def order(self, key: str = "") -> list[Node]:
-        """Return the nodes, the best one first: it answers, has the key, and is near."""
+        """Return the nodes in order of preference: responsive, a replica of the key, and near."""
         if self._trouble:
             raise Invalid(self._trouble)
         self.keep_looking()
@@ -88,14 +88,18 @@ class Nodes:
         self._owners[key] = shard
 
     def greet(self, node: Node, path: str, timeout: float) -> bytes:
-        """Ask a node about itself. Any status shows that it lives, and tells its time."""
+        """GET a path from a node. A response with any status shows that it is alive, and reveals its
+        clock.
+        """
         waiting = until(time.monotonic() + timeout)
         with self.transport.send(node.base, "GET", path, {}, None, timeout, waiting) as response:
             node.heard(response)
             return response.read()
 
     def meet(self, node: Node, timeout: float) -> dict[str, Any]:
-        """Ask a node about its store. A refusal, or what is no node, tells nothing."""
+        """Fetch a node's cluster status. A rejection, or a response from something else, has no status
+        fields.
+        """
         status = None
         text = self.greet(node, "/sequitur/nodes", timeout)
         with suppress(ValueError):
@@ -107,7 +111,10 @@ class Nodes:
         return status
 
     def attend(self, node: Node) -> Waiting:
-        """Wait for a node as long as it lives. It may hold a request for what a session has seen."""
+        """Return a WaitCheck that waits while the node passes health checks.
+
+        A healthy node may delay a request until it has the session's causal dependencies.
+        """
         asked = -math.inf
 
         def waiting(silent: float) -> None:
@@ -127,7 +134,7 @@ class Nodes:
                 self._looker.start()
 
     def _look(self) -> None:
-        """Learn the members that answer under their own address, and how near they are."""
+        """Discover the members that are reachable at their own address, and measure their latency."""
         known = self._all
         found = self._visit(known)
         clusters = {status["cluster"] for status in found.values()}
@@ -145,7 +152,7 @@ class Nodes:
         found.update((n, s) for n, s in self._visit(others).items() if s["cluster"] in clusters)
         for node, status in found.items():
             node.shard = members.get(status["address"], ("", ""))[1]
-        # While nobody names members, any node may be the one that returns.
+        # If no node reported members, keep all nodes: any of them may be the first to come back.
         self._all = [node for node in known + others if node.given or node in found or not members]
         self._looked = time.monotonic()
 
@@ -164,7 +171,7 @@ class Nodes:
                 found[node] = status
 
         threads = [threading.Thread(target=visit, args=[node], daemon=True) for node in nodes]
-        with suppress(RuntimeError):  # the interpreter ends, and starts no thread any more
+        with suppress(RuntimeError):  # the interpreter is shutting down and cannot start threads
             for thread in threads:
                 thread.start()
             for thread in threads:

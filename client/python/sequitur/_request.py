@@ -1,4 +1,4 @@
-"""Requests and answers."""
+"""Requests and decoded responses."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ from ._errors import BY_CODE, Error, Invalid, NotMet
 @dataclass
 class Request:
     method: str
-    path: str  # a read has its query here
-    key: str = ""  # of several, the first
+    path: str  # for a read, includes the query
+    key: str = ""  # the first key, if there are several
     body: bytes | None = None
     headers: dict[str, str] = field(default_factory=dict)
     replicas: str | None = None
-    id: str | bool = False  # True: a random one
-    needs_quorum: bool = False  # even without an id
+    id: str | bool = False  # the idempotency key; True: a random one
+    needs_quorum: bool = False  # even without an idempotency key
     scope: str = ""  # if key is empty: a key or prefix that the request needs permission for
 
     @property
@@ -30,9 +30,9 @@ class Request:
 
 @dataclass
 class Answer:
-    """What a node said. Without an answer, or with that of a proxy, fields is empty."""
+    """The decoded response of a node. fields is empty if there was no response, or only one from a proxy."""
 
-    code: str  # "" for a success
+    code: str  # "" on success
     reason: str = ""
     fields: dict[str, Any] = field(default_factory=dict)
     tag: str = ""

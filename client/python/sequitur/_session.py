@@ -41,7 +41,7 @@ class Session:
             self._update({*covered, *texts}, [Token(text, imported=False) for text in texts])
 
     def reject(self, tokens: Collection[Token]) -> None:
-        """Remove tokens that the store has rejected, and restore those that they displaced."""
+        """Remove tokens that the cluster has rejected, and restore those that they displaced."""
         gone = {token.text for token in tokens}
         self._update(gone, [t for token in tokens for t in token.displaced if t.text not in gone])
 

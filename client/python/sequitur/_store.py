@@ -1,4 +1,4 @@
-"""A method for each request."""
+"""Store, the public API of the client."""
 
 from __future__ import annotations
 
@@ -26,23 +26,25 @@ from ._watch import Watch
 
 LIST_PATH = "/key-value-store-keys"
 NO_TAG = '"none"'  # matches no value
-LEASE_PAUSE = 0.1  # seconds between two looks at another's lease
+LEASE_PAUSE = 0.1  # seconds between polls of a lease that another client holds
 
 DELETE: Final = object()
-"""Has the key deleted, if the function of an update returns it."""
+"""Return this from the function passed to Store.update to delete the key."""
 
 Replicas = Literal["majority", "all"]
 
 
 class Store:
-    """A client with one session.
+    """A thread-safe client with one session.
 
-    nodes are some members, as host:port or as URLs. The others are learned from them, unless
-    discover is false. secret is that of this client, if the store is closed. tls says whom to trust;
-    with it, host:port means https. A call goes on for timeout seconds while nobody can answer it.
+    nodes lists one or more members of the cluster, as host:port or as URLs. The others are discovered
+    from them, unless discover is false. secret is the client's secret for a secured cluster. tls sets
+    the trusted CAs; if it is given, host:port implies https. timeout limits each call, including its
+    retries, in seconds.
 
-    Each write has a random id, and is repeated under it until its outcome is known. With an own id,
-    a later call gets the first answer too. With id=False a write is never repeated.
+    Each write carries a random idempotency key, and is retried until its outcome is known. Pass a
+    string as id to set your own key, so that a later call with the same id receives the original
+    response. With id=False, a write that may have been applied is never retried.
     """
 
     def __init__(
@@ -69,7 +71,7 @@ class Store:
         self.close()
 
     def session(self, seen: str = "") -> Store:
-        """Return this client with a new session, which has seen what seen stands for."""
+        """Return a client that shares this one's connections but has a new session, starting from seen."""
         other = copy.copy(self)
         other._session = Session()
         other.merge(seen)
@@ -77,24 +79,24 @@ class Store:
 
     @property
     def seen(self) -> str:
-        """Stands for all that the session has seen. Keep it, or send it to other programs."""
+        """The state of the session, as an opaque string. Save it or send it to other programs."""
         return ",".join(self._session.texts())
 
     def merge(self, seen: str) -> None:
-        """Let this session see what another one has seen."""
+        """Add the state of another session, so that this one observes everything the other has seen."""
         self._session.merge(seen)
 
     def get(self, key: str, default: Any = None) -> Any:
-        """Return the value of a key, or default if it has none."""
+        """Return the value of a key, or default if the key does not exist."""
         entry = self.get_entry(key)
         return entry.value if entry else default
 
     def get_entry(self, key: str) -> Entry | None:
-        """Return the value of a key with its tag and its expiry."""
+        """Return the value of a key with its ETag and expiry time, or None if the key does not exist."""
         return self._call(Request("GET", path_of(key), key)).entry(key)
 
     def read(self, keys: Iterable[str]) -> dict[str, Entry]:
-        """Return the entries of several keys as of one moment. Missing keys are left out."""
+        """Read several keys from one consistent snapshot. Missing keys are omitted."""
         wanted = dict.fromkeys(many("keys", keys) or [])
         if "" in wanted:
             raise Invalid("a key is empty")
@@ -105,10 +107,11 @@ class Store:
         self, key: str, value: Any, *, ttl: float | None = None, if_absent: bool = False,
         if_match: str | None = None, replicas: Replicas | None = None, id: str | bool = True,
     ) -> str:
-        """Write a value, and return its tag, which is empty if a proxy drops it.
+        """Write a value and return its ETag, which is empty if a proxy drops the header.
 
-        The key expires after ttl seconds, rounded up. if_absent and if_match, the tag of an entry,
-        raise NotMet unless they hold. The answer waits for the disks of replicas.
+        The key expires after ttl seconds, rounded up. if_absent requires that the key does not exist,
+        and if_match that its value has the given ETag; otherwise NotMet is raised. replicas sets how
+        many replicas must have the write on disk before the call returns.
         """
         fields = {"value": value}
         if ttl is not None:
@@ -121,13 +124,16 @@ class Store:
         self, key: str, *, if_match: str | None = None, replicas: Replicas | None = None,
         id: str | bool = True,
     ) -> bool:
-        """Delete a key, and tell whether it existed. The options are those of put."""
+        """Delete a key and return whether it existed. The options are the same as for put."""
         return not self._call(_write("DELETE", key, False, if_match, replicas, id)).code
 
     def write(
         self, changes: Iterable[Change], *, replicas: Replicas | None = None, id: str | bool = True
     ) -> list[Result]:
-        """Make all changes or none, and return their results. NotMet names a key that failed."""
+        """Apply the changes as one atomic transaction, and return their results.
+
+        If a condition fails, nothing is written, and the key of the NotMet error identifies the change.
+        """
         changes = list(changes)
         if not changes:
             raise Invalid("no change is given")
@@ -140,34 +146,34 @@ class Store:
         self, key: str, amount: int, *, min: int | None = None, max: int | None = None,
         replicas: Replicas | None = None, id: str | bool = True,
     ) -> int:
-        """Add to a counter, and return the sum. A sum beyond min or max raises NotMet."""
+        """Add to a counter and return the new value. Raise NotMet if it would be below min or above max."""
         change = Change(key, add=amount, min=min, max=max)
         return int(self.write([change], replicas=replicas, id=id)[0].value)
 
     def insert(
         self, key: str, element: Any, *, replicas: Replicas | None = None, id: str | bool = True
     ) -> None:
-        """Put an element into a set. Elements are equal if their JSON text is."""
+        """Add an element to a set. Two elements are equal if their JSON text is equal."""
         self.write([Change(key, insert=[element])], replicas=replicas, id=id)
 
     def remove(
         self, key: str, element: Any, *, replicas: Replicas | None = None, id: str | bool = True
     ) -> None:
-        """Take an element out of a set."""
+        """Remove an element from a set."""
         self.write([Change(key, remove=[element])], replicas=replicas, id=id)
 
     def try_acquire(self, key: str, holder: Any, *, ttl: float) -> Lease:
-        """Take a lease, which a thread renews until it ends. Another's lease raises NotMet."""
+        """Acquire a lease, which a thread renews until it ends. Raise NotMet if it is already held."""
         return Lease(self, key, holder, seconds(ttl))
 
     def acquire(self, key: str, holder: Any, *, ttl: float, wait: float = math.inf) -> Lease:
-        """Take a lease once it is free. Raise NotMet if it is another's after so many seconds."""
+        """Wait until a lease is free and acquire it. Raise NotMet if it is still held after wait seconds."""
         end = time.monotonic() + wait
         while True:
             try:
                 return self.try_acquire(key, holder, ttl=ttl)
             except NotMet:
-                while time.monotonic() < end and self.get_entry(key):  # a read costs no sync
+                while time.monotonic() < end and self.get_entry(key):  # a read needs no disk sync
                     time.sleep(LEASE_PAUSE)
                 if time.monotonic() >= end:
                     raise
@@ -176,10 +182,11 @@ class Store:
         self, key: str, change: Callable[[Any], Any], *, default: Any = None,
         ttl: float | None = None,
     ) -> Any:
-        """Replace a value atomically by what change makes of it, and return that.
+        """Atomically replace a value with the result of change, and return the new value.
 
-        change gets default for a key without a value, and may return DELETE. It is called again if
-        another client was faster. Without ttl, only an unchanged value keeps its expiry.
+        change receives the current value, or default if the key does not exist. It may return DELETE.
+        It is called again if another client writes the key first. Without ttl the new value does not
+        expire, except that an unchanged value keeps its expiry time.
         """
         entry = self.get_entry(key)
         while True:
@@ -187,7 +194,7 @@ class Store:
                 raise Invalid("the answer has no ETag; a proxy may have dropped it", key)
             old = _encode(key, entry.value) if entry and entry.expires and ttl is None else None
             value = change(entry.value if entry else copy.deepcopy(default))
-            # A condition that never holds writes nothing, and its answer has the value that lasts.
+            # A condition that never holds writes nothing, and the response contains the committed value.
             keep = not entry if value is DELETE else _encode(key, value) == old
             tag = entry.tag if entry else None
             try:
@@ -204,16 +211,18 @@ class Store:
                     return value
 
     def keys(self, prefix: str = "") -> Iterator[str]:
-        """Yield the keys of a prefix in byte order. Each page is read at its own moment."""
+        """Yield the keys that start with prefix, in byte order. Each page is read at a different time."""
         for page in self._pages(f"{LIST_PATH}?prefix={escape(prefix)}", prefix):
             yield from map(key_of, page["keys"])
 
     def entries(self, prefix: str = "") -> Iterator[Entry]:
-        """Yield the keys of a prefix with their values."""
+        """Like keys, but yield entries, which include the values."""
         return self._entries(f"prefix={escape(prefix)}&values=true", prefix)
 
     def watch(self, prefix: str = "") -> Watch:
-        """Follow a prefix: first all of its keys, then each change. The session sees the steps."""
+        """Watch a prefix: yield all of its keys first, then each change. Each step is added to the
+        session.
+        """
         return Watch(self._nodes, self._session, f"{LIST_PATH}?prefix={escape(prefix)}&pulse=1", prefix)
 
     def _entries(self, query: str, scope: str) -> Iterator[Entry]:
@@ -251,7 +260,7 @@ def _encode(key: str, value: Any) -> bytes:
         text = json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":"))
     except (TypeError, ValueError) as error:
         raise Invalid(f"its value is no JSON: {error}", key) from error
-    return text.encode(errors="backslashreplace")  # a lone surrogate becomes an escape of JSON
+    return text.encode(errors="backslashreplace")  # a lone surrogate becomes a JSON escape
 
 
 def _header(name: str, text: str) -> str:

@@ -9,7 +9,7 @@ from functools import cached_property
 from itertools import accumulate
 
 BRAND = 12
-"""The tokens of one store share so many leading characters."""
+"""The number of leading characters that all tokens of one cluster share."""
 
 HEADER, MAC = 9, 8  # bytes before and after the numbers of a token
 EPOCH, CLOCK = -1, -2  # the components that are not replica ids
@@ -20,11 +20,11 @@ class Token:
     text: str
     imported: bool  # it did not come from a node, so it may be corrupt
     displaced: list[Token] = field(default_factory=list, repr=False)
-    """Tokens that were dropped on the strength of this imported one. They return if it is corrupt."""
+    """Tokens that were pruned because this imported token covers them. They are restored if it is corrupt."""
 
     @cached_property
     def components(self) -> dict[tuple[str, int], int]:
-        """The numbers of the token, by store and id. Nodes merge tokens by taking each maximum."""
+        """The numbers in the token, by cluster and id. Nodes merge tokens by taking each maximum."""
         return {(self.text[:BRAND], id): value for id, value in _decode(self.text).items()}
 
 
@@ -47,7 +47,7 @@ def _decode(text: str) -> dict[int, int]:
 
 
 def prune(tokens: list[Token]) -> list[Token]:
-    """Remove every token that the remaining tokens of its store cover together.
+    """Remove every token that the remaining tokens of its cluster cover together.
 
     Each remaining token is the only one with the maximum of some component, so at most one per
     replica remains, plus two. Tokens that cannot be decoded always remain.

@@ -19,39 +19,39 @@ from ._nodes import Node, Nodes
 from ._request import Answer, read_answer
 from ._session import Session
 
-FIRST_SILENCE = 15.0  # seconds before the first event: a node lets a client wait for its turn
-PULSE_SILENCE = 2.5  # between events, which come each second
-DRIFT = 0.001  # two clocks differ by less
+FIRST_SILENCE = 15.0  # seconds before the first event; a node may queue a new watcher
+PULSE_SILENCE = 2.5  # seconds between events, which arrive every second
+DRIFT = 0.001  # an upper bound on the relative difference between clock rates
 
 
 @dataclass
 class Step:
-    """Leads from one causally consistent state to the next, if it is applied whole."""
+    """A batch of changes. Applied as a whole, it leads from one causally consistent state to the next."""
 
     all: bool = False
-    """Forget what you have: the changes are all keys that there are."""
+    """If true, discard the previous state: changes lists every existing key."""
     changes: dict[str, Entry | None] = field(default_factory=dict)
-    """None stands for a key that was deleted, or has expired."""
+    """The new entry of each key, or None if the key was deleted or has expired."""
 
 
 class Watch:
-    """An iterator of steps, and a context manager. It goes on at another node if one fails."""
+    """An iterator of steps, and a context manager. It resumes at another node if its node fails."""
 
     def __init__(self, nodes: Nodes, session: Session, path: str, prefix: str) -> None:
         self._nodes, self._session, self._path, self._prefix = nodes, session, path, prefix
         self._closed = threading.Event()
-        self._last = ""  # the id of the last whole step
-        self._given = ""  # the token that the session has of this watch
+        self._last = ""  # the event id of the last complete step
+        self._given = ""  # the last token that this watch added to the session
         self._as_of = -math.inf
         self._steps = self._run()
 
     @property
     def age(self) -> float:
-        """By how many seconds the steps so far may be behind the store; normally below 2."""
+        """How many seconds the steps so far may lag behind the cluster; normally below 2."""
         return time.monotonic() - self._as_of
 
     def close(self) -> None:
-        """End the iteration. Any thread may call this."""
+        """End the iteration. Thread-safe."""
         self._closed.set()
 
     def __iter__(self) -> Watch:
@@ -67,7 +67,7 @@ class Watch:
         self.close()
         try:
             self._steps.close()
-        except ValueError:  # another thread iterates, and closes the connection itself
+        except ValueError:  # another thread is iterating, and will close the connection itself
             pass
 
     def _run(self) -> Generator[Step, None, None]:
@@ -85,7 +85,7 @@ class Watch:
                     raise end.error("", node.base)
                 node.failed(silent=end.cause is not None)
                 distrusted &= isinstance(end.cause, ssl.SSLCertVerificationError)
-                if self._as_of != before:  # other nodes may be known by now
+                if self._as_of != before:  # more nodes may have been discovered by now
                     pause = FIRST_PAUSE
                     break
             if distrusted:
@@ -94,7 +94,7 @@ class Watch:
             pause = min(2 * pause, LAST_PAUSE)
 
     def _listen(self, node: Node) -> Generator[Step, None, Answer]:
-        """Yield what one node tells, and return why that has ended."""
+        """Yield the steps from one node, and return the reason why the stream ended."""
         before, attend = self._as_of, self._nodes.attend(node)
 
         def waiting(silent: float) -> None:
@@ -142,7 +142,7 @@ class Watch:
                 step.changes[key] = None if change.get("deleted") else entry_of(key, change)
             if event.get("more"):
                 continue
-            # The earliest beginning that an event suggests reveals how long later ones were delayed.
+            # The earliest start time that any event implies shows how long later events were delayed.
             earlier, elapsed = elapsed, event["elapsed-ms"] / 1000
             began = min(began + (elapsed - earlier) * DRIFT, time.monotonic() - elapsed)
             self._as_of = began + elapsed - event["age-ms"] / 1000

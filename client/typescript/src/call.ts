@@ -8,18 +8,18 @@ import type { Session } from "./session.js";
 import { now, Scope, sleep } from "./time.js";
 import { BRAND, type Token } from "./token.js";
 
-export const FIRST_PAUSE = 50; // ms between rounds in which nobody could answer
+export const FIRST_PAUSE = 50; // bounds of the backoff, in ms, after a round in which all nodes failed
 export const LAST_PAUSE = 1000;
-const READ_PATIENCE = 500; // with the first node of a read; it doubles with each one that is too slow
-const FIRST_ANSWERS = [409, 412, 422]; // these refusals speak of a write, the others only of one attempt
+const READ_PATIENCE = 500; // ms that a read waits for its first node; doubles after each slow node
+const FIRST_ANSWERS = [409, 412, 422]; // these statuses are the result of a write; others concern only one attempt
 
-/** A request on its way to an answer: which failure leads to another node, and which ends it. */
+/** One request with its retry loop: which failures lead to another node, and which end the call. */
 export class Call {
   #patience = READ_PATIENCE;
   #node?: Node; // of the latest attempt
   #failure: StoreError;
   readonly #once: Once;
-  readonly #attempts: Scope; // ends with the signal, or with the time for repetitions
+  readonly #attempts: Scope; // ends with the signal, or at the retry deadline
 
   constructor(
     private readonly nodes: Nodes,
@@ -37,7 +37,7 @@ export class Call {
     try {
       return await this.#askAll();
     } catch (error) {
-      if (error === this.#failure) await this.#settle(); // so that the write cannot undo a later one
+      if (error === this.#failure) await this.#settle(); // so that it cannot overwrite a later write
       throw error;
     } finally {
       this.#attempts.end();
@@ -45,7 +45,7 @@ export class Call {
     }
   }
 
-  /** Has a node merge the tokens that a burst of calls left. A failure changes nothing. */
+  /** Asks a node to merge the tokens left by concurrent calls. On failure the session is unchanged. */
   async #compact(): Promise<void> {
     const { nodes, session, request } = this;
     const tokens = session.texts(nodes.brand);
@@ -67,24 +67,24 @@ export class Call {
         if (await this.#isFinal(node, answer)) return answer;
         distrusted &&= isDistrusted(answer.cause);
       }
-      if (distrusted || this.#once.isHopeless()) throw this.#failure; // waiting does not help
+      if (distrusted || this.#once.isHopeless()) throw this.#failure; // retrying cannot help
       await sleep(pause, this.#attempts.signal);
     }
   }
 
-  /** Tells whether an answer is the result. Throws if no other node may be asked. */
+  /** Reports whether `reply` is the result of the call. Throws if the call must not be retried. */
   async #isFinal(node: Node, answer: Answer): Promise<boolean> {
     const { code, fields, status = 0 } = answer;
     const once = this.#once;
     if (!code || (code === "not-found" && fields?.doesExist === false)) return true;
     const error = errorOf(answer, this.request.key, node);
     if (code === "took-effect" || FIRST_ANSWERS.includes(status)) throw error;
-    if (!once.doubt) this.#failure = error; // a write that may have been made stays one
+    if (!once.doubt) this.#failure = error; // once a write may have been applied, its error stays unknown
     if (code !== "unavailable" && code !== "unknown") throw this.#failure;
     node.failed(!fields);
     once.failed(answer);
     if (code === "unknown") this.#attempts.limit(Math.max(once.end - now(), 0));
-    if (code === "unknown" && once.alone) await this.#settle(); // a replica without the id could still make it
+    if (code === "unknown" && once.alone) await this.#settle(); // no deduplication until then
     return false;
   }
 
@@ -92,12 +92,12 @@ export class Call {
     if (this.#once.settled > now()) await sleep(this.#once.settled - now(), this.signal);
   }
 
-  /** Asks with the tokens of the session, without those that the store cannot read. */
+  /** Sends the request with the session's tokens, omitting any that the cluster rejects. */
   async #askInSession(node: Node): Promise<Answer> {
     const { nodes, session, request } = this;
     const first = await this.#ask(node, request, session.texts(nodes.brand));
     if (first.code !== "drop-metadata") return first;
-    // Nothing was done. A read with each token alone shows which of them still count.
+    // The request was not applied. Find the valid tokens by sending a read with each one alone.
     const { brand } = nodes;
     nodes.brand = "";
     const good: string[] = [];
@@ -113,9 +113,9 @@ export class Call {
         good.push(token.text);
       }
     }
-    session.reject(bad.filter((token) => token.brand === brand)); // other stores need theirs
+    session.reject(bad.filter((token) => token.brand === brand)); // keep other clusters' tokens
     const answer = await this.#ask(node, request, good);
-    return answer.code === "drop-metadata" ? { ...answer, code: "unavailable" } : answer; // one of the reads has failed
+    return answer.code === "drop-metadata" ? { ...answer, code: "unavailable" } : answer; // a read missed a bad token
   }
 
   /** Sends a request with any number of tokens, and adds the response's token to the session. */
@@ -144,7 +144,7 @@ export class Call {
     const { method, body, key } = request;
     const writes = method !== "GET";
     let headers = seen.length > 0 ? { ...request.headers, [TOKEN_HEADER]: seen.join(",") } : request.headers;
-    // A write waits as long as its node lives. A read soon tries another node.
+    // A write waits while its node is healthy, but a read soon fails over.
     const scope = new Scope(this.#attempts.signal, writes ? undefined : this.#patience);
     let { path } = request;
     let sent = false;

@@ -2,14 +2,15 @@ import { escape, keyOf, type ListedKey } from "./entry.js";
 import { StoreError } from "./errors.js";
 
 /**
- * What a write does to one key, and what has to hold of the key. A change has at most one of `value`,
- * `delete`, `add`, `insert` with `remove`, and `lease`. Without any, the key only has to meet the
- * conditions. It may have `ifLease` and one other condition.
+ * A change to one key in a transaction, with the conditions that the key must meet.
+ *
+ * Set at most one action: `value`, `delete`, `add`, `insert` and/or `remove`, or `lease`. A change without
+ * an action only checks its conditions. It may have `ifLease` and one other condition.
  */
 export interface Change {
   key: string;
   value?: unknown;
-  /** Seconds, rounded up. */
+  /** The time to live in seconds, rounded up. */
   ttl?: number;
   delete?: boolean;
   add?: number;
@@ -17,20 +18,20 @@ export interface Change {
   max?: number;
   insert?: readonly unknown[];
   remove?: readonly unknown[];
-  /** The holder of a lease that nobody renews. It needs a `ttl`. */
+  /** Acquires a lease for this holder, without renewing it. Requires `ttl`. */
   lease?: unknown;
   ifAbsent?: boolean;
-  /** The tag of an entry, or "*" for any value. */
+  /** The ETag of an entry, or "*" to match any value. */
   ifMatch?: string;
   ifValue?: unknown;
   ifLease?: number;
 }
 
-/** What a change has done. */
+/** The effect of one change. */
 export interface Result {
   key: string;
   existed: boolean;
-  /** Of a counter or a lease. */
+  /** The new value of a counter or a lease. */
   value?: unknown;
   tag?: string;
   expires?: Date;
@@ -38,10 +39,10 @@ export interface Result {
 
 export type ListedResult = Omit<Result, "key" | "expires"> & { key: ListedKey; expires?: string };
 
-/** Fields that the store does not know stay, so that it refuses them. */
+/** Encodes a change. Unknown fields are passed through, so that the node rejects them. */
 export function fieldsOf(change: Change): object {
   for (const name of ["value", "lease", "ifValue", "add", "ifLease"] as const) {
-    // Left out, it would make another change of this one.
+    // Silently omitting the field would change the meaning of the change.
     if (name in change) refuseNoJSON(change.key, name, change[name]);
   }
   for (const elements of [change.insert, change.remove]) {
@@ -56,14 +57,14 @@ export function fieldsOf(change: Change): object {
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
 }
 
-/** JSON.stringify drops these values, or makes null of them. */
+/** Rejects values that JSON.stringify would omit or turn into null. */
 function refuseNoJSON(key: string, name: string, value: unknown): void {
   if (["undefined", "function", "symbol"].includes(typeof value)) {
     throw new StoreError("invalid", `${name} is no JSON: it is of type ${typeof value}`, key);
   }
 }
 
-/** Refuses an `ifMatch` that is named and empty, which would leave a write without its condition. */
+/** Returns `ifMatch`. Rejects one that is present but empty, which would make the write unconditional. */
 export function tagFor(key: string, conditions: Pick<Change, "ifMatch" | "ifAbsent">): string | undefined {
   const { ifMatch, ifAbsent } = conditions;
   if (ifMatch === undefined && (ifAbsent || !("ifMatch" in conditions))) return undefined;
@@ -71,7 +72,7 @@ export function tagFor(key: string, conditions: Pick<Change, "ifMatch" | "ifAbse
   throw new StoreError("invalid", "ifMatch is empty; read, entries and watch give no tags, so use getEntry or ifValue", key);
 }
 
-/** Tells whether a write needs a quorum even without an id. */
+/** Reports whether a transaction needs a quorum even without an idempotency key. */
 export function needsQuorum(changes: object[]): boolean {
   const free = ["key", "value", "ttl", "delete", ...(changes.length === 1 ? ["add", "insert", "remove"] : [])];
   return changes.map(Object.keys).some((names) => names.length === 1 || names.some((name) => !free.includes(name)));

@@ -5,7 +5,7 @@ export interface Entry<T = unknown> {
   key: string;
   value: T;
   expires?: Date;
-  /** Names the value, for `ifMatch`. `read`, `entries` and `watch` give none, which `ifMatch` refuses. */
+  /** The ETag of the value, for `ifMatch`. `read`, `entries` and `watch` omit it, which `ifMatch` rejects. */
   tag?: string;
 }
 
@@ -47,7 +47,10 @@ export function escape(text: string): string {
   }).join("");
 }
 
-/** Slashes stay, since Apache refuses %2F, unless fetch or a proxy would tidy them up. */
+/**
+ * Returns the URL path of a key. Slashes are left unescaped, because Apache rejects %2F, unless fetch or a
+ * proxy would normalize the path.
+ */
 export function pathOf(key: string): string {
   if (!key) throw new StoreError("invalid", "the key is empty");
   if (key === "." || key === "..") return "/key-value-store%2F" + key;

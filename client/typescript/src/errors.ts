@@ -1,18 +1,18 @@
 import type { Entry } from "./entry.js";
 
-/** What has become of a request that failed. */
+/** Classifies a failed call, and indicates whether a write was applied. */
 export type Code =
-  | "invalid" // nothing was done, nor will it be: the request is wrong
-  | "denied" // nothing was done: this client has no right to it
-  | "not-met" // nothing was done: the condition does not hold
-  | "unavailable" // nothing was done: no node could do it in time, or the call was aborted
-  | "took-effect" // the write was made, and fewer replicas are known to have it than were asked for
-  | "unknown"; // the write may have been made, and no repetition has found that out
+  | "invalid" // not applied: the request is invalid, and retrying cannot help
+  | "denied" // not applied: the client lacks permission
+  | "not-met" // not applied: a condition does not hold
+  | "unavailable" // not applied: no node could serve the request in time, or the call was aborted
+  | "took-effect" // applied, but confirmed by fewer replicas than requested
+  | "unknown"; // possibly applied, and retries could not find out
 
-/** Why a call failed. `key` and `node` are empty if there is none. */
+/** The error of a failed call. `key` and `node` are empty if they do not apply. */
 export class StoreError extends Error {
   override name = "StoreError";
-  /** What the key has, if the code is "not-met". */
+  /** The current entry of the key, if the code is "not-met" and the key exists. */
   current?: Entry;
 
   constructor(readonly code: Code, reason: string, readonly key = "", readonly node = "", cause?: unknown) {

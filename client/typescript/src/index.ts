@@ -1,30 +1,30 @@
 /**
- * A client of Sequitur, for Node 18 and browsers.
+ * A client for Sequitur, a causally consistent key-value store. It runs in Node.js 18 or later and in browsers.
  *
  *     const store = new Store(["127.0.0.1:8081"]);
  *     await store.put("greeting", "hello");
  *     console.log(await store.get("greeting"));
  *
- * Calls of one session see what it has written and read before. The client learns the other nodes
- * from those that it is given, and fails over. It repeats a write under one id, so the store makes
- * the write once.
+ * Each call observes everything that its session has written or read before. The client discovers the
+ * other nodes from the given ones, and fails over between them. It retries a write with the same
+ * idempotency key, so the cluster applies the write exactly once.
  *
  * Reading order:
  *
- *     store.ts    Store: a method for each request
- *     change.ts   Change and Result, of a write of several keys
- *     lease.ts    Lease, and its renewal
+ *     store.ts    Store, the public API
+ *     change.ts   Change and Result, for transactions
+ *     lease.ts    Lease and its renewal
  *     errors.ts   StoreError and its codes
  *     session.ts  the tokens of a session
- *     token.ts    dropping tokens that others cover
- *     compact.ts  having a node merge the rest
- *     request.ts  requests and answers
- *     call.ts     which failure leads to another node, and which to an error
- *     once.ts     which attempts of a write have its id, and for how long it is repeated
- *     nodes.ts    which node is asked first; how members are learned
- *     time.ts     pauses, and requests that are given up
- *     watch.ts    Watch: the event stream, and going on at another node
- *     entry.ts    Entry, and how keys are written
+ *     token.ts    pruning redundant tokens
+ *     compact.ts  merging the remaining tokens on a node
+ *     request.ts  requests and decoded responses
+ *     call.ts     retries and failover
+ *     once.ts     which attempts of a write carry its idempotency key, and when retries stop
+ *     nodes.ts    node preference, discovery and health checks
+ *     time.ts     sleeping, timeouts and cancellation
+ *     watch.ts    Watch: the event stream, and failover
+ *     entry.ts    Entry, and the encoding of keys
  *
  * @module
  */

@@ -3,26 +3,26 @@ import { StoreError } from "./errors.js";
 import type { CallOptions, Store } from "./store.js";
 import { now, Scope, sleep } from "./time.js";
 
-const RENEW_AFTER = 1 / 3; // of the time to live
-const TRUSTED = 0.95; // of the time to live; the rest is for clocks that differ
+const RENEW_AFTER = 1 / 3; // fraction of the ttl
+const TRUSTED = 0.95; // fraction of the ttl; the rest allows for clock differences
 
-/** A key that this program holds. Its renewal keeps Node running until it ends. */
+/** A lock with a time to live, renewed in the background. Renewal keeps Node.js running until the lease ends. */
 export class Lease {
-  /** Is greater than that of each earlier holder. */
+  /** The fencing token, which is greater than that of every earlier holder. */
   readonly number: number;
-  /** Beside other changes, it lets their write fail with "not-met" unless the lease lasts. */
+  /** Add this change to a write to make it fail with "not-met" unless the lease is still held. */
   readonly holding: Change;
   readonly #life = new Scope();
   /** Aborts when the lease is released or lost, or may have expired. */
   readonly signal = this.#life.signal;
-  readonly #own: Store; // a renewal must not wait for what the holder has seen
+  readonly #own: Store; // renewals must not wait for the holder's causal dependencies
 
   private constructor(
     private readonly store: Store,
     readonly key: string,
     private readonly value: unknown,
     private readonly ttl: number,
-    private since: number, // the time to live began no earlier
+    private since: number, // the ttl cannot have started earlier
   ) {
     this.number = (value as { number: number }).number;
     this.holding = { key, ifLease: this.number };
@@ -33,12 +33,12 @@ export class Lease {
     const since = now();
     const [result] = await store.write([{ key, lease: holder, ttl }], { signal });
     const lease = new Lease(store, key, result?.value, ttl, since);
-    if (lease.#left(TRUSTED - RENEW_AFTER) === 0) await lease.#renew(signal); // the answer took most of its time
+    if (lease.#left(TRUSTED - RENEW_AFTER) === 0) await lease.#renew(signal); // most of the ttl has passed
     void lease.#keep();
     return lease;
   }
 
-  /** Ends the lease, and deletes its key unless that is another's. */
+  /** Ends the lease and deletes its key, unless another client holds it now. */
   async release({ signal }: CallOptions = {}): Promise<void> {
     this.#life.end(new Error("the lease is released"));
     try {

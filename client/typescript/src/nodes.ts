@@ -1,22 +1,22 @@
 import { StoreError } from "./errors.js";
 import { now, Scope, sleep } from "./time.js";
 
-const LOOK_EVERY = 30_000; // ms between two looks at the members, as long as there are calls
-const LOOK_AGAIN = 1000; // likewise, after a failure
-const LOOK_TIME = 2000; // for one node
-const REST_TIME = 2000; // after a failure, others are asked first
-const ATTEND_TIME = 1000; // before a node is asked whether it lives, and for its answer
-const MOST_OWNERS = 10_000; // keys whose shards are remembered
+const LOOK_EVERY = 30_000; // ms between discoveries, while there are calls
+const LOOK_AGAIN = 1000; // ms between discoveries after a failure
+const LOOK_TIME = 2000; // for the status request to one node
+const REST_TIME = 2000; // how long other nodes are preferred after a failure
+const ATTEND_TIME = 1000; // the wait before a health check, and the timeout of the check
+const MOST_OWNERS = 10_000; // the number of keys whose shard is cached
 
 export class Node {
   shard = "";
-  delay = Infinity; // of its answer to the last look
-  rest = -Infinity; // others are asked first until then
-  silent = false; // its last answer has not come
-  window?: number; // ms for which it keeps ids, once it was asked; 0: it tells none
+  delay = Infinity; // measured in the last discovery
+  rest = -Infinity; // other nodes are preferred until then
+  silent = false; // its last response did not arrive
+  window?: number; // ms for which it keeps idempotency keys; 0: not reported; undefined: not yet requested
   earlier = false; // it runs a release before 0.4.0
-  clock?: number; // its time less now(), at least: Date tells the second
-  readonly rank = Math.random(); // spreads clients over equal nodes
+  clock?: number; // a lower bound on its time minus now(); Date has whole seconds
+  readonly rank = Math.random(); // spreads clients over equally good nodes
 
   constructor(readonly base: string, readonly given = false) {}
 
@@ -27,7 +27,7 @@ export class Node {
     this.silent = false;
   }
 
-  /** Records how long the node keeps ids. A refusal does not override what is known. */
+  /** Records how long the node keeps idempotency keys. A rejection does not override a known window. */
   met(status?: Status): void {
     if (!status?.address && this.window !== undefined) return;
     this.window = 1000 * (status?.["repeat-window-seconds"] ?? 0);
@@ -58,29 +58,29 @@ export function baseOf(text: string): string {
     const url = new URL(text.includes("://") ? text : "http://" + text);
     if (/^https?:$/.test(url.protocol) && url.href === url.origin + "/" && url.port !== "0") return url.origin;
   } catch {
-    // It gets the same message.
+    // Report it with the message below.
   }
   throw new StoreError("invalid", `${JSON.stringify(text)} is no node; host:port or http://host:port is expected`);
 }
 
-/** The nodes that a client knows, and which of them it asks first. */
+/** The nodes that a client knows: discovery, health checks, and the order in which nodes are tried. */
 export class Nodes {
-  brand = ""; // how the tokens of the store begin, once it has given one
-  idless = -Infinity; // until then a member is too old for ids
+  brand = ""; // the common prefix of the cluster's tokens, once known
+  idless = -Infinity; // until then, some member is assumed not to support idempotency keys
   #all: Node[];
   readonly #owners = new Map<string, string>();
   readonly #headers: Record<string, string>;
   readonly #fetch: typeof fetch;
-  #looked = -Infinity; // Infinity during a look
+  #looked = -Infinity; // Infinity while a discovery is running
   #trouble = "";
 
   constructor(bases: string[], secret: string, private readonly discover: boolean, send: typeof fetch) {
     this.#all = bases.map((base) => new Node(base, true));
     this.#headers = secret ? { Authorization: "Bearer " + secret } : {};
-    this.#fetch = (url, init) => send(url, init); // a browser's fetch refuses to be a method
+    this.#fetch = (url, init) => send(url, init); // a browser's fetch throws if it is called as a method
   }
 
-  /** Returns the nodes, the best one first: it answers, has the key, and is near. */
+  /** Returns the nodes in order of preference: responsive, a replica of the key, and near. */
   order(key = ""): Node[] {
     if (this.#trouble) throw new StoreError("invalid", this.#trouble);
     this.keepLooking();
@@ -104,7 +104,7 @@ export class Nodes {
     return response;
   }
 
-  /** Asks a node about itself. Any status shows that it lives, and tells its time. */
+  /** GETs a path from a node. A response with any status shows that it is alive, and reveals its clock. */
   async greet(node: Node, path: string, ms: number, signal?: AbortSignal): Promise<string> {
     const scope = new Scope(signal, ms);
     try {
@@ -114,20 +114,23 @@ export class Nodes {
     }
   }
 
-  /** Asks a node about its store. A refusal, or what is no node, tells nothing. */
+  /** Fetches a node's cluster status. A rejection, or a response from something else, has no status fields. */
   async meet(node: Node, signal?: AbortSignal): Promise<Status | undefined> {
     const text = await this.greet(node, "/sequitur/nodes", LOOK_TIME, signal);
     let status: Status | undefined;
     try {
       status = JSON.parse(text);
     } catch {
-      // It is the page of a proxy.
+      // Not JSON, such as the error page of a proxy.
     }
     node.met(status);
     return status;
   }
 
-  /** Ends a request when its node no longer lives. A node may hold it for what a session has seen. */
+  /**
+   * Aborts a request if its node fails a health check. A healthy node may delay the request until it has
+   * the session's causal dependencies.
+   */
   async attend(node: Node, request: Scope, isNeeded = () => true): Promise<void> {
     for (;;) {
       await sleep(ATTEND_TIME, request.signal);
@@ -146,7 +149,7 @@ export class Nodes {
     }
   }
 
-  /** Learns the members that answer under their own address, and how near they are. */
+  /** Discovers the members that are reachable at their own address, and measures their latency. */
   async #look(): Promise<void> {
     const known = this.#all;
     const found = await this.#visit(known);
@@ -170,7 +173,7 @@ export class Nodes {
       if (clusters.has(status.cluster)) found.set(node, status);
     }
     for (const [node, status] of found) node.shard = shards.get(status.address) ?? "";
-    // While nobody names members, any node may be the one that returns.
+    // If no node reported members, keep all nodes: any of them may be the first to come back.
     this.#all = [...known, ...others].filter((node) => node.given || found.has(node) || shards.size === 0);
   }
 

@@ -5,17 +5,17 @@ import type { Node } from "./nodes.js";
 
 export interface Request {
   method: "GET" | "PUT" | "DELETE" | "POST";
-  path: string; // a read has its query here
-  key: string; // "" for none; of several, the first
+  path: string; // for a read, includes the query
+  key: string; // "" if there is none; the first key if there are several
   scope?: string; // if there is no key: a key or prefix that the request needs permission for
   body?: string;
   headers?: Record<string, string>;
   replicas?: string;
-  id?: string | boolean; // true: a random one
-  needsQuorum?: boolean; // even without an id
+  id?: string | boolean; // the idempotency key; true: a random one
+  needsQuorum?: boolean; // even without an idempotency key
 }
 
-/** The body of an answer. */
+/** The JSON body of a response. */
 export interface Fields {
   message?: string;
   error?: string;
@@ -33,9 +33,9 @@ export interface Fields {
   "causal-metadata"?: string;
 }
 
-/** What a node said. Without an answer, or with that of a proxy, there are no fields. */
+/** The decoded response of a node. It has no `fields` if there was no response, or only one from a proxy. */
 export interface Answer {
-  code: string; // "" for a success
+  code: string; // "" on success
   reason?: string;
   fields?: Fields;
   tag?: string;
@@ -64,7 +64,7 @@ export async function readAnswer(response: Response, writes: boolean): Promise<A
   try {
     fields = JSON.parse(text);
   } catch {
-    // The status has to tell.
+    // Not JSON, so classify the response by its status.
   }
   if (response.ok && fields?.message && "causal-metadata" in fields) return { code: "", fields, tag };
   if (status >= 400 && fields?.message && fields.error && fields.code) {
@@ -77,7 +77,10 @@ export async function readAnswer(response: Response, writes: boolean): Promise<A
   return { code: writes ? "unknown" : "unavailable", reason };
 }
 
-/** Node says why a fetch failed. Browsers do not, so there each failed write is unknown. */
+/**
+ * Returns why a fetch failed. Node.js reports a cause; browsers do not, so there every failed write is
+ * unknown.
+ */
 function causeOf(error: unknown): { code?: string; syscall?: string; message?: string } {
   const cause = (error as { cause?: { errors?: object[] } } | undefined)?.cause;
   return cause?.errors?.[0] ?? cause ?? error ?? {};

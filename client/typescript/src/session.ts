@@ -32,7 +32,7 @@ export class Session {
     this.#update(new Set([...covered, ...texts]), texts.map((text) => new Token(text, false)));
   }
 
-  /** Removes tokens that the store has rejected, and restores those that they displaced. */
+  /** Removes tokens that the cluster has rejected, and restores those that they displaced. */
   reject(tokens: Token[]): void {
     const gone = new Set(tokens.map(({ text }) => text));
     this.#update(gone, tokens.flatMap(({ displaced }) => displaced).filter(({ text }) => !gone.has(text)));

@@ -11,52 +11,56 @@ import { Watch } from "./watch.js";
 
 const LIST_PATH = "/key-value-store-keys";
 const NO_TAG = '"none"'; // matches no value
-const LEASE_PAUSE = 100; // ms between two looks at another's lease
+const LEASE_PAUSE = 100; // ms between polls of a lease that another client holds
 
 export interface Config {
-  /** The secret of this client, if the store is closed. */
+  /** The client's secret for a secured cluster. */
   secret?: string;
-  /** For how long a call goes on while nobody can answer it; 30,000 by default. */
+  /** The timeout of a call, including its retries. The default is 30,000. */
   timeoutMs?: number;
-  /** `false`: only the given nodes are asked. */
+  /** If `false`, the client uses only the given nodes. */
   discover?: boolean;
-  /** In place of the global one, for instance to trust another authority. */
+  /** Replaces the global `fetch`, for example to trust another CA. */
   fetch?: typeof fetch;
 }
 
 export interface CallOptions {
-  /** Ends the call: with "unknown" if a write is on its way, otherwise with "unavailable". */
+  /**
+   * Aborts the call, which then fails with "unknown" if a write is in flight, and otherwise with
+   * "unavailable".
+   */
   signal?: AbortSignal;
 }
 
 export interface WriteOptions extends CallOptions {
-  /** The answer waits for the disks of so many replicas. */
+  /** How many replicas must have the write on disk before the call returns. */
   replicas?: "majority" | "all";
   /**
-   * Each write has a random id, and is repeated under it until its outcome is known. With an own id, a
-   * later call gets the first answer too. With `false` a write is never repeated.
+   * The idempotency key. By default each write has a random one, and is retried until its outcome is
+   * known. Set your own so that a later call with the same id receives the original response. With
+   * `false`, a write that may have been applied is never retried.
    */
   id?: string | boolean;
 }
 
 export interface DeleteOptions extends WriteOptions {
-  /** The tag of an entry. The write fails with "not-met" if the key has another value. */
+  /** The ETag of an entry. The write fails with "not-met" unless the key still has that value. */
   ifMatch?: string;
 }
 
 export interface AddOptions extends WriteOptions {
-  /** The write fails with "not-met" if the sum would be beyond a bound. */
+  /** The write fails with "not-met" if the sum would be below `min` or above `max`. */
   min?: number;
   max?: number;
 }
 
 export interface LeaseOptions extends CallOptions {
-  /** The lease expires so many seconds after its last renewal, rounded up. */
+  /** The lease expires this many seconds after its last renewal, rounded up. */
   ttl: number;
 }
 
 export interface UpdateOptions extends CallOptions {
-  /** The key expires after so many seconds, rounded up. */
+  /** The key expires after this many seconds, rounded up. */
   ttl?: number;
 }
 
@@ -72,7 +76,7 @@ export class Store {
   readonly #given: string[];
   readonly #config: Config;
 
-  /** `nodes` are some members, as host:port or as URLs. The others are learned from them. */
+  /** `nodes` lists one or more members of the cluster, as host:port or as URLs. The others are discovered. */
   constructor(nodes: string | readonly string[], config: Config = {}) {
     this.#given = [nodes].flat().map(baseOf);
     this.#config = { ...config };
@@ -82,7 +86,7 @@ export class Store {
     this.#nodes = new Nodes(this.#given, secret, config.discover ?? true, config.fetch ?? fetch);
   }
 
-  /** Returns this client with a new session, which has seen what `seen` stands for. */
+  /** Returns a client that shares this one's nodes but has a new session, starting from `seen`. */
   session(seen = ""): Store {
     const other = new Store(this.#given, this.#config);
     other.#nodes = this.#nodes;
@@ -90,27 +94,27 @@ export class Store {
     return other;
   }
 
-  /** Stands for all that the session has seen. Keep it, or send it to other programs. */
+  /** The state of the session, as an opaque string. Save it or send it to other programs. */
   get seen(): string {
     return this.#session.texts().join(",");
   }
 
-  /** Lets this session see what another one has seen. */
+  /** Adds the state of another session, so that this one observes everything the other has seen. */
   merge(seen: string): void {
     this.#session.merge(seen);
   }
 
-  /** Returns the value of a key, or `undefined` if it has none. */
+  /** Returns the value of a key, or `undefined` if the key does not exist. */
   async get<T = unknown>(key: string, options: CallOptions = {}): Promise<T | undefined> {
     return (await this.getEntry<T>(key, options))?.value;
   }
 
-  /** Returns the value of a key with its tag and its expiry. */
+  /** Returns the value of a key with its ETag and expiry time, or `undefined` if the key does not exist. */
   async getEntry<T = unknown>(key: string, options: CallOptions = {}): Promise<Entry<T> | undefined> {
     return entryIn(await this.#call({ method: "GET", path: pathOf(key), key }, options), key);
   }
 
-  /** Returns the entries of several keys as of one moment. Missing keys are left out. */
+  /** Reads several keys from one consistent snapshot. Missing keys are omitted. */
   async read<T = unknown>(keys: readonly string[], options: CallOptions = {}): Promise<Map<string, Entry<T>>> {
     if (!Array.isArray(keys) || keys.includes("")) throw new StoreError("invalid", "a list of keys, none empty, is expected");
     const found = new Map<string, Entry<T>>();
@@ -120,7 +124,7 @@ export class Store {
     return found;
   }
 
-  /** Writes a value, and returns its tag, unless a proxy drops that. */
+  /** Writes a value and returns its ETag, or `undefined` if a proxy drops the header. */
   async put(key: string, value: unknown, options: PutOptions = {}): Promise<string | undefined> {
     const request = write("PUT", key, options);
     const ttl = options.ttl === undefined ? "" : `,"ttl":${seconds(options.ttl)}`;
@@ -128,12 +132,15 @@ export class Store {
     return (await this.#call(request, options)).tag;
   }
 
-  /** Deletes a key, and tells whether it existed. */
+  /** Deletes a key and reports whether it existed. */
   async delete(key: string, options: DeleteOptions = {}): Promise<boolean> {
     return !(await this.#call(write("DELETE", key, options), options)).code;
   }
 
-  /** Makes all changes or none, and returns their results. "not-met" names a key that failed. */
+  /**
+   * Applies the changes as one atomic transaction, and returns their results. If a condition fails,
+   * nothing is written, and the `key` of the "not-met" error identifies the change.
+   */
   async write(changes: readonly Change[], options: WriteOptions = {}): Promise<Result[]> {
     if (!changes[0]) throw new StoreError("invalid", "no change is given");
     const { key } = changes[0];
@@ -145,44 +152,46 @@ export class Store {
     return ((await this.#call(request, options)).fields?.results ?? []).map(resultOf);
   }
 
-  /** Adds to a counter, and returns the sum. */
+  /** Adds to a counter and returns the new value. */
   async add(key: string, amount: number, { min, max, ...options }: AddOptions = {}): Promise<number> {
     const [result] = await this.write([{ key, add: amount, min, max }], options);
     return result?.value as number;
   }
 
-  /** Puts an element into a set. Elements are equal if their JSON text is. */
+  /** Adds an element to a set. Two elements are equal if their JSON text is equal. */
   async insert(key: string, element: unknown, options: WriteOptions = {}): Promise<void> {
     await this.write([{ key, insert: [element] }], options);
   }
 
-  /** Takes an element out of a set. */
+  /** Removes an element from a set. */
   async remove(key: string, element: unknown, options: WriteOptions = {}): Promise<void> {
     await this.write([{ key, remove: [element] }], options);
   }
 
-  /** Takes a lease, and renews it until it ends. Another's lease fails with "not-met". */
+  /** Acquires a lease and renews it until it ends. Fails with "not-met" if it is already held. */
   async tryAcquire(key: string, holder: unknown, { ttl, signal }: LeaseOptions): Promise<Lease> {
     return Lease.take(this, key, holder, seconds(ttl), signal);
   }
 
-  /** Takes a lease once it is free. It fails with "not-met" if the lease is another's after `waitMs`. */
+  /** Waits until a lease is free and acquires it. Fails with "not-met" if it is still held after `waitMs`. */
   async acquire(key: string, holder: unknown, options: LeaseOptions & { waitMs?: number }): Promise<Lease> {
     for (const end = now() + (options.waitMs ?? Infinity); ; ) {
       try {
         return await this.tryAcquire(key, holder, options);
       } catch (error) {
         if (!(error instanceof StoreError && error.code === "not-met")) throw error;
-        while (now() < end && (await this.getEntry(key, options))) await sleep(LEASE_PAUSE); // a read costs no sync
+        while (now() < end && (await this.getEntry(key, options))) await sleep(LEASE_PAUSE); // needs no disk sync
         if (now() >= end) throw error;
       }
     }
   }
 
   /**
-   * Replaces a value atomically by what `change` makes of it, and returns that. `undefined` stands for
-   * no value. `change` is called again if another client was faster. Without `ttl`, only an
-   * unchanged value keeps its expiry.
+   * Atomically replaces a value with the result of `change`, and returns the new value.
+   *
+   * `change` receives `undefined` if the key does not exist, and may return `undefined` to delete it. It
+   * is called again if another client writes the key first. Without `ttl` the new value does not expire,
+   * except that an unchanged value keeps its expiry time.
    */
   async update<T>(
     key: string,
@@ -194,7 +203,7 @@ export class Store {
       if (entry && !tag) throw new StoreError("invalid", "the answer has no ETag; a proxy may have dropped it", key);
       const old = entry?.expires && ttl === undefined ? encode(key, entry.value) : undefined;
       const value = await change(entry?.value);
-      // A condition that never holds writes nothing, and its answer has the value that lasts.
+      // A condition that never holds writes nothing, and the response contains the committed value.
       const keep = value === undefined ? !entry : encode(key, value) === old;
       try {
         if (keep || value === undefined) await this.delete(key, { ifMatch: keep ? NO_TAG : tag, signal });
@@ -208,19 +217,19 @@ export class Store {
     }
   }
 
-  /** Yields the keys of a prefix in byte order. Each page is read at its own moment. */
+  /** Yields the keys that start with `prefix`, in byte order. Each page is read at a different time. */
   async *keys(prefix = "", options: CallOptions = {}): AsyncIterableIterator<string> {
     for await (const page of this.#pages(`${LIST_PATH}?prefix=${escape(prefix)}`, prefix, options)) {
       yield* (page.keys ?? []).map(keyOf);
     }
   }
 
-  /** Yields the keys of a prefix with their values. */
+  /** Like `keys`, but yields entries, which include the values. */
   async *entries<T = unknown>(prefix = "", options: CallOptions = {}): AsyncIterableIterator<Entry<T>> {
     yield* this.#entries<T>(`prefix=${escape(prefix)}&values=true`, prefix, options);
   }
 
-  /** Follows a prefix: first all of its keys, then each change. The session sees the steps. */
+  /** Watches a prefix: yields all of its keys first, then each change. Each step is added to the session. */
   watch<T = unknown>(prefix = "", options: CallOptions = {}): Watch<T> {
     const path = `${LIST_PATH}?prefix=${escape(prefix)}&pulse=1`;
     return new Watch(this.#nodes, this.#session, path, prefix, options.signal);

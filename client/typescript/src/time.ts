@@ -1,4 +1,4 @@
-/** Milliseconds on a clock that nobody sets. */
+/** Returns the time in milliseconds on a monotonic clock. */
 export const now = (): number => performance.now();
 
 const LONGEST_TIMER = 2 ** 31 - 1; // ms; a longer one fires at once
@@ -13,7 +13,7 @@ function after(ms: number, act: () => void): () => void {
   return () => clearTimeout(timer);
 }
 
-/** Waits for some milliseconds, or until the signal aborts. */
+/** Waits for `ms` milliseconds, or until the signal aborts. */
 export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     if (signal?.aborted) return resolve();
@@ -27,7 +27,10 @@ export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
   });
 }
 
-/** A signal that aborts with its parent, after a time, or by `end`, which its owner has to call. */
+/**
+ * A cancellation scope. Its signal aborts with the parent signal, after a timeout, or when `end` is
+ * called. The owner must call `end` to release the timer and the listener.
+ */
 export class Scope {
   readonly #controller = new AbortController();
   readonly signal = this.#controller.signal;
@@ -41,7 +44,7 @@ export class Scope {
     if (parent?.aborted) this.#follow();
   }
 
-  /** Sets the time anew; without one there is no limit. */
+  /** Restarts the timeout. Without `ms`, it removes the timeout. */
   limit(ms?: number): void {
     this.#cancel?.();
     if (ms === undefined) return;

@@ -1,11 +1,11 @@
-/** The tokens of one store share so many leading characters. */
+/** The number of leading characters that all tokens of one cluster share. */
 export const BRAND = 12;
 
 const HEADER = 9; // bytes before the numbers of a token
 const MAC = 8; // bytes after them
 
 export class Token {
-  /** Tokens that were dropped on the strength of this imported one. They return if it is corrupt. */
+  /** Tokens that were pruned because this imported token covers them. They are restored if it is corrupt. */
   readonly displaced: Token[] = [];
   #components?: Map<string, bigint>;
 
@@ -16,7 +16,7 @@ export class Token {
     return this.text.slice(0, BRAND);
   }
 
-  /** The numbers of the token, by store and id. Nodes merge tokens by taking each maximum. */
+  /** The numbers in the token, by cluster and id. Nodes merge tokens by taking each maximum. */
   get components(): Map<string, bigint> {
     return (this.#components ??= new Map(decode(this.text).map(([id, value]) => [this.brand + id, value])));
   }
@@ -51,7 +51,7 @@ function decode(text: string): [id: string, value: bigint][] {
 }
 
 /**
- * Removes every token that the remaining tokens of its store cover together. Each remaining token is
+ * Removes every token that the remaining tokens of its cluster cover together. Each remaining token is
  * the only one with the maximum of some component, so at most one per replica remains, plus two.
  * Tokens that cannot be decoded always remain.
  */

@@ -6,15 +6,15 @@ import { errorOf, isDistrusted, noAnswer, readAnswer, type Answer } from "./requ
 import type { Session } from "./session.js";
 import { now, Scope, sleep } from "./time.js";
 
-const FIRST_SILENCE = 15_000; // ms before the first event: a node lets a client wait for its turn
-const PULSE_SILENCE = 2500; // between events, which come each second
-const DRIFT = 0.001; // two clocks differ by less
+const FIRST_SILENCE = 15_000; // ms before the first event; a node may queue a new watcher
+const PULSE_SILENCE = 2500; // ms between events, which arrive every second
+const DRIFT = 0.001; // an upper bound on the relative difference between clock rates
 
-/** Leads from one causally consistent state to the next, if it is applied whole. */
+/** A batch of changes. Applied as a whole, it leads from one causally consistent state to the next. */
 export interface Step<T = unknown> {
-  /** Forget what you have: the changes are all keys that there are. */
+  /** If true, discard the previous state: `changes` lists every existing key. */
   all: boolean;
-  /** `undefined` stands for a key that was deleted, or has expired. */
+  /** The new entry of each key, or `undefined` if the key was deleted or has expired. */
   changes: Map<string, Entry<T> | undefined>;
 }
 
@@ -27,10 +27,10 @@ interface Event {
   "causal-metadata": string;
 }
 
-/** The steps of a prefix. It goes on at another node if one fails, and ends with its signal. */
+/** An async iterable of steps. It resumes at another node if its node fails, and ends when its signal aborts. */
 export class Watch<T = unknown> implements AsyncIterable<Step<T>> {
-  #last = ""; // the id of the last whole step
-  #given = ""; // the token that the session has of this watch
+  #last = ""; // the event id of the last complete step
+  #given = ""; // the last token that this watch added to the session
   #asOf = -Infinity;
 
   constructor(
@@ -41,7 +41,7 @@ export class Watch<T = unknown> implements AsyncIterable<Step<T>> {
     private readonly signal = new AbortController().signal,
   ) {}
 
-  /** By how many milliseconds the steps so far may be behind the store; normally below 2,000. */
+  /** How many milliseconds the steps so far may lag behind the cluster; normally below 2,000. */
   get ageMs(): number {
     return now() - this.#asOf;
   }
@@ -59,14 +59,14 @@ export class Watch<T = unknown> implements AsyncIterable<Step<T>> {
         node.failed(end.cause !== undefined);
         if (this.#asOf !== before) {
           pause = FIRST_PAUSE;
-          break; // other nodes may be known by now
+          break; // more nodes may have been discovered by now
         }
       }
       await sleep(pause, this.signal);
     }
   }
 
-  /** Yields what one node tells, and returns why that has ended. */
+  /** Yields the steps from one node, and returns the reason why the stream ended. */
   async *#listen(node: Node): AsyncGenerator<Step<T>, Answer> {
     const headers: Record<string, string> = { Accept: "text/event-stream" };
     const before = this.#asOf;
@@ -105,7 +105,7 @@ export class Watch<T = unknown> implements AsyncIterable<Step<T>> {
         step.changes.set(keyOf(change.key), change.deleted ? undefined : entryOf(change));
       }
       if (event.more) continue;
-      // The earliest beginning that an event suggests reveals how long later ones were delayed.
+      // The earliest start time that any event implies shows how long later events were delayed.
       began = Math.min(began + (event["elapsed-ms"] - elapsed) * DRIFT, now() - event["elapsed-ms"]);
       elapsed = event["elapsed-ms"];
       this.#asOf = began + elapsed - event["age-ms"];
@@ -121,7 +121,7 @@ export class Watch<T = unknown> implements AsyncIterable<Step<T>> {
   }
 }
 
-/** Yields whole lines. Silence counts only while it waits for the node, not while its caller works. */
+/** Yields complete lines. The idle timeout runs only while waiting for the node, not while the caller works. */
 async function* lines(body: ReadableStream<Uint8Array>, scope: Scope, silence: () => number): AsyncIterable<string> {
   const reader = body.getReader();
   const decoder = new TextDecoder();
