@@ -10,20 +10,20 @@ idempotency key, so the cluster applies the write exactly once.
 
 Reading order:
 
-    _store.py    Store, the public API
-    _change.py   Change and Result, for transactions
-    _lease.py    Lease and its renewal
-    _errors.py   an exception for each code
-    _session.py  the tokens of a session
-    _token.py    pruning redundant tokens
-    _compact.py  merging the remaining tokens on a node
-    _request.py  requests and decoded responses
-    _call.py     retries and failover
-    _once.py     which attempts of a write carry its idempotency key, and when retries stop
-    _nodes.py    node preference, discovery and health checks
-    _http.py     a single HTTP request; the connection pool
-    _watch.py    Watch: the event stream, and failover
-    _entry.py    Entry, and the encoding of keys
+    _store.py        Store, the public API
+    _change.py       Change and Result, for transactions
+    _lease.py        Lease and its renewal
+    _errors.py       an exception for each code
+    _session.py      the tokens of a session
+    _token.py        pruning redundant tokens
+    _compact.py      merging the remaining tokens on a node
+    _request.py      requests and decoded responses
+    _call.py         retries and failover
+    _idempotency.py  which attempts of a write carry its idempotency key, and when retries stop
+    _nodes.py        node preference, discovery and health checks
+    _http.py         a single HTTP request; the connection pool
+    _watch.py        Watch: the event stream, and failover
+    _entry.py        Entry, and the encoding of keys
 """
 
 from ._change import Change, Result

@@ -56,7 +56,7 @@ def fields_of(change: Change) -> dict[str, Any]:
     others = {
         "key": listed(change.key), "ttl": None if change.ttl is None else seconds(change.ttl),
         "delete": change.delete or None, "add": change.add, "min": change.min, "max": change.max,
-        "insert": many("elements", change.insert), "remove": many("elements", change.remove),
+        "insert": as_list("elements", change.insert), "remove": as_list("elements", change.remove),
         "if-none-match": "*" if change.if_absent else None, "if-lease": change.if_lease,
         "if-match": None if change.if_match is None else tag_for(change.key, change.if_match),
     }
@@ -83,7 +83,7 @@ def result_of(fields: dict[str, Any]) -> Result:
     return Result(key, existed, fields.get("value"), fields.get("tag", ""), expiry_of(fields))
 
 
-def many(name: str, items: Iterable[Any] | None) -> list[Any] | None:
+def as_list(name: str, items: Iterable[Any] | None) -> list[Any] | None:
     if isinstance(items, (str, bytes, dict)):  # iterable, but not meant as a list
         raise Invalid(f"the {name} are a {type(items).__name__}; a list is expected")
     return None if items is None else list(items)

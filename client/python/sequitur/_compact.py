@@ -12,9 +12,9 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from ._entry import path_of
-from ._http import BROKEN, until
+from ._http import NETWORK_ERRORS, until
 from ._nodes import Node, Nodes
-from ._request import Answer, Request, read_answer
+from ._request import Reply, Request, read_reply
 
 TOKEN_HEADER = "X-Causal-Metadata"
 MAX_HEADER = 4096  # bytes of tokens in a request header: half of nginx's default limit for a line
@@ -23,7 +23,7 @@ COMPACT_TIMEOUT = 2.0
 MERGE_SUFFIX = ".sequitur-merge"
 
 
-def fit(tokens: list[str], limit: int) -> int:
+def count_fitting(tokens: list[str], limit: int) -> int:
     """Return how many leading tokens fit into a list of at most limit bytes."""
     for i, token in enumerate(tokens):
         if len(token) > limit:
@@ -34,39 +34,39 @@ def fit(tokens: list[str], limit: int) -> int:
 
 def exceeds(tokens: list[str], limit: int) -> bool:
     """Report whether a list of tokens is longer than limit, and merging could shorten it."""
-    return len(tokens) > 1 and fit(tokens, limit) < len(tokens)
+    return len(tokens) > 1 and count_fitting(tokens, limit) < len(tokens)
 
 
-def fold(tokens: list[str], limit: int, read: Callable[[list[str]], Answer]) -> list[str] | Answer:
+def fold(tokens: list[str], limit: int, read: Callable[[list[str]], Reply]) -> list[str] | Reply:
     """Shorten a list of tokens to limit bytes, or to one token, by a read with each batch of them.
 
     The result covers all of tokens. If a read fails, return its response instead.
     """
     while exceeds(tokens, limit):
-        batch = max(2, fit(tokens, MAX_HEADER))
-        answer = read(tokens[:batch])
-        if answer.code and "doesExist" not in answer.fields:
-            return answer
-        if not (merged := answer.fields.get("causal-metadata")):
-            return Answer("unavailable", "the response has no causal-metadata")
+        batch = max(2, count_fitting(tokens, MAX_HEADER))
+        reply = read(tokens[:batch])
+        if reply.code and "doesExist" not in reply.fields:
+            return reply
+        if not (merged := reply.fields.get("causal-metadata")):
+            return Reply("unavailable", "the response has no causal-metadata")
         tokens = [*tokens[batch:], merged]
     return tokens
 
 
-def merger(nodes: Nodes, node: Node, scope: str, timeout: float) -> Callable[[list[str]], Answer]:
+def merger(nodes: Nodes, node: Node, scope: str, timeout: float) -> Callable[[list[str]], Reply]:
     """Return a read for fold that adds no dependency, because its key does not exist.
 
     It needs permission to read scope, which is a key or a prefix. All reads share the timeout.
     """
-    path, waiting = path_of(scope + MERGE_SUFFIX), until(time.monotonic() + timeout)
+    path, wait_check = path_of(scope + MERGE_SUFFIX), until(time.monotonic() + timeout)
 
-    def read(tokens: list[str]) -> Answer:
+    def read(tokens: list[str]) -> Reply:
         headers = {TOKEN_HEADER: ",".join(tokens)}
         try:
-            with nodes.transport.send(node.base, "GET", path, headers, None, timeout, waiting) as response:
-                return read_answer(response, writes=False)
-        except BROKEN as error:
-            return Answer("unavailable", str(error), cause=error.__cause__ or error)
+            with nodes.transport.send(node.base, "GET", path, headers, None, timeout, wait_check) as response:
+                return read_reply(response, writes=False)
+        except NETWORK_ERRORS as error:
+            return Reply("unavailable", str(error), cause=error.__cause__ or error)
 
     return read
 

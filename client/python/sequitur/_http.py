@@ -13,14 +13,14 @@ from contextlib import contextmanager, suppress
 from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnection
 from typing import Any
 
-CONNECT_TIME = 2.0
+CONNECT_TIMEOUT = 2.0
 TICK = 0.05  # seconds between calls of a WaitCheck
-IDLE_TIME = 30.0  # seconds; nodes keep idle connections open for longer
-MOST_IDLE = 32  # idle connections per node
+IDLE_TIMEOUT = 30.0  # seconds; nodes keep idle connections open for longer
+MAX_IDLE_CONNECTIONS = 32  # idle connections per node
 
-BROKEN = (OSError, HTTPException)
+NETWORK_ERRORS = (OSError, HTTPException)
 
-Waiting = Callable[[float], None]
+WaitCheck = Callable[[float], None]
 """Called repeatedly with the seconds that a node has been silent. It raises OSError to abort the request."""
 
 
@@ -31,8 +31,8 @@ class NotSent(OSError):
 class _Reader(io.RawIOBase):
     """Replaces the socket of an HTTPResponse, which cannot resume reading after a socket timeout."""
 
-    def __init__(self, sock: socket.socket, waiting: Waiting) -> None:
-        self._sock, self._waiting = sock, waiting
+    def __init__(self, sock: socket.socket, wait_check: WaitCheck) -> None:
+        self._sock, self._wait_check = sock, wait_check
         self._hold = sock.makefile("rb", buffering=0)  # keeps the socket open until close
 
     def makefile(self, _mode: str) -> io.BufferedReader:
@@ -46,7 +46,7 @@ class _Reader(io.RawIOBase):
         while True:
             with suppress(socket.timeout):
                 return self._sock.recv_into(buffer)
-            self._waiting(time.monotonic() - begin)
+            self._wait_check(time.monotonic() - begin)
 
     def close(self) -> None:
         self._hold.close()
@@ -73,11 +73,11 @@ class Transport:
     @contextmanager
     def send(
         self, base: str, method: str, path: str, headers: dict[str, str], body: bytes | None,
-        timeout: float, waiting: Waiting,
+        timeout: float, wait_check: WaitCheck,
     ) -> Iterator[HTTPResponse]:
         """Send a request within timeout. Only wait_check limits the wait for the response."""
         idle = self._idle[os.getpid(), base]
-        connection = self._reuse(idle) or self._connect(base, min(timeout, CONNECT_TIME))
+        connection = self._reuse(idle) or self._connect(base, min(timeout, CONNECT_TIMEOUT))
         reusable = False
         try:
             connection.sock.settimeout(timeout)
@@ -85,14 +85,14 @@ class Transport:
             connection.sock.settimeout(TICK)
 
             def respond(sock: socket.socket, method: str) -> HTTPResponse:
-                return HTTPResponse(_Reader(sock, waiting), method=method)  # type: ignore[arg-type]
+                return HTTPResponse(_Reader(sock, wait_check), method=method)  # type: ignore[arg-type]
 
             connection.response_class = respond  # type: ignore[assignment]
             with connection.getresponse() as response:
                 yield response
                 reusable = response.isclosed() and not response.will_close
         finally:
-            if reusable and len(idle) < MOST_IDLE:
+            if reusable and len(idle) < MAX_IDLE_CONNECTIONS:
                 idle.append((connection, time.monotonic()))
             else:
                 connection.close()
@@ -101,7 +101,7 @@ class Transport:
         with suppress(IndexError):
             while True:
                 connection, since = idle.pop()
-                if time.monotonic() - since < IDLE_TIME and _is_open(connection.sock):
+                if time.monotonic() - since < IDLE_TIMEOUT and _is_open(connection.sock):
                     return connection
                 connection.close()
         return None
@@ -128,9 +128,9 @@ class Transport:
                     idle.pop()[0].close()
 
 
-def until(deadline: float) -> Waiting:
-    def waiting(_silent: float) -> None:
+def until(deadline: float) -> WaitCheck:
+    def wait_check(_silent: float) -> None:
         if time.monotonic() > deadline:
             raise TimeoutError("timed out")
 
-    return waiting
+    return wait_check

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from ._store import Store
 
 RENEW_AFTER = 1 / 3  # fraction of the ttl
-TRUSTED = 0.95  # fraction of the ttl; the rest allows for clock differences
+SAFE_FRACTION = 0.95  # fraction of the ttl; the rest allows for clock differences
 
 
 class Lease:
@@ -33,10 +33,10 @@ class Lease:
         """Add this change to a write to make it raise NotMet unless the lease is still held."""
         self.ended = threading.Event()
         """Set when the lease is released or lost, or may have expired."""
-        self._own = store.session()  # renewals must not wait for the holder's causal dependencies
-        if self._left(TRUSTED - RENEW_AFTER) < 0:  # a slow response used up most of the ttl
+        self._renewer = store.session()  # renewals must not wait for the holder's causal dependencies
+        if self._remaining(SAFE_FRACTION - RENEW_AFTER) < 0:  # a slow response used up most of the ttl
             self._renew(ttl)
-        threading.Thread(target=self._keep, name="sequitur lease", daemon=True).start()
+        threading.Thread(target=self._keep_alive, name="sequitur lease", daemon=True).start()
 
     def release(self) -> None:
         """End the lease and delete its key, unless another client holds it now. Thread-safe."""
@@ -51,25 +51,25 @@ class Lease:
         with suppress(Unavailable, OutcomeUnknown):  # the key expires by itself
             self.release()
 
-    def _keep(self) -> None:
-        while not self.ended.wait(self._left(RENEW_AFTER)):
-            expiry = threading.Timer(self._left(TRUSTED), self.ended.set)  # a call may overrun its timeout
+    def _keep_alive(self) -> None:
+        while not self.ended.wait(self._remaining(RENEW_AFTER)):
+            expiry = threading.Timer(self._remaining(SAFE_FRACTION), self.ended.set)  # a call may overrun its timeout
             expiry.daemon = True
             expiry.start()
             try:
-                self._renew(self._left(TRUSTED))
+                self._renew(self._remaining(SAFE_FRACTION))
             except (Unavailable, OutcomeUnknown):
                 pass  # retry until the lease ends
             except Error:
                 self.ended.set()
             expiry.cancel()
-            if self._left(TRUSTED) <= 0:
+            if self._remaining(SAFE_FRACTION) <= 0:
                 self.ended.set()
 
     def _renew(self, timeout: float) -> None:
-        since, self._own._timeout = time.monotonic(), timeout
-        self._own.write([Change(self.key, self._value, self._ttl, if_lease=self.number)])
+        since, self._renewer._timeout = time.monotonic(), timeout
+        self._renewer.write([Change(self.key, self._value, self._ttl, if_lease=self.number)])
         self._since = since
 
-    def _left(self, share: float) -> float:
+    def _remaining(self, share: float) -> float:
         return self._since + share * self._ttl - time.monotonic()

@@ -16,40 +16,40 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from ._errors import Invalid
-from ._http import BROKEN, Transport, Waiting, until
+from ._http import NETWORK_ERRORS, Transport, WaitCheck, until
 
-LOOK_EVERY = 30.0  # seconds between discoveries, while there are calls
-LOOK_AGAIN = 1.0  # seconds between discoveries after a failure
-LOOK_TIME = 2.0  # for the status request to one node
-REST_TIME = 2.0  # how long other nodes are preferred after a failure
-ATTEND_TIME = 1.0  # the silence before a health check, and the timeout of the check
-MOST_OWNERS = 10_000  # the number of keys whose shard is cached
+DISCOVERY_INTERVAL = 30.0  # seconds between discoveries, while there are calls
+DISCOVERY_RETRY_INTERVAL = 1.0  # seconds between discoveries after a failure
+DISCOVERY_TIMEOUT = 2.0  # for the status request to one node
+FAILURE_PENALTY = 2.0  # how long other nodes are preferred after a failure
+HEALTH_CHECK_TIME = 1.0  # the silence before a health check, and the timeout of the check
+MAX_CACHED_KEYS = 10_000  # the number of keys whose shard is cached
 
 
 @dataclass(eq=False)
 class Node:
     base: str  # scheme and host of its URLs
-    given: bool = False
+    configured: bool = False
     shard: str = ""
-    delay: float = math.inf  # measured in the last discovery
-    rest: float = -math.inf  # other nodes are preferred until then
-    silent: bool = False  # its last response did not arrive
+    latency: float = math.inf  # measured in the last discovery
+    avoid_until: float = -math.inf  # other nodes are preferred until then
+    unresponsive: bool = False  # its last response did not arrive
     window: float | None = None  # how long it keeps idempotency keys; 0: not reported; None: not yet requested
-    earlier: bool = False  # it runs a release before 0.4.0
-    clock: float | None = None  # a lower bound on its time minus time.monotonic(); Date has whole seconds
+    old_release: bool = False  # it runs a release before 0.4.0
+    clock_offset: float | None = None  # a lower bound on its time minus time.monotonic(); Date has whole seconds
     rank: float = field(default_factory=random.random)  # spreads clients over equally good nodes
 
-    def heard(self, response: HTTPResponse) -> None:
+    def record_contact(self, response: HTTPResponse) -> None:
         with suppress(TypeError, ValueError):
             date = parsedate_to_datetime(response.getheader("Date", ""))
-            self.clock = date.timestamp() - time.monotonic()
-        self.silent = False
+            self.clock_offset = date.timestamp() - time.monotonic()
+        self.unresponsive = False
 
-    def failed(self, silent: bool) -> None:
-        self.rest, self.silent = time.monotonic() + REST_TIME, silent
+    def record_failure(self, silent: bool) -> None:
+        self.avoid_until, self.unresponsive = time.monotonic() + FAILURE_PENALTY, silent
 
 
-def base_of(text: str, scheme: str) -> str:
+def parse_node_url(text: str, scheme: str) -> str:
     with suppress(ValueError):
         url = urlsplit(text if "://" in text else f"{scheme}://{text}")
         extra = url.path.strip("/") or url.query or "@" in url.netloc or " " in url.netloc
@@ -61,85 +61,85 @@ def base_of(text: str, scheme: str) -> str:
 class Nodes:
     def __init__(self, bases: Iterable[str], transport: Transport, discover: bool) -> None:
         self.transport = transport
-        self.brand = ""  # the common prefix of the cluster's tokens, once known
-        self.idless = -math.inf  # until then, some member is assumed not to support idempotency keys
-        self._all = [Node(base, given=True) for base in bases]
+        self.cluster_prefix = ""  # the common prefix of the cluster's tokens, once known
+        self.mixed_until = -math.inf  # until then, some member is assumed not to support idempotency keys
+        self._all = [Node(base, configured=True) for base in bases]
         self._discover = discover
         self._owners: dict[str, str] = {}
         self._lock = threading.Lock()
-        self._looked = -math.inf
-        self._looker: threading.Thread | None = None
-        self._trouble = ""
+        self._last_discovery = -math.inf
+        self._discovery_thread: threading.Thread | None = None
+        self._config_error = ""
 
     def order(self, key: str = "") -> list[Node]:
         """Return the nodes in order of preference: responsive, a replica of the key, and near."""
-        if self._trouble:
-            raise Invalid(self._trouble)
-        self.keep_looking()
+        if self._config_error:
+            raise Invalid(self._config_error)
+        self.discover_if_due()
         nodes, now, owner = self._all, time.monotonic(), self._owners.get(key)
-        near = 2 * min(node.delay for node in nodes) + 0.001
+        near = 2 * min(node.latency for node in nodes) + 0.001
         return sorted(
-            nodes, key=lambda n: (n.silent, n.rest > now, n.shard != owner, n.delay > near, n.rank)
+            nodes, key=lambda n: (n.unresponsive, n.avoid_until > now, n.shard != owner, n.latency > near, n.rank)
         )
 
-    def owned(self, key: str, shard: str) -> None:
-        if len(self._owners) >= MOST_OWNERS:
+    def record_shard(self, key: str, shard: str) -> None:
+        if len(self._owners) >= MAX_CACHED_KEYS:
             self._owners.clear()
         self._owners[key] = shard
 
-    def greet(self, node: Node, path: str, timeout: float) -> bytes:
+    def fetch_path(self, node: Node, path: str, timeout: float) -> bytes:
         """GET a path from a node. A response with any status shows that it is alive, and reveals its
         clock.
         """
-        waiting = until(time.monotonic() + timeout)
-        with self.transport.send(node.base, "GET", path, {}, None, timeout, waiting) as response:
-            node.heard(response)
+        wait_check = until(time.monotonic() + timeout)
+        with self.transport.send(node.base, "GET", path, {}, None, timeout, wait_check) as response:
+            node.record_contact(response)
             return response.read()
 
-    def meet(self, node: Node, timeout: float) -> dict[str, Any]:
+    def fetch_status(self, node: Node, timeout: float) -> dict[str, Any]:
         """Fetch a node's cluster status. A rejection, or a response from something else, has no status
         fields.
         """
         status = None
-        text = self.greet(node, "/sequitur/nodes", timeout)
+        text = self.fetch_path(node, "/sequitur/nodes", timeout)
         with suppress(ValueError):
             status = json.loads(text)
         status = status if isinstance(status, dict) else {}
         if "address" in status or node.window is None:
-            node.earlier = "cluster" in status and not status.get("repeat-window-seconds")
+            node.old_release = "cluster" in status and not status.get("repeat-window-seconds")
             node.window = status.get("repeat-window-seconds", 0)
         return status
 
-    def attend(self, node: Node) -> Waiting:
+    def monitor_health(self, node: Node) -> WaitCheck:
         """Return a WaitCheck that waits while the node passes health checks.
 
         A healthy node may delay a request until it has the session's causal dependencies.
         """
-        asked = -math.inf
+        last_check = -math.inf
 
-        def waiting(silent: float) -> None:
-            nonlocal asked
-            if silent > ATTEND_TIME and time.monotonic() > asked + ATTEND_TIME:
-                asked = time.monotonic()
-                self.greet(node, "/healthz", ATTEND_TIME)
+        def wait_check(silent: float) -> None:
+            nonlocal last_check
+            if silent > HEALTH_CHECK_TIME and time.monotonic() > last_check + HEALTH_CHECK_TIME:
+                last_check = time.monotonic()
+                self.fetch_path(node, "/healthz", HEALTH_CHECK_TIME)
 
-        return waiting
+        return wait_check
 
-    def keep_looking(self) -> None:
+    def discover_if_due(self) -> None:
         with self._lock:
-            failed = any(node.rest > self._looked for node in self._all)
-            due = time.monotonic() - self._looked > (LOOK_AGAIN if failed else LOOK_EVERY)
-            if due and not (self._looker and self._looker.is_alive()):
-                self._looker = threading.Thread(target=self._look, name="sequitur", daemon=True)
-                self._looker.start()
+            failed = any(node.avoid_until > self._last_discovery for node in self._all)
+            due = time.monotonic() - self._last_discovery > (DISCOVERY_RETRY_INTERVAL if failed else DISCOVERY_INTERVAL)
+            if due and not (self._discovery_thread and self._discovery_thread.is_alive()):
+                self._discovery_thread = threading.Thread(target=self._run_discovery, name="sequitur", daemon=True)
+                self._discovery_thread.start()
 
-    def _look(self) -> None:
+    def _run_discovery(self) -> None:
         """Discover the members that are reachable at their own address, and measure their latency."""
         known = self._all
-        found = self._visit(known)
+        found = self._fetch_statuses(known)
         clusters = {status["cluster"] for status in found.values()}
         if len(clusters) > 1:
-            self._trouble = "the nodes belong to different stores; give the nodes of one"
+            self._config_error = "the nodes belong to different stores; give the nodes of one"
             return
         members = {
             member["address"]: (node.base.partition(":")[0], member["shard-id"])
@@ -149,24 +149,24 @@ class Nodes:
         reached = {status["address"] for status in found.values()}
         bases = {f"{scheme}://{at}" for at, (scheme, _) in members.items() if at not in reached}
         others = [Node(base) for base in bases - {node.base for node in known} if self._discover]
-        found.update((n, s) for n, s in self._visit(others).items() if s["cluster"] in clusters)
+        found.update((n, s) for n, s in self._fetch_statuses(others).items() if s["cluster"] in clusters)
         for node, status in found.items():
             node.shard = members.get(status["address"], ("", ""))[1]
         # If no node reported members, keep all nodes: any of them may be the first to come back.
-        self._all = [node for node in known + others if node.given or node in found or not members]
-        self._looked = time.monotonic()
+        self._all = [node for node in known + others if node.configured or node in found or not members]
+        self._last_discovery = time.monotonic()
 
-    def _visit(self, nodes: list[Node]) -> dict[Node, dict[str, Any]]:
+    def _fetch_statuses(self, nodes: list[Node]) -> dict[Node, dict[str, Any]]:
         found = {}
 
         def visit(node: Node) -> None:
             begin = time.monotonic()
             try:
-                status = self.meet(node, LOOK_TIME)
-            except BROKEN:
-                node.delay, node.silent = math.inf, True
+                status = self.fetch_status(node, DISCOVERY_TIMEOUT)
+            except NETWORK_ERRORS:
+                node.latency, node.unresponsive = math.inf, True
                 return
-            node.delay = time.monotonic() - begin
+            node.latency = time.monotonic() - begin
             if status.get("cluster"):
                 found[node] = status
 

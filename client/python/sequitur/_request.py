@@ -29,7 +29,7 @@ class Request:
 
 
 @dataclass
-class Answer:
+class Reply:
     """The decoded response of a node. fields is empty if there was no response, or only one from a proxy."""
 
     code: str  # "" on success
@@ -51,7 +51,7 @@ class Answer:
         return error
 
 
-def read_answer(response: HTTPResponse, writes: bool) -> Answer:
+def read_reply(response: HTTPResponse, writes: bool) -> Reply:
     try:
         fields = json.loads(response.read())
     except ValueError:
@@ -60,14 +60,14 @@ def read_answer(response: HTTPResponse, writes: bool) -> Answer:
     if isinstance(fields, dict) and "message" in fields:
         code = fields.get("code")
         if status < 300 and "causal-metadata" in fields:
-            return Answer("", "", fields, tag, status)
+            return Reply("", "", fields, tag, status)
         if status >= 400 and isinstance(code, str) and "error" in fields:
-            return Answer(code, fields["error"], fields, tag, status)
+            return Reply(code, fields["error"], fields, tag, status)
     reason = f"the answer, with status {status}, is none of a store"
     if status in (401, 403):
-        return Answer("denied", reason)
+        return Reply("denied", reason)
     if status in (408, 429):
-        return Answer("unavailable", reason)
+        return Reply("unavailable", reason)
     if 300 <= status < 500:
-        return Answer("invalid", reason)
-    return Answer("unknown" if writes else "unavailable", reason)
+        return Reply("invalid", reason)
+    return Reply("unknown" if writes else "unavailable", reason)

@@ -6,9 +6,9 @@ import re
 import threading
 from collections.abc import Collection
 
-from ._token import BRAND, Token, prune
+from ._token import CLUSTER_PREFIX_LEN, Token, prune
 
-_TOKEN = re.compile(r"[A-Za-z0-9_-]{%d,}" % (BRAND + 1))
+_TOKEN = re.compile(r"[A-Za-z0-9_-]{%d,}" % (CLUSTER_PREFIX_LEN + 1))
 
 
 class Session:
@@ -23,12 +23,12 @@ class Session:
         self._tokens: list[Token] = []
         self._calls = 0  # in flight
 
-    def tokens(self, brand: str = "") -> list[Token]:
+    def tokens(self, cluster_prefix: str = "") -> list[Token]:
         with self._lock:
-            return [token for token in self._tokens if token.text.startswith(brand)]
+            return [token for token in self._tokens if token.text.startswith(cluster_prefix)]
 
-    def texts(self, brand: str = "") -> list[str]:
-        return [token.text for token in self.tokens(brand)]
+    def texts(self, cluster_prefix: str = "") -> list[str]:
+        return [token.text for token in self.tokens(cluster_prefix)]
 
     def merge(self, seen: str) -> None:
         """Add a comma-separated list of tokens. Text that cannot be a token is skipped."""

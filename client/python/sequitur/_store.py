@@ -13,20 +13,20 @@ from typing import Any, Final, Literal
 
 from ._call import Call
 from ._change import (
-    Change, Result, fields_of, many, needs_quorum, positive, result_of, seconds, tag_for,
+    Change, Result, fields_of, as_list, needs_quorum, positive, result_of, seconds, tag_for,
 )
 from ._entry import Entry, entry_of, escape, key_of, path_of
 from ._errors import Invalid, NotMet
 from ._http import Transport
 from ._lease import Lease
-from ._nodes import Nodes, base_of
-from ._request import Answer, Request
+from ._nodes import Nodes, parse_node_url
+from ._request import Reply, Request
 from ._session import Session
 from ._watch import Watch
 
 LIST_PATH = "/key-value-store-keys"
 NO_TAG = '"none"'  # matches no value
-LEASE_PAUSE = 0.1  # seconds between polls of a lease that another client holds
+LEASE_POLL_INTERVAL = 0.1  # seconds between polls of a lease that another client holds
 
 DELETE: Final = object()
 """Return this from the function passed to Store.update to delete the key."""
@@ -52,7 +52,7 @@ class Store:
         timeout: float = 30.0, discover: bool = True,
     ) -> None:
         given = [nodes] if isinstance(nodes, str) else nodes
-        bases = [base_of(text, "https" if tls else "http") for text in given]
+        bases = [parse_node_url(text, "https" if tls else "http") for text in given]
         if not bases:
             raise Invalid("no node is given")
         transport = Transport(_header("secret", secret.strip()), tls)
@@ -97,7 +97,7 @@ class Store:
 
     def read(self, keys: Iterable[str]) -> dict[str, Entry]:
         """Read several keys from one consistent snapshot. Missing keys are omitted."""
-        wanted = dict.fromkeys(many("keys", keys) or [])
+        wanted = dict.fromkeys(as_list("keys", keys) or [])
         if "" in wanted:
             raise Invalid("a key is empty")
         query = "&".join("key=" + escape(key) for key in wanted)
@@ -174,7 +174,7 @@ class Store:
                 return self.try_acquire(key, holder, ttl=ttl)
             except NotMet:
                 while time.monotonic() < end and self.get_entry(key):  # a read needs no disk sync
-                    time.sleep(LEASE_PAUSE)
+                    time.sleep(LEASE_POLL_INTERVAL)
                 if time.monotonic() >= end:
                     raise
 
@@ -235,7 +235,7 @@ class Store:
             yield page
             path = page.get("next", "")
 
-    def _call(self, request: Request) -> Answer:
+    def _call(self, request: Request) -> Reply:
         return Call(self._nodes, self._session, request, self._timeout).run()
 
 

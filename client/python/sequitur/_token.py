@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from itertools import accumulate
 
-BRAND = 12
+CLUSTER_PREFIX_LEN = 12
 """The number of leading characters that all tokens of one cluster share."""
 
 HEADER, MAC = 9, 8  # bytes before and after the numbers of a token
@@ -25,7 +25,7 @@ class Token:
     @cached_property
     def components(self) -> dict[tuple[str, int], int]:
         """The numbers in the token, by cluster and id. Nodes merge tokens by taking each maximum."""
-        return {(self.text[:BRAND], id): value for id, value in _decode(self.text).items()}
+        return {(self.text[:CLUSTER_PREFIX_LEN], id): value for id, value in _decode(self.text).items()}
 
 
 def _decode(text: str) -> dict[int, int]:
@@ -69,5 +69,5 @@ def prune(tokens: list[Token]) -> list[Token]:
             kept.append(token)
     for token in kept:
         if token.imported and token.components:
-            token.displaced += [t for t in dropped if t.text[:BRAND] == token.text[:BRAND]]
+            token.displaced += [t for t in dropped if t.text[:CLUSTER_PREFIX_LEN] == token.text[:CLUSTER_PREFIX_LEN]]
     return kept

@@ -11,16 +11,16 @@ from collections.abc import Generator, Iterator
 from dataclasses import dataclass, field
 from http.client import HTTPResponse
 
-from ._call import FIRST_PAUSE, LAST_PAUSE
+from ._call import MIN_BACKOFF, MAX_BACKOFF
 from ._compact import MAX_HEADER, TOKEN_HEADER, fold, merger
 from ._entry import Entry, entry_of, key_of
-from ._http import BROKEN, CONNECT_TIME
+from ._http import NETWORK_ERRORS, CONNECT_TIMEOUT
 from ._nodes import Node, Nodes
-from ._request import Answer, read_answer
+from ._request import Reply, read_reply
 from ._session import Session
 
-FIRST_SILENCE = 15.0  # seconds before the first event; a node may queue a new watcher
-PULSE_SILENCE = 2.5  # seconds between events, which arrive every second
+FIRST_EVENT_TIMEOUT = 15.0  # seconds before the first event; a node may queue a new watcher
+HEARTBEAT_TIMEOUT = 2.5  # seconds between events, which arrive every second
 DRIFT = 0.001  # an upper bound on the relative difference between clock rates
 
 
@@ -40,8 +40,8 @@ class Watch:
     def __init__(self, nodes: Nodes, session: Session, path: str, prefix: str) -> None:
         self._nodes, self._session, self._path, self._prefix = nodes, session, path, prefix
         self._closed = threading.Event()
-        self._last = ""  # the event id of the last complete step
-        self._given = ""  # the last token that this watch added to the session
+        self._last_event_id = ""  # the event id of the last complete step
+        self._session_token = ""  # the last token that this watch added to the session
         self._as_of = -math.inf
         self._steps = self._run()
 
@@ -71,9 +71,9 @@ class Watch:
             pass
 
     def _run(self) -> Generator[Step, None, None]:
-        pause = FIRST_PAUSE
+        backoff = MIN_BACKOFF
         while True:
-            distrusted = True
+            untrusted = True
             for node in self._nodes.order():
                 if self._closed.is_set():
                     return
@@ -83,49 +83,49 @@ class Watch:
                     return
                 if end.code != "unavailable":
                     raise end.error("", node.base)
-                node.failed(silent=end.cause is not None)
-                distrusted &= isinstance(end.cause, ssl.SSLCertVerificationError)
+                node.record_failure(silent=end.cause is not None)
+                untrusted &= isinstance(end.cause, ssl.SSLCertVerificationError)
                 if self._as_of != before:  # more nodes may have been discovered by now
-                    pause = FIRST_PAUSE
+                    backoff = MIN_BACKOFF
                     break
-            if distrusted:
+            if untrusted:
                 raise end.error("", node.base)
-            self._closed.wait(pause)
-            pause = min(2 * pause, LAST_PAUSE)
+            self._closed.wait(backoff)
+            backoff = min(2 * backoff, MAX_BACKOFF)
 
-    def _listen(self, node: Node) -> Generator[Step, None, Answer]:
+    def _listen(self, node: Node) -> Generator[Step, None, Reply]:
         """Yield the steps from one node, and return the reason why the stream ended."""
-        before, attend = self._as_of, self._nodes.attend(node)
+        before, monitor_health = self._as_of, self._nodes.monitor_health(node)
 
-        def waiting(silent: float) -> None:
-            pulses = self._as_of != before
-            if self._closed.is_set() or silent > (PULSE_SILENCE if pulses else FIRST_SILENCE):
+        def wait_check(silent: float) -> None:
+            has_heartbeat = self._as_of != before
+            if self._closed.is_set() or silent > (HEARTBEAT_TIMEOUT if has_heartbeat else FIRST_EVENT_TIMEOUT):
                 raise TimeoutError("timed out")
-            if not pulses:
-                attend(silent)
+            if not has_heartbeat:
+                monitor_health(silent)
 
         headers = {"Accept": "text/event-stream"}
-        if self._last:
-            headers["Last-Event-ID"] = self._last
+        if self._last_event_id:
+            headers["Last-Event-ID"] = self._last_event_id
         else:
-            read = merger(self._nodes, node, self._prefix, FIRST_SILENCE)
+            read = merger(self._nodes, node, self._prefix, FIRST_EVENT_TIMEOUT)
             seen = fold(self._session.texts(), MAX_HEADER, read)
-            if isinstance(seen, Answer):
+            if isinstance(seen, Reply):
                 return seen
             headers[TOKEN_HEADER] = ",".join(seen)
         try:
             with self._nodes.transport.send(
-                node.base, "GET", self._path, headers, None, CONNECT_TIME, waiting
+                node.base, "GET", self._path, headers, None, CONNECT_TIMEOUT, wait_check
             ) as response:
-                node.heard(response)
+                node.record_contact(response)
                 if response.status != 200:
-                    return read_answer(response, writes=False)
+                    return read_reply(response, writes=False)
                 yield from self._read(response)
-        except BROKEN as error:
-            return Answer("unavailable", str(error), cause=error.__cause__ or error)
+        except NETWORK_ERRORS as error:
+            return Reply("unavailable", str(error), cause=error.__cause__ or error)
         except ValueError as error:
-            return Answer("unavailable", f"the stream is none of a store: {error}")
-        return Answer("unavailable", "the stream has ended")
+            return Reply("unavailable", f"the stream is none of a store: {error}")
+        return Reply("unavailable", "the stream has ended")
 
     def _read(self, response: HTTPResponse) -> Iterator[Step]:
         step, began, elapsed = Step(), math.inf, 0.0
@@ -143,13 +143,13 @@ class Watch:
             if event.get("more"):
                 continue
             # The earliest start time that any event implies shows how long later events were delayed.
-            earlier, elapsed = elapsed, event["elapsed-ms"] / 1000
-            began = min(began + (elapsed - earlier) * DRIFT, time.monotonic() - elapsed)
+            previous, elapsed = elapsed, event["elapsed-ms"] / 1000
+            began = min(began + (elapsed - previous) * DRIFT, time.monotonic() - elapsed)
             self._as_of = began + elapsed - event["age-ms"] / 1000
-            self._last = event["causal-metadata"]
-            self._nodes.keep_looking()
+            self._last_event_id = event["causal-metadata"]
+            self._nodes.discover_if_due()
             if step.all or step.changes:
-                self._session.replace([self._given], self._last)
-                self._given = self._last
+                self._session.replace([self._session_token], self._last_event_id)
+                self._session_token = self._last_event_id
                 yield step
                 step = Step()

@@ -43,10 +43,10 @@ export type ListedResult = Omit<Result, "key" | "expires"> & { key: ListedKey; e
 export function fieldsOf(change: Change): object {
   for (const name of ["value", "lease", "ifValue", "add", "ifLease"] as const) {
     // Silently omitting the field would change the meaning of the change.
-    if (name in change) refuseNoJSON(change.key, name, change[name]);
+    if (name in change) rejectNonJSON(change.key, name, change[name]);
   }
   for (const elements of [change.insert, change.remove]) {
-    if (Array.isArray(elements)) for (const element of elements) refuseNoJSON(change.key, "an element", element);
+    if (Array.isArray(elements)) for (const element of elements) rejectNonJSON(change.key, "an element", element);
   }
   const { key, ttl, delete: deletes, ifAbsent, ifValue, ifLease, ...same } = change;
   const fields = {
@@ -58,7 +58,7 @@ export function fieldsOf(change: Change): object {
 }
 
 /** Rejects values that JSON.stringify would omit or turn into null. */
-function refuseNoJSON(key: string, name: string, value: unknown): void {
+function rejectNonJSON(key: string, name: string, value: unknown): void {
   if (["undefined", "function", "symbol"].includes(typeof value)) {
     throw new StoreError("invalid", `${name} is no JSON: it is of type ${typeof value}`, key);
   }

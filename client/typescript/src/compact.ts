@@ -4,7 +4,7 @@
 
 import { pathOf } from "./entry.js";
 import type { Node, Nodes } from "./nodes.js";
-import { noAnswer, readAnswer, type Answer, type Request } from "./request.js";
+import { noReply, readReply, type Reply, type Request } from "./request.js";
 
 export const TOKEN_HEADER = "X-Causal-Metadata";
 export const MAX_HEADER = 4096; // bytes of tokens in a request header: half of nginx's default limit for a line
@@ -12,10 +12,10 @@ export const MAX_IDLE = 1024; // in a session with no call in flight: they fit a
 export const COMPACT_TIMEOUT = 2000;
 const MERGE_SUFFIX = ".sequitur-merge";
 
-type Read = (tokens: string[]) => Promise<Answer>;
+type Read = (tokens: string[]) => Promise<Reply>;
 
 /** Returns how many leading tokens fit into a list of at most `limit` bytes. */
-export function fit(tokens: string[], limit: number): number {
+export function countFitting(tokens: string[], limit: number): number {
   let left = limit;
   for (const [i, token] of tokens.entries()) {
     if (token.length > left) return i;
@@ -26,20 +26,20 @@ export function fit(tokens: string[], limit: number): number {
 
 /** Reports whether a list of tokens is longer than `limit`, and merging could shorten it. */
 export function exceeds(tokens: string[], limit: number): boolean {
-  return tokens.length > 1 && fit(tokens, limit) < tokens.length;
+  return tokens.length > 1 && countFitting(tokens, limit) < tokens.length;
 }
 
 /**
  * Shortens a list of tokens to `limit` bytes, or to one token, by a read with each batch of them. The
  * result covers all of `tokens`. If a read fails, it returns the response instead.
  */
-export async function fold(tokens: string[], limit: number, read: Read): Promise<string[] | Answer> {
+export async function fold(tokens: string[], limit: number, read: Read): Promise<string[] | Reply> {
   let left = tokens;
   while (exceeds(left, limit)) {
-    const batch = Math.max(2, fit(left, MAX_HEADER));
-    const answer = await read(left.slice(0, batch));
-    if (answer.code && answer.fields?.doesExist === undefined) return answer;
-    const merged = answer.fields?.["causal-metadata"];
+    const batch = Math.max(2, countFitting(left, MAX_HEADER));
+    const reply = await read(left.slice(0, batch));
+    if (reply.code && reply.fields?.doesExist === undefined) return reply;
+    const merged = reply.fields?.["causal-metadata"];
     if (!merged) return { code: "unavailable", reason: "the response has no causal-metadata" };
     left = [...left.slice(batch), merged];
   }
@@ -54,9 +54,9 @@ export function merger(nodes: Nodes, node: Node, scope: string, signal: AbortSig
   return async (tokens) => {
     try {
       const headers = { [TOKEN_HEADER]: tokens.join(",") };
-      return await readAnswer(await nodes.send(node, pathOf(scope + MERGE_SUFFIX), { headers, signal }), false);
+      return await readReply(await nodes.send(node, pathOf(scope + MERGE_SUFFIX), { headers, signal }), false);
     } catch (error) {
-      return noAnswer(error);
+      return noReply(error);
     }
   };
 }

@@ -11,20 +11,20 @@
  *
  * Reading order:
  *
- *     store.ts    Store, the public API
- *     change.ts   Change and Result, for transactions
- *     lease.ts    Lease and its renewal
- *     errors.ts   StoreError and its codes
- *     session.ts  the tokens of a session
- *     token.ts    pruning redundant tokens
- *     compact.ts  merging the remaining tokens on a node
- *     request.ts  requests and decoded responses
- *     call.ts     retries and failover
- *     once.ts     which attempts of a write carry its idempotency key, and when retries stop
- *     nodes.ts    node preference, discovery and health checks
- *     time.ts     sleeping, timeouts and cancellation
- *     watch.ts    Watch: the event stream, and failover
- *     entry.ts    Entry, and the encoding of keys
+ *     store.ts         Store, the public API
+ *     change.ts        Change and Result, for transactions
+ *     lease.ts         Lease and its renewal
+ *     errors.ts        StoreError and its codes
+ *     session.ts       the tokens of a session
+ *     token.ts         pruning redundant tokens
+ *     compact.ts       merging the remaining tokens on a node
+ *     request.ts       requests and decoded responses
+ *     call.ts          retries and failover
+ *     idempotency.ts   which attempts of a write carry its idempotency key, and when retries stop
+ *     nodes.ts         node preference, discovery and health checks
+ *     time.ts          sleeping, timeouts and cancellation
+ *     watch.ts         Watch: the event stream, and failover
+ *     entry.ts         Entry, and the encoding of keys
  *
  * @module
  */

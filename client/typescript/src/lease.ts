@@ -4,7 +4,7 @@ import type { CallOptions, Store } from "./store.js";
 import { now, Scope, sleep } from "./time.js";
 
 const RENEW_AFTER = 1 / 3; // fraction of the ttl
-const TRUSTED = 0.95; // fraction of the ttl; the rest allows for clock differences
+const SAFE_FRACTION = 0.95; // fraction of the ttl; the rest allows for clock differences
 
 /** A lock with a time to live, renewed in the background. Renewal keeps Node.js running until the lease ends. */
 export class Lease {
@@ -12,10 +12,10 @@ export class Lease {
   readonly number: number;
   /** Add this change to a write to make it fail with "not-met" unless the lease is still held. */
   readonly holding: Change;
-  readonly #life = new Scope();
+  readonly #scope = new Scope();
   /** Aborts when the lease is released or lost, or may have expired. */
-  readonly signal = this.#life.signal;
-  readonly #own: Store; // renewals must not wait for the holder's causal dependencies
+  readonly signal = this.#scope.signal;
+  readonly #renewer: Store; // renewals must not wait for the holder's causal dependencies
 
   private constructor(
     private readonly store: Store,
@@ -26,21 +26,21 @@ export class Lease {
   ) {
     this.number = (value as { number: number }).number;
     this.holding = { key, ifLease: this.number };
-    this.#own = store.session();
+    this.#renewer = store.session();
   }
 
   static async take(store: Store, key: string, holder: unknown, ttl: number, signal?: AbortSignal): Promise<Lease> {
     const since = now();
     const [result] = await store.write([{ key, lease: holder, ttl }], { signal });
     const lease = new Lease(store, key, result?.value, ttl, since);
-    if (lease.#left(TRUSTED - RENEW_AFTER) === 0) await lease.#renew(signal); // most of the ttl has passed
-    void lease.#keep();
+    if (lease.#remaining(SAFE_FRACTION - RENEW_AFTER) === 0) await lease.#renew(signal); // most of the ttl has passed
+    void lease.#keepAlive();
     return lease;
   }
 
   /** Ends the lease and deletes its key, unless another client holds it now. */
   async release({ signal }: CallOptions = {}): Promise<void> {
-    this.#life.end(new Error("the lease is released"));
+    this.#scope.end(new Error("the lease is released"));
     try {
       await this.store.write([{ ...this.holding, delete: true }], { signal });
     } catch (error) {
@@ -48,23 +48,23 @@ export class Lease {
     }
   }
 
-  async #keep(): Promise<void> {
+  async #keepAlive(): Promise<void> {
     while (!this.signal.aborted) {
-      this.#life.limit(this.#left(TRUSTED));
-      await sleep(this.#left(RENEW_AFTER), this.signal);
+      this.#scope.limit(this.#remaining(SAFE_FRACTION));
+      await sleep(this.#remaining(RENEW_AFTER), this.signal);
       await this.#renew(this.signal).catch((error: StoreError) => {
-        if (error.code !== "unavailable" && error.code !== "unknown") this.#life.end(error);
+        if (error.code !== "unavailable" && error.code !== "unknown") this.#scope.end(error);
       });
     }
   }
 
   async #renew(signal?: AbortSignal): Promise<void> {
     const since = now();
-    await this.#own.write([{ ...this.holding, value: this.value, ttl: this.ttl }], { signal });
+    await this.#renewer.write([{ ...this.holding, value: this.value, ttl: this.ttl }], { signal });
     this.since = since;
   }
 
-  #left(share: number): number {
+  #remaining(share: number): number {
     return Math.max(this.since + share * this.ttl * 1000 - now(), 0);
   }
 }

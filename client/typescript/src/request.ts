@@ -34,7 +34,7 @@ export interface Fields {
 }
 
 /** The decoded response of a node. It has no `fields` if there was no response, or only one from a proxy. */
-export interface Answer {
+export interface Reply {
   code: string; // "" on success
   reason?: string;
   fields?: Fields;
@@ -43,20 +43,20 @@ export interface Answer {
   cause?: unknown;
 }
 
-export function entryIn<T>({ fields, tag }: Answer, key: string): Entry<T> | undefined {
+export function entryIn<T>({ fields, tag }: Reply, key: string): Entry<T> | undefined {
   return fields?.doesExist ? entryOf({ ...fields, key }, tag) : undefined;
 }
 
-export function errorOf(answer: Answer, asked: string, node: Node): StoreError {
-  const key = keyOf(answer.fields?.key ?? asked);
+export function errorOf(reply: Reply, requestKey: string, node: Node): StoreError {
+  const key = keyOf(reply.fields?.key ?? requestKey);
   const codes: Code[] = ["denied", "not-met", "unavailable", "took-effect", "unknown"];
-  const code = codes.find((known) => known === answer.code) ?? "invalid";
-  const error = new StoreError(code, answer.reason ?? "", key, node.base, answer.cause);
-  if (code === "not-met") error.current = entryIn(answer, key);
+  const code = codes.find((known) => known === reply.code) ?? "invalid";
+  const error = new StoreError(code, reply.reason ?? "", key, node.base, reply.cause);
+  if (code === "not-met") error.current = entryIn(reply, key);
   return error;
 }
 
-export async function readAnswer(response: Response, writes: boolean): Promise<Answer> {
+export async function readReply(response: Response, writes: boolean): Promise<Reply> {
   const { status } = response;
   const tag = response.headers.get("ETag") ?? undefined;
   const text = await response.text();
@@ -86,19 +86,19 @@ function causeOf(error: unknown): { code?: string; syscall?: string; message?: s
   return cause?.errors?.[0] ?? cause ?? error ?? {};
 }
 
-export function isDistrusted(error: unknown): boolean {
+export function isUntrusted(error: unknown): boolean {
   return /CERT|UNABLE_TO_VERIFY/.test(String(causeOf(error).code));
 }
 
 export function isUnsent(error: unknown): boolean {
   const { code, syscall } = causeOf(error);
   const unreached = syscall === "connect" || syscall === "getaddrinfo" || code === "UND_ERR_CONNECT_TIMEOUT";
-  return unreached || isDistrusted(error);
+  return unreached || isUntrusted(error);
 }
 
-export function noAnswer(cause: unknown, mayBeMade = false): Answer {
+export function noReply(cause: unknown, maybeApplied = false): Reply {
   const why = causeOf(cause).message ?? String(cause);
-  return mayBeMade
+  return maybeApplied
     ? { code: "unknown", reason: "the write may have been made: " + why, cause }
     : { code: "unavailable", reason: "it does not answer: " + why, cause };
 }

@@ -1,6 +1,6 @@
-import { BRAND, prune, Token } from "./token.js";
+import { CLUSTER_PREFIX_LEN, prune, Token } from "./token.js";
 
-const isToken = (text: string) => text.length > BRAND && /^[\w-]+$/.test(text);
+const isToken = (text: string) => text.length > CLUSTER_PREFIX_LEN && /^[\w-]+$/.test(text);
 
 /**
  * A set of tokens that together cover everything a caller has read and written. The token of a response
@@ -12,12 +12,12 @@ export class Session {
   calls = 0;
   #tokens: Token[] = [];
 
-  tokens(brand = ""): Token[] {
-    return this.#tokens.filter(({ text }) => text.startsWith(brand));
+  tokens(clusterPrefix = ""): Token[] {
+    return this.#tokens.filter(({ text }) => text.startsWith(clusterPrefix));
   }
 
-  texts(brand = ""): string[] {
-    return this.tokens(brand).map(({ text }) => text);
+  texts(clusterPrefix = ""): string[] {
+    return this.tokens(clusterPrefix).map(({ text }) => text);
   }
 
   /** Adds a comma-separated list of tokens. Text that cannot be a token is skipped. */

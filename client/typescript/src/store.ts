@@ -3,15 +3,15 @@ import { fieldsOf, needsQuorum, positive, resultOf, seconds, tagFor, type Change
 import { entryOf, escape, keyOf, pathOf, type Entry } from "./entry.js";
 import { StoreError } from "./errors.js";
 import { Lease } from "./lease.js";
-import { baseOf, Nodes } from "./nodes.js";
-import { entryIn, type Answer, type Fields, type Request } from "./request.js";
+import { parseNodeUrl, Nodes } from "./nodes.js";
+import { entryIn, type Reply, type Fields, type Request } from "./request.js";
 import { Session } from "./session.js";
 import { now, Scope, sleep } from "./time.js";
 import { Watch } from "./watch.js";
 
 const LIST_PATH = "/key-value-store-keys";
 const NO_TAG = '"none"'; // matches no value
-const LEASE_PAUSE = 100; // ms between polls of a lease that another client holds
+const LEASE_POLL_INTERVAL = 100; // ms between polls of a lease that another client holds
 
 export interface Config {
   /** The client's secret for a secured cluster. */
@@ -78,7 +78,7 @@ export class Store {
 
   /** `nodes` lists one or more members of the cluster, as host:port or as URLs. The others are discovered. */
   constructor(nodes: string | readonly string[], config: Config = {}) {
-    this.#given = [nodes].flat().map(baseOf);
+    this.#given = [nodes].flat().map(parseNodeUrl);
     this.#config = { ...config };
     if (this.#given.length === 0) throw new StoreError("invalid", "no node is given");
     positive("timeoutMs", config.timeoutMs ?? 1);
@@ -180,7 +180,8 @@ export class Store {
         return await this.tryAcquire(key, holder, options);
       } catch (error) {
         if (!(error instanceof StoreError && error.code === "not-met")) throw error;
-        while (now() < end && (await this.getEntry(key, options))) await sleep(LEASE_PAUSE); // needs no disk sync
+        // Poll with reads, which need no disk sync.
+        while (now() < end && (await this.getEntry(key, options))) await sleep(LEASE_POLL_INTERVAL);
         if (now() >= end) throw error;
       }
     }
@@ -249,7 +250,7 @@ export class Store {
     }
   }
 
-  async #call(request: Request, { signal }: CallOptions): Promise<Answer> {
+  async #call(request: Request, { signal }: CallOptions): Promise<Reply> {
     const scope = new Scope(signal, this.#config.timeoutMs ?? 30_000);
     try {
       return await new Call(this.#nodes, this.#session, request, scope.signal).run();

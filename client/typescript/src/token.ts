@@ -1,5 +1,5 @@
 /** The number of leading characters that all tokens of one cluster share. */
-export const BRAND = 12;
+export const CLUSTER_PREFIX_LEN = 12;
 
 const HEADER = 9; // bytes before the numbers of a token
 const MAC = 8; // bytes after them
@@ -12,13 +12,13 @@ export class Token {
   /** An imported token did not come from a node, so it may be corrupt. */
   constructor(readonly text: string, readonly imported: boolean) {}
 
-  get brand(): string {
-    return this.text.slice(0, BRAND);
+  get clusterPrefix(): string {
+    return this.text.slice(0, CLUSTER_PREFIX_LEN);
   }
 
   /** The numbers in the token, by cluster and id. Nodes merge tokens by taking each maximum. */
   get components(): Map<string, bigint> {
-    return (this.#components ??= new Map(decode(this.text).map(([id, value]) => [this.brand + id, value])));
+    return (this.#components ??= new Map(decode(this.text).map(([id, value]) => [this.clusterPrefix + id, value])));
   }
 }
 
@@ -80,7 +80,7 @@ export function prune(tokens: Token[]): Token[] {
     }
   }
   for (const token of kept.filter(({ imported, components }) => imported && components.size > 0)) {
-    for (const other of dropped) if (other.brand === token.brand) token.displaced.push(other);
+    for (const other of dropped) if (other.clusterPrefix === token.clusterPrefix) token.displaced.push(other);
   }
   return kept;
 }

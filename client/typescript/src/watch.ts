@@ -1,13 +1,13 @@
-import { FIRST_PAUSE, LAST_PAUSE } from "./call.js";
+import { MIN_BACKOFF, MAX_BACKOFF } from "./call.js";
 import { fold, MAX_HEADER, merger, TOKEN_HEADER } from "./compact.js";
 import { entryOf, keyOf, type Entry, type ListedEntry } from "./entry.js";
 import type { Node, Nodes } from "./nodes.js";
-import { errorOf, isDistrusted, noAnswer, readAnswer, type Answer } from "./request.js";
+import { errorOf, isUntrusted, noReply, readReply, type Reply } from "./request.js";
 import type { Session } from "./session.js";
 import { now, Scope, sleep } from "./time.js";
 
-const FIRST_SILENCE = 15_000; // ms before the first event; a node may queue a new watcher
-const PULSE_SILENCE = 2500; // ms between events, which arrive every second
+const FIRST_EVENT_TIMEOUT = 15_000; // ms before the first event; a node may queue a new watcher
+const HEARTBEAT_TIMEOUT = 2500; // ms between events, which arrive every second
 const DRIFT = 0.001; // an upper bound on the relative difference between clock rates
 
 /** A batch of changes. Applied as a whole, it leads from one causally consistent state to the next. */
@@ -29,8 +29,8 @@ interface Event {
 
 /** An async iterable of steps. It resumes at another node if its node fails, and ends when its signal aborts. */
 export class Watch<T = unknown> implements AsyncIterable<Step<T>> {
-  #last = ""; // the event id of the last complete step
-  #given = ""; // the last token that this watch added to the session
+  #lastEventId = ""; // the event id of the last complete step
+  #sessionToken = ""; // the last token that this watch added to the session
   #asOf = -Infinity;
 
   constructor(
@@ -47,46 +47,46 @@ export class Watch<T = unknown> implements AsyncIterable<Step<T>> {
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<Step<T>, void> {
-    for (let pause = FIRST_PAUSE; ; pause = Math.min(2 * pause, LAST_PAUSE)) {
+    for (let backoff = MIN_BACKOFF; ; backoff = Math.min(2 * backoff, MAX_BACKOFF)) {
       const order = this.nodes.order();
-      let distrusted = 0;
+      let untrusted = 0;
       for (const node of order) {
         const before = this.#asOf;
         const end = yield* this.#listen(node);
         if (this.signal.aborted) return;
-        if (isDistrusted(end.cause)) distrusted++;
-        if (end.code !== "unavailable" || distrusted === order.length) throw errorOf(end, "", node);
-        node.failed(end.cause !== undefined);
+        if (isUntrusted(end.cause)) untrusted++;
+        if (end.code !== "unavailable" || untrusted === order.length) throw errorOf(end, "", node);
+        node.recordFailure(end.cause !== undefined);
         if (this.#asOf !== before) {
-          pause = FIRST_PAUSE;
+          backoff = MIN_BACKOFF;
           break; // more nodes may have been discovered by now
         }
       }
-      await sleep(pause, this.signal);
+      await sleep(backoff, this.signal);
     }
   }
 
   /** Yields the steps from one node, and returns the reason why the stream ended. */
-  async *#listen(node: Node): AsyncGenerator<Step<T>, Answer> {
+  async *#listen(node: Node): AsyncGenerator<Step<T>, Reply> {
     const headers: Record<string, string> = { Accept: "text/event-stream" };
     const before = this.#asOf;
-    const pulses = () => this.#asOf !== before;
-    const scope = new Scope(this.signal, FIRST_SILENCE);
-    void this.nodes.attend(node, scope, () => !pulses());
+    const hasHeartbeat = () => this.#asOf !== before;
+    const scope = new Scope(this.signal, FIRST_EVENT_TIMEOUT);
+    void this.nodes.monitorHealth(node, scope, () => !hasHeartbeat());
     try {
-      if (this.#last) {
-        headers["Last-Event-ID"] = this.#last;
+      if (this.#lastEventId) {
+        headers["Last-Event-ID"] = this.#lastEventId;
       } else {
         const seen = await fold(this.session.texts(), MAX_HEADER, merger(this.nodes, node, this.prefix, scope.signal));
         if (!Array.isArray(seen)) return seen;
         headers[TOKEN_HEADER] = seen.join(",");
       }
       const response = await this.nodes.send(node, this.path, { headers, signal: scope.signal });
-      if (response.status !== 200 || !response.body) return await readAnswer(response, false);
-      yield* this.#read(lines(response.body, scope, () => (pulses() ? PULSE_SILENCE : FIRST_SILENCE)));
+      if (response.status !== 200 || !response.body) return await readReply(response, false);
+      yield* this.#read(lines(response.body, scope, () => (hasHeartbeat() ? HEARTBEAT_TIMEOUT : FIRST_EVENT_TIMEOUT)));
       return { code: "unavailable", reason: "the stream has ended" };
     } catch (error) {
-      return noAnswer(error);
+      return noReply(error);
     } finally {
       scope.end();
     }
@@ -109,11 +109,11 @@ export class Watch<T = unknown> implements AsyncIterable<Step<T>> {
       began = Math.min(began + (event["elapsed-ms"] - elapsed) * DRIFT, now() - event["elapsed-ms"]);
       elapsed = event["elapsed-ms"];
       this.#asOf = began + elapsed - event["age-ms"];
-      this.#last = event["causal-metadata"];
-      this.nodes.keepLooking();
+      this.#lastEventId = event["causal-metadata"];
+      this.nodes.discoverIfDue();
       if (step.all || step.changes.size > 0) {
-        this.session.replace([this.#given], this.#last);
-        this.#given = this.#last;
+        this.session.replace([this.#sessionToken], this.#lastEventId);
+        this.#sessionToken = this.#lastEventId;
         yield step;
         step = { all: false, changes: new Map() };
       }
@@ -122,11 +122,11 @@ export class Watch<T = unknown> implements AsyncIterable<Step<T>> {
 }
 
 /** Yields complete lines. The idle timeout runs only while waiting for the node, not while the caller works. */
-async function* lines(body: ReadableStream<Uint8Array>, scope: Scope, silence: () => number): AsyncIterable<string> {
+async function* lines(body: ReadableStream<Uint8Array>, scope: Scope, idleTimeout: () => number): AsyncIterable<string> {
   const reader = body.getReader();
   const decoder = new TextDecoder();
   for (let rest = ""; ; ) {
-    scope.limit(silence());
+    scope.limit(idleTimeout());
     const { done, value } = await reader.read();
     scope.limit();
     if (done) return;
