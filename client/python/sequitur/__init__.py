@@ -23,7 +23,8 @@ Reading order:
     _nodes.py        node preference, discovery and health checks
     _http.py         a single HTTP request; the connection pool
     _watch.py        Watch: the event stream, and failover
-    _entry.py        Entry, and the encoding of keys
+    _entry.py        Entry, and decoding it from a response
+    _escape.py       escaping keys for URLs
 """
 
 from ._change import Change, Result

@@ -9,11 +9,11 @@ from typing import NoReturn
 from ._compact import (
     COMPACT_TIMEOUT, MAX_HEADER, MAX_IDLE, TOKEN_HEADER, exceeds, count_fitting, fold, merger, with_tokens,
 )
-from ._entry import path_of
 from ._errors import Error, Unavailable
+from ._escape import path_of
 from ._http import NETWORK_ERRORS, NotSent, WaitCheck, until
-from ._nodes import DISCOVERY_TIMEOUT, Node, Nodes
 from ._idempotency import RetryState
+from ._nodes import DISCOVERY_TIMEOUT, Node, Nodes
 from ._request import Reply, Request, read_reply
 from ._session import Session
 from ._token import CLUSTER_PREFIX_LEN

@@ -8,8 +8,9 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Final
 
-from ._entry import expiry_of, key_of, listed
+from ._entry import expiry_of, key_of
 from ._errors import Invalid
+from ._escape import listed
 
 _UNSET: Final = object()  # a sentinel, because None is a valid value
 

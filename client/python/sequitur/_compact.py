@@ -11,7 +11,7 @@ import time
 from collections.abc import Callable
 from dataclasses import replace
 
-from ._entry import path_of
+from ._escape import path_of
 from ._http import NETWORK_ERRORS, until
 from ._nodes import Node, Nodes
 from ._request import Reply, Request, read_reply

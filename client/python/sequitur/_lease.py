@@ -4,17 +4,27 @@ from __future__ import annotations
 
 import threading
 import time
+from collections.abc import Iterable
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 
-from ._change import Change
+from ._change import Change, Result
 from ._errors import Error, NotMet, OutcomeUnknown, Unavailable
-
-if TYPE_CHECKING:
-    from ._store import Store
 
 RENEW_AFTER = 1 / 3  # fraction of the ttl
 SAFE_FRACTION = 0.95  # fraction of the ttl; the rest allows for clock differences
+
+
+class LeaseStore(Protocol):
+    """The part of Store that a lease uses."""
+
+    _timeout: float
+
+    def session(self) -> LeaseStore:
+        ...
+
+    def write(self, changes: Iterable[Change]) -> list[Result]:
+        ...
 
 
 class Lease:
@@ -22,7 +32,7 @@ class Lease:
     exit.
     """
 
-    def __init__(self, store: Store, key: str, holder: Any, ttl: int) -> None:
+    def __init__(self, store: LeaseStore, key: str, holder: Any, ttl: int) -> None:
         self._store, self._ttl = store, ttl
         self._since = time.monotonic()  # the ttl cannot have started earlier
         self._value = store.write([Change(key, lease=holder, ttl=ttl)])[0].value

@@ -15,8 +15,9 @@ from ._call import Call
 from ._change import (
     Change, Result, fields_of, as_list, needs_quorum, positive, result_of, seconds, tag_for,
 )
-from ._entry import Entry, entry_of, escape, key_of, path_of
+from ._entry import Entry, entry_of, key_of
 from ._errors import Invalid, NotMet
+from ._escape import escape, path_of
 from ._http import Transport
 from ._lease import Lease
 from ._nodes import Nodes, parse_node_url

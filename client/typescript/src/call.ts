@@ -1,8 +1,8 @@
 import {
   COMPACT_TIMEOUT, countFitting, exceeds, fold, MAX_HEADER, MAX_IDLE, merger, TOKEN_HEADER, withTokens,
 } from "./compact.js";
-import { pathOf } from "./entry.js";
 import { StoreError } from "./errors.js";
+import { pathOf } from "./escape.js";
 import type { Node, Nodes } from "./nodes.js";
 import { RetryState } from "./idempotency.js";
 import { errorOf, isUntrusted, isUnsent, noReply, readReply, type Reply, type Request } from "./request.js";
@@ -14,6 +14,14 @@ export const MIN_BACKOFF = 50; // bounds of the backoff, in ms, after a round in
 export const MAX_BACKOFF = 1000;
 const FIRST_READ_TIMEOUT = 500; // ms that a read waits for its first node; doubles after each slow node
 const FINAL_STATUSES = [409, 412, 422]; // these statuses are the result of a write; others concern only one attempt
+
+export interface CallOptions {
+  /**
+   * Aborts the call, which then fails with "unknown" if a write is in flight, and otherwise with
+   * "unavailable".
+   */
+  signal?: AbortSignal;
+}
 
 /** One request with its retry loop: which failures lead to another node, and which end the call. */
 export class Call {

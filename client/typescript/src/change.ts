@@ -1,5 +1,6 @@
-import { escape, keyOf, type ListedKey } from "./entry.js";
+import { keyOf, type ListedKey } from "./entry.js";
 import { StoreError } from "./errors.js";
+import { escape } from "./escape.js";
 
 /**
  * A change to one key in a transaction, with the conditions that the key must meet.

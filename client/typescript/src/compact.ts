@@ -2,7 +2,7 @@
 // number and the size of the remaining tokens grow, and a node has to merge them, because only nodes
 // can compute a MAC.
 
-import { pathOf } from "./entry.js";
+import { pathOf } from "./escape.js";
 import type { Node, Nodes } from "./nodes.js";
 import { noReply, readReply, type Reply, type Request } from "./request.js";
 

@@ -24,14 +24,16 @@
  *     nodes.ts         node preference, discovery and health checks
  *     time.ts          sleeping, timeouts and cancellation
  *     watch.ts         Watch: the event stream, and failover
- *     entry.ts         Entry, and the encoding of keys
+ *     entry.ts         Entry, and decoding it from a response
+ *     escape.ts        escaping keys for URLs
  *
  * @module
  */
+export type { CallOptions } from "./call.js";
 export type { Change, Result } from "./change.js";
 export type { Entry } from "./entry.js";
 export { StoreError, type Code } from "./errors.js";
 export type { Lease } from "./lease.js";
 export { Store } from "./store.js";
-export type { AddOptions, CallOptions, Config, DeleteOptions, LeaseOptions, PutOptions, UpdateOptions, WriteOptions } from "./store.js";
+export type { AddOptions, Config, DeleteOptions, LeaseOptions, PutOptions, UpdateOptions, WriteOptions } from "./store.js";
 export type { Step, Watch } from "./watch.js";

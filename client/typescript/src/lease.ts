@@ -1,10 +1,16 @@
-import type { Change } from "./change.js";
+import type { CallOptions } from "./call.js";
+import type { Change, Result } from "./change.js";
 import { StoreError } from "./errors.js";
-import type { CallOptions, Store } from "./store.js";
 import { now, Scope, sleep } from "./time.js";
 
 const RENEW_AFTER = 1 / 3; // fraction of the ttl
 const SAFE_FRACTION = 0.95; // fraction of the ttl; the rest allows for clock differences
+
+/** The part of `Store` that a lease uses. */
+export interface LeaseStore {
+  session(): LeaseStore;
+  write(changes: readonly Change[], options?: CallOptions): Promise<Result[]>;
+}
 
 /** A lock with a time to live, renewed in the background. Renewal keeps Node.js running until the lease ends. */
 export class Lease {
@@ -15,10 +21,10 @@ export class Lease {
   readonly #scope = new Scope();
   /** Aborts when the lease is released or lost, or may have expired. */
   readonly signal = this.#scope.signal;
-  readonly #renewer: Store; // renewals must not wait for the holder's causal dependencies
+  readonly #renewer: LeaseStore; // renewals must not wait for the holder's causal dependencies
 
   private constructor(
-    private readonly store: Store,
+    private readonly store: LeaseStore,
     readonly key: string,
     private readonly value: unknown,
     private readonly ttl: number,
@@ -29,7 +35,7 @@ export class Lease {
     this.#renewer = store.session();
   }
 
-  static async take(store: Store, key: string, holder: unknown, ttl: number, signal?: AbortSignal): Promise<Lease> {
+  static async take(store: LeaseStore, key: string, holder: unknown, ttl: number, signal?: AbortSignal): Promise<Lease> {
     const since = now();
     const [result] = await store.write([{ key, lease: holder, ttl }], { signal });
     const lease = new Lease(store, key, result?.value, ttl, since);

@@ -1,7 +1,8 @@
-import { Call } from "./call.js";
+import { Call, type CallOptions } from "./call.js";
 import { fieldsOf, needsQuorum, positive, resultOf, seconds, tagFor, type Change, type Result } from "./change.js";
-import { entryOf, escape, keyOf, pathOf, type Entry } from "./entry.js";
+import { entryOf, keyOf, type Entry } from "./entry.js";
 import { StoreError } from "./errors.js";
+import { escape, pathOf } from "./escape.js";
 import { Lease } from "./lease.js";
 import { parseNodeUrl, Nodes } from "./nodes.js";
 import { entryIn, type Reply, type Fields, type Request } from "./request.js";
@@ -22,14 +23,6 @@ export interface Config {
   discover?: boolean;
   /** Replaces the global `fetch`, for example to trust another CA. */
   fetch?: typeof fetch;
-}
-
-export interface CallOptions {
-  /**
-   * Aborts the call, which then fails with "unknown" if a write is in flight, and otherwise with
-   * "unavailable".
-   */
-  signal?: AbortSignal;
 }
 
 export interface WriteOptions extends CallOptions {

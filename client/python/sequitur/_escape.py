@@ -1,0 +1,33 @@
+"""Escaping keys for URLs and request bodies."""
+
+from __future__ import annotations
+
+import posixpath
+from urllib.parse import quote
+
+from ._errors import Invalid
+
+KEY_PATH = "/key-value-store"
+
+
+def listed(key: str) -> str | dict[str, str]:
+    return key if key.isascii() else {"url": escape(key)}
+
+
+def path_of(key: str) -> str:
+    """Return the URL path of a key.
+
+    Slashes are left unescaped, because Apache rejects %2F, unless a proxy would normalize the path.
+    """
+    if not key:
+        raise Invalid("the key is empty")
+    tidy = posixpath.normpath(f"{KEY_PATH}/{key}") == f"{KEY_PATH}/{key}"
+    slash = "%2F" if key in (".", "..") else "/"
+    return KEY_PATH + slash + escape(key, "/" if tidy else "")
+
+
+def escape(text: str, safe: str = "") -> str:
+    try:
+        return quote(text, safe, errors="surrogateescape")
+    except UnicodeEncodeError:
+        raise Invalid("it has half of a surrogate pair", text) from None

@@ -1,0 +1,21 @@
+import { StoreError } from "./errors.js";
+
+export function escape(text: string): string {
+  return Array.from(text, (character) => {
+    const byte = character.charCodeAt(0) - 0xdc00;
+    if (byte >= 0x80 && byte <= 0xff) return "%" + byte.toString(16);
+    if (/\p{Surrogate}/u.test(character)) throw new StoreError("invalid", "it has half of a surrogate pair", text);
+    return encodeURIComponent(character);
+  }).join("");
+}
+
+/**
+ * Returns the URL path of a key. Slashes are left unescaped, because Apache rejects %2F, unless fetch or a
+ * proxy would normalize the path.
+ */
+export function pathOf(key: string): string {
+  if (!key) throw new StoreError("invalid", "the key is empty");
+  if (key === "." || key === "..") return "/key-value-store%2F" + key;
+  const tidy = !key.split("/").some((part) => ["", ".", ".."].includes(part));
+  return "/key-value-store/" + (tidy ? escape(key).replaceAll("%2F", "/") : escape(key));
+}
