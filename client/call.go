@@ -25,7 +25,7 @@ func (s *Store) call(ctx context.Context, r *request) (*nodeResponse, error) {
 		return nil, &Error{Code: Invalid, Key: r.key, Reason: reason}
 	}
 	if err := ctx.Err(); err != nil {
-		return nil, &Error{Code: Unavailable, Key: r.key, Reason: "the call was over before it began: " + err.Error(), Cause: err}
+		return nil, &Error{Code: Unavailable, Key: r.key, Reason: "the call was canceled or timed out before it started: " + err.Error(), Cause: err}
 	}
 	c := &callState{
 		store: s, request: r, session: s.sessionOf(ctx), hedgeDelay: s.nodes.hedgeDelay(), backoff: minBackoff,
@@ -210,7 +210,7 @@ func (c *callState) handleOutcome(ctx context.Context, o *outcome) (a *nodeRespo
 // key.
 func (c *callState) fail(ctx context.Context, o *outcome) (a *nodeResponse, done bool, err error) {
 	if !c.isFinal(o) {
-		return nil, true, c.unknownError(ctx, "its repetition was refused: "+o.err.Reason)
+		return nil, true, c.unknownError(ctx, "the retry was rejected: "+o.err.Reason)
 	}
 	return o.response, true, o.err
 }
@@ -221,7 +221,7 @@ func (o *outcome) isUnresponsive() bool { return o.response == nil || o.response
 
 // timeoutError returns the error for a call whose context has ended.
 func (c *callState) timeoutError(ctx context.Context) error {
-	err := Error{Code: Unavailable, Key: c.request.key, Reason: "no node has answered in time; if others are, what the session has seen may be with a node that is away"}
+	err := Error{Code: Unavailable, Key: c.request.key, Reason: "no node responded in time; if other sessions work, this one may depend on a write that only an unreachable node has"}
 	if c.lastErr != nil {
 		err = *c.lastErr
 	}

@@ -52,7 +52,7 @@ func (s *Store) discover() {
 		case cluster == "":
 			cluster, firstNode = st.Cluster, n.base
 		case st.Cluster != cluster:
-			s.nodes.setConfigError(fmt.Sprintf("%s and %s belong to different stores; give the nodes of one", firstNode, n.base))
+			s.nodes.setConfigError(fmt.Sprintf("%s and %s belong to different clusters; list only the nodes of one cluster", firstNode, n.base))
 			return
 		}
 		reached[st.Address] = true

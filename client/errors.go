@@ -40,7 +40,7 @@ func (e *Error) Error() string {
 		fmt.Fprintf(&b, "%s: ", e.Node)
 	}
 	if e.Code == Unknown {
-		b.WriteString("the write may have been made: ")
+		b.WriteString("the write may have been applied: ")
 	}
 	b.WriteString(e.Reason)
 	return b.String()

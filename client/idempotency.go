@@ -74,9 +74,9 @@ func (c *callState) nextAttempt() attempt {
 func (a *attempt) adapt(r *request, window time.Duration, oldRelease bool) string {
 	switch {
 	case oldRelease && (a.requireID || r.needsRelease040()):
-		return "it runs a release before 0.4.0, which knows no such write; update it"
+		return "the node runs a release before 0.4.0, which does not support this write; upgrade the node"
 	case window == 0 && a.requireID:
-		return "it does not tell at /sequitur/nodes for how long it keeps the id of a write"
+		return "the node reports no repeat window for idempotency keys; check that /sequitur/nodes is reachable"
 	case window == 0 || a.id == "":
 		*a = attempt{}
 	case a.singleReplica:
@@ -152,9 +152,9 @@ func (o *retryState) resetRound() {
 func (c *callState) giveUpReason(ctx context.Context) string {
 	switch {
 	case !c.retryDeadline.IsZero() && !time.Now().Before(c.retryDeadline) && !c.tryDropID(ctx):
-		return "the store may have forgotten its id by now"
+		return "stopped retrying because the idempotency key may have expired"
 	case c.missedQuorum && c.tried == len(c.nodes) && time.Since(c.noQuorumSince) >= quorumLossTimeout && !c.request.repeatable:
-		return "no quorum is up that could tell"
+		return "stopped retrying because no quorum is available to determine the outcome"
 	}
 	return ""
 }

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/url"
 	"path"
@@ -11,7 +12,7 @@ import (
 
 const (
 	keyPath  = "/key-value-store/"
-	emptyKey = "the key is empty"
+	emptyKey = "the key must not be empty"
 )
 
 // Get reads a key and reports whether it exists. If it does, Get decodes the value into the pointer into, as
@@ -33,7 +34,7 @@ func (s *Store) get(ctx context.Context, key string) (*nodeResponse, error) {
 
 func decode(key string, value json.RawMessage, into any) error {
 	if err := json.Unmarshal(value, into); err != nil {
-		return &Error{Code: Invalid, Key: key, Reason: "its value does not fit: " + err.Error(), Cause: err}
+		return &Error{Code: Invalid, Key: key, Reason: fmt.Sprintf("cannot decode the value into %T: %v", into, err), Cause: err}
 	}
 	return nil
 }

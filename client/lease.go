@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"sync/atomic"
 	"time"
@@ -12,8 +13,8 @@ import (
 // Errors that context.Cause returns for the context of a [Lease] that has ended. If the parent context ends first,
 // the cause is that of the parent.
 var (
-	ErrLeaseLost     = errors.New("client: the lease has expired, or could not be renewed in time")
-	ErrLeaseReleased = errors.New("client: the lease is released")
+	ErrLeaseLost     = errors.New("client: the lease expired or could not be renewed in time")
+	ErrLeaseReleased = errors.New("client: the lease was released")
 )
 
 // Lease is a distributed lock with a time to live, stored as a key. The client renews it in the background until
@@ -45,8 +46,8 @@ func (s *Store) TryAcquire(ctx context.Context, key string, holder any, ttl time
 	take := change{key: key}.with([]Option{TTL(ttl)})
 	take.Holder = take.encode(json.Marshal, holder)
 	w := newWrite(append([]Part{take}, parts...))
-	if w.rejectCallerID("a lease"); ttl <= 0 {
-		w.reject(key, "a lease needs a time to live")
+	if w.rejectCallerID("acquiring a lease"); ttl <= 0 {
+		w.reject(key, fmt.Sprintf("the ttl of a lease must be positive, got %v", ttl))
 	}
 	begin := time.Now() // the cluster starts the ttl later, so this is conservative
 	a, err := s.write(ctx, w)

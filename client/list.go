@@ -119,7 +119,7 @@ func (s *Store) Snapshot(ctx context.Context, prefix string) ([]Entry, error) {
 	for step, err := range w.steps(ctx) {
 		return step.entries(), err
 	}
-	return nil, &Error{Code: Unavailable, Reason: "no node has told all keys of one moment in time" + w.lastFailure, Cause: ctx.Err()}
+	return nil, &Error{Code: Unavailable, Reason: "no node returned a consistent snapshot in time" + w.lastFailure, Cause: ctx.Err()}
 }
 
 func (s *Store) pages(ctx context.Context, prefix string, values bool) iter.Seq2[*nodeResponse, error] {

@@ -18,7 +18,7 @@ type Option struct {
 
 func (o Option) addTo(w *write) {
 	if o.applyKey != nil {
-		w.reject("", "TTL, bounds and conditions belong to one key; give them to Put, Delete, Add, Insert, Remove or Check")
+		w.reject("", "TTL, bounds and conditions apply to one key; pass them to Put, Delete, Add, Insert, Remove or Check")
 	}
 	if o.applyWrite != nil {
 		o.applyWrite(w)

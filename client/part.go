@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"net/url"
 	"strings"
 	"unicode"
@@ -81,7 +82,7 @@ func removeChange(key string, element any) change {
 func (c *change) encode(marshal func(any) ([]byte, error), value any) json.RawMessage {
 	text, err := marshal(value)
 	if err != nil {
-		c.err = &Error{Code: Invalid, Key: c.key, Reason: "its value is no JSON: " + err.Error(), Cause: err}
+		c.err = &Error{Code: Invalid, Key: c.key, Reason: "cannot encode the value as JSON: " + err.Error(), Cause: err}
 	}
 	return text
 }
@@ -108,7 +109,7 @@ func marshalElement(element any) ([]byte, error) {
 func (c change) with(options []Option) change {
 	for _, o := range options {
 		if o.applyWrite != nil {
-			c.err = &Error{Code: Invalid, Key: c.key, Reason: "one of its options concerns the whole write; give that one to Write"}
+			c.err = &Error{Code: Invalid, Key: c.key, Reason: "an option of this part applies to the whole write; pass it to Write instead"}
 		}
 		if o.applyKey != nil {
 			o.applyKey(&c)
@@ -139,13 +140,13 @@ func (c *change) validate() string {
 	case c.key == "":
 		return emptyKey
 	case strings.ContainsFunc(c.condition[1], unicode.IsControl):
-		return "the tag is none that Entry.Tag gives"
+		return fmt.Sprintf("the tag must not contain control characters, got %.100q; use Entry.Tag", c.condition[1])
 	case c.bounded() && c.Add == nil:
-		return "AtLeast and AtMost are for Add"
+		return "AtLeast and AtMost apply only to Add"
 	case c.TTL != "" && !c.overwrites() && c.Holder == nil:
-		return "TTL is for Put; counters and sets do not expire"
+		return "TTL applies only to Put; counters and sets do not expire"
 	case !c.mutates() && !c.isConditional():
-		return "Check needs a condition"
+		return "Check requires a condition, such as IfExists"
 	}
 	return ""
 }
@@ -164,10 +165,10 @@ func (c change) addTo(w *write) {
 		w.changes = append(w.changes, c)
 		return
 	case c.mutates() && other.mutates() && !(c.changesSet() && other.changesSet()):
-		w.reject(c.key, "the write changes it twice")
+		w.reject(c.key, "the write changes this key twice; combine the changes into one part")
 	case c.condition[0] != "" && other.condition[0] != "" && c.condition != other.condition,
 		c.lease != nil && other.lease != nil && c.lease != other.lease:
-		w.reject(c.key, "the write has two conditions for it")
+		w.reject(c.key, "the write has two different conditions for this key; use only one")
 	}
 	condition, lease := cmp.Or(c.condition, other.condition), cmp.Or(c.lease, other.lease)
 	if other.mutates() {

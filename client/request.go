@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptrace"
@@ -171,7 +172,7 @@ func (s *Store) exchange(ctx context.Context, n *node, r *request, path string, 
 	s.nodes.recordContact(n, response.Header)
 	a := &nodeResponse{status: response.StatusCode, retryAfter: response.Header.Get("Retry-After") != ""}
 	if parseErr := json.Unmarshal(text, a); parseErr != nil && a.status < http.StatusBadRequest {
-		return outcome{node: n, sent: begin, err: &Error{Code: Unknown, Key: r.key, Node: n.base, Reason: "the answer is none of a store: " + parseErr.Error()}}
+		return outcome{node: n, sent: begin, err: &Error{Code: Unknown, Key: r.key, Node: n.base, Reason: "the response is not from a Sequitur node: " + parseErr.Error()}}
 	}
 	s.nodes.recordResponse(r.slot, a.Shard, time.Since(begin))
 	code := a.code(r)
@@ -187,7 +188,7 @@ func noResponseError(ctx context.Context, n *node, key string, err error) *Error
 	if urlErr := (*url.Error)(nil); errors.As(err, &urlErr) {
 		err = urlErr.Err // the Error already names the node and the key
 	}
-	failure.Reason = "it does not answer: " + err.Error()
+	failure.Reason = "no response from the node: " + err.Error()
 	if cause := context.Cause(ctx); cause != nil {
 		failure.Reason, failure.Cause = cause.Error(), cause
 	}
@@ -196,7 +197,7 @@ func noResponseError(ctx context.Context, n *node, key string, err error) *Error
 
 func (a *nodeResponse) reason() string {
 	if a.Reason == "" {
-		return "it answers with status " + http.StatusText(a.status)
+		return fmt.Sprintf("unexpected HTTP status %d %s", a.status, http.StatusText(a.status))
 	}
 	return a.Reason
 }
@@ -237,7 +238,7 @@ const (
 
 type unresponsiveError struct{}
 
-func (unresponsiveError) Error() string { return "it has stopped answering" }
+func (unresponsiveError) Error() string { return "the node stopped responding" }
 
 func (s *Store) monitorHealth(ctx context.Context, n *node, abort context.CancelCauseFunc) {
 	for ctx.Err() == nil {

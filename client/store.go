@@ -57,15 +57,15 @@ func New(config Config) (*Store, error) {
 		}
 	}
 	if secret := strings.TrimSpace(config.Secret); strings.ContainsFunc(secret, unicode.IsControl) {
-		return nil, errors.New("client: the secret has several lines; give that of one client")
+		return nil, errors.New("client: Config.Secret must be one line without control characters; pass the secret of a single client")
 	} else if secret != "" {
 		s.header.Set("Authorization", "Bearer "+secret)
 	}
 	if config.Patience < 0 {
-		return nil, fmt.Errorf("client: Patience is %v", config.Patience)
+		return nil, fmt.Errorf("client: Config.Patience must not be negative, got %v", config.Patience)
 	}
 	if len(config.Nodes) == 0 {
-		return nil, errors.New("client: no node is given")
+		return nil, errors.New("client: Config.Nodes must list at least one node")
 	}
 	scheme := "http"
 	if config.TLS != nil {
@@ -89,11 +89,11 @@ func parseNodeURL(text, scheme string) (string, error) {
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.User != nil {
-		return "", fmt.Errorf("client: %q is no node; host:port or http://host:port is expected", text)
+		return "", fmt.Errorf("client: a node address must be host:port or http(s)://host:port, got %q", text)
 	}
 	if port := u.Port(); port != "" {
 		if n, err := strconv.Atoi(port); err != nil || n < 1 || n > math.MaxUint16 {
-			return "", fmt.Errorf("client: %q has no port from 1 to 65535", text)
+			return "", fmt.Errorf("client: the port of a node must be from 1 to 65535, got %q", text)
 		}
 	}
 	return u.Scheme + "://" + u.Host, nil

@@ -105,7 +105,7 @@ func TestTwoStores(t *testing.T) {
 	store := open(t, client.Config{Nodes: []string{one[0].Address, other[0].Address}})
 	for {
 		_, err := store.Get(t.Context(), "x", nil)
-		if errors.Is(err, client.Invalid) && strings.Contains(err.Error(), "different stores") {
+		if errors.Is(err, client.Invalid) && strings.Contains(err.Error(), "different clusters") {
 			return
 		}
 		if err != nil {

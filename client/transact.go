@@ -30,7 +30,7 @@ func (s *Store) Read(ctx context.Context, keys ...string) (map[string]Entry, err
 	}
 	query := url.Values{"key": slices.Compact(slices.Sorted(slices.Values(keys)))}.Encode()
 	if len(query) > maxQuery {
-		return nil, &Error{Code: Invalid, Reason: fmt.Sprintf("the keys take %d bytes in a URL, and the limit is %d KiB; read fewer at once", len(query), maxQuery>>10)}
+		return nil, &Error{Code: Invalid, Reason: fmt.Sprintf("the keys must fit in %d KiB of URL, got %d bytes; read fewer keys at once", maxQuery>>10, len(query))}
 	}
 	a, err := s.call(ctx, &request{method: http.MethodGet, path: listPath + "?" + query, scope: keys[0], slot: -1})
 	if err != nil {

@@ -26,8 +26,8 @@ import (
 // value, call Update again with a function that returns its input.
 func (s *Store) Update(ctx context.Context, key string, change func(old json.RawMessage) (any, error), options ...Option) error {
 	template := newKeyWrite(putChange(key, nil), options)
-	if template.rejectCallerID("an update"); template.changes[0].condition[0] != "" {
-		template.reject(key, "an update has a condition of its own; IfAbsent and IfMatch are for Put and Delete")
+	if template.rejectCallerID("Update"); template.changes[0].condition[0] != "" {
+		template.reject(key, "Update sets its own condition; use IfAbsent, IfExists and IfMatch with Put or Delete instead")
 	}
 	if template.err != nil {
 		return template.err

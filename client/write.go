@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
@@ -106,7 +107,7 @@ func (w *write) reject(key, reason string) {
 // cannot use a replayed response.
 func (w *write) rejectCallerID(call string) {
 	if w.idMode == callerID {
-		w.reject("", call+" chooses its ids itself; ID is for single writes")
+		w.reject("", call+" generates its own idempotency keys; use the option ID only with single writes")
 	}
 }
 
@@ -121,10 +122,10 @@ func (w *write) changeOf(key string) *change {
 // write validates and sends w. The response describes the first key, or the key whose change failed.
 func (s *Store) write(ctx context.Context, w *write) (*nodeResponse, error) {
 	if len(w.changes) == 0 {
-		w.reject("", "the write has no key")
+		w.reject("", "a write must have at least one change")
 	}
 	if w.idMode == callerID && !isValidID(w.id) {
-		w.reject("", "an id has 1 to 255 printable ASCII characters, and neither a space nor a quote at its ends")
+		w.reject("", fmt.Sprintf("the id must have 1 to 255 printable ASCII characters and not start or end with a space or quote, got %.100q (%d bytes)", w.id, len(w.id)))
 	}
 	if w.err != nil {
 		return nil, w.err
@@ -140,7 +141,7 @@ func (s *Store) write(ctx context.Context, w *write) (*nodeResponse, error) {
 		return a, err
 	}
 	if len(a.Results) != len(w.changes) {
-		return nil, &Error{Code: Unknown, Reason: "the answer is none of a store: it lacks results"}
+		return nil, &Error{Code: Unknown, Reason: "the response is not from a Sequitur node: it does not have one result per change"}
 	}
 	a.Exists, a.Value = a.Results[0].Existed, a.Results[0].Value
 	return a, nil

@@ -111,24 +111,24 @@ func TestInvalidWrites(t *testing.T) {
 		return 400, "{}"
 	})})
 	for why, call := range map[string]call{
-		"has no key":         write(client.OnAll()),
-		"key is empty":       write(client.Put("a", 1), client.Delete("")),
-		"no JSON":            write(client.Insert("a", func() {})),
-		"changes it twice":   write(client.Put("a", 1), client.Add("a", 1)),
-		"two conditions":     write(client.Delete("a", client.IfExists()), client.Check("a", client.IfAbsent())),
-		"needs a condition":  write(client.Check("a", client.Option{})),
-		"belong to one key":  write(client.Put("a", 1), client.IfAbsent()),
-		"concerns the whole": write(client.Put("a", 1, client.OnAll())),
-		"are for Add":        put(client.AtLeast(0)),
-		"TTL is for Put":     add(client.TTL(time.Second)),
-		"an id has 1 to 255": put(client.ID("")),
-		"printable":          put(client.ID("a\nb")),
-		"needs a time":       func(ctx context.Context, s *client.Store) error { return errOf(s.Acquire(ctx, "a", 1, 0)) },
-		"a lease chooses": func(ctx context.Context, s *client.Store) error {
+		"must have at least one change":   write(client.OnAll()),
+		"key must not be empty":           write(client.Put("a", 1), client.Delete("")),
+		"cannot encode the value as JSON": write(client.Insert("a", func() {})),
+		"changes this key twice":          write(client.Put("a", 1), client.Add("a", 1)),
+		"two different conditions":        write(client.Delete("a", client.IfExists()), client.Check("a", client.IfAbsent())),
+		"requires a condition":            write(client.Check("a", client.Option{})),
+		"apply to one key":                write(client.Put("a", 1), client.IfAbsent()),
+		"applies to the whole write":      write(client.Put("a", 1, client.OnAll())),
+		"apply only to Add":               put(client.AtLeast(0)),
+		"TTL applies only to Put":         add(client.TTL(time.Second)),
+		"the id must have 1 to 255":       put(client.ID("")),
+		"printable":                       put(client.ID("a\nb")),
+		"must be positive, got 0s":        func(ctx context.Context, s *client.Store) error { return errOf(s.Acquire(ctx, "a", 1, 0)) },
+		"a lease generates its own": func(ctx context.Context, s *client.Store) error {
 			return errOf(s.Acquire(ctx, "a", 1, 1, client.ID("x")))
 		},
-		"an update chooses":   func(ctx context.Context, s *client.Store) error { return s.Update(ctx, "a", nil, client.ID("x")) },
-		"condition of its ow": func(ctx context.Context, s *client.Store) error { return s.Update(ctx, "a", nil, client.IfAbsent()) },
+		"Update generates its own": func(ctx context.Context, s *client.Store) error { return s.Update(ctx, "a", nil, client.ID("x")) },
+		"sets its own condition":   func(ctx context.Context, s *client.Store) error { return s.Update(ctx, "a", nil, client.IfAbsent()) },
 	} {
 		if err := call(t.Context(), store); !errors.Is(err, client.Invalid) || !strings.Contains(err.Error(), why) {
 			t.Errorf("%v, want %q", err, why)

@@ -41,7 +41,7 @@ type process struct {
 func (n *Node) Client() *client.Store {
 	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 		if address != n.Address {
-			return nil, fmt.Errorf("storetest: this client reaches %s alone", n.Address)
+			return nil, fmt.Errorf("storetest: this client can reach only %s, not %s", n.Address, address)
 		}
 		return new(net.Dialer).DialContext(ctx, network, address)
 	}

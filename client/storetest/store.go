@@ -46,7 +46,7 @@ func New(t testing.TB) *Store {
 func Start(t testing.TB, nodes, shards int) *Store {
 	t.Helper()
 	if nodes < 1 || shards < 1 || shards > 1 && nodes < 2*shards {
-		t.Fatalf("storetest: %d nodes cannot have %d shards; each of several shards needs two nodes", nodes, shards)
+		t.Fatalf("storetest: a cluster needs at least one node and one shard, and two nodes per shard if it has several; got %d nodes and %d shards", nodes, shards)
 	}
 	s := &Store{t: t, shards: shards, net: newNetwork()}
 	t.Cleanup(func() { s.each((*Node).Kill) })
@@ -115,7 +115,7 @@ func (s *Store) Reshard(shards int) {
 		}
 	}
 	if err != nil {
-		s.t.Errorf("storetest: no reshard to %d: %v", shards, err)
+		s.t.Errorf("storetest: resharding to %d shards failed: %v", shards, err)
 	}
 }
 
@@ -151,7 +151,7 @@ func (s *Store) Heal() {
 	})
 	s.each((*Node).Start)
 	s.each(func(n *Node) {
-		n.await("does not hear all others", func(status httpnode.Status) bool {
+		n.await("does not see all other nodes as up", func(status httpnode.Status) bool {
 			return !slices.ContainsFunc(status.Members, func(m httpnode.MemberStatus) bool { return !m.Up })
 		})
 	})

@@ -198,7 +198,7 @@ func testEarlierNode(t *testing.T, d *driver) {
 	earlier.setWindow("")
 	c := d.openPinned("a", 2.5, earlier.url)
 	c.do("put", "k", 1).succeeds()
-	c.do("add", "n", 1).fails("unavailable").wantMessage("update it")
+	c.do("add", "n", 1).fails("unavailable").wantMessage("upgrade the node")
 	updated.interceptNext(node, rejection(http.StatusServiceUnavailable, "unavailable", "")) // so that both nodes are tried
 	d.openPinned("b", 20, earlier.url, updated.url).do("add", "n", 1).returns(1)
 	earlier.wantAttempts(t, "none")

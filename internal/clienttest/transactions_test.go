@@ -70,11 +70,11 @@ func testMissingTag(t *testing.T, d *driver) {
 	c := d.open("a", object{}, storetest.Start(t, 1, 1).Addresses()...)
 	c.do("put", "k", 1).succeeds()
 	for _, how := range []string{"write", "put", "delete"} {
-		c.do("as read", "k", how).fails("invalid").wantMessage("give no tags")
+		c.do("as read", "k", how).fails("invalid").wantMessage("return no tags")
 	}
 	for _, empty := range []string{"", " "} {
-		c.do("write", list{object{"key": "k", "value": 2, "ifMatch": empty}}).fails("invalid").wantMessage("is empty")
-		c.do("put", "k", 2, object{"ifMatch": empty}).fails("invalid").wantMessage("is empty")
+		c.do("write", list{object{"key": "k", "value": 2, "ifMatch": empty}}).fails("invalid").wantMessage("must not be empty")
+		c.do("put", "k", 2, object{"ifMatch": empty}).fails("invalid").wantMessage("must not be empty")
 	}
 	c.do("get", "k").returns(1)
 }
@@ -84,7 +84,7 @@ func testNonJSONValues(t *testing.T, d *driver) {
 	c.do("put", "k", list{nil}).succeeds()
 	for _, kind := range []string{"nothing", "function"} {
 		for _, field := range []string{"value", "ifValue", "insert", "remove"} {
-			c.do("write no JSON", "k", field, kind).fails("invalid").wantMessage("no JSON")
+			c.do("write no JSON", "k", field, kind).fails("invalid").wantMessage("as JSON: ")
 		}
 	}
 	c.do("get", "k").returns(list{nil})

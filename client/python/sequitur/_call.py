@@ -32,7 +32,7 @@ class Call:
         self._read_timeout = FIRST_READ_TIMEOUT
         self._node: Node | None = None  # of the latest attempt
         self._retry = RetryState(nodes, request)
-        self._failure: Error = Unavailable("no node has answered in time", request.key)
+        self._failure: Error = Unavailable("no node responded in time", request.key)
 
     def run(self) -> Reply:
         self._session.enter()
@@ -159,8 +159,8 @@ class Call:
         except NETWORK_ERRORS as error:
             if isinstance(error, NotSent) or not (sent and request.writes):
                 cause = error.__cause__ or error
-                return Reply("unavailable", f"it does not answer: {error}", cause=cause)
-            return Reply("unknown", f"the write may have been made: {error!r}", cause=error)
+                return Reply("unavailable", f"no response from the node: {error}", cause=cause)
+            return Reply("unknown", f"the write may have been applied: {error!r}", cause=error)
         if shard := reply.fields.get("shard-id"):
             self._nodes.record_shard(request.key, shard)
         return reply

@@ -68,7 +68,7 @@ def fields_of(change: Change) -> dict[str, Any]:
 def tag_for(key: str, tag: str) -> str:
     """Return tag. Reject an empty one, which would make the write unconditional."""
     if not (tag.strip() if isinstance(tag, str) else tag):
-        reason = "if_match is empty; read, entries and watch give no tags, so use get_entry or if_value"
+        reason = "if_match must not be empty; read, entries and watch return no tags, so use get_entry or if_value"
         raise Invalid(reason, key)
     return tag
 
@@ -86,7 +86,7 @@ def result_of(fields: dict[str, Any]) -> Result:
 
 def as_list(name: str, items: Iterable[Any] | None) -> list[Any] | None:
     if isinstance(items, (str, bytes, dict)):  # iterable, but not meant as a list
-        raise Invalid(f"the {name} are a {type(items).__name__}; a list is expected")
+        raise Invalid(f"the {name} must be a list, got {type(items).__name__}")
     return None if items is None else list(items)
 
 
@@ -96,5 +96,5 @@ def seconds(ttl: float) -> int:
 
 def positive(name: str, number: float) -> float:
     if not 0 < number < math.inf:
-        raise Invalid(f"{name} is {number}; a positive number of seconds is expected")
+        raise Invalid(f"{name} must be a positive, finite number of seconds, got {number}")
     return number

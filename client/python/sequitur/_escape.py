@@ -20,7 +20,7 @@ def path_of(key: str) -> str:
     Slashes are left unescaped, because Apache rejects %2F, unless a proxy would normalize the path.
     """
     if not key:
-        raise Invalid("the key is empty")
+        raise Invalid("the key must not be empty")
     tidy = posixpath.normpath(f"{KEY_PATH}/{key}") == f"{KEY_PATH}/{key}"
     slash = "%2F" if key in (".", "..") else "/"
     return KEY_PATH + slash + escape(key, "/" if tidy else "")
@@ -30,4 +30,4 @@ def escape(text: str, safe: str = "") -> str:
     try:
         return quote(text, safe, errors="surrogateescape")
     except UnicodeEncodeError:
-        raise Invalid("it has half of a surrogate pair", text) from None
+        raise Invalid("the key must not contain an unpaired surrogate", text) from None

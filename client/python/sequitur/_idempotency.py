@@ -38,9 +38,9 @@ class RetryState:
     def skip_reason(self, node: Node) -> str:
         """Return why the write must not be sent to node, or "" if it may be."""
         if node.old_release and (self._id_required or self._request.method == "POST"):
-            return "it runs a release before 0.4.0, which knows no such write; update it"
+            return "the node runs a release before 0.4.0, which does not support this write; upgrade the node"
         if self._id_required and not (self._id and node.window):
-            return "it tells of no window for repetitions"
+            return "the node reports no repeat window for idempotency keys; check that /sequitur/nodes is reachable"
         return ""
 
     def attempt(self, node: Node) -> tuple[str, dict[str, str]]:

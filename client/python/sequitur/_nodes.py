@@ -55,7 +55,7 @@ def parse_node_url(text: str, scheme: str) -> str:
         extra = url.path.strip("/") or url.query or "@" in url.netloc or " " in url.netloc
         if url.scheme in ("http", "https") and url.hostname and url.port != 0 and not extra:
             return f"{url.scheme}://{url.netloc}"
-    raise Invalid(f"{text!r} is no node; host:port or http://host:port is expected")
+    raise Invalid(f"a node address must be host:port or http(s)://host:port, got {text!r}")
 
 
 class Nodes:
@@ -139,7 +139,7 @@ class Nodes:
         found = self._fetch_statuses(known)
         clusters = {status["cluster"] for status in found.values()}
         if len(clusters) > 1:
-            self._config_error = "the nodes belong to different stores; give the nodes of one"
+            self._config_error = "the nodes belong to different clusters; list only the nodes of one cluster"
             return
         members = {
             member["address"]: (node.base.partition(":")[0], member["shard-id"])

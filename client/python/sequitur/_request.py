@@ -63,7 +63,7 @@ def read_reply(response: HTTPResponse, writes: bool) -> Reply:
             return Reply("", "", fields, tag, status)
         if status >= 400 and isinstance(code, str) and "error" in fields:
             return Reply(code, fields["error"], fields, tag, status)
-    reason = f"the answer, with status {status}, is none of a store"
+    reason = f"the response with HTTP status {status} is not from a Sequitur node; check the address and any proxy"
     if status in (401, 403):
         return Reply("denied", reason)
     if status in (408, 429):

@@ -55,7 +55,7 @@ class Store:
         given = [nodes] if isinstance(nodes, str) else nodes
         bases = [parse_node_url(text, "https" if tls else "http") for text in given]
         if not bases:
-            raise Invalid("no node is given")
+            raise Invalid("nodes must list at least one node")
         transport = Transport(_header("secret", secret.strip()), tls)
         self._nodes = Nodes(bases, transport, discover)
         self._session = Session()
@@ -100,7 +100,7 @@ class Store:
         """Read several keys from one consistent snapshot. Missing keys are omitted."""
         wanted = dict.fromkeys(as_list("keys", keys) or [])
         if "" in wanted:
-            raise Invalid("a key is empty")
+            raise Invalid("the keys must not include an empty key")
         query = "&".join("key=" + escape(key) for key in wanted)
         return {entry.key: entry for entry in self._entries(query, next(iter(wanted)))} if wanted else {}
 
@@ -137,7 +137,7 @@ class Store:
         """
         changes = list(changes)
         if not changes:
-            raise Invalid("no change is given")
+            raise Invalid("a write must have at least one change")
         key, fields = changes[0].key, [fields_of(change) for change in changes]
         body = _encode(key, {"changes": fields})
         request = Request("POST", LIST_PATH, key, body, {}, replicas, _id(id), needs_quorum(fields))
@@ -192,7 +192,7 @@ class Store:
         entry = self.get_entry(key)
         while True:
             if entry and not entry.tag:
-                raise Invalid("the answer has no ETag; a proxy may have dropped it", key)
+                raise Invalid("the response has no ETag header; check that no proxy drops it", key)
             old = _encode(key, entry.value) if entry and entry.expires and ttl is None else None
             value = change(entry.value if entry else copy.deepcopy(default))
             # A condition that never holds writes nothing, and the response contains the committed value.
@@ -252,7 +252,7 @@ def _write(
 
 def _id(id: str | bool) -> str | bool:
     if not isinstance(id, bool) and not (isinstance(id, str) and _header("id", id).strip()):
-        raise Invalid(f"the id is {id!r}; a text, or False for none, is expected")
+        raise Invalid(f"the id must be a non-empty string, or False for none, got {id!r}")
     return id
 
 
@@ -260,11 +260,11 @@ def _encode(key: str, value: Any) -> bytes:
     try:
         text = json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":"))
     except (TypeError, ValueError) as error:
-        raise Invalid(f"its value is no JSON: {error}", key) from error
+        raise Invalid(f"cannot encode the value as JSON: {error}", key) from error
     return text.encode(errors="backslashreplace")  # a lone surrogate becomes a JSON escape
 
 
 def _header(name: str, text: str) -> str:
     if not re.fullmatch(r"[ -~]*", text):
-        raise Invalid(f"the {name} is not one line of ASCII")
+        raise Invalid(f"the {name} must contain only printable ASCII characters")
     return text

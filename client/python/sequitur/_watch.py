@@ -124,8 +124,8 @@ class Watch:
         except NETWORK_ERRORS as error:
             return Reply("unavailable", str(error), cause=error.__cause__ or error)
         except ValueError as error:
-            return Reply("unavailable", f"the stream is none of a store: {error}")
-        return Reply("unavailable", "the stream has ended")
+            return Reply("unavailable", f"the watch stream is not from a Sequitur node: {error}")
+        return Reply("unavailable", "the node closed the watch stream")
 
     def _read(self, response: HTTPResponse) -> Iterator[Step]:
         step, began, elapsed = Step(), math.inf, 0.0

@@ -37,7 +37,8 @@ export class Call {
     private readonly request: Request,
     private readonly signal: AbortSignal,
   ) {
-    this.#failure = new StoreError("unavailable", "the call was over before it began", request.key, "", signal.reason);
+    const reason = "the call was canceled or timed out before it started";
+    this.#failure = new StoreError("unavailable", reason, request.key, "", signal.reason);
     this.#retry = new RetryState(nodes, request);
     this.#attempts = new Scope(signal);
   }

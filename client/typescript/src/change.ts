@@ -61,7 +61,7 @@ export function fieldsOf(change: Change): object {
 /** Rejects values that JSON.stringify would omit or turn into null. */
 function rejectNonJSON(key: string, name: string, value: unknown): void {
   if (["undefined", "function", "symbol"].includes(typeof value)) {
-    throw new StoreError("invalid", `${name} is no JSON: it is of type ${typeof value}`, key);
+    throw new StoreError("invalid", `cannot encode ${name} as JSON: unsupported type ${typeof value}`, key);
   }
 }
 
@@ -70,7 +70,8 @@ export function tagFor(key: string, conditions: Pick<Change, "ifMatch" | "ifAbse
   const { ifMatch, ifAbsent } = conditions;
   if (ifMatch === undefined && (ifAbsent || !("ifMatch" in conditions))) return undefined;
   if (String(ifMatch ?? "").trim()) return ifMatch;
-  throw new StoreError("invalid", "ifMatch is empty; read, entries and watch give no tags, so use getEntry or ifValue", key);
+  const reason = "ifMatch must not be empty; read, entries and watch return no tags, so use getEntry or ifValue";
+  throw new StoreError("invalid", reason, key);
 }
 
 /** Reports whether a transaction needs a quorum even without an idempotency key. */
@@ -86,6 +87,6 @@ export function resultOf({ key, expires, ...same }: ListedResult): Result {
 export const seconds = (ttl: number): number => Math.ceil(positive("ttl", ttl));
 
 export function positive(name: string, n: number): number {
-  if (!(n > 0 && n < Infinity)) throw new StoreError("invalid", `${name} is ${n}; a positive number is expected`);
+  if (!(n > 0 && n < Infinity)) throw new StoreError("invalid", `${name} must be a positive, finite number, got ${n}`);
   return n;
 }

@@ -4,7 +4,9 @@ export function escape(text: string): string {
   return Array.from(text, (character) => {
     const byte = character.charCodeAt(0) - 0xdc00;
     if (byte >= 0x80 && byte <= 0xff) return "%" + byte.toString(16);
-    if (/\p{Surrogate}/u.test(character)) throw new StoreError("invalid", "it has half of a surrogate pair", text);
+    if (/\p{Surrogate}/u.test(character)) {
+      throw new StoreError("invalid", "the key must not contain an unpaired surrogate", text);
+    }
     return encodeURIComponent(character);
   }).join("");
 }
@@ -14,7 +16,7 @@ export function escape(text: string): string {
  * proxy would normalize the path.
  */
 export function pathOf(key: string): string {
-  if (!key) throw new StoreError("invalid", "the key is empty");
+  if (!key) throw new StoreError("invalid", "the key must not be empty");
   if (key === "." || key === "..") return "/key-value-store%2F" + key;
   const tidy = !key.split("/").some((part) => ["", ".", ".."].includes(part));
   return "/key-value-store/" + (tidy ? escape(key).replaceAll("%2F", "/") : escape(key));

@@ -36,9 +36,12 @@ export class RetryState {
   /** Returns why the write must not be sent to `node`, or "" if it may be. */
   skipReason(node: Node): string {
     if (node.oldRelease && (this.#idRequired || this.request.method === "POST")) {
-      return "it runs a release before 0.4.0, which knows no such write; update it";
+      return "the node runs a release before 0.4.0, which does not support this write; upgrade the node";
     }
-    return this.#idRequired && !(this.#id && node.window) ? "it tells of no window for repetitions" : "";
+    if (this.#idRequired && !(this.#id && node.window)) {
+      return "the node reports no repeat window for idempotency keys; check that /sequitur/nodes is reachable";
+    }
+    return "";
   }
 
   /** Returns the path and the extra headers of the next attempt. */

@@ -46,7 +46,7 @@ export class Lease {
 
   /** Ends the lease and deletes its key, unless another client holds it now. */
   async release({ signal }: CallOptions = {}): Promise<void> {
-    this.#scope.end(new Error("the lease is released"));
+    this.#scope.end(new Error("the lease was released"));
     try {
       await this.store.write([{ ...this.holding, delete: true }], { signal });
     } catch (error) {

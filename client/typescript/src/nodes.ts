@@ -60,7 +60,8 @@ export function parseNodeUrl(text: string): string {
   } catch {
     // Report it with the message below.
   }
-  throw new StoreError("invalid", `${JSON.stringify(text)} is no node; host:port or http://host:port is expected`);
+  const reason = `a node address must be host:port or http(s)://host:port, got ${JSON.stringify(text)}`;
+  throw new StoreError("invalid", reason);
 }
 
 /** The nodes that a client knows: discovery, health checks, and the order in which nodes are tried. */
@@ -136,7 +137,7 @@ export class Nodes {
       await sleep(HEALTH_CHECK_TIME, request.signal);
       if (request.signal.aborted || !isNeeded()) return;
       await this.fetchPath(node, "/healthz", HEALTH_CHECK_TIME, request.signal).catch(() => {
-        if (isNeeded()) request.end(new Error("it has stopped answering"));
+        if (isNeeded()) request.end(new Error("the node stopped responding"));
       });
     }
   }
@@ -155,7 +156,7 @@ export class Nodes {
     const found = await this.#fetchStatuses(known);
     const clusters = new Set([...found.values()].map((status) => status.cluster));
     if (clusters.size > 1) {
-      this.#configError = "the nodes belong to different stores; give the nodes of one";
+      this.#configError = "the nodes belong to different clusters; list only the nodes of one cluster";
       return;
     }
     const reached = new Set([...found.values()].map((status) => status.address));

@@ -70,7 +70,7 @@ export async function readReply(response: Response, writes: boolean): Promise<Re
   if (status >= 400 && fields?.message && fields.error && fields.code) {
     return { code: fields.code, reason: fields.error, fields, tag, status };
   }
-  const reason = `the answer, with status ${status}, is none of a store`;
+  const reason = `the response with HTTP status ${status} is not from a Sequitur node; check the address and any proxy`;
   if (status === 401 || status === 403) return { code: "denied", reason };
   if (status === 408 || status === 429) return { code: "unavailable", reason };
   if (!response.ok && status < 500) return { code: "invalid", reason };
@@ -99,6 +99,6 @@ export function isUnsent(error: unknown): boolean {
 export function noReply(cause: unknown, maybeApplied = false): Reply {
   const why = causeOf(cause).message ?? String(cause);
   return maybeApplied
-    ? { code: "unknown", reason: "the write may have been made: " + why, cause }
-    : { code: "unavailable", reason: "it does not answer: " + why, cause };
+    ? { code: "unknown", reason: "the write may have been applied: " + why, cause }
+    : { code: "unavailable", reason: "no response from the node: " + why, cause };
 }

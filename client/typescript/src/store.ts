@@ -73,7 +73,7 @@ export class Store {
   constructor(nodes: string | readonly string[], config: Config = {}) {
     this.#given = [nodes].flat().map(parseNodeUrl);
     this.#config = { ...config };
-    if (this.#given.length === 0) throw new StoreError("invalid", "no node is given");
+    if (this.#given.length === 0) throw new StoreError("invalid", "nodes must list at least one node");
     positive("timeoutMs", config.timeoutMs ?? 1);
     const secret = header("secret", config.secret?.trim() ?? "");
     this.#nodes = new Nodes(this.#given, secret, config.discover ?? true, config.fetch ?? fetch);
@@ -109,7 +109,9 @@ export class Store {
 
   /** Reads several keys from one consistent snapshot. Missing keys are omitted. */
   async read<T = unknown>(keys: readonly string[], options: CallOptions = {}): Promise<Map<string, Entry<T>>> {
-    if (!Array.isArray(keys) || keys.includes("")) throw new StoreError("invalid", "a list of keys, none empty, is expected");
+    if (!Array.isArray(keys) || keys.includes("")) {
+      throw new StoreError("invalid", "keys must be an array of non-empty strings");
+    }
     const found = new Map<string, Entry<T>>();
     const query = [...new Set(keys)].map((key) => "key=" + escape(key)).join("&");
     if (!keys[0]) return found;
@@ -135,7 +137,7 @@ export class Store {
    * nothing is written, and the `key` of the "not-met" error identifies the change.
    */
   async write(changes: readonly Change[], options: WriteOptions = {}): Promise<Result[]> {
-    if (!changes[0]) throw new StoreError("invalid", "no change is given");
+    if (!changes[0]) throw new StoreError("invalid", "a write must have at least one change");
     const { key } = changes[0];
     const fields = changes.map(fieldsOf);
     const request: Request = {
@@ -194,7 +196,9 @@ export class Store {
   ): Promise<T | undefined> {
     for (let entry = await this.getEntry<T>(key, { signal }); ; ) {
       const tag = entry?.tag;
-      if (entry && !tag) throw new StoreError("invalid", "the answer has no ETag; a proxy may have dropped it", key);
+      if (entry && !tag) {
+        throw new StoreError("invalid", "the response has no ETag header; check that no proxy drops it", key);
+      }
       const old = entry?.expires && ttl === undefined ? encode(key, entry.value) : undefined;
       const value = await change(entry?.value);
       // A condition that never holds writes nothing, and the response contains the committed value.
@@ -263,7 +267,7 @@ function write(method: Request["method"], key: string, options: PutOptions): Req
 
 function idOf({ id = true }: WriteOptions): string | boolean {
   if (typeof id === "boolean" || (typeof id === "string" && header("id", id).trim())) return id;
-  throw new StoreError("invalid", `the id is ${JSON.stringify(id)}; a text, or false for none, is expected`);
+  throw new StoreError("invalid", `the id must be a non-empty string, or false for none, got ${JSON.stringify(id)}`);
 }
 
 function encode(key: string, value: unknown): string {
@@ -272,14 +276,14 @@ function encode(key: string, value: unknown): string {
       if (typeof part === "number" && !Number.isFinite(part)) throw new RangeError(`${part} would become null`);
       return part;
     });
-    if (text === undefined) throw new TypeError(`it is of type ${typeof value}`);
+    if (text === undefined) throw new TypeError(`unsupported type ${typeof value}`);
     return text;
   } catch (error) {
-    throw new StoreError("invalid", `its value is no JSON: ${error}`, key, "", error);
+    throw new StoreError("invalid", `cannot encode the value as JSON: ${error}`, key, "", error);
   }
 }
 
 function header(name: string, text: string): string {
-  if (/[^ -~]/.test(text)) throw new StoreError("invalid", `the ${name} is not one line of ASCII`);
+  if (/[^ -~]/.test(text)) throw new StoreError("invalid", `the ${name} must contain only printable ASCII characters`);
   return text;
 }

@@ -84,7 +84,7 @@ export class Watch<T = unknown> implements AsyncIterable<Step<T>> {
       const response = await this.nodes.send(node, this.path, { headers, signal: scope.signal });
       if (response.status !== 200 || !response.body) return await readReply(response, false);
       yield* this.#read(lines(response.body, scope, () => (hasHeartbeat() ? HEARTBEAT_TIMEOUT : FIRST_EVENT_TIMEOUT)));
-      return { code: "unavailable", reason: "the stream has ended" };
+      return { code: "unavailable", reason: "the node closed the watch stream" };
     } catch (error) {
       return noReply(error);
     } finally {
