@@ -91,7 +91,8 @@
 //	anomaly_lists.go                   dependencies from lists; anomaly_registers.go for registers
 //	anomaly_order.go                   dependencies from sessions, tokens and real time
 //	anomaly_explain.go                 the explanation of each anomaly; anomaly_format.go has the helpers
-//	explain.go, explain_*.go           explanations of verdicts and reports; times: internal/timetext
+//	explain.go, explain_report.go      explanations of verdicts and of reports; times: internal/timetext
+//	explain_operations.go              their text for operations; explain_transactions.go for transactions
 //	stream.go, stream_window.go        Stream, the incremental check; the operations that it retains
 //	stream_proof.go, stream_arcs.go    the proof that a stream is consistent; its write order
 //	stream_whole.go                    a history that fits in memory although its check does not

@@ -11,13 +11,13 @@ import (
 // primaryFields lists, by type, the fields of a machine that cannot be derived from other fields, because they record
 // events or information from peers. A new field needs either an entry here or a consistency check next to its type.
 var primaryFields = map[string][]string{
-	"place":   {"env", "configuration", "adoptedAt", "detector"},
-	"waiting": nil,
-	"claim":   nil,
-	"copies":  {"begun", "repair", "installed", "vain", "vainUntil"},
-	"stream":  nil,
-	"Store":   {"next", "growth", "expected", "listing", "limits", "traces", "turns"},
-	"shelf":   {"floor", "gone"},
+	"placement":        {"env", "configuration", "adoptedAt", "detector"},
+	"waiting":          nil,
+	"advertisedVector": nil,
+	"transferState":    {"lastID", "repair", "installed", "emptyRepairs", "backoffUntil"},
+	"stream":           nil,
+	"Store":            {"next", "expected", "listing", "limits", "traces", "intentChanges"},
+	"slotTable":        {"floor", "gone"},
 }
 
 // disturb slightly changes v, or each of its parts in turn, and reports whether notices detects a change. It restores
@@ -62,7 +62,7 @@ func disturb(v reflect.Value, notices func() bool) bool {
 func partsOf(v reflect.Value, found func(reflect.Value)) {
 	switch v.Kind() {
 	case reflect.Pointer:
-		if name := v.Type().Elem().Name(); !v.IsNil() && (name == "Store" || name == "row" || name == "shelf") {
+		if name := v.Type().Elem().Name(); !v.IsNil() && (name == "Store" || name == "row" || name == "slotTable") {
 			partsOf(v.Elem(), found)
 		}
 	case reflect.Array, reflect.Slice:
@@ -73,7 +73,7 @@ func partsOf(v reflect.Value, found func(reflect.Value)) {
 		if _, known := primaryFields[v.Type().Name()]; known {
 			found(v)
 		}
-		if name := v.Type().Name(); name == "Machine" || name == "Store" || name == "contents" || name == "copier" {
+		if name := v.Type().Name(); name == "Machine" || name == "Store" || name == "replicaState" || name == "transferManager" {
 			for i := range v.NumField() {
 				partsOf(v.Field(i), found)
 			}
@@ -84,13 +84,14 @@ func partsOf(v reflect.Value, found func(reflect.Value)) {
 
 // TestDerivedFieldsAreChecked corrupts every derived field of real machines and expects Machine.Check to detect it.
 func TestDerivedFieldsAreChecked(t *testing.T) {
-	open := map[string]bool{}
+	open, types := map[string]bool{}, map[string]reflect.Type{}
 	look := func(_ *run, o *observation) error {
 		if !o.server.looksInside() {
 			return nil
 		}
 		m := o.server.machine
 		partsOf(reflect.ValueOf(m).Elem(), func(part reflect.Value) {
+			types[part.Type().Name()] = part.Type()
 			for i := range part.NumField() {
 				kind, field := part.Type().Name(), part.Type().Field(i).Name
 				name := kind + "." + field
@@ -116,8 +117,16 @@ func TestDerivedFieldsAreChecked(t *testing.T) {
 			t.Errorf("nothing notices when %s is wrong", name)
 		}
 	}
-	if len(open) == 0 {
-		t.Error("no field was disturbed")
+	for name, fields := range primaryFields { // a rename in core must not switch the check off
+		if types[name] == nil {
+			t.Errorf("no machine has a value of type %s", name)
+			continue
+		}
+		for _, field := range fields {
+			if _, ok := types[name].FieldByName(field); !ok {
+				t.Errorf("%s has no field %s", name, field)
+			}
+		}
 	}
 }
 
