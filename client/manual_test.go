@@ -13,7 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/client/storetest"
 )
 
-// These functions contain, line by line, the examples of counters, transactions and leases in docs/applications.md.
+// These functions contain, line by line, the examples of counters, transactions and leases in docs/store/clients.md.
 
 func buy(ctx context.Context, store *client.Store) error {
 	left, err := store.Add(ctx, "stock/tea", -3, client.AtLeast(0))
@@ -89,7 +89,7 @@ func TestManual(t *testing.T) {
 
 // TestManualIsRun checks that every line of those examples appears in this file.
 func TestManualIsRun(t *testing.T) {
-	manual, err := os.ReadFile("../docs/applications.md")
+	manual, err := os.ReadFile("../docs/store/clients.md")
 	wantErr(t, err, nil)
 	own, err := os.ReadFile("manual_test.go")
 	wantErr(t, err, nil)

@@ -12,7 +12,7 @@ import (
 	"github.com/sequitur-kv/sequitur/client/storetest"
 )
 
-// cache is the cache example of docs/applications.md, line by line.
+// cache is the cache example of docs/store/clients.md, line by line.
 type cache struct {
 	mu     sync.RWMutex
 	values map[string]json.RawMessage

@@ -1,7 +1,7 @@
 # Six nodes in two shards on Kubernetes:
 #   kubectl apply -f kubernetes.yaml
 # Push the image to a registry that the cluster reads, and name it below. Clients
-# in the cluster use http://sequitur:8085. docs/operating.md says why it is made so,
+# in the cluster use http://sequitur:8085. docs/store/operations.md says why it is made so,
 # and how to grow.
 #
 # Whoever reaches the ports reads and changes the store. This closes it from the beginning:

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestDashboard checks that every metric on the dashboard is documented in docs/reference.md.
+// TestDashboard checks that every metric on the dashboard is documented in docs/store/reference.md.
 func TestDashboard(t *testing.T) {
 	text, err := os.ReadFile("../deploy/grafana-dashboard.json")
 	if err != nil {
@@ -17,7 +17,7 @@ func TestDashboard(t *testing.T) {
 	if !json.Valid(text) {
 		t.Fatal("the dashboard is not JSON")
 	}
-	spec, err := os.ReadFile("../docs/reference.md")
+	spec, err := os.ReadFile("../docs/store/reference.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -27,7 +27,7 @@ func TestDashboard(t *testing.T) {
 	}
 	for _, match := range shown {
 		if name := strings.TrimSuffix(match[1], "_bucket"); !strings.Contains(string(spec), "`"+name+"`") && !strings.Contains(string(spec), "`"+name+"{") {
-			t.Errorf("docs/reference.md does not name %s", name)
+			t.Errorf("docs/store/reference.md does not name %s", name)
 		}
 	}
 }

@@ -42,7 +42,7 @@ func counter(out sink, name string, value uint64, help string, labels ...string)
 	out.send(prometheus.CounterValue, name, float64(value), help, labels)
 }
 
-// sink receives the metrics of one scrape. To add a metric, call gauge or counter and add a row to docs/reference.md.
+// sink receives the metrics of one scrape. To add a metric, call gauge or counter and add a row to docs/store/reference.md.
 type sink chan<- prometheus.Metric
 
 func (out sink) send(kind prometheus.ValueType, name string, value float64, help string, labels []string) {

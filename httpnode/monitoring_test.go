@@ -114,15 +114,15 @@ func TestMetrics(t *testing.T) {
 	}
 }
 
-// TestMetricsInText checks that docs/reference.md lists exactly the exported metrics.
+// TestMetricsInText checks that docs/store/reference.md lists exactly the exported metrics.
 func TestMetricsInText(t *testing.T) {
-	spec, err := os.ReadFile("../docs/reference.md")
+	spec, err := os.ReadFile("../docs/store/reference.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, section, found := strings.Cut(string(spec), "\n## Metrics\n")
 	if !found {
-		t.Fatal("docs/reference.md has no section on metrics")
+		t.Fatal("docs/store/reference.md has no section on metrics")
 	}
 	section, _, _ = strings.Cut(section, "\n## ")
 	var named []string
@@ -144,7 +144,7 @@ func TestMetricsInText(t *testing.T) {
 	}
 	for _, name := range exported {
 		if !slices.Contains(named, name) {
-			t.Errorf("docs/reference.md does not name %s", name)
+			t.Errorf("docs/store/reference.md does not name %s", name)
 		}
 	}
 	// Peer metrics appear only once there is a peer.

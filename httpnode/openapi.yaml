@@ -4,7 +4,7 @@ info:
   version: "1"
   summary: A sharded, replicated key-value store with causal consistency.
   description: |
-    Any node can serve any request. The manual is `docs/api.md` in the repository.
+    Any node can serve any request. The manual is `docs/store/api.md` in the repository.
 
     - Send the `causal-metadata` of your last response with your next request, to any node. You then
       never read data that is older than data you have already seen.

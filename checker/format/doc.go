@@ -1,4 +1,4 @@
-// Package format reads and writes history files. docs/formats.md describes the formats.
+// Package format reads and writes history files. docs/checker/formats.md describes the formats.
 //
 //	r, err := format.Open("history.edn", format.Auto)
 //	…

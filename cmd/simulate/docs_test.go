@@ -10,13 +10,13 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab/command"
 )
 
-// TestDocumentedCommands runs the commands of docs/find-a-bug.md in order, in one directory. A trailing comment gives
+// TestDocumentedCommands runs the commands of docs/simulator/find-a-bug.md in order, in one directory. A trailing comment gives
 // the exit code unless it is 0.
 func TestDocumentedCommands(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it takes seconds")
 	}
-	text, err := os.ReadFile("../../docs/find-a-bug.md")
+	text, err := os.ReadFile("../../docs/simulator/find-a-bug.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,9 +52,9 @@ func TestDocumentedCommands(t *testing.T) {
 	}
 }
 
-// TestDocumentedCapsule parses the example capsule in docs/simulator.md.
+// TestDocumentedCapsule parses the example capsule in docs/simulator/reference.md.
 func TestDocumentedCapsule(t *testing.T) {
-	text, err := os.ReadFile("../../docs/simulator.md")
+	text, err := os.ReadFile("../../docs/simulator/reference.md")
 	if err != nil {
 		t.Fatal(err)
 	}

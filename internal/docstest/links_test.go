@@ -31,8 +31,9 @@ func prose(t *testing.T, file string) string {
 func TestLinks(t *testing.T) {
 	top, _ := filepath.Glob("../../*.md")
 	docs, _ := filepath.Glob("../../docs/*.md")
+	manuals, _ := filepath.Glob("../../docs/*/*.md")
 	count := 0
-	for _, page := range append(top, docs...) {
+	for _, page := range slices.Concat(top, docs, manuals) {
 		for _, found := range link.FindAllStringSubmatch(span.ReplaceAllString(prose(t, page), ""), -1) {
 			if strings.Contains(found[1], "://") {
 				continue

@@ -25,7 +25,7 @@ func TestPages(t *testing.T) {
 	for _, page := range []struct {
 		name         string
 		runs, failed int // number of commands, and of leading ones that fail
-	}{{"your-own-machine", 3, 2}, {"programs", 3, 2}, {"checker", 3, 2}, {"tests", 2, 1}} {
+	}{{"simulator/your-own-machine", 3, 2}, {"simulator/programs", 3, 2}, {"checker/manual", 3, 2}, {"try/tests", 2, 1}} {
 		t.Run(page.name, func(t *testing.T) { runPage(t, "../../docs/"+page.name+".md", page.runs, page.failed) })
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// What the rules let pass of deeds. docs/changes.md names each of these limits.
+// What the rules let pass of deeds. docs/store/transactions.md names each of these limits.
 
 var (
 	contention   = ground{"a write that has waited for a locked key", func(r *run, since netsim.Time) bool { return r.impact.locked >= max(1, since) }}

@@ -11,7 +11,7 @@ import (
 )
 
 // Coverage probes ("situations") that the harness detects, as opposed to those that machines report.
-// docs/simulator.md describes them.
+// docs/simulator/reference.md describes them.
 const (
 	probeCrashUnsynced = "crash.with_unsynced_applied"
 	probeTailKept      = "crash.with_more_than_known"

@@ -11,7 +11,7 @@ var declaredSituation = regexp.MustCompile(`(?m)^(?:const|\t)\s*probe\w+\s*= "([
 
 var named = regexp.MustCompile("`([^`]+)`")
 
-// TestEveryProbeIsDocumented compares the simulator's own coverage probes with their table in docs/simulator.md.
+// TestEveryProbeIsDocumented compares the simulator's own coverage probes with their table in docs/simulator/reference.md.
 func TestEveryProbeIsDocumented(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	if err != nil {
@@ -23,7 +23,7 @@ func TestEveryProbeIsDocumented(t *testing.T) {
 			declared[found[1]] = true
 		}
 	}
-	_, section, _ := strings.Cut(read(t, "../../docs/simulator.md"), "\n| situation | what happens |\n")
+	_, section, _ := strings.Cut(read(t, "../../docs/simulator/reference.md"), "\n| situation | what happens |\n")
 	table, _, _ := strings.Cut(section, "\n\n")
 	listed := map[string]bool{}
 	for row := range strings.Lines(table) {

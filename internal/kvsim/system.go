@@ -41,7 +41,7 @@ func Find(name string) (lab.System, error) {
 	return s.System(), nil
 }
 
-// ParseCapsule parses the capsule of a scenario. docs/simulator.md describes the format.
+// ParseCapsule parses the capsule of a scenario. docs/simulator/reference.md describes the format.
 func ParseCapsule(text string) (lab.Capsule, error) { return lab.ParseCapsule(text, Find) }
 
 // Name implements lab.System.

@@ -11,7 +11,7 @@ import (
 )
 
 // In this package, a transaction (txn; "deed" in exported names and rule names) is any of the writes of
-// docs/changes.md: idempotent writes, multi-key writes, counters, sets and leases. Transactions use their own keys,
+// docs/store/transactions.md: idempotent writes, multi-key writes, counters, sets and leases. Transactions use their own keys,
 // and reads of those keys are checked with them. Each amount added to a key has a different lowest set bit, so a sum
 // identifies exactly which additions it includes.
 
