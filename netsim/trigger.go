@@ -20,7 +20,7 @@ type Trigger struct {
 	After Time
 }
 
-// MetNode, as Fault.Via, stands for the node that reported the probe.
+// MetNode is the value of Fault.Via that stands for the node that reported the probe.
 const MetNode NodeID = -2
 
 // triggered reports whether the fault has a trigger.
