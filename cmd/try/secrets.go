@@ -60,7 +60,9 @@ func (c console) collectRequests(origin string, requests web.Requests) {
 // collectSettings collects the secrets in the program's environment, files and schema.
 func (t *trial) collectSettings() {
 	for _, v := range t.needs.Env {
-		if v.From != needs.MadeUp {
+		if needs.IsPrivate(v.From) { // before the other .env files, so that the value in use keeps its name
+			t.secrets.Setting(v.From, v.Name, v.Value)
+		} else if v.From != needs.MadeUp {
 			t.secrets.Entry(v.From, v.Name, v.Value)
 		}
 	}
@@ -110,11 +112,4 @@ func (c console) collectHistory(h *lab.History) {
 			}
 		}
 	}
-}
-
-// masked returns the value of a flag without its secrets, for an error that is built without a console.
-func masked(value string) string {
-	var secrets secret.Set
-	secrets.Text("", value)
-	return secrets.Mask(value)
 }

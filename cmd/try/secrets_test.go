@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/cmd/try/needs"
 	"github.com/sequitur-kv/sequitur/internal/secret"
 )
 
@@ -143,6 +144,23 @@ func TestSecretsInGoSource(t *testing.T) {
 	want := `f("a", secrets.Expand("DB_PASS={{DB_PASS}}"), secrets.Expand("?p={{query DB_PASS}}"), secrets.Expand(` + "`" + `{"p":"{{DB_PASS_ENCODED_2}}"}` + "`))"
 	if got != want || strings.Join(s.variables(), " ") != "DB_PASS DB_PASS_ENCODED_2" {
 		t.Errorf("got %s with %q, want %s", got, s.variables(), want)
+	}
+}
+
+// TestSecretsKeepTheirNames checks that a written test reads the variables that the user has defined.
+func TestSecretsKeepTheirNames(t *testing.T) {
+	t.Chdir(t.TempDir())
+	writeFiles(t, map[string]string{".a.env": "DB_PASSWORD=CANARYunused\n", ".env": "DB_PASSWORD=CANARYdb\nAPI_KEY=CANARYkey\nsmtp_pass=CANARYmail\n"})
+	var out strings.Builder
+	tr := trial{console: newConsole(&out, &out), env: []string{"TOKEN=CANARYtoken"}, headers: []string{"X-API-Key: CANARYkey"},
+		arguments: []string{"-db-password", "CANARYflag"}, needs: &needs.Needs{Env: []needs.Setting{{Name: "DB_PASSWORD", Value: "CANARYdb", From: ".env"}}}}
+	tr.secrets.Environment([]string{"TOKEN=CANARYprocess"})
+	tr.collectFlags()
+	tr.collectSettings()
+	s := testSecrets{set: tr.secrets}
+	const want = "{{DB_PASSWORD}} {{API_KEY}} {{smtp_pass}} {{TOKEN}} {{DB_PASSWORD_2}}"
+	if got := s.template("CANARYdb CANARYkey CANARYmail CANARYtoken CANARYflag"); got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/sequitur-kv/sequitur/cmd/try/needs"
+	"github.com/sequitur-kv/sequitur/internal/words"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 	"github.com/sequitur-kv/sequitur/netsim/program/outside"
@@ -67,8 +68,8 @@ func parseReal(text string) (*server, error) {
 	}
 	kind := realKinds[strings.ToLower(name)]
 	if u, err := url.Parse(address); strings.Contains(address, "://") {
-		if err != nil {
-			return nil, errors.New("--real: the URL cannot be read; write it like postgres://USER:PASSWORD@HOST:PORT")
+		if err != nil || u.User == nil && strings.Contains(u.Path+u.Fragment, "@") { // a / or # has cut the password short
+			return nil, invalidURL(address)
 		}
 		kind, address = realKinds[u.Scheme], string(realKinds[u.Scheme])+address[len(u.Scheme):]
 	}
@@ -78,12 +79,22 @@ func parseReal(text string) (*server, error) {
 		}
 	}
 	if kind == "" || named && address == "" {
-		return nil, fmt.Errorf("--real %s: write postgres, mysql or redis to have one started; for one that runs, postgres=HOST:PORT or postgres://USER:PASSWORD@HOST:PORT", masked(text))
+		return nil, fmt.Errorf("--real %s: write postgres, mysql or redis to have one started; for one that runs, postgres=HOST:PORT or postgres://USER:PASSWORD@HOST:PORT", text)
 	}
 	if name == "" || !named {
 		name = string(kind)
 	}
 	return &server{kind: string(kind), name: name, address: address, where: placeReal}, nil
+}
+
+// invalidURL returns the error for a URL in --real. It does not quote the URL, whose password cannot be located.
+func invalidURL(address string) error {
+	scheme, _, _ := strings.Cut(address, "://")
+	if realKinds[scheme] == "" {
+		scheme = string(outside.Postgres)
+	}
+	return fmt.Errorf("--real: invalid URL; write it like %s://USER:PASSWORD@HOST:PORT, "+
+		"and percent-encode special characters in the password (%%23 for #, %%2F for /, %%3F for ?, %%25 for %%)", scheme)
 }
 
 // serversFromFlags returns the servers that --real and --with specify.
@@ -154,9 +165,9 @@ func (t *trial) startReal(ctx context.Context) error {
 				errs[i] = fmt.Errorf("it needs %s, and %w\nInstall it (Debian: apt-get install %s), or name one that runs: --real %[1]s://USER:PASSWORD@localhost:%[4]d",
 					s.kind, err, map[string]string{"postgres": "postgresql", "mysql": "mariadb-server", "redis": "redis-server"}[s.kind], defaultPort(s.kind))
 			case errors.Is(err, outside.ErrUnsafe):
-				errs[i] = fmt.Errorf("%s %s: %w\nOr let try start a temporary server: --real %[1]s", s.kind, masked(s.address), err)
+				errs[i] = fmt.Errorf("%s %s: %w\nOr let try start a temporary server: --real %[1]s", s.kind, s.address, err)
 			case !missing && err != nil:
-				errs[i] = fmt.Errorf("%s: %w", strings.TrimSpace(s.kind+" "+masked(s.address)), err)
+				errs[i] = fmt.Errorf("%s: %w", strings.TrimSpace(s.kind+" "+s.address), err)
 			}
 		})
 	}
@@ -250,6 +261,27 @@ func (t *trial) printServers() {
 	}
 	if t.badScript != "" {
 		t.warn(t.badScript)
+	}
+}
+
+// warnOfRestrictions adds a warning if the restricted account on the user's Redis may explain a bad result.
+func (t *trial) warnOfRestrictions() {
+	for _, s := range t.servers {
+		if s.real == nil {
+			continue
+		}
+		met := s.real.Restrictions()
+		var causes []string
+		if len(met.Denied) > 0 {
+			causes = append(causes, "Redis rejected "+words.List(met.Denied)+" with NOPERM")
+		}
+		if met.Scripts {
+			causes = append(causes, "the service sent a Lua script, which sees try's key prefix and can use only the keys in KEYS")
+		}
+		if len(causes) > 0 {
+			t.warn("try's restricted account on your Redis may be the cause: " + strings.Join(causes, ", and ") +
+				"; --real redis starts a temporary server without these restrictions")
+		}
 	}
 }
 

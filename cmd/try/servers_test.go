@@ -3,13 +3,19 @@ package main
 import (
 	"bufio"
 	"cmp"
+	"errors"
+	"fmt"
 	"net"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+	"github.com/sequitur-kv/sequitur/netsim/program/outside"
 )
 
 // skipUnless skips the test unless the environment variable is set.
@@ -38,9 +44,11 @@ func TestRetriedInsert(t *testing.T) {
 }
 
 // TestVariants checks that correct services pass and buggy ones fail. NETSIM_SEEDS sets the number of runs for the
-// correct ones.
+// correct ones. It checks no traces, so it leaves shrinking to TestRetriedInsert.
 func TestVariants(t *testing.T) {
 	withServers(t)
+	defer func(runs uint64) { shrinkRuns = runs }(shrinkRuns)
+	shrinkRuns = 1
 	seeds := cmp.Or(os.Getenv("NETSIM_SEEDS"), "10")
 	for _, test := range []struct{ pkg, variant, faults, want string }{
 		{".", "once", "connections,servers,network", ""},
@@ -54,10 +62,12 @@ func TestVariants(t *testing.T) {
 		if test.want != "" {
 			want, runs = exitViolated, "20"
 		}
-		code, out, _ := try(t, append([]string{"--faults", test.faults, "--seeds", runs, "--for", "1h", test.pkg}, strings.Fields(test.variant)...)...)
-		if code != want || !strings.Contains(out, test.want) {
-			t.Errorf("%s %s: exit code %d:\n%s", test.pkg, test.variant, code, out)
-		}
+		t.Run(path.Join("notes", test.pkg)+","+test.variant, func(t *testing.T) {
+			code, out, _ := try(t, append([]string{"--faults", test.faults, "--seeds", runs, "--for", "1h", test.pkg}, strings.Fields(test.variant)...)...)
+			if code != want || !strings.Contains(out, test.want) {
+				t.Errorf("exit code %d:\n%s", code, out)
+			}
+		})
 	}
 }
 
@@ -81,9 +91,9 @@ func TestWrittenTest(t *testing.T) {
 	contains(t, string(written), `outside.Start(t.Context(), "postgres")`, "create table notes", `Lists: "note"`, "netsim.Break", "audit.Judge")
 }
 
-// TestUnsafeServer checks the exit code and the advice for a server that try rejects as unsafe.
-func TestUnsafeServer(t *testing.T) {
-	withServers(t)
+// startRedis starts a server that stands in for the user's, and returns its address.
+func startRedis(t *testing.T, options ...string) string {
+	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -91,8 +101,7 @@ func TestUnsafeServer(t *testing.T) {
 	address := listener.Addr().String()
 	listener.Close()
 	_, port, _ := net.SplitHostPort(address)
-	redis := exec.CommandContext(t.Context(), "redis-server", "--bind", "127.0.0.1", "--port", port, "--save", "", "--requirepass", "hunter2",
-		"--maxmemory", "1gb", "--maxmemory-policy", "allkeys-lru")
+	redis := exec.CommandContext(t.Context(), "redis-server", append([]string{"--bind", "127.0.0.1", "--port", port, "--save", ""}, options...)...)
 	log, err := redis.StdoutPipe()
 	if err := cmp.Or(err, redis.Start()); err != nil {
 		t.Fatal(err)
@@ -103,6 +112,55 @@ func TestUnsafeServer(t *testing.T) {
 			t.Fatal("redis-server exited")
 		}
 	}
+	return address
+}
+
+// TestRestrictedAccount checks that a bad result names the restricted account, if the service has met a restriction.
+func TestRestrictedAccount(t *testing.T) {
+	withServers(t)
+	address := startRedis(t)
+	for command, want := range map[string]string{"PING": "", "CONFIG SET maxmemory 0": "CONFIG SET with NOPERM", "EVAL return 0": "Lua script"} {
+		shared, err := outside.Connect(t.Context(), outside.Redis, address)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(shared.Close)
+		session, err := shared.Open(1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		link, err := session.Dial()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := link.Send([]byte(command + "\r\n")); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := session.Settle(); err != nil {
+			t.Fatal(err)
+		}
+		for _, verdict := range []lab.Verdict{lab.Holds, lab.Violated, lab.Undecided} {
+			var out strings.Builder
+			tr := trial{console: newConsole(&out, &out), servers: []*server{{real: shared}}}
+			tr.report.Tried = []faultResult{{Faults: "none", Verdict: verdict.String()}}
+			if verdict == lab.Undecided {
+				_ = tr.giveUp(errors.New("the service exited"))
+			} else {
+				_ = tr.conclude(false)
+			}
+			if want != "" && verdict != lab.Holds {
+				contains(t, out.String(), "restricted account", want, "--real redis")
+			} else if strings.Contains(out.String(), "restricted account") {
+				t.Errorf("%s, %s: unexpected warning:\n%s", command, verdict, &out)
+			}
+		}
+	}
+}
+
+// TestUnsafeServer checks the exit code and the advice for a server that try rejects as unsafe.
+func TestUnsafeServer(t *testing.T) {
+	withServers(t)
+	address := startRedis(t, "--requirepass", "hunter2", "--maxmemory", "1gb", "--maxmemory-policy", "allkeys-lru")
 	code, _, stderr := try(t, "--real", "redis://:hunter2@"+address, "./others")
 	contains(t, stderr, "could change existing data", "maxmemory-policy allkeys-lru", "--real redis")
 	if code != exitUsage || strings.Contains(stderr, "hunter2") {
@@ -127,8 +185,19 @@ func TestParseReal(t *testing.T) {
 	}
 	for _, text := range []string{"db=postgres://me:hunter2@h/d", "oracle://me:hunter2@h", "me:hunter2@h:1", "host=h password=hunter2", "JWT_SECRET=hunter2", "X-API-Key: hunter2",
 		`curl -H "Authorization: Bearer hunter2" h`, `POST /login {"password":"hunter2"}`, "postgres://h/d?password=hunter2", "postgres://me:hunter2@%zz"} {
-		if _, err := parseReal(text); strings.Contains(masked(text), "hunter2") || err != nil && strings.Contains(err.Error(), "hunter2") {
-			t.Errorf("%s is printed with its password: %v", text, err)
+		var out strings.Builder
+		tr := trial{console: newConsole(&out, &out), reals: []string{text}}
+		tr.collectFlags()
+		s, err := parseReal(text)
+		if err == nil {
+			err = errors.New(s.address) // as when the server cannot be reached
 		}
+		if tr.exitCode(err); strings.Contains(out.String(), "hunter2") {
+			t.Errorf("%s is printed with its password: %s", text, &out)
+		}
+	}
+	for text, scheme := range map[string]string{"redis://:a#b/1@h:1": "redis", "db=mariadb://me:12#b@h": "mariadb", "other://me:a#b@h": "postgres"} {
+		_, err := parseReal(text)
+		contains(t, fmt.Sprint(err), " "+scheme+"://USER:PASSWORD@", "percent-encode")
 	}
 }

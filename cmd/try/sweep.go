@@ -105,9 +105,12 @@ func (t *trial) sweep(ctx context.Context, step *step, system lab.System, noFaul
 	}
 }
 
+// shrinkRuns limits the work of shrinking a failure, in runs of its original length. Tests lower it.
+var shrinkRuns uint64 = 120
+
 // explain shrinks a failure and builds its report, including the trace.
 func (t *trial) explain(step *step, system lab.System, r *lab.Result) *failure {
-	runs, end := uint64(120), time.Now().Add(t.limit+t.limit/2) // as long as a user will wait
+	runs, end := shrinkRuns, time.Now().Add(t.limit+t.limit/2) // as long as a user will wait
 	keepsNothing := groupOf(system.Name()).killsProcess && r.Failure.Kind == lab.KindHistory && !t.writes() && len(t.servers) == 0
 	if keepsNothing || t.alreadyExplained(system.Name(), r.Failure.Rule()) {
 		runs = 1

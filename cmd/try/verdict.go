@@ -21,6 +21,7 @@ func (t *trial) giveUp(err error) error {
 	if len(t.unavailable) > 0 {
 		t.warn("it has dialed " + words.List(t.unavailable) + ", which try cannot give it; --with \"NAME PACKAGE\" runs a program in Go that can stand in")
 	}
+	t.warnOfRestrictions()
 	if t.json {
 		return t.printJSON(exitUndecided)
 	}
@@ -70,6 +71,9 @@ func (t *trial) conclude(interrupted bool) error {
 	}
 	if t.report.Why != "" {
 		code, t.report.Verdict, text = exitUndecided, lab.Undecided.String(), t.report.Why+t.advice()
+	}
+	if code != exitHolds && !interrupted {
+		t.warnOfRestrictions()
 	}
 	if t.json {
 		return t.printJSON(code)

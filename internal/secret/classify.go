@@ -9,6 +9,7 @@ import (
 var (
 	wordStart    = regexp.MustCompile(`([a-z0-9])([A-Z])`)
 	variableName = regexp.MustCompile(`^[A-Z][A-Z0-9_]*$`)
+	shellName    = regexp.MustCompile(`^[A-Za-z_]\w*$`)
 	alphanumeric = regexp.MustCompile(`[\pL\pN]+`)
 	asciiWord    = regexp.MustCompile(`[A-Z0-9]+`)
 )

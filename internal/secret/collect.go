@@ -37,9 +37,11 @@ func (s *Set) Add(origin, name, value string) {
 }
 
 // Setting collects from an environment variable of the user. Its value is a secret unless it is known to be harmless.
+// The secret gets name as its Variable, unless an earlier setting has the same name or the same value.
 func (s *Set) Setting(origin, name, value string) {
 	from := source{kind: private, origin: origin}
 	s.setting(from, name, value)
+	defer s.keepName(origin, name, value)
 	// Whatever the name and the format, no part that could be a key stays visible.
 	rest := s.Mask(value)
 	for _, part := range keyText.FindAllString(rest, -1) {
@@ -216,6 +218,13 @@ func (s *Set) addDecoded(from source, name string, c candidate, everywhere bool)
 			s.add(from, name+"_decoded", candidate{c.before, decoded, c.after}, everywhere)
 		}
 	}
+}
+
+func (s *Set) isKnown(c candidate) bool {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	_, known := s.added[c]
+	return known
 }
 
 func (s *Set) isSupplied(value string) bool {

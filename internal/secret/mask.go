@@ -17,6 +17,10 @@ func (s *Set) Mask(text string) string {
 		b.WriteString(text[at:m.start])
 		b.WriteString(Placeholder)
 		at = m.end
+		// A match of a multi-line secret can end in a line break, which must stay to separate the lines of the text.
+		if end := m.start + len(strings.TrimRight(text[m.start:m.end], " \t\r\n")); strings.Contains(text[end:m.end], "\n") {
+			at = end
+		}
 	}
 	return b.String() + text[at:]
 }

@@ -23,6 +23,7 @@ var (
 	// assignment matches the name in name=value, name: value and "name": "value".
 	assignment = regexp.MustCompile(`([A-Za-z_][\w.-]*)[\\^"']*(?: *= *|: *| +: +)`)
 	assigned   = regexp.MustCompile(`^(?:"((?:[^"\\\n…]|\\.)*)|'([^'\n…]*)|[\\^]+"([^"\n…]*?)(?:[\\^]+"|…)|([^\s&"'{\[…][^\s&"'…]*))`)
+	nextInJSON = regexp.MustCompile(`\\+u0026[\w.-]+=`) // the next parameter of a query, with & as JSON escapes it
 	stringList = regexp.MustCompile(`^\[(?:\s*"(?:[^"\\]|\\.)*",?)+`)
 	listItem   = regexp.MustCompile(`"((?:[^"\\]|\\.)*)"`)
 	element    = regexp.MustCompile(`<([\w:-]+)>([^<>]+)</|name="([^"]+)"\r?\n\r?\n([^\r\n]+)`) // of XML, or of a multipart form
@@ -64,6 +65,9 @@ func (s *Set) scan(from source, text string) {
 
 // password adds the password of a URL.
 func (s *Set) password(from source, user, password string) {
+	if realUser, rest, found := strings.Cut(password, ":"); found && !from.supplied() && s.isKnown(candidate{realUser + ":", rest, "@"}) {
+		return // user is only a label, as in DSN:USER:PASSWORD@
+	}
 	if !noPassword.MatchString(password) && !noValue.MatchString(password) {
 		s.addDecoded(from, "password", candidate{user + ":", password, "@"}, from.supplied() || !readable(password))
 	}
@@ -102,6 +106,10 @@ func (s *Set) scanFields(from source, text string) {
 	for _, at := range assignment.FindAllStringSubmatchIndex(text, -1) {
 		const longest = 8 << 10
 		name, before := text[at[2]:at[3]], text[at[0]:at[1]]
+		inQuery := strings.HasSuffix(text[:at[0]], "?") || strings.HasSuffix(text[:at[0]], "&")
+		if after, found := strings.CutPrefix(name, "u0026"); found && strings.HasSuffix(text[:at[0]], `\`) {
+			name, before, inQuery = after, strings.TrimPrefix(before, "u0026"), true
+		}
 		// Without a space or a quote, a colon is more often part of an address or a position than a separator.
 		if before == name+":" && (!secretName(name) || strings.HasSuffix(name, ".go")) || before == "PASS: " {
 			continue
@@ -113,6 +121,9 @@ func (s *Set) scanFields(from source, text string) {
 		m := assigned.FindStringSubmatch(rest)
 		if m == nil || authScheme.MatchString(m[1]+m[2]+m[3]+m[4]+" ") {
 			continue
+		}
+		if next := nextInJSON.FindStringIndex(m[4]); next != nil && inQuery {
+			m[4] = m[4][:next[0]]
 		}
 		s.field(from, name, candidate{before: before, value: m[1] + m[2] + m[3] + firstField(strings.TrimRight(m[4], `}]\^`))})
 		if whole := strings.TrimRight(m[4], `,;)}]\^`); whole != firstField(whole) && secretName(name) && strings.Contains(before, "=") {

@@ -171,6 +171,28 @@ func TestMask(t *testing.T) {
 	}
 }
 
+// TestMaskKeepsNeighbors checks that the text next to a secret stays. The order matters, because Mask also collects.
+func TestMaskKeepsNeighbors(t *testing.T) {
+	var s Set
+	s.Setting("", "PRIVATE_KEY", "-----BEGIN PRIVATE KEY-----\nk3Zq7Xw4Vk9Jm2Rt5Ny8\nHb6Lc1Fd0Gs4Pw7Ta9Ue\n-----END PRIVATE KEY-----\n")
+	s.Setting("", "SEARCH_URL", "https://search.test/?apikey=Qv83nTz5kd&x=1")
+	s.Setting("", "DSN", "app:Wm47xKp2@tcp(db)/app")
+	for _, test := range [][2]string{
+		{"log: k3Zq7Xw4Vk9Jm2Rt5Ny8\n", "log: SECRET\n"},
+		{`{"url":"/?apikey=Qv83nTz5kd\u0026x=1"}`, `{"url":"/?apikey=SECRET\u0026x=1"}`},
+		{`"URL=/?apikey=Qv83nTz5kd&x=1"`, `"URL=/?apikey=SECRET&x=1"`},
+		{`"/?token=Yh62bRc9ws\\u0026pw=Nj15gDf8ql\\u0026x=1"`, `"/?token=SECRET\\u0026pw=SECRET\\u0026x=1"`},
+		{`"password=Ex9\u0026k=4Mv7Bz"`, `"password=SECRET"`}, // not a query
+		{"{DSN:app:Wm47xKp2@tcp(db)/app}", "{DSN:app:SECRET@tcp(db)/app}"},
+		{"DSN=app:Wm47xKp2@tcp(db)/app", "DSN=app:SECRET@tcp(db)/app"},
+		{"open other:Cu3:8Ro5Ai@tcp(db)/app", "open other:SECRET@tcp(db)/app"}, // the colon may belong to the password
+	} {
+		if got := s.Mask(test[0]); got != test[1] {
+			t.Errorf("Mask(%q) = %q, want %q", test[0], got, test[1])
+		}
+	}
+}
+
 func TestSplit(t *testing.T) {
 	var s Set
 	s.Setting(".env", "DB_URL", "postgres://app:hunter2@db")

@@ -31,6 +31,8 @@ type Secret struct {
 	Value    string
 	Variable string // a name for an environment variable that holds Value, unique within its Set
 	Origin   string // where the value came from, such as "--env" or the path of a file
+
+	userNamed bool // Variable is the name under which the user defined Value
 }
 
 // A Set holds the secrets collected so far. The zero value is empty and ready to use. It is safe for concurrent use.
@@ -39,7 +41,7 @@ type Set struct {
 	patterns  map[string][]pattern // by their first keyLength bytes
 	added     map[candidate]bool   // true if the user supplied it
 	supplied  map[string]*Secret   // by value
-	variables map[string]bool
+	variables map[string]*Secret   // by Variable
 	public    string
 }
 
@@ -75,7 +77,7 @@ func (s *Set) add(from source, name string, c candidate, everywhere bool) {
 	defer s.mutex.Unlock()
 	if s.added == nil {
 		s.patterns, s.added = map[string][]pattern{}, map[candidate]bool{}
-		s.supplied, s.variables = map[string]*Secret{}, map[string]bool{}
+		s.supplied, s.variables = map[string]*Secret{}, map[string]*Secret{}
 	}
 	if supplied, known := s.added[c]; supplied || known && !from.supplied() {
 		return
@@ -84,7 +86,8 @@ func (s *Set) add(from source, name string, c candidate, everywhere bool) {
 	var secret *Secret
 	if from.supplied() {
 		if secret = s.supplied[c.value]; secret == nil {
-			secret = &Secret{Value: c.value, Variable: s.variable(from.prefix + name), Origin: from.origin}
+			secret = &Secret{Value: c.value, Origin: from.origin}
+			s.assignVariable(secret, from.prefix+name)
 			s.supplied[c.value] = secret
 		}
 	}
@@ -116,8 +119,25 @@ func (s *Set) index(c candidate, secret *Secret, word bool) {
 	}
 }
 
-// variable returns an unused name for an environment variable.
-func (s *Set) variable(name string) string {
+// keepName gives the secret with a value the name of the user's variable. A secret that got this name from another
+// source, such as a flag, is renamed.
+func (s *Set) keepName(origin, name, value string) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	secret, other := s.supplied[value], s.variables[name]
+	if secret == nil || secret.userNamed || other != nil && other.userNamed || !shellName.MatchString(name) {
+		return
+	}
+	delete(s.variables, secret.Variable)
+	secret.Variable, secret.Origin, secret.userNamed = name, origin, true
+	s.variables[name] = secret
+	if other != nil && other != secret {
+		s.assignVariable(other, name)
+	}
+}
+
+// assignVariable gives a secret an unused name for an environment variable, derived from name.
+func (s *Set) assignVariable(secret *Secret, name string) {
 	if !variableName.MatchString(name) {
 		name = strings.Join(wordsOf(name), "_")
 	}
@@ -125,11 +145,10 @@ func (s *Set) variable(name string) string {
 		name = "SECRET_" + name
 	}
 	unique := name
-	for i := 2; s.variables[unique]; i++ {
+	for i := 2; s.variables[unique] != nil; i++ {
 		unique = fmt.Sprintf("%s_%d", name, i)
 	}
-	s.variables[unique] = true
-	return unique
+	secret.Variable, s.variables[unique] = unique, secret
 }
 
 // escapes returns a value as it is, and as URLs, JSON, Go and HTML escape it. Escapes that only add quotes and

@@ -46,6 +46,12 @@ func SettingsFiles(root string, named ...string) (files []SettingsFile) {
 	return files
 }
 
+// IsPrivate reports whether a path names a real .env file, not an example.
+func IsPrivate(p string) bool {
+	base := strings.ToLower(path.Base(p))
+	return anyDotenv.MatchString(base) && !dotenvExample.MatchString(base)
+}
+
 func isDotenv(base string) bool {
 	return anyDotenv.MatchString(base) || dotenvExample.MatchString(base)
 }
@@ -68,7 +74,7 @@ func holdsSettings(p string) bool {
 func parseSettingsFile(p, text string) SettingsFile {
 	f := SettingsFile{Path: p}
 	if base := strings.ToLower(path.Base(p)); isDotenv(base) {
-		f.Private, f.Settings = !dotenvExample.MatchString(base), parseDotenv(text, p)
+		f.Private, f.Settings = IsPrivate(p), parseDotenv(text, p)
 		for i := range f.Settings {
 			f.Settings[i].Value = strings.ReplaceAll(f.Settings[i].Value, literalDollar, "$")
 		}

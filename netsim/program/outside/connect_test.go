@@ -188,11 +188,24 @@ func TestConnectMySQL(t *testing.T) {
 	must(xa.ExecContext(t.Context(), "xa rollback 'order7'"))
 	must(0, xa.Close())
 	exec("create user helper@localhost; grant create, drop on *.* to helper@localhost")
+	u.address = "helper@" + u.address
+	var privileges string
 	u.unchanged(t, "may not create users", func(t *testing.T) {
-		if _, err := Connect(t.Context(), MySQL, "helper@"+u.address); err == nil {
-			t.Error("Connect succeeded")
+		_, err := Connect(t.Context(), MySQL, u.address)
+		if err == nil {
+			t.Fatal("Connect succeeded")
 		}
+		_, privileges, _ = strings.Cut(err.Error(), "privileges:\n")
 	})
+	exec("revoke all on *.* from helper@localhost")
+	for line := range strings.Lines(privileges) {
+		privilege, option, found := strings.Cut(line, " WITH ")
+		if found {
+			option = " WITH " + option
+		}
+		exec("grant " + privilege + " to helper@localhost" + option)
+	}
+	u.unchanged(t, "has the privileges that the error names", func(t *testing.T) { u.open(t) })
 }
 
 func TestConnectPostgres(t *testing.T) {

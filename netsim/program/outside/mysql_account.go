@@ -29,7 +29,7 @@ func (m *mariadb) create(ctx context.Context) (*mysqlDatabase, error) {
 	} {
 		if _, err := m.admin.ExecContext(ctx, step.do); err != nil {
 			d.close(ctx)
-			return nil, fmt.Errorf("%s cannot create a database and a user for a run: %w", m.config.User, err)
+			return nil, fmt.Errorf("%s cannot create a database and a user for a run: %w", m.config.User, withPrivileges(err))
 		}
 		if step.undo != "" {
 			d.undo = append(d.undo, step.undo)
@@ -42,6 +42,17 @@ func (m *mariadb) create(ctx context.Context) (*mysqlDatabase, error) {
 		}
 	}
 	return d, nil
+}
+
+// withPrivileges adds the privileges that the administrator needs to an error that denies access.
+func withPrivileges(err error) error {
+	const databaseDenied, userDenied, tableDenied, privilegeMissing = 1044, 1045, 1142, 1227
+	var denied *mysql.MySQLError
+	if !errors.As(err, &denied) || !slices.Contains([]uint16{databaseDenied, userDenied, tableDenied, privilegeMissing}, denied.Number) {
+		return err
+	}
+	return fmt.Errorf("%w\nUse an account with these privileges:\n"+
+		"  CREATE USER, PROCESS, CONNECTION ADMIN ON *.*\n  ALL ON `sequitur\\_%%`.* WITH GRANT OPTION\n  SELECT ON mysql.db", err)
 }
 
 // scope returns the object of the account's grant. An unescaped underscore would match any character.

@@ -3,6 +3,7 @@
 package outside
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -11,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // sharedRedis is the driver for a server from Connect. An ACL cannot restrict a user to one database, and other
@@ -19,6 +21,9 @@ import (
 type sharedRedis struct {
 	admin    redisEndpoint
 	commands commandTable
+
+	mutex sync.Mutex
+	met   Restrictions
 }
 
 // redisCategories are the ACL rules for the data types. All of their commands act only on the keys that they name.
@@ -43,6 +48,9 @@ func connectRedis(ctx context.Context, address string) (*Server, error) {
 		r.admin.login = slices.DeleteFunc([]string{u.User.Username(), password}, func(s string) bool { return s == "" })
 	}
 	c, err := r.admin.dial(ctx)
+	if err != nil && strings.HasPrefix(err.Error(), "NOAUTH") {
+		return nil, fmt.Errorf("the server requires a password (%w); pass it as redis://:PASSWORD@%s, with an ACL user before the colon if there is one", err, u.Host)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -88,6 +96,25 @@ func checkRedis(info map[string]string) error {
 func (r *sharedRedis) load(_ context.Context, scripts []string) error { return rejectSQL(scripts) }
 
 func (r *sharedRedis) close() {}
+
+// recordRestrictions updates the restrictions with a program's command and its reply.
+func (r *sharedRedis) recordRestrictions(words []string, reply []byte) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	name := words[0]
+	r.met.Scripts = r.met.Scripts || strings.HasPrefix(name, "EVAL")
+	if !bytes.HasPrefix(reply, []byte("-NOPERM")) {
+		return
+	}
+	if len(words) > 1 {
+		if _, ok := r.commands[strings.ToLower(name+"|"+words[1])]; ok {
+			name += " " + strings.ToUpper(words[1])
+		}
+	}
+	if !slices.Contains(r.met.Denied, name) {
+		r.met.Denied = append(r.met.Denied, name)
+	}
+}
 
 func (r *sharedRedis) open(ctx context.Context, s *session) (database, error) {
 	watch, err := r.admin.dial(ctx)

@@ -135,6 +135,9 @@ func (c *redisLink) receive() {
 			if c.pending[0].words[0] == "HELLO" {
 				value = clientID.ReplaceAll(value, fmt.Appendf(nil, "\r\nid\r\n:%d", l.number))
 			}
+			if account := c.database.account; account != nil {
+				account.server.recordRestrictions(c.pending[0].words, value)
+			}
 			c.ran(c.pending[0].words, value)
 			c.pending = c.pending[1:]
 		}

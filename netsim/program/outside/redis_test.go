@@ -122,6 +122,33 @@ func TestConnectRedis(t *testing.T) {
 	u.wantUnsafe(t, "ACL SETUSER")
 }
 
+func TestRedisPassword(t *testing.T) {
+	u, admin := usersRedis(t)
+	must(do(admin, "CONFIG", "SET", "requirepass", "p#w"))
+	_, err := Connect(t.Context(), Redis, u.address)
+	wantIn(t, fmt.Sprint(err), "redis://:PASSWORD@"+u.address)
+	u.address = "redis://:p%23w@" + u.address
+	u.open(t)
+}
+
+func TestRedisRestrictions(t *testing.T) {
+	u, _ := usersRedis(t)
+	server, c := u.open(t)
+	for _, step := range []struct{ command, want string }{
+		{"FLUSHDB", "{[] false}"}, // the link's own scripts do not count
+		{"GET", "{[] false}"},
+		{"config set maxmemory 0", "{[CONFIG SET] false}"},
+		{"CONFIG SET maxmemory 0", "{[CONFIG SET] false}"},
+		{"COPY a b", "{[CONFIG SET COPY] false}"},
+		{"EVAL|return 1|0", "{[CONFIG SET COPY] true}"},
+	} {
+		c.call(step.command)
+		if got := fmt.Sprint(server.Restrictions()); got != step.want {
+			t.Errorf("after %s: got %s, want %s", step.command, got, step.want)
+		}
+	}
+}
+
 func TestRedisWithoutACLs(t *testing.T) {
 	for version, safe := range map[string]bool{"5.0.14": false, "6.2.7": false, "": false, "7.0.15": true, "10.1.0": true} {
 		if err := checkRedis(map[string]string{"redis_version": version, "maxmemory": "0"}); errors.Is(err, ErrUnsafe) == safe {

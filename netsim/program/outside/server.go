@@ -7,6 +7,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -134,6 +135,23 @@ func (s *Server) Open(random uint64) (program.Session, error) {
 	}
 	s.sessions.Store(opened, nil)
 	return opened, nil
+}
+
+// Restrictions describes how the restricted account on a Redis server from Connect may have affected the runs.
+type Restrictions struct {
+	Denied  []string // the names of the commands that the server rejected with NOPERM, such as "CONFIG SET"
+	Scripts bool     // a program sent a Lua script, which sees the key prefix and can reach only the keys in KEYS
+}
+
+// Restrictions returns the restrictions that the runs so far have met. It is empty for other servers.
+func (s *Server) Restrictions() Restrictions {
+	r, ok := s.driver.(*sharedRedis)
+	if !ok {
+		return Restrictions{}
+	}
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	return Restrictions{slices.Clone(r.met.Denied), r.met.Scripts}
 }
 
 // Close closes the remaining sessions, removes what was created on the server, and stops a server from Start.
