@@ -16,6 +16,7 @@ type budgets struct {
 	bodies    budget.Budget // from the first bytes of a body until it is decoded
 	decoded   budget.Budget // from before the scan until the response is written
 	responses budget.Budget // copies of values for a response, and large headers; already allocated, so there is no waiting
+	events    budget.Budget // watch events that are being sent; separate, so that watchers cannot block other requests
 }
 
 const (
@@ -29,7 +30,7 @@ func (b *budgets) setLimits(c *Config) {
 	least := 8 * int64(c.MaxValueSize)
 	b.bodies.Limit = max(c.memoryShare(maxBodies), least)
 	b.responses.Limit = max(c.memoryShare(math.MaxInt64), least)
-	b.decoded.Limit = b.responses.Limit
+	b.decoded.Limit, b.events.Limit = b.responses.Limit, b.responses.Limit
 }
 
 // charge returns the reservation for a decoded request or a response of the given size. Small ones are free, because the

@@ -20,8 +20,9 @@ import (
 
 func wantNothingReserved(t *testing.T, n *Node) {
 	t.Helper()
-	if b := &n.clients.budgets; b.bodies.Used() != 0 || b.decoded.Used() != 0 || b.responses.Used() != 0 {
-		t.Errorf("still reserved: %d for bodies, %d for decoded requests, %d for responses", b.bodies.Used(), b.decoded.Used(), b.responses.Used())
+	if b := &n.clients.budgets; b.bodies.Used() != 0 || b.decoded.Used() != 0 || b.responses.Used() != 0 || b.events.Used() != 0 {
+		t.Errorf("still reserved: %d for bodies, %d for decoded requests, %d for responses, %d for events",
+			b.bodies.Used(), b.decoded.Used(), b.responses.Used(), b.events.Used())
 	}
 }
 

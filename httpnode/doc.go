@@ -44,6 +44,7 @@
 //	listing.go, lister.go  a page of keys: parameters and next link; fetching it from the shards (entry.go: one key)
 //	stream.go              server-sent events: parameters, headers, event format and keep-alives
 //	watcher.go             one watcher: resuming from Last-Event-ID, catching up, ending the stream
+//	watchmemory.go         charging events to their budget; disconnecting watchers that hold memory and do not read
 //	hub.go, topic.go       recent updates, shared by all watchers of a node; waking watchers by key prefix
 //	longpoll.go            the long poll that waits at each shard for the next write
 //	follower.go            fetching updates from the shards, and retrying when a slot has moved

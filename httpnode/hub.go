@@ -9,6 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/page"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/budget"
 )
 
 // hub follows the writes of the whole cluster on behalf of all watchers at this node, and buffers the most recent
@@ -41,12 +42,18 @@ type update struct {
 	asOf    time.Time    // all writes before this time are included
 	topics  []*topic     // affected by the update
 	size    int
+
+	// For large updates only; see pin. The hub's mutex guards these fields.
+	senders int                // watchers that are sending the update
+	dropped bool               // the update has left the hub's buffer
+	memory  budget.Reservation // held from then until the last sender is done
+	revoked chan struct{}      // closed if the update was dropped and there was no memory for it
 }
 
 // backlog holds the updates that a watcher has yet to process.
 type backlog struct {
 	updates []*update // those that affect its topic
-	now     update    // the latest state, without entries; the topic has no other updates up to it
+	now     update    // the latest state, without entries; valid only if updates is empty
 	next    int       // number of the next update
 	more    <-chan struct{}
 }
@@ -85,6 +92,9 @@ func (h *hub) begin(from update) bool {
 	}
 	h.running, h.now = true, from
 	h.first += len(h.updates) + 1 // skip a number, so that watchers of the previous run see a gap
+	for _, m := range h.updates {
+		m.drop()
+	}
 	h.updates, h.size, h.began = nil, 0, h.first
 	for _, t := range h.topics {
 		t.updates = nil
@@ -100,6 +110,8 @@ func (h *hub) current() (next int, now update, ok bool) {
 }
 
 // after returns the updates for a topic, starting at number. late is true if some of them are no longer available.
+// It returns either several small updates or a single large one, because the caller keeps them in memory for as long as
+// its client takes to read them.
 func (h *hub) after(t *topic, number int) (p backlog, late bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -108,8 +120,14 @@ func (h *hub) after(t *topic, number int) (p backlog, late bool) {
 	}
 	p = backlog{now: h.now, next: h.first + len(h.updates), more: t.more}
 	from, _ := slices.BinarySearch(t.updates, number)
+	size := 0
 	for _, number := range t.updates[from:] {
-		p.updates = append(p.updates, h.updates[number-h.first])
+		m := h.updates[number-h.first]
+		if size += m.size; charge(size) > 0 && len(p.updates) > 0 {
+			p.next = number
+			break
+		}
+		p.updates = append(p.updates, m)
 	}
 	return p, false
 }
@@ -180,6 +198,7 @@ func (h *hub) publish(m *update) {
 			t.updates, t.oldest = t.updates[1:], h.first+1
 		}
 		h.size -= h.updates[0].size
+		h.updates[0].drop()
 		h.updates[0] = nil
 		h.updates, h.first = h.updates[1:], h.first+1
 	}
@@ -261,7 +280,7 @@ func (h *hub) advance(ctx context.Context) followResult {
 	m := &update{entries: p.Drain(), known: p.Known(), asOf: f.asOf(now.asOf)}
 	slices.SortFunc(m.entries, byTime)
 	for i := range m.entries {
-		m.size += len(m.entries[i].Key) + len(m.entries[i].Value) + 100
+		m.size += len(m.entries[i].Key) + len(m.entries[i].Value) + entryOverhead
 	}
 	_, _, token := p.End()
 	m.token = string(token)

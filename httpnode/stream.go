@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -18,6 +19,9 @@ const (
 	watchWriteTimeout = time.Minute      // for the client to read what is sent
 	watchHeartbeat    = 15 * time.Second // default and maximum interval between heartbeats
 )
+
+// maxWrite is the size of the pieces in which a large value is written. Each piece shows that the client still reads.
+const maxWrite = 128 << 10
 
 // isWatch reports whether r requests an event stream.
 func isWatch(r *http.Request) bool {
@@ -82,8 +86,11 @@ type stream struct {
 	buffer     []byte
 	err        error // of the first write that failed
 
+	mu      sync.Mutex // guards the next two and the write deadline during sendGuarded
+	wrote   time.Time  // start of the last write; zero until the header is sent
+	aborted bool
+
 	opened time.Time
-	wrote  time.Time // time of the last write; zero until the header is sent
 	asOf   time.Time // the client has been sent all writes before this time
 	all    bool      // the next event starts a full state
 	more   bool      // the last event had "more":true
@@ -177,10 +184,37 @@ func (s *stream) Write(p []byte) (n int, err error) {
 	if s.wrote.IsZero() {
 		s.begin()
 	}
-	s.wrote = time.Now()
-	_ = s.controller.SetWriteDeadline(s.wrote.Add(watchWriteTimeout))
-	n, s.err = s.w.Write(p)
-	return n, s.err
+	for {
+		s.extendDeadline()
+		written, err := s.w.Write(p[n:min(n+maxWrite, len(p))])
+		if n, s.err = n+written, err; err != nil || n == len(p) {
+			return n, err
+		}
+	}
+}
+
+// extendDeadline records the start of a write and sets its deadline.
+func (s *stream) extendDeadline() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.wrote = time.Now(); !s.aborted {
+		_ = s.controller.SetWriteDeadline(s.wrote.Add(watchWriteTimeout))
+	}
+}
+
+// idle returns the time since the last write began.
+func (s *stream) idle() time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return time.Since(s.wrote)
+}
+
+// abort makes the current write and all later ones fail.
+func (s *stream) abort() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.aborted = true
+	_ = s.controller.SetWriteDeadline(time.Unix(1, 0))
 }
 
 // write sends out and flushes it. It returns false if the client has disconnected, stopped reading or lost its

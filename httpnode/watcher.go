@@ -13,6 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/page"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/budget"
 	"github.com/sequitur-kv/sequitur/internal/door"
 )
 
@@ -36,14 +37,19 @@ type watcher struct {
 	token    string     // encodes known
 	admitted bool       // holds the catchingUp semaphore
 
+	memory   budget.Reservation // for the entries of a catch-up, or for held
+	reserved int64              // size requested for memory, which may hold less
+	lacking  int64              // size that could not be reserved; zero if there was enough
+
 	topic  *topic
 	next   int                   // number of the hub's next update
-	newest map[string]wire.Entry // entries that the client had before the hub did; nil once the hub has them all
+	newest map[string]wire.Entry // timestamps of entries that the client had before the hub did; nil once the hub has them all
 
 	// Timestamps do not order counters, sets and transactions. If the cluster has any, a client that is ahead of the
 	// hub gets no events until the hub has caught up.
-	ahead time.Time    // since when the client is ahead; zero if it is not
-	held  []wire.Entry // the hub's entries in the meantime
+	ahead    time.Time    // since when the client is ahead; zero if it is not
+	held     []wire.Entry // the hub's entries in the meantime
+	heldSize int          // of the updates that they belong to
 }
 
 // watch serves an event stream. The stream ends when the client disconnects or loses its permission, or when the node
@@ -61,7 +67,8 @@ func (p *listHandler) watch(w http.ResponseWriter, r *http.Request) {
 	ctx, end := p.door.While(r, door.Read, q.prefix)
 	defer end()
 	defer context.AfterFunc(p.hub.open, end)()
-	t := &watcher{stream: newStream(ctx, w, q), pages: p}
+	t := &watcher{stream: newStream(ctx, w, q), pages: p, memory: p.events.Reserve()}
+	defer t.releaseMemory()
 	t.topic, ok = p.hub.subscribe(q.prefix)
 	defer p.hub.unsubscribe(t.topic)
 	switch obstacle := p.notServingReason(); {
@@ -75,7 +82,11 @@ func (p *listHandler) watch(w http.ResponseWriter, r *http.Request) {
 		t.resume(tokens)
 		for t.catchUp(ctx) && t.live(ctx) {
 		}
-		t.reject(r, cmp.Or(p.notServingReason(), "The shards cannot tell all of their keys now; try again later"))
+		reason := "The shards cannot tell all of their keys now; try again later"
+		if t.lacking > 0 {
+			reason = clientMessage(errBodyBusy)
+		}
+		t.reject(r, cmp.Or(p.notServingReason(), reason))
 	}
 }
 
@@ -111,8 +122,10 @@ func (t *watcher) restart() {
 // is gone or the events cannot be fetched.
 func (t *watcher) catchUp(ctx context.Context) bool {
 	defer t.release()
+	t.held, t.heldSize = nil, 0
+	t.releaseMemory()
 	for wasted := time.Duration(0); wasted < hubShardTimeout; {
-		if ctx.Err() != nil || t.pages.notServingReason() != "" || !t.acquire(ctx) {
+		if ctx.Err() != nil || t.pages.notServingReason() != "" || !t.awaitMemory(ctx) || !t.acquire(ctx) {
 			return false
 		}
 		next, hub, running := t.pages.hub.current()
@@ -122,32 +135,47 @@ func (t *watcher) catchUp(ctx context.Context) bool {
 		}
 		t.newest = make(map[string]wire.Entry)
 		p, outcome := f.follow(ctx, t.tokens, func(p *page.Page) bool {
-			if p.Size() <= maxPageBytes && (f.skipped || time.Since(began) < maxJoinLag || time.Since(t.wrote) < maxJoinLag) {
+			fits := t.reservePage(p, batchMemory)
+			if t.lacking > 0 {
+				return false
+			}
+			if fits && p.Size() <= maxPageBytes && (f.skipped || time.Since(began) < maxJoinLag || time.Since(t.wrote) < maxJoinLag) {
 				return true
 			}
 			t.release() // a slow client must not block other watchers
-			return t.send(t.take(p, hub.known.Vector, running), "", true) && t.acquire(ctx)
+			entries := t.take(p, hub.known.Vector, running)
+			return t.sendGuarded(nil, func() bool { return t.send(entries, "", true) }) && t.acquire(ctx)
 		})
+		if outcome == followDone {
+			t.reservePage(p, 0)
+		}
 		t.release()
-		if outcome != followDone {
+		if t.err != nil || t.aborted {
+			return false
+		}
+		if outcome != followDone || t.lacking > 0 {
 			if outcome == followCompacted || len(t.known.Vector) == 0 {
 				t.restart()
 			}
-			pause(ctx, watchRetryDelay)
-			wasted += time.Since(began)
+			if t.lacking == 0 {
+				pause(ctx, watchRetryDelay)
+				wasted += time.Since(began)
+			}
 			continue
 		}
 		entries := t.take(p, hub.known.Vector, running)
 		slices.SortFunc(entries, byTime)
 		_, _, token := p.End()
 		t.known, t.token, t.asOf = p.Known(), string(token), f.asOf(t.asOf)
+		sent := t.sendGuarded(nil, func() bool { return t.sendOrKeepAlive(entries, t.token) })
+		t.releaseMemory()
 		switch {
-		case !t.sendOrKeepAlive(entries, t.token):
+		case !sent:
 			return false
 		case !running:
 			t.pages.hub.start(update{known: t.known, token: t.token, asOf: t.asOf}) // no effect if another watcher has started it
 		case time.Since(began) <= maxJoinLag:
-			if t.next, t.ahead, t.held = next, (time.Time{}), nil; p.Traces() != 0 && !t.isCoveredBy(&hub) {
+			if t.next, t.ahead = next, (time.Time{}); p.Traces() != 0 && !t.isCoveredBy(&hub) {
 				t.ahead, t.newest = time.Now(), nil
 			}
 			return true
@@ -162,8 +190,7 @@ func (t *watcher) take(p *page.Page, hub causal.Vector, running bool) []wire.Ent
 	entries := p.Drain()
 	for _, e := range entries {
 		if running && !hub.Covers(e.Dot) {
-			e.Value = nil
-			t.newest[string(e.Key)] = e
+			t.newest[string(e.Key)] = wire.Entry{Clock: e.Clock, Dot: e.Dot} // the key would keep its whole part in memory
 		}
 	}
 	return entries
@@ -207,7 +234,11 @@ func (t *watcher) live(ctx context.Context) bool {
 			return true
 		}
 		for _, m := range news.updates {
-			if entries := t.advanceTo(m); len(entries) > 0 && !t.send(entries, t.token, false) {
+			if !t.retain(m) {
+				return true
+			}
+			sent := t.sendLive(t.advanceTo(m), m.revoked)
+			if t.pages.hub.unpin(m); !sent {
 				return false
 			}
 		}
@@ -216,7 +247,7 @@ func (t *watcher) live(ctx context.Context) bool {
 		}
 		var look <-chan time.Time // poll, since updates of other topics do not wake the watcher
 		if !t.ahead.IsZero() {
-			if entries := t.awaitHub(&news.now); len(entries) > 0 && !t.send(entries, t.token, false) {
+			if !t.sendLive(t.awaitHub(&news.now), nil) {
 				return false
 			}
 			if !t.ahead.IsZero() && time.Since(t.ahead) > hubStallTimeout {
@@ -241,6 +272,16 @@ func (t *watcher) live(ctx context.Context) bool {
 			quiet = true
 		}
 	}
+}
+
+// sendLive sends entries from the hub, if there are any. It returns false if the stream must end.
+func (t *watcher) sendLive(entries []wire.Entry, revoked <-chan struct{}) bool {
+	sent := len(entries) == 0 || t.sendGuarded(revoked, func() bool { return t.send(entries, t.token, false) })
+	if t.ahead.IsZero() {
+		t.heldSize = 0
+		t.releaseMemory()
+	}
+	return sent
 }
 
 // isCoveredBy reports whether the state after m includes the client's state.

@@ -109,6 +109,13 @@ func (b *Budget) Used() int64 {
 	return b.used
 }
 
+// HasWaiters reports whether any reservation is waiting for memory.
+func (b *Budget) HasWaiters() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return len(b.waiters) > 0
+}
+
 // Reservation is the part of a budget that one request holds. It is not safe for concurrent use.
 //
 // A reservation counts as at most three quarters of the limit. So a request that needs more than the whole budget still
