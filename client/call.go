@@ -14,25 +14,37 @@ const (
 	maxBackoff = time.Second
 )
 
+// maxCalls limits the calls that a Store has in flight. Thousands of connections would delay the health checks until a
+// busy node appears to have failed.
+const maxCalls = 256
+
 // call sends r to the preferred node and fails over to the others until it has a result.
 //
 // A write is in flight at only one node at a time. It moves to another node only if it was not applied, has an
 // idempotency key, or is repeatable. A read is hedged: while one node is slow, the request is also sent to the next.
 func (s *Store) call(ctx context.Context, r *request) (*nodeResponse, error) {
+	sess := s.sessionOf(ctx)
+	tokens := sess.enter(s, r.scope)
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel() // cancels the hedged requests of a read
+	defer sess.leave(ctx)
 	if reason := s.nodes.configError(); reason != "" {
 		return nil, &Error{Code: Invalid, Key: r.key, Reason: reason}
+	}
+	if !sess.skipsQueue {
+		select {
+		case s.inFlight <- struct{}{}:
+			defer func() { <-s.inFlight }()
+		case <-ctx.Done():
+		}
 	}
 	if err := ctx.Err(); err != nil {
 		return nil, &Error{Code: Unavailable, Key: r.key, Reason: "the call was canceled or timed out before it started: " + err.Error(), Cause: err}
 	}
 	c := &callState{
-		store: s, request: r, session: s.sessionOf(ctx), hedgeDelay: s.nodes.hedgeDelay(), backoff: minBackoff,
+		store: s, request: r, session: sess, tokens: tokens, hedgeDelay: s.nodes.hedgeDelay(), backoff: minBackoff,
 		outcomes: make(chan outcome), done: make(chan struct{}), retryState: s.newRetryState(r),
 	}
-	c.session.enter(s, r.scope)
-	defer c.session.leave(ctx)
 	defer close(c.done)
 	c.startRound()
 	for {
@@ -59,8 +71,9 @@ type callState struct {
 	store      *Store
 	request    *request
 	session    *session
-	seen       []string // the session tokens to send
-	omitTokens bool     // send no tokens: the cluster rejected one, and its token prefix is unknown
+	tokens     []string // the session's tokens when the call began, except those that the cluster has rejected
+	seen       []string // the tokens to send in this round
+	oneCluster bool     // a request was rejected for its tokens, so send those of one cluster at a time
 	nodes      []*node  // the nodes of this round, in order of preference
 	tried      int      // the number of nodes tried in this round
 	inFlight   []*node  // nodes whose response is pending, in the order of sending
@@ -75,9 +88,9 @@ type callState struct {
 func (c *callState) startRound() {
 	c.store.discoverIfDue()
 	c.resetRound()
-	c.nodes, c.tried, c.seen = c.store.nodes.order(c.request.slot), 0, nil
-	if !c.omitTokens {
-		c.seen = c.store.prefix.filter(c.session.seen())
+	c.nodes, c.tried, c.seen = c.store.nodes.order(c.request.slot), 0, c.store.prefix.filter(slices.Clone(c.tokens))
+	if c.oneCluster {
+		c.seen = firstCluster(c.seen)
 	}
 }
 
@@ -154,18 +167,11 @@ func (c *callState) markSlow(nodes []*node) {
 
 // handleOutcome processes the outcome of an attempt and reports whether the call is done.
 func (c *callState) handleOutcome(ctx context.Context, o *outcome) (a *nodeResponse, done bool, err error) {
-	withheld := false // the request omitted tokens that belong to this cluster
 	if o.response != nil && o.response.Token != "" {
 		c.store.prefix.learn(o.response.Token)
-		withheld = c.omitTokens && slices.ContainsFunc(c.store.prefix.filter(c.session.seen()), func(token string) bool { return token != o.response.Token })
 		c.session.replace(o.seen, o.response.Token)
 	}
 	if o.err == nil {
-		if withheld && !c.request.writes() {
-			c.omitTokens = false // the prefix is now known, so read again with the right tokens
-			c.startRound()
-			return nil, false, nil
-		}
 		return o.response, true, nil
 	}
 	if !c.maybeApplied { // once a write may have been applied, its error stays Unknown
@@ -180,10 +186,7 @@ func (c *callState) handleOutcome(ctx context.Context, o *outcome) (a *nodeRespo
 	}
 	switch o.err.Code {
 	case dropMetadata:
-		if c.store.prefix.forget() { // the cluster was replaced or a token is corrupt, so reset the session
-			c.session.replace(o.seen)
-		}
-		c.omitTokens = true
+		c.dropTokens(o.seen)
 		c.startRound()
 		return nil, false, nil
 	case Unavailable:
@@ -204,6 +207,19 @@ func (c *callState) handleOutcome(ctx context.Context, o *outcome) (a *nodeRespo
 		return nil, true, c.timeoutError(ctx)
 	}
 	return nil, false, nil
+}
+
+// dropTokens handles a request that was rejected, and not applied, because of its tokens. If they come from several
+// clusters, further attempts show which ones belong to this cluster.
+func (c *callState) dropTokens(sent []string) {
+	c.oneCluster = true
+	if len(sent) == 0 || len(firstCluster(sent)) < len(sent) {
+		return
+	}
+	c.tokens = slices.DeleteFunc(c.tokens, func(token string) bool { return prefixOf(token) == prefixOf(sent[0]) })
+	if c.store.prefix.forget(sent[0]) { // the cluster was replaced or a token is corrupt, so reset the session
+		c.session.replace(sent)
+	}
 }
 
 // fail ends the call with the error of o. If a condition failed, the returned response holds the current value of the

@@ -157,6 +157,30 @@ func TestHedgedReadThroughBalancer(t *testing.T) {
 	})
 }
 
+// TestQueuedCallTimesOut checks that a write that times out in the queue is never sent, and fails as unavailable.
+func TestQueuedCallTimesOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const limit = 256
+		s := &scriptedTransport{lines: map[string][]string{"a": append(slices.Repeat([]string{"silence"}, limit), done)}}
+		store := open(t, client.Config{Nodes: []string{"a"}, Transport: s})
+		var calls sync.WaitGroup
+		for range limit {
+			calls.Go(func() { _ = store.Put(t.Context(), "x", 1) }) // times out
+		}
+		synctest.Wait()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		begin := time.Now()
+		if err := store.Put(ctx, "x", 2); !errors.Is(err, client.Unavailable) || time.Since(begin) != time.Second {
+			t.Errorf("the queued write returned %v after %v, want unavailable after 1s", err, time.Since(begin))
+		}
+		calls.Wait()
+		if err := store.Put(t.Context(), "x", 3); err != nil || len(s.requests) != limit+1 {
+			t.Errorf("a later write returned %v after %d requests, want nil after %d", err, len(s.requests), limit+1)
+		}
+	})
+}
+
 // TestOtherStores covers sessions that hold tokens of another cluster, and a session whose cluster was replaced.
 func TestOtherStores(t *testing.T) {
 	const found = `200 {"doesExist":true,"value":7,"causal-metadata":"store-one-xy-2"}`
@@ -167,8 +191,8 @@ func TestOtherStores(t *testing.T) {
 		asked []string // the requests of two reads
 		after string
 	}{
-		{"another store", []string{foreignToken, found, found, found}, "store-two-xy-1,store-one-xy-1",
-			[]string{"a store-two-xy-1,store-one-xy-1", "a", "a store-one-xy-1,store-one-xy-2", "a store-one-xy-2"}, "store-two-xy-1,store-one-xy-2"},
+		{"another store", []string{foreignToken, foreignToken, found}, "store-two-xy-1,store-one-xy-1",
+			[]string{"a store-two-xy-1,store-one-xy-1", "a store-two-xy-1", "a store-one-xy-1", "a store-one-xy-2"}, "store-two-xy-1,store-one-xy-2"},
 		{"another store alone", []string{oldForeignToken, found}, "store-two-xy-1", []string{"a store-two-xy-1", "a", "a store-one-xy-2"}, "store-two-xy-1,store-one-xy-2"},
 		{"replaced", []string{`200 {"doesExist":true,"value":7,"causal-metadata":"store-two-xy-2"}`, foreignToken, found}, "store-two-xy-1",
 			[]string{"a store-two-xy-1", "a store-two-xy-2", "a"}, "store-one-xy-2"},

@@ -16,18 +16,28 @@ type clusterPrefix struct {
 // clusterPrefixLen is the number of leading characters that encode a token's format version and cluster id.
 const clusterPrefixLen = 12
 
+func prefixOf(token string) string { return token[:min(clusterPrefixLen, len(token))] }
+
+// firstCluster returns the tokens that come from the same cluster as the first one.
+func firstCluster(tokens []string) []string {
+	return slices.DeleteFunc(slices.Clone(tokens), func(token string) bool { return prefixOf(token) != prefixOf(tokens[0]) })
+}
+
 func (b *clusterPrefix) learn(token string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.text = token[:min(clusterPrefixLen, len(token))]
+	b.text = prefixOf(token)
 }
 
-// forget clears the prefix and reports whether it was known.
-func (b *clusterPrefix) forget() (known bool) {
+// forget clears the prefix if it is that of token, and reports whether it was.
+func (b *clusterPrefix) forget(token string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	known, b.text = b.text != "", ""
-	return known
+	if b.text != prefixOf(token) {
+		return false
+	}
+	b.text = ""
+	return true
 }
 
 // filter returns the tokens that may belong to the cluster. It modifies its argument.

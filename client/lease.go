@@ -101,9 +101,9 @@ func (l *Lease) keepAlive(since time.Time) {
 
 // renew makes one attempt to renew the lease. It returns the start of the new ttl, or since on failure. Its timeout
 // leaves room for another attempt, because a partitioned node can block a write for a long time. It uses a new
-// session so that it does not wait for the holder's causal dependencies.
+// session so that it does not wait for the holder's causal dependencies or queued calls.
 func (l *Lease) renew(since time.Time) time.Time {
-	ctx, cancel := context.WithTimeout(WithSession(l.ctx), max(l.ttl/4, time.Second))
+	ctx, cancel := context.WithTimeout(context.WithValue(l.ctx, sessionKey{}, &session{skipsQueue: true}), max(l.ttl/4, time.Second))
 	defer cancel()
 	begin := time.Now()
 	switch err := l.store.Put(ctx, l.key, l.value, TTL(l.ttl), IfMatch(tagOf(l.value))); {

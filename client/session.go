@@ -10,9 +10,11 @@ import (
 // session is a set of tokens that together cover everything a caller has read and written. The token of a response replaces those of
 // its request. Concurrent responses each add one, and prune removes those that become redundant.
 type session struct {
+	skipsQueue bool // its calls renew a lease, and do not count toward maxCalls
+
 	mu     sync.Mutex
 	tokens []string
-	calls  int    // in flight
+	calls  int    // in flight or queued
 	store  *Store // the Store of the latest call; nil before the first
 	scope  string // the key or prefix of the latest call
 }
@@ -57,11 +59,12 @@ func (s *session) replace(covered []string, tokens ...string) {
 	s.tokens = prune(append(slices.DeleteFunc(s.tokens, func(token string) bool { return gone[token] }), tokens...))
 }
 
-// enter records the start of a call.
-func (s *session) enter(store *Store, scope string) {
+// enter records the start of a call, and returns the tokens that the call depends on.
+func (s *session) enter(store *Store, scope string) []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.calls, s.store, s.scope = s.calls+1, store, scope
+	return slices.Clone(s.tokens)
 }
 
 // leave records the end of a call. The last call of a burst compacts the session, so that Seen returns a short text.

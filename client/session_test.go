@@ -129,19 +129,31 @@ func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: http.StatusOK, Header: http.Header{"X-Causal-Metadata": {f(r)}}, Body: http.NoBody}, nil
 }
 
-// TestReadAfterForeignToken has a first read rejected for a token of another store. The read without tokens returns an old version,
-// whose token the session covers. The client must read again with the session's token.
-func TestReadAfterForeignToken(t *testing.T) {
-	m := newTokenIssuer(1)
-	old, current := m.write(0, 1), m.write(1, 1)
-	found := func(value int, token string) string {
-		return fmt.Sprintf(`200 {"doesExist":true,"value":%d,"causal-metadata":%q}`, value, token)
-	}
-	s := &scriptedTransport{lines: map[string][]string{"a": {foreignToken, found(1, old), found(2, current)}}}
-	ctx := client.WithSession(t.Context(), newTokenIssuer(2).write(0, 1), current)
-	var got int
-	if _, err := open(t, client.Config{Nodes: []string{"a"}, Transport: s}).Get(ctx, "x", &got); err != nil || got != 2 {
-		t.Errorf("Get returned %d, %v; want 2", got, err)
+// TestFirstCallWithForeignToken starts a new client with tokens of three clusters. The only request that the cluster
+// accepts must carry the session's token.
+func TestFirstCallWithForeignToken(t *testing.T) {
+	own := newTokenIssuer(1).write(0, 1)
+	for name, call := range map[string]func(context.Context, *client.Store) error{
+		"write": func(ctx context.Context, s *client.Store) error { return s.Put(ctx, "x", 1) },
+		"read":  func(ctx context.Context, s *client.Store) error { _, err := s.Get(ctx, "x", nil); return err },
+	} {
+		accepted := make(chan string, 10)
+		store := open(t, client.Config{Nodes: []string{"a"}, Transport: handlerTransport(func(r *http.Request) (int, string) {
+			sent := r.Header.Get("X-Causal-Metadata")
+			if sent != "" && sent != own {
+				return 400, strings.TrimPrefix(foreignToken, "400 ")
+			}
+			if r.URL.Path == "/key-value-store/x" {
+				accepted <- sent
+			}
+			return 200, fmt.Sprintf(`{"causal-metadata":%q}`, own)
+		})})
+		if err := call(client.WithSession(t.Context(), newTokenIssuer(2).write(0, 1), own, newTokenIssuer(3).write(0, 1)), store); err != nil {
+			t.Fatal(err)
+		}
+		if sent := <-accepted; sent != own {
+			t.Errorf("the %s carried %q, want %q", name, sent, own)
+		}
 	}
 }
 

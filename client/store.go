@@ -25,7 +25,8 @@ type Config struct {
 	Patience  time.Duration     // timeout of a call, including retries (default 30 s); its context may end it sooner
 }
 
-// Store is a client for one cluster. It is safe for concurrent use.
+// Store is a client for one cluster. It is safe for concurrent use. It runs up to 256 calls at a time, and queues the
+// others.
 type Store struct {
 	http           http.Client
 	header         http.Header // sent with every request
@@ -33,6 +34,7 @@ type Store struct {
 	defaultSession *session // used by calls whose context has no session
 	nodes          nodeSet
 	prefix         clusterPrefix
+	inFlight       chan struct{} // holds an element for each call in flight
 
 	ctx       context.Context // canceled by Close
 	cancel    context.CancelFunc
@@ -44,6 +46,7 @@ type Store struct {
 func New(config Config) (*Store, error) {
 	s := &Store{
 		header: http.Header{"Content-Type": {"application/json"}}, timeout: cmp.Or(config.Patience, 30*time.Second), defaultSession: new(session),
+		inFlight: make(chan struct{}, maxCalls),
 		http: http.Client{
 			Transport:     config.Transport,
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },

@@ -93,7 +93,6 @@ type watch struct {
 	yield       func(Step, error) bool
 	deadline    time.Time // no further node is tried after this time; zero if unlimited
 	lastEventID string    // the id of the last applied event
-	seen        string    // the last token that this watch added to the session
 	backoff     time.Duration
 	lastFailure string // the error of the last node, as a suffix for an error message
 	done        bool
@@ -155,8 +154,11 @@ func (w *watch) fail(err *Error) {
 // apply records the position of the watch and yields the step, unless the step is only a heartbeat.
 func (w *watch) apply(ctx context.Context, step Step, token string, asOf time.Time) {
 	if step.All || len(step.Changes) > 0 {
-		w.store.sessionOf(ctx).replace([]string{w.seen}, token) // the new token covers the previous one
-		w.seen, w.done = token, !w.yield(step, nil)
+		sess := w.store.sessionOf(ctx)
+		sess.replace(nil, token) // it need not cover the clock of the previous event
+		w.store.prefix.learn(token)
+		w.store.compact(ctx, sess, w.prefix, maxHeader)
+		w.done = !w.yield(step, nil)
 	}
 	w.lastEventID, w.backoff = token, 0
 	w.asOf.Store(&asOf)

@@ -27,7 +27,7 @@ var cases = map[string]func(*testing.T, *driver){
 	"counters and sets": testCountersAndSets, "several keys": testTransactions, "lease": testLease, "lease cut off": testLeaseCutOff,
 	"watch": testWatch, "watch fails over": testWatchFailsOver, "half a step": testPartialStep,
 	"missing tag": testMissingTag, "no JSON": testNonJSONValues, "elements of Go": testElementsOfGo, "long lease": testLongLease,
-	"earlier node": testEarlierNode, "corrupt token": testCorruptToken,
+	"earlier node": testEarlierNode, "corrupt token": testCorruptToken, "many imports": testManyImports,
 }
 
 func TestPython(t *testing.T) {
@@ -87,7 +87,6 @@ type driver struct {
 	t       *testing.T
 	command []string
 	caFile  string // the file of a CA certificate to trust; "" if none
-	gated   bool   // the burst command itself holds back the calls until all have started
 	in      io.Writer
 	out     *json.Decoder
 }

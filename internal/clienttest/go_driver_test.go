@@ -41,7 +41,7 @@ func (g *goDriver) Write(line []byte) (int, error) {
 	if err := json.Unmarshal(line, &command); err != nil {
 		return 0, err
 	}
-	result, err := g.run(command[0].(string), command[1].(string), command[2:])
+	result, err := g.run(g.sessions[command[0].(string)], command[0].(string), command[1].(string), command[2:])
 	response := object{"result": result}
 	if failure, ok := errors.AsType[*client.Error](err); ok {
 		response = object{"error": failure.Code, "text": err.Error()}
@@ -52,8 +52,8 @@ func (g *goDriver) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-func (g *goDriver) run(name, command string, args list) (result any, err error) {
-	store, ctx := g.stores[name], g.sessions[name]
+func (g *goDriver) run(ctx context.Context, name, command string, args list) (result any, err error) {
+	store := g.stores[name]
 	text := func(i int) string { return args[i].(string) }
 	switch command {
 	case "open":
@@ -75,14 +75,29 @@ func (g *goDriver) run(name, command string, args list) (result any, err error) 
 		return result, nil
 	case "seen":
 		return client.Seen(ctx), nil
-	case "burst":
-		errs := make([]error, len(args))
-		var calls sync.WaitGroup
+	case "together", "burst":
+		errs, turns := make([]error, len(args)), make(chan struct{}, 8)
+		var calls, begun sync.WaitGroup
+		begun.Add(len(args))
 		for i, call := range args {
-			calls.Go(func() { _, errs[i] = g.run(name, call.(list)[0].(string), call.(list)[1:]) })
+			calls.Go(func() {
+				ctx := ctx
+				if command == "burst" {
+					ctx = gatedContext{ctx, sync.OnceFunc(func() {
+						begun.Done()
+						begun.Wait()
+						turns <- struct{}{}
+					})}
+					defer func() { <-turns }()
+				}
+				_, errs[i] = g.run(ctx, name, call.(list)[0].(string), call.(list)[1:])
+			})
 		}
 		calls.Wait()
 		return nil, errors.Join(errs...)
+	case "try acquire":
+		_, err = store.TryAcquire(ctx, text(0), args[1], time.Duration(args[2].(float64))*time.Second)
+		return nil, err
 	case "get":
 		result = "absent"
 		_, err = store.Get(ctx, text(0), &result)
@@ -121,6 +136,17 @@ func (g *goDriver) run(name, command string, args list) (result any, err error) 
 		return step(next.All, changes), err
 	}
 	return nil, fmt.Errorf("unknown command %q", command)
+}
+
+// gatedContext pauses a call when it sets its timeout, which it does after it has taken the session's tokens.
+type gatedContext struct {
+	context.Context
+	wait func()
+}
+
+func (c gatedContext) Deadline() (time.Time, bool) {
+	c.wait()
+	return c.Context.Deadline()
 }
 
 func texts(values any) (all []string) {

@@ -27,7 +27,7 @@ func TestSessionSize(t *testing.T) {
 	t.Run("Go", func(t *testing.T) { run(t, newGoDriver) })
 	t.Run("Python", func(t *testing.T) {
 		optIn(t)
-		run(t, func(t *testing.T) *driver { return &driver{t: t, command: python(), gated: true} })
+		run(t, func(t *testing.T) *driver { return &driver{t: t, command: python()} })
 	})
 	t.Run("TypeScript", func(t *testing.T) {
 		optIn(t)
@@ -43,6 +43,9 @@ var sizeCases = map[string]func(*testing.T, *driver){
 	"oversized session, padded": func(t *testing.T, d *driver) { testOversized(t, d, padding) },
 	"merging fails":             testMergingFails,
 	"merging in a partition":    testMergingInPartition,
+	"queue":                     testQueue,
+	"watch keeps the clock":     testWatchKeepsClock,
+	"watch, opaque tokens":      testWatchOpaqueTokens,
 }
 
 const (
@@ -50,8 +53,8 @@ const (
 	maxExported = 1024 // bytes
 )
 
-// testBurst has 1,000 writes of one session in flight at once, so that they all start with the same token.
-// Unless the driver ensures that, the proxy delivers no response before all writes have been made.
+// testBurst begins 1,000 writes of one session before any of them ends, so that they all carry the same token.
+// The driver keeps most of them waiting in the client, because a busy machine cannot serve them all at once.
 func testBurst(t *testing.T, d *driver, padding string) {
 	const calls = 1000
 	p := newStrictProxy(t, storetest.Start(t, 6, 3), padding)
@@ -59,20 +62,16 @@ func testBurst(t *testing.T, d *driver, padding string) {
 	c.do("put", "app/first", 0).succeeds()
 
 	var mu sync.Mutex
-	written, all := map[string]string{}, make(chan struct{})
-	release := sync.OnceFunc(func() { close(all) })
-	hold := func(r *http.Request, token string) {
+	written, first := map[string]string{}, c.do("seen").text()
+	record := func(r *http.Request, token string) {
 		mu.Lock()
-		if written[r.URL.Path] = token; len(written) == calls || d.gated {
-			release()
+		defer mu.Unlock()
+		if sent := r.Header.Get(tokenHeader); sent != first {
+			t.Errorf("%s carries %.100q, want %q", r.URL.Path, sent, first)
 		}
-		mu.Unlock()
-		select {
-		case <-all:
-		case <-r.Context().Done():
-		}
+		written[r.URL.Path] = token
 	}
-	p.hold.Store(&hold)
+	p.onPut.Store(&record)
 	puts := list{"burst"}
 	for i := range calls {
 		puts = append(puts, list{"put", fmt.Sprint("app/", i), i})
@@ -130,10 +129,18 @@ func testOversized(t *testing.T, d *driver, padding string) {
 		wantSmall(p, c, saved)
 	}
 
+	var watched atomic.Value // the tokens of the watch request; requests that merge tokens follow it
+	record := func(r *http.Request) int {
+		if r.Header.Get("Accept") == "text/event-stream" {
+			watched.Store(r.Header.Get(tokenHeader))
+		}
+		return 0
+	}
+	p.reject.Store(&record)
 	c := root.session("watcher", saved)
 	c.do("watch", "app/299").succeeds()
 	c.do("step").returns(step(true, object{"app/299": 299}))
-	p.wantCovers("the request of the watch", p.lastSent(), saved)
+	p.wantCovers("the request of the watch", watched.Load().(string), saved)
 
 	writeOnly := func(r *http.Request) int {
 		if r.Method == http.MethodGet {

@@ -75,20 +75,43 @@ func testCorruptToken(t *testing.T, d *driver) {
 	must(t, writer.Put(ctx, "k", 1))
 	good := client.Seen(ctx)
 	must(t, writer.Put(ctx, "k", 2))
-	raw, err := base64.RawURLEncoding.DecodeString(client.Seen(ctx))
-	must(t, err)
-	raw[len(raw)-1]++
-	corrupt := base64.RawURLEncoding.EncodeToString(raw)
 
 	p := newStrictProxy(t, store, "")
 	c := d.openPinned("a", 20, p.url).session("a", good)
-	c.do("merge", corrupt).succeeds()
-	for range 2 { // the first call identifies the cluster, and the second removes the corrupt token
+	c.do("merge", corrupt(t, client.Seen(ctx))).succeeds()
+	for range 2 {
 		c.do("get", "app/other").returns("absent")
 		p.wantCovers("the last request", p.lastSent(), good)
 	}
 	wantTokens(t, c, 1)
 	p.wantCovers("the session", c.do("seen").text(), good)
+}
+
+// corrupt returns token with a wrong MAC.
+func corrupt(t *testing.T, token string) string {
+	t.Helper()
+	raw, err := base64.RawURLEncoding.DecodeString(token)
+	must(t, err)
+	raw[len(raw)-1]++
+	return base64.RawURLEncoding.EncodeToString(raw)
+}
+
+// testManyImports imports more tokens than a client keeps, and then a corrupt one that covers them. The client must
+// report the possible loss, and must not have kept a token for each import.
+func testManyImports(t *testing.T, d *driver) {
+	const imports = 150
+	node := storetest.Start(t, 1, 1).Nodes[0]
+	f, writer, ctx := newFaultProxy(t, node), node.Client(), client.WithSession(t.Context())
+	c := d.openPinned("a", 20, f.url)
+	for i := range imports {
+		c.do("merge", client.Seen(ctx)).succeeds()
+		must(t, writer.Put(ctx, "k", i))
+	}
+	c.do("merge", corrupt(t, client.Seen(ctx))).succeeds()
+	c.do("get", "k").fails("invalid").wantMessage("corrupt")
+	f.wantRequests(t, 2, imports/2)
+	c.do("get", "k").returns(imports - 1)
+	wantTokens(t, c, 1)
 }
 
 // testForeignTokens imports a good token among bad ones. The good one still counts.

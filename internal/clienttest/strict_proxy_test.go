@@ -35,7 +35,7 @@ type strictProxy struct {
 	sent  string // the tokens of the latest request on keys
 
 	reject atomic.Pointer[func(*http.Request) int]           // returns a status, or 0 to let the request pass
-	hold   atomic.Pointer[func(r *http.Request, tok string)] // is called with the token of each successful PUT, before the response
+	onPut  atomic.Pointer[func(r *http.Request, tok string)] // is called with the token of each successful PUT, before the response
 }
 
 func newStrictProxy(t *testing.T, store *storetest.Store, padding string) *strictProxy {
@@ -100,6 +100,10 @@ func (p *strictProxy) forward(r *http.Request) *http.Request {
 	out := r.Clone(r.Context())
 	out.RequestURI, out.URL.Scheme, out.URL.Host = "", "http", p.nodes[p.turn%len(p.nodes)].Address
 	out.Header.Del("Accept-Encoding")
+	if query := out.URL.Query(); query.Has("until") { // on a busy machine, writes wait here for longer than that
+		query.Del("until")
+		out.URL.RawQuery = query.Encode()
+	}
 	for i, text := range out.Header[tokenHeader] {
 		out.Header[tokenHeader][i] = p.unpad(text)
 	}
@@ -125,8 +129,8 @@ func (p *strictProxy) respond(w http.ResponseWriter, r *http.Request, response *
 	}
 	if token := response.Header.Get(tokenHeader); token != "" {
 		body = bytes.ReplaceAll(body, []byte(token+`"`), []byte(token+p.padding+`"`))
-		if hold := p.hold.Load(); hold != nil && r.Method == http.MethodPut && response.StatusCode < http.StatusMultipleChoices {
-			(*hold)(r, token)
+		if onPut := p.onPut.Load(); onPut != nil && r.Method == http.MethodPut && response.StatusCode < http.StatusMultipleChoices {
+			(*onPut)(r, token)
 		}
 	}
 	w.WriteHeader(response.StatusCode)

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import ssl
+import threading
 import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import NoReturn
 
 from ._compact import (
-    COMPACT_TIMEOUT, MAX_HEADER, MAX_IDLE, TOKEN_HEADER, exceeds, count_fitting, fold, merger, with_tokens,
+    COMPACT_TIMEOUT, MAX_HEADER, MAX_IDLE, TOKEN_HEADER, compact, count_fitting, fold, with_tokens,
 )
 from ._errors import Error, Unavailable
 from ._escape import path_of
@@ -15,7 +18,7 @@ from ._http import NETWORK_ERRORS, NotSent, WaitCheck, until
 from ._idempotency import RetryState
 from ._nodes import DISCOVERY_TIMEOUT, Node, Nodes
 from ._request import Reply, Request, read_reply
-from ._session import Session
+from ._session import MAX_DISPLACED, Session
 from ._token import CLUSTER_PREFIX_LEN
 
 MIN_BACKOFF, MAX_BACKOFF = 0.05, 1.0  # bounds of the backoff, in seconds, after a round in which all nodes failed
@@ -28,6 +31,7 @@ class Call:
 
     def __init__(self, nodes: Nodes, session: Session, request: Request, timeout: float) -> None:
         self._nodes, self._session, self._request = nodes, session, request
+        self._seen = session.texts()  # what the call depends on
         self._deadline = time.monotonic() + timeout
         self._read_timeout = FIRST_READ_TIMEOUT
         self._node: Node | None = None  # of the latest attempt
@@ -37,20 +41,26 @@ class Call:
     def run(self) -> Reply:
         self._session.enter()
         try:
-            return self._try_all_nodes()
+            with self._turn():
+                return self._try_all_nodes()
         finally:
-            if self._session.leave():
-                self._compact()
+            if self._session.leave() and self._node:  # merge the tokens left by concurrent calls
+                scope = self._request.key or self._request.scope
+                timeout = min(COMPACT_TIMEOUT, self._deadline - time.monotonic())
+                compact(self._nodes, self._node, self._session, scope, MAX_IDLE, timeout)
 
-    def _compact(self) -> None:
-        """Ask a node to merge the tokens left by concurrent calls. On failure the session is unchanged."""
-        tokens = self._session.texts(self._nodes.cluster_prefix)
-        timeout = min(COMPACT_TIMEOUT, self._deadline - time.monotonic())
-        if self._node and exceeds(tokens, MAX_IDLE) and timeout > 0:
-            scope = self._request.key or self._request.scope
-            merged = fold(tokens, MAX_IDLE, merger(self._nodes, self._node, scope, timeout))
-            if isinstance(merged, list):
-                self._session.replace(tokens, *merged)
+    @contextmanager
+    def _turn(self) -> Iterator[None]:
+        """Wait until the client has room for another call in flight."""
+        if self._session.skips_queue:
+            yield
+            return
+        if not self._nodes.queue.acquire(timeout=min(self._remaining(), threading.TIMEOUT_MAX)):
+            raise Unavailable("the call timed out before it started", self._request.key)
+        try:
+            yield
+        finally:
+            self._nodes.queue.release()
 
     def _try_all_nodes(self) -> Reply:
         backoff = MIN_BACKOFF
@@ -98,23 +108,28 @@ class Call:
     def _try_node(self, node: Node) -> Reply:
         """Send the request with the session's tokens, omitting any that the cluster rejects."""
         nodes, session, request = self._nodes, self._session, self._request
-        reply = self._send_with_tokens(node, request, session.texts(nodes.cluster_prefix))
+        reply = self._send_with_tokens(node, request, [t for t in self._seen if t.startswith(nodes.cluster_prefix)])
         if reply.code != "drop-metadata":
             return reply
         # The request was not applied. Find the valid tokens by sending a read with each one alone.
         cluster_prefix, nodes.cluster_prefix = nodes.cluster_prefix, ""
         read = Request("GET", path_of(request.key) if request.writes else request.path)
         pending, tried, good, bad = session.tokens(), set(), [], []
+        displaced = session.displaced()
         while pending:
-            if (token := pending.pop()) in tried:
+            if (token := pending.pop()).text in tried:
                 continue
-            tried.add(token)
+            tried.add(token.text)
             if self._send_with_tokens(node, read, [token.text]).code in ("drop-metadata", "denied"):
                 bad.append(token)
-                pending += token.displaced
+                pending += displaced.get(token.cluster_prefix, [])
             else:
                 good.append(token.text)
-        session.reject([t for t in bad if t.text[:CLUSTER_PREFIX_LEN] == cluster_prefix])  # keep other clusters' tokens
+        bad = [t for t in bad if t.cluster_prefix in (cluster_prefix, nodes.cluster_prefix)]  # keep other clusters'
+        session.reject(bad)
+        self._seen = session.texts()
+        if any(t.components and len(displaced.get(t.cluster_prefix, [])) == MAX_DISPLACED for t in bad):
+            return Reply("invalid", "an imported token is corrupt, and the session may have lost valid ones")
         reply = self._send_with_tokens(node, request, good)
         if reply.code == "drop-metadata":  # one of the reads failed to detect a bad token
             reply.code = "unavailable"

@@ -15,6 +15,7 @@ from ._escape import path_of
 from ._http import NETWORK_ERRORS, until
 from ._nodes import Node, Nodes
 from ._request import Reply, Request, read_reply
+from ._session import Session
 
 TOKEN_HEADER = "X-Causal-Metadata"
 MAX_HEADER = 4096  # bytes of tokens in a request header: half of nginx's default limit for a line
@@ -69,6 +70,15 @@ def merger(nodes: Nodes, node: Node, scope: str, timeout: float) -> Callable[[li
             return Reply("unavailable", str(error), cause=error.__cause__ or error)
 
     return read
+
+
+def compact(nodes: Nodes, node: Node, session: Session, scope: str, limit: int, timeout: float) -> None:
+    """Ask a node to merge the session's tokens if they exceed limit. On failure the session is unchanged."""
+    tokens = session.texts(nodes.cluster_prefix)
+    if exceeds(tokens, limit) and timeout > 0:
+        merged = fold(tokens, limit, merger(nodes, node, scope, timeout))
+        if isinstance(merged, list):
+            session.replace(tokens, *merged)
 
 
 def with_tokens(write: Request, tokens: list[str]) -> Request:

@@ -10,6 +10,7 @@ from typing import Any, Protocol
 
 from ._change import Change, Result
 from ._errors import Error, NotMet, OutcomeUnknown, Unavailable
+from ._session import Session
 
 RENEW_AFTER = 1 / 3  # fraction of the ttl
 SAFE_FRACTION = 0.95  # fraction of the ttl; the rest allows for clock differences
@@ -18,6 +19,7 @@ SAFE_FRACTION = 0.95  # fraction of the ttl; the rest allows for clock differenc
 class LeaseStore(Protocol):
     """The part of Store that a lease uses."""
 
+    _session: Session
     _timeout: float
 
     def session(self) -> LeaseStore:
@@ -44,6 +46,7 @@ class Lease:
         self.ended = threading.Event()
         """Set when the lease is released or lost, or may have expired."""
         self._renewer = store.session()  # renewals must not wait for the holder's causal dependencies
+        self._renewer._session.skips_queue = True
         if self._remaining(SAFE_FRACTION - RENEW_AFTER) < 0:  # a slow response used up most of the ttl
             self._renew(ttl)
         threading.Thread(target=self._keep_alive, name="sequitur lease", daemon=True).start()

@@ -23,6 +23,7 @@ DISCOVERY_RETRY_INTERVAL = 1.0  # seconds between discoveries after a failure
 DISCOVERY_TIMEOUT = 2.0  # for the status request to one node
 FAILURE_PENALTY = 2.0  # how long other nodes are preferred after a failure
 HEALTH_CHECK_TIME = 1.0  # the silence before a health check, and the timeout of the check
+MAX_CALLS = 256  # in flight; thousands of connections would make a busy node fail its health checks
 MAX_CACHED_KEYS = 10_000  # the number of keys whose shard is cached
 
 
@@ -61,6 +62,7 @@ def parse_node_url(text: str, scheme: str) -> str:
 class Nodes:
     def __init__(self, bases: Iterable[str], transport: Transport, discover: bool) -> None:
         self.transport = transport
+        self.queue = threading.Semaphore(MAX_CALLS)
         self.cluster_prefix = ""  # the common prefix of the cluster's tokens, once known
         self.mixed_until = -math.inf  # until then, some member is assumed not to support idempotency keys
         self._all = [Node(base, configured=True) for base in bases]

@@ -9,6 +9,7 @@ from collections.abc import Collection
 from ._token import CLUSTER_PREFIX_LEN, Token, prune
 
 _TOKEN = re.compile(r"[A-Za-z0-9_-]{%d,}" % (CLUSTER_PREFIX_LEN + 1))
+MAX_DISPLACED = 64  # tokens per cluster
 
 
 class Session:
@@ -21,7 +22,9 @@ class Session:
     def __init__(self) -> None:
         self._lock = threading.Lock()
         self._tokens: list[Token] = []
-        self._calls = 0  # in flight
+        self._displaced: dict[str, list[Token]] = {}
+        self._calls = 0  # in flight or queued
+        self.skips_queue = False  # its calls renew a lease, and do not count toward MAX_CALLS
 
     def tokens(self, cluster_prefix: str = "") -> list[Token]:
         with self._lock:
@@ -29,6 +32,11 @@ class Session:
 
     def texts(self, cluster_prefix: str = "") -> list[str]:
         return [token.text for token in self.tokens(cluster_prefix)]
+
+    def displaced(self) -> dict[str, list[Token]]:
+        """Return the latest tokens that were pruned in favor of imported ones, by cluster prefix."""
+        with self._lock:
+            return self._displaced
 
     def merge(self, seen: str) -> None:
         """Add a comma-separated list of tokens. Text that cannot be a token is skipped."""
@@ -42,17 +50,21 @@ class Session:
 
     def reject(self, tokens: Collection[Token]) -> None:
         """Remove tokens that the cluster has rejected, and restore those that they displaced."""
-        gone = {token.text for token in tokens}
-        self._update(gone, [t for token in tokens for t in token.displaced if t.text not in gone])
+        self._update({token.text for token in tokens}, [], restore=True)
 
-    def _update(self, gone: Collection[str], new: list[Token]) -> None:
+    def _update(self, gone: Collection[str], new: list[Token], restore: bool = False) -> None:
         with self._lock:
+            displaced = [token for tokens in self._displaced.values() for token in tokens if token.text not in gone]
             distinct = {token.text: token for token in self._tokens if token.text not in gone}
-            for token in new:
-                known = distinct.setdefault(token.text, token)
-                if known is not token and known.imported:
-                    known.displaced += token.displaced
+            for token in displaced + new if restore else new:
+                distinct.setdefault(token.text, token)
             self._tokens = prune(list(distinct.values()))
+            kept = {token.text for token in self._tokens}
+            dropped = {token.text: token for token in [*displaced, *distinct.values()] if token.text not in kept}
+            self._displaced = {
+                prefix: [token for token in dropped.values() if token.cluster_prefix == prefix][-MAX_DISPLACED:]
+                for prefix in {token.cluster_prefix for token in self._tokens if token.imported and token.components}
+            }
 
     def enter(self) -> None:
         """Record the start of a call."""

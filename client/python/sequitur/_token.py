@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import base64
 from collections import Counter
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from functools import cached_property
 from itertools import accumulate
 
@@ -19,13 +19,15 @@ EPOCH, CLOCK = -1, -2  # the components that are not replica ids
 class Token:
     text: str
     imported: bool  # it did not come from a node, so it may be corrupt
-    displaced: list[Token] = field(default_factory=list, repr=False)
-    """Tokens that were pruned because this imported token covers them. They are restored if it is corrupt."""
+
+    @property
+    def cluster_prefix(self) -> str:
+        return self.text[:CLUSTER_PREFIX_LEN]
 
     @cached_property
     def components(self) -> dict[tuple[str, int], int]:
         """The numbers in the token, by cluster and id. Nodes merge tokens by taking each maximum."""
-        return {(self.text[:CLUSTER_PREFIX_LEN], id): value for id, value in _decode(self.text).items()}
+        return {(self.cluster_prefix, id): value for id, value in _decode(self.text).items()}
 
 
 def _decode(text: str) -> dict[int, int]:
@@ -60,14 +62,10 @@ def prune(tokens: list[Token]) -> list[Token]:
             maxima[key] = max(value, maxima.get(key, 0))
     held = [[key for key, value in t.components.items() if value == maxima[key]] for t in tokens]
     holders = Counter(key for keys in held for key in keys)
-    kept, dropped = [], []
+    kept = []
     for token, keys in zip(tokens, held):
         if token.components and all(holders[key] > 1 for key in keys):
             holders.subtract(keys)
-            dropped.append(token)
         else:
             kept.append(token)
-    for token in kept:
-        if token.imported and token.components:
-            token.displaced += [t for t in dropped if t.text[:CLUSTER_PREFIX_LEN] == token.text[:CLUSTER_PREFIX_LEN]]
     return kept

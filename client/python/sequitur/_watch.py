@@ -12,12 +12,13 @@ from dataclasses import dataclass, field
 from http.client import HTTPResponse
 
 from ._call import MIN_BACKOFF, MAX_BACKOFF
-from ._compact import MAX_HEADER, TOKEN_HEADER, fold, merger
+from ._compact import COMPACT_TIMEOUT, MAX_HEADER, TOKEN_HEADER, compact, fold, merger
 from ._entry import Entry, entry_of, key_of
 from ._http import NETWORK_ERRORS, CONNECT_TIMEOUT
 from ._nodes import Node, Nodes
 from ._request import Reply, read_reply
 from ._session import Session
+from ._token import CLUSTER_PREFIX_LEN
 
 FIRST_EVENT_TIMEOUT = 15.0  # seconds before the first event; a node may queue a new watcher
 HEARTBEAT_TIMEOUT = 2.5  # seconds between events, which arrive every second
@@ -41,7 +42,6 @@ class Watch:
         self._nodes, self._session, self._path, self._prefix = nodes, session, path, prefix
         self._closed = threading.Event()
         self._last_event_id = ""  # the event id of the last complete step
-        self._session_token = ""  # the last token that this watch added to the session
         self._as_of = -math.inf
         self._steps = self._run()
 
@@ -120,14 +120,14 @@ class Watch:
                 node.record_contact(response)
                 if response.status != 200:
                     return read_reply(response, writes=False)
-                yield from self._read(response)
+                yield from self._read(node, response)
         except NETWORK_ERRORS as error:
             return Reply("unavailable", str(error), cause=error.__cause__ or error)
         except ValueError as error:
             return Reply("unavailable", f"the watch stream is not from a Sequitur node: {error}")
         return Reply("unavailable", "the node closed the watch stream")
 
-    def _read(self, response: HTTPResponse) -> Iterator[Step]:
+    def _read(self, node: Node, response: HTTPResponse) -> Iterator[Step]:
         step, began, elapsed = Step(), math.inf, 0.0
         for line in response:
             if self._closed.is_set():
@@ -149,7 +149,8 @@ class Watch:
             self._last_event_id = event["causal-metadata"]
             self._nodes.discover_if_due()
             if step.all or step.changes:
-                self._session.replace([self._session_token], self._last_event_id)
-                self._session_token = self._last_event_id
+                self._session.replace([], self._last_event_id)  # it need not cover the previous event's clock
+                self._nodes.cluster_prefix = self._last_event_id[:CLUSTER_PREFIX_LEN]
+                compact(self._nodes, node, self._session, self._prefix, MAX_HEADER, COMPACT_TIMEOUT)
                 yield step
                 step = Step()

@@ -1,18 +1,17 @@
-import {
-  COMPACT_TIMEOUT, countFitting, exceeds, fold, MAX_HEADER, MAX_IDLE, merger, TOKEN_HEADER, withTokens,
-} from "./compact.js";
+import { compact, countFitting, fold, MAX_HEADER, MAX_IDLE, TOKEN_HEADER, withTokens } from "./compact.js";
 import { StoreError } from "./errors.js";
 import { pathOf } from "./escape.js";
 import type { Node, Nodes } from "./nodes.js";
 import { RetryState } from "./idempotency.js";
 import { errorOf, isUntrusted, isUnsent, noReply, readReply, type Reply, type Request } from "./request.js";
-import type { Session } from "./session.js";
+import { MAX_DISPLACED, type Session } from "./session.js";
 import { now, Scope, sleep } from "./time.js";
 import { CLUSTER_PREFIX_LEN, type Token } from "./token.js";
 
 export const MIN_BACKOFF = 50; // bounds of the backoff, in ms, after a round in which all nodes failed
 export const MAX_BACKOFF = 1000;
 const FIRST_READ_TIMEOUT = 500; // ms that a read waits for its first node; doubles after each slow node
+const NOT_STARTED = "the call was canceled or timed out before it started";
 const FINAL_STATUSES = [409, 412, 422]; // these statuses are the result of a write; others concern only one attempt
 
 export interface CallOptions {
@@ -27,6 +26,7 @@ export interface CallOptions {
 export class Call {
   #readTimeout = FIRST_READ_TIMEOUT;
   #node?: Node; // of the latest attempt
+  #seen: string[]; // what the call depends on
   #failure: StoreError;
   readonly #retry: RetryState;
   readonly #attempts: Scope; // ends with the signal, or at the retry deadline
@@ -37,35 +37,29 @@ export class Call {
     private readonly request: Request,
     private readonly signal: AbortSignal,
   ) {
-    const reason = "the call was canceled or timed out before it started";
-    this.#failure = new StoreError("unavailable", reason, request.key, "", signal.reason);
+    this.#failure = new StoreError("unavailable", NOT_STARTED, request.key);
+    this.#seen = session.texts();
     this.#retry = new RetryState(nodes, request);
     this.#attempts = new Scope(signal);
   }
 
   async run(): Promise<Reply> {
-    this.session.calls++;
+    const { nodes, session, request, signal } = this;
+    session.calls++;
+    const hasTurn = !session.skipsQueue && (await nodes.queue.enter(signal));
     try {
+      if (signal.aborted) throw new StoreError("unavailable", NOT_STARTED, request.key, "", signal.reason);
       return await this.#tryAllNodes();
     } catch (error) {
       if (error === this.#failure) await this.#waitSettled(); // so that it cannot overwrite a later write
       throw error;
     } finally {
       this.#attempts.end();
-      if (--this.session.calls === 0) await this.#compact();
+      if (hasTurn) nodes.queue.leave();
+      if (--session.calls === 0 && this.#node) { // merge the tokens left by concurrent calls
+        await compact(nodes, this.#node, session, request.scope ?? request.key, MAX_IDLE, signal);
+      }
     }
-  }
-
-  /** Asks a node to merge the tokens left by concurrent calls. On failure the session is unchanged. */
-  async #compact(): Promise<void> {
-    const { nodes, session, request } = this;
-    const tokens = session.texts(nodes.clusterPrefix);
-    const node = this.#node;
-    if (!node || !exceeds(tokens, MAX_IDLE)) return;
-    const timeout = new Scope(this.signal, COMPACT_TIMEOUT);
-    const merged = await fold(tokens, MAX_IDLE, merger(nodes, node, request.scope ?? request.key, timeout.signal));
-    timeout.end();
-    if (Array.isArray(merged)) session.replace(tokens, ...merged);
   }
 
   async #tryAllNodes(): Promise<Reply> {
@@ -106,7 +100,8 @@ export class Call {
   /** Sends the request with the session's tokens, omitting any that the cluster rejects. */
   async #tryNode(node: Node): Promise<Reply> {
     const { nodes, session, request } = this;
-    const first = await this.#sendWithTokens(node, request, session.texts(nodes.clusterPrefix));
+    const seen = this.#seen.filter((text) => text.startsWith(nodes.clusterPrefix));
+    const first = await this.#sendWithTokens(node, request, seen);
     if (first.code !== "drop-metadata") return first;
     // The request was not applied. Find the valid tokens by sending a read with each one alone.
     const { clusterPrefix } = nodes;
@@ -115,16 +110,23 @@ export class Call {
     const path = request.method === "GET" ? request.path : pathOf(request.key);
     const bad: Token[] = [];
     const pending = new Set(session.tokens());
+    const { displaced } = session;
     for (const token of pending) {
       const { code } = await this.#sendWithTokens(node, { method: "GET", path, key: request.key }, [token.text]);
       if (code === "drop-metadata" || code === "denied") {
         bad.push(token);
-        for (const other of token.displaced) pending.add(other);
+        for (const other of displaced.get(token.clusterPrefix) ?? []) pending.add(other);
       } else {
         good.push(token.text);
       }
     }
-    session.reject(bad.filter((token) => token.clusterPrefix === clusterPrefix)); // keep other clusters' tokens
+    const own = bad.filter((token) => [clusterPrefix, nodes.clusterPrefix].includes(token.clusterPrefix));
+    session.reject(own); // keep other clusters' tokens
+    this.#seen = session.texts();
+    if (own.some((token) => token.components.size > 0 && displaced.get(token.clusterPrefix)?.length === MAX_DISPLACED)) {
+      const reason = "an imported token is corrupt, and the session may have lost valid ones";
+      return { code: "invalid", reason };
+    }
     const reply = await this.#sendWithTokens(node, request, good);
     return reply.code === "drop-metadata" ? { ...reply, code: "unavailable" } : reply; // a read missed a bad token
   }

@@ -5,11 +5,13 @@
 import { pathOf } from "./escape.js";
 import type { Node, Nodes } from "./nodes.js";
 import { noReply, readReply, type Reply, type Request } from "./request.js";
+import type { Session } from "./session.js";
+import { Scope } from "./time.js";
 
 export const TOKEN_HEADER = "X-Causal-Metadata";
 export const MAX_HEADER = 4096; // bytes of tokens in a request header: half of nginx's default limit for a line
 export const MAX_IDLE = 1024; // in a session with no call in flight: they fit a response header or cookies
-export const COMPACT_TIMEOUT = 2000;
+const COMPACT_TIMEOUT = 2000;
 const MERGE_SUFFIX = ".sequitur-merge";
 
 type Read = (tokens: string[]) => Promise<Reply>;
@@ -59,6 +61,18 @@ export function merger(nodes: Nodes, node: Node, scope: string, signal: AbortSig
       return noReply(error);
     }
   };
+}
+
+/** Asks a node to merge the session's tokens if they exceed `limit`. On failure the session is unchanged. */
+export async function compact(
+  nodes: Nodes, node: Node, session: Session, scope: string, limit: number, signal: AbortSignal,
+): Promise<void> {
+  const tokens = session.texts(nodes.clusterPrefix);
+  if (!exceeds(tokens, limit)) return;
+  const timeout = new Scope(signal, COMPACT_TIMEOUT);
+  const merged = await fold(tokens, limit, merger(nodes, node, scope, timeout.signal));
+  timeout.end();
+  if (Array.isArray(merged)) session.replace(tokens, ...merged);
 }
 
 /** Returns a copy of a write with tokens in its body. Unlike `fold`, this needs no permission to read. */

@@ -8,7 +8,6 @@ const SAFE_FRACTION = 0.95; // fraction of the ttl; the rest allows for clock di
 
 /** The part of `Store` that a lease uses. */
 export interface LeaseStore {
-  session(): LeaseStore;
   write(changes: readonly Change[], options?: CallOptions): Promise<Result[]>;
 }
 
@@ -21,10 +20,10 @@ export class Lease {
   readonly #scope = new Scope();
   /** Aborts when the lease is released or lost, or may have expired. */
   readonly signal = this.#scope.signal;
-  readonly #renewer: LeaseStore; // renewals must not wait for the holder's causal dependencies
 
   private constructor(
     private readonly store: LeaseStore,
+    private readonly renewer: LeaseStore,
     readonly key: string,
     private readonly value: unknown,
     private readonly ttl: number,
@@ -32,13 +31,14 @@ export class Lease {
   ) {
     this.number = (value as { number: number }).number;
     this.holding = { key, ifLease: this.number };
-    this.#renewer = store.session();
   }
 
-  static async take(store: LeaseStore, key: string, holder: unknown, ttl: number, signal?: AbortSignal): Promise<Lease> {
+  static async take(
+    store: LeaseStore, renewer: LeaseStore, key: string, holder: unknown, ttl: number, signal?: AbortSignal,
+  ): Promise<Lease> {
     const since = now();
     const [result] = await store.write([{ key, lease: holder, ttl }], { signal });
-    const lease = new Lease(store, key, result?.value, ttl, since);
+    const lease = new Lease(store, renewer, key, result?.value, ttl, since);
     if (lease.#remaining(SAFE_FRACTION - RENEW_AFTER) === 0) await lease.#renew(signal); // most of the ttl has passed
     void lease.#keepAlive();
     return lease;
@@ -66,7 +66,7 @@ export class Lease {
 
   async #renew(signal?: AbortSignal): Promise<void> {
     const since = now();
-    await this.#renewer.write([{ ...this.holding, value: this.value, ttl: this.ttl }], { signal });
+    await this.renewer.write([{ ...this.holding, value: this.value, ttl: this.ttl }], { signal });
     this.since = since;
   }
 

@@ -1,4 +1,5 @@
 import { StoreError } from "./errors.js";
+import { Queue } from "./queue.js";
 import { now, Scope, sleep } from "./time.js";
 
 const DISCOVERY_INTERVAL = 30_000; // ms between discoveries, while there are calls
@@ -68,6 +69,7 @@ export function parseNodeUrl(text: string): string {
 export class Nodes {
   clusterPrefix = ""; // the common prefix of the cluster's tokens, once known
   mixedUntil = -Infinity; // until then, some member is assumed not to support idempotency keys
+  readonly queue = new Queue();
   #all: Node[];
   readonly #owners = new Map<string, string>();
   readonly #headers: Record<string, string>;

@@ -1,5 +1,7 @@
 import { CLUSTER_PREFIX_LEN, prune, Token } from "./token.js";
 
+export const MAX_DISPLACED = 64; // tokens per cluster
+
 const isToken = (text: string) => text.length > CLUSTER_PREFIX_LEN && /^[\w-]+$/.test(text);
 
 /**
@@ -8,8 +10,12 @@ const isToken = (text: string) => text.length > CLUSTER_PREFIX_LEN && /^[\w-]+$/
  * become redundant.
  */
 export class Session {
-  /** The number of calls in flight. */
+  /** The number of calls in flight or queued. */
   calls = 0;
+  /** Its calls renew a lease, and do not count toward the limit of calls in flight. */
+  skipsQueue = false;
+  /** The latest tokens that were pruned in favor of imported ones, by cluster prefix. */
+  displaced: ReadonlyMap<string, Token[]> = new Map();
   #tokens: Token[] = [];
 
   tokens(clusterPrefix = ""): Token[] {
@@ -34,17 +40,21 @@ export class Session {
 
   /** Removes tokens that the cluster has rejected, and restores those that they displaced. */
   reject(tokens: Token[]): void {
-    const gone = new Set(tokens.map(({ text }) => text));
-    this.#update(gone, tokens.flatMap(({ displaced }) => displaced).filter(({ text }) => !gone.has(text)));
+    this.#update(new Set(tokens.map(({ text }) => text)), [], true);
   }
 
-  #update(gone: Set<string>, added: Token[]): void {
+  #update(gone: Set<string>, added: Token[], restore = false): void {
+    const displaced = [...this.displaced.values()].flat().filter(({ text }) => !gone.has(text));
     const distinct = new Map(this.#tokens.filter(({ text }) => !gone.has(text)).map((token) => [token.text, token]));
-    for (const token of added) {
-      const known = distinct.get(token.text);
-      if (!known) distinct.set(token.text, token);
-      else if (known !== token && known.imported) for (const other of token.displaced) known.displaced.push(other);
+    for (const token of restore ? [...displaced, ...added] : added) {
+      if (!distinct.has(token.text)) distinct.set(token.text, token);
     }
     this.#tokens = prune([...distinct.values()]);
+    const dropped = new Map([...displaced, ...distinct.values()].map((token) => [token.text, token]));
+    for (const { text } of this.#tokens) dropped.delete(text);
+    const unverified = this.#tokens.filter(({ imported, components }) => imported && components.size > 0);
+    this.displaced = new Map([...new Set(unverified.map((token) => token.clusterPrefix))].map((prefix) => [
+      prefix, [...dropped.values()].filter((token) => token.clusterPrefix === prefix).slice(-MAX_DISPLACED),
+    ]));
   }
 }

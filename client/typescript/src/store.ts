@@ -165,7 +165,9 @@ export class Store {
 
   /** Acquires a lease and renews it until it ends. Fails with "not-met" if it is already held. */
   async tryAcquire(key: string, holder: unknown, { ttl, signal }: LeaseOptions): Promise<Lease> {
-    return Lease.take(this, key, holder, seconds(ttl), signal);
+    const renewer = this.session(); // renewals must not wait for the holder's causal dependencies or queued calls
+    renewer.#session.skipsQueue = true;
+    return Lease.take(this, renewer, key, holder, seconds(ttl), signal);
   }
 
   /** Waits until a lease is free and acquires it. Fails with "not-met" if it is still held after `waitMs`. */

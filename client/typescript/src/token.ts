@@ -5,8 +5,6 @@ const HEADER = 9; // bytes before the numbers of a token
 const MAC = 8; // bytes after them
 
 export class Token {
-  /** Tokens that were pruned because this imported token covers them. They are restored if it is corrupt. */
-  readonly displaced: Token[] = [];
   #components?: Map<string, bigint>;
 
   /** An imported token did not come from a node, so it may be corrupt. */
@@ -66,7 +64,6 @@ export function prune(tokens: Token[]): Token[] {
     }
   }
   const kept: Token[] = [];
-  const dropped: Token[] = [];
   for (const token of tokens) {
     const held = [...token.components].flatMap(([key, value]) => {
       const maximum = maxima.get(key);
@@ -74,13 +71,9 @@ export function prune(tokens: Token[]): Token[] {
     });
     if (token.components.size > 0 && held.every(({ holders }) => holders > 1)) {
       for (const maximum of held) maximum.holders--;
-      dropped.push(token);
     } else {
       kept.push(token);
     }
-  }
-  for (const token of kept.filter(({ imported, components }) => imported && components.size > 0)) {
-    for (const other of dropped) if (other.clusterPrefix === token.clusterPrefix) token.displaced.push(other);
   }
   return kept;
 }

@@ -1,10 +1,11 @@
 import { MIN_BACKOFF, MAX_BACKOFF } from "./call.js";
-import { fold, MAX_HEADER, merger, TOKEN_HEADER } from "./compact.js";
+import { compact, fold, MAX_HEADER, merger, TOKEN_HEADER } from "./compact.js";
 import { entryOf, keyOf, type Entry, type ListedEntry } from "./entry.js";
 import type { Node, Nodes } from "./nodes.js";
 import { errorOf, isUntrusted, noReply, readReply, type Reply } from "./request.js";
 import type { Session } from "./session.js";
 import { now, Scope, sleep } from "./time.js";
+import { CLUSTER_PREFIX_LEN } from "./token.js";
 
 const FIRST_EVENT_TIMEOUT = 15_000; // ms before the first event; a node may queue a new watcher
 const HEARTBEAT_TIMEOUT = 2500; // ms between events, which arrive every second
@@ -30,7 +31,6 @@ interface Event {
 /** An async iterable of steps. It resumes at another node if its node fails, and ends when its signal aborts. */
 export class Watch<T = unknown> implements AsyncIterable<Step<T>> {
   #lastEventId = ""; // the event id of the last complete step
-  #sessionToken = ""; // the last token that this watch added to the session
   #asOf = -Infinity;
 
   constructor(
@@ -83,7 +83,8 @@ export class Watch<T = unknown> implements AsyncIterable<Step<T>> {
       }
       const response = await this.nodes.send(node, this.path, { headers, signal: scope.signal });
       if (response.status !== 200 || !response.body) return await readReply(response, false);
-      yield* this.#read(lines(response.body, scope, () => (hasHeartbeat() ? HEARTBEAT_TIMEOUT : FIRST_EVENT_TIMEOUT)));
+      const idleTimeout = () => (hasHeartbeat() ? HEARTBEAT_TIMEOUT : FIRST_EVENT_TIMEOUT);
+      yield* this.#read(node, lines(response.body, scope, idleTimeout));
       return { code: "unavailable", reason: "the node closed the watch stream" };
     } catch (error) {
       return noReply(error);
@@ -92,7 +93,7 @@ export class Watch<T = unknown> implements AsyncIterable<Step<T>> {
     }
   }
 
-  async *#read(stream: AsyncIterable<string>): AsyncGenerator<Step<T>, void> {
+  async *#read(node: Node, stream: AsyncIterable<string>): AsyncGenerator<Step<T>, void> {
     let step: Step<T> = { all: false, changes: new Map() };
     let began = Infinity;
     let elapsed = 0;
@@ -112,8 +113,9 @@ export class Watch<T = unknown> implements AsyncIterable<Step<T>> {
       this.#lastEventId = event["causal-metadata"];
       this.nodes.discoverIfDue();
       if (step.all || step.changes.size > 0) {
-        this.session.replace([this.#sessionToken], this.#lastEventId);
-        this.#sessionToken = this.#lastEventId;
+        this.session.replace([], this.#lastEventId); // it need not cover the previous event's clock
+        this.nodes.clusterPrefix = this.#lastEventId.slice(0, CLUSTER_PREFIX_LEN);
+        await compact(this.nodes, node, this.session, this.prefix, MAX_HEADER, this.signal);
         yield step;
         step = { all: false, changes: new Map() };
       }

@@ -13,7 +13,6 @@ from typing import Any
 from unittest import mock
 
 import sequitur
-from sequitur._call import Call
 
 Object = dict[str, Any]
 
@@ -43,20 +42,14 @@ def together(name: str, *commands: list[Any]) -> None:
 
 
 def burst(name: str, *commands: list[Any]) -> None:
-    """Run commands in a thread each, and hold them until all have taken the session's tokens.
+    """Run commands in a thread each. Hold them in the queue until all have begun, then run eight at a time."""
+    begun, turns = threading.Barrier(len(commands)), threading.Semaphore(8)
 
-    A proxy cannot hold them: 1,000 threads that poll their sockets starve the interpreter.
-    """
-    started, sending, thread = threading.Barrier(len(commands)), threading.Semaphore(8), threading.local()
-    send = Call._send
+    def acquire(timeout: float) -> bool:
+        begun.wait()
+        return turns.acquire(timeout=timeout)
 
-    def gated(*arguments: Any) -> Any:
-        if not hasattr(thread, "started"):
-            thread.started = started.wait()
-        with sending:
-            return send(*arguments)
-
-    with mock.patch.object(Call, "_send", gated):
+    with mock.patch.object(stores[name]._nodes, "queue", mock.Mock(acquire=acquire, release=turns.release)):
         together(name, *commands)
 
 
