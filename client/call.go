@@ -73,7 +73,7 @@ type callState struct {
 	session    *session
 	tokens     []string // the session's tokens when the call began, except those that the cluster has rejected
 	seen       []string // the tokens to send in this round
-	oneCluster bool     // a request was rejected for its tokens, so send those of one cluster at a time
+	oneCluster bool     // after a drop-metadata error, send the tokens of one cluster at a time
 	nodes      []*node  // the nodes of this round, in order of preference
 	tried      int      // the number of nodes tried in this round
 	inFlight   []*node  // nodes whose response is pending, in the order of sending

@@ -29,7 +29,7 @@ func (b *clusterPrefix) learn(token string) {
 	b.text = prefixOf(token)
 }
 
-// forget clears the prefix if it is that of token, and reports whether it was.
+// forget clears the prefix if token has it, and reports whether it was cleared.
 func (b *clusterPrefix) forget(token string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
