@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 )
 
@@ -31,10 +32,12 @@ func (s *Store) call(ctx context.Context, r *request) (*nodeResponse, error) {
 	if reason := s.nodes.configError(); reason != "" {
 		return nil, &Error{Code: Invalid, Key: r.key, Reason: reason}
 	}
+	endTurn := func() {}
 	if !sess.skipsQueue {
 		select {
 		case s.inFlight <- struct{}{}:
-			defer func() { <-s.inFlight }()
+			endTurn = sync.OnceFunc(func() { <-s.inFlight })
+			defer endTurn()
 		case <-ctx.Done():
 		}
 	}
@@ -51,7 +54,9 @@ func (s *Store) call(ctx context.Context, r *request) (*nodeResponse, error) {
 		if reason := c.giveUpReason(ctx); reason != "" {
 			return nil, c.unknownError(ctx, reason)
 		}
-		c.sendNext(ctx)
+		if c.sendNext(ctx); len(c.inFlight) == 0 {
+			endTurn() // every node has failed; retries for an unavailable shard must not hold up calls for the others
+		}
 		if answer, done, err := c.wait(ctx); done {
 			return answer, err
 		}

@@ -70,6 +70,31 @@ func testQueue(t *testing.T, d *driver) {
 	c.do(puts...).succeeds()
 }
 
+// testQueueBehindRetries checks that calls that are retrying let queued calls start. The node rejects each write until it
+// has seen all of them.
+func testQueueBehindRetries(t *testing.T, d *driver) {
+	const calls = 260
+	var mu sync.Mutex
+	seen := make(map[string]bool)
+	c := d.openPinned("a", 50, fakeNode(t, func(w http.ResponseWriter, r *http.Request) {
+		mu.Lock()
+		seen[r.URL.Path] = true
+		all := len(seen) >= calls
+		mu.Unlock()
+		if !all {
+			w.WriteHeader(http.StatusServiceUnavailable)
+			fmt.Fprint(w, `{"error":"Shard is down","code":"unavailable","message":"Error in PUT"}`)
+			return
+		}
+		fmt.Fprintf(w, `{"message":"ok","causal-metadata":%q}`, opaque)
+	}))
+	puts := list{"together"}
+	for i := range calls {
+		puts = append(puts, list{"put", fmt.Sprint("app/", i), i})
+	}
+	c.do(puts...).succeeds()
+}
+
 // watchTokens consumes a step for each token from a fake node, and returns the session. The node merges tokens by
 // returning the last one.
 func watchTokens(t *testing.T, d *driver, tokens ...string) string {

@@ -44,6 +44,7 @@ var sizeCases = map[string]func(*testing.T, *driver){
 	"merging fails":             testMergingFails,
 	"merging in a partition":    testMergingInPartition,
 	"queue":                     testQueue,
+	"queue behind retries":      testQueueBehindRetries,
 	"watch keeps the clock":     testWatchKeepsClock,
 	"watch, opaque tokens":      testWatchOpaqueTokens,
 }

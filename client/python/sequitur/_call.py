@@ -5,8 +5,6 @@ from __future__ import annotations
 import ssl
 import threading
 import time
-from collections.abc import Iterator
-from contextlib import contextmanager
 from typing import NoReturn
 
 from ._compact import (
@@ -35,31 +33,32 @@ class Call:
         self._deadline = time.monotonic() + timeout
         self._read_timeout = FIRST_READ_TIMEOUT
         self._node: Node | None = None  # of the latest attempt
+        self._has_turn = False  # it counts toward MAX_CALLS
         self._retry = RetryState(nodes, request)
         self._failure: Error = Unavailable("no node responded in time", request.key)
 
     def run(self) -> Reply:
         self._session.enter()
         try:
-            with self._turn():
-                return self._try_all_nodes()
+            self._await_turn()
+            return self._try_all_nodes()
         finally:
+            self._end_turn()
             if self._session.leave() and self._node:  # merge the tokens left by concurrent calls
                 scope = self._request.key or self._request.scope
                 timeout = min(COMPACT_TIMEOUT, self._deadline - time.monotonic())
                 compact(self._nodes, self._node, self._session, scope, MAX_IDLE, timeout)
 
-    @contextmanager
-    def _turn(self) -> Iterator[None]:
+    def _await_turn(self) -> None:
         """Wait until the client has room for another call in flight."""
-        if self._session.skips_queue:
-            yield
-            return
-        if not self._nodes.queue.acquire(timeout=min(self._remaining(), threading.TIMEOUT_MAX)):
-            raise Unavailable("the call timed out before it started", self._request.key)
-        try:
-            yield
-        finally:
+        if not self._session.skips_queue:
+            self._has_turn = self._nodes.queue.acquire(timeout=min(self._remaining(), threading.TIMEOUT_MAX))
+            if not self._has_turn:
+                raise Unavailable("the call timed out before it started", self._request.key)
+
+    def _end_turn(self) -> None:
+        if self._has_turn:
+            self._has_turn = False
             self._nodes.queue.release()
 
     def _try_all_nodes(self) -> Reply:
@@ -77,6 +76,7 @@ class Call:
                 untrusted &= isinstance(reply.cause, ssl.SSLCertVerificationError)
             if untrusted or self._retry.should_give_up():  # retrying cannot help
                 self._give_up()
+            self._end_turn()  # retries for an unavailable shard must not hold up calls for the others
             time.sleep(min(backoff, self._remaining()))
             backoff = min(2 * backoff, MAX_BACKOFF)
 

@@ -28,6 +28,7 @@ export class Call {
   #node?: Node; // of the latest attempt
   #seen: string[]; // what the call depends on
   #failure: StoreError;
+  #hasTurn = false; // it counts toward the limit of the queue
   readonly #retry: RetryState;
   readonly #attempts: Scope; // ends with the signal, or at the retry deadline
 
@@ -46,7 +47,7 @@ export class Call {
   async run(): Promise<Reply> {
     const { nodes, session, request, signal } = this;
     session.calls++;
-    const hasTurn = !session.skipsQueue && (await nodes.queue.enter(signal));
+    this.#hasTurn = !session.skipsQueue && (await nodes.queue.enter(signal));
     try {
       if (signal.aborted) throw new StoreError("unavailable", NOT_STARTED, request.key, "", signal.reason);
       return await this.#tryAllNodes();
@@ -55,7 +56,7 @@ export class Call {
       throw error;
     } finally {
       this.#attempts.end();
-      if (hasTurn) nodes.queue.leave();
+      this.#endTurn();
       if (--session.calls === 0 && this.#node) { // merge the tokens left by concurrent calls
         await compact(nodes, this.#node, session, request.scope ?? request.key, MAX_IDLE, signal);
       }
@@ -73,8 +74,14 @@ export class Call {
         untrusted &&= isUntrusted(reply.cause);
       }
       if (untrusted || this.#retry.shouldGiveUp()) throw this.#failure; // retrying cannot help
+      this.#endTurn(); // retries for an unavailable shard must not hold up calls for the others
       await sleep(backoff, this.#attempts.signal);
     }
+  }
+
+  #endTurn(): void {
+    if (this.#hasTurn) this.nodes.queue.leave();
+    this.#hasTurn = false;
   }
 
   /** Reports whether `reply` is the result of the call. Throws if the call must not be retried. */
