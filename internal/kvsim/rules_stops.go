@@ -187,6 +187,7 @@ var _ = stopsRules.define(rule{
 		case !r.failedInOrder(o.number), s.stopping.asked, !ofRun[service](r).owed[o.number], r.servers[s.index] != s:
 		case f.outcome == refused && r.mayRefuse(o.number, o.status()):
 		case f.outcome == unknown && s.adopted == nil && slices.Contains(ofRun[service](r).shardless, f.life) && r.excused(goesAtOnce, f.invoked):
+		case f.outcome == unknown && r.timedOutBeforeLeaseholder(s, o.number):
 		case f.outcome != timedOut:
 			return fmt.Errorf("%s was up all the time, and answers %s with \"%s\"; %s", r.names[s.index], plan.name(), o.status(), others)
 		case plan.Copies == core.CopiesOne && f.returned-f.invoked >= 5*netsim.Second:
@@ -202,6 +203,18 @@ func (r *run) failedInOrder(number int32) bool {
 	return r.rolling.orderly && r.plan[number].Op.Follows() && f.outcome != succeeded && !r.disturbed(f.invoked) &&
 		!(f.outcome == unknown && fewCounters.holds(r, f.invoked) && r.excused(inDoubt, f.invoked)) &&
 		!(r.plan[number].If != always && r.excused(slowVotes, f.invoked))
+}
+
+// timedOutBeforeLeaseholder reports whether s gave up on a conditional write or transaction during a change of owners,
+// with a ForwardTimeout that ends before another node's wait for the leader lease does. The rejection that SPEC §32
+// allows then arrives too late. This needs nodes with different timeouts.
+func (r *run) timedOutBeforeLeaseholder(s *server, number int32) bool {
+	f, plan, timeout := &r.opStates[number], &r.plan[number], s.settings.ForwardTimeout
+	waitsLonger := func(other *server) bool {
+		return other != nil && mandate.WaitForLease(other.settings.ForwardTimeout) >= timeout
+	}
+	return (plan.If != always || plan.isTxn()) && ofRun[service](r).rearranged >= f.invoked &&
+		f.returned-f.invoked >= netsim.Time(timeout) && slices.ContainsFunc(r.servers, waitsLonger) && r.excused(senderIsShorter, f.invoked)
 }
 
 // mayRefuse tells whether a server that was up all the time may answer that an operation was not done.
