@@ -17,6 +17,7 @@
 //	operation_text.go           operations as capsule lines
 //	variety.go, escape.go       unusual request shapes; escaping of keys and values
 //	txn.go, txn_text.go         idempotent and multi-key writes, counters, sets and leases
+//	key_families.go             the keys that they use
 //	faults.go                   fault generation
 //	initial_members.go          scenarios that remove or wipe the initial members
 //	rolling_restart.go          rolling restarts

@@ -180,7 +180,9 @@ func answers[B wire.Body](r *run, such func(B) bool) bool {
 	return false
 }
 
-// rules holds all rules in order of definition. It does not change after initialization.
+// rules holds all rules in order of initialization, and does not change afterwards. A run that violates several rules
+// reports the first, and capsules record its name. Go delays a rule that uses a variable from a file whose name sorts
+// later, so moving such a variable can change the order.
 var rules []*rule
 
 // define registers a rule in group p.
