@@ -306,7 +306,10 @@ var table = []row{
 		packages:  "./internal/shelltest",
 		testAllow: []string{"./cmd/simulate/planted", "./netsim", "./netsim/lab", "./netsim/netsimtest", "./netsim/program", "./netsim/program/programtest"},
 	},
-	{packages: "./internal/clienttest", testAllow: []string{"./client/...", "./core", "./core/causal", "./core/codec", "./httpnode", "./internal/door"}},
+	{
+		packages:  "./internal/clienttest",
+		testAllow: []string{"./client/...", "./core", "./core/causal", "./core/codec", "./core/hlc", "./core/token", "./httpnode", "./internal/door"},
+	},
 	{packages: "./internal/apps", allow: []string{"./client"}, testAllow: []string{"./client/storetest", "./internal/apps"}},
 	{packages: "./internal/dockertest", testAllow: []string{"./internal/apitest"}},
 	{
