@@ -43,7 +43,8 @@ test: ## run the quick tests
 test-all: ## run all tests, with many more random runs
 	go test -timeout 30m -vet=off ./...
 
-check: lint test ## what to run before a commit
+check: lint test ## what to run before a commit: lint, and the quick and slow tests
+	./scripts/test slow
 
 fmt: $(GOLANGCI) ## format all Go files
 	$(GOLANGCI) fmt
