@@ -1,4 +1,4 @@
-# The fast second layer: the law of the architecture is internal/archtest.
+# The fast second layer: the law of the architecture is internal/test/arch.
 # Run it with "make lint", which installs the pinned version into bin/.
 version: "2"
 
@@ -36,7 +36,7 @@ linters:
         alone:
           files: ["**/netsim/*.go", "**/checker/*.go", "!$test"]
           list-mode: lax
-          allow: [github.com/sequitur-kv/sequitur/internal/held, github.com/sequitur-kv/sequitur/checker/internal]
+          allow: [github.com/sequitur-kv/sequitur/internal/base/outbox, github.com/sequitur-kv/sequitur/checker/internal]
           deny:
             - {pkg: github.com/sequitur-kv/sequitur, desc: netsim and checker serve any state machine}
         pure:

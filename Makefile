@@ -60,11 +60,11 @@ test-with: ## run tests that need more than Go: WHAT=race, 386, wasm, pages, cli
 
 test-releases: ## compare this tree with each release: WHAT=names (exported names, flags) or upgrade (one store of both); default: both
 	$(if $(filter-out names upgrade,$(WHAT)),$(error WHAT is names or upgrade))
-	$(if $(filter names,$(or $(WHAT),names)),cd internal/released && go test -count=1)
+	$(if $(filter names,$(or $(WHAT),names)),cd internal/test/compat && go test -count=1)
 	$(if $(filter upgrade,$(or $(WHAT),upgrade)),./scripts/test-upgrade)
 
 test-shell: ## crash kvnode, with Pebble in it, at any write, in the simulator (NETSIM_FOR=1h for fresh seeds)
-	SHELL_TEST=1 go test -count=1 -timeout 0 -v ./internal/shelltest
+	SHELL_TEST=1 go test -count=1 -timeout 0 -v ./internal/test/shell
 
 test-programs: ## run other programs in the simulator: WHAT=libraries, servers, queue or versions; default: all (half an hour)
 	SEEDS=$(SEEDS) GO=$(GO) ./scripts/test-programs $(WHAT)
@@ -83,7 +83,7 @@ bench: ## print the table of speeds (seven minutes), or measure WHAT=go, ceiling
 	@BENCH='$(BENCH)' BENCHTIME=$(BENCHTIME) BASE=$(BASE) ./scripts/bench $(WHAT)
 
 soak: ## use and disturb a store of processes for MINUTES=10, judge every answer, and draw how it was (soak.html)
-	go run ./internal/loadtest soak $(if $(MINUTES),-for $(MINUTES)m)
+	go run ./internal/tools/bench soak $(if $(MINUTES),-for $(MINUTES)m)
 
 sweep: ## simulate fresh seeds (or SEEDS=A..B)
 	go run ./cmd/simulate $(if $(SEEDS),sweep --seeds $(SEEDS))

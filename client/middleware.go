@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sequitur-kv/sequitur/internal/jar"
+	"github.com/sequitur-kv/sequitur/internal/base/cookie"
 )
 
 // Handler returns middleware that continues the session of a calling service, which sends it with a [Transport].
@@ -21,7 +21,7 @@ func CookieHandler(next http.Handler) http.Handler { return sessionHandler(next,
 
 func sessionHandler(next http.Handler, cookies bool) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		kept := jar.Sent(r)
+		kept := cookie.Sent(r)
 		ctx := r.Context()
 		if _, within := ctx.Value(sessionKey{}).(*session); !within { // an outer Handler may have added a session
 			ctx = WithSession(ctx, slices.Concat(r.Header[tokenHeader], kept)...)
@@ -36,7 +36,7 @@ func sessionHandler(next http.Handler, cookies bool) http.Handler {
 			w.Header().Add("Vary", tokenHeader) // a cached response is valid only for this session state
 			if cookies {
 				w.Header().Add("Vary", "Cookie")
-				jar.Keep(w.Header(), r, splitTokens(Seen(ctx)), kept)
+				cookie.Keep(w.Header(), r, splitTokens(Seen(ctx)), kept)
 			}
 		}}
 		defer p.setHeadersOnce()

@@ -12,7 +12,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/held"
+	"github.com/sequitur-kv/sequitur/internal/base/outbox"
 )
 
 // cluster runs machines over a network and disks that the test controls. Nothing happens on its own: messages stay in
@@ -61,8 +61,8 @@ type node struct {
 	log        [][]core.Record
 	before     [][]core.Record // the log before the last wipe
 	durable    core.Position
-	sends      held.Queue[core.Position, core.Send]
-	answers    held.Queue[core.Position, answer]
+	sends      outbox.Queue[core.Position, core.Send]
+	answers    outbox.Queue[core.Position, answer]
 }
 
 // answer is a response with a copy of its token, whose buffer the machine reuses.

@@ -15,7 +15,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/peers"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
 )
 
 // shape is an input designed to use as much memory as possible for its size.

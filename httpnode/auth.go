@@ -9,13 +9,13 @@ import (
 	"github.com/julienschmidt/httprouter"
 
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/door"
-	"github.com/sequitur-kv/sequitur/internal/peers"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
+	"github.com/sequitur-kv/sequitur/internal/auth"
 )
 
 // Doors configures TLS and authentication. The zero value allows all access. Peer authentication works only if the
 // node is served by Run, not if the caller serves Handler itself.
-type Doors = door.Config
+type Doors = auth.Config
 
 // checkOpenPaths returns an error if one of the paths cannot be exempted from authentication.
 func checkOpenPaths(paths []string) error {
@@ -73,7 +73,7 @@ func (n *Node) checkConnection(next http.Handler) http.Handler {
 		return next
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		conn, _ := r.Context().Value(connKey{}).(*door.Conn)
+		conn, _ := r.Context().Value(connKey{}).(*auth.Conn)
 		if conn != nil {
 			r.TLS = conn.TLS() // package door terminates TLS, so net/http has not set it
 		}
@@ -97,7 +97,7 @@ func (n *Node) checkConnection(next http.Handler) http.Handler {
 
 // authorized wraps the handler of a route with authentication, the permission check and auditing.
 func (n *Node) authorized(t *route) httprouter.Handle {
-	if n.door == nil || t.permission == door.Free {
+	if n.door == nil || t.permission == auth.Free {
 		return t.handle
 	}
 	return func(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
@@ -108,12 +108,12 @@ func (n *Node) authorized(t *route) httprouter.Handle {
 		if t.prefix != nil {
 			prefix = t.prefix(r, params)
 		}
-		if t.path == listingPath && t.permission == door.Write { // a transaction has its keys in the body
+		if t.path == listingPath && t.permission == auth.Write { // a transaction has its keys in the body
 			n.handleOrDeny(w, r, params, t, n.door.AdmitSome(r, t.permission))
 			return
 		}
 		client, denied := n.door.Admit(r, t.permission, prefix)
-		if denied == nil && t.permission == door.Write && (r.Method == http.MethodPost || isConditional(r.Header)) {
+		if denied == nil && t.permission == auth.Write && (r.Method == http.MethodPost || isConditional(r.Header)) {
 			denied = n.requireRead(r, prefix)
 		}
 		if t.audited && client != nil {
@@ -128,9 +128,9 @@ func (n *Node) authorized(t *route) httprouter.Handle {
 }
 
 // requireRead returns a denial unless the client may read key. It applies to writes whose response reveals the value.
-func (n *Node) requireRead(r *http.Request, key string) *door.Denial {
-	if _, blind := n.door.Admit(r, door.Read, key); blind != nil {
-		return &door.Denial{Status: http.StatusForbidden, Reason: "A write that depends on the value of its key takes the right to read it. Nothing was written"}
+func (n *Node) requireRead(r *http.Request, key string) *auth.Denial {
+	if _, blind := n.door.Admit(r, auth.Read, key); blind != nil {
+		return &auth.Denial{Status: http.StatusForbidden, Reason: "A write that depends on the value of its key takes the right to read it. Nothing was written"}
 	}
 	return nil
 }
@@ -139,16 +139,16 @@ func (n *Node) requireRead(r *http.Request, key string) *door.Denial {
 // response.
 func (n *Node) authorizeChanges(w http.ResponseWriter, r *http.Request, changes []wire.Change) bool {
 	for i := range changes {
-		c, right := &changes[i], door.Write
+		c, right := &changes[i], auth.Write
 		if c.Action == wire.Check {
-			right = door.Read
+			right = auth.Read
 		}
 		_, denied := n.door.Admit(r, right, c.Key)
 		if denied == nil && (c.NeedsQuorum() || c.Action == wire.Add || c.Action == wire.Amend) {
 			denied = n.requireRead(r, c.Key)
 		}
 		if denied != nil {
-			n.deny(w, r, &door.Denial{Status: denied.Status, Reason: fmt.Sprintf("changes[%d]: %s", i, denied.Reason)})
+			n.deny(w, r, &auth.Denial{Status: denied.Status, Reason: fmt.Sprintf("changes[%d]: %s", i, denied.Reason)})
 			return false
 		}
 	}
@@ -170,7 +170,7 @@ func withSecretOfCookie(r *http.Request) *http.Request {
 }
 
 // handleOrDeny calls the route's handler, or writes the denial if there is one.
-func (n *Node) handleOrDeny(w http.ResponseWriter, r *http.Request, params httprouter.Params, t *route, denied *door.Denial) {
+func (n *Node) handleOrDeny(w http.ResponseWriter, r *http.Request, params httprouter.Params, t *route, denied *auth.Denial) {
 	if denied != nil {
 		n.deny(w, r, denied)
 		return
@@ -178,7 +178,7 @@ func (n *Node) handleOrDeny(w http.ResponseWriter, r *http.Request, params httpr
 	t.handle(w, r, params)
 }
 
-func (n *Node) deny(w http.ResponseWriter, r *http.Request, denied *door.Denial) {
+func (n *Node) deny(w http.ResponseWriter, r *http.Request, denied *auth.Denial) {
 	why := deniedPermission
 	if denied.Status == http.StatusUnauthorized {
 		why = deniedSecret
@@ -204,9 +204,9 @@ func (a *auditWriter) WriteHeader(status int) {
 func (a *auditWriter) Unwrap() http.ResponseWriter { return a.ResponseWriter }
 
 // audit logs the client, request and status. Status 0 means that the response was aborted.
-func (n *Node) audit(r *http.Request, client *door.Client, a *auditWriter) {
+func (n *Node) audit(r *http.Request, client *auth.Client, a *auditWriter) {
 	if !a.completed {
 		a.status = 0
 	}
-	n.door.Audit(n.logger, n.Address(), &door.Entry{Client: client.Name, Method: r.Method, Path: clip(r.URL.Path), Status: a.status, Remote: r.RemoteAddr})
+	n.door.Audit(n.logger, n.Address(), &auth.Entry{Client: client.Name, Method: r.Method, Path: clip(r.URL.Path), Status: a.status, Remote: r.RemoteAddr})
 }

@@ -19,19 +19,19 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/door"
-	"github.com/sequitur-kv/sequitur/internal/peers"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
+	"github.com/sequitur-kv/sequitur/internal/auth"
 )
 
 // writeClientsFile writes a clients file with one client per permission, each for all keys. It returns the file and
 // the clients' secrets.
-func writeClientsFile(t testing.TB) (file string, secrets map[door.Right]string) {
+func writeClientsFile(t testing.TB) (file string, secrets map[auth.Right]string) {
 	t.Helper()
 	var text bytes.Buffer
-	secrets = make(map[door.Right]string)
-	for _, right := range []door.Right{door.Read, door.Write, door.Administer, door.Observe} {
-		secrets[right] = door.NewSecret()
-		text.WriteString(right.String() + "er " + door.Hash(secrets[right]) + " " + right.String() + "\n")
+	secrets = make(map[auth.Right]string)
+	for _, right := range []auth.Right{auth.Read, auth.Write, auth.Administer, auth.Observe} {
+		secrets[right] = auth.NewSecret()
+		text.WriteString(right.String() + "er " + auth.Hash(secrets[right]) + " " + right.String() + "\n")
 	}
 	return writeTestFile(t, t.TempDir(), "clients", text.Bytes()), secrets
 }
@@ -46,7 +46,7 @@ func TestEveryRouteRequiresAuth(t *testing.T) {
 			inputs++
 		}
 	}}
-	n := fakeNode(t, m, Config{Doors: Doors{ClientsFile: file, Secret: door.NewSecret(), OpenPaths: []string{}}})
+	n := fakeNode(t, m, Config{Doors: Doors{ClientsFile: file, Secret: auth.NewSecret(), OpenPaths: []string{}}})
 	routes := n.routes(n.clients)
 	if len(routes) < 20 {
 		t.Fatalf("%d routes", len(routes))
@@ -72,17 +72,17 @@ func TestEveryRouteRequiresAuth(t *testing.T) {
 				refused(http.StatusForbidden)
 				continue
 			}
-			if one.permission == door.Free {
+			if one.permission == auth.Free {
 				t.Errorf("%s %s is open to all", method, path)
 			}
 			refused(http.StatusUnauthorized)
-			refused(http.StatusUnauthorized, "Authorization", "Bearer "+door.NewSecret())
+			refused(http.StatusUnauthorized, "Authorization", "Bearer "+auth.NewSecret())
 			refused(http.StatusUnauthorized, "Authorization", "Bearer")
-			secret := cmp.Or(secrets[one.permission], secrets[door.Read])
+			secret := cmp.Or(secrets[one.permission], secrets[auth.Read])
 			refused(http.StatusUnauthorized, "Authorization", secret)
 			refused(http.StatusUnauthorized, "Authorization", "Bearer "+secret, "Authorization", "Bearer x")
 			for right, secret := range secrets {
-				if right != one.permission && one.permission != door.Known {
+				if right != one.permission && one.permission != auth.Known {
 					refused(http.StatusForbidden, "Authorization", "Bearer "+secret)
 				}
 			}
@@ -91,19 +91,19 @@ func TestEveryRouteRequiresAuth(t *testing.T) {
 	if inputs > 0 {
 		t.Errorf("the machine was given %d inputs", inputs)
 	}
-	if w := do(n.Handler(), http.MethodGet, nodesPath, "", "Authorization", "Bearer "+secrets[door.Write]); w.Code != http.StatusOK || !strings.Contains(w.Body.String(), testAddress) {
+	if w := do(n.Handler(), http.MethodGet, nodesPath, "", "Authorization", "Bearer "+secrets[auth.Write]); w.Code != http.StatusOK || !strings.Contains(w.Body.String(), testAddress) {
 		t.Errorf("who may write learns of no nodes: %d %s", w.Code, w.Body)
 	}
-	if w := do(n.Handler(), http.MethodGet, statusPath, "", "Authorization", "bearer "+secrets[door.Observe]); w.Code != http.StatusOK {
+	if w := do(n.Handler(), http.MethodGet, statusPath, "", "Authorization", "bearer "+secrets[auth.Observe]); w.Code != http.StatusOK {
 		t.Errorf("who may observe gets %d %s", w.Code, w.Body)
 	}
 }
 
 // TestPrefixes checks permissions that are limited to key prefixes.
 func TestPrefixes(t *testing.T) {
-	secret, admin := door.NewSecret(), door.NewSecret()
-	list := "app " + door.Hash(secret) + " read,write app/\napp " + door.Hash(secret) + " read shared%20/ %FF\n" +
-		"ann " + door.Hash(admin) + " administer\nanybody - read public/\n"
+	secret, admin := auth.NewSecret(), auth.NewSecret()
+	list := "app " + auth.Hash(secret) + " read,write app/\napp " + auth.Hash(secret) + " read shared%20/ %FF\n" +
+		"ann " + auth.Hash(admin) + " administer\nanybody - read public/\n"
 	var asked []core.Request
 	var logged lockedBuffer
 	n := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusCreated}, &asked), Config{
@@ -155,12 +155,12 @@ func TestAuditLog(t *testing.T) {
 	file, secrets := writeClientsFile(t)
 	log := filepath.Join(t.TempDir(), "audit")
 	n := fakeNode(t, &fakeMachine{configuration: bootstrapConfig(1, testAddress)}, Config{Doors: Doors{ClientsFile: file, AuditFile: log}})
-	for _, right := range []door.Right{door.Administer, door.Read} {
+	for _, right := range []auth.Right{auth.Administer, auth.Read} {
 		do(n.Handler(), http.MethodDelete, "/key-value-store-view", `{"socket-address":1}`, "Authorization", "Bearer "+secrets[right])
 	}
 	do(n.Handler(), http.MethodDelete, "/key-value-store-view", "")
 	for _, breaks := range []bool{false, true} {
-		handle := n.authorized(&route{permission: door.Read, audited: true, handle: func(w http.ResponseWriter, _ *http.Request, _ httprouter.Params) {
+		handle := n.authorized(&route{permission: auth.Read, audited: true, handle: func(w http.ResponseWriter, _ *http.Request, _ httprouter.Params) {
 			w.Write([]byte("a backup"))
 			if breaks {
 				panic(http.ErrAbortHandler)
@@ -168,7 +168,7 @@ func TestAuditLog(t *testing.T) {
 		}})
 		func() {
 			defer func() { _ = recover() }()
-			do(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { handle(w, r, nil) }), http.MethodGet, backupPath, "", "Authorization", "Bearer "+secrets[door.Read])
+			do(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { handle(w, r, nil) }), http.MethodGet, backupPath, "", "Authorization", "Bearer "+secrets[auth.Read])
 		}()
 	}
 	text, err := os.ReadFile(log)
@@ -184,7 +184,7 @@ func TestAuditLog(t *testing.T) {
 
 // TestPeerAuthentication checks which combinations of secrets and certificates let one node send messages to another.
 func TestPeerAuthentication(t *testing.T) {
-	secret := door.NewSecret()
+	secret := auth.NewSecret()
 	authority, cert, key := issueCert(t)
 	dir := t.TempDir()
 	certificate := Doors{CertFile: writeTestFile(t, dir, "cert", cert), KeyFile: writeTestFile(t, dir, "key", key), CAFile: writeTestFile(t, dir, "ca", authority.PEM)}
@@ -197,10 +197,10 @@ func TestPeerAuthentication(t *testing.T) {
 		reason        string // expected in the sender's log
 	}{
 		{"the secret", Doors{Secret: secret}, Doors{Secret: secret}, true, ""},
-		{"one of two secrets", Doors{Secret: door.NewSecret() + " " + secret}, Doors{Secret: secret + " " + door.NewSecret()}, true, ""},
-		{"another secret", Doors{Secret: secret}, Doors{Secret: door.NewSecret()}, false, "does not accept the proof of this node"},
+		{"one of two secrets", Doors{Secret: auth.NewSecret() + " " + secret}, Doors{Secret: secret + " " + auth.NewSecret()}, true, ""},
+		{"another secret", Doors{Secret: secret}, Doors{Secret: auth.NewSecret()}, false, "does not accept the proof of this node"},
 		{"no secret", Doors{Secret: secret}, Doors{}, false, "Peers have to prove that they belong to this store"},
-		{"both ways", Doors{Secret: secret}, Doors{Secret: "open " + door.NewSecret()}, false, "Peers have to prove"},
+		{"both ways", Doors{Secret: secret}, Doors{Secret: "open " + auth.NewSecret()}, false, "Peers have to prove"},
 		{"a secret for an open node", Doors{}, Doors{Secret: secret}, false, "its peer protocol is open"},
 		{"an open node for a time", Doors{}, Doors{Secret: "open " + secret}, true, ""},
 		{"open for a time", Doors{Secret: "open " + secret}, Doors{}, true, ""},
@@ -220,7 +220,7 @@ func TestPeerAuthentication(t *testing.T) {
 			_, address := serveNode(t, m, Config{Doors: test.doors})
 			var logged lockedBuffer
 			logger := slog.New(slog.NewTextHandler(&logged, nil))
-			d, err := door.New(test.sender, logger)
+			d, err := auth.New(test.sender, logger)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -244,7 +244,7 @@ func TestPeerAuthentication(t *testing.T) {
 // TestPeerTrafficCannotBeReplayed records the traffic from one node to another and replays it. The recording must not
 // reveal the secret, and the replay must be rejected.
 func TestPeerTrafficCannotBeReplayed(t *testing.T) {
-	secret := door.NewSecret()
+	secret := auth.NewSecret()
 	taken := make(chan uint64, 100)
 	_, address := serveNode(t, &fakeMachine{onStep: func(input core.Input, _ *core.Output) {
 		if input.Kind == core.InputMessage {
@@ -269,7 +269,7 @@ func TestPeerTrafficCannotBeReplayed(t *testing.T) {
 		_, _ = io.Copy(node, io.TeeReader(conn, &said))
 	}()
 	logger := slog.New(slog.DiscardHandler)
-	d, err := door.New(Doors{Secret: secret}, logger)
+	d, err := auth.New(Doors{Secret: secret}, logger)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -300,7 +300,7 @@ func TestPeerTrafficCannotBeReplayed(t *testing.T) {
 func TestClientsSpeakTLS(t *testing.T) {
 	authority, cert, key := issueCert(t)
 	dir := t.TempDir()
-	doors := Doors{CertFile: writeTestFile(t, dir, "cert", cert), KeyFile: writeTestFile(t, dir, "key", key), Secret: door.NewSecret()}
+	doors := Doors{CertFile: writeTestFile(t, dir, "cert", cert), KeyFile: writeTestFile(t, dir, "key", key), Secret: auth.NewSecret()}
 	plain := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	for _, optional := range []bool{false, true} {
 		doors.PlainToo = optional
@@ -316,7 +316,7 @@ func TestClientsSpeakTLS(t *testing.T) {
 			t.Errorf("%v: %d, %v", optional, status, err)
 		}
 	}
-	_, address := serveNode(t, nil, Config{Doors: Doors{Secret: door.NewSecret()}})
+	_, address := serveNode(t, nil, Config{Doors: Doors{Secret: auth.NewSecret()}})
 	if conn, err := tls.Dial("tcp", address, &tls.Config{InsecureSkipVerify: true}); err == nil {
 		_ = conn.Close()
 		t.Error("a node without a certificate speaks TLS with a client")

@@ -12,7 +12,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/httpnode/backup"
-	"github.com/sequitur-kv/sequitur/internal/door"
+	"github.com/sequitur-kv/sequitur/internal/auth"
 )
 
 // snapshotter is a Log that can be read while it is being written. See disk.Log.Snapshot.
@@ -50,7 +50,7 @@ func (b *backupHandler) get(w http.ResponseWriter, r *http.Request, _ httprouter
 		unavailable(w, r, "Another backup of this node is being read; try again later")
 		return
 	}
-	ctx, done := b.node.door.While(r, door.Read, "")
+	ctx, done := b.node.door.While(r, auth.Read, "")
 	defer done()
 	var writer *backup.Writer
 	err := log.Snapshot(ctx, func(position core.Position) (err error) {

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/sequitur-kv/sequitur/internal/budget"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
 )
 
 // Errors from reading a request body. failBody maps them to responses.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/budget"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
 )
 
 // budgets limit the memory of requests, with one budget per stage. A request waits for bodies first and for decoded

@@ -13,7 +13,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/forming"
-	"github.com/sequitur-kv/sequitur/internal/spool"
+	"github.com/sequitur-kv/sequitur/internal/base/logbuf"
 )
 
 // Defaults of Config.
@@ -159,7 +159,7 @@ func (c *Config) setDefaults() {
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
-	c.Logger = spool.Logger(c.Logger)
+	c.Logger = logbuf.Logger(c.Logger)
 	if c.ListenAddress == "" {
 		c.ListenAddress = DefaultListenAddress(c.Machine.Address)
 	}

@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/internal/door"
-	"github.com/sequitur-kv/sequitur/internal/socket"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/socket"
+	"github.com/sequitur-kv/sequitur/internal/auth"
 )
 
 // limitListener is a listener that limits the number of open connections. A connection over the limit immediately
@@ -22,7 +22,7 @@ type limitListener struct {
 	limit   int64
 	open    atomic.Int64 // connections
 	refused atomic.Uint64
-	door    *door.Door
+	door    *auth.Door
 	logger  *slog.Logger
 	warned  time.Time // time of the last logged Accept error; only one goroutine calls Accept
 }

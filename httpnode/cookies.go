@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sequitur-kv/sequitur/internal/jar"
+	"github.com/sequitur-kv/sequitur/internal/base/cookie"
 )
 
 // A client sends session=cookie once to have its causal-metadata kept in cookies.
@@ -24,12 +24,12 @@ type cookieSession struct {
 // read reads the session cookies of a request. If the body has causal-metadata (said is true), that overrides the
 // cookies: they are ignored, but the response still sets a new one.
 func (c *cookieSession) read(e *engine, r *http.Request, said bool) {
-	if !jar.Wants(r) {
+	if !cookie.Wants(r) {
 		return
 	}
 	c.active = true
 	if !said {
-		c.sent = e.knownTokens(jar.Sent(r))
+		c.sent = e.knownTokens(cookie.Sent(r))
 	}
 }
 
@@ -46,9 +46,9 @@ func (c *cookieSession) store(w http.ResponseWriter, r *http.Request, token []by
 	switch {
 	case !c.wanted && !c.active:
 	case len(token) > 0:
-		jar.Keep(w.Header(), r, []string{string(token)}, c.sent)
+		cookie.Keep(w.Header(), r, []string{string(token)}, c.sent)
 	case !c.active:
-		jar.Begin(w.Header(), r)
+		cookie.Begin(w.Header(), r)
 	}
 }
 

@@ -11,19 +11,19 @@
 //
 //	config.go, address.go    Config, its defaults and validation; address syntax and the default listen address
 //	node.go, server.go       New, Run (errors.go) and the heap ballast; the http.Server: timeouts, HTTP/2, draining,
-//	                         and the fast path for key requests (package internal/shortcut)
+//	                         and the fast path for key requests (package httpnode/internal/fastpath)
 //	shutdown.go, health.go   graceful shutdown (--stop-after, --stop-within); /healthz, /readyz and /startupz
 //	engine.go, machine.go    stepping the machine (feed), halting on a panic; call.go is a request in flight
 //	durable.go               appending records, releasing outputs once they are durable, halting on a failed write
 //	log.go                   the Log interface (implemented by package disk), and the log for --in-memory
 //	diskspace.go, memory.go  detecting a full disk; detecting full memory (--max-memory)
-//	peers.go                 the route for peer messages; the transport is package internal/peers
+//	peers.go                 the route for peer messages; the transport is package httpnode/internal/peers
 //	recorder.go              starting and ending recordings (--record, --record-again)
 //
 // A request:
 //
 //	connlimit.go              the connection limit (descriptors_unix.go, descriptors_other.go); JSON for malformed HTTP
-//	auth.go                   TLS, permissions and auditing (package internal/door); --open-paths; the secret cookie
+//	auth.go                   TLS, permissions and auditing (package internal/auth); --open-paths; the secret cookie
 //	requestlog.go             request logging, and rejection while the node drains; requestid.go has X-Request-Id
 //	router.go                 every route and the permission that it requires; 404, 405 and OPTIONS
 //	openapi.go                serves openapi.yaml, which tests compare with the node's behavior
@@ -33,9 +33,9 @@
 //	keys.go                   GET, PUT and DELETE of a key: size limits and the JSON response
 //	post.go, change.go        parsing a POST on a key and a transaction; parsing and validating one change
 //	outcome.go                executing a POST or an idempotent write, and its JSON response
-//	terms.go                  w=, ttl=, until= (checked here) and Idempotency-Key; rejected options such as nx and ex
+//	options.go                w=, ttl=, until= (checked here) and Idempotency-Key; rejected options such as nx and ex
 //	conditional.go            If-Match, If-None-Match and ETag; 304 and 412
-//	cookies.go                sessions in cookies; package internal/jar has their names and limits
+//	cookies.go                sessions in cookies; package internal/base/cookie has their names and limits
 //	response.go, errorcode.go writing responses, Retry-After and Cache-Control; error codes
 //	api.go                    the HTTP status and text for each failure (writeRejection); see core.Response.Reason
 //

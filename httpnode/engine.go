@@ -13,10 +13,10 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/held"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/fastpath"
+	"github.com/sequitur-kv/sequitur/internal/base/outbox"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/recording"
-	"github.com/sequitur-kv/sequitur/internal/shortcut"
-	"github.com/sequitur-kv/sequitur/internal/words"
 )
 
 // engine drives a machine. It serializes inputs, reads the clocks, arms the timer, and holds each output until the
@@ -45,8 +45,8 @@ type engine struct {
 	position core.Position // of the machine's state
 	durable  core.Position // of the log
 	hurried  core.Position // up to here the log knows that outputs are waiting
-	replies  held.Queue[core.Position, core.Response]
-	sends    held.Queue[core.Position, core.Send]
+	replies  outbox.Queue[core.Position, core.Response]
+	sends    outbox.Queue[core.Position, core.Send]
 	space    diskSpace
 	memory   memory
 
@@ -147,7 +147,7 @@ func (e *engine) exchange(ctx context.Context, c *call, request core.Request) {
 	e.mu.Unlock()
 
 	if revocable { // the write must not happen after its client has disconnected
-		shortcut.WatchClient(ctx)
+		fastpath.WatchClient(ctx)
 	}
 	select {
 	case <-c.done:

@@ -14,8 +14,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/peers"
-	"github.com/sequitur-kv/sequitur/internal/spool"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
+	"github.com/sequitur-kv/sequitur/internal/base/logbuf"
 )
 
 // sent collects the epochs of the messages that an engine sends.
@@ -319,7 +319,7 @@ func TestMachinePanics(t *testing.T) {
 	if w.Header().Get("Retry-After") != "" || n.Obstacle() != panicked {
 		t.Errorf("Retry-After %q, obstacle %q", w.Header().Get("Retry-After"), n.Obstacle())
 	}
-	spool.Drain(n.logger)
+	logbuf.Drain(n.logger)
 	if lines.count("panic=planted") != 1 || lines.count("engine_test.go") == 0 {
 		t.Errorf("the log tells no stack: %s", lines.text.String())
 	}

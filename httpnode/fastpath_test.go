@@ -49,7 +49,7 @@ func TestKeysTakeShortcut(t *testing.T) {
 	} {
 		c.send(string(rawRequest(step.method, step.path, step.body)))
 		if c.wantResponse(t, step.status, step.part); short.Swap(0) != step.short {
-			t.Errorf("%s %s: want %d by the shortcut", step.method, step.path, step.short)
+			t.Errorf("%s %s: want %d by the fast path", step.method, step.path, step.short)
 		}
 	}
 }

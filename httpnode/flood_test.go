@@ -16,7 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/internal/peers"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
 )
 
 // partitionable is a cluster whose peer messages are dropped while cut is set.

@@ -16,7 +16,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/peers"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
 )
 
 // wantValidResponse fails the test on a response that no client may ever get: a 500, or a body that is not JSON.

@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/page"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/budget"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
 )
 
 // hub follows the writes of the whole cluster on behalf of all watchers at this node, and buffers the most recent

@@ -12,7 +12,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/budget"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
 )
 
 // lister builds one page of a listing. It fetches parts from an owner of each shard and merges them.

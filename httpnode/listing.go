@@ -15,7 +15,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/page"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/door"
+	"github.com/sequitur-kv/sequitur/internal/auth"
 )
 
 const listingPath = "/key-value-store-keys"
@@ -49,12 +49,12 @@ func requestedPrefix(r *http.Request, _ httprouter.Params) string {
 type listHandler struct {
 	*api
 	busy       chan struct{} // semaphore for pages being built
-	door       *door.Door
+	door       *auth.Door
 	hub        *hub          // for watchers
 	catchingUp chan struct{} // semaphore for watchers that are catching up
 }
 
-func newListHandler(a *api, h *hub, d *door.Door) *listHandler {
+func newListHandler(a *api, h *hub, d *auth.Door) *listHandler {
 	return &listHandler{api: a, busy: make(chan struct{}, maxConcurrentPages), door: d, hub: h, catchingUp: make(chan struct{}, maxConcurrentCatchUps)}
 }
 

@@ -14,7 +14,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/spool"
+	"github.com/sequitur-kv/sequitur/internal/base/logbuf"
 )
 
 // metrics is a prometheus.Collector that reads the node's stats at scrape time.
@@ -26,7 +26,7 @@ func (metrics) Describe(chan<- *prometheus.Desc) {}
 // Collect sends all metrics.
 func (m metrics) Collect(out chan<- prometheus.Metric) {
 	s := m.node.engine.snapshot()
-	counter(out, "log_lines_lost_total", spool.Lost(m.node.logger), "Lines of the log that could not be written.")
+	counter(out, "log_lines_lost_total", logbuf.Lost(m.node.logger), "Lines of the log that could not be written.")
 	m.requests(out)
 	m.machine(out, &s)
 	m.members(out, &s)

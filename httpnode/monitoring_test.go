@@ -18,7 +18,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/spool"
+	"github.com/sequitur-kv/sequitur/internal/base/logbuf"
 )
 
 // monitoredNode returns a node of a three-node, one-shard cluster, with a fake machine that reports fixed stats.
@@ -267,7 +267,7 @@ func TestRequestLog(t *testing.T) {
 	n := realNode(t, Config{Logger: slog.New(slog.NewTextHandler(lines, &slog.HandlerOptions{Level: slog.LevelDebug}))})
 	do(n.Handler(), "PUT", "/key-value-store/some-key", `{"value":1}`, idHeader, "my-request")
 	do(n.Handler(), "GET", "/key-value-store/"+strings.Repeat("k", 2000), "", idHeader, "long")
-	spool.Drain(n.logger)
+	logbuf.Drain(n.logger)
 	text := lines.text.String()
 	life := n.Status().Life
 	for _, want := range []string{

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/internal/door"
-	"github.com/sequitur-kv/sequitur/internal/peers"
-	"github.com/sequitur-kv/sequitur/internal/spool"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
+	"github.com/sequitur-kv/sequitur/internal/auth"
+	"github.com/sequitur-kv/sequitur/internal/base/logbuf"
 )
 
 // Node is one member of a cluster. Create one with New.
@@ -30,7 +30,7 @@ type Node struct {
 	receiver  *peers.Receiver
 	handler   http.Handler
 	listener  atomic.Pointer[limitListener] // nil until Run
-	door      *door.Door                    // nil if the node is not secured
+	door      *auth.Door                    // nil if the node is not secured
 	denied    [denialsEnd]atomic.Uint64
 	start     func() error // boots the machine; tests replace it
 
@@ -48,7 +48,7 @@ func New(config Config) (*Node, error) {
 	config.setDefaults()
 	n := &Node{config: config, created: time.Now(), logger: config.Logger.With("node", config.Machine.Address)}
 	var err error
-	if n.door, err = door.New(config.Doors, n.logger); err != nil {
+	if n.door, err = auth.New(config.Doors, n.logger); err != nil {
 		return nil, fmt.Errorf("httpnode: %w", err)
 	}
 	n.connect()
@@ -116,7 +116,7 @@ func (n *Node) Obstacle() string { return n.engine.notServingReason() }
 
 // Close stops the machine, tries to deliver queued peer messages, and closes the log.
 func (n *Node) Close() error {
-	defer spool.Drain(n.logger)
+	defer logbuf.Drain(n.logger)
 	n.hub.close()
 	n.door.Close()
 	n.engine.close()

@@ -17,8 +17,8 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/door"
-	"github.com/sequitur-kv/sequitur/internal/peers"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
+	"github.com/sequitur-kv/sequitur/internal/auth"
 )
 
 // sameNames compares two sets, in both directions.
@@ -74,7 +74,7 @@ func TestDescribedRoutes(t *testing.T) {
 	n := realNode(t, Config{})
 	for _, r := range n.routes(n.clients) {
 		right := r.permission.String()
-		if r.permission == door.Known {
+		if r.permission == auth.Known {
 			right = ""
 		}
 		if r.path != peers.Path {
@@ -144,7 +144,7 @@ func TestDescribedParameters(t *testing.T) {
 	candidates := map[string]bool{}
 	inspectSource(t, func(file string, n ast.Node) {
 		candidates[textOf(n)] = true
-		if s, ok := n.(*ast.SelectorExpr); ok && !slices.Contains([]string{"terms.go", "listing.go", "stream.go"}, file) {
+		if s, ok := n.(*ast.SelectorExpr); ok && !slices.Contains([]string{"options.go", "listing.go", "stream.go"}, file) {
 			ofURL, _ := s.X.(*ast.SelectorExpr)
 			if ofURL != nil && ofURL.Sel.Name == "URL" && strings.HasSuffix(s.Sel.Name, "Query") || s.Sel.Name == "FormValue" {
 				t.Errorf("%s reads a query: add it to queryReaders, and to this list", file)

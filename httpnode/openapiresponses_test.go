@@ -18,8 +18,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode/disk"
-	"github.com/sequitur-kv/sequitur/internal/apitest"
-	"github.com/sequitur-kv/sequitur/internal/door"
+	"github.com/sequitur-kv/sequitur/internal/auth"
+	apitest "github.com/sequitur-kv/sequitur/internal/test/api"
 )
 
 // conformance checks responses against openapi.yaml. Used as a transport, it checks every response that passes
@@ -151,7 +151,7 @@ func (c *conformance) askEverything(h http.Handler, wanted func(*specOperation) 
 	}
 }
 
-// TestDescribedAnswers runs the rows of package apitest against a cluster, plus requests that those do not cover.
+// TestDescribedAnswers runs the rows of package internal/test/api against a cluster, plus requests that those do not cover.
 func TestDescribedAnswers(t *testing.T) {
 	limits := apitest.Limits{KeyLength: 50, ValueSize: 10_000}
 	listeners, config := newListeners(t, 6)
@@ -231,7 +231,7 @@ func TestDescribedRefusals(t *testing.T) {
 	file, secrets := writeClientsFile(t)
 	closed := realNode(t, Config{Doors: Doors{ClientsFile: file, OpenPaths: []string{}}})
 	c.askEverything(closed.Handler(), all)
-	for _, right := range []door.Right{door.Read, door.Observe} {
+	for _, right := range []auth.Right{auth.Read, auth.Observe} {
 		c.askEverything(closed.Handler(), all, "Authorization", "Bearer "+secrets[right])
 	}
 	idle, err := New(Config{Machine: core.Config{Address: testAddress}})

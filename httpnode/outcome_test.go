@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/door"
+	"github.com/sequitur-kv/sequitur/internal/auth"
 )
 
 // TestOutcomes covers the responses that a healthy cluster does not produce, and checks them against openapi.yaml.
@@ -102,8 +102,8 @@ func TestPostsKeepCookies(t *testing.T) {
 }
 
 func TestPermissionsOfChanges(t *testing.T) {
-	secret := door.NewSecret()
-	line := "app " + door.Hash(secret)
+	secret := auth.NewSecret()
+	line := "app " + auth.Hash(secret)
 	file := writeTestFile(t, t.TempDir(), "clients", []byte(line+" read r/ rw/\n"+line+" write w/ rw/\nanybody - read,write public/\n"))
 	var asked []core.Request
 	h := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusShardDown}, &asked), Config{Doors: Doors{ClientsFile: file}}).Handler()
@@ -138,7 +138,7 @@ func TestPermissionsOfChanges(t *testing.T) {
 	public := `{"key":"public/a","add":1}`
 	want(admitted, listingPath, list(public))
 	want(http.StatusUnauthorized, listingPath, list(public, `{"key":"w/a","value":1}`))
-	want(http.StatusUnauthorized, listingPath, "unread", "Authorization", "Bearer "+door.NewSecret())
+	want(http.StatusUnauthorized, listingPath, "unread", "Authorization", "Bearer "+auth.NewSecret())
 }
 
 // TestSettingsOfChanges checks that the repeat window and the set size limit reach the machine and the clients.

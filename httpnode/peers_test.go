@@ -16,8 +16,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/peers"
-	"github.com/sequitur-kv/sequitur/internal/spool"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
+	"github.com/sequitur-kv/sequitur/internal/base/logbuf"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -68,7 +68,7 @@ func TestPeerOtherVersion(t *testing.T) {
 		wantJSON(t, do(n.Handler(), "POST", peers.Path, string(frame), peers.FromHeader, "b:1"), 400, want)
 	}
 	wantJSON(t, do(n.Handler(), "POST", peers.Path, string(frame), peers.FromHeader, "c:1"), 400, want)
-	spool.Drain(n.logger)
+	logbuf.Drain(n.logger)
 	if got := lines.count("run the same release"); got != 2 {
 		t.Errorf("logged %d times, want once for each peer: %s", got, lines.text.String())
 	}

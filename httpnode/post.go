@@ -9,7 +9,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/budget"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
 )
 
 // keyRequest is a parsed request on a key, or a transaction. If Write has changes, it is submitted to the machine

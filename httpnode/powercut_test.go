@@ -20,7 +20,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/httpnode/disk"
-	"github.com/sequitur-kv/sequitur/internal/apitest"
+	apitest "github.com/sequitur-kv/sequitur/internal/test/api"
 )
 
 var cuts = flag.Int("cuts", 8, "how often TestPowerCuts cuts the power of nodes")

@@ -8,7 +8,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/peers"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
 )
 
 // isOpsPath reports whether path is the peer route or an operational endpoint. These are served in every node state

@@ -5,14 +5,14 @@ import (
 
 	"github.com/julienschmidt/httprouter"
 
-	"github.com/sequitur-kv/sequitur/internal/door"
-	"github.com/sequitur-kv/sequitur/internal/peers"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
+	"github.com/sequitur-kv/sequitur/internal/auth"
 )
 
 // route is an endpoint and the permission that it requires.
 type route struct {
 	method, path string
-	permission   door.Right
+	permission   auth.Right
 	prefix       func(*http.Request, httprouter.Params) string // returns the prefix of the affected keys; nil: all keys
 	audited      bool
 	handle       httprouter.Handle
@@ -28,33 +28,33 @@ func (n *Node) routes(a *api) []route {
 	}
 	one := func(_ *http.Request, params httprouter.Params) string { return key(params) }
 	return []route{
-		{get, keyPrefix + "*key", door.Read, one, false, k.get},
-		{put, keyPrefix + "*key", door.Write, one, false, k.put},
-		{del, keyPrefix + "*key", door.Write, one, false, k.delete},
-		{post, keyPrefix + "*key", door.Write, one, false, k.post},
-		{post, listingPath, door.Write, nil, false, k.postTransaction}, // authorizeChanges checks each key
-		{get, listingPath, door.Read, requestedPrefix, false, newListHandler(a, n.hub, n.door).get},
+		{get, keyPrefix + "*key", auth.Read, one, false, k.get},
+		{put, keyPrefix + "*key", auth.Write, one, false, k.put},
+		{del, keyPrefix + "*key", auth.Write, one, false, k.delete},
+		{post, keyPrefix + "*key", auth.Write, one, false, k.post},
+		{post, listingPath, auth.Write, nil, false, k.postTransaction}, // authorizeChanges checks each key
+		{get, listingPath, auth.Read, requestedPrefix, false, newListHandler(a, n.hub, n.door).get},
 
-		{get, "/key-value-store-view", door.Observe, nil, false, a.getView},
-		{put, "/key-value-store-view", door.Administer, nil, true, a.invite},
-		{del, "/key-value-store-view", door.Administer, nil, true, a.remove},
-		{get, shards + "shard-ids", door.Observe, nil, false, a.shardIDs},
-		{get, shards + "node-shard-id", door.Observe, nil, false, a.nodeShard},
-		{get, shards + "shard-id-members/*id", door.Observe, nil, false, a.shardMembers},
-		{get, shards + "shard-id-key-count/*id", door.Observe, nil, false, a.keyCount},
-		{put, shards + "add-member/*id", door.Administer, nil, true, a.addMember},
-		{get, shards + "reshard", door.Observe, nil, false, a.progress},
-		{put, shards + "reshard", door.Administer, nil, true, a.reshard},
+		{get, "/key-value-store-view", auth.Observe, nil, false, a.getView},
+		{put, "/key-value-store-view", auth.Administer, nil, true, a.invite},
+		{del, "/key-value-store-view", auth.Administer, nil, true, a.remove},
+		{get, shards + "shard-ids", auth.Observe, nil, false, a.shardIDs},
+		{get, shards + "node-shard-id", auth.Observe, nil, false, a.nodeShard},
+		{get, shards + "shard-id-members/*id", auth.Observe, nil, false, a.shardMembers},
+		{get, shards + "shard-id-key-count/*id", auth.Observe, nil, false, a.keyCount},
+		{put, shards + "add-member/*id", auth.Administer, nil, true, a.addMember},
+		{get, shards + "reshard", auth.Observe, nil, false, a.progress},
+		{put, shards + "reshard", auth.Administer, nil, true, a.reshard},
 
-		{get, healthPath, door.Observe, nil, false, health},
-		{get, readyPath, door.Observe, nil, false, n.ready},
-		{get, startupPath, door.Observe, nil, false, n.startup},
-		{get, statusPath, door.Observe, nil, false, n.status},
-		{get, nodesPath, door.Known, nil, false, n.nodes},
-		{get, openAPIPath, door.Known, nil, false, serveOpenAPI},
-		{get, metricsPath, door.Observe, nil, false, n.newMetrics()},
-		{get, backupPath, door.Read, nil, true, (&backupHandler{node: n, busy: make(chan struct{}, 1)}).get},
-		{post, peers.Path, door.Free, nil, false, n.servePeer}, // checkConnection authenticates the peer
+		{get, healthPath, auth.Observe, nil, false, health},
+		{get, readyPath, auth.Observe, nil, false, n.ready},
+		{get, startupPath, auth.Observe, nil, false, n.startup},
+		{get, statusPath, auth.Observe, nil, false, n.status},
+		{get, nodesPath, auth.Known, nil, false, n.nodes},
+		{get, openAPIPath, auth.Known, nil, false, serveOpenAPI},
+		{get, metricsPath, auth.Observe, nil, false, n.newMetrics()},
+		{get, backupPath, auth.Read, nil, true, (&backupHandler{node: n, busy: make(chan struct{}, 1)}).get},
+		{post, peers.Path, auth.Free, nil, false, n.servePeer}, // checkConnection authenticates the peer
 	}
 }
 

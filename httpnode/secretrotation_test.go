@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/internal/door"
+	"github.com/sequitur-kv/sequitur/internal/auth"
 )
 
 // TestRollingSecretRotation secures a six-node cluster and then rotates its secret, one node at a time. No request
@@ -35,7 +35,7 @@ func TestRollingSecretRotation(t *testing.T) {
 	}
 	run(t, nodes...)
 	load := startLoad(t, nodes)
-	first, second := door.NewSecret(), door.NewSecret()
+	first, second := auth.NewSecret(), auth.NewSecret()
 	for turn, words := range []string{"open " + first, first, first + " " + second, second} {
 		for i := range nodes {
 			writeTestFile(t, dir, file(i), []byte(words))
@@ -43,7 +43,7 @@ func TestRollingSecretRotation(t *testing.T) {
 			load.waitForMore(t)
 		}
 	}
-	time.Sleep(door.Lifetime + time.Second) // every connection is re-established
+	time.Sleep(auth.Lifetime + time.Second) // every connection is re-established
 	load.waitForMore(t)
 	load.stop()
 	if text := logged.String(); strings.Contains(text, "refuses") || strings.Contains(text, "do not accept") || strings.Contains(text, "is down") {

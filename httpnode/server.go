@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/internal/shortcut"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/fastpath"
 )
 
 // Limits of the server. The read and write deadlines keep running while a handler works, so they are well above the
@@ -28,7 +28,7 @@ const (
 // runningServer is an http.Server with the context of its requests.
 type runningServer struct {
 	*http.Server
-	shortcut       *shortcut.Shortcut // the fast path for key requests
+	fast           *fastpath.Server   // the fast path for key requests
 	cancelRequests context.CancelFunc // cancels the contexts of all requests
 }
 
@@ -57,12 +57,12 @@ func (n *Node) newServer() runningServer {
 		},
 		cancelRequests: cancel,
 	}
-	s.shortcut = shortcut.Attach(s.Server, keyPrefix)
+	s.fast = fastpath.Attach(s.Server, keyPrefix)
 	return s
 }
 
 // Serve serves the connections of a listener.
-func (s runningServer) Serve(listener net.Listener) error { return s.shortcut.Serve(listener) }
+func (s runningServer) Serve(listener net.Listener) error { return s.fast.Serve(listener) }
 
 // shutdown rejects new client requests but keeps serving peers, whose responses the requests in flight need. It then
 // cancels the remaining requests and closes the server.
@@ -83,7 +83,7 @@ func (n *Node) drain(server runningServer, timeout time.Duration) {
 	const interval = 2 * time.Millisecond
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
-	for deadline := time.Now().Add(timeout); (n.inFlight.Load() > 0 || server.shortcut.Busy()) && time.Now().Before(deadline); {
+	for deadline := time.Now().Add(timeout); (n.inFlight.Load() > 0 || server.fast.Busy()) && time.Now().Before(deadline); {
 		<-ticker.C
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sequitur-kv/sequitur/internal/door"
+	"github.com/sequitur-kv/sequitur/internal/auth"
 )
 
 const eventStream = "text/event-stream"
@@ -123,7 +123,7 @@ func TestStreamsOfSecuredCluster(t *testing.T) {
 	dir := t.TempDir()
 	authority, cert, key := issueCert(t)
 	list := func(prefix string) string {
-		return writeTestFile(t, dir, "clients", fmt.Appendf(nil, "app %s read,write\npage %s read,write %s\n", door.Hash("a"), door.Hash("p"), prefix))
+		return writeTestFile(t, dir, "clients", fmt.Appendf(nil, "app %s read,write\npage %s read,write %s\n", auth.Hash("a"), auth.Hash("p"), prefix))
 	}
 	_, address := serveNode(t, nil, Config{MaxConnections: 2, Doors: Doors{CertFile: writeTestFile(t, dir, "cert", cert), KeyFile: writeTestFile(t, dir, "key", key), ClientsFile: list("b")}})
 	client := tlsClient(t, authority.PEM, true)

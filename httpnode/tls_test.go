@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/internal/door"
+	"github.com/sequitur-kv/sequitur/internal/auth"
 )
 
 // tlsClient returns a client that trusts only the given CA. Unless keep is set, it opens a new connection for each
@@ -32,9 +32,9 @@ func tlsClient(t testing.TB, authority []byte, keep bool) *http.Client {
 	return &http.Client{Transport: transport, Timeout: 20 * time.Second}
 }
 
-func issueCert(t testing.TB) (authority *door.Authority, cert, key []byte) {
+func issueCert(t testing.TB) (authority *auth.Authority, cert, key []byte) {
 	t.Helper()
-	authority, err := door.NewAuthority()
+	authority, err := auth.NewAuthority()
 	if err != nil {
 		t.Fatal(err)
 	}

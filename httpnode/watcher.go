@@ -13,8 +13,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/page"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/budget"
-	"github.com/sequitur-kv/sequitur/internal/door"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
+	"github.com/sequitur-kv/sequitur/internal/auth"
 )
 
 // Limits of watchers.
@@ -64,7 +64,7 @@ func (p *listHandler) watch(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	ctx, end := p.door.While(r, door.Read, q.prefix)
+	ctx, end := p.door.While(r, auth.Read, q.prefix)
 	defer end()
 	defer context.AfterFunc(p.hub.open, end)()
 	t := &watcher{stream: newStream(ctx, w, q), pages: p, memory: p.events.Reserve()}

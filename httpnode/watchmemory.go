@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/page"
-	"github.com/sequitur-kv/sequitur/internal/budget"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
 )
 
 // An event stays in memory until the client has read it. The entries of a catch-up are the watcher's own copies, and

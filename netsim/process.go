@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/sequitur-kv/sequitur/internal/held"
+	"github.com/sequitur-kv/sequitur/internal/base/outbox"
 )
 
 // process holds a node's state in the world: its machine, disk, timer and clock.
@@ -28,7 +28,7 @@ type process[M any] struct {
 	stopRequested, exiting bool
 
 	disk disk
-	held held.Queue[Position, heldSend[M]]
+	held outbox.Queue[Position, heldSend[M]]
 
 	// wakeAt is the deadline set by the node, or zero. The queue holds at most one live entry for it, which has the
 	// number wakeNumber and is due at wakeQueued or later. When a timer is postponed, the entry fires early and is

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/checker"
-	"github.com/sequitur-kv/sequitur/internal/words"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/netsim/picture"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sequitur-kv/sequitur/internal/lines"
+	"github.com/sequitur-kv/sequitur/internal/base/lines"
 )
 
 const (

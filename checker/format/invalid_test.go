@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sequitur-kv/sequitur/internal/lines"
+	"github.com/sequitur-kv/sequitur/internal/base/lines"
 )
 
 // TestWrong checks the errors for invalid inputs.

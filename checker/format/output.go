@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/checker"
-	"github.com/sequitur-kv/sequitur/internal/words"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
 // maxKeys bounds the table of keys, since a stream may never repeat one.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/sequitur-kv/sequitur/internal/lines"
+	"github.com/sequitur-kv/sequitur/internal/base/lines"
 )
 
 // The bounds of a record.

@@ -9,7 +9,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"github.com/sequitur-kv/sequitur/internal/lines"
+	"github.com/sequitur-kv/sequitur/internal/base/lines"
 )
 
 // rawByte plus a byte is the escape for an invalid UTF-8 byte, as in Python: \udc80 to \udcff.

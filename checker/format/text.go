@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/sequitur-kv/sequitur/checker"
-	"github.com/sequitur-kv/sequitur/internal/words"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
 // textParser reads the format Text.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/checker"
-	"github.com/sequitur-kv/sequitur/internal/bounded"
+	"github.com/sequitur-kv/sequitur/internal/base/bounded"
 )
 
 // Defaults for limits that are 0.

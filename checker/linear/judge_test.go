@@ -12,7 +12,7 @@ import (
 	"unicode"
 
 	"github.com/sequitur-kv/sequitur/checker"
-	"github.com/sequitur-kv/sequitur/internal/bounded"
+	"github.com/sequitur-kv/sequitur/internal/base/bounded"
 )
 
 // parse reads lines such as "A 1 2 write x 1": session, start and end in milliseconds, kind, key, and the value

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/sequitur-kv/sequitur/internal/bounded"
+	"github.com/sequitur-kv/sequitur/internal/base/bounded"
 )
 
 // plan holds tasks of a model and the facts that can be derived about them without a search.

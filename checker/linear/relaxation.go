@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/checker"
-	"github.com/sequitur-kv/sequitur/internal/bounded"
+	"github.com/sequitur-kv/sequitur/internal/base/bounded"
 )
 
 // diagnoser explains a violation by checking relaxations of a part. If a relaxation has no order, the part has none

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/checker"
-	"github.com/sequitur-kv/sequitur/internal/bounded"
+	"github.com/sequitur-kv/sequitur/internal/base/bounded"
 )
 
 // configuration is one possible state at a cut, the boundary between two windows.

@@ -12,13 +12,13 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/sequitur-kv/sequitur/internal/judging"
+	"github.com/sequitur-kv/sequitur/internal/judgecmd"
 	"github.com/sequitur-kv/sequitur/internal/version"
 )
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	code := judging.Run(ctx, version.Line("judge"), os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
+	code := judgecmd.Run(ctx, version.Line("judge"), os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
 	stop()
 	os.Exit(code)
 }

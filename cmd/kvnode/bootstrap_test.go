@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/internal/apitest"
+	"github.com/sequitur-kv/sequitur/internal/test/api"
 )
 
 // TestBootstrap starts three nodes one by one.
@@ -20,8 +20,8 @@ func TestBootstrap(t *testing.T) {
 	c.start(t, 1)
 	forming := "Cluster is forming: 2 of 3 nodes seen; missing " + addresses[2]
 	for i := range 2 {
-		c.until(t, 10*time.Second, i, viewPath, func(r apitest.Answer) bool { return r.Members["error"] == forming })
-		apitest.Play(t, c.client, []string{c.url(i)}, nil, apitest.Forming(forming))
+		c.until(t, 10*time.Second, i, viewPath, func(r api.Answer) bool { return r.Members["error"] == forming })
+		api.Play(t, c.client, []string{c.url(i)}, nil, api.Forming(forming))
 	}
 	c.start(t, 2)
 	c.waitServing(t)
@@ -32,7 +32,7 @@ func TestBootstrap(t *testing.T) {
 	for i := range 2 {
 		put := c.request(t, i, "PUT", keysPath+"last", `{"value":"of a node"}`)
 		c.processes[i].terminate(t)
-		if got := c.request(t, 2, "GET", keysPath+"last", "", apitest.TokenHeader, put.Token()); got.Status != 200 {
+		if got := c.request(t, 2, "GET", keysPath+"last", "", api.TokenHeader, put.Token()); got.Status != 200 {
 			t.Errorf("GET of what node %d had acknowledged: %v", i+1, got)
 		}
 	}
@@ -53,7 +53,7 @@ func TestShardCountMismatch(t *testing.T) {
 	c.variables[1] = "SHARD_COUNT=1"
 	c.start(t, 1)
 	for i := range 2 {
-		c.until(t, 10*time.Second, i, keysPath+"x", func(r apitest.Answer) bool {
+		c.until(t, 10*time.Second, i, keysPath+"x", func(r api.Answer) bool {
 			sentence, _ := r.Members["error"].(string)
 			return r.Status == 503 && strings.HasPrefix(sentence, "Cluster cannot form") && strings.Contains(sentence, "SHARD_COUNT")
 		})
@@ -65,7 +65,7 @@ func TestStandaloneNode(t *testing.T) {
 	address := loopbackAddresses(t, 1)[0]
 	c := &cluster{owner: t, addresses: []string{address}, client: newClient(t)}
 	p := start(t, address, "LISTEN_ADDRESS="+address)
-	c.until(t, 10*time.Second, 0, viewPath, func(r apitest.Answer) bool { return r.Members["view"] == defaultAddress })
+	c.until(t, 10*time.Second, 0, viewPath, func(r api.Answer) bool { return r.Members["view"] == defaultAddress })
 	c.want(t, 0, "PUT", keysPath+"x", `{"value":1}`, 201, `{"message":"Added successfully","causal-metadata":"*","shard-id":"1","replaced":false}`)
 	p.terminate(t)
 	if log := p.stderr.String(); !strings.Contains(log, "SOCKET_ADDRESS is not set; running a single-node cluster on localhost:8085") {

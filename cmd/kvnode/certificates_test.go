@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/internal/apitest"
-	"github.com/sequitur-kv/sequitur/internal/door"
+	"github.com/sequitur-kv/sequitur/internal/auth"
+	"github.com/sequitur-kv/sequitur/internal/test/api"
 )
 
 // TestCertificateOfOtherName starts a node whose certificate does not list its address. Commands that use the node's
@@ -30,7 +30,7 @@ func TestCertificateOfOtherName(t *testing.T) {
 	want(exitUsage, "not a host name", "doors", "--renew", dir, "a b")
 	want(exitOK, "ca.key", "doors", other, host)
 	start(t, address, "SOCKET_ADDRESS="+address, "DOORS="+dir)
-	ready := func(a apitest.Answer) bool { return a.Status == 200 }
+	ready := func(a api.Answer) bool { return a.Status == 200 }
 	newClient(t).Until(t, 20*time.Second, "http://"+address, "/readyz", ready)
 	want(exitOK, "", "healthcheck", "--doors", dir)
 	want(exitOK, "certificate-end", "status", "--json", "--doors", dir)
@@ -50,11 +50,11 @@ func TestCertificateOfOtherName(t *testing.T) {
 // TestRefusedIsNotReady starts one of two nodes with a wrong secret. The other one stays ready.
 func TestRefusedIsNotReady(t *testing.T) {
 	t.Parallel()
-	c := newClusterIn(t, t.TempDir(), 2, "SHARD_COUNT=1", "CLUSTER_SECRET="+door.NewSecret())
-	ready := func(a apitest.Answer) bool { return a.Status == 200 }
+	c := newClusterIn(t, t.TempDir(), 2, "SHARD_COUNT=1", "CLUSTER_SECRET="+auth.NewSecret())
+	ready := func(a api.Answer) bool { return a.Status == 200 }
 	c.until(t, 20*time.Second, 0, "/readyz", ready)
 	c.processes[1].terminate(t)
-	c.start(t, 1, "CLUSTER_SECRET="+door.NewSecret())
+	c.start(t, 1, "CLUSTER_SECRET="+auth.NewSecret())
 	c.untilView(t, 1, c.viewWithout(0))
 	c.untilView(t, 0, c.viewWithout(1))
 	for _, path := range []string{"/readyz", "/startupz"} {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/sequitur-kv/sequitur/internal/door"
+	"github.com/sequitur-kv/sequitur/internal/auth"
 )
 
 func newClientCommand(env environment) *cobra.Command {
@@ -35,9 +35,9 @@ The client sends "Authorization: Bearer SECRET" with each request. The permissio
 			return nil
 		},
 		RunE: func(_ *cobra.Command, args []string) error {
-			secret := door.NewSecret()
+			secret := auth.NewSecret()
 			line := clientLine(args[0], secret, may, under)
-			if _, err := door.ReadClients([]byte(line)); err != nil {
+			if _, err := auth.ReadClients([]byte(line)); err != nil {
 				return usageError{err}
 			}
 			if file == "" {
@@ -57,7 +57,7 @@ The client sends "Authorization: Bearer SECRET" with each request. The permissio
 
 // clientLine formats one line of the clients file.
 func clientLine(name, secret string, may, under []string) string {
-	line := name + " " + door.Hash(secret) + " " + strings.Join(may, ",")
+	line := name + " " + auth.Hash(secret) + " " + strings.Join(may, ",")
 	for _, prefix := range under {
 		line += " " + strings.ReplaceAll(url.PathEscape(prefix), "%2F", "/")
 	}

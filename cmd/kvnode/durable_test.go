@@ -14,7 +14,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/httpnode/disk"
-	"github.com/sequitur-kv/sequitur/internal/apitest"
+	"github.com/sequitur-kv/sequitur/internal/test/api"
 )
 
 var kills = flag.Int("kills", 25, "how often TestKills kills a node")
@@ -26,12 +26,12 @@ func TestKills(t *testing.T) {
 	const sessions = 8
 	c := newClusterIn(t, t.TempDir(), 6, "SHARD_COUNT=2")
 	lives := c.incarnations(t)
-	ledgers := make([]*apitest.Ledger, sessions)
+	ledgers := make([]*api.Ledger, sessions)
 	acknowledged := make([]int, sessions)
 	stop := make(chan struct{})
 	var running sync.WaitGroup
 	for i := range ledgers {
-		ledgers[i] = apitest.NewLedger(i, 0)
+		ledgers[i] = api.NewLedger(i, 0)
 		running.Go(func() {
 			var err error
 			if acknowledged[i], err = ledgers[i].Play(c.client, c.urls(), stop); err != nil {
@@ -170,7 +170,7 @@ func TestBadDirectories(t *testing.T) {
 	c.processes[victim].kill()
 	restore()
 	c.start(t, victim)
-	c.until(t, 20*time.Second, victim, "/sequitur/status", func(a apitest.Answer) bool {
+	c.until(t, 20*time.Second, victim, "/sequitur/status", func(a api.Answer) bool {
 		now, _ := a.Members["life"].(string) // empty while the node starts
 		return now != "" && now != life      // the old incarnation serves until it learns that
 	})
@@ -192,7 +192,7 @@ func TestWrongRecords(t *testing.T) {
 	c.wantStartFailure(t, victim, exitFailed, "they are those of "+c.addresses[other]+" in store ", "DATA_DIR="+c.dataDir(other))
 	c.wantStartFailure(t, victim, exitFailed, "and this node is "+c.addresses[victim]+": give it a directory of its own", "DATA_DIR="+c.dataDir(other), "REPLACE_CORRUPT=true")
 	c.start(t, other) // its directory is unchanged
-	c.until(t, 20*time.Second, other, "/readyz", func(a apitest.Answer) bool { return a.Status == 200 })
+	c.until(t, 20*time.Second, other, "/readyz", func(a api.Answer) bool { return a.Status == 200 })
 	c.wantKeys(t, other, token)
 
 	c.append(t, victim, core.Record{Key: []byte("vkey"), Value: []byte("no version")})
@@ -244,7 +244,7 @@ func TestFullDisk(t *testing.T) {
 	c.start(t, victim, "MIN_FREE=4000000000000000000")
 	c.waitServing(t)
 	c.wantKeys(t, victim, token)
-	c.until(t, 5*time.Second, 0, "/sequitur/status", func(a apitest.Answer) bool {
+	c.until(t, 5*time.Second, 0, "/sequitur/status", func(a api.Answer) bool {
 		members, _ := a.Members["members"].([]any)
 		for _, m := range members {
 			if member, _ := m.(map[string]any); member["address"] == c.addresses[victim] {
@@ -258,7 +258,7 @@ func TestFullDisk(t *testing.T) {
 	if a.Status != 201 {
 		t.Fatalf("a write there: %v", a)
 	}
-	if g := c.request(t, victim, "GET", path, "", apitest.TokenHeader, a.Token()); g.Status != 200 || g.Members["value"] != 1.0 {
+	if g := c.request(t, victim, "GET", path, "", api.TokenHeader, a.Token()); g.Status != 200 || g.Members["value"] != 1.0 {
 		t.Errorf("a read there with the token of that: %v", g)
 	}
 

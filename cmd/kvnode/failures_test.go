@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/internal/apitest"
+	"github.com/sequitur-kv/sequitur/internal/test/api"
 )
 
 func (c *cluster) viewWithout(gone ...int) string {
@@ -28,7 +28,7 @@ func (c *cluster) viewWithout(gone ...int) string {
 
 func (c *cluster) untilView(t *testing.T, i int, view string) {
 	t.Helper()
-	c.until(t, 10*time.Second, i, viewPath, func(r apitest.Answer) bool { return r.Members["view"] == view })
+	c.until(t, 10*time.Second, i, viewPath, func(r api.Answer) bool { return r.Members["view"] == view })
 }
 
 // testFrozenNode suspends a process with SIGSTOP, and then resumes it.
@@ -42,7 +42,7 @@ func testFrozenNode(t *testing.T, c *cluster) {
 		}
 	}
 	put := c.request(t, 0, "PUT", keysPath+first, `{"value":"meanwhile"}`)
-	put = c.request(t, 4, "PUT", keysPath+second, `{"value":"meanwhile"}`, apitest.TokenHeader, put.Token())
+	put = c.request(t, 4, "PUT", keysPath+second, `{"value":"meanwhile"}`, api.TokenHeader, put.Token())
 	if put.Status != 200 {
 		t.Errorf("PUT without a replica: %v", put)
 	}
@@ -51,7 +51,7 @@ func testFrozenNode(t *testing.T, c *cluster) {
 		c.untilView(t, i, c.viewWithout())
 	}
 	for _, key := range []string{first, second} {
-		if got := c.request(t, frozen, "GET", keysPath+key, "", apitest.TokenHeader, put.Token()); got.Members["value"] != "meanwhile" {
+		if got := c.request(t, frozen, "GET", keysPath+key, "", api.TokenHeader, put.Token()); got.Members["value"] != "meanwhile" {
 			t.Errorf("GET %s at the node that was frozen: %v", key, got)
 		}
 	}
@@ -62,20 +62,20 @@ func testDataLoss(t *testing.T, c *cluster) {
 	const lost = 2
 	put := c.request(t, lost, "PUT", keysPath+"kept", `{"value":"by the others"}`)
 	for i := range 2 {
-		c.until(t, 10*time.Second, i, keysPath+"kept", func(r apitest.Answer) bool { return r.Status == 200 })
+		c.until(t, 10*time.Second, i, keysPath+"kept", func(r api.Answer) bool { return r.Status == 200 })
 	}
 	c.processes[lost].kill()
 	c.untilView(t, 0, c.viewWithout(lost))
 	c.start(t, lost)
-	c.until(t, 10*time.Second, lost, shardsPath+"node-shard-id", func(r apitest.Answer) bool { return r.Members["shard-id"] == "1" })
+	c.until(t, 10*time.Second, lost, shardsPath+"node-shard-id", func(r api.Answer) bool { return r.Members["shard-id"] == "1" })
 	for i := range c.addresses {
 		c.untilView(t, i, c.viewWithout())
-		if got := c.request(t, i, "GET", keysPath+"kept", "", apitest.TokenHeader, put.Token()); got.Members["value"] != "by the others" {
+		if got := c.request(t, i, "GET", keysPath+"kept", "", api.TokenHeader, put.Token()); got.Members["value"] != "by the others" {
 			t.Errorf("GET at node %d: %v", i+1, got)
 		}
 	}
-	again := c.request(t, lost, "PUT", keysPath+"kept", `{"value":"again"}`, apitest.TokenHeader, put.Token())
-	if got := c.request(t, 1, "GET", keysPath+"kept", "", apitest.TokenHeader, again.Token()); again.Status != 200 || got.Members["value"] != "again" {
+	again := c.request(t, lost, "PUT", keysPath+"kept", `{"value":"again"}`, api.TokenHeader, put.Token())
+	if got := c.request(t, 1, "GET", keysPath+"kept", "", api.TokenHeader, again.Token()); again.Status != 200 || got.Members["value"] != "again" {
 		t.Errorf("PUT at the node that is back: %v, then %v", again, got)
 	}
 }
@@ -88,7 +88,7 @@ func testPeersStopped(t *testing.T, c *cluster) {
 		c.processes[i].terminate(t)
 	}
 	begin := time.Now()
-	put := c.request(t, 0, "PUT", keysPath+first, `{"value":"alone"}`, apitest.TokenHeader, token)
+	put := c.request(t, 0, "PUT", keysPath+first, `{"value":"alone"}`, api.TokenHeader, token)
 	if took := time.Since(begin); put.Status != 200 || took > time.Second {
 		t.Errorf("PUT with all peers unreachable: %v after %v", put, took)
 	}

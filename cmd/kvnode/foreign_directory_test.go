@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/internal/apitest"
+	"github.com/sequitur-kv/sequitur/internal/test/api"
 )
 
 // TestDirectoryOfAnotherStore starts a node with the data directory that an earlier cluster used at the same address.
@@ -18,7 +18,7 @@ func TestDirectoryOfAnotherStore(t *testing.T) {
 	data := t.TempDir()
 	old := newClusterIn(t, filepath.Join(data, "old"), 3, "SHARD_COUNT=1")
 	old.want(t, 0, "PUT", keysPath+"x", `{"value":"old"}`, 201, `{"message":"Added successfully","causal-metadata":"*","shard-id":"1","replaced":false}`)
-	old.until(t, 10*time.Second, 2, keysPath+"x", func(r apitest.Answer) bool { return r.Members["value"] == "old" })
+	old.until(t, 10*time.Second, 2, keysPath+"x", func(r api.Answer) bool { return r.Members["value"] == "old" })
 	for _, p := range old.processes {
 		p.terminate(t)
 	}
@@ -33,7 +33,7 @@ func TestDirectoryOfAnotherStore(t *testing.T) {
 	c.processes[2].terminate(t)
 	c.start(t, 2, "DATA_DIR="+old.dataDir(2))
 	swapped := c.processes[2]
-	foreign := func(r apitest.Answer) bool {
+	foreign := func(r api.Answer) bool {
 		reason, _ := r.Members["error"].(string)
 		return r.Status == 503 && strings.Contains(reason, "belongs to another store") && strings.Contains(reason, "--data-dir")
 	}
@@ -43,11 +43,11 @@ func TestDirectoryOfAnotherStore(t *testing.T) {
 	if a := c.request(t, 2, "PUT", keysPath+"x", `{"value":"nowhere"}`); !foreign(a) {
 		t.Errorf("PUT at a node with the data of another store: %v", a)
 	}
-	c.until(t, 10*time.Second, 2, "/sequitur/status", func(r apitest.Answer) bool {
+	c.until(t, 10*time.Second, 2, "/sequitur/status", func(r api.Answer) bool {
 		return r.Members["serving"] == false && strings.Contains(fmt.Sprint(r.Members["obstacle"]), c.addresses[0]+", "+c.addresses[1])
 	})
-	c.until(t, 10*time.Second, 0, viewPath, func(r apitest.Answer) bool { return r.Members["view"] == strings.Join(c.addresses[:2], ",") })
-	put = c.request(t, 1, "PUT", keysPath+"x", `{"value":"newer"}`, apitest.TokenHeader, put.Token())
+	c.until(t, 10*time.Second, 0, viewPath, func(r api.Answer) bool { return r.Members["view"] == strings.Join(c.addresses[:2], ",") })
+	put = c.request(t, 1, "PUT", keysPath+"x", `{"value":"newer"}`, api.TokenHeader, put.Token())
 	swapped.terminate(t)
 	if log := swapped.stderr.String(); strings.Count(log, `"level":"ERROR"`) != 1 || !strings.Contains(log, "belongs to another store") {
 		t.Errorf("log of a node with the data of another store:\n%s", log)
@@ -57,7 +57,7 @@ func TestDirectoryOfAnotherStore(t *testing.T) {
 	for _, remedy := range []string{c.dataDir(2), filepath.Join(data, "empty")} {
 		c.start(t, 2, "DATA_DIR="+remedy)
 		c.waitServing(t)
-		if a := c.request(t, 2, "GET", keysPath+"x", "", apitest.TokenHeader, put.Token()); a.Members["value"] != "newer" {
+		if a := c.request(t, 2, "GET", keysPath+"x", "", api.TokenHeader, put.Token()); a.Members["value"] != "newer" {
 			t.Errorf("GET after a start with %s: %v", remedy, a)
 		}
 		c.processes[2].terminate(t)

@@ -19,7 +19,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/internal/apitest"
+	"github.com/sequitur-kv/sequitur/internal/test/api"
 )
 
 var binary = sync.OnceValues(func() (string, error) {
@@ -162,7 +162,7 @@ type cluster struct {
 	processes []*process
 	variables []string // for every node, in addition to its address
 	data      string   // parent of the data directories; empty for nodes in memory
-	client    apitest.Client
+	client    api.Client
 	launch    func(*exec.Cmd) error // starts the processes
 }
 
@@ -181,10 +181,10 @@ func newClusterIn(t *testing.T, data string, nodes int, variables ...string) *cl
 	return c
 }
 
-func newClient(t *testing.T) apitest.Client {
+func newClient(t *testing.T) api.Client {
 	transport := &http.Transport{}
 	t.Cleanup(transport.CloseIdleConnections)
-	return apitest.NewClient(context.Background(), transport)
+	return api.NewClient(context.Background(), transport)
 }
 
 func (c *cluster) start(t *testing.T, i int, variables ...string) {
@@ -202,7 +202,7 @@ func (c *cluster) waitServing(t *testing.T) {
 	t.Helper()
 	all := strings.Join(c.addresses, ",")
 	for i := range c.addresses {
-		c.until(t, 20*time.Second, i, viewPath, func(r apitest.Answer) bool { return r.Members["view"] == all })
+		c.until(t, 20*time.Second, i, viewPath, func(r api.Answer) bool { return r.Members["view"] == all })
 	}
 }
 
@@ -217,17 +217,17 @@ func (c *cluster) urls() (all []string) {
 }
 
 // try sends a request to node i.
-func (c *cluster) try(i int, method, path, body string, header ...string) (apitest.Answer, error) {
+func (c *cluster) try(i int, method, path, body string, header ...string) (api.Answer, error) {
 	return c.client.Try(c.url(i), method, path, body, header...)
 }
 
 // request is like try, but fails the test on an error.
-func (c *cluster) request(t *testing.T, i int, method, path, body string, header ...string) apitest.Answer {
+func (c *cluster) request(t *testing.T, i int, method, path, body string, header ...string) api.Answer {
 	t.Helper()
 	return c.client.Ask(t, c.url(i), method, path, body, header...)
 }
 
-// want sends a request to node i, and checks the response with apitest.Answer.Check.
+// want sends a request to node i, and checks the response with api.Answer.Check.
 func (c *cluster) want(t *testing.T, i int, method, path, body string, status int, members string) {
 	t.Helper()
 	if a := c.request(t, i, method, path, body); a.Check(status, members) != nil {
@@ -236,7 +236,7 @@ func (c *cluster) want(t *testing.T, i int, method, path, body string, status in
 }
 
 // until polls path at node i until ok returns true.
-func (c *cluster) until(t *testing.T, limit time.Duration, i int, path string, ok func(apitest.Answer) bool) {
+func (c *cluster) until(t *testing.T, limit time.Duration, i int, path string, ok func(api.Answer) bool) {
 	t.Helper()
 	c.client.Until(t, limit, c.url(i), path, ok)
 }

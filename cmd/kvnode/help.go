@@ -21,7 +21,7 @@ func groupFlagsInHelp(root *cobra.Command) {
 }
 
 // rootUsage returns the part of kvnode --help that follows the description. It does not wrap lines, because
-// internal/released expects a flag and its variable on the same line.
+// internal/test/compat expects a flag and its variable on the same line.
 func rootUsage(root *cobra.Command) string {
 	w := new(strings.Builder)
 	w.WriteString("Usage:\n  kvnode [flags]\n  kvnode [command]\n\nAvailable Commands:\n")

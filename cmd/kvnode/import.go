@@ -21,8 +21,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/sequitur-kv/sequitur/httpnode"
-	"github.com/sequitur-kv/sequitur/internal/lines"
-	"github.com/sequitur-kv/sequitur/internal/words"
+	"github.com/sequitur-kv/sequitur/internal/base/lines"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"strings"
 
-	"github.com/sequitur-kv/sequitur/internal/lines"
+	"github.com/sequitur-kv/sequitur/internal/base/lines"
 )
 
 // objectSplitter splits text into JSON objects, one input line at a time. Objects may be on separate lines or in an

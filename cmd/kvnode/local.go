@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/sequitur-kv/sequitur/httpnode"
-	"github.com/sequitur-kv/sequitur/internal/spool"
-	"github.com/sequitur-kv/sequitur/internal/words"
+	"github.com/sequitur-kv/sequitur/internal/base/logbuf"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
 // maxLocal is the maximum number of nodes for --local.
@@ -55,7 +55,7 @@ func runLocal(cmd *cobra.Command, env environment, local localOptions) error {
 	if shared.Logger, err = settings.newLogger(o, env.stderr, slog.LevelWarn); err != nil {
 		return err
 	}
-	defer spool.Drain(shared.Logger)
+	defer logbuf.Drain(shared.Logger)
 	ctx, stop := untilSignal(cmd.Context())
 	defer stop()
 	begin := time.Now()

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/httpnode"
-	"github.com/sequitur-kv/sequitur/internal/words"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
 // childVariable is set in the environment of a node started by kvnode --local. Such a node prints its shards when it

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/internal/apitest"
+	"github.com/sequitur-kv/sequitur/internal/test/api"
 )
 
 // TestLocalProcesses kills a node of --local with --data-dir, and restarts it with the printed command. It then stops
@@ -52,19 +52,19 @@ func TestLocalProcesses(t *testing.T) {
 			t.Fatalf("node %d has no process: %v", i+1, err)
 		}
 	}
-	has := func(a apitest.Answer) bool { return a.Members["value"] == 1.0 }
+	has := func(a api.Answer) bool { return a.Members["value"] == 1.0 }
 
 	store := local()
 	signal(0, syscall.SIGKILL)
 	signal(1, syscall.SIGSTOP)
-	c.want(t, 2, "PUT", keysPath+"x", `{"value":1}`, 201, apitest.Added)
+	c.want(t, 2, "PUT", keysPath+"x", `{"value":1}`, 201, api.Added)
 	again := startBy(t, func(command *exec.Cmd) error {
 		after(addresses[0] + " exited")
 		command.Path, command.Args = "/bin/sh", []string{"sh", "-c", "exec " + after("  ")}
 		return command.Start()
 	}, addresses[0], "DATA_DIR=")
 	c.until(t, 20*time.Second, 0, keysPath+"x", has)
-	c.want(t, 0, "PUT", keysPath+"longer", `{"value":1}`, 400, apitest.Refused("Key is too long", "PUT"))
+	c.want(t, 0, "PUT", keysPath+"longer", `{"value":1}`, 400, api.Refused("Key is too long", "PUT"))
 	again.kill()
 	store.terminate(t)
 

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/sequitur-kv/sequitur/internal/spool"
+	"github.com/sequitur-kv/sequitur/internal/base/logbuf"
 )
 
 // outputTimeout is how long to wait for a write to standard output or standard error, whose reader may be paused.
@@ -42,9 +42,9 @@ func (s settingSource) newLogger(o *options, w io.Writer, level slog.Level) (*sl
 	options := &slog.HandlerOptions{Level: level}
 	switch text := o.logFormat; {
 	case strings.EqualFold(text, "text") || text == "" && isTerminal(w):
-		return spool.Logger(slog.New(slog.NewTextHandler(w, options))), nil
+		return logbuf.Logger(slog.New(slog.NewTextHandler(w, options))), nil
 	case strings.EqualFold(text, "json") || text == "":
-		return spool.Logger(slog.New(slog.NewJSONHandler(w, options))), nil
+		return logbuf.Logger(slog.New(slog.NewJSONHandler(w, options))), nil
 	default:
 		return nil, s.invalidValue(logFormat, "text or json is expected")
 	}

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/internal/apitest"
+	"github.com/sequitur-kv/sequitur/internal/test/api"
 )
 
 // unreadPipe returns the write end of a pipe that is never read: it is closed if gone is true, and full otherwise.
@@ -59,7 +59,7 @@ func TestUnreadLog(t *testing.T) {
 					return c.Start()
 				}, address, variables...)
 				client := newClient(t)
-				client.Until(t, 10*time.Second, "http://"+address, "/readyz", func(a apitest.Answer) bool { return a.Status == 200 })
+				client.Until(t, 10*time.Second, "http://"+address, "/readyz", func(a api.Answer) bool { return a.Status == 200 })
 				p.signal(t, syscall.SIGHUP)
 				if got := client.Ask(t, "http://"+address, "PUT", keysPath+"k", `{"value":1}`); got.Status != 201 {
 					t.Error(got)

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/sequitur-kv/sequitur/httpnode"
-	"github.com/sequitur-kv/sequitur/internal/spool"
+	"github.com/sequitur-kv/sequitur/internal/base/logbuf"
 )
 
 // runNode runs one node until a signal arrives.
@@ -33,7 +33,7 @@ func runNode(cmd *cobra.Command, env environment) error {
 	if o.Logger, err = settings.newLogger(o, env.stderr, slog.LevelInfo); err != nil {
 		return err
 	}
-	defer spool.Drain(o.Logger)
+	defer logbuf.Drain(o.Logger)
 	setGCMemoryLimit(o.MaxMemory)
 	child := env.getenv(childVariable) != ""
 	o.Stop.Together = child

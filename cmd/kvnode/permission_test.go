@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/internal/apitest"
+	"github.com/sequitur-kv/sequitur/internal/test/api"
 )
 
 // unprivilegedProgramVar names the variable that makes the test binary exec the given program, subject to file
@@ -95,7 +95,7 @@ func TestPermissionLost(t *testing.T) {
 	c.waitServing(t)
 	c.wantKeys(t, victim, token)
 	for i := range 24 {
-		if a := c.request(t, victim, "GET", fmt.Sprintf("%slarge%d", keysPath, i), "", apitest.TokenHeader, token); a.Members["value"] != large {
+		if a := c.request(t, victim, "GET", fmt.Sprintf("%slarge%d", keysPath, i), "", api.TokenHeader, token); a.Members["value"] != large {
 			t.Errorf("key large%d has status %d", i, a.Status)
 		}
 	}

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/release"
-	"github.com/sequitur-kv/sequitur/internal/apitest"
+	"github.com/sequitur-kv/sequitur/internal/test/api"
 )
 
 // released holds a cluster of four nodes in two shards, written by 0.1.0: the data directories, a backup of each
@@ -130,7 +130,7 @@ func TestReleasedBackups(t *testing.T) {
 	c := newClusterIn(t, t.TempDir(), 3, "SHARD_COUNT=1")
 	c.restoreAll(t, 1, map[int][]string{0: {filepath.Join(released, "shard-1.backup"), filepath.Join(released, "shard-2.backup")}})
 	for i := range c.addresses { // a read without a token does not wait for replication
-		c.until(t, time.Minute, i, shardsPath+"shard-id-key-count/1", func(a apitest.Answer) bool { return a.Members["shard-id-key-count"] == float64(len(s.Values)) })
+		c.until(t, time.Minute, i, shardsPath+"shard-id-key-count/1", func(a api.Answer) bool { return a.Members["shard-id-key-count"] == float64(len(s.Values)) })
 	}
 	c.wantReleased(t, &s, "")
 }
@@ -160,7 +160,7 @@ func TestFilesOfTheRelease(t *testing.T) {
 	recordings, backup := t.TempDir(), filepath.Join(t.TempDir(), "old.backup")
 	c := &cluster{owner: t, addresses: loopbackAddresses(t, 1), processes: make([]*process, 1), data: t.TempDir(), client: newClient(t), launch: old}
 	c.start(t, 0, "RECORD="+recordings)
-	c.until(t, time.Minute, 0, "/readyz", func(a apitest.Answer) bool { return a.Status == 200 })
+	c.until(t, time.Minute, 0, "/readyz", func(a api.Answer) bool { return a.Status == 200 })
 	const transfer = `{"changes":[{"key":"from","add":-3},{"key":"to","add":3}]}`
 	c.request(t, 0, "POST", "/key-value-store-keys", transfer, "Idempotency-Key", "transfer")
 	c.request(t, 0, "PUT", keysPath+"plain", `{"value":"text","ttl":1000}`)
@@ -170,7 +170,7 @@ func TestFilesOfTheRelease(t *testing.T) {
 	check := func(token string) {
 		t.Helper()
 		for key, value := range want {
-			if a := c.request(t, 0, "GET", keysPath+key, "", apitest.TokenHeader, token); a.Status != 200 || !reflect.DeepEqual(a.Members["value"], value) {
+			if a := c.request(t, 0, "GET", keysPath+key, "", api.TokenHeader, token); a.Status != 200 || !reflect.DeepEqual(a.Members["value"], value) {
 				t.Errorf("GET %s: %v, want %v", key, a, value)
 			}
 		}
@@ -186,7 +186,7 @@ func TestFilesOfTheRelease(t *testing.T) {
 	}
 	c.launch = nil
 	c.start(t, 0)
-	c.until(t, time.Minute, 0, "/readyz", func(a apitest.Answer) bool { return a.Status == 200 })
+	c.until(t, time.Minute, 0, "/readyz", func(a api.Answer) bool { return a.Status == 200 })
 	if a := c.request(t, 0, "POST", "/key-value-store-keys", transfer, "Idempotency-Key", "transfer"); a.Header.Get("Idempotent-Replayed") != "true" {
 		t.Errorf("the retried transaction was not recognized: %v", a)
 	}
@@ -224,7 +224,7 @@ func TestBackToTheRelease(t *testing.T) {
 	command(t, exitOK, "backup", c.addresses[0], saved)
 	restart(old)
 	restart(nil, "KEEP_DELETIONS=false")
-	c.until(t, 30*time.Second, 0, "/sequitur/status", func(a apitest.Answer) bool { return statusOf(t, a).Tombstones == 0 })
+	c.until(t, 30*time.Second, 0, "/sequitur/status", func(a api.Answer) bool { return statusOf(t, a).Tombstones == 0 })
 	refused := func(format int) {
 		t.Helper()
 		c.processes[0].terminate(t)

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/internal/apitest"
+	"github.com/sequitur-kv/sequitur/internal/test/api"
 )
 
 // TestRestartsInTurns performs a rolling restart of a cluster in memory, restarting each node as soon as the previous
@@ -46,7 +46,7 @@ func TestRestartsInTurns(t *testing.T) {
 		}
 		c.processes[i].terminate(t)
 		c.start(t, i)
-		c.until(t, 30*time.Second, i, "/readyz", func(a apitest.Answer) bool { return a.Status == 200 })
+		c.until(t, 30*time.Second, i, "/readyz", func(a api.Answer) bool { return a.Status == 200 })
 		end()
 		clients.Wait()
 	}
@@ -103,7 +103,7 @@ func TestAbandonedWrite(t *testing.T) {
 	c.processes[3].signal(t, syscall.SIGCONT)
 	c.untilView(t, sibling, c.viewWithout())
 	for i := range c.addresses {
-		if got := c.request(t, i, "GET", keysPath+key, "", apitest.TokenHeader, put.Token()); got.Members["value"] != "new" {
+		if got := c.request(t, i, "GET", keysPath+key, "", api.TokenHeader, put.Token()); got.Members["value"] != "new" {
 			t.Errorf("GET at node %d: %v", i+1, got)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/sequitur-kv/sequitur/internal/door"
+	"github.com/sequitur-kv/sequitur/internal/auth"
 )
 
 func newDoorsCommand(env environment) *cobra.Command {
@@ -71,7 +71,7 @@ func renewCertificate(w io.Writer, dir string, more []string) error {
 			return usagef("renewing a certificate requires %s, %s, %s and %s: %v", caName, caKeyName, certName, keyName, err)
 		}
 	}
-	authority, err := door.ReadAuthority(texts[caName], texts[caKeyName])
+	authority, err := auth.ReadAuthority(texts[caName], texts[caKeyName])
 	if err != nil {
 		return usagef("%s and %s are not a CA certificate and its key: %v", caName, caKeyName, err)
 	}
@@ -96,7 +96,7 @@ const operator = "operator"
 // generateSecurityDir writes a CA, a node certificate for hosts, secrets and a clients file to dir. It never
 // overwrites a file.
 func generateSecurityDir(dir string, hosts []string) error {
-	authority, err := door.NewAuthority()
+	authority, err := auth.NewAuthority()
 	if err != nil {
 		return err
 	}
@@ -111,9 +111,9 @@ func generateSecurityDir(dir string, hosts []string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return usageError{err}
 	}
-	secret := door.NewSecret()
+	secret := auth.NewSecret()
 	for _, file := range [][2]string{
-		{clusterSecretName, door.NewSecret() + "\n"}, {certName, string(certificate)}, {keyName, string(key)}, {caName, string(authority.PEM)},
+		{clusterSecretName, auth.NewSecret() + "\n"}, {certName, string(certificate)}, {keyName, string(key)}, {caName, string(authority.PEM)},
 		{clientsName, clientLine(operator, secret, []string{"read", "write", "administer", "observe"}, nil)},
 		{clientSecretName, secret + "\n"}, {caKeyName, string(authorityKey)},
 	} {

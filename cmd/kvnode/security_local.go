@@ -6,7 +6,7 @@ import (
 	"os"
 
 	"github.com/sequitur-kv/sequitur/httpnode"
-	"github.com/sequitur-kv/sequitur/internal/words"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
 // ensureSecurityDir generates the security directory (--doors) for a local cluster if the directory is missing or

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/internal/apitest"
+	"github.com/sequitur-kv/sequitur/internal/test/api"
 )
 
 // runWithEnv runs a command in this process with the given environment variables.
@@ -29,7 +29,7 @@ func runWithEnv(t *testing.T, variables map[string]string, args ...string) (code
 }
 
 // operatorTLSClient returns a TLS client and the operator's Authorization header for the security directory dir.
-func operatorTLSClient(t *testing.T, dir string) (client apitest.Client, header []string) {
+func operatorTLSClient(t *testing.T, dir string) (client api.Client, header []string) {
 	t.Helper()
 	authority, err := os.ReadFile(filepath.Join(dir, caName))
 	if err != nil {
@@ -43,7 +43,7 @@ func operatorTLSClient(t *testing.T, dir string) (client apitest.Client, header 
 	roots.AppendCertsFromPEM(authority)
 	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}
 	t.Cleanup(transport.CloseIdleConnections)
-	return apitest.NewClient(context.Background(), transport), []string{"Authorization", "Bearer " + strings.TrimSpace(string(secret))}
+	return api.NewClient(context.Background(), transport), []string{"Authorization", "Bearer " + strings.TrimSpace(string(secret))}
 }
 
 // TestSecureWithRollingRestart secures an open cluster with two rolling restarts while clients use the other nodes,
@@ -65,13 +65,13 @@ func TestSecureWithRollingRestart(t *testing.T) {
 		t.Fatal(err)
 	}
 	client, header := operatorTLSClient(t, dir)
-	plain := func(i int, method, path string) (apitest.Answer, error) {
+	plain := func(i int, method, path string) (api.Answer, error) {
 		return c.client.Try(c.url(i), method, path, `{"value":1}`, header...)
 	}
-	secure := func(i int, method, path string) (apitest.Answer, error) {
+	secure := func(i int, method, path string) (api.Answer, error) {
 		return client.Try("https://"+c.addresses[i], method, path, `{"value":1}`, header...)
 	}
-	turn := func(i int, ask func(int, string, string) (apitest.Answer, error), after func(int, string, string) (apitest.Answer, error), variables ...string) {
+	turn := func(i int, ask func(int, string, string) (api.Answer, error), after func(int, string, string) (api.Answer, error), variables ...string) {
 		t.Helper()
 		ctx, end := context.WithCancel(t.Context())
 		var clients sync.WaitGroup

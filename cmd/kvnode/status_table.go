@@ -12,8 +12,8 @@ import (
 	"github.com/fatih/color"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/internal/door"
-	"github.com/sequitur-kv/sequitur/internal/words"
+	"github.com/sequitur-kv/sequitur/internal/auth"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
 // useColor reports whether to color the output: only on a terminal, and not if NO_COLOR is set or TERM is dumb.
@@ -148,7 +148,7 @@ func (n *nodeStatus) note(leader string) string {
 		if n.Status.KeptFor != "" {
 			notes = append(notes, "remembers "+words.Counted(n.Status.Tombstones, "deleted key")+": "+n.Status.KeptFor+" "+n.Status.KeptWhy)
 		}
-		if end := n.Status.CertificateEnd; !end.IsZero() && time.Until(end) < door.Soon {
+		if end := n.Status.CertificateEnd; !end.IsZero() && time.Until(end) < auth.Soon {
 			notes = append(notes, "certificate expiry: "+end.UTC().Format("2006-01-02 15:04 UTC"))
 		}
 		if n.Status.Copying {

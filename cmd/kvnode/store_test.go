@@ -7,11 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/internal/apitest"
+	"github.com/sequitur-kv/sequitur/internal/test/api"
 )
 
 // limits are smaller than a node's defaults.
-var limits = apitest.Limits{KeyLength: 50, ValueSize: 10_000}
+var limits = api.Limits{KeyLength: 50, ValueSize: 10_000}
 
 // TestStore takes six processes on 127.x.y.z through the API, and then through failures.
 func TestStore(t *testing.T) {
@@ -51,9 +51,9 @@ func keysIn(t *testing.T, c *cluster, prefix string) (first, second string) {
 func testAPI(t *testing.T, c *cluster) {
 	urls := c.urls()
 	for _, i := range []int{0, 5} {
-		for _, s := range apitest.Everywhere() {
+		for _, s := range api.Everywhere() {
 			t.Run(fmt.Sprintf("%s at node %d", s.Name, i+1), func(t *testing.T) {
-				apitest.Play(t, c.client, urls[i:i+1], apitest.Variables(c.addresses, i), s.Rows)
+				api.Play(t, c.client, urls[i:i+1], api.Variables(c.addresses, i), s.Rows)
 			})
 		}
 	}
@@ -63,16 +63,16 @@ func testAPI(t *testing.T, c *cluster) {
 func testBadInput(t *testing.T, c *cluster) {
 	urls := c.urls()
 	for _, half := range [][]string{urls[:3], urls[3:]} {
-		apitest.Play(t, c.client, half, nil, apitest.BadInput(limits))
+		api.Play(t, c.client, half, nil, api.BadInput(limits))
 	}
 }
 
 func testValues(t *testing.T, c *cluster) {
-	apitest.Play(t, c.client, apitest.Pairs(c.urls()), nil, apitest.Values(limits))
+	api.Play(t, c.client, api.Pairs(c.urls()), nil, api.Values(limits))
 }
 
 func testKeyBytes(t *testing.T, c *cluster) {
-	apitest.Play(t, c.client, apitest.Pairs(c.urls()), nil, apitest.KeyBytes(limits))
+	api.Play(t, c.client, api.Pairs(c.urls()), nil, api.KeyBytes(limits))
 }
 
 // testTokens checks that every replica returns the same token, and tests each way to send tokens.
@@ -81,7 +81,7 @@ func testTokens(t *testing.T, c *cluster) {
 		path := fmt.Sprintf("%stoken-%d", keysPath, via)
 		put := c.request(t, via, "PUT", path, `{"value":1,"causal-metadata":null}`)
 		for i := range c.addresses {
-			c.until(t, 10*time.Second, i, path, func(r apitest.Answer) bool { return r.Status == 200 })
+			c.until(t, 10*time.Second, i, path, func(r api.Answer) bool { return r.Status == 200 })
 			for _, body := range []string{"", `{"causal-metadata":"` + put.Token() + `"}`, `{}`} {
 				if got := c.request(t, i, "GET", path, body); got.Token() != put.Token() {
 					t.Errorf("GET %s at node %d: token %q, the PUT's is %q", body, i+1, got.Token(), put.Token())
@@ -91,12 +91,12 @@ func testTokens(t *testing.T, c *cluster) {
 	}
 	first, second := keysIn(t, c, "union-")
 	a, b := c.request(t, 1, "PUT", keysPath+first, `{"value":1}`), c.request(t, 2, "PUT", keysPath+second, `{"value":2}`)
-	one := c.request(t, 3, "GET", keysPath+first, "", apitest.TokenHeader, a.Token()+", "+b.Token())
-	two := c.request(t, 4, "GET", keysPath+first, "", apitest.TokenHeader, b.Token(), apitest.TokenHeader, a.Token())
+	one := c.request(t, 3, "GET", keysPath+first, "", api.TokenHeader, a.Token()+", "+b.Token())
+	two := c.request(t, 4, "GET", keysPath+first, "", api.TokenHeader, b.Token(), api.TokenHeader, a.Token())
 	if one.Status != 200 || one.Token() != two.Token() || one.Token() == a.Token() || one.Token() == b.Token() {
 		t.Errorf("union: %v and %v", one, two)
 	}
-	if body := c.request(t, 3, "GET", keysPath+first, `{"causal-metadata":""}`, apitest.TokenHeader, b.Token()); body.Token() == one.Token() {
+	if body := c.request(t, 3, "GET", keysPath+first, `{"causal-metadata":""}`, api.TokenHeader, b.Token()); body.Token() == one.Token() {
 		t.Errorf("the header beats the body: %v", body)
 	}
 }
@@ -110,16 +110,16 @@ func testCausalReads(t *testing.T, c *cluster) {
 		if round%2 == 1 {
 			key, other = second, first
 		}
-		put := c.request(t, round%6, "PUT", keysPath+key, fmt.Sprintf(`{"value":%d}`, round), apitest.TokenHeader, token)
+		put := c.request(t, round%6, "PUT", keysPath+key, fmt.Sprintf(`{"value":%d}`, round), api.TokenHeader, token)
 		if put.Status != 200 {
 			t.Fatalf("round %d: %v", round, put)
 		}
 		token = put.Token()
 		for _, node := range []int{(round + 1) % 6, (round + 3) % 6, (round + 5) % 6} {
-			if got := c.request(t, node, "GET", keysPath+key, "", apitest.TokenHeader, token); got.Members["value"] != float64(round) {
+			if got := c.request(t, node, "GET", keysPath+key, "", api.TokenHeader, token); got.Members["value"] != float64(round) {
 				t.Fatalf("round %d at node %d: %v", round, node+1, got)
 			}
-			if got := c.request(t, node, "GET", keysPath+other, "", apitest.TokenHeader, token); round > 0 && got.Members["value"] != float64(round-1) {
+			if got := c.request(t, node, "GET", keysPath+other, "", api.TokenHeader, token); round > 0 && got.Members["value"] != float64(round-1) {
 				t.Fatalf("round %d at node %d, the key before: %v", round, node+1, got)
 			}
 		}
@@ -143,7 +143,7 @@ func testKeyCounts(t *testing.T, c *cluster) {
 	}
 	// All nodes, in either shard, must converge on one count that includes the new keys.
 	for shard := 1; shard <= 2; shard++ {
-		c.until(t, 10*time.Second, 0, fmt.Sprintf("%sshard-id-key-count/%d", shardsPath, shard), func(apitest.Answer) bool {
+		c.until(t, 10*time.Second, 0, fmt.Sprintf("%sshard-id-key-count/%d", shardsPath, shard), func(api.Answer) bool {
 			first := count(0, shard)
 			for i := range c.addresses {
 				if count(i, shard) != first {

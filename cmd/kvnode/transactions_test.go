@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/internal/apitest"
+	"github.com/sequitur-kv/sequitur/internal/test/api"
 )
 
 // TestChangesAfterRestartAndRestore checks that idempotency records survive a kill, and that a counter, a set and a
@@ -18,9 +18,9 @@ func TestChangesAfterRestartAndRestore(t *testing.T) {
 		t.Errorf("the window is not 10 min: %v", a)
 	}
 	token := ""
-	ask := func(method, path, body, id string, status int, value string) apitest.Answer {
+	ask := func(method, path, body, id string, status int, value string) api.Answer {
 		t.Helper()
-		header := []string{apitest.TokenHeader, token}
+		header := []string{api.TokenHeader, token}
 		if id != "" {
 			header = append(header, "Idempotency-Key", id)
 		}

@@ -171,7 +171,7 @@ func TestJudgeWrongly(t *testing.T) {
 	}
 }
 
-// TestJudgeFlags uses the flags and the command that internal/judging tests, through this program.
+// TestJudgeFlags uses the flags and the command that internal/judgecmd tests, through this program.
 func TestJudgeFlags(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "album.txt"), []byte(album), 0o600); err != nil {

@@ -1,5 +1,5 @@
 // Command simulate runs the store in a simulated world for many seeds and checks its guarantees. Most subcommands
-// come from netsim/lab/command; judge and convert come from internal/judging.
+// come from netsim/lab/command; judge and convert come from internal/judgecmd.
 //
 // # Reading order
 //
@@ -18,9 +18,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/sequitur-kv/sequitur/internal/judging"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/internal/judgecmd"
 	"github.com/sequitur-kv/sequitur/internal/kvsim"
-	"github.com/sequitur-kv/sequitur/internal/words"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/lab/command"
 )
@@ -45,7 +45,7 @@ fails is written as a capsule: a text file that replay runs again and shrink mak
 			return kvsim.Visualize(w, system, seed)
 		},
 		More: []*cobra.Command{
-			newRules(), newScenarios(), judging.NewJudge(command.Exit), judging.NewConvert(command.Exit),
+			newRules(), newScenarios(), judgecmd.NewJudge(command.Exit), judgecmd.NewConvert(command.Exit),
 			newReplayNode(), newVersion(),
 		},
 	}))

@@ -16,8 +16,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/recording"
-	"github.com/sequitur-kv/sequitur/internal/words"
 	"github.com/sequitur-kv/sequitur/netsim/lab/command"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/internal/words"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
 // state is a snapshot of a replayed node.

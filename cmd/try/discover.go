@@ -13,7 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/cmd/try/needs"
 	"github.com/sequitur-kv/sequitur/cmd/try/routes"
 	"github.com/sequitur-kv/sequitur/cmd/try/survey"
-	"github.com/sequitur-kv/sequitur/internal/words"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program/keep"
 	"github.com/sequitur-kv/sequitur/netsim/program/web"

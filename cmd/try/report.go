@@ -8,7 +8,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/cmd/try/internal/output"
 	"github.com/sequitur-kv/sequitur/cmd/try/survey"
-	"github.com/sequitur-kv/sequitur/internal/words"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )

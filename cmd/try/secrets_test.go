@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/cmd/try/needs"
-	"github.com/sequitur-kv/sequitur/internal/secret"
+	"github.com/sequitur-kv/sequitur/internal/base/secret"
 )
 
 // noCanary fails the test if text has one of the secrets of these tests, which all start with CANARY.

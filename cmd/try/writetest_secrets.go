@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/sequitur-kv/sequitur/internal/secret"
+	"github.com/sequitur-kv/sequitur/internal/base/secret"
 )
 
 // testSecrets replaces the secrets in a written test with references to environment variables, as programtest.Secrets

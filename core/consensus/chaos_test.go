@@ -13,7 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/sequitur-kv/sequitur/core/consensus"
-	_ "github.com/sequitur-kv/sequitur/internal/seeded"
+	_ "github.com/sequitur-kv/sequitur/internal/test/seeded"
 )
 
 // maxSlots bounds the size of a world.

@@ -12,7 +12,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/forming"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	_ "github.com/sequitur-kv/sequitur/internal/seeded"
+	_ "github.com/sequitur-kv/sequitur/internal/test/seeded"
 )
 
 // world holds the nodes of one VIEW and every message ever sent. Any message may arrive at any time, in any order,

@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/sequitur-kv/sequitur/core/heap"
-	_ "github.com/sequitur-kv/sequitur/internal/seeded"
+	_ "github.com/sequitur-kv/sequitur/internal/test/seeded"
 )
 
 type item struct{ rank, place int }

@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/sequitur-kv/sequitur/core/hlc"
-	_ "github.com/sequitur-kv/sequitur/internal/seeded"
+	_ "github.com/sequitur-kv/sequitur/internal/test/seeded"
 )
 
 // For any wall clock readings, each time exceeds all earlier ones and its after argument, and is not below the wall

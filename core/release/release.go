@@ -32,7 +32,7 @@ type Release struct {
 }
 
 // All returns the releases, the oldest first. A new release needs a row here, the commit of the
-// release before it, a heading in CHANGELOG.md, and "go test -write" in internal/released.
+// release before it, a heading in CHANGELOG.md, and "go test -write" in internal/test/compat.
 func All() []Release {
 	return []Release{
 		{V010, "931a961", "2026-11-29"},

@@ -9,7 +9,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/shard"
-	_ "github.com/sequitur-kv/sequitur/internal/seeded"
+	_ "github.com/sequitur-kv/sequitur/internal/test/seeded"
 )
 
 // evenKeys fails unless every shard holds between 3/4 and 5/4 of its share of the keys key0 to key599.

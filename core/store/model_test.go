@@ -12,7 +12,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
-	_ "github.com/sequitur-kv/sequitur/internal/seeded"
+	_ "github.com/sequitur-kv/sequitur/internal/test/seeded"
 )
 
 // covered is a naive model of causal.Coverage, with one vector per slot.

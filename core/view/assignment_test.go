@@ -8,7 +8,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/shard"
-	_ "github.com/sequitur-kv/sequitur/internal/seeded"
+	_ "github.com/sequitur-kv/sequitur/internal/test/seeded"
 )
 
 // assigned returns a configuration that has only assignments.

@@ -31,7 +31,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/internal/spool"
+	"github.com/sequitur-kv/sequitur/internal/base/logbuf"
 )
 
 // Keys in Pebble. The keys of records begin with a nonzero byte.
@@ -113,7 +113,7 @@ func newLog(dir string, options Options) *Log {
 	if l.logger == nil {
 		l.logger = slog.New(slog.DiscardHandler)
 	}
-	l.logger = spool.Logger(l.logger) // logging must block neither Pebble nor startup
+	l.logger = logbuf.Logger(l.logger) // logging must block neither Pebble nor startup
 	return l
 }
 
@@ -288,7 +288,7 @@ func (l *Log) reportFailure() {
 
 // Close writes all appended records and releases the log's resources.
 func (l *Log) Close() error {
-	defer spool.Drain(l.logger)
+	defer logbuf.Drain(l.logger)
 	return errors.Join(l.closeStore(), l.watermark.close(), l.lock.Close())
 }
 

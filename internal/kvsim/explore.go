@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/words"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/explore"
 	"github.com/sequitur-kv/sequitur/netsim/lab"

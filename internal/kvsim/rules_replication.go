@@ -11,7 +11,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/words"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
 // Replication: every write has one name and reaches all replicas, and a node has the writes that it

@@ -13,7 +13,7 @@ import (
 )
 
 // With the variety modifier, clients send every request shape that httpnode can pass to a machine. The shapes are
-// applied at random to the scenario's operations. A test in internal/apitest fails if one of its cases has a shape
+// applied at random to the scenario's operations. A test in internal/test/api fails if one of its cases has a shape
 // that this file does not generate.
 
 // The default limits of the HTTP API.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"github.com/sequitur-kv/sequitur/internal/bounded"
+	"github.com/sequitur-kv/sequitur/internal/base/bounded"
 )
 
 // Search looks for a linearization of a history under a model. It is limited by a budget of steps rather than by

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sequitur-kv/sequitur/internal/gosource"
+	"github.com/sequitur-kv/sequitur/internal/tools/gosource"
 )
 
 // suite is the tests of a package.

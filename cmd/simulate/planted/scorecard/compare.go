@@ -11,7 +11,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/sequitur-kv/sequitur/cmd/simulate/planted"
-	"github.com/sequitur-kv/sequitur/internal/earlier"
+	"github.com/sequitur-kv/sequitur/internal/tools/checkout"
 )
 
 // side is a tree with the bugs that it has.
@@ -32,7 +32,7 @@ func compareWithCommit(ctx context.Context, out io.Writer, base string, names []
 		return err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	return earlier.Tree(ctx, base, func(tree string) error { return compare(ctx, out, dir, tree, base, names) })
+	return checkout.Tree(ctx, base, func(tree string) error { return compare(ctx, out, dir, tree, base, names) })
 }
 
 // compare searches for the bugs in this tree and in a checkout of another commit.

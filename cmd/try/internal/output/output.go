@@ -18,7 +18,7 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/sequitur-kv/sequitur/internal/secret"
+	"github.com/sequitur-kv/sequitur/internal/base/secret"
 )
 
 // A Writer writes masked and escaped lines. It holds back an incomplete line, so a secret may be split across writes.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/fatih/color"
 
-	"github.com/sequitur-kv/sequitur/internal/secret"
+	"github.com/sequitur-kv/sequitur/internal/base/secret"
 )
 
 func newWriter() (*Writer, *strings.Builder) {

@@ -1,0 +1,11 @@
+// Package examples contains four small applications built on package client. None of them needs code for writes with an
+// unknown outcome. Their test runs them together on six nodes, injects faults, and checks each application's
+// guarantees.
+//
+// # Reading order
+//
+//	inventory.go  exact stock levels: bounded counters
+//	bank.go       transfers between accounts: transactions, snapshots and watches
+//	queue.go      jobs that finish exactly once: a lease released together with the result
+//	leader.go     leader election: writes that are conditional on a lease
+package examples

@@ -1,0 +1,53 @@
+package fastpath
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"sync/atomic"
+)
+
+// Server serves some requests on behalf of an http.Server. Create one with Attach.
+type Server struct {
+	server *http.Server
+	prefix string
+	busy   atomic.Int64
+}
+
+// Attach adds a fast path to server, whose ConnState must be nil. The fast path serves GET, PUT, POST and DELETE for
+// paths that begin with prefix. Handlers for those paths must not retain the Request or its Header, and their
+// ResponseWriter supports neither flushing nor hijacking.
+func Attach(server *http.Server, prefix string) *Server {
+	s := &Server{server: server, prefix: prefix}
+	before := server.ConnContext
+	server.ConnContext = func(ctx context.Context, accepted net.Conn) context.Context {
+		c := accepted.(*conn)
+		if before != nil {
+			ctx = before(ctx, c.Conn)
+		}
+		c.ctx.begin(context.WithValue(ctx, http.LocalAddrContextKey, c.LocalAddr()), c.Conn)
+		return ctx
+	}
+	server.ConnState = func(accepted net.Conn, state http.ConnState) { accepted.(*conn).onConnState(state) }
+	return s
+}
+
+// Serve must be called instead of the server's Serve.
+func (s *Server) Serve(l net.Listener) error { return s.server.Serve(listener{l, s}) }
+
+// Busy reports whether the fast path is serving a request. The server considers such a connection idle, so Shutdown
+// does not wait for it.
+func (s *Server) Busy() bool { return s.busy.Load() > 0 }
+
+type listener struct {
+	net.Listener
+	fast *Server
+}
+
+func (l listener) Accept() (net.Conn, error) {
+	accepted, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	return &conn{Conn: accepted, fast: l.fast}, nil
+}

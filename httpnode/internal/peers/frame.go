@@ -1,0 +1,150 @@
+package peers
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"io"
+	"net"
+	"sync"
+
+	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
+)
+
+// A body is a sequence of frames. A frame is a 4-byte big-endian length followed by the encoded message.
+const (
+	frameHeader = 4
+	maxFrame    = 64 << 20 // bytes; far above any message that the machine sends
+	batchBytes  = 1 << 20  // no more frames are added to a body of this size
+)
+
+var (
+	errFrame = errors.New("peers: malformed frame from a peer")
+
+	// ErrBusy is returned when a frame does not fit into the memory budget of the Receiver.
+	ErrBusy = errors.New("peers: too many large frames are under way; try again later")
+)
+
+// AppendFrame appends message to buf as one frame, encoded for a node that runs release to. If the message is too
+// large to send, it returns buf unchanged and false.
+func AppendFrame(buf []byte, message *wire.Message, to release.Number) (_ []byte, ok bool) {
+	start := len(buf)
+	buf = wire.AppendFor(append(buf, 0, 0, 0, 0), message, to)
+	size := len(buf) - start - frameHeader
+	if size > maxFrame {
+		return buf[:start], false
+	}
+	binary.BigEndian.PutUint32(buf[start:], uint32(size))
+	return buf, true
+}
+
+// frameReader reads the frames of a request body.
+type frameReader struct {
+	reader *bufio.Reader
+	large  *bytes.Buffer // holds a frame that was not fully buffered; may be nil
+	held   int64         // bytes reserved from the frame budget
+}
+
+// frameBuffer is small because every open request holds a buffer of this size.
+const frameBuffer = 4 << 10
+
+var (
+	frameReaderPool = sync.Pool{New: func() any { return &frameReader{reader: bufio.NewReaderSize(nil, frameBuffer)} }}
+	largePool       = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+)
+
+// release returns the budget and the buffer that the last frames used.
+func (f *frameReader) release(b *budget.Budget) {
+	b.Give(&f.held)
+	if f.large != nil && f.large.Cap() <= batchBytes {
+		largePool.Put(f.large)
+	}
+	f.large = nil
+}
+
+// ready reports whether the next frame is fully buffered, so that next will not block.
+func (f *frameReader) ready() bool {
+	if f.reader.Buffered() < frameHeader {
+		return false
+	}
+	header, _ := f.reader.Peek(frameHeader)
+	return int64(f.reader.Buffered()-frameHeader) >= int64(binary.BigEndian.Uint32(header))
+}
+
+// next reads one frame, which is valid until the next call. It returns io.EOF at the end of the body, errFrame for a
+// malformed or truncated frame, ErrBusy if allow rejects the frame's size, and the reader's error on a timeout.
+func (f *frameReader) next(allow func(size int64) bool) ([]byte, error) {
+	header, err := f.reader.Peek(frameHeader)
+	switch {
+	case err == io.EOF && len(header) == 0:
+		return nil, io.EOF
+	case err != nil:
+		return nil, truncationError(err)
+	}
+	size := int64(binary.BigEndian.Uint32(header))
+	if size > maxFrame {
+		return nil, errFrame
+	}
+	whole := f.ready()
+	if !allow(size) {
+		return nil, ErrBusy
+	}
+	_, _ = f.reader.Discard(frameHeader) // cannot fail after Peek
+	if whole {
+		frame, _ := f.reader.Peek(int(size))
+		_, _ = f.reader.Discard(int(size)) // frame stays valid until the next read
+		return frame, nil
+	}
+	if f.large == nil {
+		f.large = largePool.Get().(*bytes.Buffer)
+	}
+	f.large.Reset()
+	// Copying grows the buffer only as bytes arrive, so a large length prefix alone allocates nothing.
+	if _, err := io.CopyN(f.large, f.reader, size); err != nil {
+		return nil, truncationError(err)
+	}
+	return f.large.Bytes(), nil
+}
+
+// truncationError returns the error that next reports when the reader fails in the middle of a frame.
+func truncationError(err error) error {
+	if isTimeout(err) {
+		return err
+	}
+	return errFrame
+}
+
+func isTimeout(err error) bool {
+	var timeout net.Error
+	return errors.As(err, &timeout) && timeout.Timeout()
+}
+
+// estimateSize estimates the bytes of memory that a message keeps alive, without encoding it.
+func estimateSize(message *wire.Message) int {
+	const overhead = 128
+	switch b := message.Body.(type) {
+	case *wire.Batch:
+		return overhead + estimateVersionsSize(b.Writes)
+	case *wire.State:
+		return overhead + estimateVersionsSize(b.Versions)
+	case *wire.Forward:
+		return overhead + len(b.Key) + len(b.Value)
+	case *wire.Reply:
+		return overhead + len(b.Value)
+	default:
+		return overhead
+	}
+}
+
+func estimateVersionsSize(versions []store.Version) int {
+	const perVersion = 64
+	n := 0
+	for i := range versions {
+		n += perVersion + len(versions[i].Key) + len(versions[i].Value)
+	}
+	return n
+}

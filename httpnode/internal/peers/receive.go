@@ -1,0 +1,144 @@
+package peers
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
+)
+
+// Receiver reads the requests that peers send and feeds their messages to the machine.
+type Receiver struct {
+	Frames budget.Budget // memory budget for frames being read
+
+	// Unknown counts skipped messages of unknown kinds, which newer releases send.
+	Unknown atomic.Uint64
+
+	feed      func([]*wire.Message) error
+	transport *Transport
+	timeout   time.Duration // for one request
+
+	mu     sync.Mutex
+	warned map[string]struct{} // senders whose protocol version was logged
+}
+
+// Limits on incoming requests, which anyone who can reach the port may send.
+const (
+	MaxFrames   = 256 << 20        // default byte limit for all frames being read
+	peerTimeout = 10 * time.Second // for one request; a healthy sender ends it much sooner
+)
+
+// NewReceiver returns a receiver for the node that owns transport. The receiver passes messages to feed, and flushes
+// the transport after each call.
+func NewReceiver(transport *Transport, feed func([]*wire.Message) error) *Receiver {
+	return &Receiver{Frames: budget.Budget{Limit: MaxFrames}, feed: feed, transport: transport, timeout: peerTimeout}
+}
+
+// maxFeedBatch bounds the messages per call of feed, because clients wait during the call.
+const maxFeedBatch = 64
+
+// maxWarned bounds the number of senders remembered for version warnings.
+const maxWarned = 1024
+
+// Receive feeds the messages of a request to the machine as they arrive, until the body ends. The caller writes the
+// response, which is 204 if there is no error. The error is ErrBusy, an error from feed, or the reason why a message
+// is malformed.
+func (v *Receiver) Receive(w http.ResponseWriter, r *http.Request) error {
+	// If w does not support deadlines, the server's own timeout still applies.
+	connection := http.NewResponseController(w)
+	_ = connection.SetReadDeadline(time.Now().Add(v.timeout))
+	// On shutdown, do not wait for the request to end.
+	defer context.AfterFunc(r.Context(), func() { _ = connection.SetReadDeadline(time.Unix(1, 0)) })()
+	in := frameReaderPool.Get().(*frameReader)
+	in.reader.Reset(r.Body)
+	defer func() {
+		in.release(&v.Frames)
+		in.reader.Reset(nil)
+		frameReaderPool.Put(in)
+	}()
+	w.Header().Set(ReleaseHeader, release.Current.String())
+	err := v.readMessages(in, r.Header.Get(FromHeader), release.Parse(r.Header.Get(ReleaseHeader)))
+	if isTimeout(err) { // the sender was paused; do not send it a rejection
+		panic(http.ErrAbortHandler)
+	}
+	if err != nil {
+		w.Header().Set("Connection", "close") // otherwise the response would wait for the end of the body
+		v.log(r, err)
+	}
+	return err
+}
+
+// readMessages feeds the messages of a body as they arrive, up to the first malformed one. It skips messages of
+// unknown kinds.
+func (v *Receiver) readMessages(in *frameReader, from string, peerVersion release.Number) error {
+	var messages []*wire.Message
+	for size := 0; ; {
+		if !in.ready() || len(messages) == maxFeedBatch || size > batchBytes {
+			if len(messages) > 0 {
+				v.transport.Heard(from, peerVersion) // before feeding, because the machine may respond
+			}
+			if err := v.feedAndFlush(messages); err != nil {
+				return err
+			}
+			messages, size = messages[:0], 0
+			in.release(&v.Frames)
+		}
+		frame, err := in.next(func(n int64) bool { return v.Frames.Take(&in.held, n) })
+		if errors.Is(err, io.EOF) {
+			return nil // earlier messages were fed above, since no frame was ready
+		}
+		var message *wire.Message
+		if err == nil {
+			message, err = wire.Decode(frame)
+		}
+		if errors.Is(err, wire.ErrUnknownKind) {
+			v.Unknown.Add(1)
+			continue
+		}
+		if err != nil {
+			return cmp.Or(v.feedAndFlush(messages), err)
+		}
+		messages = append(messages, message)
+		size += len(frame)
+	}
+}
+
+// feedAndFlush feeds messages to the machine and sends its responses.
+func (v *Receiver) feedAndFlush(messages []*wire.Message) error {
+	defer v.transport.FlushDirectly()
+	return v.feed(messages)
+}
+
+// log logs a rejected request. A protocol version mismatch is a warning, once per peer; other errors are debug
+// messages.
+func (v *Receiver) log(r *http.Request, err error) {
+	from, logger := r.Header.Get(FromHeader), v.transport.logger
+	if version := (*wire.VersionError)(nil); !errors.As(err, &version) {
+		logger.Debug("messages of a peer are refused", "peer", from, "remote", r.RemoteAddr, "error", err)
+	} else if v.shouldWarn(from) {
+		logger.Warn(strings.TrimPrefix(err.Error(), "wire: "), "peer", from, "remote", r.RemoteAddr)
+	}
+}
+
+func (v *Receiver) shouldWarn(from string) bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	_, known := v.warned[from]
+	if known || len(v.warned) >= maxWarned {
+		return false
+	}
+	if v.warned == nil {
+		v.warned = make(map[string]struct{})
+	}
+	v.warned[from] = struct{}{}
+	return true
+}

@@ -1,0 +1,348 @@
+package peers
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"net/netip"
+	"runtime"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/auth"
+)
+
+// The path and headers of requests between peers.
+const (
+	Path       = "/sequitur/peer"
+	FromHeader = "Sequitur-Node" // address of the sending node, for logs and for Transport.Heard
+
+	// ReleaseHeader carries a node's release in its requests and responses, since 0.4.0.
+	ReleaseHeader = "Sequitur-Release"
+)
+
+const (
+	dialTimeout     = time.Second
+	deliverTimeout  = 3 * time.Second  // for writing a body, and for a response
+	reportInterval  = time.Minute      // minimum time between loss warnings for one peer
+	localErrorGrace = 10 * time.Second // before a local dial error is logged: names often resolve a little late
+	idleTimeout     = 90 * time.Second // until an idle connection is closed
+	forgetTimeout   = 5 * time.Second  // until an idle non-member is closed and forgotten
+	maxPeers        = 1024             // addresses remembered; idle ones are evicted at this limit
+)
+
+// Transport delivers messages to peers, over one persistent HTTP connection each. Delivery is best effort: messages
+// that fail are dropped, and the machine recovers.
+type Transport struct {
+	self    string
+	logger  *slog.Logger
+	door    *auth.Door      // authenticates peers; nil if they need no credentials
+	network Dialer          // nil means the system's network
+	ctx     context.Context // canceling it aborts all deliveries
+	cancel  context.CancelFunc
+
+	mu      sync.Mutex
+	peers   map[string]*peer
+	anyPeer returnSignal        // detects the first message after all peers were silent
+	members map[string]struct{} // nil until there is a configuration; then all peers count as members
+	waiting []*peer             // peers with messages whose sender must be started or woken
+	closed  bool
+	closing chan struct{} // closed by Close
+	senders sync.WaitGroup
+	readers sync.WaitGroup // goroutines that read responses
+}
+
+// Dialer opens connections. *net.Dialer implements it.
+type Dialer interface {
+	DialContext(ctx context.Context, network, address string) (net.Conn, error)
+}
+
+// NewTransport returns a transport for the node at address self. door and network may be nil.
+func NewTransport(self string, logger *slog.Logger, door *auth.Door, network Dialer) *Transport {
+	t := &Transport{self: self, logger: logger, door: door, network: network, peers: make(map[string]*peer), closing: make(chan struct{})}
+	t.ctx, t.cancel = context.WithCancel(context.Background())
+	return t
+}
+
+// dialer returns the dialer to use for the peer at address to.
+func (t *Transport) dialer(to string) Dialer {
+	if t.network != nil {
+		return t.network
+	}
+	d := &net.Dialer{Timeout: dialTimeout}
+	if own := loopback(t.self); own != nil && loopback(to) != nil { // 127.x.y.z cannot reach anything else, not even ::1
+		// Bind the source address, so that nodes on 127.x.y.z see each other under their own addresses.
+		d.LocalAddr = &net.TCPAddr{IP: own}
+	}
+	return d
+}
+
+// loopback returns the IP address of an address in 127.0.0.0/8, and nil for any other.
+func loopback(address string) net.IP {
+	at, err := netip.ParseAddrPort(address)
+	if err != nil || !at.Addr().Is4() || !at.Addr().IsLoopback() {
+		return nil
+	}
+	return at.Addr().AsSlice()
+}
+
+// Queue queues a message and never blocks on the network. The message may wait until the next Flush, so that messages
+// queued together share a body.
+func (t *Transport) Queue(to string, message *wire.Message) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	p := t.peers[to]
+	if p == nil {
+		t.forgetIdle()
+		if len(t.peers) >= maxPeers {
+			return
+		}
+		p = newPeer(to, newLink(t.ctx, t.dialer(to), &t.readers, t.self, to))
+		p.link.door = t.door
+		p.onIdle = t.forget
+		p.setNonMember(t.isNonMember(to))
+		t.peers[to] = p
+	}
+	if !t.closed && p.push(message) {
+		t.waiting = append(t.waiting, p)
+	}
+}
+
+// Heard records that a message has arrived from a peer that runs the given release. If the peer was silent before,
+// delivery to it is retried immediately. If all peers were silent, this node was cut off, and all of them are
+// retried.
+func (t *Transport) Heard(address string, peerVersion release.Number) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	p := t.peers[address]
+	if p != nil {
+		p.contacted, p.release = true, peerVersion
+		if p.heard() {
+			t.waiting = append(t.waiting, p)
+		}
+	}
+	returned := p != nil && p.link.returns.observe()
+	if t.anyPeer.observe() {
+		for _, p := range t.peers {
+			p.link.returns.broadcast()
+		}
+	} else if returned {
+		p.link.returns.broadcast()
+	}
+}
+
+// Follow sets the current members of the cluster. Connections to other addresses are closed soon, but not
+// immediately, because a removed node learns of its removal from a final message.
+func (t *Transport) Follow(members []string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.members = make(map[string]struct{}, len(members))
+	for _, address := range members {
+		t.members[address] = struct{}{}
+	}
+	for address, p := range t.peers {
+		p.setNonMember(t.isNonMember(address))
+	}
+}
+
+func (t *Transport) isNonMember(address string) bool {
+	_, member := t.members[address]
+	return t.members != nil && !member
+}
+
+// forget removes a peer that is idle and not a member.
+func (t *Transport) forget(p *peer) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.peers[p.address] == p && t.isNonMember(p.address) && p.retire() {
+		delete(t.peers, p.address)
+	}
+}
+
+// Flush starts or wakes the senders of all queued messages.
+func (t *Transport) Flush() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for i, p := range t.waiting {
+		if p.start() {
+			t.senders.Go(func() { t.deliver(p) })
+		}
+		t.waiting[i] = nil
+	}
+	t.waiting = t.waiting[:0]
+}
+
+// forgetIdle evicts idle peers when the table is full. The limit is needed because addresses also come from incoming
+// messages.
+func (t *Transport) forgetIdle() {
+	if len(t.peers) < maxPeers {
+		return
+	}
+	for address, p := range t.peers {
+		if p.retire() {
+			delete(t.peers, address)
+		}
+	}
+}
+
+// Close delivers queued messages for at most timeout, then releases all resources.
+func (t *Transport) Close(timeout time.Duration) {
+	t.mu.Lock()
+	t.closed = true
+	t.mu.Unlock()
+	t.Flush()
+	close(t.closing)
+	give := time.AfterFunc(timeout, t.cancel)
+	t.senders.Wait()
+	give.Stop()
+	t.cancel()
+	t.readers.Wait()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, p := range t.peers {
+		p.retire()
+	}
+}
+
+// deliver is the sender goroutine of a peer. It sends queued messages until the queue has been empty for a while.
+func (t *Transport) deliver(p *peer) {
+	p.linkMu.Lock()
+	defer p.linkMu.Unlock()
+	for delay := minBackoff; ; {
+		// Yield to goroutines that are about to queue messages, so that bodies grow with the load.
+		runtime.Gosched()
+		p.gather(t.closing)
+		unsent := 0
+		err := p.link.ready(deliverTimeout) // on error, the messages stay queued
+		switch {
+		case err != nil:
+		case p.link.open && p.isHoldingReads() && p.linger(t.closing):
+			continue
+		case p.take():
+			unsent, err = t.sendBatch(p)
+			p.releaseBuffers()
+		case p.link.open && p.linger(t.closing):
+			continue
+		case len(p.link.pending) > 0:
+			err = p.link.finish(deliverTimeout)
+		case p.stopIfEmpty():
+			return
+		}
+		if p.updateStats(unsent) {
+			delay = minBackoff
+		}
+		t.logLosses(p)
+		if err != nil {
+			t.logFailure(p, err)
+			t.backoff(delay, p.link.returns.nextReturn())
+			delay = min(2*delay, maxBackoff)
+		}
+	}
+}
+
+// sendBatch sends p.batch and returns the number of messages that it did not send. After an error it drops the rest:
+// they would arrive late, and the machine resends those that still matter.
+func (t *Transport) sendBatch(p *peer) (unsent int, err error) {
+	rest := p.batch
+	for len(rest) > 0 && err == nil {
+		if err = p.link.ready(deliverTimeout); err != nil {
+			break
+		}
+		n := t.encode(p, rest)
+		if len(p.body) > 0 {
+			err = p.link.transmit(p.body, n, deliverTimeout)
+		} else { // an empty chunk would end the request
+			unsent += n
+		}
+		rest = rest[n:]
+	}
+	return unsent + len(rest), err
+}
+
+// encode encodes as many messages as fit into p.body, and returns their number.
+func (t *Transport) encode(p *peer, messages []queued) (n int) {
+	p.body = p.body[:0]
+	for n < len(messages) && len(p.body) < batchBytes {
+		message, joined := p.merger.merge(messages[n:])
+		var ok bool
+		if p.body, ok = AppendFrame(p.body, message, p.link.release()); !ok {
+			t.logger.Error("a message is too large for the peer protocol", "bytes", estimateSize(message))
+		}
+		n += joined
+	}
+	return n
+}
+
+// logFailure logs a failed delivery at debug level. It also warns, without repeating itself, about rejections and
+// persistent local dial errors.
+func (t *Transport) logFailure(p *peer, err error) {
+	if p.failingSince.IsZero() {
+		p.failingSince = time.Now()
+	}
+	if isLocalDialError(err) && !p.unreachableLogged && time.Since(p.failingSince) >= localErrorGrace {
+		p.unreachableLogged = true
+		t.logger.Warn("a peer cannot be reached from here", "peer", p.address, "reason", err)
+	}
+	t.recordRejection(p, err)
+	t.logger.Debug("peer not reached", "peer", p.address, "error", err)
+}
+
+// isLocalDialError reports whether dialing failed for a local reason, such as a name that does not resolve or an
+// address family without a route. It excludes peers that are down or not yet started, which the machine reports.
+func isLocalDialError(err error) bool {
+	dial := (*net.OpError)(nil)
+	return errors.As(err, &dial) && dial.Op == "dial" && !dial.Timeout() && !errors.Is(err, context.Canceled) &&
+		!errors.Is(err, syscall.ECONNREFUSED) && !errors.Is(err, syscall.EHOSTUNREACH) && !errors.Is(err, syscall.ECONNRESET)
+}
+
+// backoff sleeps for pause, or until the peer returns. It does not sleep once the transport is closing, so that
+// queued messages get one last attempt.
+func (t *Transport) backoff(pause time.Duration, returned <-chan struct{}) {
+	timer := time.NewTimer(pause)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-returned:
+	case <-t.closing:
+	}
+}
+
+// logLosses logs dropped messages at most once per reportInterval. It skips a peer that was never reached: that peer
+// has not started yet, which the machine reports more clearly.
+func (t *Transport) logLosses(p *peer) {
+	if !p.reached() {
+		return
+	}
+	if now := time.Now(); now.Sub(p.lossLoggedAt) >= reportInterval {
+		if n := p.takeDropped(); n > 0 {
+			p.lossLoggedAt = now
+			t.logger.Warn("messages to a peer were lost", "peer", p.address, "messages", n)
+		}
+	}
+}
+
+// Release returns the release given in the peer's last message, which is zero before 0.4.0. heard is false if no
+// message has arrived.
+func (t *Transport) Release(address string) (peerVersion release.Number, heard bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if p := t.peers[address]; p != nil {
+		return p.release, p.contacted
+	}
+	return 0, false
+}
+
+// Figures returns the statistics of all peers.
+func (t *Transport) Figures() []Figures {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	all := make([]Figures, 0, len(t.peers))
+	for _, p := range t.peers {
+		all = append(all, p.stats())
+	}
+	return all
+}

@@ -1,0 +1,123 @@
+package auth
+
+import (
+	"bytes"
+	"crypto"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"math/big"
+	"net"
+	"slices"
+	"time"
+)
+
+// Authority is a certificate authority (CA) for clusters that do not have their own.
+type Authority struct {
+	PEM         []byte // the CA certificate, for nodes and clients to trust
+	certificate *x509.Certificate
+	key         crypto.PrivateKey
+}
+
+// Validity periods of certificates.
+const (
+	caValidity   = 20 * 365 * day
+	nodeValidity = 824 * day // Apple systems reject certificates valid for over 825 days
+)
+
+// NewAuthority creates a self-signed CA.
+func NewAuthority() (*Authority, error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, err
+	}
+	template := newTemplate("Authority of a Sequitur store", caValidity)
+	template.IsCA, template.BasicConstraintsValid, template.KeyUsage = true, true, x509.KeyUsageCertSign
+	signed, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	if err != nil {
+		return nil, err
+	}
+	a := &Authority{PEM: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: signed}), key: key}
+	a.certificate, err = x509.ParseCertificate(signed)
+	return a, err
+}
+
+// ReadAuthority loads a CA from its PEM-encoded certificate and key.
+func ReadAuthority(certificate, key []byte) (*Authority, error) {
+	pair, err := readPair(certificate, key)
+	if err != nil {
+		return nil, err
+	}
+	return &Authority{PEM: certificate, certificate: pair.Leaf, key: pair.PrivateKey}, nil
+}
+
+func readPair(certificate, key []byte) (tls.Certificate, error) {
+	return tls.X509KeyPair(bytes.TrimPrefix(certificate, byteOrderMark), bytes.TrimPrefix(key, byteOrderMark))
+}
+
+// Key returns the CA's private key in PEM format.
+func (a *Authority) Key() ([]byte, error) { return encodeKey(a.key) }
+
+func encodeKey(key crypto.PrivateKey) ([]byte, error) {
+	encoded, err := x509.MarshalPKCS8PrivateKey(key)
+	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: encoded}), err
+}
+
+// Issue creates a key and a certificate for the given host names and IP addresses, both in PEM format.
+func (a *Authority) Issue(hosts ...string) (certificate, key []byte, err error) {
+	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, nil, err
+	}
+	if certificate, err = a.sign(private.Public(), hosts); err != nil {
+		return nil, nil, err
+	}
+	key, err = encodeKey(private)
+	return certificate, key, err
+}
+
+// Renew issues a replacement for the certificate old, with the same key. It covers the old certificate's hosts and
+// those in more, and returns that list.
+func (a *Authority) Renew(old, key []byte, more ...string) (certificate []byte, hosts []string, err error) {
+	pair, err := readPair(old, key)
+	if err != nil {
+		return nil, nil, err
+	}
+	hosts = slices.Concat(pair.Leaf.DNSNames, more)
+	for _, ip := range pair.Leaf.IPAddresses {
+		hosts = append(hosts, ip.String())
+	}
+	slices.Sort(hosts)
+	hosts = slices.Compact(hosts)
+	certificate, err = a.sign(pair.Leaf.PublicKey, hosts)
+	return certificate, hosts, err
+}
+
+func (a *Authority) sign(public crypto.PublicKey, hosts []string) ([]byte, error) {
+	template := newTemplate("Node of a Sequitur store", nodeValidity)
+	template.KeyUsage = x509.KeyUsageDigitalSignature
+	template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
+	for _, host := range hosts {
+		if ip := net.ParseIP(host); ip != nil {
+			template.IPAddresses = append(template.IPAddresses, ip)
+		} else {
+			template.DNSNames = append(template.DNSNames, host)
+		}
+	}
+	signed, err := x509.CreateCertificate(rand.Reader, template, a.certificate, public, a.key)
+	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: signed}), err
+}
+
+func newTemplate(name string, validFor time.Duration) *x509.Certificate {
+	var serial [16]byte
+	rand.Read(serial[:]) // never returns an error; it crashes instead
+	now := time.Now()
+	return &x509.Certificate{
+		SerialNumber: new(big.Int).SetBytes(serial[:]), Subject: pkix.Name{CommonName: name},
+		NotBefore: now.Add(-time.Hour), NotAfter: now.Add(validFor), // allow for clock skew
+	}
+}

@@ -1,0 +1,173 @@
+package auth
+
+import (
+	"crypto/sha256"
+	"crypto/subtle"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+)
+
+// Right is a client permission.
+type Right uint8
+
+// The permissions. Free marks requests that need none.
+const (
+	Free       Right = iota
+	Read             // read and list keys; without a prefix, also take backups
+	Write            // write keys
+	Administer       // change membership and shards
+	Observe          // read status, metrics and membership
+	Known            // list the nodes; implicit for every authenticated client
+	rightsEnd
+)
+
+var rightNames = [rightsEnd]string{"", "read", "write", "administer", "observe", "learn the nodes"}
+
+func (r Right) String() string { return rightNames[r] }
+
+// Anybody replaces the hash in a line of the clients file that applies to clients without a secret.
+const Anybody = "-"
+
+// Clients is a parsed clients file: the known clients and their permissions.
+type Clients struct {
+	byHash    map[[hashIndexLen]byte]*Client
+	dummy     *Client // compared against when the secret is unknown
+	anonymous *Client // for clients without a secret; nil if no line allows them
+}
+
+// hashIndexLen is the length of the hash prefix that indexes clients. An attacker cannot choose the prefix, and
+// matching one reveals nothing about the secret.
+const hashIndexLen = 8
+
+// Client is a named client with its permissions.
+type Client struct {
+	Name   string
+	hash   [sha256.Size]byte
+	grants []grant
+}
+
+// grant holds the permissions from one line of the clients file.
+type grant struct {
+	rights   [rightsEnd]bool
+	prefixes []string // key prefixes; empty means all keys
+}
+
+// ReadClients parses a clients file. Each line has a name, the Hash of the client's secret, comma-separated
+// permissions, and optionally URL-escaped key prefixes to which they are limited. Lines for the same client add up.
+// Lines that start with # are comments.
+func ReadClients(text []byte) (*Clients, error) {
+	c := &Clients{byHash: make(map[[hashIndexLen]byte]*Client), dummy: new(Client)}
+	number := 0
+	for line := range strings.Lines(string(text)) {
+		number++
+		fields := strings.Fields(strings.TrimPrefix(line, "\ufeff"))
+		if len(fields) == 0 || strings.HasPrefix(fields[0], "#") {
+			continue
+		}
+		if err := c.add(fields); err != nil {
+			return nil, fmt.Errorf("line %d: %w", number, err)
+		}
+	}
+	return c, nil
+}
+
+func (c *Clients) add(fields []string) error {
+	if len(fields) < 3 {
+		return errors.New("a name, the hash of a secret and rights are expected; kvnode client makes such a line")
+	}
+	client, err := c.client(fields[0], fields[1])
+	if err != nil {
+		return err
+	}
+	var g grant
+	for name := range strings.SplitSeq(fields[2], ",") {
+		right := slices.Index(rightNames[1:Known], name) + 1
+		if right == 0 {
+			return fmt.Errorf("%q is no right; there are read, write, administer and observe", name)
+		}
+		g.rights[right] = true
+	}
+	for _, prefix := range fields[3:] {
+		key, err := url.PathUnescape(prefix)
+		if err != nil {
+			return fmt.Errorf("the prefix %q is not written as in a URL: %w", prefix, err)
+		}
+		g.prefixes = append(g.prefixes, key)
+	}
+	if len(g.prefixes) > 0 && (g.rights[Administer] || g.rights[Observe]) {
+		return errors.New("only read and write can be limited to prefixes; give the other rights on a line of their own")
+	}
+	client.grants = append(client.grants, g)
+	return nil
+}
+
+// client returns the client with the given name and hash, creating it if necessary.
+func (c *Clients) client(name, hash string) (*Client, error) {
+	if hash == Anybody {
+		if c.anonymous == nil {
+			c.anonymous = &Client{Name: name}
+		}
+		return c.anonymous, nil
+	}
+	sum, err := base64.RawURLEncoding.DecodeString(hash)
+	if err != nil || len(sum) != sha256.Size {
+		return nil, errors.New("the second word is no hash of a secret; kvnode client makes such a line")
+	}
+	index := [hashIndexLen]byte(sum)
+	client := c.byHash[index]
+	if client == nil {
+		client = &Client{Name: name, hash: [sha256.Size]byte(sum)}
+		c.byHash[index] = client
+	}
+	if client.Name != name || client.hash != [sha256.Size]byte(sum) {
+		return nil, fmt.Errorf("%.100q and %.100q have the same secret", client.Name, name)
+	}
+	return client, nil
+}
+
+// Hash returns the hash under which a secret appears in the clients file. It is neither salted nor slow, because
+// secrets are random and cannot be guessed.
+func Hash(secret string) string {
+	sum := sha256.Sum256([]byte(secret))
+	return base64.RawURLEncoding.EncodeToString(sum[:])
+}
+
+// Len returns the number of clients that have a secret.
+func (c *Clients) Len() int { return len(c.byHash) }
+
+// Find returns the client with the given secret, or nil. It takes the same time for known and unknown secrets.
+func (c *Clients) Find(secret string) *Client {
+	sum := sha256.Sum256([]byte(secret))
+	client := c.byHash[[hashIndexLen]byte(sum[:hashIndexLen])]
+	if client == nil {
+		client = c.dummy
+	}
+	if subtle.ConstantTimeCompare(client.hash[:], sum[:]) != 1 {
+		return nil
+	}
+	return client
+}
+
+// May reports whether the client has the permission for all keys with the given prefix. Only Read and Write depend on
+// the prefix.
+func (c *Client) May(right Right, prefix string) bool {
+	if right == Known {
+		return true
+	}
+	for i := range c.grants {
+		g := &c.grants[i]
+		if g.rights[right] && (len(g.prefixes) == 0 || slices.ContainsFunc(g.prefixes, func(p string) bool { return strings.HasPrefix(prefix, p) })) {
+			return true
+		}
+	}
+	return false
+}
+
+// Has reports whether the client has the permission for at least some keys.
+func (c *Client) Has(right Right) bool {
+	return slices.ContainsFunc(c.grants, func(g grant) bool { return g.rights[right] })
+}

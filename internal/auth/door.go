@@ -1,0 +1,191 @@
+package auth
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// Door authenticates and authorizes peers and clients. A nil *Door allows all access.
+type Door struct {
+	config  Config
+	logger  *slog.Logger
+	current atomic.Pointer[state]
+
+	loaded    *fileContents // contents from which current was built
+	lastErr   string        // error of the last reload, or ""
+	loggedErr string        // last reload error that was logged
+
+	nextExpiryWarning time.Time // earliest time of the next expiry warning
+
+	watching sync.WaitGroup
+	stop     chan struct{}
+
+	refused atomic.Uint64 // failed peer handshakes
+	audit   *auditFile    // nil means the node's log
+}
+
+// state is the configuration parsed from one version of the files.
+type state struct {
+	peers   peerAuth
+	server  *serverTLS // nil if clients have no TLS
+	clients *Clients   // nil if all clients may do everything
+
+	replaced chan struct{} // closed when a newer state takes effect
+}
+
+// reloadInterval is how often the files are checked for changes.
+const reloadInterval = time.Second
+
+// New loads the files of config. It returns a nil *Door if config.IsOpen.
+func New(config Config, logger *slog.Logger) (*Door, error) {
+	if config.IsOpen() {
+		return nil, nil
+	}
+	if err := config.validate(); err != nil {
+		return nil, err
+	}
+	d := &Door{config: config, logger: logger}
+	text, err := config.read()
+	if err != nil {
+		return nil, err
+	}
+	s, err := d.newState(text)
+	if err != nil {
+		return nil, err
+	}
+	if d.audit, err = openAudit(config.AuditFile); err != nil {
+		return nil, err
+	}
+	d.loaded = text
+	d.current.Store(s)
+	return d, nil
+}
+
+// newState parses the contents of the files.
+func (d *Door) newState(text *fileContents) (*state, error) {
+	s := &state{replaced: make(chan struct{})}
+	var err error
+	if s.server, err = newServerTLS(&d.config, text); err != nil {
+		return nil, err
+	}
+	if s.peers, err = newPeerAuth(&d.config, text, s.server); err != nil {
+		return nil, err
+	}
+	if d.config.ClientsFile != "" {
+		if s.clients, err = ReadClients(text.clients); err != nil {
+			return nil, fmt.Errorf("%s: %w", d.config.ClientsFile, err)
+		}
+	}
+	return s, nil
+}
+
+// Watch starts a goroutine that reloads the files when they change, until Close.
+func (d *Door) Watch() {
+	if d == nil || d.stop != nil {
+		return
+	}
+	d.stop = make(chan struct{})
+	d.watching.Go(func() {
+		ticker := time.NewTicker(reloadInterval)
+		defer ticker.Stop()
+		for {
+			d.warnExpiry(time.Now())
+			select {
+			case <-ticker.C:
+				d.reload()
+			case <-d.stop:
+				return
+			}
+		}
+	})
+}
+
+// Close stops watching the files and closes the audit log.
+func (d *Door) Close() {
+	if d == nil {
+		return
+	}
+	if d.stop != nil {
+		close(d.stop)
+		d.watching.Wait()
+		d.stop = nil
+	}
+	if d.audit != nil {
+		d.audit.close()
+	}
+}
+
+// reload applies changes to the files. An error is logged only if the next reload finds it too, because a certificate
+// and its key may be written one after the other, and a file is briefly empty while it is rewritten.
+func (d *Door) reload() {
+	text, s, err := d.loadIfChanged()
+	switch {
+	case err != nil:
+		d.logReloadError(err.Error())
+		return
+	case s != nil:
+		d.loaded, d.nextExpiryWarning = text, time.Time{}
+		close(d.current.Swap(s).replaced)
+		s.log(&d.config, d.logger, "who gets in was read again", false)
+	}
+	d.lastErr, d.loggedErr = "", ""
+}
+
+// loadIfChanged reads the files and parses them. The state is nil if they have not changed.
+func (d *Door) loadIfChanged() (*fileContents, *state, error) {
+	text, err := d.config.read()
+	if err != nil || text.equal(d.loaded) {
+		return nil, nil, err
+	}
+	s, err := d.newState(text)
+	return text, s, err
+}
+
+// logReloadError logs an error once, when it has occurred in two consecutive reloads.
+func (d *Door) logReloadError(trouble string) {
+	if trouble == d.lastErr && trouble != d.loggedErr {
+		d.loggedErr = trouble
+		d.logger.Error("who gets in cannot be read again; what was read before stays in force", "error", trouble)
+	}
+	d.lastErr = trouble
+}
+
+// Announce logs the security configuration at startup. Incomplete protection is a warning unless local is set,
+// meaning that only this machine can reach the node.
+func (d *Door) Announce(logger *slog.Logger, local bool) {
+	if d == nil {
+		new(state).log(new(Config), logger, "the store is open to whoever reaches the port, for peers and for clients; kvnode doors makes what closes it", local)
+		return
+	}
+	d.current.Load().log(&d.config, logger, "who gets in", local)
+}
+
+// log logs how peers and clients are authenticated.
+func (s *state) log(config *Config, logger *slog.Logger, message string, local bool) {
+	if s.clients != nil && s.peers.open && config.Secret == "" && config.SecretFile == "" {
+		logger.Error("clients need a secret, and peers do not: whoever speaks as a peer reads and changes all keys; give the nodes a cluster-secret")
+	}
+	level := slog.LevelInfo
+	if open := len(s.peers.credentials) == 0 || s.peers.open || s.server == nil || config.PlainToo || s.clients == nil; open && !local {
+		level = slog.LevelWarn
+	}
+	logger.Log(context.Background(), level, message, "peers", s.peers.String(), "clients", s.describeClients(config))
+}
+
+func (s *state) describeClients(c *Config) string {
+	text := "all, in the clear"
+	switch {
+	case s.server != nil && c.PlainToo:
+		text = "all, with TLS or in the clear"
+	case s.server != nil:
+		text = "all, with TLS"
+	}
+	if s.clients != nil {
+		text = fmt.Sprintf("%d of the list%s", s.clients.Len(), text[len("all"):])
+	}
+	return text
+}

@@ -1,0 +1,263 @@
+package auth
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"time"
+)
+
+// peerProtocol is the prefix of the ALPN protocol names that peers use. The suffix identifies a credential, so that
+// two nodes can negotiate one that both have.
+const peerProtocol = "sequitur-peer/"
+
+// A credential is one way for peers to prove that they belong to the cluster.
+type credential struct {
+	protocol    string
+	certificate tls.Certificate
+	check       func(chain []*x509.Certificate, at time.Time) error // verifies the other side
+}
+
+// peerAuth is the policy for authenticating peers.
+type peerAuth struct {
+	credentials []credential
+	open        bool // also accept peers without a credential
+}
+
+func newPeerAuth(config *Config, text *fileContents, s *serverTLS) (p peerAuth, err error) {
+	words := strings.Fields(string(text.secret))
+	if len(words) == 0 {
+		words = []string{WordOpen}
+		if config.CAFile != "" {
+			words = []string{WordCertificates}
+		}
+	}
+	for _, word := range words {
+		var one credential
+		switch word {
+		case WordOpen:
+			p.open = true
+			continue
+		case WordCertificates:
+			one, err = certificateCredential(config, text, s)
+		default:
+			one, err = secretCredential(word)
+		}
+		if err != nil && config.SecretFile != "" {
+			err = fmt.Errorf("%s: %w", config.SecretFile, err)
+		}
+		if err != nil {
+			return p, err
+		}
+		if !p.has(one.protocol) {
+			p.credentials = append(p.credentials, one)
+		}
+	}
+	return p, nil
+}
+
+// certificateCredential returns the credential for nodes with a certificate from the cluster's CAs. Host names are
+// not checked, because all nodes have the same privileges.
+func certificateCredential(config *Config, text *fileContents, s *serverTLS) (credential, error) {
+	if s == nil || config.CAFile == "" {
+		return credential{}, errors.New("peers are to prove themselves by certificates: that needs a certificate, its key, and the authority of all nodes")
+	}
+	roots, err := readRoots(config.CAFile, text.ca)
+	if err != nil {
+		return credential{}, err
+	}
+	return credential{protocol: peerProtocol + "certificate", certificate: s.certificate, check: func(chain []*x509.Certificate, at time.Time) error {
+		between := x509.NewCertPool()
+		for _, c := range chain[1:] {
+			between.AddCert(c)
+		}
+		_, err := chain[0].Verify(x509.VerifyOptions{CurrentTime: at, Roots: roots, Intermediates: between, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
+		return err
+	}}, nil
+}
+
+func (p *peerAuth) has(protocol string) bool {
+	return slices.ContainsFunc(p.credentials, func(one credential) bool { return one.protocol == protocol })
+}
+
+// admits reports whether a connection belongs to a peer, given its TLS state and the time of its handshake.
+func (p *peerAuth) admits(c *tls.ConnectionState, at time.Time) bool {
+	return p.open || c != nil && slices.ContainsFunc(p.credentials, func(one credential) bool {
+		return one.protocol == c.NegotiatedProtocol && one.check(c.PeerCertificates, at) == nil
+	})
+}
+
+func (p *peerAuth) String() string {
+	text := fmt.Sprintf("those with one of %d proofs", len(p.credentials))
+	switch {
+	case len(p.credentials) == 0:
+		return "all, without a proof"
+	case len(p.credentials) == 1:
+		text = "those with a proof"
+	}
+	if p.open {
+		text += ", and for the time being all others"
+	}
+	return text
+}
+
+// serverConfig returns the TLS configuration for a peer that offers the given protocols, or nil if there is no common
+// credential.
+func (p *peerAuth) serverConfig(offered []string) *tls.Config {
+	for i := range p.credentials {
+		if one := &p.credentials[i]; slices.Contains(offered, one.protocol) {
+			config := one.config()
+			config.NextProtos, config.ClientAuth = []string{one.protocol}, tls.RequireAnyClientCert
+			return config
+		}
+	}
+	return nil
+}
+
+// config returns the base TLS configuration for the credential.
+func (one *credential) config() *tls.Config {
+	return &tls.Config{
+		MinVersion:                  tls.VersionTLS13,
+		Certificates:                []tls.Certificate{one.certificate},
+		SessionTicketsDisabled:      true, // authenticate every connection afresh
+		DynamicRecordSizingDisabled: true,
+		VerifyConnection: func(c tls.ConnectionState) error {
+			if len(c.PeerCertificates) == 0 {
+				return errors.New("it shows no proof")
+			}
+			return one.check(c.PeerCertificates, time.Now())
+		},
+	}
+}
+
+// clientConfig returns the TLS configuration for dialing a peer. The peer chooses the credential.
+func (p *peerAuth) clientConfig() *tls.Config {
+	chosen := func(protocol string) *credential {
+		for i := range p.credentials {
+			if p.credentials[i].protocol == protocol {
+				return &p.credentials[i]
+			}
+		}
+		return nil
+	}
+	config := &tls.Config{
+		MinVersion:                  tls.VersionTLS13,
+		InsecureSkipVerify:          true, // VerifyConnection checks the credential, not a host name
+		DynamicRecordSizingDisabled: true,
+	}
+	for i := range p.credentials {
+		config.NextProtos = append(config.NextProtos, p.credentials[i].protocol)
+	}
+	var agreed *credential
+	config.VerifyConnection = func(c tls.ConnectionState) error {
+		if agreed = chosen(c.NegotiatedProtocol); agreed == nil {
+			return errors.New("it asks for no proof")
+		}
+		return agreed.check(c.PeerCertificates, time.Now())
+	}
+	// This runs after VerifyConnection, so an unauthenticated server never sees our certificate.
+	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+		if agreed == nil {
+			return nil, errors.New("it has not proved itself")
+		}
+		return &agreed.certificate, nil
+	}
+	return config
+}
+
+// Time limits of peer connections.
+const (
+	// Lifetime is how long a node uses an authenticated connection before it dials a new one with its newest
+	// credentials.
+	Lifetime = 10 * time.Second
+	// gracePeriod is how long a connection stays valid after its credential is no longer accepted.
+	gracePeriod = 3 * Lifetime
+
+	handshakeTimeout = 3 * time.Second
+)
+
+// RefusedError reports that two nodes failed to authenticate each other.
+type RefusedError struct{ Reason string }
+
+func (e *RefusedError) Error() string { return "door: " + e.Reason }
+
+// Dial connects to a peer with dial, and performs mutual authentication if this node has credentials.
+func (d *Door) Dial(ctx context.Context, dial func(context.Context) (net.Conn, error)) (net.Conn, error) {
+	conn, err := dial(ctx)
+	if d == nil || err != nil {
+		return conn, err
+	}
+	p := &d.current.Load().peers
+	if len(p.credentials) == 0 {
+		return conn, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
+	defer cancel()
+	secured := tls.Client(conn, p.clientConfig())
+	if err = secured.HandshakeContext(ctx); err == nil {
+		return &Proven{secured}, nil
+	}
+	conn.Close()
+	reason := handshakeRejection(err)
+	if reason == "" {
+		return nil, err
+	}
+	if p.open {
+		return dial(ctx)
+	}
+	return nil, &RefusedError{reason}
+}
+
+// handshakeRejection explains a permanent handshake failure. It returns "" if the error may be temporary.
+func handshakeRejection(err error) string {
+	var plain tls.RecordHeaderError
+	var opErr *net.OpError
+	var wrong *tls.CertificateVerificationError
+	switch {
+	case errors.As(err, &plain):
+		return "it knows no proof of peers: its peer protocol is open, and that of this node is closed"
+	case errors.As(err, &opErr) && opErr.Op == "remote error":
+		return "it does not accept the proof of this node (" + opErr.Err.Error() + "); compare CLUSTER_SECRET, or the certificates, of both"
+	case errors.As(err, &wrong), err != nil && !isNetwork(err):
+		return "this node does not accept its proof: " + err.Error()
+	}
+	return ""
+}
+
+func isNetwork(err error) bool {
+	var network net.Error
+	return errors.As(err, &network) || errors.Is(err, context.Canceled) || errors.Is(err, net.ErrClosed) || strings.HasSuffix(err.Error(), "EOF")
+}
+
+// Refusal returns the reason if err means that two nodes do not accept each other, and "" otherwise. It also
+// recognizes a TLS alert that the peer sends after the handshake.
+func Refusal(err error) string {
+	if refused := (*RefusedError)(nil); errors.As(err, &refused) {
+		return refused.Reason
+	}
+	var opErr *net.OpError
+	if errors.As(err, &opErr) && opErr.Op == "remote error" {
+		return handshakeRejection(err)
+	}
+	return ""
+}
+
+// Proven is a mutually authenticated connection to a peer.
+type Proven struct{ *tls.Conn }
+
+// Wire returns the network connection underneath a *Proven, and any other connection unchanged.
+func Wire(conn net.Conn) net.Conn {
+	if proven, ok := conn.(*Proven); ok {
+		return proven.NetConn()
+	}
+	return conn
+}
+
+// Close closes the connection immediately, without a TLS close_notify alert. HTTP already marks the end of each
+// message.
+func (p *Proven) Close() error { return p.NetConn().Close() }

@@ -1,0 +1,83 @@
+package auth
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+)
+
+// serverTLS is the TLS configuration for client connections.
+type serverTLS struct {
+	certificate tls.Certificate
+	config      *tls.Config
+}
+
+// newServerTLS returns nil if no certificate is configured.
+func newServerTLS(config *Config, text *fileContents) (*serverTLS, error) {
+	if config.CertFile == "" {
+		return nil, nil
+	}
+	certificate, err := tls.X509KeyPair(text.cert, text.key)
+	if err != nil {
+		return nil, fmt.Errorf("%s and %s are no certificate with its key: %w", config.CertFile, config.KeyFile, err)
+	}
+	return &serverTLS{certificate, &tls.Config{
+		MinVersion:   tls.VersionTLS12,
+		Certificates: []tls.Certificate{certificate},
+		NextProtos:   []string{"h2", "http/1.1"},
+	}}, nil
+}
+
+// Refused returns the number of handshakes that failed because a peer had no valid credential.
+func (d *Door) Refused() uint64 {
+	if d == nil {
+		return 0
+	}
+	return d.refused.Load()
+}
+
+// readRoots parses PEM-encoded CA certificates.
+func readRoots(name string, text []byte) (*x509.CertPool, error) {
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM(text) {
+		return nil, fmt.Errorf("%s has no certificate in PEM", name)
+	}
+	return roots, nil
+}
+
+var (
+	errNoProof = errors.New("door: the peer has no proof that is accepted here")
+	errNoTLS   = errors.New("door: this node has no certificate for clients")
+)
+
+// serverConfig chooses the peer or client TLS configuration for a ClientHello.
+func (c *Conn) serverConfig(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+	d := c.door
+	s := d.current.Load()
+	if config := s.peers.serverConfig(hello.SupportedProtos); config != nil {
+		verify := config.VerifyConnection
+		config.VerifyConnection = func(state tls.ConnectionState) error {
+			err := verify(state)
+			if err != nil {
+				d.refused.Add(1)
+				return err
+			}
+			c.lastValid, c.handshakeAt, c.checkedState, c.valid = time.Now(), time.Now(), s, true
+			return nil
+		}
+		return config, nil
+	}
+	for _, protocol := range hello.SupportedProtos {
+		if strings.HasPrefix(protocol, peerProtocol) {
+			d.refused.Add(1)
+			return nil, errNoProof
+		}
+	}
+	if s.server == nil {
+		return nil, errNoTLS
+	}
+	return s.server.config, nil
+}

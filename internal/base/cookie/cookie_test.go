@@ -1,0 +1,167 @@
+package cookie
+
+import (
+	"fmt"
+	"hash/crc32"
+	"net/http"
+	"net/http/cookiejar"
+	"net/http/httptest"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+)
+
+// TestNothingIsForgotten sends concurrent requests and delivers the responses in any order. Each token represents a
+// set of letters. At all times, the cookies must cover every letter that a response has returned.
+func TestNothingIsForgotten(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		kept, err := cookiejar.New(nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		at := &url.URL{Scheme: "http", Host: "store", Path: "/key-value-store/x"}
+		received := map[string]bool{}
+		var inFlight [][]string // the tokens sent with each request
+		for n := range rapid.IntRange(1, 40).Draw(t, "steps") {
+			if len(inFlight) == 0 || len(inFlight) < 6 && rapid.Bool().Draw(t, "ask") {
+				r := &http.Request{Header: http.Header{}}
+				for _, cookie := range kept.Cookies(at) {
+					r.AddCookie(cookie)
+				}
+				inFlight = append(inFlight, Sent(r))
+				continue
+			}
+			i := rapid.IntRange(0, len(inFlight)-1).Draw(t, "which")
+			covered := inFlight[i]
+			inFlight = slices.Delete(inFlight, i, i+1)
+			seen := map[string]bool{}
+			if rapid.Bool().Draw(t, "more") {
+				seen[string(rune('a'+n%16))] = true
+			}
+			for _, token := range covered {
+				for _, c := range lettersOf(token) {
+					seen[string(c)] = true
+				}
+			}
+			header := http.Header{}
+			Keep(header, new(http.Request), tokensOf(seen), covered)
+			kept.SetCookies(at, (&http.Response{Header: header}).Cookies())
+			for c := range seen {
+				received[c] = true
+			}
+			has := map[string]bool{}
+			for _, cookie := range kept.Cookies(at) {
+				for _, c := range lettersOf(cookie.Value) {
+					has[string(c)] = true
+				}
+			}
+			if len(has) != len(received) {
+				t.Fatalf("the cookies stand for %v, the answers told %v", has, received)
+			}
+		}
+	})
+}
+
+// tokensOf returns a token that encodes a set of letters and ends in their checksum, or no token for the empty set.
+func tokensOf(seen map[string]bool) []string {
+	if len(seen) == 0 {
+		return nil
+	}
+	letters := make([]string, 0, len(seen))
+	for c := range seen {
+		letters = append(letters, c)
+	}
+	slices.Sort(letters)
+	all := strings.Join(letters, "")
+	return []string{fmt.Sprintf("%s.%011x", all, crc32.ChecksumIEEE([]byte(all)))}
+}
+
+func lettersOf(token string) string {
+	letters, _, _ := strings.Cut(token, ".")
+	return letters
+}
+
+// TestKeep checks that an existing token is not set again, and that a token too long for a browser is not set at all.
+func TestKeep(t *testing.T) {
+	const one, two = "a-token-of-this-store", "another-token-of-it"
+	for _, test := range []struct {
+		tokens, covered []string
+		want            []string
+	}{
+		{[]string{one}, nil, []string{"sequitur--this-store=" + one + "; Path=/; HttpOnly; SameSite=Lax"}},
+		{[]string{one}, []string{one}, nil},
+		{[]string{one}, []string{two, one}, []string{"sequitur-token-of-it=; Path=/; Max-Age=0"}},
+		{[]string{two, strings.Repeat("x", MaxToken+1)}, []string{one}, nil},
+		{nil, []string{one}, []string{"sequitur--this-store=; Path=/; Max-Age=0"}},
+	} {
+		header := http.Header{}
+		Keep(header, new(http.Request), test.tokens, test.covered)
+		if got := header["Set-Cookie"]; !slices.Equal(got, test.want) {
+			t.Errorf("%.50q in place of %v: %q, want %q", test.tokens, test.covered, got, test.want)
+		}
+	}
+}
+
+// TestBurst starts with the cookies of 90 concurrent responses. Later responses must fit nginx's buffer, and leave a single cookie.
+func TestBurst(t *testing.T) {
+	kept, err := cookiejar.New(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	at := &url.URL{Scheme: "http", Host: "store", Path: "/"}
+	respond := func(n int, sent []string) {
+		header := http.Header{}
+		Keep(header, new(http.Request), []string{fmt.Sprintf("%060d", n)}, sent)
+		var text strings.Builder
+		if err := header.Write(&text); err != nil || text.Len() > 2048 {
+			t.Fatalf("response %d has %d bytes of cookies, want at most 2048: %v", n, text.Len(), err)
+		}
+		kept.SetCookies(at, (&http.Response{Header: header}).Cookies())
+	}
+	sent := func() (tokens []string) {
+		for _, cookie := range kept.Cookies(at) {
+			tokens = append(tokens, cookie.Value)
+		}
+		return tokens
+	}
+	for burst := range 3 {
+		before := sent()
+		for n := range 90 {
+			respond(100*burst+n, before)
+		}
+		if n := len(sent()); n != 90 {
+			t.Fatalf("burst %d leaves %d cookies, want 90", burst, n)
+		}
+	}
+	for n := range 3 {
+		respond(1000+n, sent())
+	}
+	if n := len(sent()); n != 1 {
+		t.Errorf("%d cookies remain, want 1", n)
+	}
+}
+
+// TestSent checks that unrelated and damaged cookies are ignored.
+func TestSent(t *testing.T) {
+	r := &http.Request{Header: http.Header{"Cookie": {`id=3; sequitur--this-store=a-token-of-this-store; sequitur-x=y`, "sequitur--this-store=changed"}}}
+	if got := Sent(r); !slices.Equal(got, []string{"a-token-of-this-store"}) {
+		t.Errorf("sent: %q", got)
+	}
+}
+
+// TestSecure checks that a cookie is Secure exactly if the client uses TLS, regardless of the proxy's own connection.
+func TestSecure(t *testing.T) {
+	for _, test := range []struct {
+		url, forwarded string
+		secure         bool
+	}{{"http://a/", "", false}, {"https://a/", "", true}, {"http://a/", "HTTPS, http", true}, {"https://a/", "http", false}} {
+		r, header := httptest.NewRequest(http.MethodGet, test.url, nil), http.Header{}
+		r.Header.Set("X-Forwarded-Proto", test.forwarded)
+		if Keep(header, r, []string{"token"}, nil); strings.HasSuffix(header.Get("Set-Cookie"), "; Secure") != test.secure {
+			t.Errorf("%+v: %q", test, header)
+		}
+	}
+}

@@ -1,0 +1,196 @@
+package judgecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/sequitur-kv/sequitur/checker"
+	"github.com/sequitur-kv/sequitur/checker/format"
+)
+
+// The exit codes.
+const (
+	ExitHolds     = 0
+	ExitViolated  = 1
+	ExitUsage     = 2
+	ExitUndecided = 3
+)
+
+// Exit returns an error that makes the program exit with the given code and print nothing more. The program must
+// print any other error of a command, and exit with ExitUsage.
+type Exit func(code int) error
+
+const judgeHelp = `judge checks whether a recorded history of client operations is consistent. If it is not, judge
+shows the operations that prove the violation. FILE is a history, optionally compressed with gzip
+or zstd; - is standard input. For several files, or a directory of them, it prints one line each.
+
+In the text format, each line is one operation: the session, the kind, the key, and the version.
+
+  alice write photo p1
+  alice write album a1
+  bob   read  album a1
+  bob   read  photo -           "-" means absent: the key was never written, or was deleted
+  bob   write note  n1 unknown  no response: the write may or may not have happened
+
+Quote words that contain spaces. Empty lines and lines that begin with # are ignored.
+Words may also be separated by commas, semicolons or tabs, as in CSV files.
+
+%s
+%s
+
+The default level is causal-convergence. A history of lists is checked for all anomalies; the
+real-time anomalies need times. A history without an acknowledged operation is undecided.
+
+Exit codes: 0 every checked level holds; 1 a level is violated; 2 invalid usage or input;
+3 no level is violated, but one is undecided. --level all exits with 0 only if all its rows hold.
+With several histories the worst result counts, in the order 2, 1, 3, 0.`
+
+// NewJudge returns the command that checks histories.
+func NewJudge(exit Exit) *cobra.Command {
+	j := &judgeCommand{attempts: count{value: 1, most: maxAttempts}}
+	c := &cobra.Command{
+		Use:   "judge FILE...",
+		Short: "Check a recorded history for consistency anomalies",
+		Long:  fmt.Sprintf(judgeHelp, listed("Formats:", formatNames()), listed("Levels: ", levelNames())),
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return errors.New("which history? name its file, or - for the standard input")
+			}
+			return nil
+		},
+		RunE: func(c *cobra.Command, args []string) error {
+			j.console = consoleOf(c)
+			return j.runUntilDone(j.interrupt.divert(c.Context()), exit, func() (int, error) { return j.run(args) })
+		},
+	}
+	flags := c.Flags()
+	flags.SortFlags = false
+	flags.Var(&j.levels, "level", "comma-separated `NAMES` of the levels to check, or all for every applicable level")
+	j.source.addFlags(c, "format")
+	flags.BoolVar(&j.exact, "exact", false, "assume that versions are unique, and that a read of a deleted key returns the deletion's version")
+	flags.Var(&j.attempts, "attempts", "assume that the client library sent each write, except appends, up to `N` times")
+	flags.Var(&j.steps, "steps", "give up a search as undecided after `N` steps, such as 5e9 (default: a few seconds of work)")
+	flags.BoolVar(&j.stream, "stream", false, "check a history of any length as it arrives; with --exact, stop at the first violation")
+	flags.BoolVar(&j.json, "json", false, "print the result as JSON")
+	flags.StringVar(&j.picture, "picture", "", "write a diagram of the violation to `FILE.html`")
+	return c
+}
+
+const convertHelp = `convert reads the history IN and writes it to OUT in another format; - is standard input or output.
+It warns about data that the format cannot represent. OUT is written atomically, and must not be IN.
+
+Without --to, the extension of OUT selects the format: %s.
+An additional .gz or .zst compresses the file.
+
+%s
+
+Exit codes: 0 success; 2 invalid usage or input; 3 interrupted, or --memory exceeded.`
+
+// NewConvert returns the command that writes a history in another format.
+func NewConvert(exit Exit) *cobra.Command {
+	v := &converter{}
+	c := &cobra.Command{
+		Use:   "convert IN OUT",
+		Short: "Convert a history to another format",
+		Long:  fmt.Sprintf(convertHelp, extensionNames(), listed("Formats:", formatNames())),
+		Args: func(c *cobra.Command, args []string) error {
+			if len(args) != 2 {
+				return fmt.Errorf("expected an input and an output file, as in: %s history.edn history.jsonl", c.CommandPath())
+			}
+			return nil
+		},
+		RunE: func(c *cobra.Command, args []string) error {
+			v.console = consoleOf(c)
+			return v.runUntilDone(c.Context(), exit, func() (int, error) { return v.run(args[0], args[1]) })
+		},
+	}
+	c.Flags().SortFlags = false
+	c.Flags().Var(&v.to, "to", "`NAME` of the output format")
+	v.source.addFlags(c, "from")
+	return c
+}
+
+// console holds a command's standard streams and output files.
+type console struct {
+	program  string
+	in       io.Reader
+	out, err io.Writer
+	files    *outputs
+}
+
+func consoleOf(c *cobra.Command) console {
+	return console{c.Root().Name(), c.InOrStdin(), c.OutOrStdout(), c.ErrOrStderr(), &outputs{}}
+}
+
+// warn prints a warning or note about a file to standard error.
+func (c console) warn(about, text string) {
+	_, _ = fmt.Fprintf(c.err, "%s: %s: %s\n", c.program, printable(about), printable(text))
+}
+
+// runUntilDone runs work and returns when it finishes or ctx ends. A check cannot be canceled, so in the second case
+// the program exits while it is still running.
+func (c console) runUntilDone(ctx context.Context, exit Exit, work func() (int, error)) error {
+	done := make(chan error, 1)
+	go func() {
+		code, err := work()
+		if err == nil && code != ExitHolds {
+			err = exit(code)
+		}
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		c.files.abandon()
+		_, _ = fmt.Fprintf(c.err, "%s: interrupted\n", c.program)
+		return exit(ExitUndecided)
+	}
+}
+
+func exitCode(status checker.Status) int {
+	switch status {
+	case checker.Holds:
+		return ExitHolds
+	case checker.Violated:
+		return ExitViolated
+	case checker.Undecided:
+	}
+	return ExitUndecided
+}
+
+// flagName returns the name of a level as it is spelled in flags and JSON.
+func flagName(level checker.Level) string {
+	return strings.ToLower(strings.ReplaceAll(level.String(), " ", "-"))
+}
+
+func levelNames() (names []string) {
+	for _, level := range checker.Levels() {
+		names = append(names, flagName(level))
+	}
+	return names
+}
+
+func formatNames() (names []string) {
+	for _, f := range format.All() {
+		names = append(names, f.String())
+	}
+	return names
+}
+
+// listed formats names after a headline, wrapped to fit a terminal.
+func listed(headline string, names []string) string {
+	lines := []string{headline}
+	for word := range strings.FieldsSeq(strings.Join(names, ", ")) {
+		if len(lines[len(lines)-1])+len(word) >= 98 {
+			lines = append(lines, strings.Repeat(" ", len(headline)))
+		}
+		lines[len(lines)-1] += " " + word
+	}
+	return strings.Join(lines, "\n")
+}

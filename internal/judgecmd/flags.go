@@ -1,0 +1,102 @@
+package judgecmd
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"github.com/sequitur-kv/sequitur/checker"
+	"github.com/sequitur-kv/sequitur/checker/format"
+)
+
+const (
+	maxAttempts = 100
+	minMemory   = 16 << 20
+)
+
+// levels is the value of --level, which may be repeated.
+type levels struct {
+	all   bool
+	named []checker.Level
+}
+
+func (l *levels) given() bool  { return l.all || len(l.named) > 0 }
+func (*levels) Type() string   { return "levels" }
+func (*levels) String() string { return "" }
+
+func (l *levels) Set(text string) error {
+	for name := range strings.SplitSeq(text, ",") {
+		if strings.EqualFold(strings.TrimSpace(name), "all") {
+			l.all = true
+		} else if level, err := checker.ParseLevel(name); err != nil {
+			return fmt.Errorf("%w, or all", err)
+		} else if !slices.Contains(l.named, level) {
+			l.named = append(l.named, level)
+		}
+	}
+	if l.all && len(l.named) > 0 {
+		return errors.New("all cannot be combined with level names")
+	}
+	return nil
+}
+
+// formatName is the value of a flag that names a format.
+type formatName struct{ value format.Format }
+
+func (*formatName) Type() string     { return "format" }
+func (f *formatName) String() string { return string(f.value) }
+
+func (f *formatName) Set(text string) (err error) {
+	f.value, err = format.Parse(text)
+	return err
+}
+
+// count is a flag value that holds a positive integer, or 0 if it is not set.
+type count struct{ value, most int64 }
+
+func (*count) Type() string     { return "count" }
+func (c *count) String() string { return strconv.FormatInt(c.value, 10) }
+
+func (c *count) Set(text string) error {
+	n, err := strconv.ParseFloat(text, 64)
+	switch {
+	case c.most > 0 && !(n >= 1 && n <= float64(c.most) && n == math.Trunc(n)):
+		return fmt.Errorf("must be a whole number from 1 to %d", c.most)
+	case err != nil || !(n >= 1 && n <= 1e18 && n == math.Trunc(n)):
+		return errors.New("must be a whole number from 1 to 1e18")
+	}
+	c.value = int64(n)
+	return nil
+}
+
+// size is a flag value that holds a number of bytes, or 0 if it is not set.
+type size struct {
+	bytes int64
+	text  string // as it was given
+}
+
+func (*size) Type() string     { return "size" }
+func (s *size) String() string { return s.text }
+
+func (s *size) Set(text string) error {
+	digits := strings.TrimRightFunc(text, unicode.IsLetter)
+	unit, known := map[string]float64{
+		"": 1, "b": 1, "kb": 1e3, "mb": 1e6, "gb": 1e9, "tb": 1e12,
+		"kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30, "tib": 1 << 40,
+		"ki": 1 << 10, "mi": 1 << 20, "gi": 1 << 30, "ti": 1 << 40,
+		"k": 1 << 10, "m": 1 << 20, "g": 1 << 30, "t": 1 << 40,
+	}[strings.ToLower(text[len(digits):])]
+	n, err := strconv.ParseFloat(strings.TrimSpace(digits), 64)
+	switch {
+	case err != nil || !known || n*unit > 1<<60:
+		return errors.New("must be a size such as 300MiB or 2GB")
+	case n*unit < minMemory:
+		return fmt.Errorf("must be at least %dMiB; use a size such as 300MiB or 2GB", minMemory>>20)
+	}
+	s.bytes, s.text = int64(n*unit), text
+	return nil
+}

@@ -1,0 +1,160 @@
+package judgecmd
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/sequitur-kv/sequitur/checker"
+	"github.com/sequitur-kv/sequitur/checker/format"
+)
+
+// errMemory ends the reading of a history that does not fit --memory.
+var errMemory = errors.New("the history alone needs more than --memory")
+
+// source holds the flags that control how histories are read.
+type source struct {
+	format formatName
+	cut    bool
+	memory memory
+}
+
+func (s *source) addFlags(c *cobra.Command, formatFlag string) {
+	s.format.value = format.Auto
+	c.Flags().Var(&s.format, formatFlag, "`NAME` of the input format")
+	c.Flags().BoolVar(&s.cut, "cut", false, "accept a truncated log: ignore an incomplete last record")
+	c.Flags().Var(&s.memory, "memory", "memory limit `SIZE`, such as 300MiB; beyond it the result is undecided")
+}
+
+// input is a history that has been opened.
+type input struct {
+	*format.Reader
+	stream *stream // nil for a directory
+	file   *os.File
+}
+
+// stream is a reader that fails with errMemory when the memory limit is exceeded.
+type stream struct {
+	io.Reader
+	memory *memory
+	sized  bool // the reader knows how much will come
+}
+
+func (s *stream) Read(p []byte) (int, error) {
+	if s.memory.exceeded() {
+		return 0, errMemory
+	}
+	return s.Reader.Read(p)
+}
+
+// Size lets the reader allocate all operations at once. The reader does not call it for a compressed file.
+func (s *stream) Size() int64 {
+	info := stat(s.Reader)
+	if s.sized = info != nil && info.Mode().IsRegular(); !s.sized {
+		return 0
+	}
+	return info.Size()
+}
+
+// open opens a file, a directory, or with - the standard input. Its errors do not name the path.
+func (s *source) open(path string, stdin io.Reader) (in *input, err error) {
+	in = &input{}
+	if isDirectory(path) {
+		in.Reader, err = format.Open(path, s.format.value)
+	} else {
+		if path != "-" {
+			if in.file, err = os.Open(path); err != nil {
+				return nil, withoutPath(err)
+			}
+			stdin = in.file
+		}
+		in.stream = &stream{Reader: stdin, memory: &s.memory}
+		in.Reader, err = format.NewReader(in.stream, s.format.value)
+	}
+	if err != nil {
+		in.close()
+		return nil, withoutPath(err)
+	}
+	if s.cut {
+		in.AcceptCut()
+	}
+	return in, nil
+}
+
+func (in *input) close() {
+	if in.Reader != nil {
+		_ = in.Close()
+	}
+	if in.file != nil {
+		_ = in.file.Close()
+	}
+}
+
+// loaded is a history with its format and the warnings from reading it.
+type loaded struct {
+	history checker.History
+	format  format.Format
+	remarks []string
+}
+
+// load reads a whole history. Its errors do not name the path.
+func (s *source) load(path string, stdin io.Reader) (l loaded, err error) {
+	in, err := s.open(path, stdin)
+	if err == nil {
+		defer in.close()
+		most := s.memory.available() / operationBytes
+		if in.stream == nil || !in.stream.sized {
+			most = most * 2 / 5 // a slice that doubles briefly exists twice, in addition to the strings
+		}
+		in.Bound(int(max(1, min(most, math.MaxInt32))))
+		l.history, err = in.ReadAll()
+		l.format, l.remarks = in.Format(), in.Remarks()
+		if err == nil && s.memory.available() < 0 {
+			err = errMemory
+		}
+	}
+	switch {
+	case errors.Is(err, errMemory), errors.Is(err, format.ErrTooMany):
+		return loaded{format: l.format}, fmt.Errorf("%w %s; raise it", errMemory, s.memory.text)
+	case errors.Is(err, format.ErrCut) && !s.cut:
+		return loaded{}, fmt.Errorf("%w; use --cut to read the complete records", err)
+	case err != nil:
+		return loaded{}, err
+	}
+	if in.stream == nil && l.format != format.Cobra && l.format != format.Viper {
+		if entries, _ := os.ReadDir(path); len(entries) > 1 {
+			l.remarks = append(l.remarks, "only the file history.* in this directory is read; pass its other histories by name")
+		}
+	}
+	return l, nil
+}
+
+func isDirectory(path string) bool {
+	info, err := os.Stat(path)
+	return path != "-" && err == nil && info.IsDir()
+}
+
+// stat describes the file behind a stream; nil if there is none.
+func stat(stream any) os.FileInfo {
+	if file, ok := stream.(*os.File); ok {
+		if info, err := file.Stat(); err == nil {
+			return info
+		}
+	}
+	return nil
+}
+
+// withoutPath strips the paths from an OS error. They are already in the message, or are temporary names.
+func withoutPath(err error) error {
+	switch cause := err.(type) { //nolint:errorlint // one that is wrapped has more to say
+	case *os.PathError:
+		return cause.Err
+	case *os.LinkError:
+		return cause.Err
+	}
+	return err
+}

@@ -1,0 +1,133 @@
+package judgecmd
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/checker"
+	"github.com/sequitur-kv/sequitur/checker/format"
+)
+
+const appendsOnce = "--attempts does not repeat appends: a list that contains an element twice is still a violation"
+
+// traits lists the features of a history. One pass finds them all, so that a warning that cannot apply costs no
+// further pass.
+type traits struct {
+	acknowledged, appends, lists bool
+	values, tokens               bool // a read has both a value and a version; a request has a token
+}
+
+func traitsOf(h checker.History) (t traits) {
+	for i := range h.Operations {
+		op := &h.Operations[i]
+		t.acknowledged = t.acknowledged || op.Outcome == checker.Acknowledged
+		t.appends = t.appends || op.Kind == checker.Append
+		t.lists = t.lists || t.appends || op.Kind == checker.ReadList
+		t.values = t.values || op.Value != "" && op.Kind == checker.Read
+		t.tokens = t.tokens || op.After != ""
+	}
+	return t
+}
+
+// warnings returns warnings about likely recording mistakes that no level forbids.
+func (t traits) warnings(h checker.History) (remarks []string) {
+	if !t.acknowledged {
+		remarks = append(remarks, nothingAcknowledged)
+	}
+	if t.values {
+		remarks = append(remarks, otherValues(h.Operations)...)
+	}
+	if t.tokens {
+		remarks = append(remarks, unknownTokens(h.Operations)...)
+	}
+	return remarks
+}
+
+// otherValues warns about reads that have the version of a write, but another value.
+func otherValues(ops []checker.Operation) []string {
+	writes := make(map[[2]string]*checker.Operation) // nil if the writes of a version differ in their values
+	for i := range ops {
+		if op := &ops[i]; op.Kind.Writes() && op.Version != "" && op.Outcome < checker.Failed {
+			id := [2]string{op.Key, op.Version}
+			if other, known := writes[id]; !known {
+				writes[id] = op
+			} else if other != nil && other.Value != op.Value {
+				writes[id] = nil
+			}
+		}
+	}
+	written := func(read *checker.Operation) *checker.Operation { return writes[[2]string{read.Key, read.Version}] }
+	return onFirst(ops, func(op *checker.Operation) bool {
+		if op.Kind != checker.Read || op.Outcome != checker.Acknowledged || op.Value == "" {
+			return false
+		}
+		w := written(op)
+		return w != nil && w.Value != "" && w.Value != op.Value
+	}, func(op *checker.Operation) string {
+		w := written(op)
+		return fmt.Sprintf("line %d reads version %.40q of %.40q with the value %.40q, "+
+			"but line %d wrote it with %.40q; the verdict compares only versions",
+			op.Line, op.Version, op.Key, op.Value, w.Line, w.Value)
+	})
+}
+
+// unknownTokens warns about requests with a token that no response contains.
+func unknownTokens(ops []checker.Operation) []string {
+	got := make(map[string]bool)
+	for i := range ops {
+		if ops[i].Outcome == checker.Acknowledged {
+			got[ops[i].Token] = true
+		}
+	}
+	return onFirst(ops, func(op *checker.Operation) bool { return op.After != "" && !got[op.After] },
+		func(op *checker.Operation) string {
+			return fmt.Sprintf("line %d comes after the token %.40q, which no acknowledged operation got, "+
+				"so the token is ignored", op.Line, op.After)
+		})
+}
+
+// onFirst returns a warning about the first matching operation, with a count of the others, or nil.
+func onFirst(
+	ops []checker.Operation, fits func(*checker.Operation) bool, tell func(*checker.Operation) string,
+) []string {
+	var remarks []string
+	others := 0
+	for i := range ops {
+		switch {
+		case !fits(&ops[i]):
+		case remarks == nil:
+			remarks = []string{tell(&ops[i])}
+		default:
+			others++
+		}
+	}
+	if others > 0 {
+		remarks[0] += fmt.Sprintf(" (and %d more of this kind)", others)
+	}
+	return remarks
+}
+
+// initialHint explains how to write the initial state, if a thin-air read appears to mean that state.
+func (r *result) initialHint() []string {
+	nothing, known := map[format.Format]string{
+		format.Text: "-", format.JSONLines: "null without quotes", format.JepsenJSON: "null without quotes",
+		format.EDN: "nil", format.JepsenLog: "nil",
+	}[r.format]
+	for _, v := range r.report.Verdicts {
+		if !known || v.Status != checker.Violated || v.Rule != checker.ThinAirRead || v.Read == checker.None {
+			continue
+		}
+		op := &r.history.Operations[v.Read]
+		found := op.Version
+		if op.Kind == checker.Swap {
+			found = op.Expected
+		}
+		writes := func(w *checker.Operation) bool { return w.Kind.Writes() && w.Key == op.Key && w.Version == found }
+		if slices.Contains([]string{"null", "nil", "none", "0"}, strings.ToLower(found)) && !has(r.history, writes) {
+			return []string{fmt.Sprintf("line %d reads %q, which is an ordinary version; "+
+				"if it means the initial state, write %s instead", op.Line, found, nothing)}
+		}
+	}
+	return nil
+}

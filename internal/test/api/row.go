@@ -1,0 +1,103 @@
+package api
+
+import (
+	"fmt"
+	"maps"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// A Row is a request and its expected response. In Path, Body, Token, Want and Returns, {name} expands to a variable;
+// see Variables and Save.
+type Row struct {
+	Method, Path, Body string
+	Token              string // to be sent in the header, "" for none
+	Header             string // an extra header, "Name: value", or ""
+	Status             int
+	Want               string // see Answer.Check
+	Returns            string // the expected token, where Want cannot express it; "" is not checked
+	Retry              bool   // the response must have Retry-After
+	Replayed           bool   // whether the response must have Idempotent-Replayed
+	Save               string // variable for the response's token; Save+".shard" gets its shard
+}
+
+// A Story is a named sequence of rows that must run in order.
+type Story struct {
+	Name string
+	Rows []Row
+}
+
+// Play sends the rows to the nodes in round-robin order and checks the responses. It does not modify variables.
+func Play(t *testing.T, c Client, urls []string, variables map[string]string, rows []Row) {
+	t.Helper()
+	known := maps.Clone(variables)
+	if known == nil {
+		known = map[string]string{}
+	}
+	for i, r := range rows {
+		play(t, c, urls[i%len(urls)], known, r)
+	}
+}
+
+func play(t *testing.T, c Client, url string, variables map[string]string, r Row) {
+	t.Helper()
+	fill := expander(variables)
+	var header []string
+	if r.Token != "" {
+		header = []string{TokenHeader, fill(r.Token)}
+	}
+	if name, value, ok := strings.Cut(r.Header, ": "); ok {
+		header = append(header, name, value)
+	}
+	a := c.Ask(t, url, r.Method, fill(r.Path), fill(r.Body), header...)
+	err := a.Check(r.Status, fill(r.Want))
+	switch {
+	case err != nil:
+	case r.Returns != "" && a.Token() != fill(r.Returns):
+		err = fmt.Errorf("its token is %q, want %q", a.Token(), fill(r.Returns))
+	case r.Retry && a.Header.Get("Retry-After") == "":
+		err = fmt.Errorf("it has no header Retry-After")
+	case r.Replayed != (a.Header.Get("Idempotent-Replayed") == "true"):
+		err = fmt.Errorf("its header Idempotent-Replayed is %q", a.Header.Get("Idempotent-Replayed"))
+	}
+	if err != nil {
+		t.Errorf("%s %s%.100s %.100s %s\ngot  %v\n%v", r.Method, url, fill(r.Path), fill(r.Body), r.Header, a, err)
+	}
+	if r.Save != "" {
+		variables[r.Save] = a.Token()
+		variables[r.Save+".shard"], _ = a.Members["shard-id"].(string)
+	}
+}
+
+// expander returns a function that replaces variables with their values.
+func expander(variables map[string]string) func(string) string {
+	var pairs []string
+	for name, value := range variables {
+		pairs = append(pairs, "{"+name+"}", value)
+	}
+	return strings.NewReplacer(pairs...).Replace
+}
+
+// Variables returns the variables that Everywhere needs for node i of a cluster with two shards, where the first half
+// of the addresses forms shard 1. They are {node}, the node's number from 1; {self}, its address; {shard} and
+// {othershard}; {view}; {members1} and {members2}; and {stranger}, the address of a non-member.
+func Variables(addresses []string, i int) map[string]string {
+	half := len(addresses) / 2
+	quoted := func(list []string) string { return `"` + strings.Join(list, `","`) + `"` }
+	shard := 1 + i/half
+	return map[string]string{
+		"node": strconv.Itoa(i + 1), "self": addresses[i], "view": strings.Join(addresses, ","), "stranger": "10.9.9.9:8085",
+		"shard": strconv.Itoa(shard), "othershard": strconv.Itoa(3 - shard),
+		"members1": quoted(addresses[:half]), "members2": quoted(addresses[half:]),
+	}
+}
+
+// Pairs orders the nodes for rows that come in pairs: each node is followed by a node of the other shard.
+func Pairs(urls []string) []string {
+	var order []string
+	for i, url := range urls {
+		order = append(order, url, urls[(i+len(urls)/2)%len(urls)])
+	}
+	return order
+}

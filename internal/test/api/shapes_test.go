@@ -1,0 +1,231 @@
+package api_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"math"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/httpnode"
+	"github.com/sequitur-kv/sequitur/internal/kvsim"
+	"github.com/sequitur-kv/sequitur/internal/recording"
+	"github.com/sequitur-kv/sequitur/internal/test/api"
+)
+
+// TestSimulatedClientsAskAsRowsDo runs the rows against real nodes, and checks that the simulator also generates
+// every shape of request that reached a machine. Add a missing shape to kvsim/variety.go.
+func TestSimulatedClientsAskAsRowsDo(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes long")
+	}
+	const mix, seeds = "membership+conditions+listings+watches+variety+changes", 100
+	missing := map[string]core.Request{}
+	for _, request := range playRows(t) {
+		for _, shape := range shapesOf(t, &request) {
+			missing[shape] = request
+		}
+	}
+	t.Logf("the rows have %d shapes", len(missing))
+	scenario, err := kvsim.ScenarioNamed(mix)
+	if err != nil {
+		t.Fatal(err)
+	}
+	runner := kvsim.NewRunner(scenario)
+	runner.Listen(func(request *core.Request) {
+		for _, shape := range shapesOf(t, request) {
+			delete(missing, shape)
+		}
+	})
+	for seed := uint64(1); seed <= seeds && len(missing) > 0; seed++ {
+		runner.Run(seed)
+	}
+	for _, shape := range slices.Sorted(maps.Keys(missing)) {
+		t.Errorf("no client asks like this in %d seeds of %s: %s; a row does, with the key %.40q", seeds, mix, shape, missing[shape].Key)
+	}
+}
+
+// shapesOf reduces a request to the features that a machine may distinguish. Independent features yield separate
+// shapes, because no sweep would cover all their combinations.
+func shapesOf(t *testing.T, r *core.Request) (shapes []string) {
+	add := func(format string, args ...any) {
+		shapes = append(shapes, r.Op.String()+": "+fmt.Sprintf(format, args...))
+	}
+	add("fields %v", fieldsOf(*r))
+	add("%s", tokensShape(r.Tokens))
+	add("shard %s, count %s", size(int(r.Shard), 0, shard.MaxShards), size(r.Count, 0, shard.MaxShards))
+	if r.Op.OnKey() {
+		add("key %s", keyShape(r.Key))
+		add("value of %s bytes", size(len(r.Value), 0, 1, 127, 16<<10))
+		add("ttl %s", size(int(r.TTL/2), 0, math.MaxInt32/2))
+		add("w %d, condition %t", r.Copies, r.If.Asked)
+		add("condition %t, opposite %t, %s tags", r.If.Asked, r.If.Not, size(len(r.If.Tags), 0, 1, wire.MaxTags-1))
+	}
+	if r.Op != wire.OpList {
+		return shapes
+	}
+	q, err := wire.ReadListing(r.Value)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if q.Since != nil { // the number of rounds and parts of a watch varies between runs
+		add("changes, waits %t, prefix %t, values %t, named %t", q.Since.Wait, q.Prefix != "", q.Values, q.Keys != nil)
+		return shapes
+	}
+	add("range with %v", fieldsOf(q))
+	add("prefix %s", keyShape(q.Prefix))
+	add("after %s", keyShape(q.After))
+	add("limit %s, %s keys", size(q.Limit, 1, 100), size(len(q.Keys), 0, 1))
+	for _, key := range q.Keys {
+		add("named key %s", keyShape(key))
+	}
+	return shapes
+}
+
+// fieldsOf returns the names of a struct's nonzero fields, so that a new field yields a new shape.
+func fieldsOf(of any) (names []string) {
+	value := reflect.ValueOf(of)
+	for i := range value.NumField() {
+		if f := value.Field(i); !f.IsZero() && (f.Kind() != reflect.Slice || f.Len() > 0) {
+			names = append(names, value.Type().Field(i).Name)
+		}
+	}
+	return names
+}
+
+// size describes n by the first bound that it does not exceed.
+func size(n int, bounds ...int) string {
+	for _, bound := range bounds {
+		if n <= bound {
+			return fmt.Sprint("up to ", bound)
+		}
+	}
+	return fmt.Sprint("over ", bounds[len(bounds)-1])
+}
+
+func keyShape(key string) string {
+	switch {
+	case len(key) <= 1 || len(key) > 256:
+		return "of " + size(len(key), 0, 1, 256) + " bytes"
+	case !utf8.ValidString(key):
+		return "that is no UTF-8"
+	case strings.ContainsFunc(key, unicode.IsControl):
+		return "with a control character"
+	case utf8.RuneCountInString(key) < len(key):
+		return "beyond ASCII"
+	default:
+		return "of ASCII"
+	}
+}
+
+func tokensShape(text string) string {
+	const shortest = 24 // minimum length of a token
+	tokens := strings.FieldsFunc(text, func(c rune) bool { return c == ',' || unicode.IsSpace(c) })
+	if slices.ContainsFunc(tokens, func(token string) bool { return len(token) < shortest }) {
+		return "a text that is no token"
+	}
+	return fmt.Sprintf("%s tokens, spaces %t", size(len(tokens), 0, 1), strings.ContainsFunc(text, unicode.IsSpace))
+}
+
+// allowlistDialer dials only the listed addresses.
+type allowlistDialer []string
+
+func (a allowlistDialer) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	if !slices.Contains(a, address) {
+		return nil, fmt.Errorf("%s is no node of the test", address)
+	}
+	return new(net.Dialer).DialContext(ctx, network, address)
+}
+
+// playRows runs the rows against a six-node cluster, and returns the requests that reached the machines.
+func playRows(t *testing.T) []core.Request {
+	listeners, dir := map[string]net.Listener{}, t.TempDir()
+	for range 6 {
+		listener, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		listeners[listener.Addr().String()] = listener
+	}
+	addresses := slices.Sorted(maps.Keys(listeners))
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	stop := func() { cancel(); running.Wait() }
+	defer stop()
+	var urls []string
+	for _, address := range addresses {
+		node, err := httpnode.New(httpnode.Config{
+			Machine: core.Config{Address: address, View: addresses, ShardCount: 2}, Listener: listeners[address], Dialer: allowlistDialer(addresses),
+			Recording: httpnode.Recording{Dir: dir},
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		running.Go(func() {
+			if err := node.Run(ctx); err != nil {
+				t.Error(err)
+			}
+		})
+		urls = append(urls, "http://"+address)
+	}
+	transport := &http.Transport{}
+	c := api.NewClient(ctx, transport)
+	for _, url := range urls {
+		c.Until(t, time.Minute, url, "/readyz", func(a api.Answer) bool { return a.Status == http.StatusOK })
+	}
+	for _, story := range api.Everywhere() {
+		api.Play(t, c, urls[:1], api.Variables(addresses, 0), story.Rows)
+	}
+	limits := api.Limits{KeyLength: httpnode.DefaultMaxKeyLength, ValueSize: httpnode.DefaultMaxValueSize}
+	api.Play(t, c, api.Pairs(urls), nil, slices.Concat(api.Values(limits), api.KeyBytes(limits)))
+	api.Play(t, c, urls, nil, api.BadInput(limits))
+	transport.CloseIdleConnections()
+	stop()
+	return recorded(t, dir)
+}
+
+// recorded reads the requests in all recordings of a directory.
+func recorded(t *testing.T, dir string) (requests []core.Request) {
+	files, _ := filepath.Glob(filepath.Join(dir, "*"))
+	for _, file := range files {
+		data, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		player, err := recording.Play(bytes.NewReader(data))
+		for err == nil {
+			if err = player.Next(); err != nil {
+				break
+			}
+			if request := player.Input.Request; player.Input.Kind == core.InputRequest {
+				request.Value = bytes.Clone(request.Value)
+				requests = append(requests, request)
+			}
+			err = player.Step()
+		}
+		if !errors.Is(err, io.EOF) {
+			t.Fatalf("%s: %v", file, err)
+		}
+	}
+	if len(requests) == 0 {
+		t.Fatal("no request was recorded")
+	}
+	return requests
+}

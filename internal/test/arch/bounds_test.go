@@ -1,0 +1,212 @@
+//go:build !js && !wasip1
+
+package arch
+
+import (
+	"context"
+	"fmt"
+	"go/ast"
+	"go/constant"
+	"go/token"
+	"go/types"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/internal/tools/gosource"
+)
+
+// fixedNumbers lists the numbers in core that are exempt from being fields of Limits or Config, with the reasons. A
+// pattern names a file and a constant, or a file, a function and a value.
+var fixedNumbers = []struct {
+	reason   string
+	patterns []string
+}{
+	{"a part of an encoding, which all releases must read alike", []string{
+		"codec/codec.go *", "hlc/hlc.go *", "peer.go applyClock *", "record.go *Schema", "view/entry.go kind*", "view/bootstrap.go Found 16",
+		"consensus/message.go minEntryBytes", "wire/replication.go minVersionSize", "wire/notice.go stampMark", "wire/request.go String *",
+		"token/token.go macLength", "token/token.go parse 17", "store/transfer_source.go cursorBits", "watch.go cursorOf *", "page/source.go boot",
+		"hidden/intent.go *", "write_execution.go leaseBits",
+	}},
+	{"a bound of a format: a reader refuses more", []string{
+		"consensus/consensus.go MaxVoters", "token/token.go maxText", "wire/condition.go MaxTags", "wire/change.go Max*",
+	}},
+	{"the number of slots, which is part of every layout", []string{"shard/*.go *", "store/slot_tables.go rowLength"}},
+	{"a weight: it is counted against a bound of Config", []string{"store/transfer_staging.go entryBytes", "store/transfer_source.go scanCost", "store/ttl.go Expire 8"}},
+	{"a promise of the API, which scripts reach", []string{"hidden/receipt.go MaxShown", "idempotency.go aloneWindow"}},
+	{"so few that runs reach it as it is", []string{
+		"pause.go maxStampedForwards", "peer.go most", "state_transfer.go maxPullAttempts", "store/slot_table.go arrive 16",
+	}},
+	{"the size of an index: the search behind it has the same results", []string{"view/configuration.go maxSpan", "store/hash_table.go *"}},
+	{"how versions lie in memory, which no run can tell", []string{"store/entry.go *"}},
+	{"a pace, in multiples of a time of Config, or of a measured one", []string{
+		"clock_skew.go noticeEvery", "discovery.go searchEvery", "discovery.go eagerSearches", "discovery.go maxSearchBackoff", "state_transfer_install.go times",
+	}},
+	{"how far clocks may be off, or late: faults of clocks and pauses reach it", []string{
+		"clock_skew.go maxClock*", "clock_skew.go reportLead *", "pause.go pauseThreshold", "pause.go detectPause *", "ttl.go due 1000", "page/dependencies.go expiryOverlap",
+	}},
+	{"no bound", []string{"clock_skew.go day", "clock_skew.go formatDuration *", "consensus/timer.go never"}},
+}
+
+// TestBoundsAreLimits checks that every limit in core is a field of core.Limits or core.Config, where a scenario can
+// lower it.
+func TestBoundsAreLimits(t *testing.T) {
+	found := numbersIn(t, filepath.Join("..", "..", "..", "core"))
+	for _, row := range fixedNumbers {
+		for _, pattern := range row.patterns {
+			before := len(found)
+			found = slices.DeleteFunc(found, func(n number) bool {
+				matches, _ := path.Match(pattern, n.name) // a bad pattern matches nothing
+				return matches
+			})
+			if len(found) == before {
+				t.Errorf("fixedNumbers has %q, which explains no number", pattern)
+			}
+		}
+	}
+	for _, n := range found {
+		t.Errorf("%s: no scenario can lower %q: move it to core.Limits, or give its reason in fixedNumbers", n.place, n.name)
+	}
+}
+
+func TestBoundsAreFound(t *testing.T) {
+	var got []string
+	for _, n := range numbersIn(t, filepath.Join("testdata", "bounds")) {
+		got = append(got, n.name)
+	}
+	want := []string{
+		"bounds.go maxKept", "bounds.go keptFor", "bounds.go most", "bounds.go bounded 4096", "bounds.go bounded 100", "bounds.go bounded 50",
+		"bounds.go bounded 30", "bounds.go bounded 20", "bounds.go bounded 10", "bounds.go ring 512",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("found %q, want %q", got, want)
+	}
+}
+
+// A number is a constant, or a constant expression with a literal, that may be a bound.
+type number struct {
+	place token.Position
+	name  string
+}
+
+// numbersIn finds the numbers above 2 in the packages below dir. It skips defaults and numbers that cannot be bounds.
+func numbersIn(t *testing.T, dir string) (found []number) {
+	t.Helper()
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	all, err := gosource.Check(context.Background(), dir, "amd64", "./...")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range all {
+		for _, file := range c.Files {
+			name, _ := filepath.Rel(dir, c.Fset.Position(file.Pos()).Filename) // both are absolute
+			add := func(at ast.Node, what string) {
+				found = append(found, number{c.Fset.Position(at.Pos()), filepath.ToSlash(name) + " " + what})
+			}
+			ast.PreorderStack(file, nil, func(n ast.Node, stack []ast.Node) bool {
+				switch n := n.(type) {
+				case *ast.FuncDecl:
+					return n.Name.Name != "setDefaults" && n.Name.Name != "WithDefaults"
+				case *ast.GenDecl:
+					if n.Tok != token.CONST {
+						return true
+					}
+					for _, s := range n.Specs {
+						s := s.(*ast.ValueSpec)
+						for i, value := range s.Values {
+							if isLarge(c.Info, value) && isQuantity(c.Info.Defs[s.Names[i]].Type()) {
+								add(s, s.Names[i].Name)
+							}
+						}
+					}
+					return false
+				case ast.Expr:
+					value := c.Info.Types[n].Value
+					if value != nil && isLarge(c.Info, n) && mayBound(c.Info, n, stack) {
+						add(n, fmt.Sprint(declarationOf(stack), " ", value))
+					}
+					return value == nil
+				}
+				return true
+			})
+		}
+	}
+	return found
+}
+
+// isLarge reports whether a constant expression contains a numeric literal and is an integer above 2. It excludes the
+// maximum values of types with 32 or more bits, which are not real bounds.
+func isLarge(info *types.Info, expr ast.Expr) bool {
+	literal, counts := false, false
+	for n := range ast.Preorder(expr) {
+		switch n := n.(type) {
+		case *ast.BasicLit:
+			literal = literal || n.Kind == token.INT || n.Kind == token.FLOAT
+		case *ast.Ident:
+			counts = counts || n.Name == "iota"
+		}
+	}
+	value, exact := constant.Int64Val(constant.ToInt(info.Types[expr].Value))
+	if isDuration(info.TypeOf(expr)) {
+		_, named := expr.(*ast.Ident)
+		return value > 2 && !named
+	}
+	return literal && !counts && exact && value > 2 && value != 1<<31-1 && value != 1<<32-1
+}
+
+func isDuration(t types.Type) bool { return t.String() == "time.Duration" }
+
+// isQuantity reports whether t is the type of a count or a duration, as opposed to the named type of an enumeration.
+func isQuantity(t types.Type) bool {
+	_, basic := t.(*types.Basic)
+	return basic || isDuration(t)
+}
+
+// mayBound reports whether a number is used in a position where it could be a bound. That excludes factors, sums that
+// are not compared, indexes, capacities, lengths of byte arrays, and arguments of encoding functions.
+func mayBound(info *types.Info, expr ast.Expr, stack []ast.Node) bool {
+	for _, outer := range stack {
+		if call, ok := outer.(*ast.CallExpr); ok {
+			switch name := types.ExprString(call.Fun); {
+			case name == "make" && len(call.Args) == 3 && expr.Pos() >= call.Args[2].Pos(), name == "slices.Grow",
+				strings.HasPrefix(name, "strconv."), name == "r.Count", name == "r.UintMax":
+				return false
+			}
+		}
+	}
+	switch parent := stack[len(stack)-1].(type) {
+	case *ast.BinaryExpr:
+		if parent.Op == token.ADD || parent.Op == token.SUB {
+			return isComparison(stack[len(stack)-2])
+		}
+		return isComparison(parent)
+	case *ast.IndexExpr:
+		return false
+	case *ast.ArrayType:
+		return !types.Identical(info.TypeOf(parent.Elt), types.Typ[types.Byte])
+	}
+	return true
+}
+
+func isComparison(n ast.Node) bool {
+	binary, ok := n.(*ast.BinaryExpr)
+	return ok && binary.Op.Precedence() == token.LSS.Precedence()
+}
+
+// declarationOf returns the name of the function or type that encloses a node.
+func declarationOf(stack []ast.Node) string {
+	for _, n := range stack {
+		switch n := n.(type) {
+		case *ast.FuncDecl:
+			return n.Name.Name
+		case *ast.TypeSpec:
+			return n.Name.Name
+		}
+	}
+	return "var"
+}

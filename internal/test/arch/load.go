@@ -1,0 +1,118 @@
+//go:build !js && !wasip1
+
+package arch
+
+import (
+	"context"
+	"fmt"
+	"go/parser"
+	"go/token"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/internal/tools/gosource"
+)
+
+// A tree is a directory of packages that the policy applies to.
+type tree struct {
+	dir  string // absolute path of the root
+	path string // import path of the root
+
+	packages []*member
+	graphs   []graph // the import graph of every build
+}
+
+// A graph holds packages and their dependencies, keyed by import path.
+type graph map[string]*gosource.Package
+
+// A member is one package of the tree. Its files are read regardless of their build constraints.
+type member struct {
+	path    string // import path
+	dir     string
+	skipped []string // names of files that the first build leaves out
+	files   []source
+}
+
+type source struct {
+	name    string
+	test    bool
+	imports []spec
+}
+
+// A spec is one import declaration.
+type spec struct {
+	path string
+	line int
+}
+
+// builds lists the configurations whose import graphs are checked, starting with the host without tags. A package
+// whose files all have a build tag is seen only if a build sets that tag.
+var builds = []struct {
+	env  []string
+	tags string
+}{{}, {env: []string{"GOOS=js", "GOARCH=wasm"}}, {env: []string{"GOOS=wasip1", "GOARCH=wasm"}}, {tags: "docker,planted"}}
+
+// load reads the packages below dir, whose import path is path.
+func load(dir, path string) (*tree, error) {
+	t := &tree{dir: dir, path: path}
+	known := map[string]bool{}
+	for i, b := range builds {
+		list, err := gosource.List(context.Background(), dir, b.env, "-tags="+b.tags, "./...")
+		if err != nil {
+			return nil, err
+		}
+		g := graph{}
+		for _, p := range list {
+			g[p.ImportPath] = p
+			if p.DepOnly || known[p.ImportPath] {
+				continue
+			}
+			known[p.ImportPath] = true
+			m := &member{path: p.ImportPath, dir: p.Dir, skipped: slices.Concat(p.IgnoredGoFiles, p.CgoFiles, p.SFiles, p.CFiles, p.SysoFiles)}
+			if i > 0 {
+				m.skipped = append(m.skipped, p.GoFiles...)
+			}
+			if err := m.parse(); err != nil {
+				return nil, err
+			}
+			t.packages = append(t.packages, m)
+		}
+		t.graphs = append(t.graphs, g)
+	}
+	return t, nil
+}
+
+func (m *member) parse() error {
+	names, err := filepath.Glob(filepath.Join(m.dir, "*.go"))
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		fset := token.NewFileSet()
+		file, err := parser.ParseFile(fset, name, nil, parser.ImportsOnly)
+		if err != nil {
+			return fmt.Errorf("arch: %w", err)
+		}
+		one := source{name: name, test: strings.HasSuffix(name, "_test.go")}
+		for _, s := range file.Imports {
+			path, _ := strconv.Unquote(s.Path.Value) // the parser accepts only strings
+			one.imports = append(one.imports, spec{path, fset.Position(s.Pos()).Line})
+		}
+		m.files = append(m.files, one)
+	}
+	return nil
+}
+
+// typeCheck type-checks packages of the tree for an architecture, without their tests.
+func (t *tree) typeCheck(goarch string, members []*member) ([]*gosource.Checked, error) {
+	var paths []string
+	for _, m := range members {
+		paths = append(paths, m.path)
+	}
+	if paths == nil {
+		return nil, nil
+	}
+	return gosource.Check(context.Background(), t.dir, goarch, paths...)
+}

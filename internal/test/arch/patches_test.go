@@ -1,0 +1,24 @@
+//go:build !js && !wasip1
+
+package arch
+
+import (
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+)
+
+// TestNoPatchFiles keeps patches out of the repository: a patch repeats lines of the project that it changes.
+func TestNoPatchFiles(t *testing.T) {
+	if _, err := os.Stat("../../../.git"); err != nil {
+		t.Skip("not a Git checkout")
+	}
+	patches, err := exec.Command("git", "-C", "../../..", "ls-files", ":(icase)*.patch", ":(icase)*.diff").CombinedOutput()
+	if err != nil {
+		t.Fatalf("git ls-files: %v\n%s", err, patches)
+	}
+	for name := range strings.Lines(string(patches)) {
+		t.Errorf("%s is a patch; describe the change in your own words instead", strings.TrimSpace(name))
+	}
+}

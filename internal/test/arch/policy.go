@@ -1,0 +1,378 @@
+//go:build !js && !wasip1
+
+// Package arch enforces the architecture: which packages may import which,
+// and what the deterministic packages may not contain. Its test runs as part of
+// go test ./...
+//
+// # Reading order
+//
+//	policy.go   the policy, as data; the other files only apply it
+//	check.go    checking a source tree against the policy; violations
+//	load.go     loading a source tree
+//	imports.go  the import rules
+//	purity.go   the rules for pure code, with typeset.go, address.go, globals.go, mutation.go
+//
+// It has a build constraint because it runs the go command, which WebAssembly cannot do.
+package arch
+
+// A row is the policy for the packages that its pattern matches. Only the first matching row of the table applies.
+//
+// Patterns are those of the go command: "x/..." is x and everything below it. A pattern that starts with "./" is
+// relative to the module root. Any other names a third-party module or, in never, a standard package.
+type row struct {
+	packages string
+
+	// pure forbids all sources of nondeterminism, and limits the standard library to pureStd and std.
+	pure bool
+
+	// std extends pureStd in a pure row. Other rows may use the whole standard library.
+	std []string
+
+	// allow lists all other permitted direct imports. except overrides allow.
+	allow, except []string
+
+	// testAllow extends allow in test files, like testLibraries.
+	testAllow []string
+
+	// never lists packages that may not be imported even indirectly.
+	never []string
+}
+
+const (
+	xxhash    = "github.com/cespare/xxhash/v2"
+	siphash   = "github.com/dchest/siphash"
+	porcupine = "github.com/anishathalye/porcupine"
+	router    = "github.com/julienschmidt/httprouter"
+	metrics   = "github.com/prometheus/client_golang/prometheus/..."
+	pebble    = "github.com/cockroachdb/pebble/..."
+	raft      = "go.etcd.io/raft/v3/..."
+	protobuf  = "google.golang.org/protobuf/proto"
+	s2        = "github.com/klauspost/compress/s2"
+	wazero    = "github.com/tetratelabs/wazero/..."
+)
+
+var (
+	// terminal lists the libraries that commands may use for their user interface.
+	terminal = []string{
+		"github.com/spf13/cobra",
+		"github.com/vbauerster/mpb/v8/...",
+		"github.com/fatih/color",
+		"golang.org/x/term",
+	}
+
+	testLibraries = []string{
+		"pgregory.net/rapid",
+		"./internal/test/seeded",
+		"github.com/cockroachdb/datadriven",
+		"github.com/google/go-cmp/cmp/...",
+		porcupine,
+		"go.uber.org/goleak",
+	}
+
+	// portable lists the packages forbidden to code that also runs as WebAssembly.
+	portable = []string{"./httpnode/...", "net/http", metrics, pebble, wazero}
+)
+
+var table = []row{
+	{
+		packages: "./core", pure: true,
+		allow: []string{"./core/...", xxhash, siphash}, testAllow: []string{"./internal/base/outbox"},
+		never: portable,
+	},
+	{
+		// Wraps the Raft library to make it deterministic; see its package comment.
+		packages: "./core/consensus", pure: true,
+		allow: []string{"./core/codec", raft, protobuf},
+		never: portable,
+	},
+	{
+		// Addresses are only compared, never resolved.
+		packages: "./core/...", pure: true, std: []string{"net/netip"},
+		allow: []string{"./core/...", xxhash, siphash}, except: []string{"./core"},
+		never: portable,
+	},
+	{
+		// The API through which a program talks to its simulator.
+		packages: "./netsim/program/sim",
+		never:    portable,
+	},
+	{
+		packages: "./netsim/program/keep",
+		allow:    []string{"./netsim/program/sim"},
+		never:    portable,
+	},
+	{packages: "./netsim/program/compile", testAllow: []string{"./netsim", "./netsim/lab", "./netsim/netsimtest", "./netsim/program"}},
+	{packages: "./netsim/program/races"},
+	{packages: "./netsim/program/rewrite", testAllow: []string{"./netsim/program/compile"}},
+	{packages: "./netsim/program/build", allow: []string{"./netsim/program/compile"}},
+	{packages: "./netsim/program/gotest", allow: []string{"./netsim", "./netsim/lab", "./netsim/program", "./netsim/program/compile"}},
+	{
+		// Real servers behind simulated machines.
+		packages: "./netsim/program/outside",
+		allow:    []string{"./netsim", "./netsim/program", "github.com/jackc/pgx/v5/pgconn", "github.com/jackc/pgx/v5/pgproto3", "github.com/go-sql-driver/mysql"},
+	},
+	{packages: "./netsim/program/web", allow: []string{"./netsim", "./netsim/lab", "./netsim/program"}},
+	{packages: "./netsim/program/programtest", allow: []string{"./netsim/lab", "./netsim/program", "./netsim/program/compile", "./internal/base/secret"}},
+	{
+		packages:  "./netsim/program/servers",
+		allow:     []string{"./netsim/program", "./netsim/program/compile"},
+		testAllow: []string{"./netsim", "./netsim/lab"},
+	},
+	{
+		// Ordinary programs, which only their tests run under simulation.
+		packages:  "./netsim/program/example/...",
+		allow:     []string{"./netsim/program/sim"},
+		testAllow: []string{"./netsim", "./netsim/lab", "./netsim/netsimtest", "./netsim/program", "./netsim/program/programtest"},
+		never:     []string{"./netsim", wazero},
+	},
+	{
+		// The only package that runs WebAssembly, so that only users who simulate programs depend on the runtime.
+		packages:  "./netsim/program",
+		allow:     []string{"./netsim", "./netsim/program/races", "./netsim/program/rewrite", wazero, "golang.org/x/sys/unix"},
+		testAllow: []string{"./netsim/program/compile"},
+	},
+	{
+		packages: "./netsim/netsimtest/...",
+		allow:    []string{"./netsim", "./netsim/lab", "./internal/base/words"},
+		never:    portable,
+	},
+	{
+		packages: "./netsim/lab/command",
+		allow:    append([]string{"./netsim", "./netsim/lab", "./netsim/explore", "./netsim/picture", "./internal/base/words"}, terminal...),
+		never:    portable,
+	},
+	{
+		// Communicates with a web page.
+		packages: "./netsim/lab/tab",
+		allow:    []string{"./netsim", "./netsim/lab", "./netsim/picture"},
+		never:    portable,
+	},
+	{
+		// Not pure, because it runs simulations in parallel. Each simulation is deterministic.
+		packages: "./netsim/lab",
+		allow:    []string{"./netsim", "./netsim/explore", "./netsim/picture", "./checker", "./internal/base/bounded", "./internal/base/words", porcupine, xxhash},
+		never:    portable,
+	},
+	{
+		// Holds outputs until the disk has synced, for both simulated and real nodes.
+		packages: "./internal/base/outbox", pure: true,
+		never: portable,
+	},
+	{packages: "./internal/base/words"},
+	{packages: "./internal/base/secret"},
+	{packages: "./internal/base/bounded", allow: []string{porcupine}, never: portable},
+	{packages: "./internal/tools/checkout", allow: []string{"./core/release"}},
+	{packages: "./internal/version/...", allow: []string{"./core/release"}},
+	{packages: "./internal/auth"},
+	{packages: "./internal/base/cookie"},
+	{packages: "./httpnode/internal/budget"},
+	{packages: "./httpnode/internal/fastpath"},
+	{packages: "./httpnode/internal/socket", allow: []string{"golang.org/x/sys/unix"}},
+	{packages: "./httpnode/internal/peers", allow: []string{"./core/...", "./httpnode/internal/budget", "./internal/auth", "./httpnode/internal/socket"}},
+	{
+		packages:  "./client",
+		allow:     []string{"./core/causal", "./core/codec", "./core/shard", "./internal/base/cookie"},
+		testAllow: []string{"./client/storetest", "./core/hlc", "./core/token"},
+	},
+	{packages: "./client/storetest", allow: []string{"./client", "./core", "./httpnode"}},
+	{packages: "./internal/base/lines"},
+	{packages: "./internal/test/docs"},
+	{packages: "./internal/base/logbuf"},
+	{
+		packages: "./netsim/example/...", pure: true, std: []string{"flag", "testing"},
+		allow: []string{"./netsim", "./netsim/lab", "./netsim/netsimtest/..."},
+		never: portable,
+	},
+	{
+		packages: "./netsim/explore", pure: true,
+		allow: []string{"./netsim"},
+		never: portable,
+	},
+	{
+		// Not pure: it embeds its web page, and its output is for display only.
+		packages: "./netsim/picture",
+		allow:    []string{"./netsim"},
+		never:    portable,
+	},
+	{
+		// A panic is reported with its stack trace, which no digest includes.
+		packages: "./netsim/...", pure: true, std: []string{"runtime/debug"},
+		allow:     []string{"./internal/base/outbox", xxhash},
+		testAllow: []string{"./netsim/..."},
+		never:     portable,
+	},
+	{
+		// Reads files, including compressed ones.
+		packages: "./checker/format",
+		allow:    []string{"./checker", "./internal/base/lines", "./internal/base/words", "github.com/klauspost/compress/zstd"},
+	},
+	{
+		// Reads the clock and is used concurrently.
+		packages: "./checker/record",
+		allow:    []string{"./checker"}, testAllow: []string{"./checker/linear"},
+		never: portable,
+	},
+	{
+		packages: "./checker/draw",
+		allow:    []string{"./checker", "./internal/base/words", "./netsim/picture"},
+		never:    portable,
+	},
+	{
+		// Separate from the checker, which depends only on the standard library.
+		packages: "./checker/linear",
+		allow:    []string{"./checker", "./checker/internal/timetext", "./internal/base/bounded", porcupine},
+		never:    portable,
+	},
+	{packages: "./checker/corpus", testAllow: []string{"./checker", "./checker/format", "./checker/linear"}},
+	{
+		// The reference implementation for the checker's tests.
+		packages: "./checker/internal/oracle", pure: true,
+		allow: []string{"./checker"},
+		never: portable,
+	},
+	{
+		packages: "./checker/internal/sample", pure: true,
+		allow: []string{"./checker"}, testAllow: []string{"./checker/internal/oracle"},
+		never: portable,
+	},
+	{
+		packages: "./checker/...", pure: true,
+		allow:     []string{"./checker/internal/adya", "./checker/internal/timetext"},
+		testAllow: []string{"./checker/format", "./checker/internal/oracle", "./checker/internal/sample"},
+		never:     portable,
+	},
+	{
+		packages:  "./internal/kvsim/...",
+		allow:     []string{"./core/...", "./netsim", "./netsim/explore", "./netsim/lab", "./checker", "./internal/kvsim/...", "./internal/base/words"},
+		testAllow: []string{"./netsim/netsimtest/..."},
+		never:     portable,
+	},
+	{
+		packages: "./cmd/simulate/...",
+		allow:    append([]string{"./checker", "./internal/tools/checkout", "./internal/tools/gosource", "./internal/judgecmd", "./internal/kvsim", "./internal/recording", "./internal/version", "./internal/base/words", "./core/...", "./netsim/lab", "./netsim/lab/command", "./cmd/simulate/..."}, terminal...),
+		never:    portable,
+	},
+	{
+		// Linked into a binary of a few megabytes and into a WebAssembly build.
+		packages: "./internal/judgecmd",
+		allow:    []string{"./checker/...", "./internal/base/words", "github.com/spf13/cobra", "github.com/klauspost/compress/zstd"},
+		never:    portable,
+	},
+	{packages: "./cmd/judge", allow: []string{"./internal/judgecmd", "./internal/version"}, never: portable},
+	{packages: "./cmd/tab/store", allow: []string{"./internal/kvsim", "./netsim/lab/tab"}, testAllow: []string{"./netsim/lab"}},
+	{packages: "./cmd/tab"},
+	{
+		// A separate program, because it runs WebAssembly.
+		packages: "./cmd/try/...",
+		allow:    append([]string{"./netsim", "./netsim/lab", "./netsim/program/...", "./cmd/try/...", "./internal/base/secret", "./internal/version", "./internal/base/words", "go.yaml.in/yaml/v3"}, terminal...),
+	},
+	{
+		packages: "./internal/recording",
+		allow:    []string{"./core/...", s2},
+		never:    portable,
+	},
+	{
+		packages: "./httpnode",
+		allow:    []string{"./core/...", "./httpnode/backup", "./httpnode/internal/budget", "./internal/auth", "./internal/base/outbox", "./internal/base/cookie", "./httpnode/internal/peers", "./internal/recording", "./httpnode/internal/fastpath", "./httpnode/internal/socket", "./internal/base/logbuf", "./internal/base/words", router, metrics},
+		// Its tests simulate power failures, and read openapi.yaml and recordings.
+		testAllow: []string{"./httpnode/disk", pebble, "./internal/test/api", "go.yaml.in/yaml/v3", s2},
+	},
+	{
+		packages:  "./httpnode/backup",
+		allow:     []string{"./core", "./core/codec", xxhash},
+		testAllow: []string{"./core/hlc"},
+	},
+	{
+		packages: "./httpnode/disk",
+		allow:    []string{"./core", "./internal/base/logbuf", pebble, xxhash},
+	},
+	{
+		packages:  "./cmd/kvnode/...",
+		allow:     append([]string{"./httpnode/...", "./core/...", "./internal/auth", "./internal/base/lines", "./internal/base/logbuf", "./internal/version", "./internal/base/words", "./cmd/kvnode/..."}, terminal...),
+		testAllow: []string{"./internal/test/api", "./internal/recording"},
+	},
+	{
+		// Benchmarks binaries, not packages, and checks their responses.
+		packages: "./internal/tools/bench",
+		allow:    []string{"./checker", "./core/release", "./internal/tools/checkout", "./internal/base/words", router, "google.golang.org/protobuf/encoding/protowire"},
+	},
+	{
+		// A test compares the requests sent to real nodes with those of simulated clients.
+		packages:  "./internal/test/api",
+		testAllow: []string{"./core/...", "./httpnode", "./internal/test/api", "./internal/kvsim", "./internal/recording"},
+	},
+	{
+		// Runs the real shell in the simulator. Only a test may combine the two.
+		packages:  "./internal/test/shell",
+		testAllow: []string{"./cmd/simulate/planted", "./netsim", "./netsim/lab", "./netsim/netsimtest", "./netsim/program", "./netsim/program/programtest"},
+	},
+	{
+		packages:  "./internal/test/clients",
+		testAllow: []string{"./client/...", "./core", "./core/causal", "./core/codec", "./core/hlc", "./core/token", "./httpnode", "./internal/auth"},
+	},
+	{packages: "./examples", allow: []string{"./client"}, testAllow: []string{"./client/storetest", "./examples"}},
+	{packages: "./internal/test/docker", testAllow: []string{"./internal/test/api"}},
+	{
+		packages:  "./internal/test/browser",
+		testAllow: []string{"./netsim", "./netsim/picture", "./netsim/example/gossip", "./internal/kvsim", "./client/..."},
+	},
+	{packages: "./internal/test/arch", allow: []string{"./internal/tools/gosource"}},
+	{packages: "./internal/tools/gosource"},
+	{packages: "./internal/test/seeded", allow: []string{"pgregory.net/rapid"}},
+}
+
+// pureStd is the part of the standard library whose results depend only on the arguments. The restrictions of
+// purity.go still apply within these packages.
+var pureStd = []string{
+	"bufio", "bytes", "cmp", "container/heap", "container/list",
+	"crypto/hmac", "crypto/sha256", "crypto/subtle",
+	"encoding", "encoding/base64", "encoding/binary", "encoding/hex",
+	"errors", "fmt", "hash", "hash/crc32", "hash/fnv", "io", "iter", "maps",
+	"math", "math/bits", "math/rand/v2", "slices", "sort", "strconv",
+	"strings", "text/tabwriter", "time", "unicode", "unicode/utf8",
+}
+
+// pureTestNever may not be imported by the tests of a pure package: they run
+// as WebAssembly too.
+var pureTestNever = []string{"net/...", "os/exec/...", "os/signal", "plugin", "syscall"}
+
+// A vocabulary specifies which package-level names of an imported package pure code may not use, and why.
+type vocabulary struct {
+	rule   string
+	except bool // names lists what is allowed; all else is forbidden
+	names  []string
+	why    string
+}
+
+var vocabularies = map[string]vocabulary{
+	"time": {
+		rule: "clock", except: true,
+		names: []string{"Duration", "ParseDuration", "Nanosecond", "Microsecond", "Millisecond", "Second", "Minute", "Hour"},
+		why:   "time enters as data; only time.Duration and its constants are pure",
+	},
+	"math/rand/v2": {
+		rule: "rand", except: true,
+		names: []string{"New", "NewPCG", "NewChaCha8", "Rand", "PCG", "ChaCha8", "Source"},
+		why:   "the global generator is seeded by the runtime; derive a seeded one",
+	},
+	"maps": {
+		rule:  "maprange",
+		names: []string{"All", "Keys", "Values", "DeleteFunc", "EqualFunc"},
+		why:   "it visits a map in random order; keep a sorted slice beside the map",
+	},
+	"iter": {
+		rule:  "go",
+		names: []string{"Pull", "Pull2"},
+		why:   "it starts a coroutine",
+	},
+	"runtime/debug": {
+		rule: "runtime", except: true,
+		names: []string{"Stack"},
+		why:   "pure code does not steer the runtime; only the stack of a panic may be shown",
+	},
+	"fmt": {
+		rule:  "io",
+		names: []string{"Print", "Printf", "Println", "Scan", "Scanf", "Scanln"},
+		why:   "it uses the standard streams; take a writer from the caller",
+	},
+}

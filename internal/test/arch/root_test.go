@@ -1,0 +1,20 @@
+//go:build !js && !wasip1
+
+package arch
+
+import (
+	"os"
+	"os/exec"
+	"testing"
+)
+
+// TestRootHasNoLeftovers checks that no file in the root directory is both committed and listed in .gitignore.
+func TestRootHasNoLeftovers(t *testing.T) {
+	if _, err := os.Stat("../../../.git"); err != nil {
+		t.Skip("no repository")
+	}
+	left, err := exec.Command("git", "-C", "../../..", "ls-files", "--cached", "--ignored", "--exclude-per-directory=.gitignore", ":(glob)*").CombinedOutput()
+	if err != nil || len(left) > 0 {
+		t.Errorf("committed, though .gitignore names them (%v):\n%s", err, left)
+	}
+}

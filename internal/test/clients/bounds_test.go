@@ -1,0 +1,139 @@
+package clients
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/token"
+)
+
+// opaque is a token that no client can decode.
+const opaque = "opaque-token-"
+
+// fakeNode serves requests on keys with handle, and returns its URL.
+func fakeNode(t *testing.T, handle http.HandlerFunc) string {
+	t.Helper()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body) // so that the server notices when the client leaves
+		if strings.HasPrefix(r.URL.Path, "/key-value-store") {
+			handle(w, r)
+		}
+	}))
+	t.Cleanup(func() {
+		server.CloseClientConnections()
+		server.Close()
+	})
+	return server.URL
+}
+
+// testQueue begins more writes than a client runs at once. The node holds them until it has the limit, and the client
+// has since renewed a lease.
+func testQueue(t *testing.T, d *driver) {
+	const limit, calls = 256, 300
+	var mu sync.Mutex
+	arrived, open := 0, make(chan struct{})
+	release := sync.OnceFunc(func() {
+		if arrived != limit {
+			t.Errorf("%d writes are in flight, want %d", arrived, limit)
+		}
+		close(open)
+	})
+	c := d.openPinned("a", 50, fakeNode(t, func(w http.ResponseWriter, r *http.Request) {
+		isLease := !strings.Contains(r.URL.Path, "/app/")
+		mu.Lock()
+		if !isLease {
+			arrived++
+		} else if arrived >= limit {
+			release()
+		}
+		mu.Unlock()
+		if !isLease {
+			select {
+			case <-open:
+			case <-r.Context().Done():
+			}
+		}
+		fmt.Fprintf(w, `{"message":"ok","causal-metadata":%q,"value":{"number":1},"results":[{"key":"lease","existed":false,"value":{"number":1}}]}`, opaque)
+	}))
+	c.do("try acquire", "lease", "me", 3).succeeds()
+	puts := list{"together"}
+	for i := range calls {
+		puts = append(puts, list{"put", fmt.Sprint("app/", i), i})
+	}
+	c.do(puts...).succeeds()
+}
+
+// testQueueBehindRetries checks that calls that are retrying let queued calls start. The node rejects each write until it
+// has seen all of them.
+func testQueueBehindRetries(t *testing.T, d *driver) {
+	const calls = 260
+	var mu sync.Mutex
+	seen := make(map[string]bool)
+	c := d.openPinned("a", 50, fakeNode(t, func(w http.ResponseWriter, r *http.Request) {
+		mu.Lock()
+		seen[r.URL.Path] = true
+		all := len(seen) >= calls
+		mu.Unlock()
+		if !all {
+			w.WriteHeader(http.StatusServiceUnavailable)
+			fmt.Fprint(w, `{"error":"Shard is down","code":"unavailable","message":"Error in PUT"}`)
+			return
+		}
+		fmt.Fprintf(w, `{"message":"ok","causal-metadata":%q}`, opaque)
+	}))
+	puts := list{"together"}
+	for i := range calls {
+		puts = append(puts, list{"put", fmt.Sprint("app/", i), i})
+	}
+	c.do(puts...).succeeds()
+}
+
+// watchTokens consumes a step for each token from a fake node, and returns the session. The node merges tokens by
+// returning the last one.
+func watchTokens(t *testing.T, d *driver, tokens ...string) string {
+	t.Helper()
+	c := d.openPinned("a", 20, fakeNode(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Accept") != "text/event-stream" {
+			sent := r.Header.Get(tokenHeader)
+			fmt.Fprintf(w, `{"message":"ok","causal-metadata":%q}`, sent[strings.LastIndex(sent, ",")+1:])
+			return
+		}
+		for _, text := range tokens {
+			fmt.Fprintf(w, `data: {"entries":[{"key":"k","value":1}],"age-ms":0,"elapsed-ms":0,"causal-metadata":%q}`+"\n\n", text)
+		}
+	}))
+	c.do("watch", "").succeeds()
+	for range tokens {
+		c.do("step").returns(step(false, object{"k": 1}))
+	}
+	return c.do("seen").text()
+}
+
+// testWatchKeepsClock has an event whose token covers the writes of the previous one, but not its clock.
+func testWatchKeepsClock(t *testing.T, d *driver) {
+	issue := func(clock hlc.Time, seq uint64) string {
+		text, _ := token.NewCodec(1, token.Secret{1}).Append(nil, nil, causal.Context{Epoch: 1, Clock: clock, Vector: causal.Vector{{Replica: 1, Seq: seq}}})
+		return string(text)
+	}
+	if got, want := watchTokens(t, d, issue(9, 1), issue(5, 2), issue(6, 3)), issue(9, 1)+","+issue(6, 3); got != want {
+		t.Errorf("the session is %s, want %s", got, want)
+	}
+}
+
+// testWatchOpaqueTokens checks that a watch bounds a session that the client cannot prune.
+func testWatchOpaqueTokens(t *testing.T, d *driver) {
+	tokens := make([]string, 50)
+	for i := range tokens {
+		tokens[i] = fmt.Sprintf("%s%0200d", opaque, i)
+	}
+	if seen := watchTokens(t, d, tokens...); len(seen) > 4096 || !strings.HasSuffix(seen, tokens[len(tokens)-1]) {
+		t.Errorf("the session has %d bytes, want at most 4096 and the last token", len(seen))
+	}
+}

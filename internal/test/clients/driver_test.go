@@ -1,0 +1,252 @@
+package clients
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+)
+
+// cases are the tests that every client must pass.
+var cases = map[string]func(*testing.T, *driver){
+	"keys and values": testKeysAndValues, "conditions": testConditions, "listing": testListing,
+	"bad input": testBadInput, "closed store": testSecuredCluster,
+	"read your writes": testReadYourWrites, "concurrent calls": testConcurrentCalls, "foreign tokens": testForeignTokens,
+	"node dies": testNodeDies, "node hangs": testNodeHangs, "answer cut off": testTruncatedResponse,
+	"late write": testLateWrite, "refusals": testRejectedWrites, "took effect": testTookEffect,
+	"lost answers": testLostResponses, "plain write": testPlainWrite, "own id": testCallerID, "hang after a write": testHangAfterWrite,
+	"stays unknown": testStaysUnknown, "majority gone": testMajorityGone, "window": testWindow,
+	"earlier release": testEarlierRelease, "partition": testPartition,
+	"counters and sets": testCountersAndSets, "several keys": testTransactions, "lease": testLease, "lease cut off": testLeaseCutOff,
+	"watch": testWatch, "watch fails over": testWatchFailsOver, "half a step": testPartialStep,
+	"missing tag": testMissingTag, "no JSON": testNonJSONValues, "elements of Go": testElementsOfGo, "long lease": testLongLease,
+	"earlier node": testEarlierNode, "corrupt token": testCorruptToken, "many imports": testManyImports,
+}
+
+func TestPython(t *testing.T) {
+	optIn(t)
+	t.Parallel()
+	runCases(t, python()...)
+}
+
+func TestTypeScript(t *testing.T) {
+	optIn(t)
+	t.Parallel()
+	runCases(t, typeScript(t)...)
+}
+
+// python returns the command that starts the Python driver.
+func python() []string {
+	return []string{cmp.Or(os.Getenv("PYTHON"), "python3"), "-B", "-S", "-X", "dev", "testdata/driver.py"}
+}
+
+// typeScript compiles the package, puts it where a package manager would, and returns the command that starts its driver.
+func typeScript(t *testing.T) []string {
+	t.Helper()
+	const source = "../../../client/typescript"
+	dir := t.TempDir()
+	installed := filepath.Join(dir, "node_modules", "sequitur-kv")
+	for _, command := range [][]string{
+		{"tsc", "--project", source, "--outDir", filepath.Join(installed, "dist")},
+		{"cp", source + "/package.json", installed},
+		{"cp", "testdata/driver.mjs", dir},
+	} {
+		if out, err := exec.CommandContext(t.Context(), command[0], command[1:]...).CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v\n%s", command[0], err, out)
+		}
+	}
+	return []string{"node", filepath.Join(dir, "driver.mjs")}
+}
+
+func optIn(t *testing.T) {
+	t.Helper()
+	if os.Getenv("SEQUITUR_CLIENTS") == "" {
+		t.Skip("it needs more than Go: make test-with WHAT=clients")
+	}
+}
+
+func runCases(t *testing.T, command ...string) {
+	t.Helper()
+	for name, test := range cases {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t, &driver{t: t, command: command})
+		})
+	}
+}
+
+// driver is a subprocess that hosts clients. It is started by its first command.
+type driver struct {
+	t       *testing.T
+	command []string
+	caFile  string // the file of a CA certificate to trust; "" if none
+	in      io.Writer
+	out     *json.Decoder
+}
+
+func (d *driver) start() {
+	d.t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute) // kills a driver that hangs
+	process := exec.CommandContext(ctx, d.command[0], d.command[1:]...)
+	process.Env = append(os.Environ(), "PYTHONPATH=../../../client/python", "NODE_EXTRA_CA_CERTS="+d.caFile)
+	process.Stderr = d.t.Output()
+	in, errIn := process.StdinPipe()
+	out, errOut := process.StdoutPipe()
+	if err := cmp.Or(errIn, errOut, process.Start()); err != nil {
+		cancel()
+		d.t.Fatal(err)
+	}
+	d.in, d.out = in, json.NewDecoder(out)
+	d.t.Cleanup(func() {
+		cancel()
+		_ = process.Wait() // it was killed
+	})
+}
+
+type (
+	object = map[string]any
+	list   = []any
+)
+
+// remote is a handle for a client session inside a driver.
+type remote struct {
+	*driver
+	name string
+}
+
+// open creates a client in the driver.
+func (d *driver) open(name string, config object, nodes ...string) remote {
+	d.t.Helper()
+	c := remote{d, name}
+	c.do("open", nodes, config).succeeds()
+	return c
+}
+
+// openPinned creates a client that uses only the given nodes, with a call timeout in seconds.
+func (d *driver) openPinned(name string, seconds float64, nodes ...string) remote {
+	d.t.Helper()
+	return d.open(name, object{"discover": false, "timeout": seconds}, nodes...)
+}
+
+// session creates a new session of the client, starting from the tokens in seen.
+func (c remote) session(name, seen string) remote {
+	c.t.Helper()
+	c.do("session", name, seen).succeeds()
+	return remote{c.driver, name}
+}
+
+// outcome is the result or error of a command.
+type outcome struct {
+	Result      json.RawMessage
+	Error, Text string
+
+	t       *testing.T
+	command []byte
+}
+
+func (c remote) do(command ...any) outcome {
+	c.t.Helper()
+	if c.in == nil {
+		c.start()
+	}
+	o := outcome{t: c.t, command: encode(c.t, append(list{c.name}, command...))}
+	if _, err := c.in.Write(append(o.command, '\n')); err != nil {
+		c.t.Fatal(err)
+	}
+	if err := c.out.Decode(&o); err != nil {
+		c.t.Fatalf("%.200s has no answer: %v", o.command, err)
+	}
+	return o
+}
+
+func encode(t *testing.T, value any) []byte {
+	t.Helper()
+	text, err := json.Marshal(value)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return text
+}
+
+func (o outcome) fails(code string) outcome {
+	o.t.Helper()
+	if o.Error != code {
+		o.t.Fatalf("%.200s: %.200s %s; want the error %q", o.command, o.Result, o.Text, code)
+	}
+	return o
+}
+
+func (o outcome) succeeds() outcome {
+	o.t.Helper()
+	return o.fails("")
+}
+
+// wantMessage checks that the error message contains words.
+func (o outcome) wantMessage(words string) {
+	o.t.Helper()
+	if !strings.Contains(o.Text, words) {
+		o.t.Fatalf("%.200s: %s; want %q", o.command, o.Text, words)
+	}
+}
+
+// is reports whether the result equals want. After a failed condition, the result is the current entry.
+func (o outcome) is(want any) bool {
+	o.t.Helper()
+	var got, wanted any
+	must(o.t, cmp.Or(json.Unmarshal(o.Result, &got), json.Unmarshal(encode(o.t, want), &wanted)))
+	return reflect.DeepEqual(got, wanted)
+}
+
+func (o outcome) wantResult(want any) {
+	o.t.Helper()
+	if !o.is(want) {
+		o.t.Fatalf("%.200s: %.300s, want %.300s", o.command, o.Result, encode(o.t, want))
+	}
+}
+
+func (o outcome) returns(want any) {
+	o.t.Helper()
+	o.succeeds().wantResult(want)
+}
+
+func (o outcome) text() (text string) {
+	o.t.Helper()
+	must(o.t, json.Unmarshal(o.succeeds().Result, &text))
+	return text
+}
+
+func (o outcome) number() (n int64) {
+	o.t.Helper()
+	must(o.t, json.Unmarshal(o.succeeds().Result, &n))
+	return n
+}
+
+// await waits until a condition holds. Any goroutine may call it.
+func await(t *testing.T, what string, holds func() bool) {
+	t.Helper()
+	for begin := time.Now(); !holds(); time.Sleep(50 * time.Millisecond) {
+		if time.Since(begin) > 20*time.Second {
+			t.Errorf("it waits in vain until %s", what)
+			return
+		}
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// entry returns an entry in the drivers' output format.
+func entry(key string, value any, expires bool) object {
+	return object{"key": key, "value": value, "expires": expires}
+}

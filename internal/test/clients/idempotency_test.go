@@ -1,0 +1,248 @@
+package clients
+
+import (
+	"fmt"
+	"net/http"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/client"
+	"github.com/sequitur-kv/sequitur/client/storetest"
+)
+
+// testLostResponses drops the first response to each kind of write. Applying the write twice would give a different
+// result.
+func testLostResponses(t *testing.T, d *driver) {
+	node := storetest.Start(t, 4, 2).Nodes[0]
+	f := newFaultProxy(t, node)
+	c := d.openPinned("a", 20, f.url)
+	lost := func(command ...any) outcome {
+		t.Helper()
+		f.interceptNext(node, cutOff(node, 0.5))
+		defer f.wantAttempts(t, "id1", "id1")
+		return c.do(command...)
+	}
+	lost("add", "n", 5).returns(5)
+	lost("add", "n", -5, object{"min": 0}).returns(0)
+	lost("add", "n", -1, object{"min": 0}).fails("not-met").wantResult(entry("n", 0, false))
+	lost("insert", "n", "tea").fails("invalid")
+	lost("put", "k", 1, object{"ifAbsent": true}).succeeds()
+	lost("delete", "k", object{"ifMatch": "*"}).returns(true)
+	lost("write", list{object{"key": "n", "add": 1}, object{"key": "m", "add": 2}}).
+		returns(list{result("n", true, 1), result("m", false, 2)})
+	lost("try acquire", "lease", "ada", 600).succeeds()
+	lost("release").succeeds()
+	c.do("entries", "").returns(list{entry("m", 2, false), entry("n", 1, false)})
+}
+
+// testPlainWrite lets another client write between a lost response and the retry. The retry must not overwrite that
+// write.
+func testPlainWrite(t *testing.T, d *driver) {
+	node := storetest.New(t).Nodes[0]
+	f := newFaultProxy(t, node)
+	c := d.openPinned("a", 20, f.url)
+	var until atomic.Value
+	f.set(func(n int64, w http.ResponseWriter, r *http.Request) {
+		if n == 1 {
+			until.Store(r.URL.Query().Get("until"))
+			cutOff(node, -1)(w, r)
+		}
+		if late, err := time.Parse(time.RFC3339, until.Load().(string)); err != nil || time.Now().Before(late) {
+			t.Errorf("the repetition comes before %v (%v)", late, err)
+		}
+		if err := node.Client().Put(r.Context(), "k", "later", client.OnAll()); err != nil {
+			t.Error(err)
+		}
+		proxyTo(node, w, r)
+	})
+	c.do("put", "k", "first").succeeds()
+	f.wantAttempts(t, "id1 w=1", "id1")
+	c.do("get", "k").returns("later")
+
+	f.routeTo(node)
+	c.do("put", "k", 1, object{"replicas": "all"}).succeeds()
+	c.do("put", "k", 2, object{"id": false}).succeeds()
+	c.do("put", "k", 3, object{"id": "own"}).succeeds()
+	c.do("delete", "k").returns(true)
+	f.wantAttempts(t, "id1 w=all", "none", "id2", "id3 w=1")
+}
+
+func testCallerID(t *testing.T, d *driver) {
+	store, own := storetest.New(t), object{"id": "order 7"}
+	for i, node := range store.Nodes {
+		d.openPinned(fmt.Sprint(i), 20, node.Address).do("add", "n", 1, own).returns(1)
+	}
+	c := d.open("a", object{}, store.Addresses()...)
+	c.do("add", "n", 2, own).fails("invalid")
+	c.do("add", "n", 1).returns(2)
+}
+
+// testHangAfterWrite makes the client's preferred node apply a write and hang before it responds.
+func testHangAfterWrite(t *testing.T, d *driver) {
+	store := storetest.New(t)
+	var hung atomic.Bool
+	var urls []string
+	for _, node := range store.Nodes {
+		f := newFaultProxy(t, node)
+		f.set(func(_ int64, w http.ResponseWriter, r *http.Request) {
+			if hung.Swap(true) {
+				proxyTo(node, w, r)
+				return
+			}
+			if response := recordResponse(node, r); response.Code != http.StatusOK {
+				t.Errorf("the first attempt gets %d %s", response.Code, response.Body)
+			}
+			node.Hang()
+			<-r.Context().Done()
+		})
+		urls = append(urls, f.url)
+	}
+	c := d.openPinned("a", 600, urls...)
+	c.do("write", list{object{"key": "x", "add": 1}, object{"key": "y", "add": -1}}).
+		returns(list{result("x", false, 1), result("y", false, -1)})
+	c.do("read", list{"x", "y"}).returns(object{"x": 1, "y": -1})
+}
+
+// testStaysUnknown rejects the retries of a write that was applied. The outcome must remain unknown.
+func testStaysUnknown(t *testing.T, d *driver) {
+	node := storetest.Start(t, 1, 1).Nodes[0]
+	f := newFaultProxy(t, node)
+	c := d.openPinned("a", 2, f.url)
+	for _, reject := range []http.HandlerFunc{
+		rejection(http.StatusForbidden, "denied", ""), rejection(http.StatusServiceUnavailable, "unavailable", "release"),
+		rejection(http.StatusServiceUnavailable, "unavailable", "quorum"),
+	} {
+		f.set(func(n int64, w http.ResponseWriter, r *http.Request) {
+			if n == 1 {
+				cutOff(node, -1)(w, r)
+			}
+			if r.Header.Get(idHeader) == "" {
+				t.Error("a repetition has no id")
+			}
+			reject(w, r)
+		})
+		c.do("put", "k", 1, object{"replicas": "all"}).fails("unknown")
+		f.wantRequests(t, 2, 10)
+	}
+}
+
+// testMajorityGone checks that a client gives up when the quorum is lost. If it waited for its timeout, it would
+// outlive its driver.
+func testMajorityGone(t *testing.T, d *driver) {
+	store := storetest.New(t)
+	node := store.Nodes[0]
+	f := newFaultProxy(t, node)
+	f.interceptNext(node, func(_ http.ResponseWriter, r *http.Request) {
+		recordResponse(node, r)
+		store.Nodes[1].Kill()
+		store.Nodes[2].Kill()
+		awaitAlone(t, node)
+		panic(http.ErrAbortHandler)
+	})
+	c := d.openPinned("a", 600, f.url)
+	c.do("add", "n", 1).fails("unknown")
+	c.do("get", "n").returns(1)
+}
+
+func testWindow(t *testing.T, d *driver) {
+	node := storetest.Start(t, 1, 1).Nodes[0]
+	f := newFaultProxy(t, node)
+	f.setWindow("")
+	f.interceptNext(node, cutOff(node, -1))
+	c := d.openPinned("a", 2, f.url)
+	c.do("put", "k", 1).fails("unknown")
+	c.do("put", "k", 2, object{"id": "own"}).fails("unavailable")
+	f.wantAttempts(t, "none")
+
+	const window = 4 * time.Second
+	f.setWindow(fmt.Sprint(window.Seconds()))
+	var first atomic.Pointer[time.Time]
+	f.set(func(_ int64, w http.ResponseWriter, r *http.Request) {
+		now := time.Now()
+		if first.CompareAndSwap(nil, &now); now.Sub(*first.Load()) > window {
+			t.Error("a repetition comes after the window")
+		}
+		cutOff(node, -1)(w, r)
+	})
+	d.openPinned("b", 600, f.url).do("add", "n", 1).fails("unknown")
+	f.wantRequests(t, 2, 10)
+}
+
+// testEarlierRelease rejects idempotency keys, as a cluster does during a rolling upgrade.
+func testEarlierRelease(t *testing.T, d *driver) {
+	node := storetest.Start(t, 1, 1).Nodes[0]
+	f := newFaultProxy(t, node)
+	c, tooOld := d.openPinned("a", 20, f.url), rejection(http.StatusServiceUnavailable, "unavailable", "release")
+	f.interceptNext(node, tooOld)
+	c.do("put", "k", 1).succeeds()
+	c.do("delete", "k").returns(true)
+	f.wantAttempts(t, "id1 w=1", "none", "none")
+	for _, command := range []list{{"add", "n", 1}, {"put", "k", 1, object{"id": "own"}}} {
+		f.interceptNext(node, tooOld)
+		c.do(command...).succeeds()
+		f.wantAttempts(t, "id1", "id1")
+	}
+	await(t, "writes have ids again", func() bool {
+		f.routeTo(node)
+		c.do("put", "k", 2).succeeds()
+		return f.attempts()[0] != "none"
+	})
+}
+
+// testEarlierNode simulates a release before 0.4.0, which reports no repeat window. That node must not receive a
+// POST.
+func testEarlierNode(t *testing.T, d *driver) {
+	node := storetest.Start(t, 1, 1).Nodes[0]
+	earlier, updated := newFaultProxy(t, node), newFaultProxy(t, node)
+	earlier.setWindow("")
+	c := d.openPinned("a", 2.5, earlier.url)
+	c.do("put", "k", 1).succeeds()
+	c.do("add", "n", 1).fails("unavailable").wantMessage("upgrade the node")
+	updated.interceptNext(node, rejection(http.StatusServiceUnavailable, "unavailable", "")) // so that both nodes are tried
+	d.openPinned("b", 20, earlier.url, updated.url).do("add", "n", 1).returns(1)
+	earlier.wantAttempts(t, "none")
+
+	earlier.setWindow("300")
+	c.do("add", "n", 1).returns(2)
+}
+
+// testPartition writes on both sides of a partition. The minority side must accept every write that does not
+// inherently need a quorum.
+func testPartition(t *testing.T, d *driver) {
+	store := storetest.New(t)
+	f := newFaultProxy(t, store.Nodes[0])
+	small, large := d.openPinned("a", 20, f.url), d.openPinned("b", 30, store.Nodes[1].Address)
+	small.do("add", "n", 1, object{"replicas": "all"}).returns(1)
+	store.Cut(store.Nodes[0])
+	awaitAlone(t, store.Nodes[0])
+
+	f.routeTo(store.Nodes[0])
+	small.do("put", "k", 1).succeeds()
+	small.do("add", "n", 10).returns(11)
+	small.do("insert", "s", "tea").succeeds()
+	small.do("write", list{object{"key": "x", "value": 1}, object{"key": "k", "delete": true}}).succeeds()
+	f.wantAttempts(t, "id1 w=1", "id2", "none", "id3", "none", "id4", "none")
+
+	hasty := d.openPinned("c", 2, f.url)
+	f.set(func(_ int64, w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get(idHeader) == "" {
+			t.Error("a write that needs a quorum has dropped its id")
+		}
+		proxyTo(store.Nodes[0], w, r)
+	})
+	for _, command := range []list{
+		{"add", "n", 1, object{"max": 100}}, {"add", "n", 1, object{"id": "own"}}, {"put", "y", 1, object{"ifAbsent": true}},
+		{"write", list{object{"key": "n", "add": 1}, object{"key": "y", "value": 1}}},
+	} {
+		if o := hasty.do(command...); o.Error != "unknown" { // the timeout may expire during an attempt
+			o.fails("unavailable")
+		}
+	}
+
+	large.do("add", "n", 100).returns(101)
+	large.do("insert", "s", "milk").succeeds()
+	store.Heal()
+	large.do("merge", small.do("seen").text()).succeeds()
+	large.do("read", list{"k", "n", "s", "x", "y"}).returns(object{"n": 111, "s": list{"milk", "tea"}, "x": 1})
+}

@@ -1,0 +1,80 @@
+package compat
+
+import (
+	"flag"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+var write = flag.Bool("write", false, "build each release that has no file in testdata yet, and list its commands and flags there")
+
+// TestFlags checks that every command, flag and environment variable in a release's help text still exists. The
+// releases' lists are stored in testdata, because they never change and take minutes to build.
+func TestFlags(t *testing.T) {
+	now := understood(t, today)
+	for name, commit := range releases() {
+		file := filepath.Join("testdata", name+".txt")
+		if _, err := os.Stat(file); *write && err != nil {
+			if err := os.WriteFile(file, []byte(strings.Join(understood(t, tree(t, commit)), "\n")+"\n"), 0o644); err != nil {
+				t.Fatal(err)
+			}
+		}
+		then, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for line := range strings.Lines(string(then)) {
+			if line = strings.TrimSpace(line); !slices.Contains(now, line) {
+				t.Errorf("since %s: %s is gone", name, line)
+			}
+		}
+	}
+}
+
+// understood lists the commands, flags and variables of a tree's programs, in the form "kvnode status --json".
+func understood(t *testing.T, dir string) (all []string) {
+	t.Helper()
+	bin := t.TempDir()
+	programs, err := os.ReadDir(filepath.Join(dir, "cmd"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, p := range programs {
+		run(t, dir, "go", "build", "-o", bin, "./cmd/"+p.Name())
+		all = append(all, helped(bin, p.Name())...)
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+var (
+	flagsOfLine = regexp.MustCompile(`(?m)^ +(?:(-\w), )?(--?[a-z][\w-]*)(?:.*\[([A-Z_]+)\]$)?`)
+	commandList = regexp.MustCompile(`Available Commands:\n((?:  .*\n)+)`)
+)
+
+// helped lists the flags and variables in the help text of a command, and recursively of its subcommands.
+func helped(bin string, words ...string) []string {
+	text, _ := exec.Command(filepath.Join(bin, words[0]), slices.Concat(words[1:], []string{"--help"})...).CombinedOutput() // some exit with 2
+	command := strings.Join(words, " ")
+	all := []string{command}
+	for _, match := range flagsOfLine.FindAllStringSubmatch(string(text), -1) {
+		for _, name := range match[1:] {
+			if name != "" && name != "-h" && name != "--help" {
+				all = append(all, command+" "+name)
+			}
+		}
+	}
+	if list := commandList.FindSubmatch(text); list != nil {
+		for line := range strings.Lines(string(list[1])) {
+			if name := strings.Fields(line)[0]; name != "help" && name != "completion" {
+				all = append(all, helped(bin, append(words, name)...)...)
+			}
+		}
+	}
+	return all
+}

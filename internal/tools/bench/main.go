@@ -1,0 +1,243 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core/release"
+)
+
+// options configures a run.
+type options struct {
+	ctx     context.Context // canceled when the run is interrupted
+	kvnode  string          // binary to measure; if empty, it is built
+	strict  bool
+	durable bool
+	data    string // data directory of the nodes; if empty, they run in memory
+	profile string
+	heap    bool // the first node serves heap profiles
+
+	// For throughput benchmarks.
+	rounds      int
+	connections int
+	roundTime   time.Duration // length of each round
+	only        string
+
+	// For the table.
+	rows   []string // empty means all
+	rivals bool     // also measure etcd and Redis
+
+	// For benchmarks with a fixed request rate, such as resharding.
+	keys   int
+	rate   int           // requests per second
+	period time.Duration // length of each measured phase
+
+	base     string   // earlier commit to compare with
+	record   string   // directory for the nodes' recordings; if empty, none are made
+	security security // credentials of the nodes
+	picture  string   // output file for the charts of a soak test
+	scratch  string   // temporary directory, removed at the end
+}
+
+const (
+	ceilingCommand = "ceiling" // subcommand that runs the ceiling server
+	tableCommand   = "table"
+)
+
+// errMissed is returned by a benchmark that missed a target.
+var errMissed = errors.New("a bar is missed")
+
+func missedIf(missed bool) error {
+	if missed {
+		return errMissed
+	}
+	return nil
+}
+
+// choose declares the flags of the named benchmark and returns its function, or nil if there is none.
+func (o *options) choose(name string, flags *flag.FlagSet) func(options, io.Writer) error {
+	keys := func() { flags.IntVar(&o.keys, "keys", 1_000_000, "keys in the store") }
+	rate := func(usual int) { flags.IntVar(&o.rate, "rate", usual, "requests in a second") }
+	switch name {
+	case tableCommand:
+		o.roundFlags(flags, 5)
+		o.baseFlag(flags, lastRelease())
+		flags.IntVar(&o.keys, "keys", 200_000, "keys whose memory is measured; GET and PUT use 1,000 of them at most")
+		flags.BoolVar(&o.rivals, "rivals", true, "measure etcd and Redis, too")
+		return printTable
+	case "":
+		o.loadFlags(flags)
+		flags.BoolVar(&o.durable, "durable", false, "have the nodes keep their data on disk, in the directory for temporary files")
+		flags.StringVar(&o.only, "only", "", "measure just the workload of this name")
+		return benchCeiling
+	case "durable":
+		o.durable = true
+		o.roundFlags(flags, 7)
+		flags.IntVar(&o.rate, "rate", 1000, "requests in a second while reads are measured; half of them write. More than the processors are good for measures only who waits for one")
+		flags.DurationVar(&o.period, "period", 2*time.Second, "time of each measurement of reads")
+		return benchDurable
+	case "restart":
+		o.durable = true
+		keys()
+		return benchRestart
+	case "reshard":
+		keys()
+		rate(5000)
+		flags.DurationVar(&o.period, "period", 10*time.Second, "time of the measurements before and after")
+		return benchReshard
+	case "listing":
+		keys()
+		rate(1000)
+		flags.IntVar(&o.rounds, "rounds", 2, "listings")
+		flags.DurationVar(&o.roundTime, "turn", time.Second, "for how long keys are listed before a rest as long")
+		return benchListing
+	case "deletions":
+		o.heap = true
+		keys()
+		return benchDeletions
+	case "recording":
+		o.loadFlags(flags)
+		return benchRecording
+	case "closed":
+		o.loadFlags(flags)
+		return benchSecured
+	case "watchers":
+		o.loadFlags(flags)
+		flags.IntVar(&o.keys, "watchers", 10_000, "clients that watch")
+		return benchWatchers
+	case "earlier":
+		o.loadFlags(flags)
+		o.baseFlag(flags, lastRelease())
+		return benchEarlier
+	case "simulator":
+		flags.IntVar(&o.rounds, "rounds", 7, "rounds; the median counts")
+		o.baseFlag(flags, "")
+		return benchSimulator
+	case "soak":
+		o.durable = true
+		rate(300)
+		flags.DurationVar(&o.period, "for", 10*time.Minute, "how long")
+		flags.StringVar(&o.picture, "picture", "soak.html", "file of the picture")
+		return benchSoak
+	}
+	return nil
+}
+
+func (o *options) roundFlags(flags *flag.FlagSet, rounds int) {
+	flags.IntVar(&o.rounds, "rounds", rounds, "rounds; the median counts")
+	flags.DurationVar(&o.roundTime, "turn", 700*time.Millisecond, "time of each measurement")
+}
+
+func (o *options) loadFlags(flags *flag.FlagSet) {
+	o.roundFlags(flags, 7)
+	flags.IntVar(&o.connections, "connections", defaultClients, "connections at a time")
+}
+
+func (o *options) baseFlag(flags *flag.FlagSet, base string) {
+	flags.StringVar(&o.base, "base", base, "the earlier release or commit")
+}
+
+func lastRelease() string {
+	before := release.Earlier()
+	return before[len(before)-1].Number.String()
+}
+
+func main() {
+	name, args := "", os.Args[1:]
+	if len(args) > 0 && !strings.HasPrefix(args[0], "-") {
+		name, args = args[0], args[1:]
+	}
+	if name == ceilingCommand && len(args) == 1 {
+		exit(serveCeiling(args[0]))
+	}
+	var o options
+	flags := flag.NewFlagSet("bench", flag.ExitOnError)
+	flags.StringVar(&o.kvnode, "kvnode", "", "kvnode program to measure (default: build it)")
+	flags.BoolVar(&o.strict, "strict", false, "exit with 1 when a bar is missed, too")
+	flags.StringVar(&o.profile, "profile", "", "write CPU profiles of the first node to this directory")
+	measured := o.choose(name, flags)
+	if measured == nil {
+		exit(fmt.Errorf("there is no measurement %q; make bench WHAT=help lists them", name))
+	}
+	for _ = flags.Parse(args); flags.NArg() > 0; _ = flags.Parse(flags.Args()[1:]) { // Parse exits on error
+		o.rows = append(o.rows, flags.Arg(0))
+	}
+	switch {
+	case len(o.rows) > 0 && name != tableCommand:
+		exit(fmt.Errorf("unexpected argument %q", o.rows[0]))
+	case name == tableCommand && (o.rounds < 1 || o.roundTime <= 0 || o.keys < 1):
+		exit(errors.New("-rounds, -turn and -keys must be positive"))
+	}
+	o.ctx, _ = signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM) // active until the process exits
+	exit(run(o, measured, os.Stdout))
+}
+
+func exit(err error) {
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "bench:", err)
+		os.Exit(1)
+	}
+	os.Exit(0)
+}
+
+// run builds kvnode if necessary and runs a benchmark.
+func run(o options, measured func(options, io.Writer) error, w io.Writer) (err error) {
+	if o.scratch, err = os.MkdirTemp("", "bench"); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(o.scratch)) }()
+	if o.kvnode == "" {
+		o.kvnode = filepath.Join(o.scratch, "kvnode")
+		if err := execute(o.ctx, "go", "build", "-o", o.kvnode, "github.com/sequitur-kv/sequitur/cmd/kvnode"); err != nil {
+			return err
+		}
+	}
+	if o.durable {
+		o.data = o.scratch
+	}
+	ended := make(chan error, 1)
+	go func() { ended <- measured(o, w) }()
+	select {
+	case err = <-ended:
+	case <-o.ctx.Done(): // the child processes are being killed
+		select {
+		case err = <-ended:
+		case <-time.After(interruptTimeout):
+		}
+	}
+	switch {
+	case o.ctx.Err() != nil:
+		return errors.New("interrupted")
+	case errors.Is(err, errMissed) && !o.strict:
+		return nil
+	}
+	return err
+}
+
+// interruptTimeout is how long an interrupted benchmark may take to notice that its processes are gone.
+const interruptTimeout = 5 * time.Second
+
+// The cluster that is compared with the ceiling.
+const (
+	ceilingNodes  = 6
+	ceilingShards = 2
+)
+
+func benchCeiling(o options, w io.Writer) error {
+	return withCluster(o, ceilingNodes, ceilingShards, func(s *cluster) error {
+		results, err := measure(o, s)
+		if err != nil {
+			return err
+		}
+		return report(w, o, results)
+	})
+}

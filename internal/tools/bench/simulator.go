@@ -1,0 +1,129 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/tools/checkout"
+)
+
+// simulator is the simulate binary built from one source tree.
+type simulator struct {
+	name string
+	dir  string                   // private working directory
+	took map[string][]sweepSpeeds // by scenario
+}
+
+// sweepSpeeds holds the rates that a sweep prints.
+type sweepSpeeds struct {
+	Seeds  float64 `json:"seeds_per_second"`
+	Events float64 `json:"events_per_second"`
+}
+
+// sweep specifies a scenario and a number of seeds, starting at 1.
+type sweep struct {
+	scenario string
+	seeds    int
+}
+
+func (s *simulator) file() string { return filepath.Join(s.dir, "simulate.exe") }
+
+func (s *simulator) build(ctx context.Context, tree string) error {
+	return execute(ctx, "go", "-C", tree, "build", "-o", s.file(), "./cmd/simulate")
+}
+
+// run runs a sweep on one core. A violation is an error, because it ends its run early and distorts the rate.
+func (s *simulator) run(ctx context.Context, what sweep) (speeds sweepSpeeds, err error) {
+	c := command(ctx, s.file(), "sweep", "--json", "--workers", "1", "--scenario", what.scenario, "--seeds", fmt.Sprintf("1..%d", what.seeds))
+	c.Dir, c.Env = s.dir, append(os.Environ(), "GOMAXPROCS=1")
+	text, err := output(c)
+	if err == nil && (json.Unmarshal(text, &speeds) != nil || speeds.Seeds == 0) {
+		err = fmt.Errorf("a sweep of %s has no figures: %.200s", what.scenario, text)
+	}
+	return speeds, err
+}
+
+// seedTime converts the length of a round to a number of seeds, which is the same for all trees.
+const seedTime = 14 * time.Millisecond
+
+// setupSimulator sets up the simulator's row of the table.
+func setupSimulator(e *system) (roundFunc, error) {
+	s := &simulator{dir: e.scratch}
+	return func(length time.Duration) (outcome, error) {
+		speeds, err := s.run(e.ctx, sweep{"standard", max(1, int(length/seedTime))})
+		return outcome{values: []float64{speeds.Seeds}}, err
+	}, s.build(e.ctx, e.tree)
+}
+
+// benchSimulator measures two scenarios, alternating with the simulator of o.base, if set, and with a fixed
+// calibration loop. Seeds per billion loop steps can be compared across machines.
+func benchSimulator(o options, w io.Writer) error {
+	sweeps := []sweep{{"standard", 200}, {"membership", 50}}
+	simulators := []*simulator{{name: "this tree", dir: o.scratch, took: map[string][]sweepSpeeds{}}}
+	root, err := moduleRoot(o.ctx)
+	if err == nil {
+		err = simulators[0].build(o.ctx, root)
+	}
+	if err == nil && o.base != "" {
+		base := &simulator{name: o.base, dir: filepath.Join(o.scratch, "earlier"), took: map[string][]sweepSpeeds{}}
+		simulators = append(simulators, base)
+		err = checkout.Tree(o.ctx, o.base, func(tree string) error { return base.build(o.ctx, tree) })
+	}
+	if err != nil {
+		return err
+	}
+	var steps []float64
+	for range o.rounds {
+		steps = append(steps, calibrate())
+		for _, what := range sweeps {
+			for _, s := range simulators {
+				speeds, err := s.run(o.ctx, what)
+				if err != nil {
+					return fmt.Errorf("%s: %w", s.name, err)
+				}
+				s.took[what.scenario] = append(s.took[what.scenario], speeds)
+			}
+		}
+	}
+	reportSweeps(w, simulators, sweeps, median(steps))
+	return nil
+}
+
+// calibrate returns this core's steps per second in a loop that uses no memory and in which each step depends on the
+// previous one.
+func calibrate() float64 {
+	const steps = 200_000_000
+	x, begin := uint64(1), time.Now()
+	for range steps {
+		x ^= x >> 30
+		x *= 0xbf58476d1ce4e5b9
+	}
+	if took := time.Since(begin).Seconds(); x != 0 { // always true, but keeps the compiler from removing the loop
+		return steps / took
+	}
+	return 0
+}
+
+func reportSweeps(w io.Writer, simulators []*simulator, sweeps []sweep, steps float64) {
+	fmt.Fprintf(w, "on one core, which makes %.0f million steps of the calibrated loop a second; medians of %d turns\n\n",
+		steps/1e6, len(simulators[0].took[sweeps[0].scenario]))
+	fmt.Fprintf(w, "%-12s %-12s %8s %10s %22s\n", "scenario", "", "seeds/s", "events/s", "seeds/billion steps")
+	for _, what := range sweeps {
+		seeds := make([][]float64, len(simulators))
+		for i, s := range simulators {
+			var events []float64
+			for _, speeds := range s.took[what.scenario] {
+				seeds[i], events = append(seeds[i], speeds.Seeds), append(events, speeds.Events)
+			}
+			fmt.Fprintf(w, "%-12s %-12.12s %8.1f %10.0f %22.1f\n", what.scenario, s.name, median(seeds[i]), median(events), median(seeds[i])/steps*1e9)
+		}
+		if len(simulators) > 1 {
+			fmt.Fprintf(w, "%-12s %-12s %7.2f ×  (median of the ratios of the turns, not the ratio of the medians)\n", "", "", medianRatio(seeds[0], seeds[1]))
+		}
+	}
+}
