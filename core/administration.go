@@ -22,7 +22,7 @@ type administration struct {
 
 	requests     []*adminRequest
 	lastProgress reshardProgress
-	lastExpelled view.LifeID // the last leaving member whose removal as redundant was logged
+	lastExpelled view.IncarnationID // the last leaving member whose removal as redundant was logged
 }
 
 // adminRequest is an administrative request in progress. It is proposed until the configuration log decides it, and

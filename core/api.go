@@ -61,7 +61,7 @@ const (
 	InputRequest                      // a client's request
 	InputCancel                       // the client of Request.ID is gone: drop the request; a write waiting here is answered and never runs
 	InputMessage                      // a message from a peer
-	InputStop                         // begin a graceful shutdown; the shell exits when Machine.MayEnd is true, or after a timeout
+	InputStop                         // begin a graceful shutdown; the shell exits when Machine.CanExit is true, or after a timeout
 )
 
 // Input is one event for a Machine. The clocks and the durable position must be set for every kind.
@@ -173,8 +173,8 @@ type Record struct{ Key, Value []byte }
 // whose outcome the client never learned.
 type Accepted struct {
 	Dot     causal.Dot
-	Life    view.LifeID // incarnation of the node that received the request from the client
-	Request RequestID   // id of the request at that node
+	Life    view.IncarnationID // incarnation of the node that received the request from the client
+	Request RequestID          // id of the request at that node
 	// Anew is the version that the leaseholder rewrote on its own initiative (§34). It is nil for a client's write.
 	Anew *store.Version
 	// Made is the version written for an OpChange or an idempotency record, under a system key or a client's key.

@@ -18,8 +18,8 @@ type restorer struct {
 	backups  [][]core.Saved
 	imported past // the contents of the backups restored so far
 	restores int
-	newer    map[view.LifeID]past // the newest versions that each incarnation has held since its boot
-	lifeOf   map[string]view.LifeID
+	newer    map[view.IncarnationID]past // the newest versions that each incarnation has held since its boot
+	lifeOf   map[string]view.IncarnationID
 	made     map[causal.Dot]bool // dots created by imports
 	looked   int                 // number of accepted writes examined so far
 }
@@ -118,11 +118,11 @@ func (m *restorer) check(t *rapid.T) {
 			clear(m.newer[m.lifeOf[name]])
 			continue
 		}
-		m.lifeOf[name] = machine.Life()
-		held := m.newer[machine.Life()]
+		m.lifeOf[name] = machine.Incarnation()
+		held := m.newer[machine.Incarnation()]
 		if held == nil {
 			held = past{}
-			m.newer[machine.Life()] = held
+			m.newer[machine.Incarnation()] = held
 		}
 		now := past{}
 		machine.Versions(func(v *store.Version) bool {
@@ -159,7 +159,7 @@ func TestRestoresAtRandom(t *testing.T) {
 	restores := 0
 	rapid.Check(t, func(rt *rapid.T) {
 		m := &restorer{
-			model: newModel(t, rt, true), imported: past{}, newer: map[view.LifeID]past{}, lifeOf: map[string]view.LifeID{}, made: map[causal.Dot]bool{},
+			model: newModel(t, rt, true), imported: past{}, newer: map[view.IncarnationID]past{}, lifeOf: map[string]view.IncarnationID{}, made: map[causal.Dot]bool{},
 		}
 		actions := m.actions()
 		actions[""] = m.check
@@ -170,7 +170,7 @@ func TestRestoresAtRandom(t *testing.T) {
 		m.heal()
 		m.check(rt)
 		for _, name := range m.names {
-			if f := m.nodes[name].machine.Figures(); f.ToRestore != 0 {
+			if f := m.nodes[name].machine.Stats(); f.ToRestore != 0 {
 				rt.Fatalf("%s has restored %d of %d keys after everything healed", name, f.Restored, f.ToRestore)
 			}
 		}

@@ -78,7 +78,7 @@ func (c *cluster) wantImported(r *rapid.T, want map[string]core.Saved) {
 	held := map[string]int{}
 	for _, name := range c.names {
 		m := c.nodes[name].machine
-		if f := m.Figures(); f.ToRestore != 0 || f.Restored != 0 {
+		if f := m.Stats(); f.ToRestore != 0 || f.Restored != 0 {
 			r.Fatalf("%s has restored %d of %d", name, f.Restored, f.ToRestore)
 		}
 		m.Versions(func(v *store.Version) bool {

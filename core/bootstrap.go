@@ -10,7 +10,7 @@ import (
 )
 
 // seekCluster starts looking for a cluster to join or to bootstrap.
-func (m *Machine) seekCluster(pledged view.Founding) {
+func (m *Machine) seekCluster(pledged view.BootstrapProposal) {
 	m.stage, m.bootstrapper = seeking, forming.New(m.identity, m.config.View, m.config.ShardCount, pledged)
 }
 
@@ -31,7 +31,7 @@ func (m *Machine) notServing() (Status, string) {
 	case m.stage == starting:
 		return wire.StatusForming, "Cluster is forming: this node is starting"
 	}
-	if obstacle := m.bootstrapper.Obstacle(); obstacle != "" {
+	if obstacle := m.bootstrapper.NotServingReason(); obstacle != "" {
 		return wire.StatusForming, obstacle
 	}
 	return wire.StatusForming, m.bootstrapper.Waiting()
@@ -68,7 +68,7 @@ func (m *Machine) voteBootstrap() {
 	if m.stage == deleted {
 		return
 	}
-	founding, fresh, replaced, ok := m.bootstrapper.Pledge()
+	founding, fresh, replaced, ok := m.bootstrapper.Vote()
 	if !ok {
 		return
 	}
@@ -76,9 +76,9 @@ func (m *Machine) voteBootstrap() {
 		m.probe(ProbeFormLifeChanged)
 	}
 	if fresh {
-		m.record(recordBootstrapVote, nil, view.AppendFounding(nil, founding))
+		m.record(recordBootstrapVote, nil, view.AppendBootstrapProposal(nil, founding))
 	}
-	pledge := &wire.Pledge{Founding: founding}
+	pledge := &wire.BootstrapVote{Founding: founding}
 	for _, f := range founding.Founders {
 		if f.Address != m.identity.Address {
 			m.sendTo(f.Address, f.Life, m.latest(), pledge)
@@ -89,7 +89,7 @@ func (m *Machine) voteBootstrap() {
 	}
 }
 
-func (m *Machine) answerHello(from view.LifeID, h *wire.Hello) {
+func (m *Machine) answerHello(from view.IncarnationID, h *wire.Hello) {
 	w := forming.Answer(h, m.identity, m.config.View, m.config.ShardCount)
 	message := &wire.Message{From: m.identity.Life, To: from, Body: w}
 	if m.configuration != nil {
@@ -122,11 +122,11 @@ func (m *Machine) receiveWelcome(message *wire.Message, w *wire.Welcome) {
 	}
 }
 
-func (m *Machine) receivePledge(message *wire.Message, p *wire.Pledge) {
+func (m *Machine) receivePledge(message *wire.Message, p *wire.BootstrapVote) {
 	if !m.stage.searches() || message.To != m.identity.Life {
 		return // already bootstrapped; the sender learns that from the response to its next Hello
 	}
-	m.bootstrapper.Pledged(message.From, p.Founding)
+	m.bootstrapper.ReceiveVote(message.From, p.Founding)
 	if formed, ok := m.bootstrapper.Formed(); ok {
 		m.bootstrap(formed)
 	}
@@ -136,18 +136,18 @@ func (m *Machine) receivePledge(message *wire.Message, p *wire.Pledge) {
 // that cluster id only if it has the votes of all initial members. A process that restored its vote from disk waits
 // for a configuration instead, because the disk may have lost its membership; see enter.
 func (m *Machine) bootstrapFromForward(message *wire.Message) {
-	founding := m.bootstrapper.Founding()
+	founding := m.bootstrapper.LastVote()
 	if m.readOnly || message.To != m.identity.Life || len(founding.Founders) == 0 || len(m.restoredVote.Founders) > 0 {
 		return
 	}
-	if view.Found(founding).Cluster == message.Cluster {
+	if view.InitialConfiguration(founding).Cluster == message.Cluster {
 		m.bootstrap(founding)
 	}
 }
 
 // bootstrap makes this node an initial member of the cluster.
-func (m *Machine) bootstrap(founding view.Founding) {
-	m.adopt(view.Found(founding))
+func (m *Machine) bootstrap(founding view.BootstrapProposal) {
+	m.adopt(view.InitialConfiguration(founding))
 	m.raft.begin(founding.Founders)
 	m.log("store %016x is formed by %s, in %s; this node serves shard %v",
 		uint64(m.configuration.Cluster), pluralize(len(m.configuration.Members), "node"), pluralize(len(m.configuration.Shards), "shard"), m.home.ID)

@@ -28,40 +28,40 @@ type call struct {
 	state   callState
 
 	// The origin of the call.
-	request RequestID   // id of a local request; zero for a forwarded call
-	life    view.LifeID // the member that forwarded the call
+	request RequestID          // id of a local request; zero for a forwarded call
+	life    view.IncarnationID // the member that forwarded the call
 	counter uint64
-	origin  uint64      // id of the request at the node that the client contacted
-	client  view.LifeID // that node, if it is not the forwarding member
-	noWait  bool        // respond from local data, without waiting
-	sent    wire.Stamp  // when a write was forwarded, by this node's clock; zero if unknown
-	copies  Copies      // write concern; local requests only
-	when    Condition   // precondition of a write; Asked also marks a step that the leaseholder decides
+	origin  uint64             // id of the request at the node that the client contacted
+	client  view.IncarnationID // that node, if it is not the forwarding member
+	noWait  bool               // respond from local data, without waiting
+	sent    wire.Stamp         // when a write was forwarded, by this node's clock; zero if unknown
+	copies  Copies             // write concern; local requests only
+	when    Condition          // precondition of a write; Asked also marks a step that the leaseholder decides
 
 	// State while the call waits.
 	deadline  time.Duration
-	limit     time.Duration // upper bound on deadline, however often an owner extends it
-	due       time.Duration // time of the next retry, or the deadline
-	timer     int           // index in waiting.timers, or -1
-	missing   causal.Dot    // the write that it is parked for; zero if it waits for something else, such as a configuration
-	waitIndex int           // index in the waitList of missing.Replica, or -1
-	listIndex int           // index in its callList
-	epoch     uint64        // lowest epoch in which it may run
-	attempts  []attempt     // forwards in flight; any of them may bring the reply
-	forward   *wire.Forward // the latest forward
-	after     Position      // position that must be durable before the forward is sent
-	tries     int           // number of forwards so far
-	delayed   bool          // an owner has replied that the call is waiting there
-	result    result        // result of a write that waits for its write concern
-	since     time.Duration // when that wait began
-	writer    view.LifeID   // the incarnation that made the write
-	decided   bool          // a conditional write has been decided; see result
-	round     uint64        // first round of vote requests that can confirm the decision
-	marked    Position      // position of the forward's deduplication record; zero if it is persisted with the reply
-	hold      *hold         // nil unless the call has met an intent
-	locked    bool          // blocked by an intent at the leaseholder's last check
-	wasLocked bool          // has been blocked by an intent at some time
-	confirms  []byte        // idempotency records that become permanent once a quorum has the result
+	limit     time.Duration      // upper bound on deadline, however often an owner extends it
+	due       time.Duration      // time of the next retry, or the deadline
+	timer     int                // index in waiting.timers, or -1
+	missing   causal.Dot         // the write that it is parked for; zero if it waits for something else, such as a configuration
+	waitIndex int                // index in the waitList of missing.Replica, or -1
+	listIndex int                // index in its callList
+	epoch     uint64             // lowest epoch in which it may run
+	attempts  []attempt          // forwards in flight; any of them may bring the reply
+	forward   *wire.Forward      // the latest forward
+	after     Position           // position that must be durable before the forward is sent
+	tries     int                // number of forwards so far
+	delayed   bool               // an owner has replied that the call is waiting there
+	result    result             // result of a write that waits for its write concern
+	since     time.Duration      // when that wait began
+	writer    view.IncarnationID // the incarnation that made the write
+	decided   bool               // a conditional write has been decided; see result
+	round     uint64             // first round of vote requests that can confirm the decision
+	marked    Position           // position of the forward's deduplication record; zero if it is persisted with the reply
+	hold      *hold              // nil unless the call has met an intent
+	locked    bool               // blocked by an intent at the leaseholder's last check
+	wasLocked bool               // has been blocked by an intent at some time
+	confirms  []byte             // idempotency records that become permanent once a quorum has the result
 
 	// State of a conditional write to a contended key.
 	contest     *contest      // the contention queue that it is in, or nil
@@ -97,11 +97,11 @@ const (
 // attempt is one forward of a call.
 type attempt struct {
 	counter uint64
-	target  view.LifeID // the receiver
+	target  view.IncarnationID // the receiver
 }
 
 // lastTarget returns the target of the call's latest forward, or zero if there is none.
-func (c *call) lastTarget() view.LifeID {
+func (c *call) lastTarget() view.IncarnationID {
 	if len(c.attempts) == 0 {
 		return 0
 	}
@@ -249,7 +249,7 @@ func (m *Machine) answer(c *call, r result) {
 		ID: c.request, After: r.after, Status: r.status, Value: r.value, Shard: c.shard,
 		Dot: r.dot, Count: r.count, Reason: r.reason, Clock: r.clock, Expires: r.expires, Have: r.have,
 	}
-	if r.status.Tells() {
+	if r.status.RevealsState() {
 		response.Token = m.token(c, r)
 	}
 	m.out.Replies = append(m.out.Replies, response)

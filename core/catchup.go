@@ -96,9 +96,9 @@ func (m *Machine) resume() {
 // A node is ready when a rolling restart may stop the next node: it has its data, and it takes part in all quorums
 // (§32).
 
-// Unready returns the reason why this node is not ready, or "" if it is ready.
-func (m *Machine) Unready() string {
-	if obstacle := m.Obstacle(); obstacle != "" {
+// NotReadyReason returns the reason why this node is not ready, or "" if it is ready.
+func (m *Machine) NotReadyReason() string {
+	if obstacle := m.NotServingReason(); obstacle != "" {
 		return obstacle
 	}
 	switch {

@@ -36,7 +36,7 @@ type clocks struct {
 	next          time.Duration // when the next notices are due
 	spare         []int64
 
-	leadBy       view.LifeID // author of the write that pushed the hybrid clock far ahead
+	leadBy       view.IncarnationID // author of the write that pushed the hybrid clock far ahead
 	leadReported bool
 }
 

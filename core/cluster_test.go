@@ -28,7 +28,7 @@ type cluster struct {
 	replies      map[core.RequestID]core.Response
 	tokens       map[core.RequestID]string
 	probes       map[core.Probe]int
-	incarnations map[view.LifeID]string // names such as n1#2: created in the second boot of n1
+	incarnations map[view.IncarnationID]string // names such as n1#2: created in the second boot of n1
 	accepted     []core.Accepted
 	gone         past // deletions whose tombstones were dropped
 	request      core.RequestID
@@ -102,7 +102,7 @@ func newCluster(t testing.TB, count, shards int, adapt func(*core.Config)) *clus
 	c := &cluster{
 		t: t, nodes: map[string]*node{}, held: map[string]bool{}, cut: map[string]bool{}, replies: map[core.RequestID]core.Response{},
 		tokens: map[core.RequestID]string{}, probes: map[core.Probe]int{},
-		gone: past{}, incarnations: map[view.LifeID]string{}, observe: func(string, ...any) {},
+		gone: past{}, incarnations: map[view.IncarnationID]string{}, observe: func(string, ...any) {},
 	}
 	for i := range count {
 		c.names = append(c.names, fmt.Sprintf("n%d", i+1))
@@ -137,8 +137,8 @@ func (c *cluster) boot(name string, log [][]core.Record, durable core.Position) 
 	}
 	n.machine, n.log, n.durable = machine, log, durable
 	n.sends, n.answers = nil, nil
-	if c.incarnations[machine.Life()] == "" {
-		c.incarnations[machine.Life()] = fmt.Sprintf("%s#%d", name, n.boots)
+	if c.incarnations[machine.Incarnation()] == "" {
+		c.incarnations[machine.Incarnation()] = fmt.Sprintf("%s#%d", name, n.boots)
 	}
 	c.step(name, core.Input{Kind: core.InputWake})
 }
@@ -203,7 +203,7 @@ func (c *cluster) step(name string, input core.Input) {
 		for i := range n.log {
 			n.log[i] = nil
 		}
-		c.incarnations[n.machine.Life()] = name + "'"
+		c.incarnations[n.machine.Incarnation()] = name + "'"
 	}
 	if len(out.Records) > 0 || n.config.Volatile && core.Position(len(n.log)) < out.Position {
 		n.log = append(n.log, slices.Clone(out.Records))
@@ -281,7 +281,7 @@ func (c *cluster) deliver(e envelope) {
 	if err != nil {
 		c.t.Fatalf("%s: %v", e.link(), err)
 	}
-	if _, ok := m.Body.(*wire.Holdings); ok && c.nodes[e.to] != nil && c.nodes[e.to].oldRelease {
+	if _, ok := m.Body.(*wire.DurabilityReport); ok && c.nodes[e.to] != nil && c.nodes[e.to].oldRelease {
 		answer := wire.Append(nil, &wire.Message{Cluster: m.Cluster, Epoch: m.Epoch, From: m.To, To: m.From, Body: &wire.NotUnderstood{}})
 		c.inflight = append(c.inflight, envelope{from: e.to, to: e.from, kind: "reply", data: answer})
 		return

@@ -131,7 +131,7 @@ func (m *Machine) writeAnew(c *call, v *store.Version) (*store.Version, Position
 		}
 	}
 	receipts := m.unrecorded(c, v)
-	again.Notes, c.confirms = store.Notes{Receipts: receipts}.Encode(), receipts
+	again.Notes, c.confirms = store.Metadata{Receipts: receipts}.Encode(), receipts
 	if state, ok := m.stateToKeep(c, v); ok {
 		state.Touch(m.markOf(c))
 		again.SetState(&state, receipts)

@@ -42,7 +42,7 @@ func (m *Machine) adopt(next *view.Configuration) {
 		m.stage = member
 	}
 	if old != nil {
-		for _, line := range view.News(old, next) {
+		for _, line := range view.DescribeChanges(old, next) {
 			m.log("%s", line)
 		}
 	}
@@ -51,7 +51,7 @@ func (m *Machine) adopt(next *view.Configuration) {
 	m.adoptPeers(old)
 	m.adoptAssignments()
 	m.adoptSlots(old)
-	m.adoptSiblings(m.store.Have().Slots())
+	m.adoptSiblings(m.store.Applied().Slots())
 	m.lease.adopt()
 	m.adoptStreams()
 	if old == nil {
@@ -109,7 +109,7 @@ func (m *Machine) adoptSlots(old *view.Configuration) {
 		}
 		m.active = m.active.Union(&a.Slots)
 	}
-	had, complete := m.store.Have().Slots(), m.complete
+	had, complete := m.store.Applied().Slots(), m.complete
 	if surplus := had.Minus(&kept); !surplus.IsEmpty() {
 		m.probe(ProbeSlotsDropped)
 		m.store.Drop(&surplus, m.dropper())
@@ -145,7 +145,7 @@ func sameTransferRequirement(old *view.Configuration, a *view.Assignment) bool {
 func (m *Machine) adoptStreams() {
 	before := m.streams
 	m.streams = make([]stream, 0, len(m.configuration.Assignments))
-	held := m.store.Have().Slots()
+	held := m.store.Applied().Slots()
 	for i := range m.configuration.Assignments {
 		a := &m.configuration.Assignments[i]
 		if a.Life == m.identity.Life || a.Dead || !a.Slots.Intersects(&held) {

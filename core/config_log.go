@@ -38,7 +38,7 @@ type logState struct {
 
 // open creates the log: from the records of an earlier boot, as one of the initial members, or empty, to wait for a
 // snapshot.
-func (l *configLog) open(founders []view.Founder, records []consensus.Record) error {
+func (l *configLog) open(founders []view.InitialMember, records []consensus.Record) error {
 	config := consensus.Config{
 		Self: consensus.ID(l.identity.Life), Random: rand.New(rand.NewPCG(l.random.Uint64(), l.random.Uint64())),
 		HeartbeatInterval: l.config.HeartbeatInterval,
@@ -62,7 +62,7 @@ func (l *configLog) open(founders []view.Founder, records []consensus.Record) er
 }
 
 // begin calls open without records, which cannot fail.
-func (l *configLog) begin(founders []view.Founder) {
+func (l *configLog) begin(founders []view.InitialMember) {
 	if err := l.open(founders, nil); err != nil {
 		panic(err)
 	}
@@ -70,7 +70,7 @@ func (l *configLog) begin(founders []view.Founder) {
 }
 
 // receiveRaft handles a Raft message.
-func (m *Machine) receiveRaft(from view.LifeID, r *wire.Raft) {
+func (m *Machine) receiveRaft(from view.IncarnationID, r *wire.Raft) {
 	switch m.raft.Step(consensus.ID(from), r.Payload) {
 	case consensus.Rollback:
 		m.endAfterDataLoss(causal.Dot{})
@@ -96,7 +96,7 @@ func (m *Machine) runLog() {
 		}
 		m.raft.persist(out.Records)
 		for _, message := range out.Messages {
-			if to := m.configuration.MemberOf(view.LifeID(message.To)); to >= 0 && to != m.self {
+			if to := m.configuration.MemberOf(view.IncarnationID(message.To)); to >= 0 && to != m.self {
 				m.send(to, m.latest(), &wire.Raft{Payload: message.Payload})
 			}
 		}
@@ -240,7 +240,7 @@ func (l *configLog) reconcile() {
 
 // restores reports whether a member is still importing a backup, or has yet to report whether it is. A member does
 // not leave before its imports are done.
-func (l *configLog) restores(life view.LifeID) bool {
+func (l *configLog) restores(life view.IncarnationID) bool {
 	i := l.configuration.MemberOf(life)
 	if i == l.self {
 		return l.imports.inProgress
@@ -252,21 +252,21 @@ func (l *configLog) restores(life view.LifeID) bool {
 func (l *configLog) majority() (up bool, missing string) {
 	var dead, away []string // dead: voters with data loss, if there are too many; away: all other missing voters
 	seen := func(id consensus.ID) bool {
-		i := l.configuration.MemberOf(view.LifeID(id))
+		i := l.configuration.MemberOf(view.IncarnationID(id))
 		return i >= 0 && l.detector.Up(i) && !l.peers[i].full
 	}
 	status := l.Status()
 	for _, id := range status.Voters {
-		i, name := l.configuration.MemberOf(view.LifeID(id)), "a former member"
+		i, name := l.configuration.MemberOf(view.IncarnationID(id)), "a former member"
 		if i >= 0 {
 			name = l.addressOf(i)
 		}
 		switch {
-		case status.Lost && l.Buried(id):
+		case status.Lost && l.IsDead(id):
 			dead = append(dead, name)
 		case i >= 0 && l.peers[i].full:
 			away = append(away, name+" (its disk is full)")
-		case l.Buried(id) || !seen(id):
+		case l.IsDead(id) || !seen(id):
 			away = append(away, name)
 		}
 	}
@@ -280,14 +280,14 @@ func (l *configLog) majority() (up bool, missing string) {
 	default:
 		missing += " for now, and " + strings.Join(dead, ", ") + " for good: too many lost their memory"
 	}
-	return len(status.Voters) == 0 || l.Decides(seen), missing
+	return len(status.Voters) == 0 || l.HasQuorum(seen), missing
 }
 
 // report proposes the report that the configuration is waiting for, if any. Like every message, the proposal is held
 // until the facts in it are durable.
 func (l *configLog) report(finishesWrites bool) {
 	l.nextReport = l.mono + l.config.HeartbeatInterval/8
-	have := l.store.Have()
+	have := l.store.Applied()
 	wanted := l.configuration.Awaits(l.identity.Life, have)
 	r := view.Report{Life: l.identity.Life, Epoch: l.configuration.Epoch}
 	for _, replica := range wanted.Seal {
@@ -343,7 +343,7 @@ func (l *configLog) hasVote() bool {
 	if len(voters) == 2 && !status.Settled {
 		return false
 	}
-	gone := slices.ContainsFunc(voters, func(id consensus.ID) bool { return l.configuration.MemberOf(view.LifeID(id)) < 0 })
+	gone := slices.ContainsFunc(voters, func(id consensus.ID) bool { return l.configuration.MemberOf(view.IncarnationID(id)) < 0 })
 	leaving := l.configuration.Members[l.self].Leaving
 	return !gone && (leaving || len(voters) >= consensus.MaxVoters || slices.Contains(voters, consensus.ID(l.identity.Life)))
 }
@@ -355,7 +355,7 @@ func (l *configLog) markEndedDead() {
 		return
 	}
 	for _, life := range l.configuration.Ended {
-		l.Bury(consensus.ID(life))
+		l.MarkDead(consensus.ID(life))
 	}
 }
 

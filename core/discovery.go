@@ -97,7 +97,7 @@ func (d *discovery) endSearch(address string) {
 
 // updatePeer sends the configuration to a peer that responded with an older one of this cluster, or with none (epoch
 // 0) although it is a member.
-func (m *Machine) updatePeer(address string, life view.LifeID, epoch uint64) {
+func (m *Machine) updatePeer(address string, life view.IncarnationID, epoch uint64) {
 	member := m.configuration.MemberOf(life)
 	switch {
 	case epoch >= m.configuration.Epoch || epoch == 0 && member < 0:
@@ -110,7 +110,7 @@ func (m *Machine) updatePeer(address string, life view.LifeID, epoch uint64) {
 }
 
 // sendRemoval sends the configuration to an incarnation that is no longer a member.
-func (d *discovery) sendRemoval(address string, life view.LifeID) {
+func (d *discovery) sendRemoval(address string, life view.IncarnationID) {
 	d.sendAs(d.configuration, address, life, d.latest(), &wire.Configuration{Encoded: d.encoded})
 }
 

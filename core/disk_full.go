@@ -64,7 +64,7 @@ func (m *Machine) noteDropped(message *wire.Message) {
 	}
 	if from := m.configuration.MemberOf(message.From); from >= 0 && from != m.self {
 		m.heard(from)
-		if report, ok := message.Body.(*wire.Holdings); ok && report.Asked {
+		if report, ok := message.Body.(*wire.DurabilityReport); ok && report.Asked {
 			m.collector.sendReport(from, false)
 		}
 	}

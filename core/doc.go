@@ -87,7 +87,8 @@
 //	config_apply.go          adopting a new configuration, and rerouting calls
 //	administration.go        membership and reshard requests; rollback of a stalled reshard
 //	member_removal.go        expelling a leaving member
-//	catchup.go, shutdown.go  readiness after a restart; graceful shutdown (MayEnd)
+//	catchup.go, shutdown.go  readiness after a restart; graceful shutdown (CanExit)
+//	deprecated.go            former names, kept for compatibility
 //
 // Four packages work without the machine: view (membership and slot ownership), consensus (Raft), store (the local store)
 // and forming (bootstrap). The scripts in testdata show the protocol by example. script_test.go runs them, and

@@ -33,9 +33,9 @@ func (c *collector) announce() {
 }
 
 // report returns this node's durability report. It must not be sent until the current state is durable.
-func (c *collector) report(asks bool) *wire.Holdings {
-	report := &wire.Holdings{
-		Have: c.store.Have().Clone(), Ready: c.isReady(), Wanted: c.hasTombstones(), Asked: asks,
+func (c *collector) report(asks bool) *wire.DurabilityReport {
+	report := &wire.DurabilityReport{
+		Have: c.store.Applied().Clone(), Ready: c.isReady(), Wanted: c.hasTombstones(), Asked: asks,
 		Watermark: c.watermark,
 	}
 	if c.promises() {
@@ -57,7 +57,7 @@ func (c *collector) requestReport(member int) {
 }
 
 // applyReport applies the watermark fields of a member's report, and reports whether the watermark rose.
-func (c *collector) applyReport(report *wire.Holdings) (raised bool) {
+func (c *collector) applyReport(report *wire.DurabilityReport) (raised bool) {
 	if report.Wanted {
 		c.announceUntil = c.mono + 4*c.config.HeartbeatInterval
 	}
@@ -66,7 +66,7 @@ func (c *collector) applyReport(report *wire.Holdings) (raised bool) {
 }
 
 // receiveReport handles a member's durability report.
-func (m *Machine) receiveReport(from int, epoch uint64, report *wire.Holdings) {
+func (m *Machine) receiveReport(from int, epoch uint64, report *wire.DurabilityReport) {
 	if epoch != m.configuration.Epoch {
 		return // a report is meaningful only within its epoch
 	}
@@ -96,8 +96,8 @@ func (m *Machine) receiveReport(from int, epoch uint64, report *wire.Holdings) {
 // less than they held, so a write of a dead replica id proves nothing until its final is known.
 func (m *Machine) lacks(vector causal.Vector) (missing causal.Dot, ok bool) {
 	complete := m.complete.Intersect(&m.active)
-	for i := range m.store.Have() {
-		p := &m.store.Have()[i]
+	for i := range m.store.Applied() {
+		p := &m.store.Applied()[i]
 		common := p.Slots.Intersect(&complete)
 		if missing, ok = m.missingIn(&common, p.Vector, vector, false); ok {
 			return missing, true

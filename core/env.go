@@ -18,8 +18,8 @@ type env struct {
 	nextHeartbeat time.Duration
 	lastStepAt    time.Duration
 
-	identity view.Founder // this node's address, incarnation and share of the cluster secret
-	boot     uint64       // random id of this boot
+	identity view.InitialMember // this node's address, incarnation and share of the cluster secret
+	boot     uint64             // random id of this boot
 	stage    stage
 	refusal  string // message for clients while the stage rejects requests
 
@@ -44,13 +44,13 @@ func (e *env) alarm(format string, args ...any) {
 }
 
 // sendTo queues a message to an address, without a cluster id. life is zero if the receiver's incarnation is unknown.
-func (e *env) sendTo(address string, life view.LifeID, after Position, body wire.Body) {
+func (e *env) sendTo(address string, life view.IncarnationID, after Position, body wire.Body) {
 	e.out.Sends = append(e.out.Sends, Send{To: address, After: after, Message: &wire.Message{From: e.identity.Life, To: life, Body: body}})
 }
 
 // sendAs is like sendTo, with the cluster id and epoch of c. It is used when the sender or the receiver is not a
 // member.
-func (e *env) sendAs(c *view.Configuration, address string, life view.LifeID, after Position, body wire.Body) {
+func (e *env) sendAs(c *view.Configuration, address string, life view.IncarnationID, after Position, body wire.Body) {
 	e.sendTo(address, life, after, body)
 	message := e.out.Sends[len(e.out.Sends)-1].Message
 	message.Cluster, message.Epoch = c.Cluster, c.Epoch

@@ -39,7 +39,7 @@ func Example() {
 		}
 	}
 	step(core.Input{Kind: core.InputWake})
-	for machine.Obstacle() != "" { // wait for the cluster to bootstrap
+	for machine.NotServingReason() != "" { // wait for the cluster to bootstrap
 		now = output.WakeAt
 		step(core.Input{Kind: core.InputWake})
 	}

@@ -85,7 +85,7 @@ func (m *Machine) forwardTo(c *call, target int, final bool) {
 func (m *Machine) dispatch(c *call, target int, final bool) {
 	counter, after := m.counters.nextFor(c.op)
 	m.waiting.forward(c, attempt{counter: counter, target: m.incarnationOf(target)})
-	origin, client := uint64(c.request), view.LifeID(0)
+	origin, client := uint64(c.request), view.IncarnationID(0)
 	if c.fromMember() {
 		origin, client = c.origin, c.life
 	}
@@ -158,7 +158,7 @@ func (m *Machine) proxy(c *call) {
 
 // failForwardsTo handles the calls forwarded to an incarnation that is down or has ended. The outcome of a write is
 // unknown, and a read goes to another owner.
-func (m *Machine) failForwardsTo(life view.LifeID) {
+func (m *Machine) failForwardsTo(life view.IncarnationID) {
 	var affected []*call
 	for _, c := range m.waiting.timers.Items() {
 		if c.state == callForwarded && c.lastTarget() == life {
@@ -237,7 +237,7 @@ func (m *Machine) answerForward(c *call, r result) {
 		Expires: r.expires,
 	}
 	switch {
-	case !r.status.Tells():
+	case !r.status.RevealsState():
 	case r.isUnion(c):
 		reply.Context = r.context
 	default:

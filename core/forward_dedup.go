@@ -10,7 +10,7 @@ import (
 // dedupWindow remembers which forwarded writes from one incarnation have been accepted. A forward that is a whole
 // window behind the highest counter is silently dropped, since its sender will have given up.
 type dedupWindow struct {
-	life    view.LifeID
+	life    view.IncarnationID
 	highest uint64
 	window  uint64   // number of counters tracked, up to highest
 	taken   []uint64 // bit ring indexed by counter modulo window; grows on demand
@@ -22,12 +22,12 @@ type dedup struct {
 	seen []*dedupWindow
 }
 
-func newDedupWindow(life view.LifeID, window int) *dedupWindow {
+func newDedupWindow(life view.IncarnationID, window int) *dedupWindow {
 	return &dedupWindow{life: life, window: uint64(window)}
 }
 
 // of returns the window of an incarnation, creating it if necessary.
-func (d *dedup) of(life view.LifeID) *dedupWindow {
+func (d *dedup) of(life view.IncarnationID) *dedupWindow {
 	for _, e := range d.seen {
 		if e.life == life {
 			return e
@@ -73,7 +73,7 @@ func (e *dedupWindow) mark(counter uint64) {
 // persist records on disk that a forward was accepted. It overwrites the record of the older counter with the same
 // index in the window. If the forward has itself become too old while it waited, its record would replace a newer
 // one. In that case persist records the highest counter instead, which also prevents the forward from running again.
-func (d *dedup) persist(life view.LifeID, counter uint64) Position {
+func (d *dedup) persist(life view.IncarnationID, counter uint64) Position {
 	if d.config.Volatile {
 		return d.markDirty()
 	}

@@ -30,7 +30,7 @@ func (m *Machine) replays(c *call, current *store.Version, after Position) bool 
 	rides := false
 	if current != nil && !receipt.Wrote() { // one that says "nothing was written" may be of a leaseholder that had no quorum
 		var riding hidden.Receipt
-		if riding, rides = hidden.Find(current.Noted().Receipts, c.step.ID); rides {
+		if riding, rides = hidden.Find(current.Metadata().Receipts, c.step.ID); rides {
 			receipt = riding
 		}
 	}
@@ -55,7 +55,7 @@ func (m *Machine) replays(c *call, current *store.Version, after Position) bool 
 			current, after = m.writeAnew(c, current)
 		}
 		if kept, position = current, uint64(after); c.when.Asked {
-			c.confirms = current.Noted().Receipts
+			c.confirms = current.Metadata().Receipts
 		}
 	}
 	c.round = m.lease.nextRound() // a vote from before this moment says nothing of it
@@ -88,7 +88,7 @@ func (m *Machine) unrecorded(c *call, v *store.Version) []byte {
 	if v == nil || len(v.Notes) == 0 || c.isImport() {
 		return nil
 	}
-	list := v.Noted().Receipts
+	list := v.Metadata().Receipts
 	for id, first, rest := hidden.Next(list); len(first) > 0; id, first, rest = hidden.Next(list) {
 		if kept := m.recorded(c.slot, id); kept != nil {
 			c.follow(causal.Pack(causal.Context{Epoch: kept.Context.Epoch(), Vector: causal.Vector{kept.Dot}}))
@@ -146,7 +146,7 @@ func (m *Machine) confirmed(c *call, r *result) {
 // rescueReceipts records those of the tombstones that were just dropped. All replicas had these tombstones.
 func (m *Machine) rescueReceipts() {
 	for _, v := range m.collector.carriers {
-		m.recordReceipts(shard.SlotOf(v.Key), v.Noted().Receipts, v.Context)
+		m.recordReceipts(shard.SlotOf(v.Key), v.Metadata().Receipts, v.Context)
 	}
 	m.collector.carriers = nil
 }

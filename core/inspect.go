@@ -48,15 +48,15 @@ func (m *Machine) Copied() uint64 { return m.transfers.progress().Moved }
 // contradict it.
 func (m *Machine) Wall() int64 { return m.wall }
 
-// Life returns this node's incarnation.
-func (m *Machine) Life() view.LifeID { return m.identity.Life }
+// Incarnation returns this node's incarnation.
+func (m *Machine) Incarnation() view.IncarnationID { return m.identity.Life }
 
 // Replica returns the replica id that the node writes under, or zero if it serves no shard.
 func (m *Machine) Replica() causal.ReplicaID { return m.replica }
 
-// Mandate identifies this node's leader lease by the hash of the owners and the ballot. The ballot is zero if the
+// LeaderLease identifies this node's leader lease by the hash of the owners and the ballot. The ballot is zero if the
 // node has no leader lease.
-func (m *Machine) Mandate() (owners uint64, b mandate.Ballot) {
+func (m *Machine) LeaderLease() (owners uint64, b mandate.Ballot) {
 	return m.lease.owners, m.lease.holder.ballot
 }
 
@@ -68,8 +68,8 @@ func (m *Machine) Shard() shard.ID {
 	return m.home.ID
 }
 
-// Have returns the applied vector. The caller must not modify or retain it.
-func (m *Machine) Have() causal.Coverage { return m.store.Have() }
+// Applied returns the applied vector. The caller must not modify or retain it.
+func (m *Machine) Applied() causal.Coverage { return m.store.Applied() }
 
 // Complete returns the slots that this node has fully transferred or has served.
 func (m *Machine) Complete() shard.Set { return m.complete }
@@ -94,16 +94,16 @@ func (m *Machine) LiveKeys() uint64 { return m.store.Live() }
 // Waiting returns the number of requests waiting for dependencies or for other nodes.
 func (m *Machine) Waiting() int { return m.waiting.len() }
 
-// Obstacle returns the reason why the node rejects requests with 503, temporarily or permanently. It returns "" if
-// the node is serving.
-func (m *Machine) Obstacle() string {
+// NotServingReason returns the reason why the node rejects requests with 503, temporarily or permanently. It returns ""
+// if the node is serving.
+func (m *Machine) NotServingReason() string {
 	_, reason := m.notServing()
 	return reason
 }
 
-// Figures holds a machine's statistics as of the last Step, for metrics. The zero value describes a node without a
+// Stats holds a machine's statistics as of the last Step, for metrics. The zero value describes a node without a
 // cluster.
-type Figures struct {
+type Stats struct {
 	Keys         uint64        // local keys that are not deleted
 	Tombstones   uint64        // local tombstones
 	KeptFor      string        // address of the member that has been delaying tombstone collection, or ""
@@ -125,10 +125,10 @@ type Figures struct {
 	VotersUp int      // number of Raft voters presumed up
 }
 
-// Figures returns the machine's statistics. It takes time proportional to the number of members of the shard, and
+// Stats returns the machine's statistics. It takes time proportional to the number of members of the shard, and
 // does not allocate.
-func (m *Machine) Figures() Figures {
-	f := Figures{
+func (m *Machine) Stats() Stats {
+	f := Stats{
 		Keys: m.store.Live(), Tombstones: m.store.Tombstones(), Waiting: m.waiting.len(), WaitingBytes: m.waiting.parked.size + m.waiting.elsewhere.size,
 		Outstanding: len(m.waiting.forwarded), Copying: m.transfers.repair != nil || m.transfers.full != nil,
 		Expiring:  m.schema >= expiringSchema,
@@ -150,15 +150,15 @@ func (m *Machine) Figures() Figures {
 	return f
 }
 
-func (m *Machine) addLogStats(f *Figures) {
+func (m *Machine) addLogStats(f *Stats) {
 	f.Progress = m.transfers.progressOfReshard()
 	status := m.raft.Status()
-	if leader := m.configuration.MemberOf(view.LifeID(status.Leader)); status.Leader != 0 && leader >= 0 {
+	if leader := m.configuration.MemberOf(view.IncarnationID(status.Leader)); status.Leader != 0 && leader >= 0 {
 		f.Leader = m.addressOf(leader)
 	}
 	f.Voters = len(status.Voters)
 	for _, id := range status.Voters {
-		if i := m.configuration.MemberOf(view.LifeID(id)); i >= 0 && m.Up(i) {
+		if i := m.configuration.MemberOf(view.IncarnationID(id)); i >= 0 && m.Up(i) {
 			f.VotersUp++
 		}
 	}
@@ -260,8 +260,9 @@ func (m *Machine) describeWrite(dot causal.Dot) string {
 	return text
 }
 
-// Delay returns the member that has been delaying tombstone collection, and the reason. Both are "" if there is none.
-func (m *Machine) Delay() (address, reason string) { return m.collector.delay() }
+// CollectionDelay returns the member that has been delaying tombstone collection, and the reason. Both are "" if there
+// is none.
+func (m *Machine) CollectionDelay() (address, reason string) { return m.collector.delay() }
 
 // Full reports whether the member with the given index in the configuration has reported a full disk. The node must
 // belong to a cluster.

@@ -131,7 +131,7 @@ func (e *internalTask) issue(q internalRequest, then func(result)) RequestID {
 		c.when = q.step.Change.If // so that it takes part in the contention queue
 	}
 	e.callbacks[c.request] = func(r result) {
-		if e.after = max(e.after, r.after); r.status.Tells() {
+		if e.after = max(e.after, r.after); r.status.RevealsState() {
 			r.context.MergeInto(&e.seen)
 		}
 		then(r)

@@ -32,7 +32,7 @@ func (m *Machine) Check() error {
 		m.checkPlacement(), m.checkStreams(), m.checkParked(), m.confirmer.check(), m.lease.check(), m.contests.check(),
 		m.lister.checkWatching(), m.lister.checkOrder(),
 		m.checkWritten(), m.collector.check(), m.checkUnreplicated(), m.counters.check(),
-		m.advertised.check(m.store.Have(), m.position, m.durable, m.isRetired),
+		m.advertised.check(m.store.Applied(), m.position, m.durable, m.isRetired),
 	)
 }
 
@@ -59,8 +59,8 @@ func (m *Machine) CheckAgain(next *Machine) error {
 		return fmt.Errorf("the highest time that was seen is %s, after a restart %s", m.clock.Highest(), next.clock.Highest())
 	case m.complete != next.complete:
 		return fmt.Errorf("%d slots are complete, after a restart %d, or others", m.complete.Len(), next.complete.Len())
-	case !m.store.Have().Equal(next.store.Have()):
-		return fmt.Errorf("this node has %v, after a restart %v", m.store.Have(), next.store.Have())
+	case !m.store.Applied().Equal(next.store.Applied()):
+		return fmt.Errorf("this node has %v, after a restart %v", m.store.Applied(), next.store.Applied())
 	case here.Epoch != there.Epoch || here.Clock != there.Clock || !bytes.Equal(causal.AppendContext(nil, *here), causal.AppendContext(nil, *there)):
 		return fmt.Errorf("the watermark is %s, after a restart %s", here.Clock, there.Clock)
 	case m.collector.expiredUpTo > next.collector.expiredUpTo:

@@ -33,7 +33,7 @@ func (m *Machine) learnOfCluster(message *wire.Message, w *wire.Welcome) {
 		m.discovery.noteForeignPeer(w.Address, c)
 	case m.isKnownIn(c):
 	case m.configuration == nil:
-		instead := view.LifeID(0)
+		instead := view.IncarnationID(0)
 		if at := c.MemberAt(m.identity.Address); at >= 0 {
 			instead = c.Members[at].Life
 		}
@@ -94,22 +94,22 @@ func (m *Machine) enter(c *view.Configuration) {
 // receives c from a peer must start with the same log as the others, or too few of them might know that they are
 // voters to form a quorum. For a later configuration it returns nil: a quorum has committed an entry, so the log is
 // running.
-func initialMembers(c *view.Configuration) (founders []view.Founder) {
+func initialMembers(c *view.Configuration) (founders []view.InitialMember) {
 	if c.Index != 1 { // the bootstrap configuration is the first entry of the log
 		return nil
 	}
 	for i := range c.Members {
-		founders = append(founders, view.Founder{Address: c.Members[i].Address, Life: c.Members[i].Life})
+		founders = append(founders, view.InitialMember{Address: c.Members[i].Address, Life: c.Members[i].Life})
 	}
 	return founders
 }
 
 // receiveEnter proposes to admit an incarnation. The incarnation that it replaces has ended, however old the message
 // is, so the log need not wait for its vote.
-func (m *Machine) receiveEnter(life view.LifeID, e *wire.Enter) {
+func (m *Machine) receiveEnter(life view.IncarnationID, e *wire.Enter) {
 	if m.configuration.MemberOf(life) < 0 {
 		if at := m.configuration.MemberAt(e.Address); at >= 0 && m.incarnationOf(at) == e.Instead {
-			m.raft.Bury(consensus.ID(e.Instead))
+			m.raft.MarkDead(consensus.ID(e.Instead))
 		}
 		if slices.Contains(m.raft.Status().Voters, consensus.ID(e.Instead)) {
 			m.probe(ProbeAmnesiacVoter)
@@ -135,7 +135,7 @@ func (m *Machine) exclude(c *view.Configuration) {
 		m.log("the restore is not done: %d keys of it stay on record here, and come into the store once this node is put back", left)
 	}
 	m.config.addToView(addressesOf(c)) // it must rejoin this cluster and never bootstrap another, regardless of its VIEW
-	m.bootstrapper = forming.New(m.identity, m.config.View, m.config.ShardCount, view.Founding{})
+	m.bootstrapper = forming.New(m.identity, m.config.View, m.config.ShardCount, view.BootstrapProposal{})
 	m.configuration, m.discovery.foreignPeers = nil, nil
 	m.raft.logState, m.transfers.transferState = logState{}, transferState{lastID: m.transfers.lastID}
 	m.nextHeartbeat = m.mono
@@ -183,7 +183,7 @@ func (m *Machine) startOver(c *view.Configuration) {
 	m.recordIncarnation()
 	m.recordAddresses()
 	m.imports.persist()
-	m.seekCluster(view.Founding{})
+	m.seekCluster(view.BootstrapProposal{})
 	m.log("%s starts over as a new life, with an empty memory", m.identity.Address)
 }
 

@@ -138,7 +138,7 @@ func (l *lease) grant(b mandate.Ballot, until hlc.Time) bool {
 }
 
 // receive takes a question of an owner that decides, or an answer to one.
-func (l *lease) receive(from int, epoch uint64, said *wire.Mandate) {
+func (l *lease) receive(from int, epoch uint64, said *wire.LeaderLease) {
 	switch {
 	case l.stage != member || said.Owners == 0:
 		l.probe(ProbeMandateForeign)
@@ -165,8 +165,8 @@ func (l *lease) receive(from int, epoch uint64, said *wire.Mandate) {
 
 // sendVote answers a question with what this node has granted among some owners, and with what it has.
 func (l *lease) sendVote(member int, owners, round uint64, granted mandate.Voter) {
-	l.send(member, l.latest(), &wire.Mandate{
-		Owners: owners, Round: round, Ballot: granted.Ballot, Until: granted.Until, Answer: true, Before: granted.Before, Have: l.store.Have().Clone(),
+	l.send(member, l.latest(), &wire.LeaderLease{
+		Owners: owners, Round: round, Ballot: granted.Ballot, Until: granted.Until, Answer: true, Before: granted.Before, Have: l.store.Applied().Clone(),
 	})
 }
 

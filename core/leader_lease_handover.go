@@ -15,14 +15,14 @@ import (
 
 // handover is the state of a handover of the leader lease.
 type handover struct {
-	round    uint64        // round of this node's announcement; zero if none is in progress
-	since    time.Duration // when the announcement was first sent
-	asked    time.Duration // when it was last sent
-	answered []view.LifeID // owners that have yielded
+	round    uint64               // round of this node's announcement; zero if none is in progress
+	since    time.Duration        // when the announcement was first sent
+	asked    time.Duration        // when it was last sent
+	answered []view.IncarnationID // owners that have yielded
 
-	successor      view.LifeID   // another owner that has announced itself
-	successorUntil time.Duration // it is treated as the leaseholder until then, without a vote
-	owed           uint64        // round of its announcement, until this node has replied
+	successor      view.IncarnationID // another owner that has announced itself
+	successorUntil time.Duration      // it is treated as the leaseholder until then, without a vote
+	owed           uint64             // round of its announcement, until this node has replied
 }
 
 // othersYielded reports whether the other owners that are up have yielded to this node, and sends the announcement to
@@ -40,7 +40,7 @@ func (l *lease) othersYielded() bool {
 		}
 		if all = false; due {
 			s.asked = l.mono
-			l.send(member, l.latest(), &wire.Mandate{Owners: l.owners, Round: s.round})
+			l.send(member, l.latest(), &wire.LeaderLease{Owners: l.owners, Round: s.round})
 		}
 	}
 	return all || l.mono-s.since >= l.config.RetryInterval
@@ -73,7 +73,7 @@ func (l *lease) yield() {
 }
 
 // receiveYield handles the reply to an announcement.
-func (l *lease) receiveYield(from int, said *wire.Mandate) {
+func (l *lease) receiveYield(from int, said *wire.LeaderLease) {
 	l.holder.floor = max(l.holder.floor, said.Ballot.Time)
 	l.handover.answered = append(l.handover.answered, l.incarnationOf(from))
 	if l.deciding.len() > 0 {

@@ -40,7 +40,7 @@ func (l *lease) isDeciding() bool { return !l.readOnly && l.holder.isActive() &&
 // vote is what another owner has answered.
 type vote struct {
 	replica    causal.ReplicaID
-	life       view.LifeID
+	life       view.IncarnationID
 	round      uint64          // of the last question that it has answered; zero: none
 	until      hlc.Time        // up to which it has granted the lease
 	before     hlc.Time        // up to which it had granted it to others
@@ -203,7 +203,7 @@ func (l *lease) askVoters() {
 		l.grant(h.ballot, until)
 	}
 	h.round, _ = l.numbers.next() // an answer to a process before this one is an answer to nothing that this one asks
-	question := &wire.Mandate{Owners: h.owners, Round: h.round, Ballot: h.ballot, Until: l.Until}
+	question := &wire.LeaderLease{Owners: h.owners, Round: h.round, Ballot: h.ballot, Until: l.Until}
 	for i := range h.votes {
 		if v := &h.votes[i]; l.isDue(*v) {
 			v.asked, v.unanswered, v.wants = l.mono, true, h.wants
@@ -220,7 +220,7 @@ func (l *lease) isDue(v vote) bool {
 }
 
 // receiveVote takes an answer. One for another ballot says that another owner has the lease.
-func (l *lease) receiveVote(from int, epoch uint64, said *wire.Mandate) {
+func (l *lease) receiveVote(from int, epoch uint64, said *wire.LeaderLease) {
 	h := &l.holder
 	if said.Ballot != h.ballot {
 		h.floor = max(h.floor, said.Ballot.Time)
@@ -262,7 +262,7 @@ func (l *lease) askOnceMore() {
 }
 
 // outvoted notes that an owner votes for a later ballot. The others may be enough still for what has been made.
-func (l *lease) outvoted(life view.LifeID) {
+func (l *lease) outvoted(life view.IncarnationID) {
 	h, left := &l.holder, 1
 	for i := range h.votes {
 		v := &h.votes[i]

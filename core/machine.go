@@ -52,13 +52,13 @@ type Machine struct {
 
 	// Finding the cluster; see bootstrap.go and join.go.
 	bootstrapper      *forming.Former
-	newborn           bool                // the incarnation is not persisted yet
-	bornAt            Position            // position of the incarnation's record
-	restoredVote      view.Founding       // bootstrap vote of an earlier boot
-	restored          *view.Configuration // configuration of an earlier boot, until the first Step
-	deletion          *view.Configuration // newest known configuration in which this node is deleted
-	logged            string              // the last logged reason for not serving
-	nextConfigRequest time.Duration       // earliest time to request a newer configuration again
+	newborn           bool                   // the incarnation is not persisted yet
+	bornAt            Position               // position of the incarnation's record
+	restoredVote      view.BootstrapProposal // bootstrap vote of an earlier boot
+	restored          *view.Configuration    // configuration of an earlier boot, until the first Step
+	deletion          *view.Configuration    // newest known configuration in which this node is deleted
+	logged            string                 // the last logged reason for not serving
+	nextConfigRequest time.Duration          // earliest time to request a newer configuration again
 
 	waiting waiting
 	streams []stream // incoming replication streams, by replica id
@@ -115,7 +115,7 @@ func New(config Config, records []Record, position Position) (*Machine, error) {
 // reset reinitializes m without an incarnation. It works in place because the components point to each other. It
 // keeps the fields of e that belong to the process.
 func (m *Machine) reset(e env) {
-	e.identity, e.stage, e.refusal = view.Founder{Address: e.config.Address}, starting, ""
+	e.identity, e.stage, e.refusal = view.InitialMember{Address: e.config.Address}, starting, ""
 	e.boot = e.random.Uint64() | 1
 	env, journal, placement, state := &m.env, &m.journal, &m.placement, &m.replicaState
 	*m = Machine{
@@ -150,7 +150,7 @@ func (m *Machine) reset(e env) {
 
 // newIncarnation picks a random incarnation id and share of the cluster secret.
 func (m *Machine) newIncarnation() {
-	m.identity.Life = view.LifeID(m.random.Uint64()>>1 | 1) // the configuration log reserves the two highest ids
+	m.identity.Life = view.IncarnationID(m.random.Uint64()>>1 | 1) // the configuration log reserves the two highest ids
 	for i := range m.identity.Key {
 		m.identity.Key[i] = byte(m.random.Uint64())
 	}
@@ -168,7 +168,7 @@ func (m *Machine) Step(input Input, output *Output) {
 	if m.newborn && !m.readOnly {
 		m.recordIncarnation()
 	}
-	m.confirmer.recheck = m.advertised.update(m.store.Have(), m.position, m.durable) || m.confirmer.recheck
+	m.confirmer.recheck = m.advertised.update(m.store.Applied(), m.position, m.durable) || m.confirmer.recheck
 	m.tick()
 	m.expirer.expireSome()
 	switch input.Kind {
@@ -203,7 +203,7 @@ func (m *Machine) Step(input Input, output *Output) {
 	m.lease.askWanted()
 	m.lease.yield()
 	m.updateInQuorum()
-	if len(m.administration.requests) > 0 && m.MayEnd() {
+	if len(m.administration.requests) > 0 && m.CanExit() {
 		m.administration.stop()
 	}
 	m.lastStepAt = m.mono

@@ -82,7 +82,7 @@ func newModel(outer *testing.T, t *rapid.T, keeps bool) *model {
 	})
 	m.advance(5 * time.Second)
 	if m.nodes["n1"].machine.Configuration() == nil {
-		t.Fatalf("the store does not form: %s", m.nodes["n1"].machine.Obstacle())
+		t.Fatalf("the store does not form: %s", m.nodes["n1"].machine.NotServingReason())
 	}
 	m.held["*->*"] = true
 	m.hooks.replied = m.reply
@@ -252,13 +252,13 @@ func (m *model) heal() {
 	m.advance(90 * time.Second)
 	for _, name := range m.names {
 		machine := m.nodes[name].machine
-		if machine.Waiting() != 0 || machine.Obstacle() != "" {
-			m.t.Fatalf("%s: %d requests wait, %s", name, machine.Waiting(), machine.Obstacle())
+		if machine.Waiting() != 0 || machine.NotServingReason() != "" {
+			m.t.Fatalf("%s: %d requests wait, %s", name, machine.Waiting(), machine.NotServingReason())
 		}
 		for _, other := range m.names {
 			peer := m.nodes[other].machine
-			if peer.Shard() == machine.Shard() && !peer.Have().Equal(machine.Have()) {
-				m.t.Fatalf("%s has %s, %s has %s", name, machine.Have(), other, peer.Have())
+			if peer.Shard() == machine.Shard() && !peer.Applied().Equal(machine.Applied()) {
+				m.t.Fatalf("%s has %s, %s has %s", name, machine.Applied(), other, peer.Applied())
 			}
 		}
 	}

@@ -25,7 +25,7 @@ func (m *Machine) finishesWrites() bool {
 
 // downBlockers returns the members that a leaving member is waiting for, if all of them have been down for
 // ForwardTimeout. Otherwise it returns nothing: either no member is blocking, or one will report soon.
-func (ad *administration) downBlockers(leaver view.LifeID) (lives []view.LifeID, addresses []string) {
+func (ad *administration) downBlockers(leaver view.IncarnationID) (lives []view.IncarnationID, addresses []string) {
 	lives = ad.configuration.WaitsFor(leaver)
 	for _, life := range lives {
 		i := ad.configuration.MemberOf(life)

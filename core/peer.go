@@ -49,12 +49,12 @@ type peer struct {
 	nextResync        time.Duration // earliest time to respond to an old-looking notice again
 
 	// From its durability reports.
-	report            *wire.Holdings // its last report in this epoch, or nil
-	stale             bool           // report predates a pause of this node
-	reportAt          time.Duration  // when the last report arrived, which shows its release; 0 if never
-	ready             bool           // it no longer imports writes with old timestamps
-	reportRequestedAt time.Duration  // when a report was last requested
-	reportPending     bool           // that request is unanswered
+	report            *wire.DurabilityReport // its last report in this epoch, or nil
+	stale             bool                   // report predates a pause of this node
+	reportAt          time.Duration          // when the last report arrived, which shows its release; 0 if never
+	ready             bool                   // it no longer imports writes with old timestamps
+	reportRequestedAt time.Duration          // when a report was last requested
+	reportPending     bool                   // that request is unanswered
 
 	// For its withheld pulls.
 	withheldFor   hlc.Time      // the watermark last sent to it
@@ -147,7 +147,7 @@ func (p *peer) applyHeartbeat(b *wire.Heartbeat) {
 
 // applyReport stores a durability report. After a pause it stays stale until this node is awake, since the message
 // may have been queued during the pause.
-func (p *peer) applyReport(report *wire.Holdings, now time.Duration, awake bool) {
+func (p *peer) applyReport(report *wire.DurabilityReport, now time.Duration, awake bool) {
 	p.report, p.ready, p.stale = report, p.ready || report.Ready, p.stale && !awake
 	p.reportAt, p.release, p.reportPending = now, max(p.release, release.V020), false
 }

@@ -34,7 +34,7 @@ type placement struct {
 
 func (pl *placement) addressOf(member int) string { return pl.configuration.Members[member].Address }
 
-func (pl *placement) incarnationOf(member int) view.LifeID {
+func (pl *placement) incarnationOf(member int) view.IncarnationID {
 	return pl.configuration.Members[member].Life
 }
 
@@ -149,7 +149,7 @@ func (pl *placement) up() (addresses []string) {
 
 // down returns the sorted incarnations of the members that are down. Naming incarnations keeps a later one at the
 // same address from counting as down.
-func (pl *placement) down() (lives []view.LifeID) {
+func (pl *placement) down() (lives []view.IncarnationID) {
 	for i := range pl.configuration.Members {
 		if life := pl.incarnationOf(i); life != 0 && !pl.detector.Up(i) {
 			lives = append(lives, life)
@@ -229,7 +229,7 @@ func (pl *placement) missingIn(slots *shard.Set, have, need causal.Vector, open 
 
 // checkPlacement recomputes the placement from the configuration and compares the two.
 func (m *Machine) checkPlacement() error {
-	has := m.store.Have().Slots()
+	has := m.store.Applied().Slots()
 	again := placement{env: &m.env, configuration: m.configuration, self: m.configuration.MemberOf(m.identity.Life)}
 	again.others, again.recipients, again.sources = make([]int, 0, len(m.others)), make([]sibling, 0, len(m.recipients)), make([]sibling, 0, len(m.sources))
 	again.adoptAssignments()

@@ -21,7 +21,7 @@ func (m *Machine) receive(message *wire.Message) {
 	case *wire.Welcome:
 		m.receiveWelcome(message, body)
 		return
-	case *wire.Pledge:
+	case *wire.BootstrapVote:
 		m.receivePledge(message, body)
 		return
 	}
@@ -92,7 +92,7 @@ func (m *Machine) dispatchMessage(from int, message *wire.Message) {
 		m.transfers.receiveState(from, message.Epoch, body)
 	case *wire.Forward:
 		m.receiveForward(from, message.Epoch, body)
-	case *wire.Holdings:
+	case *wire.DurabilityReport:
 		m.receiveReport(from, message.Epoch, body)
 	case *wire.NotUnderstood:
 		m.receiveNotUnderstood(from)
@@ -102,7 +102,7 @@ func (m *Machine) dispatchMessage(from int, message *wire.Message) {
 		m.receiveNotice(from, body)
 	case *wire.Release:
 		m.changer.receiveRelease(from, body)
-	case *wire.Mandate:
+	case *wire.LeaderLease:
 		m.lease.receive(from, message.Epoch, body)
 	case *wire.Raft:
 		m.receiveRaft(message.From, body)
@@ -118,7 +118,7 @@ func (m *Machine) receiveHeartbeat(from int, b *wire.Heartbeat) {
 	p.applyHeartbeat(b)
 	m.confirmer.recheck = true
 	m.noteFull(from, b.Full)
-	m.raft.Exhume(consensus.ID(m.incarnationOf(from)))
+	m.raft.UnmarkDead(consensus.ID(m.incarnationOf(from)))
 	if m.detectDataLoss(b.Have) {
 		return
 	}
@@ -221,7 +221,7 @@ func (m *Machine) receiveNotice(from int, n *wire.Notice) {
 	}
 	if p.stopping && !wasStopping {
 		p.stopsAt = m.mono
-		m.raft.Succeed(consensus.ID(m.incarnationOf(from)))
+		m.raft.ExpectShutdown(consensus.ID(m.incarnationOf(from)))
 	}
 	p.knowsUs = p.knowsUs || m.isOfThisBoot(n.Sent)
 	if n.Asked {

@@ -121,7 +121,7 @@ func lastOfKeys(records []Record) map[string]int {
 
 // checkRestored checks the restored state against the node's Config.
 func (m *Machine) checkRestored() error {
-	own := view.Founder{Address: m.config.Address, Life: m.identity.Life, Key: m.identity.Key}
+	own := view.InitialMember{Address: m.config.Address, Life: m.identity.Life, Key: m.identity.Key}
 	switch {
 	case len(m.imports.pending) > 0 && !m.imports.inProgress:
 		return fmt.Errorf("%w: a restore that made them was cut short; restore into an empty directory again", ErrRecords)
@@ -173,7 +173,7 @@ func (m *Machine) restoreRecord(record *Record, have *causal.Coverage, log *[]co
 			return fmt.Errorf("%w: written in format %d, this release reads format %d", ErrRecords, m.schema, recordSchema)
 		}
 	case recordIncarnation:
-		m.identity.Life = view.LifeID(r.Fixed64())
+		m.identity.Life = view.IncarnationID(r.Fixed64())
 		copy(m.identity.Key[:], r.Raw(len(m.identity.Key)))
 	case recordAddresses:
 		addresses := make([]string, r.Count(1))
@@ -182,7 +182,7 @@ func (m *Machine) restoreRecord(record *Record, have *causal.Coverage, log *[]co
 		}
 		m.config.addToView(addresses)
 	case recordBootstrapVote:
-		m.restoredVote = view.ReadFounding(&r)
+		m.restoredVote = view.ReadBootstrapProposal(&r)
 	case recordConfiguration:
 		m.restored, m.adoptedAt = view.ReadConfiguration(&r), m.position
 	case recordLog:
@@ -200,7 +200,7 @@ func (m *Machine) restoreRecord(record *Record, have *causal.Coverage, log *[]co
 	case recordCounters:
 		m.counters.reserved = r.Uint()
 	case recordExecuted:
-		life := view.LifeID(id.Fixed64())
+		life := view.IncarnationID(id.Fixed64())
 		id.Uint() // the index in the window
 		m.dedup.of(life).mark(r.Uint())
 	case recordImport:
@@ -229,7 +229,7 @@ func (m *Machine) AppendState(buf []byte) []byte {
 	}
 	buf = codec.AppendUint(buf, uint64(m.position))
 	buf = codec.AppendUint(buf, uint64(m.clock.Highest()))
-	buf = causal.AppendCoverage(buf, m.store.Have())
+	buf = causal.AppendCoverage(buf, m.store.Applied())
 	var versions []*store.Version
 	m.store.Versions(func(v *store.Version) bool {
 		versions = append(versions, v)

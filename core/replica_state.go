@@ -31,7 +31,7 @@ func (rs *replicaState) recordState() {
 	}
 	rs.scratch = codec.AppendUint(rs.scratch[:0], uint64(rs.clock.Highest()))
 	rs.scratch = shard.AppendSet(rs.scratch, &rs.complete)
-	rs.scratch = causal.AppendCoverage(rs.scratch, rs.store.Have())
+	rs.scratch = causal.AppendCoverage(rs.scratch, rs.store.Applied())
 	rs.record(recordState, nil, rs.scratch)
 }
 
@@ -56,7 +56,7 @@ func (rs *replicaState) lastWrite() uint64 {
 		return 0
 	}
 	slot, _ := rs.serving.Slots.First()
-	return rs.store.Have().At(slot).Get(rs.replica)
+	return rs.store.Applied().At(slot).Get(rs.replica)
 }
 
 // missingOf returns a write that othersHave covers and that is missing here, in a slot that is active and complete
@@ -64,8 +64,8 @@ func (rs *replicaState) lastWrite() uint64 {
 func (rs *replicaState) missingOf(othersHave causal.Coverage) (missing causal.Dot, slot shard.Slot, ok bool) {
 	for i := range othersHave {
 		theirs := &othersHave[i]
-		for j := range rs.store.Have() {
-			ours := &rs.store.Have()[j]
+		for j := range rs.store.Applied() {
+			ours := &rs.store.Applied()[j]
 			if ours.Vector.CoversAll(theirs.Vector) || !ours.Slots.Intersects(&theirs.Slots) { // the common case
 				continue
 			}
@@ -90,7 +90,7 @@ func (rs *replicaState) missingAnywhere(slots *shard.Set, needs causal.Vector) (
 	}
 	for slot := range shard.Slot(shard.Slots) {
 		if slots.Has(slot) {
-			if missing, waits = rs.configuration.Missing(slot, rs.store.Have().At(slot), needs); waits {
+			if missing, waits = rs.configuration.Missing(slot, rs.store.Applied().At(slot), needs); waits {
 				return slot, missing, true
 			}
 		}

@@ -16,7 +16,7 @@ import (
 // dependency from a third replica is missing.
 type stream struct {
 	replica causal.ReplicaID
-	life    view.LifeID
+	life    view.IncarnationID
 	held    []*wire.Batch // sorted by From
 	count   int           // number of buffered writes
 	size    int           // bytes of their keys and values
@@ -129,8 +129,8 @@ func (m *Machine) trimBatch(b *wire.Batch) *wire.Batch {
 
 // pullBatch starts a repair for b and the writes before it, in the slots where they are missing.
 func (m *Machine) pullBatch(b *wire.Batch, from int) {
-	for i := range m.store.Have() {
-		p := &m.store.Have()[i]
+	for i := range m.store.Applied() {
+		p := &m.store.Applied()[i]
 		common := p.Slots.Intersect(&b.Slots)
 		if p.Vector.Get(b.Replica) < b.To && common.Intersects(&m.complete) {
 			slot, _ := common.First()
@@ -154,8 +154,8 @@ const (
 // will bring the missing writes.
 func (m *Machine) progress(b *wire.Batch) progress {
 	place := otherSlots
-	for i := range m.store.Have() {
-		p := &m.store.Have()[i]
+	for i := range m.store.Applied() {
+		p := &m.store.Applied()[i]
 		if !p.Slots.Intersects(&b.Slots) {
 			continue
 		}
@@ -214,7 +214,7 @@ func (m *Machine) applyBatch(b *wire.Batch) (done, changed bool) {
 	for i := range b.Writes {
 		v := &b.Writes[i]
 		slot := shard.SlotOf(v.Key)
-		have, to := m.store.Have().At(slot), causal.Dot{Replica: b.Replica, Seq: v.Dot.Seq}
+		have, to := m.store.Applied().At(slot), causal.Dot{Replica: b.Replica, Seq: v.Dot.Seq}
 		if have.Covers(to) || have.Get(b.Replica) < b.From || !b.Slots.Has(slot) {
 			continue // already applied, or left to a transfer
 		}
@@ -260,7 +260,7 @@ func (m *Machine) offer(v *store.Version, position Position) {
 
 // checkStreams compares the streams with the assignments that share slots with this node.
 func (m *Machine) checkStreams() error {
-	held, followed := m.store.Have().Slots(), 0
+	held, followed := m.store.Applied().Slots(), 0
 	for i := range m.configuration.Assignments {
 		a := &m.configuration.Assignments[i]
 		if a.Life == m.identity.Life || a.Dead || !a.Slots.Intersects(&held) {

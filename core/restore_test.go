@@ -63,7 +63,7 @@ func TestRestore(t *testing.T) {
 			}
 			var out core.Output
 			m.Step(core.Input{Kind: core.InputWake, Durable: n.durable, Mono: c.now}, &out)
-			if !bytes.Equal(m.AppendState(nil), want) || m.LiveKeys() != n.machine.LiveKeys() || m.Life() != n.machine.Life() || m.Obstacle() != "" {
+			if !bytes.Equal(m.AppendState(nil), want) || m.LiveKeys() != n.machine.LiveKeys() || m.Incarnation() != n.machine.Incarnation() || m.NotServingReason() != "" {
 				t.Errorf("%s, compacted %t: restored as another node", name, compact)
 			}
 			if len(out.Records) != 0 || out.Position != n.durable {

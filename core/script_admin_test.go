@@ -39,13 +39,13 @@ func (s *script) cmdLeader(directive) {
 		s.print("nobody leads\n")
 		return
 	}
-	s.print("%s leads %d voters\n", leader, s.nodes[leader].machine.Figures().Voters)
+	s.print("%s leads %d voters\n", leader, s.nodes[leader].machine.Stats().Voters)
 }
 
 // leader returns the first running node that considers itself the leader of the configuration log.
 func (s *script) leader() string {
 	for _, name := range s.names {
-		if m := s.nodes[name].machine; m != nil && m.Figures().Leader == name {
+		if m := s.nodes[name].machine; m != nil && m.Stats().Leader == name {
 			return name
 		}
 	}

@@ -10,7 +10,7 @@ import (
 // have [NODE…]: prints the applied vectors, by default of all running nodes.
 func (s *script) cmdHave(d directive) {
 	for _, name := range s.chosen(d) {
-		s.print("%s: %s\n", name, s.nodes[name].machine.Have())
+		s.print("%s: %s\n", name, s.nodes[name].machine.Applied())
 	}
 }
 
@@ -50,7 +50,7 @@ func (s *script) cmdEqual(directive) {
 			if s.nodes[name].machine == nil {
 				continue
 			}
-			state := strings.Join(s.versions(name, true), ";") + s.nodes[name].machine.Have().String()
+			state := strings.Join(s.versions(name, true), ";") + s.nodes[name].machine.Applied().String()
 			if first == "" {
 				first = state
 			}
@@ -85,7 +85,7 @@ func (s *script) cmdToken(d directive) {
 // obstacle [NODE…]: prints why a node is not serving.
 func (s *script) cmdObstacle(d directive) {
 	for _, name := range s.chosen(d) {
-		text := s.nodes[name].machine.Obstacle()
+		text := s.nodes[name].machine.NotServingReason()
 		if text == "" {
 			text = "serves"
 		}
@@ -114,7 +114,7 @@ func (s *script) chosen(d directive) (names []string) {
 // delay NODE…: prints the member that delays the collection of tombstones.
 func (s *script) cmdDelay(d directive) {
 	for _, name := range d.words() {
-		if address, reason := s.nodes[name].machine.Delay(); address != "" {
+		if address, reason := s.nodes[name].machine.CollectionDelay(); address != "" {
 			s.print("%s keeps tombstones: %s %s\n", name, address, reason)
 		} else {
 			s.print("%s: nobody\n", name)

@@ -25,7 +25,7 @@ func (s *script) cmdCluster(d directive) {
 		s.print("shard %s: %s\n", shard.ID, strings.Join(members, ", "))
 	}
 	for _, name := range s.names {
-		if o := s.nodes[name].machine.Obstacle(); o != "" {
+		if o := s.nodes[name].machine.NotServingReason(); o != "" {
 			s.print("%s: %s\n", name, o)
 		}
 	}

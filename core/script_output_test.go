@@ -30,14 +30,14 @@ func (s *script) describe(m *wire.Message) string {
 			text += ", formed " + s.members(view.ReadConfiguration(&r))
 		}
 		return text
-	case *wire.Pledge:
+	case *wire.BootstrapVote:
 		return "pledge " + s.founding(b.Founding)
 	case *wire.Heartbeat:
 		if b.Full {
 			return "heartbeat: disk full, have " + b.Have.String()
 		}
 		return "heartbeat: have " + b.Have.String()
-	case *wire.Holdings:
+	case *wire.DurabilityReport:
 		text := "holdings: have " + b.Have.String()
 		if b.Promise != 0 {
 			text += ", nothing more up to " + clockText(b.Promise)
@@ -65,7 +65,7 @@ func (s *script) describe(m *wire.Message) string {
 		return text
 	case *wire.Release:
 		return "release " + b.Number.String()
-	case *wire.Mandate:
+	case *wire.LeaderLease:
 		return describeMandate(b)
 	case *wire.Batch:
 		return fmt.Sprintf("batch %d.(%d,%d]: %s", b.Replica, b.From, b.To, describeVersions(b.Writes))
@@ -94,7 +94,7 @@ func (s *script) describe(m *wire.Message) string {
 }
 
 // transfer numbers an incarnation's transfers from 1, since their real ids are random.
-func (s *script) transfer(requester view.LifeID, id uint64) int {
+func (s *script) transfer(requester view.IncarnationID, id uint64) int {
 	i := slices.Index(s.transfers[requester], id)
 	if i < 0 {
 		i = len(s.transfers[requester])
@@ -115,7 +115,7 @@ func describeState(b *wire.State) string {
 	return text
 }
 
-func describeMandate(b *wire.Mandate) string {
+func describeMandate(b *wire.LeaderLease) string {
 	switch {
 	case b.Ballot.Replica != 0:
 	case b.Answer:
@@ -300,14 +300,14 @@ func (s *script) configuration() *view.Configuration {
 }
 
 // incarnationName names an incarnation by its node and the boot that created it, such as "n3#1".
-func (s *script) incarnationName(id view.LifeID) string {
+func (s *script) incarnationName(id view.IncarnationID) string {
 	if name, ok := s.incarnations[id]; ok {
 		return name
 	}
 	return "unknown"
 }
 
-func (s *script) founding(f view.Founding) string {
+func (s *script) founding(f view.BootstrapProposal) string {
 	parts := make([]string, len(f.Founders))
 	for i, founder := range f.Founders {
 		parts[i] = s.incarnationName(founder.Life)

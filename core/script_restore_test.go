@@ -74,7 +74,7 @@ func (s *script) boots(name string) byte {
 // restoring [NODE…]: prints the progress of imports.
 func (s *script) cmdRestoring(d directive) {
 	for _, name := range s.chosen(d) {
-		f := s.nodes[name].machine.Figures()
+		f := s.nodes[name].machine.Stats()
 		s.print("%s: %d of %d\n", name, f.Restored, f.ToRestore)
 	}
 }

@@ -8,10 +8,10 @@ func (s *script) cmdStop(d directive) { s.step(d.word(0), core.Input{Kind: core.
 // ends NODE: prints whether a stopping node may exit, and its warnings about unreplicated writes and missing voters.
 func (s *script) cmdEnds(d directive) {
 	m := s.nodes[d.word(0)].machine
-	if !m.MayEnd() {
+	if !m.CanExit() {
 		s.print("not yet\n")
 	}
-	for _, why := range []string{m.Alone(), m.Needed()} {
+	for _, why := range []string{m.UnreplicatedWarning(), m.RejoinWarning()} {
 		if why != "" {
 			s.print("%s\n", why)
 		}
@@ -20,7 +20,7 @@ func (s *script) cmdEnds(d directive) {
 
 // unready NODE: prints why the node is not ready.
 func (s *script) cmdUnready(d directive) {
-	if why := s.nodes[d.word(0)].machine.Unready(); why != "" {
+	if why := s.nodes[d.word(0)].machine.NotReadyReason(); why != "" {
 		s.print("%s\n", why)
 	}
 }

@@ -93,7 +93,7 @@ type script struct {
 	muted          map[string]bool         // kinds of messages, and probes, that are not printed
 	reached        map[core.Probe]int
 
-	transfers map[view.LifeID][]uint64 // ids of the transfers that each incarnation has requested
+	transfers map[view.IncarnationID][]uint64 // ids of the transfers that each incarnation has requested
 }
 
 // handlers returns the commands, by group. Each group has its own file.
@@ -140,7 +140,7 @@ func (s *script) run(t *testing.T, d *datadriven.TestData) string {
 func (s *script) reset(t testing.TB, count, shards int, adapt func(*core.Config)) {
 	s.ids, s.labels, s.tokenOverrides = map[string]core.RequestID{}, map[core.RequestID]string{}, map[string]string{}
 	s.writes = map[core.RequestID]bool{}
-	s.transfers, s.ejected = map[view.LifeID][]uint64{}, map[string]*node{}
+	s.transfers, s.ejected = map[view.IncarnationID][]uint64{}, map[string]*node{}
 	if s.saved == nil {
 		s.saved = map[string][]core.Saved{}
 	}

@@ -116,7 +116,7 @@ func (s *script) fetch(d directive, p *page.Page, source *page.Source) {
 
 // describeOutcome formats the response to a write.
 func describeOutcome(r *core.Response) string {
-	if !r.Status.Tells() {
+	if !r.Status.RevealsState() {
 		return strings.TrimSuffix(r.Status.String()+": "+r.Reason, ": ")
 	}
 	outcome, _ := wire.ReadOutcome(r.Value)

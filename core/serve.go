@@ -118,7 +118,7 @@ func (m *Machine) serve(c *call) {
 		m.list(c)
 		return
 	}
-	if missing, waits := m.configuration.Missing(c.slot, m.store.Have().At(c.slot), c.context.Vector); waits {
+	if missing, waits := m.configuration.Missing(c.slot, m.store.Applied().At(c.slot), c.context.Vector); waits {
 		m.park(c, missing)
 		return
 	}
@@ -171,7 +171,7 @@ func (m *Machine) write(c *call, current *store.Version) {
 		c.confirms = receipts
 	}
 	v, position := m.mint(c, store.Version{
-		Key: c.key, Value: c.value, Deleted: c.op == wire.OpDelete, TTL: c.ttl, Notes: store.Notes{Receipts: receipts}.Encode(),
+		Key: c.key, Value: c.value, Deleted: c.op == wire.OpDelete, TTL: c.ttl, Notes: store.Metadata{Receipts: receipts}.Encode(),
 	})
 	accepted := Accepted{Dot: v.Dot, Life: m.identity.Life, Request: c.request}
 	if c.fromMember() {
@@ -267,8 +267,8 @@ func (m *Machine) park(c *call, missing causal.Dot) {
 // wake runs the calls that were waiting for writes of replica that have now arrived.
 func (m *Machine) wake(replica causal.ReplicaID) {
 	list := m.waiting.listOf(replica)
-	if len(m.store.Have()) == 1 { // the common case: one vector for all slots, so heap order suffices
-		for len(list.calls.Items()) > 0 && m.store.Have().At(list.calls.Items()[0].slot).Covers(list.calls.Items()[0].missing) {
+	if len(m.store.Applied()) == 1 { // the common case: one vector for all slots, so heap order suffices
+		for len(list.calls.Items()) > 0 && m.store.Applied().At(list.calls.Items()[0].slot).Covers(list.calls.Items()[0].missing) {
 			c := list.calls.Items()[0]
 			list.calls.Remove(0)
 			m.proceed(c)
@@ -276,7 +276,7 @@ func (m *Machine) wake(replica causal.ReplicaID) {
 		return
 	}
 	for _, c := range slices.Clone(list.calls.Items()) {
-		if c.waitIndex >= 0 && c.missing.Replica == replica && m.store.Have().At(c.slot).Covers(c.missing) {
+		if c.waitIndex >= 0 && c.missing.Replica == replica && m.store.Applied().At(c.slot).Covers(c.missing) {
 			m.proceed(c)
 		}
 	}

@@ -79,8 +79,8 @@ func (m *Machine) declines(c *call) bool {
 	return m.stopping && c.op.OnKey() && from >= 0 && m.peers[from].release >= release.V030
 }
 
-// MayEnd reports whether a graceful shutdown (InputStop) is complete, so that the process may exit.
-func (m *Machine) MayEnd() bool {
+// CanExit reports whether a graceful shutdown (InputStop) is complete, so that the process may exit.
+func (m *Machine) CanExit() bool {
 	if !m.stopping || m.configuration == nil {
 		return m.stopping
 	}
@@ -103,8 +103,8 @@ func (m *Machine) stillNeeds(member int) bool {
 	return slices.ContainsFunc(m.waiting.timers.Items(), waits) || m.mono-since < m.config.ForwardTimeout && m.lease.isSyncing()
 }
 
-// Alone returns a warning if this node has writes that no other node serves, and "" otherwise.
-func (m *Machine) Alone() string {
+// UnreplicatedWarning returns a warning if this node has writes that no other node serves, and "" otherwise.
+func (m *Machine) UnreplicatedWarning() string {
 	if m.configuration == nil {
 		return ""
 	}
@@ -133,21 +133,21 @@ func (m *Machine) Alone() string {
 	return text
 }
 
-// Needed returns the reason why this node could not rejoin the cluster after losing its disk, or "" if it could.
-func (m *Machine) Needed() string {
+// RejoinWarning returns the reason why this node could not rejoin the cluster after losing its disk, or "" if it could.
+func (m *Machine) RejoinWarning() string {
 	self := consensus.ID(m.identity.Life)
 	if m.configuration == nil || m.self < 0 || len(m.configuration.Members) == 1 {
 		return ""
 	}
 	var away []string
 	up := func(id consensus.ID) bool {
-		i := m.configuration.MemberOf(view.LifeID(id))
+		i := m.configuration.MemberOf(view.IncarnationID(id))
 		if i >= 0 && !m.available(i) {
 			away = append(away, m.addressOf(i))
 		}
 		return i >= 0 && m.available(i)
 	}
-	if m.raft.Spares(self, up) {
+	if m.raft.CanSpare(self, up) {
 		return ""
 	}
 	if len(away) == 0 {
@@ -160,8 +160,8 @@ func (m *Machine) Needed() string {
 // unreplicatedSlots returns the slots in which no other node serves all of this node's writes, and whether a sibling
 // that could take them is up.
 func (m *Machine) unreplicatedSlots() (alone shard.Set, taken bool) {
-	for i := range m.store.Have() {
-		p := &m.store.Have()[i]
+	for i := range m.store.Applied() {
+		p := &m.store.Applied()[i]
 		if left := m.uncoveredSlots(&p.Slots, p.Vector); len(p.Vector) > 0 || m.store.LiveIn(&left) > 0 {
 			alone = alone.Union(&left)
 		}
@@ -175,7 +175,7 @@ func (m *Machine) unreplicatedSlots() (alone shard.Set, taken bool) {
 // checkUnreplicated returns an error if unreplicatedSlots finds slots although nothing was written.
 func (m *Machine) checkUnreplicated() error {
 	written := m.store.Live() > 0
-	for _, p := range m.store.Have() {
+	for _, p := range m.store.Applied() {
 		written = written || len(p.Vector) > 0
 	}
 	if alone, _ := m.unreplicatedSlots(); !written && !alone.IsEmpty() {

@@ -122,8 +122,8 @@ func (c *transferManager) pull(missing causal.Dot, slot shard.Slot, preferred in
 		return
 	}
 	t := &transfer{source: source.member, want: missing, wantSlot: slot}
-	for i := range c.store.Have() {
-		if p := &c.store.Have()[i]; p.Slots.Has(slot) {
+	for i := range c.store.Applied() {
+		if p := &c.store.Applied()[i]; p.Slots.Has(slot) {
 			t.slots = p.Slots.Intersect(&source.slots)
 			t.slots = t.slots.Intersect(&c.complete) // a repair omits writes of retired replica ids, which new slots need
 		}
@@ -132,7 +132,7 @@ func (c *transferManager) pull(missing causal.Dot, slot shard.Slot, preferred in
 	// installed: waiting for the sync is cheaper than fetching its data again.
 	t.have = c.advertised.have.Least(&t.slots)
 	if c.installed > c.advertised.at {
-		t.have, t.after = c.store.Have().Least(&t.slots), c.latest()
+		t.have, t.after = c.store.Applied().Least(&t.slots), c.latest()
 	}
 	c.repair = t
 	c.begin(t)
@@ -225,7 +225,7 @@ func (c *transferManager) retry() {
 			c.pullPart(t)
 		default:
 			c.repair = nil
-			if c.store.Have().At(t.wantSlot).Covers(t.want) {
+			if c.store.Applied().At(t.wantSlot).Covers(t.want) {
 				break
 			}
 			if source := c.sourceFor(t.want, t.wantSlot); source != nil && source.member != t.source {
@@ -248,7 +248,7 @@ func (c *transferManager) retry() {
 // continue, and a cursor from an earlier boot restarts the transfer. Both sides must be in the same epoch, since
 // otherwise one may have retired a replica id that the other's vector names.
 func (c *transferManager) answerPull(from int, epoch uint64, p *wire.Pull) {
-	held := c.store.Have().Slots()
+	held := c.store.Applied().Slots()
 	if epoch != c.configuration.Epoch || p.Slots.IsEmpty() || !held.Contains(&p.Slots) {
 		c.probe(ProbeSlotSet)
 		return
@@ -264,7 +264,7 @@ func (c *transferManager) answerPull(from int, epoch uint64, p *wire.Pull) {
 	cursor := p.Cursor
 	if p.Boot != c.boot || cursor == 0 {
 		state.First = true
-		state.To = c.store.Have().Within(&p.Slots)
+		state.To = c.store.Applied().Within(&p.Slots)
 		state.Keys = c.store.LiveIn(&p.Slots)
 		if p.Full {
 			state.Whole = c.complete.Intersect(&p.Slots)

@@ -91,7 +91,7 @@ func (c *transferManager) split(t *transfer, last []store.Version) {
 
 // updateBackoff counts consecutive repairs that brought nothing.
 func (c *transferManager) updateBackoff(t *transfer) {
-	if t.staged.Len() > 0 || !c.store.Have().CoversAll(t.staged.To()) {
+	if t.staged.Len() > 0 || !c.store.Applied().CoversAll(t.staged.To()) {
 		c.emptyRepairs, c.backoffUntil = 0, 0
 	} else {
 		c.emptyRepairs, c.backoffUntil = c.emptyRepairs+1, c.mono+c.config.HeartbeatInterval/4
@@ -148,8 +148,8 @@ func (c *transferManager) install(t *transfer) {
 	if c.host.detectDataLoss(to) {
 		return
 	}
-	had := c.store.Have().At(t.wantSlot).Covers(t.want)
-	if c.store.Have().CoversAll(to) && t.staged.Len() == 0 && !t.full {
+	had := c.store.Applied().At(t.wantSlot).Covers(t.want)
+	if c.store.Applied().CoversAll(to) && t.staged.Len() == 0 && !t.full {
 		return
 	}
 	position := c.markDirty()
@@ -290,8 +290,8 @@ func (c *transferManager) missingFinalWrite() (missing causal.Dot, slot shard.Sl
 		a := &c.configuration.Assignments[i]
 		for j := range a.Finals { // empty until the replica id is closed and its final is known
 			f := &a.Finals[j]
-			for k := range c.store.Have() {
-				p := &c.store.Have()[k]
+			for k := range c.store.Applied() {
+				p := &c.store.Applied()[k]
 				common := p.Slots.Intersect(&f.Slots)
 				common = common.Intersect(&c.complete)
 				common = common.Intersect(&c.active)

@@ -42,7 +42,7 @@ func TestCopyEndsWhileClientsWrite(t *testing.T) {
 			serves := func() bool {
 				configuration := c.nodes["n1"].machine.Configuration()
 				for _, a := range configuration.Assignments {
-					if a.Stage == view.Serving && a.Life == c.nodes["n6"].machine.Life() {
+					if a.Stage == view.Serving && a.Life == c.nodes["n6"].machine.Incarnation() {
 						return true
 					}
 				}

@@ -45,7 +45,7 @@ func (m *Machine) tick() {
 // detectFailures marks silent members as down. After a pause of this node, it gives them time to be heard first.
 func (m *Machine) detectFailures() {
 	if m.mono-m.lastStepAt > m.config.SuspectAfter/2 {
-		m.detector.Excuse(m.mono)
+		m.detector.ExtendDeadlines(m.mono)
 	}
 	m.expired = m.detector.Expire(m.self, m.mono, m.expired[:0])
 	for _, member := range m.expired {

@@ -102,7 +102,7 @@ func (c *collector) nextWatermark() causal.Context {
 	}
 	next := causal.Context{Epoch: c.configuration.Epoch, Clock: c.promise()}
 	for i := range c.configuration.Members {
-		member, have := &c.configuration.Members[i], c.store.Have()
+		member, have := &c.configuration.Members[i], c.store.Applied()
 		if member.Life == 0 {
 			continue
 		}
@@ -130,7 +130,7 @@ func (c *collector) allCover(vector causal.Vector) bool {
 }
 
 func (c *collector) memberCovers(member int, vector causal.Vector) bool {
-	have := c.store.Have() // the watermark is persisted after these writes
+	have := c.store.Applied() // the watermark is persisted after these writes
 	if member != c.self {
 		have = c.peers[member].report.Have
 	}

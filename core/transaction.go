@@ -283,7 +283,7 @@ func (e *internalTask) decide(proposal *hidden.Decision, context causal.Context,
 func (e *internalTask) settle(key string, a hidden.Attempt, at hlc.Time, context causal.Context, copies Copies, then func(result)) {
 	step := &hidden.Step{Kind: hidden.Settle, Attempt: a, At: at}
 	e.issue(internalRequest{key: key, step: step, context: context, copies: copies}, func(r result) {
-		if r.status.Tells() || !e.retry(func() { e.settle(key, a, at, context, copies, then) }) {
+		if r.status.RevealsState() || !e.retry(func() { e.settle(key, a, at, context, copies, then) }) {
 			then(r)
 		}
 	})

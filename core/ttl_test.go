@@ -27,7 +27,7 @@ func TestExpiredKeysAreForgotten(t *testing.T) {
 			c.restart("n2")
 			c.advance(10 * time.Minute)
 			for _, name := range c.names {
-				if f := c.nodes[name].machine.Figures(); f.Keys > 0 || f.Tombstones > 0 {
+				if f := c.nodes[name].machine.Stats(); f.Keys > 0 || f.Tombstones > 0 {
 					t.Errorf("10 minutes later %s has %d keys and %d tombstones, kept for %q %q", name, f.Keys, f.Tombstones, f.KeptFor, f.KeptWhy)
 				}
 			}

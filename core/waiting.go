@@ -283,7 +283,7 @@ func (m *Machine) checkParked() error {
 		case c.state != callParked:
 		case m.stopping && !c.fromRestore():
 			return fmt.Errorf("a call for %q waits here for what it depends on, and this node stops", c.key)
-		case c.waitIndex >= 0 && m.store.Have().At(c.slot).Covers(c.missing):
+		case c.waitIndex >= 0 && m.store.Applied().At(c.slot).Covers(c.missing):
 			return fmt.Errorf("a call for %q waits for the write %s, which is here", c.key, c.missing)
 		case c.waitIndex < 0 && (!m.postponed || m.acceptsWrites()) && c.ttl == 0 && c.hold == nil && max(c.epoch, c.context.Epoch) <= m.configuration.Epoch:
 			return fmt.Errorf("a call for %q waits for this node to be back, or for the configuration of epoch %d: it is, and that of epoch %d is in force",

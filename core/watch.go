@@ -122,7 +122,7 @@ func (a *changesPart) add(v *store.Version) bool {
 // coverage returns the encoded vector that this node covers in all relevant slots of its shard.
 func (l *lister) coverage() []byte {
 	var least causal.Vector
-	have := l.store.Have()
+	have := l.store.Applied()
 	for i := range have {
 		if !have[i].Slots.Intersects(&l.home.Slots) {
 			continue

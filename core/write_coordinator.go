@@ -177,7 +177,7 @@ func (w *writing) apply() {
 func (w *writing) applied(r result) {
 	w.pending, w.doubt = 0, w.doubt || r.status == wire.StatusUnknown
 	switch {
-	case r.status.Tells():
+	case r.status.RevealsState():
 		w.tell(r)
 	case r.status == wire.StatusReused || !w.doubt:
 		w.answer(r)

@@ -177,7 +177,7 @@ func (m *Machine) markOf(c *call) merge.Mark {
 // applyChange writes the key of a call, and keeps the answer if the call has an id.
 func (m *Machine) applyChange(c *call, current *store.Version, next store.Version, effect wire.Effect) {
 	receipt := hidden.Receipt{ID: c.step.ID, Print: c.step.Print, Clock: m.minTimestamp(c), Effect: effect}
-	notes, hasID := next.Noted(), receipt.ID != hidden.ID{}
+	notes, hasID := next.Metadata(), receipt.ID != hidden.ID{}
 	notes.Receipts = m.unrecorded(c, current)
 	if hasID && c.when.Asked {
 		notes.Receipts = hidden.AppendReceipt(notes.Receipts[:len(notes.Receipts):len(notes.Receipts)], &receipt)
@@ -203,7 +203,7 @@ func (m *Machine) prepare(c *call, current *store.Version, next store.Version, e
 		current, _ = m.writeAnew(c, current)
 		c.follow(current.Context)
 	}
-	notes := next.Noted()
+	notes := next.Metadata()
 	notes.Joint, notes.Receipts = intent.Nonce, m.unrecorded(c, current)
 	if c.when.Asked && !m.mayBeOvertaken(current) {
 		c.confirms = notes.Receipts

@@ -122,7 +122,7 @@ func TestStarting(t *testing.T) {
 
 // TestReadyAfterRestore checks that a node serves during a restore, but is not ready until it ends.
 func TestReadyAfterRestore(t *testing.T) {
-	m := &fakeMachine{configuration: bootstrapConfig(1, testAddress, "a:1", "b:1"), figures: core.Figures{Restored: 40_000, ToRestore: 1_000_000}}
+	m := &fakeMachine{configuration: bootstrapConfig(1, testAddress, "a:1", "b:1"), figures: core.Stats{Restored: 40_000, ToRestore: 1_000_000}}
 	n := fakeNode(t, m, Config{})
 	if w := do(n.Handler(), "GET", readyPath, ""); w.Code != 503 || !strings.Contains(w.Body.String(), "Node is restoring: 40,000 of 1,000,000 keys are in the store") {
 		t.Errorf("%d %s", w.Code, w.Body)
@@ -130,7 +130,7 @@ func TestReadyAfterRestore(t *testing.T) {
 	if s := n.Status(); !s.Serving || s.Obstacle != "" || s.Restored != 40_000 || s.ToRestore != 1_000_000 {
 		t.Errorf("%+v", s)
 	}
-	m.figures = core.Figures{}
+	m.figures = core.Stats{}
 	if w := do(n.Handler(), "GET", readyPath, ""); w.Code != 200 {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}

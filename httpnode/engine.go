@@ -67,7 +67,7 @@ type engine struct {
 	wasReady     bool
 	exitAllowed  chan struct{} // closed when a stopping node may exit
 	mayExit      bool
-	unreplicated string // Machine.Alone when mayExit was set; later writes are replicated, if not yet confirmed
+	unreplicated string // Machine.UnreplicatedWarning when mayExit was set; later writes are replicated, if not yet confirmed
 	stopping     bool
 	halted       chan struct{} // closed when fault is set
 

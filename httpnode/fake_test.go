@@ -25,7 +25,7 @@ type fakeMachine struct {
 	obstacle      string
 	position      core.Position
 	have          causal.Coverage
-	figures       core.Figures
+	figures       core.Stats
 	down          int // index of the member that is down
 }
 
@@ -39,24 +39,24 @@ func (m *fakeMachine) Step(input core.Input, out *core.Output) {
 
 func (m *fakeMachine) Configuration() *view.Configuration { return m.configuration }
 
-func (m *fakeMachine) Obstacle() string { return m.obstacle }
+func (m *fakeMachine) NotServingReason() string { return m.obstacle }
 
-func (m *fakeMachine) Unready() string { return m.obstacle }
+func (m *fakeMachine) NotReadyReason() string { return m.obstacle }
 
-func (m *fakeMachine) MayEnd() bool { return true }
+func (m *fakeMachine) CanExit() bool { return true }
 
-func (m *fakeMachine) Alone() string  { return "" }
-func (m *fakeMachine) Needed() string { return "" }
+func (m *fakeMachine) UnreplicatedWarning() string { return "" }
+func (m *fakeMachine) RejoinWarning() string       { return "" }
 
-func (m *fakeMachine) Life() view.LifeID { return 0xABC }
+func (m *fakeMachine) Incarnation() view.IncarnationID { return 0xABC }
 
 func (m *fakeMachine) Replica() causal.ReplicaID { return 2 }
 
 func (m *fakeMachine) Shard() shard.ID { return 1 }
 
-func (m *fakeMachine) Have() causal.Coverage { return m.have }
+func (m *fakeMachine) Applied() causal.Coverage { return m.have }
 
-func (m *fakeMachine) Figures() core.Figures { return m.figures }
+func (m *fakeMachine) Stats() core.Stats { return m.figures }
 
 func (m *fakeMachine) Up(member int) bool { return member != m.down }
 
@@ -163,11 +163,11 @@ func (l *manualLog) Close() error {
 
 // bootstrapConfig returns the initial configuration for the addresses and the number of shards.
 func bootstrapConfig(shards int, addresses ...string) *view.Configuration {
-	f := view.Founding{ShardCount: shards}
+	f := view.BootstrapProposal{ShardCount: shards}
 	for i, address := range addresses {
-		f.Founders = append(f.Founders, view.Founder{Address: address, Life: view.LifeID(i + 1)})
+		f.Founders = append(f.Founders, view.InitialMember{Address: address, Life: view.IncarnationID(i + 1)})
 	}
-	return view.Found(f)
+	return view.InitialConfiguration(f)
 }
 
 // heartbeat returns an empty heartbeat with epoch n.

@@ -306,7 +306,7 @@ func TestFloodOfForwarded(t *testing.T) {
 	})
 	f.untilRefused(total - holds)
 	if got := node.engine.snapshot(); got.Waiting != holds || got.Outstanding < holds || got.Parked != 0 {
-		t.Errorf("%+v; want %d requests to wait for another shard", got.Figures, holds)
+		t.Errorf("%+v; want %d requests to wait for another shard", got.Stats, holds)
 	}
 	f.end()
 	f.wantAll(total, total-holds, func(answer string) bool { return answer == "given up" })

@@ -93,7 +93,7 @@ func (f *follower) asOf(before time.Time) time.Time {
 func (e *engine) silence() (ofMost, ofShard time.Duration) {
 	e.inspect(func(m machine) {
 		c := m.Configuration()
-		if c == nil || m.Obstacle() != "" {
+		if c == nil || m.NotServingReason() != "" {
 			return
 		}
 		var all []time.Duration

@@ -46,7 +46,7 @@ func (n *Node) unready() (text string) {
 	if n.leaving.Load() {
 		return clientMessage(errClosed)
 	}
-	n.engine.inspect(func(m machine) { text = cmp.Or(n.engine.rejectedByPeers(m), m.Unready()) })
+	n.engine.inspect(func(m machine) { text = cmp.Or(n.engine.rejectedByPeers(m), m.NotReadyReason()) })
 	return cmp.Or(text, n.restoring())
 }
 
@@ -67,7 +67,7 @@ func (n *Node) ready(w http.ResponseWriter, r *http.Request, _ httprouter.Params
 // served, but keys may be missing.
 func (n *Node) restoring() (text string) {
 	n.engine.inspect(func(m machine) {
-		if f := m.Figures(); f.ToRestore > 0 {
+		if f := m.Stats(); f.ToRestore > 0 {
 			text = fmt.Sprintf("Node is restoring: %s of %s keys are in the store", words.Grouped(f.Restored), words.Grouped(f.ToRestore))
 		}
 	})
@@ -79,6 +79,6 @@ func (e *engine) notServingReason() (text string) {
 	if err := e.err(); err != nil {
 		return stoppedReason(err)
 	}
-	e.inspect(func(m machine) { text = m.Obstacle() })
+	e.inspect(func(m machine) { text = m.NotServingReason() })
 	return text
 }

@@ -13,18 +13,18 @@ import (
 type machine interface {
 	Step(input core.Input, output *core.Output)
 	Configuration() *view.Configuration
-	Obstacle() string
-	Unready() string
-	MayEnd() bool
-	Alone() string
-	Needed() string
+	NotServingReason() string
+	NotReadyReason() string
+	CanExit() bool
+	UnreplicatedWarning() string
+	RejoinWarning() string
 
 	// For stats.
-	Life() view.LifeID
+	Incarnation() view.IncarnationID
 	Replica() causal.ReplicaID
 	Shard() shard.ID
-	Have() causal.Coverage
-	Figures() core.Figures
+	Applied() causal.Coverage
+	Stats() core.Stats
 	Up(member int) bool
 	Silent(member int) time.Duration
 	Unconfirmed(member int) uint64

@@ -30,7 +30,7 @@ func monitoredNode(t *testing.T, config Config, onStep func(core.Input, *core.Ou
 			{Slots: first, Vector: causal.Vector{{Replica: 1, Seq: 7}, {Replica: 2, Seq: 9}}},
 			{Slots: shard.Initial(2).SlotsOf(2), Vector: causal.Vector{{Replica: 2, Seq: 11}, {Replica: 3, Seq: 4}}},
 		},
-		figures: core.Figures{
+		figures: core.Stats{
 			Keys: 5, Tombstones: 2, KeptFor: "b:1", KeptWhy: "is down", Waiting: 4, WaitingBytes: 100, Parked: 3, Outstanding: 1, Held: 6, Copying: true, ClockLead: 90 * time.Second,
 			Progress: core.Progress{Phase: core.PhaseCopying, Moved: 8, ToMove: 11}, Voters: 3, VotersUp: 2, Leader: testAddress,
 		},

@@ -22,7 +22,7 @@ func (k *keyHandler) run(w http.ResponseWriter, r *http.Request, o *keyRequest) 
 	c = k.engine.pool.take()
 	k.engine.exchange(r.Context(), c, core.Request{Op: wire.OpChange, Value: wire.AppendWrite(text, &o.Write), Tokens: o.request.Tokens, Copies: o.request.Copies})
 	response := &c.response
-	if response.Status.Tells() {
+	if response.Status.RevealsState() {
 		var err error
 		if outcome, err = wire.ReadOutcome(response.Value); err != nil || !outcomeMatches(&outcome, o.Changes) {
 			outcome, response.Status = wire.Outcome{}, wire.StatusUnknown

@@ -49,7 +49,7 @@ func (p *powerCutLog) Append(forget bool, records []core.Record, position core.P
 
 // identity is the state that must survive a power failure.
 type identity struct {
-	life    view.LifeID
+	life    view.IncarnationID
 	replica causal.ReplicaID
 }
 
@@ -128,7 +128,7 @@ func (c *host) serves(t *testing.T) {
 }
 
 func (c *host) identity() (id identity) {
-	c.node.engine.inspect(func(m machine) { id = identity{m.Life(), m.Replica()} })
+	c.node.engine.inspect(func(m machine) { id = identity{m.Incarnation(), m.Replica()} })
 	return id
 }
 

@@ -73,7 +73,7 @@ func (n *Node) startRecording(records []core.Record, position core.Position) err
 
 // recordOutput records the output of a step. If the recording fails, it ends and the node keeps running.
 func (e *engine) recordOutput() {
-	e.recording.Output(&e.output, e.machine.Have())
+	e.recording.Output(&e.output, e.machine.Applied())
 	if err := e.recording.Err(); err != nil {
 		file := e.recording
 		e.recording = nil

@@ -40,14 +40,14 @@ func (n *Node) stopGracefully() {
 	n.engine.inspect(func(m machine) {
 		alone := n.engine.unreplicated
 		if !n.engine.mayExit {
-			alone = m.Alone()
+			alone = m.UnreplicatedWarning()
 		}
 		if alone != "" && n.config.Machine.Volatile {
 			n.logger.Error("the node keeps nothing on disk, so that some of its keys are lost", "reason", alone)
 		} else if alone != "" {
 			n.logger.Warn("some of what the node has is on its disk alone", "reason", alone)
 		}
-		if needed := m.Needed(); needed != "" {
+		if needed := m.RejoinWarning(); needed != "" {
 			n.logger.Warn("the store cannot take this node back without its disk", "reason", needed)
 		}
 	})
@@ -80,12 +80,12 @@ func (e *engine) wait(done <-chan struct{}, most time.Duration) {
 
 // signalWaiters closes the channels ready and exitAllowed once their conditions hold.
 func (e *engine) signalWaiters() {
-	if !e.wasReady && e.machine.Unready() == "" && e.rejectedByPeers(e.machine) == "" {
+	if !e.wasReady && e.machine.NotReadyReason() == "" && e.rejectedByPeers(e.machine) == "" {
 		e.wasReady = true
 		close(e.ready)
 	}
-	if e.stopping && !e.mayExit && e.machine.MayEnd() {
-		e.mayExit, e.unreplicated = true, e.machine.Alone()
+	if e.stopping && !e.mayExit && e.machine.CanExit() {
+		e.mayExit, e.unreplicated = true, e.machine.UnreplicatedWarning()
 		close(e.exitAllowed)
 	}
 }

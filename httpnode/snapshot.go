@@ -16,7 +16,7 @@ import (
 // snapshot is a node's view of itself and the other members at one instant.
 type snapshot struct {
 	notServing string // the reason; "" while serving
-	life       view.LifeID
+	life       view.IncarnationID
 	cluster    token.ClusterID // this and the next fields are zero before bootstrap
 	epoch      uint64
 	replica    causal.ReplicaID
@@ -25,7 +25,7 @@ type snapshot struct {
 	have       causal.Vector // the applied vector; see covered
 	members    []memberStats
 
-	core.Figures
+	core.Stats
 	engineStats
 	position, durable core.Position
 	held              int // outputs that wait for the log
@@ -52,7 +52,7 @@ func (e *engine) snapshot() snapshot {
 	var s snapshot
 	e.inspect(func(m machine) {
 		s = snapshot{
-			notServing: m.Obstacle(), life: m.Life(), Figures: m.Figures(), engineStats: e.stats,
+			notServing: m.NotServingReason(), life: m.Incarnation(), Stats: m.Stats(), engineStats: e.stats,
 			position: e.position, durable: e.durable, held: len(e.replies) + len(e.sends), space: e.space, memory: e.memory,
 			recorded: e.recording != nil,
 		}
@@ -62,7 +62,7 @@ func (e *engine) snapshot() snapshot {
 			return
 		}
 		s.cluster, s.epoch, s.shards = configuration.Cluster, configuration.Epoch, len(configuration.Shards)
-		s.replica, s.shard, s.have = m.Replica(), m.Shard(), covered(m.Have())
+		s.replica, s.shard, s.have = m.Replica(), m.Shard(), covered(m.Applied())
 		for i, member := range configuration.Members {
 			s.members = append(s.members, memberStats{
 				Member: member, state: stateOf(configuration, i), up: m.Up(i), silent: m.Silent(i), unconfirmed: m.Unconfirmed(i), full: m.Full(i),

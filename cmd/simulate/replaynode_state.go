@@ -27,10 +27,10 @@ type state struct {
 
 func (r *replay) state() *state {
 	m := r.player.Machine
-	figures := m.Figures()
+	figures := m.Stats()
 	s := &state{
-		At: time.UnixMilli(r.player.Input.Wall).UTC(), Obstacle: m.Obstacle(), Replica: uint32(m.Replica()),
-		Keys: figures.Keys, Deleted: figures.Tombstones, Have: m.Have().String(),
+		At: time.UnixMilli(r.player.Input.Wall).UTC(), Obstacle: m.NotServingReason(), Replica: uint32(m.Replica()),
+		Keys: figures.Keys, Deleted: figures.Tombstones, Have: m.Applied().String(),
 	}
 	if m.Shard() != 0 {
 		s.Shard = m.Shard().String()

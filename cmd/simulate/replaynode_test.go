@@ -45,7 +45,7 @@ func newPair(t *testing.T, dir string) *pair {
 	for range 50 {
 		p.advance(100 * time.Millisecond)
 	}
-	if obstacle := p.nodes["a:1"].Obstacle(); obstacle != "" {
+	if obstacle := p.nodes["a:1"].NotServingReason(); obstacle != "" {
 		t.Fatal(obstacle)
 	}
 	return p
@@ -76,7 +76,7 @@ func (p *pair) step(address string, in core.Input) {
 	}
 	p.nodes[address].Step(in, &out)
 	if address == "a:1" {
-		p.file.Output(&out, p.nodes[address].Have())
+		p.file.Output(&out, p.nodes[address].Applied())
 	}
 	p.inFlight = append(p.inFlight, out.Sends...)
 	for _, r := range out.Replies {

@@ -229,7 +229,7 @@ func (w *world) notifyDeath() bool {
 	if s == nil || len(w.dead) == 0 {
 		return false
 	}
-	w.bury(s, w.dead[max(0, len(w.dead)-1-w.dice.roll(4, "death"))])
+	w.markDead(s, w.dead[max(0, len(w.dead)-1-w.dice.roll(4, "death"))])
 	return true
 }
 

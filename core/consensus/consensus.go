@@ -160,12 +160,12 @@ type Status struct {
 
 // Log is one member's replica of the log. Create one with New.
 type Log struct {
-	config      Config
-	node        *raft.RawNode
-	storage     storage
-	dirty       bool     // something has happened since the last Ready
-	booted      Output   // output produced by New
-	buryRecords []Record // pending records from Bury and Exhume
+	config       Config
+	node         *raft.RawNode
+	storage      storage
+	dirty        bool     // something has happened since the last Ready
+	booted       Output   // output produced by New
+	deathRecords []Record // pending records from MarkDead and UnmarkDead
 
 	status  Status
 	vote    ID
@@ -271,15 +271,15 @@ func (l *Log) ready(out *Output) {
 		out.Installed, out.Committed = b.Installed, append(out.Committed, b.Committed...)
 		l.booted = Output{}
 	}
-	out.Records = append(out.Records, l.buryRecords...)
-	l.buryRecords = nil
+	out.Records = append(out.Records, l.deathRecords...)
+	l.deathRecords = nil
 	l.drain(out)
 }
 
 // drain takes all work from the library and immediately reports it as done. The package comment explains why that is
 // safe.
 func (l *Log) drain(out *Output) {
-	l.agreeForBuried()
+	l.agreeForDead()
 	l.settle()
 	for l.node.HasReady() {
 		work := l.node.Ready()
@@ -289,7 +289,7 @@ func (l *Log) drain(out *Output) {
 			out.Installed, out.Committed = l.storage.snapshot.Snapshot, out.Committed[:0]
 			l.backlog = 0
 			l.adoptSnapshot()
-			out.Records = l.storage.pruneBuried(l.member, out.Records)
+			out.Records = l.storage.pruneDead(l.member, out.Records)
 		}
 		if len(work.Entries) > 0 {
 			out.Records = l.storage.append(work.Entries, out.Records)
@@ -299,7 +299,7 @@ func (l *Log) drain(out *Output) {
 		}
 		l.requestPendingVotes(work.Messages, out)
 		for _, m := range work.Messages {
-			if l.Buried(ID(m.GetTo())) {
+			if l.IsDead(ID(m.GetTo())) {
 				continue
 			}
 			l.scratch = appendMessage(l.scratch[:0], m)
@@ -310,7 +310,7 @@ func (l *Log) drain(out *Output) {
 		}
 		l.node.Advance(work)
 		l.observe()
-		l.agreeForBuried()
+		l.agreeForDead()
 		l.settle()
 	}
 	l.updateLost()
@@ -337,7 +337,7 @@ func (l *Log) apply(e *pb.Entry, out *Output) {
 			l.status.Settled, l.settling = false, false
 		}
 		if change.GetType() == pb.ConfChangeRemoveNode {
-			out.Records = l.storage.pruneBuried(func(id ID) bool { return id != ID(change.GetNodeId()) }, out.Records)
+			out.Records = l.storage.pruneDead(func(id ID) bool { return id != ID(change.GetNodeId()) }, out.Records)
 		}
 	}
 }

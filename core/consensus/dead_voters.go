@@ -9,43 +9,43 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// Bury marks an incarnation as dead. The caller must be certain: either a new incarnation has replaced it after data
-// loss, or an entry of this log has ended it. The log then ignores its messages, even after a restart. If half of the
-// voters are buried, the log continues without them; see the package comment. Bury has no effect on this node itself,
-// or on a node that is not known to be a member.
-func (l *Log) Bury(id ID) {
+// MarkDead marks an incarnation as dead. The caller must be certain: either a new incarnation has replaced it after
+// data loss, or an entry of this log has ended it. The log then ignores its messages, even after a restart. If half of
+// the voters are marked as dead, the log continues without them; see the package comment. MarkDead has no effect on
+// this node itself, or on a node that is not known to be a member.
+func (l *Log) MarkDead(id ID) {
 	if id == l.config.Self || !l.member(id) {
 		return
 	}
-	if at, found := slices.BinarySearch(l.storage.buried, id); !found {
-		l.storage.buried = slices.Insert(l.storage.buried, at, id)
-		l.buryRecords = append(l.buryRecords, deathRecord(id))
+	if at, found := slices.BinarySearch(l.storage.dead, id); !found {
+		l.storage.dead = slices.Insert(l.storage.dead, at, id)
+		l.deathRecords = append(l.deathRecords, deathRecord(id))
 		l.dirty = true
 	}
 }
 
-// Buried reports whether an incarnation has been marked as dead and is still a member of the log.
-func (l *Log) Buried(id ID) bool {
-	_, found := slices.BinarySearch(l.storage.buried, id)
+// IsDead reports whether an incarnation has been marked as dead and is still a member of the log.
+func (l *Log) IsDead(id ID) bool {
+	_, found := slices.BinarySearch(l.storage.dead, id)
 	return found
 }
 
-// Exhume undoes Bury for an incarnation that has returned because its disk was restored. It takes part again as if it
-// had only been down.
-func (l *Log) Exhume(id ID) {
-	if at, found := slices.BinarySearch(l.storage.buried, id); found {
-		l.storage.buried = slices.Delete(l.storage.buried, at, at+1)
-		l.buryRecords = append(l.buryRecords, Record{Key: deathKey(id)})
+// UnmarkDead undoes MarkDead for an incarnation that has returned because its disk was restored. It takes part again as
+// if it had only been down.
+func (l *Log) UnmarkDead(id ID) {
+	if at, found := slices.BinarySearch(l.storage.dead, id); found {
+		l.storage.dead = slices.Delete(l.storage.dead, at, at+1)
+		l.deathRecords = append(l.deathRecords, Record{Key: deathKey(id)})
 		l.dirty = true
 	}
 }
 
-// Decides reports whether the voters for which up is true can commit an entry, if they can reach each other. Buried
+// HasQuorum reports whether the voters for which up is true can commit an entry, if they can reach each other. Dead
 // voters never count as up.
-func (l *Log) Decides(up func(ID) bool) bool {
+func (l *Log) HasQuorum(up func(ID) bool) bool {
 	count := 0
 	for _, id := range l.status.Voters {
-		if !l.Buried(id) && up(id) {
+		if !l.IsDead(id) && up(id) {
 			count++
 		}
 	}
@@ -56,12 +56,12 @@ func (l *Log) Decides(up func(ID) bool) bool {
 	return len(rest) > 0 && !slices.ContainsFunc(rest, func(id ID) bool { return !up(id) })
 }
 
-// Spares reports whether the voters for which up is true could commit an entry if the given incarnation lost its
+// CanSpare reports whether the voters for which up is true could commit an entry if the given incarnation lost its
 // data.
-func (l *Log) Spares(life ID, up func(ID) bool) bool {
+func (l *Log) CanSpare(life ID, up func(ID) bool) bool {
 	rest, present := 0, 0
 	for _, id := range l.status.Voters {
-		if id == life || l.Buried(id) {
+		if id == life || l.IsDead(id) {
 			continue
 		}
 		rest++
@@ -76,7 +76,7 @@ func (l *Log) Spares(life ID, up func(ID) bool) bool {
 func (l *Log) updateLost() {
 	dead := 0
 	for _, id := range l.status.Voters {
-		if l.Buried(id) {
+		if l.IsDead(id) {
 			dead++
 		}
 	}
@@ -84,22 +84,22 @@ func (l *Log) updateLost() {
 	l.status.Lost = 2*dead > len(l.status.Voters) || dead > 0 && 2*dead == len(l.status.Voters) && len(rest) == 0
 }
 
-// halves returns the buried half of the voters and the rest, which can decide if they are unanimous. Both are nil
-// unless exactly half are buried. With fewer, a majority remains. With more, no survivor may know of some committed
+// halves returns the dead half of the voters and the rest, which can decide if they are unanimous. Both are nil unless
+// exactly half are marked as dead. With fewer, a majority remains. With more, no survivor may know of some committed
 // entry.
 func (l *Log) halves() (dead, rest []ID) {
-	if len(l.storage.buried) == 0 || !l.status.Settled {
+	if len(l.storage.dead) == 0 || !l.status.Settled {
 		return nil, nil
 	}
-	return split(l.status.Voters, l.nextVoters(), l.Buried)
+	return split(l.status.Voters, l.nextVoters(), l.IsDead)
 }
 
 // split computes halves from the current voters, and the next voters after a change in the log that may or may not be
 // committed. The result must be safe in both cases: rest includes the survivors of both sets, and at least half of
 // each set must survive.
-func split(voters, next []ID, buried func(ID) bool) (dead, rest []ID) {
+func split(voters, next []ID, isDead func(ID) bool) (dead, rest []ID) {
 	for _, id := range voters {
-		if buried(id) {
+		if isDead(id) {
 			dead = append(dead, id)
 		} else {
 			rest = append(rest, id)
@@ -111,7 +111,7 @@ func split(voters, next []ID, buried func(ID) bool) (dead, rest []ID) {
 	gone := 0
 	for _, id := range next {
 		switch {
-		case buried(id):
+		case isDead(id):
 			gone++
 		case !slices.Contains(rest, id):
 			rest = append(rest, id)
@@ -157,8 +157,8 @@ func (l *Log) recordVote(m *pb.Message) {
 	}
 }
 
-// agreeForBuried makes the buried half of the voters agree to everything that all other voters agree to.
-func (l *Log) agreeForBuried() {
+// agreeForDead makes the dead half of the voters agree to everything that all other voters agree to.
+func (l *Log) agreeForDead() {
 	dead, rest := l.halves()
 	if len(dead) == 0 {
 		return
@@ -195,9 +195,9 @@ func (l *Log) acknowledge(dead, rest []ID) {
 	}
 }
 
-// heartbeatForBuried responds to heartbeats on behalf of the buried half if all other voters are alive, so that this
+// heartbeatForDead responds to heartbeats on behalf of the dead half if all other voters are alive, so that this
 // leader does not step down.
-func (l *Log) heartbeatForBuried() {
+func (l *Log) heartbeatForDead() {
 	dead, rest := l.halves()
 	if !slices.ContainsFunc(rest, func(id ID) bool { return !l.alive(id) }) {
 		l.stepAs(dead, pb.MsgHeartbeatResp, l.status.Term, 0)
@@ -213,7 +213,7 @@ func (l *Log) stepAs(dead []ID, kind pb.MessageType, term, index uint64) {
 }
 
 // requestPendingVotes also sends vote requests to nodes that an uncommitted entry may already have made voters. When
-// half of the voters are buried, these must agree too.
+// half of the voters are marked as dead, these must agree too.
 func (l *Log) requestPendingVotes(requests []*pb.Message, out *Output) {
 	_, rest := l.halves()
 	at := slices.IndexFunc(requests, func(m *pb.Message) bool {

@@ -16,7 +16,7 @@ func (w *world) loseDataAndNotify(victims ...*slot) {
 	}
 	for _, s := range w.slots {
 		if s.log != nil {
-			w.bury(s, w.dead...)
+			w.markDead(s, w.dead...)
 		}
 	}
 }
@@ -59,7 +59,7 @@ func TestHalfForgets(t *testing.T) {
 	}
 }
 
-// TestOtherHalfIsUnanimous checks that both elections and commits need every voter outside the buried half.
+// TestOtherHalfIsUnanimous checks that both elections and commits need every voter outside the dead half.
 func TestOtherHalfIsUnanimous(t *testing.T) {
 	w := newCluster(t, 4, 100)
 	leader := w.leader()
@@ -82,7 +82,7 @@ func TestOtherHalfIsUnanimous(t *testing.T) {
 		}
 	}
 	both := func(id consensus.ID) bool { return id == leader.life || id == other.life }
-	if !leader.log.Decides(both) || leader.log.Decides(func(id consensus.ID) bool { return id != other.life }) {
+	if !leader.log.HasQuorum(both) || leader.log.HasQuorum(func(id consensus.ID) bool { return id != other.life }) {
 		t.Error("who decides is not who is left")
 	}
 	w.lost = nil
@@ -97,7 +97,7 @@ func TestMoreThanHalfIsLost(t *testing.T) {
 	w.runFor(election)
 	w.loseDataAndNotify(w.others(leader)...)
 	w.runFor(20 * election)
-	if status := leader.log.Status(); leader.log.Leading() || !status.Lost || leader.log.Decides(func(consensus.ID) bool { return true }) {
+	if status := leader.log.Status(); leader.log.Leading() || !status.Lost || leader.log.HasQuorum(func(consensus.ID) bool { return true }) {
 		t.Errorf("one of four goes on: %+v", status)
 	}
 	// Nor can a learner replace the only voter.
@@ -202,14 +202,14 @@ func TestPendingVoterIsAsked(t *testing.T) {
 	w.heal()
 }
 
-// TestDeathIsOnRecord checks that Bury survives a restart.
+// TestDeathIsOnRecord checks that MarkDead survives a restart.
 func TestDeathIsOnRecord(t *testing.T) {
 	w := newCluster(t, 2, 100)
 	leader := w.leader()
 	w.runFor(election)
 	s := w.others(leader)[0]
 	w.loseData(leader)
-	w.bury(s, w.dead...)
+	w.markDead(s, w.dead...)
 	w.sync(s, len(s.unsynced))
 	w.stop(s)
 	w.boot(s)
@@ -224,8 +224,8 @@ func TestDeathIsOnRecord(t *testing.T) {
 	}
 }
 
-// TestBuriedReturns checks that messages from a buried incarnation are ignored if it returns with its old disk.
-func TestBuriedReturns(t *testing.T) {
+// TestDeadVoterReturns checks that messages from a dead incarnation are ignored if it returns with its old disk.
+func TestDeadVoterReturns(t *testing.T) {
 	w := newCluster(t, 2, 100)
 	leader := w.leader()
 	s := w.others(leader)[0]
@@ -242,13 +242,13 @@ func TestBuriedReturns(t *testing.T) {
 	}
 	w.loseDataAndNotify(leader)
 	if result := s.log.Step(beat.from, beat.payload); result != consensus.Ignored {
-		t.Errorf("a message of the buried: %d", result)
+		t.Errorf("a message from a dead voter: %d", result)
 	}
 }
 
-// TestBuriedHalfKeepsTheLeader checks that a leader that hears from the surviving half keeps leading while the dead
+// TestDeadHalfKeepsTheLeader checks that a leader that hears from the surviving half keeps leading while the dead
 // voters are still members.
-func TestBuriedHalfKeepsTheLeader(t *testing.T) {
+func TestDeadHalfKeepsTheLeader(t *testing.T) {
 	w := newCluster(t, 4, 100)
 	leader := w.leader()
 	w.runFor(election)
@@ -262,7 +262,7 @@ func TestBuriedHalfKeepsTheLeader(t *testing.T) {
 	}
 }
 
-// TestDeathsAmongManyChangeLittle checks that a remaining majority decides as usual, and removes buried voters
+// TestDeathsAmongManyChangeLittle checks that a remaining majority decides as usual, and removes dead voters
 // without waiting for a timeout.
 func TestDeathsAmongManyChangeLittle(t *testing.T) {
 	w := newCluster(t, 5, 100)
@@ -304,14 +304,14 @@ func TestNothingFollowsPendingChange(t *testing.T) {
 	w.mustCommit("op 3")
 }
 
-// TestBuryIsForOthers checks that Bury ignores the node itself and non-members.
-func TestBuryIsForOthers(t *testing.T) {
+// TestMarkDeadIsForOthers checks that MarkDead ignores the node itself and non-members.
+func TestMarkDeadIsForOthers(t *testing.T) {
 	w := newCluster(t, 1, 100)
 	w.leader()
 	w.add(9, nil)
 	for _, s := range w.slots {
 		had := fmt.Sprintf("%v %+v", s.disk, s.log.Status())
-		w.bury(s, s.life, 0, 1)
+		w.markDead(s, s.life, 0, 1)
 		w.sync(s, len(s.unsynced))
 		if has := fmt.Sprintf("%v %+v", s.disk, s.log.Status()); has != had {
 			t.Errorf("node %d had %s, has %s", s.life, had, has)

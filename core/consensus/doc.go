@@ -26,16 +26,16 @@
 //
 // # When half of the voters lose their data
 //
-// Admitting a new incarnation takes a majority. There is none when exactly half of the voters have lost their data, such
-// as one node in a cluster of two. Once the caller has marked these incarnations as dead with Bury, the Log counts the
-// buried voters as agreeing to anything that every other voter agrees to, by stepping responses into the library on
-// their behalf. With these votes it removes the dead voters and promotes the new incarnations, and then ordinary
-// majorities apply again. The log cannot recover from the loss of more than half (Status.Lost).
+// Admitting a new incarnation takes a majority. There is none when exactly half of the voters have lost their data,
+// such as one node in a cluster of two. Once the caller has marked these incarnations as dead with MarkDead, the Log
+// counts the dead voters as agreeing to anything that every other voter agrees to, by stepping responses into the
+// library on their behalf. With these votes it removes the dead voters and promotes the new incarnations, and then
+// ordinary majorities apply again. The log cannot recover from the loss of more than half (Status.Lost).
 //
 // # Why that is safe
 //
-// A buried incarnation must have ended, or have been removed by a committed entry of this same log. Let V be the voters,
-// D the buried half, and R the rest. A quorum is a set of voters whose agreement elects a leader or commits an entry:
+// A dead incarnation must have ended, or have been removed by a committed entry of this same log. Let V be the voters,
+// D the dead half, and R the rest. A quorum is a set of voters whose agreement elects a leader or commits an entry:
 // any majority of V, and now also R.
 //
 // Any two quorums share a voter that remembers its votes and entries:
@@ -51,7 +51,7 @@
 // after such a change intersect. R need not intersect them: if the voters 1 and 2 become 1, 2 and 3, then node 1 is a
 // half before the change, and nodes 2 and 3 are a majority after it. Three rules close this gap:
 //   - Pending: if the log contains a change, all surviving voters after the change must agree too, and at most half of
-//     those voters may be buried (split, requestPendingVotes). The change, and entries after it, may be committed.
+//     those voters may be marked as dead (split, requestPendingVotes). The change, and entries after it, may be committed.
 //   - Steady: a leader appends nothing after a change that it does not know to be committed, except for the first entry
 //     of its term, which it cannot avoid. Otherwise the old voters could commit an entry that the surviving half of the
 //     new voters does not have.
@@ -63,24 +63,25 @@
 // three rules disabled it finds some, and prints a trace: go test -v -run NeedTheRules. A leader that removes itself must
 // also step down, since it belongs to no quorum of the remaining voters.
 //
-// If an operator restores the disk of a buried incarnation, Exhume revives it as soon as it is heard from. It remembers its
-// votes and entries, and has missed R's later decisions. So it is equivalent to a node that was down, as long as some
-// member of R still has its data.
+// If an operator restores the disk of a dead incarnation, UnmarkDead revives it as soon as it is heard from. It
+// remembers its votes and entries, and has missed R's later decisions. So it is equivalent to a node that was down, as
+// long as some member of R still has its data.
 //
-// An incarnation that the log itself has removed may be buried although it is still running and unaware of that. A node
-// that buries it has the entry that removed it, and all of R will have every entry that R commits. A majority that includes such
-// incarnations needs a member of R, which votes for no candidate that lacks these entries. Only if all of R lose their
-// data too can those incarnations decide as if nothing had happened since.
+// An incarnation that the log itself has removed may be marked as dead although it is still running and unaware of
+// that. A node that marks it has the entry that removed it, and all of R will have every entry that R commits. A
+// majority that includes such incarnations needs a member of R, which votes for no candidate that lacks these entries.
+// Only if all of R lose their data too can those incarnations decide as if nothing had happened since.
 //
 // # Reading order
 //
 //	consensus.go      Log: Propose, Ready, Compact
 //	timer.go          election timeouts, heartbeats, stepping down
 //	members.go        adding, promoting and removing voters
-//	dead_voters.go    buried incarnations, and deciding with half of the voters
+//	dead_voters.go    dead incarnations, and deciding with half of the voters
 //	message.go        the encoding of messages
 //	receive.go        Step, and which messages the library may see
 //	storage.go        the persisted state
 //	restart_check.go  a check for tests that the state survives a restart
 //	logger.go         discards the library's log
+//	deprecated.go     former names, kept for compatibility
 package consensus

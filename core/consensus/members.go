@@ -118,14 +118,14 @@ func (l *Log) unwantedLearner(desired []ID) ID {
 }
 
 // unwantedVoter returns the next voter to remove. If id is zero and more is true, there is one that has to wait: it
-// is too early to know which voters are alive, or another change must come first. A buried voter can always be
+// is too early to know which voters are alive, or another change must come first. A dead voter can always be
 // removed at once.
 func (l *Log) unwantedVoter(desired []ID) (id ID, more bool) {
 	for _, id := range l.status.Voters {
 		if id == l.config.Self || slices.Contains(desired, id) {
 			continue
 		}
-		if l.Buried(id) || l.now-l.ledSince >= l.config.ElectionTimeout && l.canRemove(id) {
+		if l.IsDead(id) || l.now-l.ledSince >= l.config.ElectionTimeout && l.canRemove(id) {
 			return id, true
 		}
 		more = true
@@ -134,13 +134,13 @@ func (l *Log) unwantedVoter(desired []ID) (id ID, more bool) {
 }
 
 // alive reports whether a peer has sent a message within the election timeout. During its first election timeout, a
-// leader considers all peers alive that are not buried.
+// leader considers all peers alive that are not marked as dead.
 func (l *Log) alive(id ID) bool {
 	spoke, known := l.heard[id]
 	if !known {
 		spoke = l.ledSince
 	}
-	return id == l.config.Self || !l.Buried(id) && l.now-spoke < l.config.ElectionTimeout
+	return id == l.config.Self || !l.IsDead(id) && l.now-spoke < l.config.ElectionTimeout
 }
 
 // canRemove reports whether a majority of the voters other than id is alive.

@@ -10,7 +10,7 @@ import (
 
 // This file model-checks a small Raft: a few incarnations, few terms and short logs, with every interleaving of
 // events. A message and its response are one atomic event, and a node that does not respond is modeled as never
-// contacted. Quorums with buried voters use the production function split. The test visits every state, and finds no
+// contacted. Quorums with dead voters use the production function split. The test visits every state, and finds no
 // two contradictory decisions. With any one of the rules disabled, it finds some.
 
 const (
@@ -65,7 +65,7 @@ type rules struct {
 	pending bool // the voters after a change in the log must agree too
 	settled bool // the surviving half acts only once an entry has followed the last change
 	steady  bool // a leader appends nothing after an uncommitted change
-	half    bool // at most half of the voters may be buried
+	half    bool // at most half of the voters may be marked as dead
 }
 
 var allRules = rules{true, true, true, true}
@@ -100,9 +100,9 @@ func (x *explorer) voters(l *modelNode, index uint8) (voters set, settled bool) 
 	return voters, settled
 }
 
-// rest returns the incarnations that must be unanimous if some are buried, or 0 if no decision is possible.
-func (x *explorer) rest(voters, next, buried set) set {
-	key := [3]set{voters, next, buried}
+// rest returns the incarnations that must be unanimous if some are marked as dead, or 0 if no decision is possible.
+func (x *explorer) rest(voters, next, marked set) set {
+	key := [3]set{voters, next, marked}
 	if rest, known := x.rests[key]; known {
 		return rest
 	}
@@ -114,15 +114,15 @@ func (x *explorer) rest(voters, next, buried set) set {
 		}
 		return ids
 	}
-	isBuried := func(id ID) bool { return buried&(1<<id) != 0 }
+	isMarked := func(id ID) bool { return marked&(1<<id) != 0 }
 	if !x.pending {
 		next = voters
 	}
-	_, others := split(lives(voters), lives(next), isBuried)
+	_, others := split(lives(voters), lives(next), isMarked)
 	switch {
 	case x.half:
-	case buried&voters != 0:
-		others = lives(voters &^ buried)
+	case marked&voters != 0:
+		others = lives(voters &^ marked)
 	default:
 		others = nil
 	}
@@ -134,7 +134,7 @@ func (x *explorer) rest(voters, next, buried set) set {
 	return rest
 }
 
-// decides reports whether l treats agree as a quorum, for some subset of the dead that it may have buried.
+// decides reports whether l treats agree as a quorum, for some subset of the dead that it may have marked.
 func (x *explorer) decides(l *modelNode, agree set) bool {
 	voters, settled := x.voters(l, l.applied)
 	if 2*bits.OnesCount8(uint8(voters&agree)) > bits.OnesCount8(uint8(voters)) {
@@ -150,8 +150,8 @@ func (x *explorer) decides(l *modelNode, agree set) bool {
 			dead |= 1 << i
 		}
 	}
-	for buried := dead; buried != 0; buried = (buried - 1) & dead {
-		if rest := x.rest(voters, next, buried); rest != 0 && rest&^agree == 0 {
+	for marked := dead; marked != 0; marked = (marked - 1) & dead {
+		if rest := x.rest(voters, next, marked); rest != 0 && rest&^agree == 0 {
 			return true
 		}
 	}

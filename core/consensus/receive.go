@@ -52,7 +52,7 @@ func (l *Log) Step(from ID, payload []byte) Result {
 
 // filter returns Stepped if Raft may see m, and otherwise the reason why not.
 func (l *Log) filter(m *pb.Message) Result {
-	if l.Buried(ID(m.GetFrom())) {
+	if l.IsDead(ID(m.GetFrom())) {
 		return Ignored
 	}
 	switch m.GetType() {

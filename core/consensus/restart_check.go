@@ -23,8 +23,8 @@ func (l *Log) CheckAgain(next *Log) error {
 		return errors.New("after a restart there are other entries in the configuration log")
 	case !bytes.Equal(appendStored(nil, here.snapshot), appendStored(nil, there.snapshot)):
 		return errors.New("after a restart the configuration log begins with another state")
-	case len(l.buryRecords) == 0 && !slices.Equal(here.buried, there.buried):
-		return fmt.Errorf("lives %d are over, after a restart %d", here.buried, there.buried)
+	case len(l.deathRecords) == 0 && !slices.Equal(here.dead, there.dead):
+		return fmt.Errorf("lives %d are over, after a restart %d", here.dead, there.dead)
 	}
 	return nil
 }

@@ -20,7 +20,7 @@ type storage struct {
 	entries        []*pb.Entry // consecutive, never modified
 	changed        uint64      // index of the last applied membership change; not persisted
 	snapshotWanted bool        // a follower needs a snapshot that includes that change
-	buried         []ID        // dead incarnations, ascending
+	dead           []ID        // dead incarnations, ascending
 }
 
 // position identifies an entry.
@@ -176,7 +176,7 @@ const (
 	recordHard     = 'h' // term, vote, commit index
 	recordSnapshot = 's' // base, and the snapshot
 	recordEntry    = 'e' // + index: an entry of the log
-	recordDeath    = 'd' // + id: this incarnation is buried
+	recordDeath    = 'd' // + id: this incarnation is marked as dead
 
 	recordVersion = 1
 )
@@ -194,18 +194,18 @@ func deathKey(id ID) []byte { return codec.AppendFixed64([]byte{recordDeath}, ui
 
 func deathRecord(id ID) Record { return Record{Key: deathKey(id), Value: []byte{recordVersion}} }
 
-// pruneBuried forgets the buried incarnations for which interesting is false. An incarnation that has left the
+// pruneDead forgets the dead incarnations for which interesting is false. An incarnation that has left the
 // membership never returns.
-func (s *storage) pruneBuried(interesting func(ID) bool, records []Record) []Record {
-	kept := make([]ID, 0, len(s.buried))
-	for _, id := range s.buried {
+func (s *storage) pruneDead(interesting func(ID) bool, records []Record) []Record {
+	kept := make([]ID, 0, len(s.dead))
+	for _, id := range s.dead {
 		if interesting(id) {
 			kept = append(kept, id)
 		} else {
 			records = append(records, Record{Key: deathKey(id)})
 		}
 	}
-	s.buried = kept
+	s.dead = kept
 	return records
 }
 
@@ -257,7 +257,7 @@ func (s *storage) restore(records []Record) error {
 		}
 		return 1
 	})
-	slices.Sort(s.buried)
+	slices.Sort(s.dead)
 	return s.check()
 }
 
@@ -272,7 +272,7 @@ func (s *storage) restoreRecord(key []byte, r codec.Reader) bool {
 	case recordEntry:
 		s.entries = append(s.entries, readEntry(&r, id.Fixed64()))
 	case recordDeath:
-		s.buried = append(s.buried, ID(id.Fixed64()))
+		s.dead = append(s.dead, ID(id.Fixed64()))
 	default:
 		return false
 	}

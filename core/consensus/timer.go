@@ -96,9 +96,9 @@ func (l *Log) waitForLeader() {
 	}
 }
 
-// Succeed records that a member is shutting down. If it is the leader, this node starts an election without waiting
-// for the timeout.
-func (l *Log) Succeed(leader ID) {
+// ExpectShutdown records that a member is shutting down. If it is the leader, this node starts an election without
+// waiting for the timeout.
+func (l *Log) ExpectShutdown(leader ID) {
 	if l.leading || l.status.Leader != leader {
 		return
 	}
@@ -117,7 +117,7 @@ func (l *Log) lead() {
 		l.quorumDue = l.now + l.config.ElectionTimeout
 		l.dirty = true
 		l.resendSnapshots()
-		l.heartbeatForBuried()
+		l.heartbeatForDead()
 		// Run the library's quorum check deterministically: a leader steps down if it has not heard from a majority
 		// since the last check. Otherwise a leader that can send but not receive would never be replaced. The message
 		// is local, and RawNode accepts it only from this sender.

@@ -101,7 +101,7 @@ func TestSuccession(t *testing.T) {
 	w := newCluster(t, 3, 100)
 	leader := w.leader()
 	for _, s := range w.others(leader) {
-		w.act(s, func() { s.log.Succeed(leader.life) })
+		w.act(s, func() { s.log.ExpectShutdown(leader.life) })
 		if due := s.log.Due() - w.now; due > heartbeat {
 			t.Errorf("%d is due after %v, and a heartbeat takes %v", s.life, due, heartbeat)
 		}

@@ -405,12 +405,12 @@ func (w *world) propose(s *slot, wish string) {
 	})
 }
 
-// bury calls Bury on a node for each dead incarnation.
-func (w *world) bury(s *slot, dead ...consensus.ID) {
+// markDead calls MarkDead on a node for each dead incarnation.
+func (w *world) markDead(s *slot, dead ...consensus.ID) {
 	w.t.Helper()
 	w.act(s, func() {
 		for _, id := range dead {
-			s.log.Bury(id)
+			s.log.MarkDead(id)
 		}
 	})
 }
@@ -451,7 +451,7 @@ func (w *world) heal() {
 			w.t.Fatalf("not live again %v after the world healed:\n%s", bound, w.describe())
 		}
 		for _, s := range w.slots {
-			w.bury(s, w.dead...)
+			w.markDead(s, w.dead...)
 		}
 		for _, wish := range slices.Clone(w.proposals) {
 			for _, s := range w.slots {

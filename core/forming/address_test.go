@@ -35,8 +35,8 @@ func TestSameAddress(t *testing.T) {
 // A node that responds under another name is reported and is no initial member, but it may lead to an existing
 // cluster.
 func TestOtherName(t *testing.T) {
-	self := view.Founder{Address: "localhost:2", Life: 1}
-	answer := func(f *forming.Former, asked string, peer view.Founder, formed bool) {
+	self := view.InitialMember{Address: "localhost:2", Life: 1}
+	answer := func(f *forming.Former, asked string, peer view.InitialMember, formed bool) {
 		i := slices.Index(f.Peers(), asked)
 		w := forming.Answer(f.Ask(i, 7), peer, []string{"localhost:1", "localhost:2"}, 0)
 		w.Formed, w.Decides = formed, formed
@@ -44,24 +44,24 @@ func TestOtherName(t *testing.T) {
 			t.Errorf("the answer of %s does not count", asked)
 		}
 	}
-	f := forming.New(self, []string{"127.0.0.1:1", "127.0.0.1:2", "localhost:2"}, 0, view.Founding{})
+	f := forming.New(self, []string{"127.0.0.1:1", "127.0.0.1:2", "localhost:2"}, 0, view.BootstrapProposal{})
 	for _, step := range []struct {
 		asked  string
-		peer   view.Founder
+		peer   view.InitialMember
 		formed bool
 		want   string
 	}{
 		{"127.0.0.1:2", self, false, "127.0.0.1:2 is this node, which calls itself localhost:2; write it so in VIEW"},
-		{"127.0.0.1:1", view.Founder{Address: "localhost:1", Life: 2}, false, "127.0.0.1:1 answers and calls itself localhost:1; write it so in VIEW of localhost:2"},
-		{"127.0.0.1:1", view.Founder{Address: "localhost:1", Life: 2}, true, "localhost:2 is joining the store that 127.0.0.1:1 belongs to"},
-		{"127.0.0.1:1", view.Founder{Address: "localhost:1", Life: 3}, false, "127.0.0.1:1 answers and calls itself localhost:1"},
-		{"127.0.0.1:1", view.Founder{Address: "Localhost:2", Life: 4}, false, "calls itself Localhost:2, as this node does; give each node a SOCKET_ADDRESS of its own"},
+		{"127.0.0.1:1", view.InitialMember{Address: "localhost:1", Life: 2}, false, "127.0.0.1:1 answers and calls itself localhost:1; write it so in VIEW of localhost:2"},
+		{"127.0.0.1:1", view.InitialMember{Address: "localhost:1", Life: 2}, true, "localhost:2 is joining the store that 127.0.0.1:1 belongs to"},
+		{"127.0.0.1:1", view.InitialMember{Address: "localhost:1", Life: 3}, false, "127.0.0.1:1 answers and calls itself localhost:1"},
+		{"127.0.0.1:1", view.InitialMember{Address: "Localhost:2", Life: 4}, false, "calls itself Localhost:2, as this node does; give each node a SOCKET_ADDRESS of its own"},
 	} {
 		answer(f, step.asked, step.peer, step.formed)
-		if got := f.Obstacle(); !strings.Contains(got, step.want) {
+		if got := f.NotServingReason(); !strings.Contains(got, step.want) {
 			t.Errorf("%s answers as %s: %q, want %q", step.asked, step.peer.Address, got, step.want)
 		}
-		if _, _, _, ok := f.Pledge(); ok {
+		if _, _, _, ok := f.Vote(); ok {
 			t.Errorf("%s answers as %s: it pledges", step.asked, step.peer.Address)
 		}
 		if step.formed && f.AddressOf(step.peer.Life) != step.peer.Address {
@@ -72,11 +72,11 @@ func TestOtherName(t *testing.T) {
 
 // A cluster member with this node's own address is alive, so this node must not replace it.
 func TestMemberOfTheSameName(t *testing.T) {
-	self := view.Founder{Address: "a:1", Life: 1}
-	f := forming.New(self, []string{"10.0.0.1:1", "a:1"}, 0, view.Founding{})
-	w := forming.Answer(f.Ask(0, 7), view.Founder{Address: "a:1", Life: 2}, nil, 0)
+	self := view.InitialMember{Address: "a:1", Life: 1}
+	f := forming.New(self, []string{"10.0.0.1:1", "a:1"}, 0, view.BootstrapProposal{})
+	w := forming.Answer(f.Ask(0, 7), view.InitialMember{Address: "a:1", Life: 2}, nil, 0)
 	w.Formed = true
-	if f.Welcomed(2, w) || !strings.Contains(f.Obstacle(), "10.0.0.1:1 answers and calls itself a:1, as this node does") {
-		t.Errorf("it joins: %s", f.Obstacle())
+	if f.Welcomed(2, w) || !strings.Contains(f.NotServingReason(), "10.0.0.1:1 answers and calls itself a:1, as this node does") {
+		t.Errorf("it joins: %s", f.NotServingReason())
 	}
 }

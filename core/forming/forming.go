@@ -32,20 +32,20 @@ type Former struct {
 
 type peer struct {
 	challenge  uint64 // of the pending Hello; zero if none
-	founder    view.Founder
+	founder    view.InitialMember
 	known      bool
-	other      view.Founder // the node that responded here under another name, if any
+	other      view.InitialMember // the node that responded here under another name, if any
 	view       []string
 	shardCount int
-	formed     bool          // the peer belongs to a cluster
-	decides    bool          // the peer sees a majority of that cluster's voters as up
-	missing    string        // the voters that it sees as missing
-	vote       view.Founding // its last vote; it names all incarnations, so an earlier one's vote never counts for a later one
+	formed     bool                   // the peer belongs to a cluster
+	decides    bool                   // the peer sees a majority of that cluster's voters as up
+	missing    string                 // the voters that it sees as missing
+	vote       view.BootstrapProposal // its last vote; it names all incarnations, so an earlier one's vote never counts for a later one
 }
 
 // New returns the bootstrap state for the node at self.Address. addresses must contain that address, and be sorted
 // and free of duplicates. pledged is this incarnation's vote from before a restart, or the zero value.
-func New(self view.Founder, addresses []string, shardCount int, pledged view.Founding) *Former {
+func New(self view.InitialMember, addresses []string, shardCount int, pledged view.BootstrapProposal) *Former {
 	addresses = distinct(addresses, self.Address)
 	f := &Former{view: addresses, shardCount: shardCount, peers: make([]peer, len(addresses))}
 	f.self = slices.Index(addresses, self.Address)
@@ -70,12 +70,12 @@ func (f *Former) Ask(index int, challenge uint64) *wire.Hello {
 }
 
 // Answer returns the response to h from a node that belongs to no cluster.
-func Answer(h *wire.Hello, self view.Founder, addresses []string, shardCount int) *wire.Welcome {
+func Answer(h *wire.Hello, self view.InitialMember, addresses []string, shardCount int) *wire.Welcome {
 	return &wire.Welcome{Address: self.Address, Challenge: h.Challenge, Key: self.Key, View: addresses, ShardCount: shardCount}
 }
 
 // Welcomed handles a Welcome from an incarnation, and reports whether it responds to the latest Hello.
-func (f *Former) Welcomed(life view.LifeID, w *wire.Welcome) bool {
+func (f *Former) Welcomed(life view.IncarnationID, w *wire.Welcome) bool {
 	i := slices.IndexFunc(f.peers, func(p peer) bool { return p.challenge == w.Challenge })
 	if w.Challenge == 0 || i < 0 || i == f.self {
 		return false
@@ -83,12 +83,12 @@ func (f *Former) Welcomed(life view.LifeID, w *wire.Welcome) bool {
 	p := &f.peers[i]
 	// A member with this node's own address cannot admit it either: this node would replace it.
 	if !SameAddress(w.Address, f.view[i]) && (!w.Formed || SameAddress(w.Address, f.view[f.self])) {
-		p.challenge, p.known, p.formed, p.other = 0, false, false, view.Founder{Address: w.Address, Life: life}
+		p.challenge, p.known, p.formed, p.other = 0, false, false, view.InitialMember{Address: w.Address, Life: life}
 		return !w.Formed
 	}
 	p.challenge = 0
-	p.founder = view.Founder{Address: w.Address, Life: life, Key: w.Key}
-	p.known, p.other = true, view.Founder{}
+	p.founder = view.InitialMember{Address: w.Address, Life: life, Key: w.Key}
+	p.known, p.other = true, view.InitialMember{}
 	p.view, p.shardCount = w.View, w.ShardCount
 	p.formed, p.decides, p.missing = w.Formed, w.Decides, w.Missing
 	return true
@@ -96,7 +96,7 @@ func (f *Former) Welcomed(life view.LifeID, w *wire.Welcome) bool {
 
 // Met handles a Welcome from a member of this node's former cluster that VIEW does not list. It prevents a bootstrap.
 func (f *Former) Met(w *wire.Welcome) {
-	host := peer{founder: view.Founder{Address: w.Address}, formed: true, decides: w.Decides, missing: w.Missing}
+	host := peer{founder: view.InitialMember{Address: w.Address}, formed: true, decides: w.Decides, missing: w.Missing}
 	if i := slices.IndexFunc(f.outsideView, func(p peer) bool { return p.founder.Address == w.Address }); i >= 0 {
 		f.outsideView[i] = host
 		return
@@ -105,7 +105,7 @@ func (f *Former) Met(w *wire.Welcome) {
 }
 
 // AddressOf returns the address that an incarnation has reported, or "" if it has not responded.
-func (f *Former) AddressOf(life view.LifeID) string {
+func (f *Former) AddressOf(life view.IncarnationID) string {
 	for i := range f.peers {
 		if f.peers[i].known && f.peers[i].founder.Life == life {
 			return f.peers[i].founder.Address
@@ -114,8 +114,8 @@ func (f *Former) AddressOf(life view.LifeID) string {
 	return ""
 }
 
-// Pledged records the bootstrap vote of an incarnation.
-func (f *Former) Pledged(life view.LifeID, founding view.Founding) {
+// ReceiveVote records the bootstrap vote of an incarnation.
+func (f *Former) ReceiveVote(life view.IncarnationID, founding view.BootstrapProposal) {
 	for i := range f.peers {
 		if p := &f.peers[i]; p.known && p.founder.Life == life {
 			p.vote = founding
@@ -123,18 +123,18 @@ func (f *Former) Pledged(life view.LifeID, founding view.Founding) {
 	}
 }
 
-// Pledge returns this node's current bootstrap vote. fresh is true if the vote is new, in which case it must be
+// Vote returns this node's current bootstrap vote. fresh is true if the vote is new, in which case it must be
 // persisted before it is sent. replaced is true if it replaces an earlier vote. ok is false while the node cannot
 // vote.
-func (f *Former) Pledge() (founding view.Founding, fresh, replaced, ok bool) {
-	if slices.ContainsFunc(f.peers, func(p peer) bool { return !p.known }) || f.Obstacle() != "" { // the first test avoids formatting a message
-		return view.Founding{}, false, false, false
+func (f *Former) Vote() (founding view.BootstrapProposal, fresh, replaced, ok bool) {
+	if slices.ContainsFunc(f.peers, func(p peer) bool { return !p.known }) || f.NotServingReason() != "" { // the first test avoids formatting a message
+		return view.BootstrapProposal{}, false, false, false
 	}
-	founding = view.Founding{ShardCount: f.count(), Founders: make([]view.Founder, len(f.peers))}
+	founding = view.BootstrapProposal{ShardCount: f.count(), Founders: make([]view.InitialMember, len(f.peers))}
 	for i := range f.peers {
 		founding.Founders[i] = f.peers[i].founder
 	}
-	slices.SortFunc(founding.Founders, func(a, b view.Founder) int { return strings.Compare(a.Address, b.Address) })
+	slices.SortFunc(founding.Founders, func(a, b view.InitialMember) int { return strings.Compare(a.Address, b.Address) })
 	own := &f.peers[f.self]
 	replaced = len(own.vote.Founders) > 0
 	fresh = !own.vote.Equal(founding)
@@ -142,18 +142,18 @@ func (f *Former) Pledge() (founding view.Founding, fresh, replaced, ok bool) {
 	return founding, fresh, fresh && replaced, true
 }
 
-// Founding returns this node's last vote, or the zero value.
-func (f *Former) Founding() view.Founding { return f.peers[f.self].vote }
+// LastVote returns this node's last vote, or the zero value.
+func (f *Former) LastVote() view.BootstrapProposal { return f.peers[f.self].vote }
 
 // Formed returns the founding if every initial member has cast the same vote as this node.
-func (f *Former) Formed() (founding view.Founding, ok bool) {
+func (f *Former) Formed() (founding view.BootstrapProposal, ok bool) {
 	founding = f.peers[f.self].vote
 	if len(founding.Founders) == 0 {
-		return view.Founding{}, false
+		return view.BootstrapProposal{}, false
 	}
 	for i := range f.peers {
 		if !f.peers[i].vote.Equal(founding) {
-			return view.Founding{}, false
+			return view.BootstrapProposal{}, false
 		}
 	}
 	return founding, true
@@ -196,8 +196,8 @@ func (f *Former) Joining() string {
 	return text
 }
 
-// Obstacle returns the reason why this node cannot vote, or "" if it can.
-func (f *Former) Obstacle() string {
+// NotServingReason returns the reason why this node cannot vote, or "" if it can.
+func (f *Former) NotServingReason() string {
 	if joining := f.Joining(); joining != "" {
 		return joining
 	}
@@ -224,7 +224,7 @@ func (f *Former) Obstacle() string {
 	return ""
 }
 
-// Waiting returns a message that names the peers whose votes are missing. It applies once Obstacle returns "".
+// Waiting returns a message that names the peers whose votes are missing. It applies once NotServingReason returns "".
 func (f *Former) Waiting() string {
 	return fmt.Sprintf("Cluster is forming: %d of %d nodes seen; waiting for the agreement of %s", len(f.peers), len(f.peers), strings.Join(f.waitsFor(), ", "))
 }
@@ -240,7 +240,7 @@ func (f *Former) waitsFor() (missing []string) {
 }
 
 // otherName returns advice about a node that responded at an address of VIEW under another name.
-func otherName(address string, other, self view.Founder) string {
+func otherName(address string, other, self view.InitialMember) string {
 	switch {
 	case other.Life == self.Life:
 		return fmt.Sprintf("%s is this node, which calls itself %s; write it so in VIEW", address, self.Address)

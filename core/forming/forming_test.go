@@ -22,33 +22,33 @@ type world struct {
 	nodes     []*node
 	sent      []message
 	challenge uint64
-	lives     view.LifeID
-	ended     map[view.LifeID]bool
+	lives     view.IncarnationID
+	ended     map[view.IncarnationID]bool
 }
 
 type node struct {
-	self    view.Founder
-	former  *forming.Former // nil once formed
-	pledged view.Founding   // durable
-	formed  *view.Founding  // durable
-	count   int             // SHARD_COUNT
-	view    []string        // VIEW, which may spell the other addresses differently
+	self    view.InitialMember
+	former  *forming.Former         // nil once formed
+	pledged view.BootstrapProposal  // durable
+	formed  *view.BootstrapProposal // durable
+	count   int                     // SHARD_COUNT
+	view    []string                // VIEW, which may spell the other addresses differently
 }
 
 type message struct {
-	from    view.LifeID
-	to      int         // index of the address
-	life    view.LifeID // zero for any incarnation
-	reply   int         // index of the sender's address
+	from    view.IncarnationID
+	to      int                // index of the address
+	life    view.IncarnationID // zero for any incarnation
+	reply   int                // index of the sender's address
 	hello   *wire.Hello
 	welcome *wire.Welcome
-	pledge  *wire.Pledge
+	pledge  *wire.BootstrapVote
 }
 
 // newWorld creates the initial members. Those whose bit is set in loud appear in upper case in the VIEW of all
 // others.
 func newWorld(count, loud int) *world {
-	w := &world{ended: map[view.LifeID]bool{}}
+	w := &world{ended: map[view.IncarnationID]bool{}}
 	for i := range count {
 		w.addresses = append(w.addresses, fmt.Sprintf("n%d", i+1))
 	}
@@ -70,8 +70,8 @@ func newWorld(count, loud int) *world {
 func (w *world) wipe(i int) {
 	w.ended[w.nodes[i].self.Life] = true
 	w.lives++
-	n := &node{self: view.Founder{Address: w.addresses[i], Life: w.lives, Key: view.Key{byte(w.lives)}}, view: w.nodes[i].view}
-	n.former = forming.New(n.self, n.view, n.count, view.Founding{})
+	n := &node{self: view.InitialMember{Address: w.addresses[i], Life: w.lives, Key: view.Key{byte(w.lives)}}, view: w.nodes[i].view}
+	n.former = forming.New(n.self, n.view, n.count, view.BootstrapProposal{})
 	w.nodes[i] = n
 }
 
@@ -102,7 +102,7 @@ func (w *world) pledge(i int, crash bool) {
 	if n.former == nil {
 		return
 	}
-	founding, _, _, ok := n.former.Pledge()
+	founding, _, _, ok := n.former.Vote()
 	if !ok {
 		return
 	}
@@ -113,7 +113,7 @@ func (w *world) pledge(i int, crash bool) {
 	n.pledged = founding
 	for peer, f := range founding.Founders {
 		if peer != i {
-			w.sent = append(w.sent, message{from: n.self.Life, to: peer, life: f.Life, reply: i, pledge: &wire.Pledge{Founding: founding}})
+			w.sent = append(w.sent, message{from: n.self.Life, to: peer, life: f.Life, reply: i, pledge: &wire.BootstrapVote{Founding: founding}})
 		}
 	}
 	w.form(i)
@@ -135,28 +135,28 @@ func (w *world) deliver(m message) {
 	case m.hello != nil:
 		answer := forming.Answer(m.hello, n.self, n.view, n.count)
 		if n.formed != nil { // the founding stands in for the configuration
-			answer.Formed, answer.Store = true, view.AppendFounding(nil, *n.formed)
+			answer.Formed, answer.Store = true, view.AppendBootstrapProposal(nil, *n.formed)
 		}
 		w.sent = append(w.sent, message{from: n.self.Life, to: m.reply, life: m.from, reply: m.to, welcome: answer})
 	case n.former == nil:
 	case m.welcome != nil:
 		if n.former.Welcomed(m.from, m.welcome) && m.welcome.Formed {
 			r := codec.NewReader(m.welcome.Store)
-			if founding := view.ReadFounding(&r); slices.Contains(founding.Founders, n.self) {
+			if founding := view.ReadBootstrapProposal(&r); slices.Contains(founding.Founders, n.self) {
 				n.formed, n.former = &founding, nil
 			}
 			return
 		}
 		w.pledge(m.to, false)
 	case m.pledge != nil:
-		n.former.Pledged(m.from, m.pledge.Founding)
+		n.former.ReceiveVote(m.from, m.pledge.Founding)
 		w.form(m.to)
 	}
 }
 
 // check verifies that the live incarnations never belong to two clusters, and that each is listed in its cluster.
 func (w *world) check(t *rapid.T) {
-	var first *view.Founding
+	var first *view.BootstrapProposal
 	for i, n := range w.nodes {
 		if n.formed == nil {
 			continue
@@ -233,7 +233,7 @@ func TestOneStoreForms(t *testing.T) {
 			}
 			// Only an incarnation that came too late, and has to join, may fail to form.
 			if stores == 0 || n.former.Joining() == "" {
-				t.Fatalf("%s does not form: %s; %s", n.self.Address, n.former.Obstacle(), n.former.Waiting())
+				t.Fatalf("%s does not form: %s; %s", n.self.Address, n.former.NotServingReason(), n.former.Waiting())
 			}
 			late++
 		}
@@ -253,18 +253,18 @@ func TestOneStoreForms(t *testing.T) {
 }
 
 // answered gives f the response of the peer at address to a new Hello.
-func answered(f *forming.Former, address string, life view.LifeID, addresses []string, count int) {
+func answered(f *forming.Former, address string, life view.IncarnationID, addresses []string, count int) {
 	for i, peer := range f.Peers() {
 		if peer == address {
 			hello := f.Ask(i, uint64(life)+100)
-			f.Welcomed(life, forming.Answer(hello, view.Founder{Address: address, Life: life}, addresses, count))
+			f.Welcomed(life, forming.Answer(hello, view.InitialMember{Address: address, Life: life}, addresses, count))
 		}
 	}
 }
 
 func TestObstacles(t *testing.T) {
 	three := []string{"n1", "n2", "n3"}
-	self := view.Founder{Address: "n1", Life: 1}
+	self := view.InitialMember{Address: "n1", Life: 1}
 	for _, test := range []struct {
 		name  string
 		count int
@@ -280,13 +280,13 @@ func TestObstacles(t *testing.T) {
 			answered(f, "n3", 3, three, 0)
 		}, ""},
 	} {
-		f := forming.New(self, three, test.count, view.Founding{})
+		f := forming.New(self, three, test.count, view.BootstrapProposal{})
 		test.heard(f)
-		got := f.Obstacle()
+		got := f.NotServingReason()
 		if test.want == "" && got != "" || !strings.Contains(got, test.want) {
 			t.Errorf("%s: %q, want %q", test.name, got, test.want)
 		}
-		if _, _, _, ok := f.Pledge(); ok != (test.want == "") {
+		if _, _, _, ok := f.Vote(); ok != (test.want == "") {
 			t.Errorf("%s: pledges %t", test.name, ok)
 		}
 	}
@@ -295,26 +295,26 @@ func TestObstacles(t *testing.T) {
 // A response counts once, only for the latest Hello, and only from an address of VIEW.
 func TestOnlyTheNewestAnswerCounts(t *testing.T) {
 	two := []string{"n1", "n2"}
-	peer := view.Founder{Address: "n2", Life: 2}
-	f := forming.New(view.Founder{Address: "n1", Life: 1}, two, 0, view.Founding{})
+	peer := view.InitialMember{Address: "n2", Life: 2}
+	f := forming.New(view.InitialMember{Address: "n1", Life: 1}, two, 0, view.BootstrapProposal{})
 	old := forming.Answer(f.Ask(1, 7), peer, two, 0)
-	current := forming.Answer(f.Ask(1, 8), view.Founder{Address: "n2", Life: 3}, two, 0)
+	current := forming.Answer(f.Ask(1, 8), view.InitialMember{Address: "n2", Life: 3}, two, 0)
 	f.Welcomed(2, old)
-	if f.Obstacle() == "" {
+	if f.NotServingReason() == "" {
 		t.Error("the answer to an earlier question counts")
 	}
 	f.Welcomed(3, current)
-	if f.Obstacle() != "" {
-		t.Errorf("the answer does not count: %s", f.Obstacle())
+	if f.NotServingReason() != "" {
+		t.Errorf("the answer does not count: %s", f.NotServingReason())
 	}
 	f.Welcomed(2, current)
-	if founding, _, _, _ := f.Pledge(); founding.Founders[1].Life != 3 {
+	if founding, _, _, _ := f.Vote(); founding.Founders[1].Life != 3 {
 		t.Error("an answer counts twice")
 	}
 	f.Welcomed(9, &wire.Welcome{Address: "n9"})
 	f.Welcomed(9, &wire.Welcome{Address: "n1"})
 	f.Welcomed(9, &wire.Welcome{Address: "n2"})
-	if founding, _, _, _ := f.Pledge(); founding.Founders[0].Life != 1 || founding.Founders[1].Life != 3 {
+	if founding, _, _, _ := f.Vote(); founding.Founders[0].Life != 1 || founding.Founders[1].Life != 3 {
 		t.Error("an answer that nobody asked for counts")
 	}
 }
@@ -322,30 +322,30 @@ func TestOnlyTheNewestAnswerCounts(t *testing.T) {
 // A vote is fresh only the first time, and a different vote replaces it.
 func TestPledge(t *testing.T) {
 	two := []string{"n1", "n2"}
-	f := forming.New(view.Founder{Address: "n1", Life: 1}, two, 1, view.Founding{})
+	f := forming.New(view.InitialMember{Address: "n1", Life: 1}, two, 1, view.BootstrapProposal{})
 	answered(f, "n2", 2, two, 1)
-	first, fresh, replaced, ok := f.Pledge()
+	first, fresh, replaced, ok := f.Vote()
 	if !fresh || replaced || !ok {
 		t.Errorf("first: fresh %t, replaced %t, ok %t", fresh, replaced, ok)
 	}
-	if _, fresh, replaced, _ = f.Pledge(); fresh || replaced {
+	if _, fresh, replaced, _ = f.Vote(); fresh || replaced {
 		t.Errorf("again: fresh %t, replaced %t", fresh, replaced)
 	}
-	f.Pledged(2, first)
+	f.ReceiveVote(2, first)
 	answered(f, "n2", 3, two, 1)
-	second, fresh, replaced, _ := f.Pledge()
+	second, fresh, replaced, _ := f.Vote()
 	if !fresh || !replaced || second.Equal(first) {
 		t.Errorf("another life: fresh %t, replaced %t", fresh, replaced)
 	}
-	f.Pledged(2, second) // from an ended incarnation
+	f.ReceiveVote(2, second) // from an ended incarnation
 	if _, formed := f.Formed(); formed {
 		t.Error("formed with the pledge of an earlier life")
 	}
-	f.Pledged(3, first)
+	f.ReceiveVote(3, first)
 	if _, formed := f.Formed(); formed {
 		t.Error("formed with the pledge of another list")
 	}
-	f.Pledged(3, second)
+	f.ReceiveVote(3, second)
 	if founding, formed := f.Formed(); !formed || !founding.Equal(second) {
 		t.Error("not formed though both have pledged the list")
 	}
@@ -353,9 +353,9 @@ func TestPledge(t *testing.T) {
 
 // A node that has met a member outside its VIEW reports that it is joining that cluster.
 func TestMetOutsideView(t *testing.T) {
-	f := forming.New(view.Founder{Address: "n1", Life: 1}, []string{"n1", "n2"}, 0, view.Founding{})
+	f := forming.New(view.InitialMember{Address: "n1", Life: 1}, []string{"n1", "n2"}, 0, view.BootstrapProposal{})
 	f.Met(&wire.Welcome{Address: "n3", Formed: true, Decides: true})
-	if got, want := f.Obstacle(), "n1 is joining the store that n3 belongs to"; got != want {
+	if got, want := f.NotServingReason(), "n1 is joining the store that n3 belongs to"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

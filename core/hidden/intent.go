@@ -16,7 +16,7 @@ type Attempt struct {
 	Decision string   // the system key of that decision
 	Time     hlc.Time // greater for later attempts, if their nodes have communicated
 	Nonce    uint64   // identifies the attempt; never zero
-	Life     view.LifeID
+	Life     view.IncarnationID
 	// Arbiter is the one replica that decides, without a quorum. If it is zero, the leaseholder decides, and the
 	// intents lock their keys.
 	Arbiter causal.ReplicaID
@@ -29,7 +29,7 @@ func appendAttempt(buf []byte, a *Attempt) []byte {
 
 func readAttempt(r *codec.Reader) Attempt {
 	return Attempt{
-		Decision: r.String(), Time: hlc.Time(r.Uint()), Nonce: r.Fixed64(), Life: view.LifeID(r.Fixed64()),
+		Decision: r.String(), Time: hlc.Time(r.Uint()), Nonce: r.Fixed64(), Life: view.IncarnationID(r.Fixed64()),
 		Arbiter: causal.ReplicaID(r.UintMax(math.MaxUint32)),
 	}
 }

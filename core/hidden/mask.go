@@ -31,7 +31,7 @@ func (m Mask) Version(v store.Version) store.Version {
 	default:
 		v.Value = m(v.Value)
 	}
-	notes := v.Noted()
+	notes := v.Metadata()
 	if notes.Receipts = m.receipts(notes.Receipts); notes.State != nil {
 		state := v.State()
 		state.Base, state.Elements = 0, nil

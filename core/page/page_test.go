@@ -12,7 +12,7 @@ import (
 
 // twoShards returns a configuration with two shards.
 func twoShards() *view.Configuration {
-	return view.Found(view.Founding{ShardCount: 2, Founders: []view.Founder{{Address: "a:1", Life: 1}, {Address: "b:1", Life: 2}}})
+	return view.InitialConfiguration(view.BootstrapProposal{ShardCount: 2, Founders: []view.InitialMember{{Address: "a:1", Life: 1}, {Address: "b:1", Life: 2}}})
 }
 
 // part returns a part with the given keys. More keys follow unless the text ends with a period.

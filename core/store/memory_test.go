@@ -63,7 +63,7 @@ func TestBytesPerKey(t *testing.T) {
 		check("overwritten")
 	}
 	all := shard.All()
-	c := store.NewCopy(s.Have())
+	c := store.NewCopy(s.Applied())
 	part, _, _ := s.Part(0, &store.Request{Slots: all}, math.MaxInt)
 	c.Add(part)
 	s = full()
@@ -147,7 +147,7 @@ func TestVersionsMayBeKept(t *testing.T) {
 func TestNumbersOfACopyIgnoreCapacity(t *testing.T) {
 	const again = 12 // more than the initial capacity of order, but too few to trigger compaction
 	s := full()
-	c, before := store.NewCopy(s.Have()), s.Arrived()
+	c, before := store.NewCopy(s.Applied()), s.Arrived()
 	for seq := range uint64(again) {
 		c.Add([]store.Version{*write(1, seq+1, "x", 1, false)})
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/merge"
 )
 
-// Notes is the version metadata that may accompany a value. Most versions have none.
-type Notes struct {
+// Metadata is the version metadata that may accompany a value. Most versions have none.
+type Metadata struct {
 	// Joint identifies the transaction that wrote the version. Of two transactions with the same timestamp, the same
 	// one wins on all keys.
 	Joint    uint64
@@ -20,7 +20,7 @@ type Notes struct {
 }
 
 // Encode returns the encoding of n for Version.Notes.
-func (n Notes) Encode() []byte {
+func (n Metadata) Encode() []byte {
 	if n.Joint == 0 && len(n.Receipts) == 0 && len(n.State) == 0 {
 		return nil
 	}
@@ -28,8 +28,8 @@ func (n Notes) Encode() []byte {
 	return append(codec.AppendBytes(codec.AppendUint(buf, n.Joint), n.Receipts), n.State...)
 }
 
-// Noted decodes the version's metadata. The result aliases v.Notes.
-func (v *Version) Noted() (n Notes) {
+// Metadata decodes the version's metadata. The result aliases v.Notes.
+func (v *Version) Metadata() (n Metadata) {
 	if len(v.Notes) == 0 {
 		return n
 	}
@@ -42,23 +42,23 @@ func (v *Version) Noted() (n Notes) {
 }
 
 // Merges reports whether v is a counter or a set.
-func (v *Version) Merges() bool { return len(v.Notes) > 0 && v.Noted().State != nil }
+func (v *Version) Merges() bool { return len(v.Notes) > 0 && v.Metadata().State != nil }
 
 // State decodes the state of a counter or set.
 func (v *Version) State() merge.State {
-	r := codec.NewReader(v.Noted().State)
+	r := codec.NewReader(v.Metadata().State)
 	return merge.Read(&r)
 }
 
 // SetState makes v a counter or set with the state s. A state without a value makes it a tombstone.
 func (v *Version) SetState(s *merge.State, receipts []byte) {
 	v.Value, v.TTL = s.Value(), 0
-	v.Deleted, v.Notes = v.Value == nil, Notes{Receipts: receipts, State: merge.Append(nil, s)}.Encode()
+	v.Deleted, v.Notes = v.Value == nil, Metadata{Receipts: receipts, State: merge.Append(nil, s)}.Encode()
 }
 
 // Rank returns the position of a plain version in the order of its key's writes.
 func (v *Version) Rank() merge.Rank {
-	if joint := v.Noted().Joint; joint != 0 {
+	if joint := v.Metadata().Joint; joint != 0 {
 		return merge.Rank{Clock: v.Clock(), Joint: joint}
 	}
 	return merge.Rank{Clock: v.Clock(), Replica: v.Dot.Replica}
@@ -70,7 +70,7 @@ func (v *Version) Writes(into causal.Vector) causal.Vector {
 	if !v.Merges() {
 		return append(into, v.Dot)
 	}
-	r := codec.NewReader(v.Noted().State)
+	r := codec.NewReader(v.Metadata().State)
 	return causal.ReadVector(&r, nil).Raise(v.Dot)
 }
 
@@ -123,7 +123,7 @@ func joinStates(here, v *Version, a, b merge.State) *Version {
 	context := here.Context.Unpack()
 	v.Context.MergeInto(&context)
 	joined.Context = causal.Pack(context)
-	receipts, others := here.Noted().Receipts, v.Noted().Receipts // keep the records of the winning decided share
+	receipts, others := here.Metadata().Receipts, v.Metadata().Receipts // keep the records of the winning decided share
 	if cmp.Or(cmp.Compare(b.DecidedAt(), a.DecidedAt()), bytes.Compare(others, receipts)) > 0 {
 		receipts = others
 	}
@@ -135,7 +135,7 @@ func joinStates(here, v *Version, a, b merge.State) *Version {
 
 // checkNotes fails r if the metadata of v is not a canonical encoding.
 func checkNotes(v *Version, r *codec.Reader) {
-	n := v.Noted()
+	n := v.Metadata()
 	if !bytes.Equal(n.Encode(), v.Notes) {
 		r.Fail()
 	}

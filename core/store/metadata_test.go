@@ -33,7 +33,7 @@ func drawWrites(t *rapid.T) (writes []store.Version) {
 			v.Deleted = true
 		case 1:
 			v.Value = strconv.AppendUint(nil, n<<20, 10)
-			v.Notes = store.Notes{Joint: rapid.Uint64Range(0, 2).Draw(t, "joint")}.Encode()
+			v.Notes = store.Metadata{Joint: rapid.Uint64Range(0, 2).Draw(t, "joint")}.Encode()
 		default:
 			var state merge.State
 			switch here, _ := stores[at].Lookup("k"); {

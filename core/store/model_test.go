@@ -38,10 +38,10 @@ func (c covered) slots() (s shard.Set) {
 type replica struct {
 	id       causal.ReplicaID
 	store    *store.Store
-	have     covered                   // the expected result of Have
+	have     covered                   // the expected result of Applied
 	owed     covered                   // writes that it must hold: have, plus those of forgotten replica ids
 	complete map[shard.Slot]bool       // slots in which it holds all writes of forgotten replica ids
-	forgot   map[causal.ReplicaID]bool // retired replica ids that Have no longer names
+	forgot   map[causal.ReplicaID]bool // retired replica ids that Applied no longer names
 	clock    hlc.Time
 	era      int // incremented when transfers from this replica become invalid
 	copy     *copying
@@ -267,7 +267,7 @@ func (r *replica) forget(id causal.ReplicaID) {
 // begin starts a transfer of some slots from another replica.
 func (w *world) begin(t *rapid.T) {
 	r, source := w.drawReplica(t, "requester"), w.drawReplica(t, "source")
-	have := r.store.Have()
+	have := r.store.Applied()
 	if r == source || len(have) == 0 {
 		return
 	}
@@ -289,11 +289,11 @@ func (w *world) ask(r, source *replica, slots shard.Set, first bool) {
 		return
 	}
 	c := &copying{source: source, era: source.era, first: first, slots: slots, owed: covered{}, whole: maps.Clone(source.complete)}
-	c.request = store.Request{Slots: slots, Have: r.store.Have().Least(&slots)}
+	c.request = store.Request{Slots: slots, Have: r.store.Applied().Least(&slots)}
 	if !first {
 		c.request.Gone = source.gone
 	}
-	c.told = source.store.Have().Within(&slots)
+	c.told = source.store.Applied().Within(&slots)
 	c.to = c.told.Clone()
 	for slot, at := range source.owed {
 		c.owed[slot] = maps.Clone(at)
@@ -347,7 +347,7 @@ func (w *world) install(t *rapid.T, r *replica) {
 	c := r.copy
 	r.copy = nil
 	c.to = c.to.Forget(r.gone)
-	before, want := r.store.Have().Clone(), store.Installed{}
+	before, want := r.store.Applied().Clone(), store.Installed{}
 	old, best := map[string]store.Version{}, map[string]*store.Version{}
 	whole := store.NewCopy(c.told)
 	whole.Add(c.staged[:len(c.staged)/2]) // in two parts
@@ -410,7 +410,7 @@ func (w *world) restart(t *rapid.T) {
 		versions = append(versions, *v)
 		return true
 	})
-	have := r.store.Have().Clone()
+	have := r.store.Applied().Clone()
 	r.store = store.New()
 	for _, v := range rapid.Permutation(versions).Draw(t, "order") {
 		r.store.Offer(&v, 1)
@@ -425,7 +425,7 @@ func (w *world) restart(t *rapid.T) {
 // same key. It also verifies the counters, and that the store holds no unwritten versions and no versions of other
 // slots.
 func (w *world) check(t *rapid.T, r *replica) {
-	have := r.store.Have()
+	have := r.store.Applied()
 	if held := have.Slots(); held != r.have.slots() {
 		t.Fatalf("replica %d holds %d slots instead of %d", r.id, held.Len(), len(r.have))
 	}
@@ -512,7 +512,7 @@ func contents(s *store.Store, slot shard.Slot) string {
 		return true
 	})
 	slices.SortFunc(current, func(a, b *store.Version) int { return cmp.Compare(a.Key, b.Key) })
-	text := fmt.Sprint("have ", s.Have().At(slot))
+	text := fmt.Sprint("have ", s.Applied().At(slot))
 	for _, v := range current {
 		text += fmt.Sprintf("\n%s %v %t", v.Key, v.Dot, v.Deleted)
 	}

@@ -46,13 +46,13 @@ func BenchmarkManyKeys(b *testing.B) {
 			for r := codec.NewReader(encoded); r.Remaining() > 0; {
 				s.Restore(&r, 1)
 			}
-			s.Restored(full().Have())
+			s.Restored(full().Applied())
 		}
 	})
 	s, random := received(encoded), rand.New(rand.NewPCG(1, 2))
 	b.Run("copy all", func(b *testing.B) {
 		for b.Loop() {
-			c, request := store.NewCopy(s.Have()), store.Request{Slots: shard.All()}
+			c, request := store.NewCopy(s.Applied()), store.Request{Slots: shard.All()}
 			for cursor, last := uint64(0), false; !last; {
 				var part []store.Version
 				part, cursor, last = s.Part(cursor, &request, 16<<10)

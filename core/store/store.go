@@ -11,7 +11,7 @@ import (
 )
 
 // Store is the local store of one node. The applied vector never runs ahead of the versions: for every write that
-// Have covers in its key's slot, the store holds that write or a later one of the same key. Create one with New.
+// Applied covers in its key's slot, the store holds that write or a later one of the same key. Create one with New.
 type Store struct {
 	tables slotTables // whole slots can be added or dropped in constant time
 	keys   int        // number of keys in all tables
@@ -33,7 +33,7 @@ type Store struct {
 
 // growthMark records that the writes of dot's replica id up to dot, beyond that id's previous mark, have arrival
 // numbers of at least number. Every current version of an unretired replica id is covered by a mark that is no later
-// than its arrival, whether or not Have covers it.
+// than its arrival, whether or not the applied vector covers it.
 type growthMark struct {
 	dot    causal.Dot
 	number uint64
@@ -66,8 +66,8 @@ func (s *Store) SetLimits(l Limits) { s.limits = l.WithDefaults() }
 // steps are merged, so a transfer for a requester that is far behind examines more versions than it sends.
 func (s *Store) Remember(steps int) { s.limits.Growth = steps }
 
-// Have returns the applied vector of each slot that the store holds. The caller must not modify it.
-func (s *Store) Have() causal.Coverage { return s.have }
+// Applied returns the applied vector of each slot that the store holds. The caller must not modify it.
+func (s *Store) Applied() causal.Coverage { return s.have }
 
 // Hold adds slots to the store. New slots start with an empty applied vector.
 func (s *Store) Hold(slots *shard.Set) { s.have = s.have.Hold(slots) }

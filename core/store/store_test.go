@@ -94,7 +94,7 @@ func (w *world) copyAll(t *rapid.T, r, source *replica) {
 		return
 	}
 	for _, first := range []bool{true, false} {
-		for _, part := range r.store.Have().Clone() {
+		for _, part := range r.store.Applied().Clone() {
 			r.copy = nil
 			if w.ask(r, source, part.Slots, first); r.copy == nil {
 				continue
@@ -151,12 +151,12 @@ func TestCopyOfWhatARetiredReplicaWrote(t *testing.T) {
 	gone := func(id causal.ReplicaID) bool { return id == 1 }
 	fill := func(source *store.Store) *store.Store {
 		s := full()
-		request := store.Request{Slots: all, Have: source.Have().At(0).Clone()} // received through streams
+		request := store.Request{Slots: all, Have: source.Applied().At(0).Clone()} // received through streams
 		for _, dot := range request.Have {
 			s.Cover(&all, 0, dot)
 		}
 		versions, _, _ := source.Part(0, &request, 1<<30)
-		s.Install(copyOf(source.Have(), versions...), gone, true, 1, nil)
+		s.Install(copyOf(source.Applied(), versions...), gone, true, 1, nil)
 		return s
 	}
 	first := full()
@@ -164,7 +164,7 @@ func TestCopyOfWhatARetiredReplicaWrote(t *testing.T) {
 	apply(first, write(1, 2, "y", 6, true), 1)
 	first.Cover(&all, 0, causal.Dot{Replica: 2, Seq: 1})
 	first.Forget(gone)
-	if got := first.Have().String(); got != "2.1" {
+	if got := first.Applied().String(); got != "2.1" {
 		t.Errorf("covers %s", got)
 	}
 	restarted := store.New()
@@ -172,7 +172,7 @@ func TestCopyOfWhatARetiredReplicaWrote(t *testing.T) {
 		restarted.Offer(v, 1)
 		return true
 	})
-	restarted.Restored(first.Have().Clone())
+	restarted.Restored(first.Applied().Clone())
 	for name, s := range map[string]*store.Store{
 		"one": fill(first), "one that restarted": fill(restarted), "one that got a copy": fill(fill(first)),
 	} {
@@ -196,8 +196,8 @@ func TestInstallSkipsTheForgotten(t *testing.T) {
 	gone := func(id causal.ReplicaID) bool { return id == 1 }
 	s.Forget(gone)
 	n := s.Install(copyOf(nil, *old, *write(1, 2, "y", 6, false)), gone, false, 3, func(v *store.Version) { t.Errorf("stored %v", v.Dot) })
-	if n != (store.Installed{Skipped: true}) || s.Len() != 1 || s.Have().String() != "2.1" {
-		t.Errorf("%+v, %d keys, have %v", n, s.Len(), s.Have())
+	if n != (store.Installed{Skipped: true}) || s.Len() != 1 || s.Applied().String() != "2.1" {
+		t.Errorf("%+v, %d keys, have %v", n, s.Len(), s.Applied())
 	}
 }
 
@@ -212,7 +212,7 @@ func TestInstallAfterDrop(t *testing.T) {
 			t.Errorf("stored %s", v.Key)
 		}
 	})
-	if v, _ := s.Lookup("y"); v != nil || n != (store.Installed{}) || s.Len() != 1 || s.Have().At(shard.SlotOf("y")) != nil {
+	if v, _ := s.Lookup("y"); v != nil || n != (store.Installed{}) || s.Len() != 1 || s.Applied().At(shard.SlotOf("y")) != nil {
 		t.Errorf("%v of y, %+v, %d keys", v, n, s.Len())
 	}
 }
@@ -236,8 +236,8 @@ func TestPositionsOfACopy(t *testing.T) {
 			t.Errorf("%s is %v at position %d, want %d", key, v, got, want)
 		}
 	}
-	if v, _ := s.Lookup(keys[0]); v.Dot.Replica != 1 || s.Len() != 5 || s.Live() != 4 || s.Have().String() != "1.3 2.4" {
-		t.Errorf("%s is %v; %d keys, %d live, have %v", keys[0], v.Dot, s.Len(), s.Live(), s.Have())
+	if v, _ := s.Lookup(keys[0]); v.Dot.Replica != 1 || s.Len() != 5 || s.Live() != 4 || s.Applied().String() != "1.3 2.4" {
+		t.Errorf("%s is %v; %d keys, %d live, have %v", keys[0], v.Dot, s.Len(), s.Live(), s.Applied())
 	}
 }
 

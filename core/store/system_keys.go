@@ -68,7 +68,7 @@ const (
 
 func tracesOf(v *Version) Traces {
 	switch kind := KindOf(v.Key); {
-	case kind == KindIntent || kind == KindDecision || v.Noted().Joint != 0:
+	case kind == KindIntent || kind == KindDecision || v.Metadata().Joint != 0:
 		return TraceAny | TraceIntents
 	case v.Merges():
 		return TraceAny | TraceMerges

@@ -18,6 +18,7 @@
 //	tombstone_gc.go       dropping tombstones below the watermark
 //	system_keys.go        idempotency records, intents and decisions
 //	invariants.go         consistency checks for tests
+//	deprecated.go         former names, kept for compatibility
 package store
 
 import (
@@ -40,7 +41,7 @@ type Version struct {
 	Value   []byte        // JSON text; nil for a tombstone
 	Deleted bool
 	TTL     uint32 // seconds from the timestamp until the key expires; 0 means never
-	Notes   []byte // encoded version metadata, or nil; see Noted
+	Notes   []byte // encoded version metadata, or nil; see Metadata
 }
 
 // Flags in the byte that follows the context.
@@ -61,7 +62,7 @@ func (v *Version) Clock() hlc.Time { return v.Context.Clock() }
 // Compare orders the plain versions of a key: the last writer wins by (timestamp, replica id, sequence number).
 // Timestamps increase along causality and along the writes of one replica, so this order refines the causal order.
 func (v *Version) Compare(other *Version) int {
-	if len(v.Notes)+len(other.Notes) > 0 && v.Noted().Joint|other.Noted().Joint != 0 { // all writes of a transaction share its timestamp
+	if len(v.Notes)+len(other.Notes) > 0 && v.Metadata().Joint|other.Metadata().Joint != 0 { // all writes of a transaction share its timestamp
 		return cmp.Or(v.Rank().Compare(other.Rank()), cmp.Compare(v.Dot.Replica, other.Dot.Replica), cmp.Compare(v.Dot.Seq, other.Dot.Seq))
 	}
 	if v.Dot.Replica == other.Dot.Replica { // the common case, and cheaper than decoding two timestamps

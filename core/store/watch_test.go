@@ -63,7 +63,7 @@ func TestChanges(t *testing.T) {
 		ask := func(*rapid.T) {
 			slots := drawHalf(t)
 			f.changes(&slots, known)
-			known = f.Have().At(0).Clone()
+			known = f.Applied().At(0).Clone()
 		}
 		lapse := func(*rapid.T) {
 			slots := drawHalf(t)

@@ -12,11 +12,11 @@ import (
 type pendingConfig struct {
 	Configuration // the fields set by derive are out of date
 
-	index      uint64 // log index of the entry
-	next       uint64 // the new epoch, if the entry starts one
-	changed    bool   // the configuration differs from the previous one
-	structural bool   // the change starts a new epoch
-	by         LifeID // the member that made the request, or zero
+	index      uint64        // log index of the entry
+	next       uint64        // the new epoch, if the entry starts one
+	changed    bool          // the configuration differs from the previous one
+	structural bool          // the change starts a new epoch
+	by         IncarnationID // the member that made the request, or zero
 	number     uint64
 }
 
@@ -121,7 +121,7 @@ func (o Remove) request(c *pendingConfig) Outcome {
 // holdsAlone reports whether ending an incarnation would leave its shard without a member, or without an owner that
 // is not in down. Such a removal is rejected even if the member itself is down. Unreachable data is not lost until
 // the node returns with an empty disk.
-func (c *pendingConfig) holdsAlone(life LifeID, down []LifeID) bool {
+func (c *pendingConfig) holdsAlone(life IncarnationID, down []IncarnationID) bool {
 	own := c.current(life)
 	if own == nil {
 		return false
@@ -139,7 +139,7 @@ func (c *pendingConfig) holdsAlone(life LifeID, down []LifeID) bool {
 }
 
 // assigned reports whether an incarnation has unretired assignments.
-func (c *pendingConfig) assigned(life LifeID) bool {
+func (c *pendingConfig) assigned(life IncarnationID) bool {
 	return slices.ContainsFunc(c.Assignments, func(a Assignment) bool { return a.Life == life })
 }
 
@@ -170,7 +170,7 @@ func (o AddMember) request(c *pendingConfig) Outcome {
 }
 
 // assign assigns a shard of layout to an incarnation, under a new replica id.
-func (c *pendingConfig) assign(life LifeID, id shard.ID, layout *shard.Layout) causal.ReplicaID {
+func (c *pendingConfig) assign(life IncarnationID, id shard.ID, layout *shard.Layout) causal.ReplicaID {
 	a := Assignment{
 		Replica: c.NextReplica, Life: life, Shard: id, Slots: layout.SlotsOf(id),
 		Born: c.next, Since: c.next, Target: layout != c.Layout,

@@ -20,7 +20,7 @@ const (
 // in the configuration until that replica id retires.
 type Assignment struct {
 	Replica causal.ReplicaID
-	Life    LifeID
+	Life    IncarnationID
 	Shard   shard.ID
 	Slots   shard.Set // the shard's slots when the assignment was created; never changes
 	Born    uint64    // epoch in which it was created

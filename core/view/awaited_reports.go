@@ -11,7 +11,7 @@ type Wanted struct {
 
 // Awaits returns the reports that c is waiting for from an incarnation with the durable applied vector have. It
 // considers only the last report recorded in c, so its result does not change while a report is in flight.
-func (c *Configuration) Awaits(life LifeID, have causal.Coverage) (w Wanted) {
+func (c *Configuration) Awaits(life IncarnationID, have causal.Coverage) (w Wanted) {
 	if c.settled {
 		return Wanted{}
 	}
@@ -43,7 +43,7 @@ func (c *Configuration) Awaits(life LifeID, have causal.Coverage) (w Wanted) {
 }
 
 // isPolled reports whether the round on a dead assignment needs a report from an incarnation.
-func (c *Configuration) isPolled(life LifeID, dead *Assignment) bool {
+func (c *Configuration) isPolled(life IncarnationID, dead *Assignment) bool {
 	for i := range c.Assignments {
 		if a := &c.Assignments[i]; a.Life == life && a.isPolledFor(dead) {
 			return true

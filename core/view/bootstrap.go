@@ -11,40 +11,40 @@ import (
 	"github.com/sequitur-kv/sequitur/core/token"
 )
 
-// LifeID identifies an incarnation of a node: the span from an empty disk until the node loses its data. A node with
-// an empty disk picks it at random. Zero means none.
-type LifeID uint64
+// IncarnationID identifies an incarnation of a node: the span from an empty disk until the node loses its data. A node
+// with an empty disk picks it at random. Zero means none.
+type IncarnationID uint64
 
 // String formats the id as 16 hexadecimal digits.
-func (l LifeID) String() string {
+func (l IncarnationID) String() string {
 	return hex.EncodeToString(codec.AppendFixed64(nil, uint64(l)))
 }
 
 // Key is an incarnation's share of the cluster secret. It is sent only to peers.
 type Key [16]byte
 
-// Founder is an initial member of a cluster: an address, the incarnation that responded there, and its share of the
-// secret.
-type Founder struct {
+// InitialMember is one of the first nodes of a cluster: an address, the incarnation that responded there, and its share
+// of the secret.
+type InitialMember struct {
 	Address string
-	Life    LifeID
+	Life    IncarnationID
 	Key     Key
 }
 
-// Founding holds the bootstrap parameters, which determine the first configuration. All initial members must vote for
-// the same one.
-type Founding struct {
-	ShardCount int       // at least 1
-	Founders   []Founder // sorted by address, without duplicates
+// BootstrapProposal holds the bootstrap parameters, which determine the first configuration. All initial members must
+// vote for the same one.
+type BootstrapProposal struct {
+	ShardCount int             // at least 1
+	Founders   []InitialMember // sorted by address, without duplicates
 }
 
 // Equal reports whether f and other are the same.
-func (f Founding) Equal(other Founding) bool {
+func (f BootstrapProposal) Equal(other BootstrapProposal) bool {
 	return f.ShardCount == other.ShardCount && slices.Equal(f.Founders, other.Founders)
 }
 
-// AppendFounding appends the canonical encoding of f.
-func AppendFounding(buf []byte, f Founding) []byte {
+// AppendBootstrapProposal appends the canonical encoding of f.
+func AppendBootstrapProposal(buf []byte, f BootstrapProposal) []byte {
 	buf = codec.AppendUint(buf, uint64(f.ShardCount))
 	buf = codec.AppendUint(buf, uint64(len(f.Founders)))
 	for _, m := range f.Founders {
@@ -55,13 +55,13 @@ func AppendFounding(buf []byte, f Founding) []byte {
 	return buf
 }
 
-// ReadFounding decodes the output of AppendFounding.
-func ReadFounding(r *codec.Reader) Founding {
-	f := Founding{ShardCount: int(r.UintMax(shard.MaxShards))}
+// ReadBootstrapProposal decodes the output of AppendBootstrapProposal.
+func ReadBootstrapProposal(r *codec.Reader) BootstrapProposal {
+	f := BootstrapProposal{ShardCount: int(r.UintMax(shard.MaxShards))}
 	n := r.Count(1 + 8 + 16)
-	f.Founders = make([]Founder, 0, n)
+	f.Founders = make([]InitialMember, 0, n)
 	for ; n > 0; n-- {
-		m := Founder{Address: r.String(), Life: LifeID(r.Fixed64())}
+		m := InitialMember{Address: r.String(), Life: IncarnationID(r.Fixed64())}
 		copy(m.Key[:], r.Raw(len(m.Key)))
 		if k := len(f.Founders); k > 0 && f.Founders[k-1].Address >= m.Address {
 			r.Fail()
@@ -74,10 +74,10 @@ func ReadFounding(r *codec.Reader) Founding {
 	return f
 }
 
-// Found returns the first configuration of a cluster, with index and epoch 1. The initial members get replica ids
-// from 1 in address order, and fill the shards in contiguous groups whose sizes differ by at most one.
-func Found(f Founding) *Configuration {
-	raw := AppendFounding(nil, f)
+// InitialConfiguration returns the first configuration of a cluster, with index and epoch 1. The initial members get
+// replica ids from 1 in address order, and fill the shards in contiguous groups whose sizes differ by at most one.
+func InitialConfiguration(f BootstrapProposal) *Configuration {
+	raw := AppendBootstrapProposal(nil, f)
 	id := sha256.Sum256(append([]byte("sequitur cluster id\x00"), raw...))
 	secret := sha256.Sum256(append([]byte("sequitur token secret\x00"), raw...))
 	idReader := codec.NewReader(id[:])

@@ -19,6 +19,7 @@
 //	failure_detector.go  when a silent member counts as down
 //	encoding.go          the binary encoding of a configuration
 //	log_lines.go         log messages about configuration changes
+//	deprecated.go        former names, kept for compatibility
 package view
 
 import (
@@ -35,12 +36,12 @@ import (
 // Member is a node that belongs to the cluster.
 type Member struct {
 	Address     string
-	Life        LifeID  // its incarnation; zero if it is invited but has not joined
-	Joined      uint64  // index of the log entry that made it a member
-	Leaving     bool    // it will be removed once it has handed over its data and has no vote
-	Unseated    bool    // it is Leaving, and no longer votes in the log
-	LastRequest uint64  // number of this incarnation's last administrative request
-	LastOutcome Outcome // outcome of that request
+	Life        IncarnationID // its incarnation; zero if it is invited but has not joined
+	Joined      uint64        // index of the log entry that made it a member
+	Leaving     bool          // it will be removed once it has handed over its data and has no vote
+	Unseated    bool          // it is Leaving, and no longer votes in the log
+	LastRequest uint64        // number of this incarnation's last administrative request
+	LastOutcome Outcome       // outcome of that request
 
 	Replica causal.ReplicaID // its replica id in Shard
 	Shard   shard.ID         // zero if unassigned
@@ -57,10 +58,10 @@ type Retirement struct {
 type Configuration struct {
 	Cluster     token.ClusterID
 	Secret      token.Secret
-	Index       uint64   // index of the last entry that changed anything; bootstrap is entry 1
-	Epoch       uint64   // incremented by each entry that changes members or assignments
-	Members     []Member // sorted by address
-	Ended       []LifeID // sorted incarnations of former members, which never return
+	Index       uint64          // index of the last entry that changed anything; bootstrap is entry 1
+	Epoch       uint64          // incremented by each entry that changes members or assignments
+	Members     []Member        // sorted by address
+	Ended       []IncarnationID // sorted incarnations of former members, which never return
 	Layout      *shard.Layout
 	Target      *shard.Layout // the target layout while a reshard is Copying; otherwise nil
 	Reshard     Reshard
@@ -140,7 +141,7 @@ func (c *Configuration) deriveReplicas() {
 }
 
 // current returns the open assignment of an incarnation in the current layout, or nil.
-func (c *Configuration) current(life LifeID) *Assignment {
+func (c *Configuration) current(life IncarnationID) *Assignment {
 	for i := range c.Assignments {
 		if a := &c.Assignments[i]; a.Life == life && a.Stage != Closed && !a.Target {
 			return a
@@ -168,7 +169,7 @@ func (c *Configuration) searchMember(address string) (at int, ok bool) {
 
 // MemberOf returns the index of the member with the given incarnation, or -1. An invited member has no incarnation,
 // and is never found.
-func (c *Configuration) MemberOf(life LifeID) int {
+func (c *Configuration) MemberOf(life IncarnationID) int {
 	if life == 0 {
 		return -1
 	}
@@ -206,7 +207,7 @@ func (c *Configuration) find(replica causal.ReplicaID) *Assignment {
 }
 
 // AssignmentsOf returns the assignments of an incarnation, sorted by replica id.
-func (c *Configuration) AssignmentsOf(life LifeID) []*Assignment {
+func (c *Configuration) AssignmentsOf(life IncarnationID) []*Assignment {
 	var own []*Assignment
 	for i := range c.Assignments {
 		if c.Assignments[i].Life == life {

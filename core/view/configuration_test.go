@@ -15,11 +15,11 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-func drawFounding(t *rapid.T) view.Founding {
-	f := view.Founding{}
+func drawFounding(t *rapid.T) view.BootstrapProposal {
+	f := view.BootstrapProposal{}
 	n := rapid.IntRange(1, 12).Draw(t, "nodes")
 	for i := range n {
-		founder := view.Founder{Address: fmt.Sprintf("node%02d:80", i), Life: view.LifeID(rapid.Uint64().Draw(t, "life")<<4 | uint64(i+1))} // distinct ids
+		founder := view.InitialMember{Address: fmt.Sprintf("node%02d:80", i), Life: view.IncarnationID(rapid.Uint64().Draw(t, "life")<<4 | uint64(i+1))} // distinct ids
 		copy(founder.Key[:], rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, "key"))
 		f.Founders = append(f.Founders, founder)
 	}
@@ -30,7 +30,7 @@ func drawFounding(t *rapid.T) view.Founding {
 func TestFound(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		f := drawFounding(t)
-		c := view.Found(f)
+		c := view.InitialConfiguration(f)
 		var members, slots int
 		for i := range c.Shards {
 			s := &c.Shards[i]
@@ -73,23 +73,23 @@ func TestFound(t *testing.T) {
 
 // Any difference between two foundings yields two clusters, which reject each other's tokens.
 func TestStoresDiffer(t *testing.T) {
-	base := view.Founding{ShardCount: 1, Founders: []view.Founder{{Address: "a", Life: 1}, {Address: "b", Life: 2}}}
-	variants := []view.Founding{base}
-	for _, change := range []func(*view.Founding){
-		func(f *view.Founding) { f.ShardCount = 2 },
-		func(f *view.Founding) { f.Founders[0].Life = 3 },
-		func(f *view.Founding) { f.Founders[1].Key[15] = 1 },
-		func(f *view.Founding) { f.Founders[1].Address = "c" },
-		func(f *view.Founding) { f.Founders = f.Founders[:1] },
+	base := view.BootstrapProposal{ShardCount: 1, Founders: []view.InitialMember{{Address: "a", Life: 1}, {Address: "b", Life: 2}}}
+	variants := []view.BootstrapProposal{base}
+	for _, change := range []func(*view.BootstrapProposal){
+		func(f *view.BootstrapProposal) { f.ShardCount = 2 },
+		func(f *view.BootstrapProposal) { f.Founders[0].Life = 3 },
+		func(f *view.BootstrapProposal) { f.Founders[1].Key[15] = 1 },
+		func(f *view.BootstrapProposal) { f.Founders[1].Address = "c" },
+		func(f *view.BootstrapProposal) { f.Founders = f.Founders[:1] },
 	} {
-		f := view.Founding{ShardCount: base.ShardCount, Founders: slices.Clone(base.Founders)}
+		f := view.BootstrapProposal{ShardCount: base.ShardCount, Founders: slices.Clone(base.Founders)}
 		change(&f)
 		variants = append(variants, f)
 	}
-	given, _ := view.Found(base).Tokens.Append(nil, nil, causal.Context{Epoch: 1})
+	given, _ := view.InitialConfiguration(base).Tokens.Append(nil, nil, causal.Context{Epoch: 1})
 	seen := map[token.ClusterID]bool{}
 	for i, f := range variants {
-		c := view.Found(f)
+		c := view.InitialConfiguration(f)
 		if seen[c.Cluster] {
 			t.Errorf("variant %d has the id of another store", i)
 		}
@@ -107,8 +107,8 @@ func TestStoresDiffer(t *testing.T) {
 func TestFoundingRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		f := drawFounding(t)
-		r := codec.NewReader(view.AppendFounding(nil, f))
-		if got := view.ReadFounding(&r); r.Close() != nil || !got.Equal(f) {
+		r := codec.NewReader(view.AppendBootstrapProposal(nil, f))
+		if got := view.ReadBootstrapProposal(&r); r.Close() != nil || !got.Equal(f) {
 			t.Fatalf("%+v is read as %+v: %v", f, got, r.Err())
 		}
 	})
@@ -116,24 +116,24 @@ func TestFoundingRoundTrip(t *testing.T) {
 
 // FuzzFounding checks that any accepted input is canonical, and yields a configuration.
 func FuzzFounding(f *testing.F) {
-	f.Add(view.AppendFounding(nil, view.Founding{ShardCount: 2, Founders: []view.Founder{{Address: "a", Life: 1}, {Address: "b", Life: 2}}}))
+	f.Add(view.AppendBootstrapProposal(nil, view.BootstrapProposal{ShardCount: 2, Founders: []view.InitialMember{{Address: "a", Life: 1}, {Address: "b", Life: 2}}}))
 	f.Add([]byte{1, 0})
 	f.Fuzz(func(t *testing.T, data []byte) {
 		r := codec.NewReader(data)
-		founding := view.ReadFounding(&r)
+		founding := view.ReadBootstrapProposal(&r)
 		if r.Close() != nil {
 			return
 		}
-		if again := view.AppendFounding(nil, founding); !bytes.Equal(again, data) {
+		if again := view.AppendBootstrapProposal(nil, founding); !bytes.Equal(again, data) {
 			t.Fatalf("%x is written as %x", data, again)
 		}
-		view.Found(founding)
+		view.InitialConfiguration(founding)
 	})
 }
 
 // An invited member has no incarnation, and a lookup of the zero incarnation must not find it.
 func TestInvitedMemberHasNoLife(t *testing.T) {
-	c := view.Found(view.Founding{ShardCount: 1, Founders: []view.Founder{{Address: "a", Life: 1}, {Address: "b", Life: 2}}})
+	c := view.InitialConfiguration(view.BootstrapProposal{ShardCount: 1, Founders: []view.InitialMember{{Address: "a", Life: 1}, {Address: "b", Life: 2}}})
 	c, _ = c.Apply(2, view.Request{By: 1, Number: 1, Operation: view.Invite{Address: "c"}})
 	c, outcome := c.Apply(3, view.Enter{Address: "d", Life: 4})
 	if outcome.Result != view.Done || c.MemberOf(0) != -1 {
@@ -148,7 +148,7 @@ func TestInvitedMemberHasNoLife(t *testing.T) {
 }
 
 func TestLifeText(t *testing.T) {
-	if got := view.LifeID(0xab).String(); got != "00000000000000ab" {
+	if got := view.IncarnationID(0xab).String(); got != "00000000000000ab" {
 		t.Error(got)
 	}
 }

@@ -73,7 +73,7 @@ func (c *Configuration) holdsAll(have causal.Coverage, slots *shard.Set) bool {
 }
 
 // have returns the applied vector that an incarnation has reported.
-func (c *Configuration) have(life LifeID) causal.Coverage {
+func (c *Configuration) have(life IncarnationID) causal.Coverage {
 	if r := c.reported(life); r != nil {
 		return r.Have
 	}
@@ -222,7 +222,7 @@ func (c *Configuration) handedOver(closed, heir *Assignment, have causal.Coverag
 }
 
 // kept returns the slots of an incarnation's open assignments that date from the given epoch or earlier.
-func (c *Configuration) kept(life LifeID, epoch uint64) (slots shard.Set) {
+func (c *Configuration) kept(life IncarnationID, epoch uint64) (slots shard.Set) {
 	for i := range c.Assignments {
 		if a := &c.Assignments[i]; a.Life == life && a.Stage != Closed && a.Born <= epoch {
 			slots = slots.Union(&a.Slots)

@@ -75,7 +75,7 @@ func ReadConfiguration(r *codec.Reader) *Configuration {
 		c.Members = append(c.Members, readMember(r))
 	}
 	for n := r.Count(8); n > 0; n-- {
-		c.Ended = append(c.Ended, LifeID(r.Fixed64()))
+		c.Ended = append(c.Ended, IncarnationID(r.Fixed64()))
 	}
 	if r.Err() != nil {
 		return nil
@@ -95,7 +95,7 @@ func ReadConfiguration(r *codec.Reader) *Configuration {
 	c.NextReplica = readReplica(r)
 	n = r.Count(8)
 	for c.Reports = makeBounded[Reported](n); n > 0 && r.Err() == nil; n-- {
-		c.Reports = append(c.Reports, Reported{Life: LifeID(r.Fixed64()), Epoch: r.Uint(), Have: causal.ReadCoverage(r)})
+		c.Reports = append(c.Reports, Reported{Life: IncarnationID(r.Fixed64()), Epoch: r.Uint(), Have: causal.ReadCoverage(r)})
 	}
 	c.Rounds = r.Uint()
 	if r.Err() == nil && !c.consistent() {
@@ -127,7 +127,7 @@ func (c *Configuration) consistent() bool {
 		}
 	}
 	return ascending(c.Members, func(a, b *Member) bool { return a.Address < b.Address }) &&
-		ascending(c.Ended, func(a, b *LifeID) bool { return *a < *b }) &&
+		ascending(c.Ended, func(a, b *IncarnationID) bool { return *a < *b }) &&
 		ascending(c.Assignments, func(a, b *Assignment) bool { return a.Replica < b.Replica }) &&
 		ascending(c.Retirements, func(a, b *Retirement) bool { return a.Replica < b.Replica }) &&
 		ascending(c.Reports, func(a, b *Reported) bool { return a.Life < b.Life }) &&
@@ -155,7 +155,7 @@ func appendMember(buf []byte, m *Member) []byte {
 
 func readMember(r *codec.Reader) Member {
 	return Member{
-		Address: r.String(), Life: LifeID(r.Fixed64()), Joined: r.Uint(), Leaving: r.Bool(), Unseated: r.Bool(),
+		Address: r.String(), Life: IncarnationID(r.Fixed64()), Joined: r.Uint(), Leaving: r.Bool(), Unseated: r.Bool(),
 		LastRequest: r.Uint(), LastOutcome: readOutcome(r),
 	}
 }
@@ -172,7 +172,7 @@ func appendReshard(buf []byte, s *Reshard) []byte {
 
 func readReshard(r *codec.Reader) Reshard {
 	s := Reshard{
-		Phase: Phase(r.Byte()), Count: int(r.UintMax(shard.MaxShards)), Started: r.Uint(), By: LifeID(r.Fixed64()),
+		Phase: Phase(r.Byte()), Count: int(r.UintMax(shard.MaxShards)), Started: r.Uint(), By: IncarnationID(r.Fixed64()),
 		Number: r.Uint(), Moves: int(r.UintMax(shard.Slots)), Require: readReplicas(r),
 	}
 	if s.Phase > Aborted {
@@ -204,7 +204,7 @@ func appendAssignment(buf []byte, a *Assignment) []byte {
 
 func readAssignment(r *codec.Reader) Assignment {
 	a := Assignment{
-		Replica: readReplica(r), Life: LifeID(r.Fixed64()), Shard: shard.ID(r.UintMax(shard.MaxShards)), Slots: shard.ReadSet(r),
+		Replica: readReplica(r), Life: IncarnationID(r.Fixed64()), Shard: shard.ID(r.UintMax(shard.MaxShards)), Slots: shard.ReadSet(r),
 		Born: r.Uint(), Stage: Stage(r.Byte()), Target: r.Bool(), Since: r.Uint(), Claimed: r.Uint(),
 		Dead: r.Bool(), Round: r.Uint(), Fixed: r.Bool(),
 	}

@@ -24,8 +24,8 @@ type Operation interface {
 // Request is an operation that a member proposes, usually for a client. It may be proposed repeatedly, and is applied
 // once.
 type Request struct {
-	By        LifeID // the proposing member
-	Number    uint64 // increasing and positive; an incarnation has one request in flight at a time
+	By        IncarnationID // the proposing member
+	Number    uint64        // increasing and positive; an incarnation has one request in flight at a time
 	Operation Operation
 }
 
@@ -35,14 +35,14 @@ type Invite struct{ Address string }
 // Remove deletes a member. A member that is up first hands over the writes that only it holds.
 type Remove struct {
 	Address string
-	Down    []LifeID // sorted unreachable incarnations; one of these is deleted without handover
+	Down    []IncarnationID // sorted unreachable incarnations; one of these is deleted without handover
 }
 
 // AddMember assigns a shard to a member that has none.
 type AddMember struct {
 	Address string
 	Shard   shard.ID
-	Down    []LifeID // as in Remove
+	Down    []IncarnationID // as in Remove
 }
 
 // StartReshard redistributes the slots and all members over Count shards. With the current count, it rebalances them.
@@ -58,13 +58,13 @@ type Abort struct{ Started uint64 }
 // there.
 type Enter struct {
 	Address string
-	Life    LifeID
-	Instead LifeID // the incarnation that the proposer knew at that address, or zero; a mismatch voids the entry
+	Life    IncarnationID
+	Instead IncarnationID // the incarnation that the proposer knew at that address, or zero; a mismatch voids the entry
 }
 
 // Report states the durable state of an incarnation at the time of the proposal.
 type Report struct {
-	Life   LifeID
+	Life   IncarnationID
 	Epoch  uint64             // the epoch that it had applied
 	Sealed []causal.Dot       // last write of each of its closed replica ids, sorted; Seq is 0 if there is none
 	Ready  []causal.ReplicaID // its sorted replica ids with a full transfer that began at their Since or later
@@ -73,11 +73,11 @@ type Report struct {
 
 // Unseat states that a leaving incarnation no longer votes in the log. The member must not be removed before that: a
 // quorum may need its vote, and a removed member does not vote.
-type Unseat struct{ Life LifeID }
+type Unseat struct{ Life IncarnationID }
 
 // Expel removes a leaving incarnation without waiting for its handover, for example because it has been silent for
 // too long. Writes that only it holds are lost.
-type Expel struct{ Life LifeID }
+type Expel struct{ Life IncarnationID }
 
 const (
 	entryVersion = 1
@@ -116,15 +116,15 @@ func ReadEntry(r *codec.Reader) Entry {
 	var e Entry
 	switch kind := r.Byte(); kind {
 	case kindEnter:
-		e = Enter{Address: r.String(), Life: LifeID(r.Fixed64()), Instead: LifeID(r.Fixed64())}
+		e = Enter{Address: r.String(), Life: IncarnationID(r.Fixed64()), Instead: IncarnationID(r.Fixed64())}
 	case kindUnseat:
-		e = Unseat{Life: LifeID(r.Fixed64())}
+		e = Unseat{Life: IncarnationID(r.Fixed64())}
 	case kindExpel:
-		e = Expel{Life: LifeID(r.Fixed64())}
+		e = Expel{Life: IncarnationID(r.Fixed64())}
 	case kindReport:
 		e = readReport(r)
 	default:
-		e = Request{By: LifeID(r.Fixed64()), Number: r.Uint(), Operation: readOperation(r, kind)}
+		e = Request{By: IncarnationID(r.Fixed64()), Number: r.Uint(), Operation: readOperation(r, kind)}
 	}
 	if r.Err() != nil {
 		return nil
@@ -211,7 +211,7 @@ func (e Report) append(buf []byte) []byte {
 }
 
 func readReport(r *codec.Reader) Report {
-	e := Report{Life: LifeID(r.Fixed64()), Epoch: r.Uint()}
+	e := Report{Life: IncarnationID(r.Fixed64()), Epoch: r.Uint()}
 	last := causal.ReplicaID(0)
 	for n := r.Count(2); n > 0 && r.Err() == nil; n-- {
 		last = readNext(r, last)
@@ -222,7 +222,7 @@ func readReport(r *codec.Reader) Report {
 	return e
 }
 
-func appendLives(buf []byte, lives []LifeID) []byte {
+func appendLives(buf []byte, lives []IncarnationID) []byte {
 	buf = codec.AppendUint(buf, uint64(len(lives)))
 	for _, life := range lives {
 		buf = codec.AppendFixed64(buf, uint64(life))
@@ -231,9 +231,9 @@ func appendLives(buf []byte, lives []LifeID) []byte {
 }
 
 // readLives reads a strictly ascending list of incarnations.
-func readLives(r *codec.Reader) (lives []LifeID) {
+func readLives(r *codec.Reader) (lives []IncarnationID) {
 	for n := r.Count(8); n > 0; n-- {
-		life := LifeID(r.Fixed64())
+		life := IncarnationID(r.Fixed64())
 		if k := len(lives); k > 0 && lives[k-1] >= life {
 			r.Fail()
 		}

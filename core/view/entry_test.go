@@ -18,8 +18,8 @@ func entries() []view.Entry {
 	return []view.Entry{
 		view.Request{By: 1, Number: 2, Operation: view.Invite{Address: "d:80"}},
 		view.Request{By: 1, Number: 3, Operation: view.Remove{Address: "d:80"}},
-		view.Request{By: 1, Number: 4, Operation: view.Remove{Address: "d:80", Down: []view.LifeID{3, 1 << 63}}},
-		view.Request{By: 1, Number: 5, Operation: view.AddMember{Address: "d:80", Shard: 2, Down: []view.LifeID{4}}},
+		view.Request{By: 1, Number: 4, Operation: view.Remove{Address: "d:80", Down: []view.IncarnationID{3, 1 << 63}}},
+		view.Request{By: 1, Number: 5, Operation: view.AddMember{Address: "d:80", Shard: 2, Down: []view.IncarnationID{4}}},
 		view.Request{By: 1, Number: 6, Operation: view.StartReshard{Count: 2, Up: []string{"a:80", "b:80"}}},
 		view.Request{By: 1, Number: 7, Operation: view.StartReshard{Count: 2}},
 		view.Request{By: 1, Number: 1 << 60, Operation: view.Abort{Started: 300}},
@@ -82,7 +82,7 @@ func FuzzEntry(f *testing.F) {
 	for _, e := range entries() {
 		f.Add(view.AppendEntry(nil, e))
 	}
-	founding := view.Found(view.Founding{ShardCount: 2, Founders: []view.Founder{
+	founding := view.InitialConfiguration(view.BootstrapProposal{ShardCount: 2, Founders: []view.InitialMember{
 		{Address: "a", Life: 1}, {Address: "b", Life: 2}, {Address: "c", Life: 3}, {Address: "d", Life: 4},
 	}})
 	f.Fuzz(func(t *testing.T, data []byte) {
@@ -104,7 +104,7 @@ func FuzzEntry(f *testing.F) {
 
 // FuzzConfiguration checks that any accepted input is canonical, and that entries can be applied to it.
 func FuzzConfiguration(f *testing.F) {
-	c := view.Found(view.Founding{ShardCount: 2, Founders: []view.Founder{
+	c := view.InitialConfiguration(view.BootstrapProposal{ShardCount: 2, Founders: []view.InitialMember{
 		{Address: "a", Life: 1}, {Address: "b", Life: 2}, {Address: "c", Life: 3}, {Address: "d", Life: 4},
 	}})
 	f.Add(view.AppendConfiguration(nil, c))
@@ -145,7 +145,7 @@ func TestResultSentences(t *testing.T) {
 
 // An entry has no effect if it was already applied, or is included in a configuration received from a peer.
 func TestEntryOfThePast(t *testing.T) {
-	c := view.Found(view.Founding{ShardCount: 1, Founders: []view.Founder{{Address: "a", Life: 1}}})
+	c := view.InitialConfiguration(view.BootstrapProposal{ShardCount: 1, Founders: []view.InitialMember{{Address: "a", Life: 1}}})
 	e := view.Enter{Address: "b", Life: 2}
 	for _, index := range []uint64{0, 1} {
 		if next, outcome := c.Apply(index, e); next != c || outcome != (view.Outcome{}) {

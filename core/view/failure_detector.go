@@ -66,9 +66,9 @@ func (d *Detector) LastHeard(member int) time.Duration { return d.heard[member] 
 // Up reports whether a member is presumed up.
 func (d *Detector) Up(member int) bool { return d.up[member] }
 
-// Excuse restarts the timeout of every member that is up. Call it when the local process was paused and could not
-// receive.
-func (d *Detector) Excuse(now time.Duration) {
+// ExtendDeadlines restarts the timeout of every member that is up. Call it when the local process was paused and could
+// not receive.
+func (d *Detector) ExtendDeadlines(now time.Duration) {
 	for i := range d.up {
 		if d.up[i] {
 			d.heard[i] = now

@@ -10,8 +10,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// A member other than self is down exactly when it has been silent for longer than the timeout. Excuse restarts the
-// timeout of members that are up, and revives none.
+// A member other than self is down exactly when it has been silent for longer than the timeout. ExtendDeadlines
+// restarts the timeout of members that are up, and revives none.
 func TestDetector(t *testing.T) {
 	const members, self, timeout = 4, 1, 20
 	rapid.Check(t, func(t *rapid.T) {
@@ -41,7 +41,7 @@ func TestDetector(t *testing.T) {
 				}
 			},
 			"excuse": func(t *rapid.T) {
-				d.Excuse(now)
+				d.ExtendDeadlines(now)
 				for m := range members {
 					if up[m] {
 						heard[m] = now

@@ -9,7 +9,7 @@ import (
 
 // WaitsFor returns the incarnations that delay the retirement of a leaving member's replica ids. These have yet to
 // report that they hold the closed replica ids' writes, their own last write, or their response to a round.
-func (c *Configuration) WaitsFor(leaver LifeID) (lives []LifeID) {
+func (c *Configuration) WaitsFor(leaver IncarnationID) (lives []IncarnationID) {
 	var slots shard.Set
 	for _, a := range c.AssignmentsOf(leaver) {
 		slots = slots.Union(&a.Slots)
@@ -41,7 +41,7 @@ func (c *Configuration) owesRound(a *Assignment) bool {
 // Redundant reports whether a leaving member can be removed although the absent incarnations lack some of its writes.
 // That requires that every other replica serving its slots has reported all of them. As for retirement, the leaving
 // member must have reported after its last write.
-func (c *Configuration) Redundant(leaver LifeID, absent []LifeID) bool {
+func (c *Configuration) Redundant(leaver IncarnationID, absent []IncarnationID) bool {
 	if !c.ServedWithout(leaver, absent) {
 		return false
 	}
@@ -65,7 +65,7 @@ func (c *Configuration) Redundant(leaver LifeID, absent []LifeID) bool {
 }
 
 // ServedWithout reports whether each slot of a leaving member has an owner that is not absent.
-func (c *Configuration) ServedWithout(leaver LifeID, absent []LifeID) bool {
+func (c *Configuration) ServedWithout(leaver IncarnationID, absent []IncarnationID) bool {
 	var left shard.Set
 	for _, a := range c.AssignmentsOf(leaver) {
 		left = left.Union(&a.Slots)

@@ -9,10 +9,10 @@ import (
 )
 
 // founded returns the founding of a one-shard cluster whose members have the incarnations 1, 2 and so on.
-func founded(addresses ...string) view.Founding {
-	f := view.Founding{ShardCount: 1}
+func founded(addresses ...string) view.BootstrapProposal {
+	f := view.BootstrapProposal{ShardCount: 1}
 	for i, address := range addresses {
-		f.Founders = append(f.Founders, view.Founder{Address: address, Life: view.LifeID(i + 1)})
+		f.Founders = append(f.Founders, view.InitialMember{Address: address, Life: view.IncarnationID(i + 1)})
 	}
 	return f
 }
@@ -27,7 +27,7 @@ func applied(c *view.Configuration, entries ...view.Entry) *view.Configuration {
 
 // A member that has reported, but without its last write, is not redundant.
 func TestLeaverMustSeal(t *testing.T) {
-	c := applied(view.Found(founded("a", "b", "c")),
+	c := applied(view.InitialConfiguration(founded("a", "b", "c")),
 		view.Request{By: 1, Number: 1, Operation: view.Remove{Address: "c"}},
 		view.Report{Life: 3, Epoch: 2},
 	)
@@ -38,7 +38,7 @@ func TestLeaverMustSeal(t *testing.T) {
 
 // A leaving learner has no last write to report, but other leaving members still wait for its report.
 func TestLeaverWaitsForSilentLearner(t *testing.T) {
-	c := applied(view.Found(founded("a", "b", "c", "d")),
+	c := applied(view.InitialConfiguration(founded("a", "b", "c", "d")),
 		view.Enter{Address: "e", Life: 5},
 		view.Request{By: 1, Number: 1, Operation: view.AddMember{Address: "e", Shard: 1}},
 		view.Request{By: 1, Number: 2, Operation: view.Remove{Address: "e"}},
@@ -51,15 +51,15 @@ func TestLeaverWaitsForSilentLearner(t *testing.T) {
 
 func TestImpossibleStoresAreRefused(t *testing.T) {
 	f := founded("a", "b")
-	c := view.Found(f)
-	c.Ended = []view.LifeID{2}
+	c := view.InitialConfiguration(f)
+	c.Ended = []view.IncarnationID{2}
 	r := codec.NewReader(view.AppendConfiguration(nil, c))
 	if view.ReadConfiguration(&r); r.Close() == nil {
 		t.Error("a configuration is read in which the life of a member has ended")
 	}
 	f.ShardCount = 0
-	r = codec.NewReader(view.AppendFounding(nil, f))
-	if view.ReadFounding(&r); r.Close() == nil {
+	r = codec.NewReader(view.AppendBootstrapProposal(nil, f))
+	if view.ReadBootstrapProposal(&r); r.Close() == nil {
 		t.Error("a founding without shards is read")
 	}
 }

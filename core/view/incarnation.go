@@ -32,7 +32,7 @@ func (e Enter) apply(c *pendingConfig) Outcome {
 // replaceIncarnation replaces the incarnation of a member that lost its data. The new one becomes a learner of the
 // same shard, under a new replica id. A leaving member has nothing left to hand over, and is removed once its
 // assignments are gone.
-func (c *pendingConfig) replaceIncarnation(m *Member, life LifeID) {
+func (c *pendingConfig) replaceIncarnation(m *Member, life IncarnationID) {
 	home := shard.ID(0)
 	if a := c.current(m.Life); a != nil {
 		home = a.Shard
@@ -50,7 +50,7 @@ func (c *pendingConfig) replaceIncarnation(m *Member, life LifeID) {
 //
 // This starts a round (§20): every holder of the affected slots stops accepting messages from the ended incarnation
 // when it applies this entry, and then reports.
-func (c *pendingConfig) endIncarnation(life LifeID) {
+func (c *pendingConfig) endIncarnation(life IncarnationID) {
 	c.startEpoch()
 	at, _ := slices.BinarySearch(c.Ended, life)
 	c.Ended = slices.Insert(c.Ended, at, life)
@@ -116,17 +116,17 @@ func (c *pendingConfig) removeLeavers() (again bool) {
 
 // HasEnded reports whether an incarnation was a member and has ended. It can never be a member again, and its
 // messages are ignored.
-func (c *Configuration) HasEnded(life LifeID) bool {
+func (c *Configuration) HasEnded(life IncarnationID) bool {
 	_, ended := slices.BinarySearch(c.Ended, life)
 	return ended
 }
 
 // HasReported reports whether an incarnation has made a report, which proves that it had persisted a configuration.
-func (c *Configuration) HasReported(life LifeID) bool { return c.reported(life) != nil }
+func (c *Configuration) HasReported(life IncarnationID) bool { return c.reported(life) != nil }
 
 // reported returns the last report of an incarnation, or nil.
-func (c *Configuration) reported(life LifeID) *Reported {
-	i, ok := slices.BinarySearchFunc(c.Reports, life, func(r Reported, life LifeID) int { return cmp.Compare(r.Life, life) })
+func (c *Configuration) reported(life IncarnationID) *Reported {
+	i, ok := slices.BinarySearchFunc(c.Reports, life, func(r Reported, life IncarnationID) int { return cmp.Compare(r.Life, life) })
 	if !ok {
 		return nil
 	}

@@ -133,7 +133,7 @@ func (w *world) recordRetired(c *view.Configuration, a *view.Assignment) {
 	w.retired = append(w.retired, d)
 }
 
-func (w *world) process(life view.LifeID) *process {
+func (w *world) process(life view.IncarnationID) *process {
 	for _, p := range w.processes {
 		if p.life == life {
 			return p

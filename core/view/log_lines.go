@@ -5,14 +5,14 @@ import (
 	"slices"
 )
 
-// News returns log messages for operators that describe the changes from old to the later configuration next. They
-// name the members that joined, returned after data loss or were deleted, and the progress of a reshard. Changes that
-// were undone in between are not mentioned.
-func News(old, next *Configuration) (lines []string) {
+// DescribeChanges returns log messages for operators that describe the changes from old to the later configuration
+// next. They name the members that joined, returned after data loss or were deleted, and the progress of a reshard.
+// Changes that were undone in between are not mentioned.
+func DescribeChanges(old, next *Configuration) (lines []string) {
 	say := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
 	for i := range next.Members {
 		m := &next.Members[i]
-		was := LifeID(0)
+		was := IncarnationID(0)
 		if at := old.MemberAt(m.Address); at >= 0 {
 			was = old.Members[at].Life
 		}

@@ -41,11 +41,11 @@ func allReported(c *view.Configuration) *view.Configuration {
 }
 
 func TestNews(t *testing.T) {
-	f := view.Founding{ShardCount: 2}
+	f := view.BootstrapProposal{ShardCount: 2}
 	for i, address := range []string{"a", "b", "c", "d"} {
-		f.Founders = append(f.Founders, view.Founder{Address: address, Life: view.LifeID(i + 1)})
+		f.Founders = append(f.Founders, view.InitialMember{Address: address, Life: view.IncarnationID(i + 1)})
 	}
-	founded := view.Found(f)
+	founded := view.InitialConfiguration(f)
 	merge := view.StartReshard{Count: 1, Up: []string{"a", "b", "c", "d"}}
 	copying := after(founded, asked(founded, merge))
 	aborted := after(copying, asked(copying, view.Abort{Started: copying.Reshard.Started}))
@@ -54,7 +54,7 @@ func TestNews(t *testing.T) {
 	done := allReported(switched)
 	died := after(done, view.Enter{Address: "b", Life: 7, Instead: 2})
 	forgot := after(founded, view.Enter{Address: "b", Life: 7, Instead: 2})
-	deleted := after(founded, asked(founded, view.Remove{Address: "c", Down: []view.LifeID{3}}))
+	deleted := after(founded, asked(founded, view.Remove{Address: "c", Down: []view.IncarnationID{3}}))
 	invited := after(founded, asked(founded, view.Invite{Address: "e"}))
 	reinvited := after(deleted, asked(deleted, view.Invite{Address: "c"}))
 	met := after(invited, view.Enter{Address: "e", Life: 8})
@@ -93,7 +93,7 @@ func TestNews(t *testing.T) {
 		{"a death after it", done, died, []string{"b came back without its memory, as a new life"}},
 		{"which is over", died, allReported(died), nil},
 	} {
-		if got := view.News(test.old, test.next); !slices.Equal(got, test.want) {
+		if got := view.DescribeChanges(test.old, test.next); !slices.Equal(got, test.want) {
 			t.Errorf("%s: %q, want %q", test.name, got, test.want)
 		}
 	}

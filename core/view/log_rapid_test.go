@@ -122,7 +122,7 @@ func (w *world) enter(p *process) {
 }
 
 // down returns random incarnations that a proposer sees as down: that of the member at address, and a few others.
-func (w *world) down(address string) (lives []view.LifeID) {
+func (w *world) down(address string) (lives []view.IncarnationID) {
 	for i := range w.head.Members {
 		if m := &w.head.Members[i]; m.Life != 0 && (m.Address == address || below(10).Draw(w.t, "down") == 0) {
 			lives = append(lives, m.Life)

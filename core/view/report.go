@@ -11,13 +11,13 @@ import (
 // Reported is the sum of an incarnation's reports: a lower bound on its applied vector in the slots of its
 // assignments.
 type Reported struct {
-	Life  LifeID
+	Life  IncarnationID
 	Epoch uint64 // epoch of the last report
 	Have  causal.Coverage
 }
 
 // ReportedIn returns the epoch of an incarnation's last report, or zero if it has made none.
-func (c *Configuration) ReportedIn(life LifeID) uint64 {
+func (c *Configuration) ReportedIn(life IncarnationID) uint64 {
 	if r := c.reported(life); r != nil {
 		return r.Epoch
 	}
@@ -37,7 +37,7 @@ func (e Report) apply(c *pendingConfig) Outcome {
 	held := c.held(e.Life, e.Epoch)
 	have := e.Have.Within(&held) // data in slots that it has lost since is gone, even if it has regained them
 	have = have.Forget(func(replica causal.ReplicaID) bool { return c.find(replica) == nil })
-	at, known := slices.BinarySearchFunc(c.Reports, e.Life, func(r Reported, life LifeID) int { return cmp.Compare(r.Life, life) })
+	at, known := slices.BinarySearchFunc(c.Reports, e.Life, func(r Reported, life IncarnationID) int { return cmp.Compare(r.Life, life) })
 	if !known {
 		c.Reports = slices.Insert(c.Reports, at, Reported{Life: e.Life}) // epoch 0, so that this report counts as a change
 	}
@@ -79,7 +79,7 @@ func (e Report) claim(c *pendingConfig) {
 }
 
 // held returns the slots that have been assigned to an incarnation since the given epoch or earlier.
-func (c *Configuration) held(life LifeID, epoch uint64) (slots shard.Set) {
+func (c *Configuration) held(life IncarnationID, epoch uint64) (slots shard.Set) {
 	for i := range c.Assignments {
 		if a := &c.Assignments[i]; a.Life == life && a.Born <= epoch {
 			slots = slots.Union(&a.Slots)

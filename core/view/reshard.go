@@ -24,7 +24,7 @@ type Reshard struct {
 	Phase   Phase
 	Count   int                // number of shards
 	Started uint64             // index of the entry that started it
-	By      LifeID             // the member that requested it
+	By      IncarnationID      // the member that requested it
 	Number  uint64             // number of that request
 	Moves   int                // number of slots that change their shard
 	Require []causal.ReplicaID // sorted replica ids that must be Prepared before the switch
@@ -56,7 +56,7 @@ func (o StartReshard) request(c *pendingConfig) Outcome {
 
 // A candidate is a member that a reshard places, with its current shard and stage.
 type candidate struct {
-	life  LifeID
+	life  IncarnationID
 	home  shard.ID
 	stage Stage
 }

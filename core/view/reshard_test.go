@@ -13,19 +13,19 @@ import (
 // A reshard spreads the up members evenly, then all members as far as possible, and moves no member needlessly.
 func TestPlacement(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		f := view.Founding{ShardCount: 1 + below(3).Draw(t, "shards now")}
+		f := view.BootstrapProposal{ShardCount: 1 + below(3).Draw(t, "shards now")}
 		nodes := 2*f.ShardCount + below(8).Draw(t, "nodes")
 		o := view.StartReshard{Count: 1 + below(4).Draw(t, "shards then")}
 		up := map[string]bool{}
 		for i := range nodes {
 			address := fmt.Sprintf("node%02d", i)
-			f.Founders = append(f.Founders, view.Founder{Address: address, Life: view.LifeID(i + 1)})
+			f.Founders = append(f.Founders, view.InitialMember{Address: address, Life: view.IncarnationID(i + 1)})
 			if below(4).Draw(t, "down") > 0 {
 				o.Up = append(o.Up, address)
 				up[address] = true
 			}
 		}
-		before := view.Found(f)
+		before := view.InitialConfiguration(f)
 		after, outcome := before.Apply(2, view.Request{By: 1, Number: 1, Operation: o})
 		if 2*o.Count > len(o.Up) {
 			if outcome.Result != view.TooFew || after.Target != nil {

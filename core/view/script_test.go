@@ -60,12 +60,12 @@ func TestScripts(t *testing.T) {
 type script struct{ configuration *view.Configuration }
 
 func (s *script) found(d *datadriven.TestData) string {
-	f := view.Founding{}
+	f := view.BootstrapProposal{}
 	f.ShardCount, _ = strconv.Atoi(d.CmdArgs[1].Key)
 	for _, node := range d.CmdArgs[0].Key {
-		f.Founders = append(f.Founders, view.Founder{Address: string(node), Life: life(string(node) + "1")})
+		f.Founders = append(f.Founders, view.InitialMember{Address: string(node), Life: life(string(node) + "1")})
 	}
-	s.configuration = view.Found(f)
+	s.configuration = view.InitialConfiguration(f)
 	return strings.Join(describe(s.configuration), "\n")
 }
 
@@ -165,7 +165,7 @@ func (s *script) entry(t *testing.T, line string) view.Entry {
 }
 
 // lives returns the sorted incarnations with the given names.
-func lives(names string) (lives []view.LifeID) {
+func lives(names string) (lives []view.IncarnationID) {
 	if names == "" {
 		return nil
 	}
@@ -231,15 +231,15 @@ func dots(t *testing.T, text string) (dots []causal.Dot) {
 }
 
 // life returns the incarnation with the given name in a script.
-func life(name string) view.LifeID {
+func life(name string) view.IncarnationID {
 	if len(name) < 2 {
 		return 0
 	}
 	n, _ := strconv.Atoi(name[1:])
-	return view.LifeID(name[0])<<8 | view.LifeID(n)
+	return view.IncarnationID(name[0])<<8 | view.IncarnationID(n)
 }
 
-func lifeName(l view.LifeID) string { return fmt.Sprintf("%c%d", rune(l>>8), l&0xff) }
+func lifeName(l view.IncarnationID) string { return fmt.Sprintf("%c%d", rune(l>>8), l&0xff) }
 
 func resultName(o view.Outcome) string {
 	names := []string{

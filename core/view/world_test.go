@@ -22,11 +22,11 @@ type world struct {
 	flight    []view.Entry          // proposed entries, applied in any order, possibly twice or never
 	processes []*process
 	lives     uint64 // number of incarnations so far
-	requests  map[view.LifeID]uint64
+	requests  map[view.IncarnationID]uint64
 
-	owners   map[causal.ReplicaID]view.LifeID // for every replica id ever assigned
-	retired  []retiredWrites                  // writes that all owners must hold permanently
-	orphaned shard.Set                        // slots that were ownerless at some time, where retired writes may be lost
+	owners   map[causal.ReplicaID]view.IncarnationID // for every replica id ever assigned
+	retired  []retiredWrites                         // writes that all owners must hold permanently
+	orphaned shard.Set                               // slots that were ownerless at some time, where retired writes may be lost
 }
 
 // retiredWrites describes the writes of a retired replica id.
@@ -39,7 +39,7 @@ type retiredWrites struct {
 // A process models one incarnation.
 type process struct {
 	address string
-	life    view.LifeID
+	life    view.IncarnationID
 	applied *view.Configuration // nil until it is a member
 	have    causal.Coverage     // its applied vector
 	truth   causal.Coverage     // have, plus the writes that it holds of retired replica ids
@@ -48,18 +48,18 @@ type process struct {
 }
 
 func newWorld(t *rapid.T) *world {
-	w := &world{t: t, requests: map[view.LifeID]uint64{}, owners: map[causal.ReplicaID]view.LifeID{}}
+	w := &world{t: t, requests: map[view.IncarnationID]uint64{}, owners: map[causal.ReplicaID]view.IncarnationID{}}
 	nodes := 1 + below(6).Draw(t, "nodes")
 	shards := 1
 	if nodes >= 4 {
 		shards = 1 + below(2).Draw(t, "shards")
 	}
-	f := view.Founding{ShardCount: shards}
+	f := view.BootstrapProposal{ShardCount: shards}
 	for i := range nodes {
 		p := w.boot(string(rune('a' + i)))
-		f.Founders = append(f.Founders, view.Founder{Address: p.address, Life: p.life})
+		f.Founders = append(f.Founders, view.InitialMember{Address: p.address, Life: p.life})
 	}
-	w.head = view.Found(f)
+	w.head = view.InitialConfiguration(f)
 	w.history = []*view.Configuration{w.head}
 	for _, p := range w.processes {
 		w.adopt(p, w.head)
@@ -73,7 +73,7 @@ func (w *world) boot(address string) *process {
 	w.processes = slices.DeleteFunc(w.processes, func(p *process) bool { return p.address == address })
 	w.lives++
 	p := &process{
-		address: address, life: view.LifeID(address[0])<<8 | view.LifeID(w.lives&0xff),
+		address: address, life: view.IncarnationID(address[0])<<8 | view.IncarnationID(w.lives&0xff),
 		wrote: map[causal.ReplicaID]uint64{}, copied: map[causal.ReplicaID]uint64{},
 	}
 	w.processes = append(w.processes, p)
@@ -158,7 +158,7 @@ func (w *world) adopt(p *process, c *view.Configuration) {
 }
 
 // slotsOf returns the slots of the incarnation's assignments for which chosen is true.
-func slotsOf(c *view.Configuration, life view.LifeID, chosen func(a *view.Assignment) bool) (slots shard.Set) {
+func slotsOf(c *view.Configuration, life view.IncarnationID, chosen func(a *view.Assignment) bool) (slots shard.Set) {
 	for _, a := range c.AssignmentsOf(life) {
 		if chosen(a) {
 			slots = slots.Union(&a.Slots)

@@ -69,17 +69,19 @@ func (b *Welcome) read(r *codec.Reader) {
 	}
 }
 
-// Pledge is a bootstrap vote. The sender has durably promised to bootstrap the cluster only with this list of initial
-// members, unless one of their incarnations ends.
-type Pledge struct {
-	Founding view.Founding
+// BootstrapVote is a vote for a bootstrap proposal. The sender has durably promised to bootstrap the cluster only with
+// this list of initial members, unless one of their incarnations ends.
+type BootstrapVote struct {
+	Founding view.BootstrapProposal
 }
 
-func (*Pledge) kind() kind { return kindPledge }
+func (*BootstrapVote) kind() kind { return kindBootstrapVote }
 
-func (b *Pledge) append(buf []byte) []byte { return view.AppendFounding(buf, b.Founding) }
+func (b *BootstrapVote) append(buf []byte) []byte {
+	return view.AppendBootstrapProposal(buf, b.Founding)
+}
 
-func (b *Pledge) read(r *codec.Reader) { b.Founding = view.ReadFounding(r) }
+func (b *BootstrapVote) read(r *codec.Reader) { b.Founding = view.ReadBootstrapProposal(r) }
 
 func appendStart(buf []byte, addresses []string, shardCount int) []byte {
 	buf = codec.AppendUint(buf, uint64(len(addresses)))
@@ -100,7 +102,7 @@ func readStart(r *codec.Reader) (addresses []string, shardCount int) {
 // Enter is a request to a member to add the sender's incarnation through the configuration log.
 type Enter struct {
 	Address string
-	Instead view.LifeID // the incarnation to replace, from the configuration that the sender received; zero for none
+	Instead view.IncarnationID // the incarnation to replace, from the configuration that the sender received; zero for none
 }
 
 func (*Enter) kind() kind { return kindEnter }
@@ -109,7 +111,9 @@ func (b *Enter) append(buf []byte) []byte {
 	return codec.AppendFixed64(codec.AppendString(buf, b.Address), uint64(b.Instead))
 }
 
-func (b *Enter) read(r *codec.Reader) { b.Address, b.Instead = r.String(), view.LifeID(r.Fixed64()) }
+func (b *Enter) read(r *codec.Reader) {
+	b.Address, b.Instead = r.String(), view.IncarnationID(r.Fixed64())
+}
 
 // Configuration sends a configuration to a member that has an older one.
 type Configuration struct {

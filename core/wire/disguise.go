@@ -54,9 +54,9 @@ func encodingFor(body Body, to release.Number) encoder {
 		return (*oldForward)(b)
 	case *Reply:
 		return (*oldReply)(b)
-	case *Holdings:
+	case *DurabilityReport:
 		return &oldForward{Op: OpKeyCount, Key: holdingsKey, Value: b.append(nil)}
-	case *Mandate:
+	case *LeaderLease:
 		return &oldForward{Op: OpKeyCount, Key: mandateKey, Value: b.append(nil)}
 	case *Notice:
 		return &oldReply{Counter: noticeCounter, Status: StatusAnswered, Value: b.append(nil)}
@@ -77,9 +77,9 @@ func readLegacy(k kind, encoded []byte) (Body, error) {
 		f := readOldForward(&r)
 		switch err := r.Close(); {
 		case err == nil && f.Op == OpList && f.Key == holdingsKey:
-			return unwrap(kindHoldings, f.Value, encoded)
+			return unwrap(kindDurabilityReport, f.Value, encoded)
 		case err == nil && f.Op == OpList && f.Key == mandateKey:
-			return unwrap(kindMandate, f.Value, encoded)
+			return unwrap(kindLeaderLease, f.Value, encoded)
 		default:
 			return f, err
 		}
@@ -108,8 +108,8 @@ func unwrap(k kind, value, encoded []byte) (Body, error) {
 	return body, err
 }
 
-// NotUnderstood is the reply to Holdings or a Mandate from a release that does not know them. This release never
-// sends it.
+// NotUnderstood is the reply to a DurabilityReport or a LeaderLease from a release that does not know them. This
+// release never sends it.
 type NotUnderstood struct{ reply *Reply }
 
 func (*NotUnderstood) kind() kind { return kindOldReply }
@@ -178,7 +178,7 @@ func readOldForward(r *codec.Reader) *Forward {
 			r.Fail()
 		}
 	case opConditional:
-		b.Op, b.If, b.Client = Op(r.Byte()), ReadCondition(r), view.LifeID(r.Fixed64())
+		b.Op, b.If, b.Client = Op(r.Byte()), ReadCondition(r), view.IncarnationID(r.Fixed64())
 		b.TTL = uint32(r.UintMax(math.MaxUint32))
 	default:
 	}

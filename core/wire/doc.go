@@ -17,4 +17,5 @@
 //	notice.go       a node's clocks, shutdown and release
 //	leaderlease.go  the leader lease for conditional writes
 //	disguise.go     the legacy encoding for releases before 0.4.0
+//	deprecated.go   former names, kept for compatibility
 package wire

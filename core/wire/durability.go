@@ -6,9 +6,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hlc"
 )
 
-// Holdings is a durability report. Its receivers use it to drop tombstones and to confirm that writes are replicated
-// (SPEC §29).
-type Holdings struct {
+// DurabilityReport lists the writes that are durable at the sender. Its receivers use it to drop tombstones and to
+// confirm that writes are replicated (SPEC §29).
+type DurabilityReport struct {
 	Have      causal.Coverage // the sender's durable applied vector
 	Promise   hlc.Time        // the sender's writes beyond Have will have later timestamps; zero: no promise
 	Ready     bool            // the sender allows dropping tombstones, and makes no more writes with old timestamps
@@ -17,9 +17,9 @@ type Holdings struct {
 	Watermark causal.Context  // the sender's highest persisted watermark; zero for none
 }
 
-func (*Holdings) kind() kind { return kindHoldings }
+func (*DurabilityReport) kind() kind { return kindDurabilityReport }
 
-func (b *Holdings) append(buf []byte) []byte {
+func (b *DurabilityReport) append(buf []byte) []byte {
 	buf = causal.AppendCoverage(buf, b.Have)
 	buf = codec.AppendUint(buf, uint64(b.Promise))
 	buf = codec.AppendBool(buf, b.Ready)
@@ -28,7 +28,7 @@ func (b *Holdings) append(buf []byte) []byte {
 	return causal.AppendContext(buf, b.Watermark)
 }
 
-func (b *Holdings) read(r *codec.Reader) {
+func (b *DurabilityReport) read(r *codec.Reader) {
 	b.Have, b.Promise = causal.ReadCoverage(r), hlc.Time(r.Uint())
 	b.Ready, b.Wanted, b.Asked = r.Bool(), r.Bool(), r.Bool()
 	b.Watermark = causal.ReadContext(r, nil)

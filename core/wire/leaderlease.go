@@ -7,9 +7,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/mandate"
 )
 
-// Mandate is a request to an owner for the leader lease, which is the right to decide conditional writes, or the
+// LeaderLease is a request to an owner for the leader lease, which is the right to decide conditional writes, or the
 // reply to such a request (SPEC §34).
-type Mandate struct {
+type LeaderLease struct {
 	Owners uint64         // hash of the set of owners; only they may vote
 	Round  uint64         // chosen by the requester and echoed in the reply
 	Ballot mandate.Ballot // the requested ballot; in a reply, the one that the sender voted for
@@ -19,9 +19,9 @@ type Mandate struct {
 	Have   causal.Coverage // reply only: the sender's durable applied vector
 }
 
-func (*Mandate) kind() kind { return kindMandate }
+func (*LeaderLease) kind() kind { return kindLeaderLease }
 
-func (b *Mandate) append(buf []byte) []byte {
+func (b *LeaderLease) append(buf []byte) []byte {
 	buf = codec.AppendFixed64(buf, b.Owners)
 	buf = codec.AppendUint(buf, b.Round)
 	buf = AppendBallot(buf, b.Ballot)
@@ -31,7 +31,7 @@ func (b *Mandate) append(buf []byte) []byte {
 	return causal.AppendCoverage(buf, b.Have)
 }
 
-func (b *Mandate) read(r *codec.Reader) {
+func (b *LeaderLease) read(r *codec.Reader) {
 	b.Owners, b.Round = r.Fixed64(), r.Uint()
 	b.Ballot, b.Until = ReadBallot(r), hlc.Time(r.Uint())
 	b.Answer, b.Before = r.Bool(), hlc.Time(r.Uint())

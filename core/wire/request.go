@@ -126,9 +126,9 @@ func (s Status) String() string {
 // Succeeded reports whether the request succeeded. StatusNotFound counts as success.
 func (s Status) Succeeded() bool { return s >= StatusFound && s <= StatusAnswered }
 
-// Tells reports whether the response reveals the key's state, which makes that state a causal dependency of the
+// RevealsState reports whether the response reveals the key's state, which makes that state a causal dependency of the
 // client.
-func (s Status) Tells() bool {
+func (s Status) RevealsState() bool {
 	return s.Succeeded() || s == StatusUnconfirmed || s == StatusUnmet || s == StatusUnfit
 }
 
@@ -147,7 +147,7 @@ type Forward struct {
 	TTL     uint32   // OpPut: see store.Version
 	Sent    Stamp    // writes: send time by the target's clock; zero if unknown
 	If      Condition
-	Client  view.LifeID // conditional writes: the node that the client contacted, unless it is the sender
+	Client  view.IncarnationID // conditional writes: the node that the client contacted, unless it is the sender
 }
 
 func (*Forward) kind() kind { return kindForward }
@@ -179,7 +179,7 @@ func (b *Forward) read(r *codec.Reader) {
 	b.readRequest(r)
 	b.Sent, b.TTL = readStamp(r), uint32(r.UintMax(math.MaxUint32))
 	if r.Bool() {
-		b.If, b.Client = ReadCondition(r), view.LifeID(r.Fixed64())
+		b.If, b.Client = ReadCondition(r), view.IncarnationID(r.Fixed64())
 	}
 	if !b.isValid() {
 		r.Fail()

@@ -27,10 +27,10 @@ var ErrUnknownKind = errors.New("wire: a message of an unknown type")
 
 // Message is one message between two nodes. It is shared freely and never modified.
 type Message struct {
-	Cluster token.ClusterID // zero during bootstrap
-	Epoch   uint64          // the sender's configuration epoch; zero during bootstrap
-	From    view.LifeID     // the sender's incarnation; never zero
-	To      view.LifeID     // the target's incarnation; zero only in Hello, which discovers it
+	Cluster token.ClusterID    // zero during bootstrap
+	Epoch   uint64             // the sender's configuration epoch; zero during bootstrap
+	From    view.IncarnationID // the sender's incarnation; never zero
+	To      view.IncarnationID // the target's incarnation; zero only in Hello, which discovers it
 	Body    Body
 }
 
@@ -52,7 +52,7 @@ type kind byte
 const (
 	kindHello              kind = 1
 	kindWelcome            kind = 2
-	kindPledge             kind = 3
+	kindBootstrapVote      kind = 3
 	kindHeartbeat          kind = 4
 	kindBatch              kind = 5
 	kindState              kind = 7
@@ -64,13 +64,13 @@ const (
 	kindRestoringHeartbeat kind = 15
 
 	// Since 0.4.0.
-	kindPull     kind = 16
-	kindForward  kind = 17
-	kindReply    kind = 18
-	kindHoldings kind = 19
-	kindMandate  kind = 20
-	kindNotice   kind = 21
-	kindRelease  kind = 22
+	kindPull             kind = 16
+	kindForward          kind = 17
+	kindReply            kind = 18
+	kindDurabilityReport kind = 19
+	kindLeaderLease      kind = 20
+	kindNotice           kind = 21
+	kindRelease          kind = 22
 
 	kindEnd kind = 23
 )
@@ -81,8 +81,8 @@ func newBody(k kind) Body {
 		return new(Hello)
 	case kindWelcome:
 		return new(Welcome)
-	case kindPledge:
-		return new(Pledge)
+	case kindBootstrapVote:
+		return new(BootstrapVote)
 	case kindHeartbeat:
 		return new(Heartbeat)
 	case kindBatch:
@@ -107,10 +107,10 @@ func newBody(k kind) Body {
 		return &Heartbeat{Full: true}
 	case kindRestoringHeartbeat:
 		return &Heartbeat{Restoring: true}
-	case kindHoldings:
-		return new(Holdings)
-	case kindMandate:
-		return new(Mandate)
+	case kindDurabilityReport:
+		return new(DurabilityReport)
+	case kindLeaderLease:
+		return new(LeaderLease)
 	case kindNotice:
 		return new(Notice)
 	case kindRelease:
@@ -180,7 +180,7 @@ func (m *Message) readHeader(data []byte) (k kind, body []byte, err error) {
 		r.Fail()
 	}
 	m.Cluster, m.Epoch = token.ClusterID(r.Fixed64()), r.Uint()
-	m.From, m.To = view.LifeID(r.Fixed64()), view.LifeID(r.Fixed64())
+	m.From, m.To = view.IncarnationID(r.Fixed64()), view.IncarnationID(r.Fixed64())
 	if k >= kindEnd && r.Err() == nil {
 		return 0, nil, fmt.Errorf("%w, %d: %w", ErrUnknownKind, k, codec.ErrMalformed)
 	}

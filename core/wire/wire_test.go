@@ -64,10 +64,10 @@ func drawSet(t *rapid.T) (s shard.Set) {
 	return s
 }
 
-func drawFounding(t *rapid.T) view.Founding {
-	f := view.Founding{ShardCount: rapid.IntRange(1, shard.MaxShards).Draw(t, "shards")}
+func drawFounding(t *rapid.T) view.BootstrapProposal {
+	f := view.BootstrapProposal{ShardCount: rapid.IntRange(1, shard.MaxShards).Draw(t, "shards")}
 	for _, address := range []string{"a:1", "b:1", "c:1"}[:rapid.IntRange(1, 3).Draw(t, "founders")] {
-		founder := view.Founder{Address: address, Life: view.LifeID(rapid.Uint64().Draw(t, "life"))}
+		founder := view.InitialMember{Address: address, Life: view.IncarnationID(rapid.Uint64().Draw(t, "life"))}
 		copy(founder.Key[:], rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, "key"))
 		f.Founders = append(f.Founders, founder)
 	}
@@ -91,7 +91,7 @@ func bodies() []func(t *rapid.T) wire.Body {
 		func(t *rapid.T) wire.Body {
 			return &wire.Notice{Wall: number(t), Stamp: wire.StampAt(number(t)), Sent: wire.StampAt(number(t)), Asked: rapid.Bool().Draw(t, "asked"), Stopping: rapid.Bool().Draw(t, "stopping"), Parted: rapid.Bool().Draw(t, "parted")}
 		},
-		func(t *rapid.T) wire.Body { return &wire.Pledge{Founding: drawFounding(t)} },
+		func(t *rapid.T) wire.Body { return &wire.BootstrapVote{Founding: drawFounding(t)} },
 		func(t *rapid.T) wire.Body {
 			b := &wire.Heartbeat{Have: drawCoverage(t), Copied: number(t), ToCopy: number(t), Full: rapid.Bool().Draw(t, "full")}
 			b.Restoring = !b.Full && rapid.Bool().Draw(t, "restoring")
@@ -135,7 +135,7 @@ func bodies() []func(t *rapid.T) wire.Body {
 				for i := range f.If.Tags {
 					f.If.Tags[i] = wire.TagOf(drawBytes(t))
 				}
-				f.Client = view.LifeID(number(t))
+				f.Client = view.IncarnationID(number(t))
 			}
 			switch f.Op {
 			case wire.OpKeyCount:
@@ -159,18 +159,18 @@ func bodies() []func(t *rapid.T) wire.Body {
 			return b
 		},
 		func(t *rapid.T) wire.Body {
-			return &wire.Holdings{
+			return &wire.DurabilityReport{
 				Have: drawCoverage(t), Promise: hlc.Time(number(t)), Ready: rapid.Bool().Draw(t, "ready"), Wanted: rapid.Bool().Draw(t, "wanted"),
 				Asked: rapid.Bool().Draw(t, "asked"), Watermark: drawContext(t),
 			}
 		},
 		func(t *rapid.T) wire.Body {
-			return &wire.Mandate{
+			return &wire.LeaderLease{
 				Owners: number(t), Round: number(t), Ballot: mandate.Ballot{Time: hlc.Time(number(t)), Replica: 4}, Until: hlc.Time(number(t)),
 				Answer: rapid.Bool().Draw(t, "answer"), Before: hlc.Time(number(t)), Have: drawCoverage(t),
 			}
 		},
-		func(t *rapid.T) wire.Body { return &wire.Enter{Address: "c:1", Instead: view.LifeID(number(t))} },
+		func(t *rapid.T) wire.Body { return &wire.Enter{Address: "c:1", Instead: view.IncarnationID(number(t))} },
 		func(t *rapid.T) wire.Body { return &wire.Configuration{Encoded: drawBytes(t)} },
 		func(t *rapid.T) wire.Body { return &wire.Raft{Payload: drawBytes(t)} },
 		func(t *rapid.T) wire.Body { return &wire.Propose{Entry: drawBytes(t)} },
@@ -194,7 +194,7 @@ func drawMessage(t *rapid.T) *wire.Message {
 	all := bodies()
 	return &wire.Message{
 		Cluster: token.ClusterID(rapid.Uint64().Draw(t, "cluster")), Epoch: rapid.Uint64().Draw(t, "epoch"),
-		From: view.LifeID(rapid.Uint64Min(1).Draw(t, "from")), To: view.LifeID(rapid.Uint64Min(1).Draw(t, "to")),
+		From: view.IncarnationID(rapid.Uint64Min(1).Draw(t, "from")), To: view.IncarnationID(rapid.Uint64Min(1).Draw(t, "to")),
 		Body: all[rapid.IntRange(0, len(all)-1).Draw(t, "kind")](t),
 	}
 }
@@ -242,7 +242,7 @@ func TestRepeated(t *testing.T) {
 		var body wire.Body
 		for range rapid.IntRange(1, 12).Draw(t, "messages") {
 			m := *messages[rapid.IntRange(0, len(messages)-1).Draw(t, "message")]
-			m.To = view.LifeID(rapid.Uint64Min(1).Draw(t, "receiver"))
+			m.To = view.IncarnationID(rapid.Uint64Min(1).Draw(t, "receiver"))
 			data := encoder.Append(nil, &m)
 			if want := wire.AppendFor(nil, &m, encoder.To); !bytes.Equal(data, want) {
 				t.Fatalf("%T is written as %x and as %x", m.Body, want, data)
@@ -326,11 +326,11 @@ func TestRangesAreChecked(t *testing.T) {
 		"time of sending without its mark":   &wire.Notice{Stamp: wire.StampAt(5), Sent: 5},
 		"no status":                          &wire.Reply{},
 		"unknown status":                     &wire.Reply{Status: wire.StatusFull + 1},
-		"no founders":                        &wire.Pledge{Founding: view.Founding{ShardCount: 1}},
-		"no shards":                          &wire.Pledge{Founding: view.Founding{Founders: []view.Founder{{Address: "a"}}}},
-		"too many shards":                    &wire.Pledge{Founding: view.Founding{ShardCount: shard.MaxShards + 1, Founders: []view.Founder{{Address: "a"}}}},
-		"founders out of order":              &wire.Pledge{Founding: view.Founding{ShardCount: 1, Founders: []view.Founder{{Address: "b"}, {Address: "a"}}}},
-		"founder twice":                      &wire.Pledge{Founding: view.Founding{ShardCount: 1, Founders: []view.Founder{{Address: "a"}, {Address: "a"}}}},
+		"no founders":                        &wire.BootstrapVote{Founding: view.BootstrapProposal{ShardCount: 1}},
+		"no shards":                          &wire.BootstrapVote{Founding: view.BootstrapProposal{Founders: []view.InitialMember{{Address: "a"}}}},
+		"too many shards":                    &wire.BootstrapVote{Founding: view.BootstrapProposal{ShardCount: shard.MaxShards + 1, Founders: []view.InitialMember{{Address: "a"}}}},
+		"founders out of order":              &wire.BootstrapVote{Founding: view.BootstrapProposal{ShardCount: 1, Founders: []view.InitialMember{{Address: "b"}, {Address: "a"}}}},
+		"founder twice":                      &wire.BootstrapVote{Founding: view.BootstrapProposal{ShardCount: 1, Founders: []view.InitialMember{{Address: "a"}, {Address: "a"}}}},
 		"version that does not cover itself": &wire.Batch{Writes: []store.Version{{Key: "x", Dot: causal.Dot{Replica: 1, Seq: 2}}}},
 	} {
 		for _, to := range []release.Number{release.V030, release.Current} {
@@ -345,7 +345,7 @@ func TestRangesAreChecked(t *testing.T) {
 // FuzzDecode checks that Decode never panics, and accepts only the two encodings of a message.
 func FuzzDecode(f *testing.F) {
 	f.Add(wire.Append(nil, &wire.Message{From: 1, Body: &wire.Hello{Address: "a:1", Challenge: 5, View: []string{"a:1", "b:1"}, ShardCount: 1}}))
-	for _, body := range []wire.Body{&wire.Pull{}, &wire.Forward{Op: wire.OpPut}, &wire.Reply{Status: wire.StatusFound}, &wire.Holdings{}, &wire.Mandate{}, &wire.Notice{Stamp: wire.StampAt(1)}, &wire.Release{}} {
+	for _, body := range []wire.Body{&wire.Pull{}, &wire.Forward{Op: wire.OpPut}, &wire.Reply{Status: wire.StatusFound}, &wire.DurabilityReport{}, &wire.LeaderLease{}, &wire.Notice{Stamp: wire.StampAt(1)}, &wire.Release{}} {
 		f.Add(wire.AppendFor(nil, &wire.Message{From: 1, To: 2, Body: body}, release.Current))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {

@@ -219,7 +219,7 @@ type span struct{ from, to uint64 }
 
 // grantedEntry is a log entry that granted a request.
 type grantedEntry struct {
-	by    view.LifeID // the incarnation that received the request
+	by    view.IncarnationID // the incarnation that received the request
 	at    span
 	exact bool // if false, such an entry may or may not exist
 }

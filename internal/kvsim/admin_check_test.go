@@ -196,15 +196,15 @@ func TestMembershipIsEffective(t *testing.T) {
 // Only the resulting configuration is visible, which includes each member's last request.
 func TestObserveSeveralEntriesInOneStep(t *testing.T) {
 	var g oracle
-	founding := view.Founding{ShardCount: 1}
+	founding := view.BootstrapProposal{ShardCount: 1}
 	for i, name := range []string{"n1", "n2", "n3"} {
-		founding.Founders = append(founding.Founders, view.Founder{Address: name, Life: view.LifeID(i + 1)})
+		founding.Founders = append(founding.Founders, view.InitialMember{Address: name, Life: view.IncarnationID(i + 1)})
 	}
-	before := view.Found(founding)
+	before := view.InitialConfiguration(founding)
 	now, _ := before.Apply(2, view.Request{By: 1, Number: 1, Operation: view.Invite{Address: "n4"}})
 	now, _ = now.Apply(3, view.Request{By: 2, Number: 1, Operation: view.Remove{Address: "n4"}})
 	now, _ = now.Apply(4, view.Request{By: 3, Number: 1, Operation: view.Invite{Address: "n1"}})
-	now, _ = now.Apply(5, view.Request{By: 1, Number: 2, Operation: view.Remove{Address: "n3", Down: []view.LifeID{3}}})
+	now, _ = now.Apply(5, view.Request{By: 1, Number: 2, Operation: view.Remove{Address: "n3", Down: []view.IncarnationID{3}}})
 	g.incarnations = []incarnation{{life: 2}, {life: 9}, {life: 4}}
 	g.observe(before, now)
 	want := []grantedEntry{

@@ -111,7 +111,7 @@ func (s *server) restores() bool {
 	if from, to := s.run.importsAt(s.index); from == to || s.adopted == nil || bool(*ofProcess[done](s)) {
 		return false
 	}
-	*ofProcess[done](s) = s.machine.Figures().ToRestore == 0
+	*ofProcess[done](s) = s.machine.Stats().ToRestore == 0
 	return !bool(*ofProcess[done](s))
 }
 
@@ -156,7 +156,7 @@ const importMark = 1 << 63
 
 // origin maps a request ID used by an incarnation to the plan index of its operation plus one. It returns zero if
 // there is no such operation.
-func (r *run) origin(life view.LifeID, request uint64) uint64 {
+func (r *run) origin(life view.IncarnationID, request uint64) uint64 {
 	if request < importMark {
 		return request
 	}

@@ -118,7 +118,7 @@ func beyond(v causal.Vector, replica causal.ReplicaID) causal.Vector {
 
 // fresh returns a dot that the current step newly covers.
 func fresh(r *run, o *observation) (causal.Dot, bool) {
-	for _, p := range o.server.machine.Have() {
+	for _, p := range o.server.machine.Applied() {
 		for _, dot := range p.Vector {
 			if w := r.oracle.lookup(dot); w != nil && p.Slots.Has(w.slot) && !o.server.have.At(w.slot).Covers(dot) {
 				return dot, true
@@ -152,7 +152,7 @@ func sent[B wire.Body](r *run, durable int) *core.Send {
 
 // more returns the machine's applied vector, extended by one write of a replica that is assigned some of its slots.
 func more(o *observation) causal.Coverage {
-	c := o.server.machine.Have().Clone()
+	c := o.server.machine.Applied().Clone()
 	for i := range c {
 		for _, shard := range o.server.machine.Configuration().Shards {
 			if shard.Slots.Intersects(&c[i].Slots) {
@@ -171,7 +171,7 @@ func coversNothing(r *run, o *observation) func() {
 		if v == nil || s.adopted == nil || s.adopted.Assignment(v.Dot.Replica) == nil {
 			continue
 		}
-		for p := range each(s.machine.Have()) {
+		for p := range each(s.machine.Applied()) {
 			if p.Slots.Has(shard.SlotOf(key)) && p.Vector.Covers(v.Dot) {
 				return replace(&p.Vector, nil)
 			}

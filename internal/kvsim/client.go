@@ -38,9 +38,9 @@ type opState struct {
 	waited        bool   // parked until its dependencies arrived
 	waitExplained bool   // the trace already says why it waits
 
-	server  int         // server that received the request
-	life    view.LifeID // its incarnation at that time
-	process *server     // its process at that time
+	server  int                // server that received the request
+	life    view.IncarnationID // its incarnation at that time
+	process *server            // its process at that time
 
 	invoked, returned netsim.Time
 	outcome           opOutcome
@@ -239,7 +239,7 @@ func (c *client) finish(now netsim.Clock, how opOutcome) int32 {
 // outcomeOf maps a response status to an outcome.
 func outcomeOf(status wire.Status) opOutcome {
 	switch {
-	case status.Tells():
+	case status.RevealsState():
 		return succeeded
 	case status == wire.StatusUnknown || status == wire.StatusUnfinished:
 		return unknown

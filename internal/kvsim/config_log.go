@@ -62,7 +62,7 @@ func (r *run) lateEntry(s *server, c *view.Configuration, logged []view.Entry) o
 
 // stale returns the reason why an entry must have no effect, or "" if it may have one.
 func stale(c *view.Configuration, entry view.Entry) string {
-	leaving := func(life view.LifeID) bool {
+	leaving := func(life view.IncarnationID) bool {
 		i := c.MemberOf(life)
 		return i >= 0 && c.Members[i].Leaving
 	}
@@ -72,7 +72,7 @@ func stale(c *view.Configuration, entry view.Entry) string {
 			return "that request was decided before, or is that of no member"
 		}
 	case view.Enter:
-		instead := view.LifeID(0)
+		instead := view.IncarnationID(0)
 		if at := c.MemberAt(e.Address); at >= 0 {
 			instead = c.Members[at].Life
 		}
@@ -169,7 +169,7 @@ type logFuzzer struct {
 	draw  netsim.Stream
 	c     *view.Configuration
 	wrote map[causal.ReplicaID]uint64
-	born  view.LifeID // the last synthetic incarnation
+	born  view.IncarnationID // the last synthetic incarnation
 }
 
 // fuzzLog applies synthetic entries to a sample of configurations.
@@ -279,7 +279,7 @@ func (w *logFuzzer) entry() view.Entry {
 }
 
 func (w *logFuzzer) operation() view.Operation {
-	var down []view.LifeID
+	var down []view.IncarnationID
 	var up []string
 	for i := range w.c.Members {
 		if m := &w.c.Members[i]; w.draw.Below(8) == 0 {
@@ -328,7 +328,7 @@ func (w *logFuzzer) last(a *view.Assignment) uint64 {
 
 // report returns a plausible report of an incarnation. Unless all is set, the report may be partial or predate the
 // last change.
-func (w *logFuzzer) report(life view.LifeID, all bool) view.Report {
+func (w *logFuzzer) report(life view.IncarnationID, all bool) view.Report {
 	e := view.Report{Life: life, Epoch: w.c.Epoch}
 	if last := reportOf(w.c, life); !all && w.draw.Below(4) == 0 && (last == nil || last.Epoch < e.Epoch) {
 		e.Epoch--

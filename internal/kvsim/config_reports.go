@@ -15,7 +15,7 @@ import (
 // the entry's effects (SPEC §17).
 
 // reportOf returns the last report of an incarnation, or nil.
-func reportOf(c *view.Configuration, life view.LifeID) *view.Reported {
+func reportOf(c *view.Configuration, life view.IncarnationID) *view.Reported {
 	if i := slices.IndexFunc(c.Reports, func(r view.Reported) bool { return r.Life == life }); i >= 0 {
 		return &c.Reports[i]
 	}
@@ -33,7 +33,7 @@ func assignmentOf(c *view.Configuration, replica causal.ReplicaID) *view.Assignm
 }
 
 // heldSince returns the slots that have been assigned to an incarnation since an epoch.
-func heldSince(c *view.Configuration, life view.LifeID, epoch uint64) (held shard.Set) {
+func heldSince(c *view.Configuration, life view.IncarnationID, epoch uint64) (held shard.Set) {
 	for i := range c.Assignments {
 		if a := &c.Assignments[i]; a.Life == life && a.Born <= epoch {
 			held = held.Union(&a.Slots)
@@ -44,7 +44,7 @@ func heldSince(c *view.Configuration, life view.LifeID, epoch uint64) (held shar
 
 // lastReported returns the latest epoch and coverage that an incarnation has reported, including in the observed
 // entry.
-func lastReported(o *observation, life view.LifeID) (epoch uint64, have causal.Coverage) {
+func lastReported(o *observation, life view.IncarnationID) (epoch uint64, have causal.Coverage) {
 	if r := reportOf(o.before, life); r != nil {
 		epoch, have = r.Epoch, r.Have.Clone()
 	}
@@ -177,7 +177,7 @@ func handedOver(o *observation, a *view.Assignment, left causal.Coverage, epoch 
 }
 
 // endedBy reports whether an entry ends an incarnation, or declares that the cluster must not wait for it.
-func endedBy(entry view.Entry, life view.LifeID, c *view.Configuration) bool {
+func endedBy(entry view.Entry, life view.IncarnationID, c *view.Configuration) bool {
 	at := c.MemberOf(life)
 	switch e := entry.(type) {
 	case view.Enter:

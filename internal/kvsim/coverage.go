@@ -50,7 +50,7 @@ func checkPartRetained(m *core.Machine, before *causal.Part, now causal.Coverage
 // holds reports whether a machine's configuration assigns a slot to it.
 func holds(m *core.Machine, slot shard.Slot) bool {
 	c := m.Configuration()
-	return c != nil && slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool { return a.Life == m.Life() && a.Slots.Has(slot) })
+	return c != nil && slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool { return a.Life == m.Incarnation() && a.Slots.Has(slot) })
 }
 
 // leastOf returns how many writes of an assignment's replica are covered in each of its slots that the coverage
@@ -87,7 +87,7 @@ func equalInCommon(a, b causal.Coverage) bool {
 }
 
 // holdsAs reports whether, in configuration c, an incarnation holds a slot and has reached at least the given stage.
-func holdsAs(c *view.Configuration, life view.LifeID, slot shard.Slot, from view.Stage) bool {
+func holdsAs(c *view.Configuration, life view.IncarnationID, slot shard.Slot, from view.Stage) bool {
 	if c == nil {
 		return false
 	}

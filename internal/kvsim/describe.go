@@ -22,7 +22,7 @@ func (r *run) describeMember(m *view.Member) string {
 		why = "though it never comes back"
 	case m.Life == 0:
 		why = "of which the store has heard nothing yet, though it was added to the view"
-	case r.servers[server].machine.Life() != m.Life:
+	case r.servers[server].machine.Incarnation() != m.Life:
 		why = "with the life that ended when it lost its memory, and not with the one that it has begun since"
 	default:
 		why = "though it was deleted"

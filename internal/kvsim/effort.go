@@ -67,7 +67,7 @@ func (e *effort) step(s *server) {
 			e.elections++
 		}
 	}
-	if s.times.ready == 0 && s.adopted != nil && s.machine.Unready() == "" {
+	if s.times.ready == 0 && s.adopted != nil && s.machine.NotReadyReason() == "" {
 		s.times.ready = s.run.world.Now()
 		what := "to be ready, at a first start"
 		if s.times.entered == s.times.started {
@@ -129,7 +129,7 @@ func (r *run) tallyEffort(result *lab.Result) {
 		e.sent = append(e.sent, traffic{reflect.TypeFor[*wire.Heartbeat](), e.heartbeats})
 	}
 	for _, s := range e.sent {
-		t.Count(effortPrefix+"messages per operation: "+s.kind.Elem().Name(), s.count)
+		t.Count(effortPrefix+"messages per operation: "+messageLabel(s.kind), s.count)
 		if s.kind == reflect.TypeFor[*wire.Forward]() {
 			t.Count(effortPrefix+"tries per forwarded operation", s.count, forwarded)
 		}
@@ -140,6 +140,19 @@ func (r *run) tallyEffort(result *lab.Result) {
 	t.Count(effortPrefix+"elections per operation", e.elections)
 	t.Count(effortPrefix+"leases per operation", e.leases)
 	t.Count(effortPrefix+"failures per operation", failed)
+}
+
+// messageLabel returns the name of a message type in the metrics. Renamed types keep their released names.
+func messageLabel(kind reflect.Type) string {
+	switch kind {
+	case reflect.TypeFor[*wire.BootstrapVote]():
+		return "Pledge"
+	case reflect.TypeFor[*wire.DurabilityReport]():
+		return "Holdings"
+	case reflect.TypeFor[*wire.LeaderLease]():
+		return "Mandate"
+	}
+	return kind.Elem().Name()
 }
 
 // timedAs returns the name of the latency metric for a successful operation, or "" if its latency says nothing about

@@ -68,7 +68,7 @@ func (r *run) noteGrounds(s *server) {
 
 // lacksRoom tells whether a server has just answered a write as unconfirmed that its limits keep from waiting.
 func (r *run) lacksRoom(s *server) bool {
-	f, c := s.machine.Figures(), &s.settings
+	f, c := s.machine.Stats(), &s.settings
 	gone := len(r.output.Replies) - 1 // what the write has released in the same step, such as subscribers
 	for i := range r.output.Sends {
 		if _, ok := r.output.Sends[i].Message.Body.(*wire.Reply); ok {

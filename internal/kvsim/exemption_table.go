@@ -100,7 +100,9 @@ func (r *run) lateSubscribers() (count int) {
 const mostElections = 4
 
 // isLeader tells whether a server takes itself for the leader of the log.
-func (s *server) isLeader() bool { return s.adopted != nil && view.LifeID(s.log.Leader) == s.life }
+func (s *server) isLeader() bool {
+	return s.adopted != nil && view.IncarnationID(s.log.Leader) == s.life
+}
 
 // outlastsLease tells whether a fault has slowed the store so much since a time that a vote may outlast the
 // shortest lease. A vote takes two messages and two syncs, and a lease is renewed when half of it is left.

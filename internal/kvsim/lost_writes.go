@@ -101,7 +101,7 @@ func (r *run) survives(s *server, w *write, dot causal.Dot) bool {
 	if s.synced.At(w.slot).Covers(dot) {
 		return true
 	}
-	if of := r.oracle.replica(dot.Replica); of != nil && of.life == s.life && r.world.Up(s.id()) && s.machine.Have().At(w.slot).Covers(dot) {
+	if of := r.oracle.replica(dot.Replica); of != nil && of.life == s.life && r.world.Up(s.id()) && s.machine.Applied().At(w.slot).Covers(dot) {
 		return true // just written; if a crash loses it, it was never revealed
 	}
 	c := s.syncedUnder
@@ -149,7 +149,7 @@ func hasApplied(m *core.Machine, w *write, dot causal.Dot) bool {
 	if c == nil { // no longer a member, so it claims nothing
 		return true
 	}
-	return m.Have().At(w.slot).Covers(dot) || dot.Replica < c.NextReplica && c.Assignment(dot.Replica) == nil && holds(m, w.slot)
+	return m.Applied().At(w.slot).Covers(dot) || dot.Replica < c.NextReplica && c.Assignment(dot.Replica) == nil && holds(m, w.slot)
 }
 
 // hasAtLeast reports whether a server holds a write or a newer one.

@@ -22,7 +22,7 @@ func (s *server) observe(outbox *netsim.Outbox[Packet]) {
 	r.oracle.clock = max(r.oracle.clock, s.input.Wall, s.machine.Wall())
 	s.times.gap, s.times.stepped = r.world.Now()-s.times.stepped, r.world.Now()
 	s.log, s.chance = s.machine.LogStatus(), r.sampleSeed.At(uint64(s.index), uint64(r.world.Now()))
-	if s.formerLife = s.life; s.life != s.machine.Life() {
+	if s.formerLife = s.life; s.life != s.machine.Incarnation() {
 		r.noteNewIncarnation(s)
 	}
 	if s.former, s.adopted = s.adopted, s.machine.Configuration(); s.adopted != s.former && s.adopted != nil {
@@ -32,7 +32,7 @@ func (s *server) observe(outbox *netsim.Outbox[Packet]) {
 	if !s.stepped {
 		s.stepped = true
 		r.restored(s)
-		s.have = s.machine.Have().CopyInto(s.have)
+		s.have = s.machine.Applied().CopyInto(s.have)
 		s.noteSynced()
 	}
 	r.effort.step(s)
@@ -43,7 +43,7 @@ func (s *server) observe(outbox *netsim.Outbox[Packet]) {
 		r.noteWrite(s, &out.Accepted[i])
 	}
 	r.noteCollected(s, out.Collected)
-	if have := s.machine.Have(); !s.have.Equal(have) || s.adopted != s.former {
+	if have := s.machine.Applied(); !s.have.Equal(have) || s.adopted != s.former {
 		r.noteArrivals(s.index, s.have, have)
 		r.dispatch(atCover, o)
 		s.have = have.CopyInto(s.have)
@@ -155,9 +155,9 @@ func (r *run) booted(s, old *server, boot *netsim.Boot[Packet]) {
 // incarnation.
 func (r *run) noteNewIncarnation(s *server) {
 	r.oracle.resetShown(s.index)
-	s.life, s.reborn = s.machine.Life(), r.settled && r.impact.diskLied
+	s.life, s.reborn = s.machine.Incarnation(), r.settled && r.impact.diskLied
 	r.oracle.addIncarnation(s.life, s.index)
-	s.have = s.machine.Have().CopyInto(s.have)
+	s.have = s.machine.Applied().CopyInto(s.have)
 	s.adopted = nil
 	r.checkRules(atNewLife, observation{server: s})
 	r.noteDestroyed()
@@ -169,7 +169,7 @@ func (r *run) restored(s *server) {
 	if !r.checkRules(atRestored, observation{server: s}) {
 		return
 	}
-	c, have := s.machine.Configuration(), s.machine.Have()
+	c, have := s.machine.Configuration(), s.machine.Applied()
 	r.rollBackConfiguration(s)
 	// No node knows of the cluster: its first member had not persisted it, or all nodes that heard of it have been
 	// wiped.
@@ -178,7 +178,7 @@ func (r *run) restored(s *server) {
 	}
 	for id := range r.oracle.replicas {
 		own := causal.ReplicaID(id)
-		if r.oracle.replicas[id].life != s.machine.Life() || c != nil && own < c.NextReplica && c.Assignment(own) == nil {
+		if r.oracle.replicas[id].life != s.machine.Incarnation() || c != nil && own < c.NextReplica && c.Assignment(own) == nil {
 			continue
 		}
 		kept := uint64(0)
@@ -338,7 +338,7 @@ func (r *run) noteCollected(s *server, dropped []core.Collected) {
 
 // forward identifies a forwarded request, in the same way as the node that executes it.
 type forward struct {
-	life    view.LifeID
+	life    view.IncarnationID
 	counter uint64
 }
 
@@ -350,7 +350,7 @@ type route struct {
 	gone    causal.Dot // the deletion behind a "not found" reply
 	listing *wire.Listing
 	sent    netsim.Time
-	to      view.LifeID
+	to      view.IncarnationID
 }
 
 // noteRoute records what an outgoing message shows about the route of a request.

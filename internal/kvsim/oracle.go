@@ -69,15 +69,15 @@ type oracle struct {
 	// replicas.
 	lastHeartbeat []wire.Message
 
-	clock          int64               // latest time that any server has used or read from its clock, in milliseconds
-	lives          []view.LifeID       // by server: the current incarnation
-	lifeShown      []bool              // by server: a message from that incarnation was delivered
-	incarnations   []incarnation       // all incarnations, in order of creation
-	replicas       []replica           // by replica id: all that were ever assigned
-	newest         *view.Configuration // the newest that any server has adopted
-	grantedEntries []grantedEntry      // in order of observation
-	reshards       []reshardSeen       // changes of the latest reshard, in order of observation
-	lowered        bool                // the newest configuration lowered the finals of a dead replica
+	clock          int64                // latest time that any server has used or read from its clock, in milliseconds
+	lives          []view.IncarnationID // by server: the current incarnation
+	lifeShown      []bool               // by server: a message from that incarnation was delivered
+	incarnations   []incarnation        // all incarnations, in order of creation
+	replicas       []replica            // by replica id: all that were ever assigned
+	newest         *view.Configuration  // the newest that any server has adopted
+	grantedEntries []grantedEntry       // in order of observation
+	reshards       []reshardSeen        // changes of the latest reshard, in order of observation
+	lowered        bool                 // the newest configuration lowered the finals of a dead replica
 	founded        bool
 	founder        int  // the server that bootstrapped first
 	witnessed      bool // another node or a client knows of the bootstrap, so it must survive a crash
@@ -93,7 +93,7 @@ type droppedSlots struct {
 
 // incarnation records on which server an incarnation ran and when it joined.
 type incarnation struct {
-	life   view.LifeID
+	life   view.IncarnationID
 	server int
 	joined span // where the log made it a member; zero if never, or if it was an initial member
 	unseen bool // it ended before it was seen as a member, and may never have been one
@@ -101,10 +101,10 @@ type incarnation struct {
 
 // replica is the history of a replica id.
 type replica struct {
-	life   view.LifeID // zero if not yet assigned
-	server int         // server of that incarnation
-	shown  uint64      // highest sequence number that was revealed
-	fixed  bool        // it is dead, and finals says which of its writes count
+	life   view.IncarnationID // zero if not yet assigned
+	server int                // server of that incarnation
+	shown  uint64             // highest sequence number that was revealed
+	fixed  bool               // it is dead, and finals says which of its writes count
 	finals []view.Extent
 }
 
@@ -158,7 +158,7 @@ func (g *oracle) all(yield func(causal.Dot, *write) bool) {
 }
 
 // addIncarnation records the current incarnation of a server.
-func (g *oracle) addIncarnation(life view.LifeID, server int) {
+func (g *oracle) addIncarnation(life view.IncarnationID, server int) {
 	g.lives[server] = life
 	clear(g.lastHeartbeat)
 	if g.serverOf(life) < 0 {
@@ -167,7 +167,7 @@ func (g *oracle) addIncarnation(life view.LifeID, server int) {
 }
 
 // serverOf returns the server of a current or past incarnation, or -1.
-func (g *oracle) serverOf(life view.LifeID) int {
+func (g *oracle) serverOf(life view.IncarnationID) int {
 	for i := range g.incarnations {
 		if g.incarnations[i].life == life {
 			return g.incarnations[i].server
@@ -345,10 +345,10 @@ func (g *oracle) observeMessage(from int, m *wire.Message) {
 	switch b := m.Body.(type) {
 	case *wire.Heartbeat:
 		claims(b.Have, true)
-	case *wire.Holdings:
+	case *wire.DurabilityReport:
 		claims(b.Have, true)
 		g.seeContext(b.Watermark.Vector)
-	case *wire.Mandate:
+	case *wire.LeaderLease:
 		claims(b.Have, b.Answer)
 	case *wire.Batch:
 		g.seeDot(causal.Dot{Replica: b.Replica, Seq: b.To})

@@ -32,7 +32,7 @@ type clientResponse struct {
 	// own is set if the response shows data that the responding incarnation itself holds.
 	own   bool
 	full  bool // the node's disk was full
-	life  view.LifeID
+	life  view.IncarnationID
 	epoch uint64
 }
 
@@ -113,9 +113,9 @@ func describeMessage(m *wire.Message) string {
 	switch b := m.Body.(type) {
 	case *wire.Heartbeat:
 		return "heartbeat, has " + b.Have.String()
-	case *wire.Holdings:
+	case *wire.DurabilityReport:
 		return fmt.Sprintf("holdings, has %s, promise %s, ready %t, wanted %t, watermark %s in epoch %d over %s", b.Have, b.Promise, b.Ready, b.Wanted, b.Watermark.Clock, b.Watermark.Epoch, b.Watermark.Vector)
-	case *wire.Mandate:
+	case *wire.LeaderLease:
 		if !b.Answer && b.Ballot.Replica == 0 {
 			return fmt.Sprintf("mandate, make way, question %d", b.Round)
 		}
@@ -152,7 +152,7 @@ func describeMessage(m *wire.Message) string {
 		return fmt.Sprintf("notice, clock %d ms, asks %t, stopping %t, parted %t", b.Wall, b.Asked, b.Stopping, b.Parted)
 	case *wire.Release:
 		return fmt.Sprintf("release %d, asks %t", b.Number, b.Asked)
-	case *wire.Pledge:
+	case *wire.BootstrapVote:
 		return fmt.Sprintf("pledge of %d founders", len(b.Founding.Founders))
 	}
 	return fmt.Sprintf("%T", m.Body)
@@ -186,7 +186,7 @@ func purposeOf(m *wire.Message, c *view.Configuration) messagePurpose {
 		return messagePurpose{what: "who it is", most: 8}
 	case *wire.Enter:
 		return messagePurpose{what: "to be let in", most: 40} // every Welcome gets a reply, and many may have been delayed
-	case *wire.Pledge:
+	case *wire.BootstrapVote:
 		return messagePurpose{what: "to form the store", most: 40}
 	case *wire.Heartbeat:
 		return messagePurpose{what: "whether it is there", most: 20}
@@ -202,7 +202,7 @@ func purposeOf(m *wire.Message, c *view.Configuration) messagePurpose {
 			return messagePurpose{what: "for what is missing", most: 16}
 		}
 		return messagePurpose{what: "for a part of a copy", of: b.Transfer<<32 ^ b.Cursor, most: 8}
-	case *wire.Holdings:
+	case *wire.DurabilityReport:
 		if b.Asked {
 			return messagePurpose{what: "what it holds", most: 20}
 		}

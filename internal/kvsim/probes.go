@@ -128,7 +128,7 @@ var probeDetectors = []probeDetector{
 	{probeLeads, beforeProbes, once(func(s *server, _ *core.Output) bool {
 		l := ofProcess[leadership](s)
 		before := l.leads
-		l.leads = view.LifeID(s.log.Leader) == s.life
+		l.leads = view.IncarnationID(s.log.Leader) == s.life
 		return l.leads && !before
 	})},
 	{probeCompacted, afterProbes, once(func(_ *server, out *core.Output) bool {
@@ -146,7 +146,7 @@ var probeDetectors = []probeDetector{
 		})
 	})},
 	{probeViewGone, afterProbes, once(func(s *server, _ *core.Output) bool {
-		type begun struct{ life view.LifeID }
+		type begun struct{ life view.IncarnationID }
 		b := ofProcess[begun](s)
 		before := b.life
 		b.life = s.life

@@ -58,7 +58,7 @@ func (r *run) othersHaveCause(s *server) bool {
 // advanceRestart reports the readiness probes, and exits a stopping process once it may end.
 func (s *server) advanceRestart(now netsim.Clock, out *netsim.Outbox[Packet]) {
 	r := s.run
-	if r.rolling.awaitsReady && s.stopping.readyAt == 0 && s.machine.Unready() == "" {
+	if r.rolling.awaitsReady && s.stopping.readyAt == 0 && s.machine.NotReadyReason() == "" {
 		s.stopping.readyAt = max(1, r.world.Now())
 		out.Probe(probeReady)
 	}
@@ -67,7 +67,7 @@ func (s *server) advanceRestart(now netsim.Clock, out *netsim.Outbox[Packet]) {
 		out.Probe(probeTurn)
 	}
 	r.noteDeletions()
-	if !s.stopping.asked || len(s.shell.listings) > 0 || !s.machine.MayEnd() {
+	if !s.stopping.asked || len(s.shell.listings) > 0 || !s.machine.CanExit() {
 		return
 	}
 	s.shell.flushAt = 0
@@ -97,7 +97,7 @@ func (r *run) planNextStop() {
 
 // isReady reports whether a server is up, ready and not shutting down.
 func (r *run) isReady(s *server) bool {
-	return s != nil && r.world.Up(s.id()) && s.stepped && !s.stopping.asked && s.machine.Unready() == ""
+	return s != nil && r.world.Up(s.id()) && s.stepped && !s.stopping.asked && s.machine.NotReadyReason() == ""
 }
 
 // allReadyExcept reports whether all members other than but are ready.

@@ -90,7 +90,7 @@ var _ = backupsRules.define(rule{
 				continue
 			}
 			leaver := r.servers[r.oracle.serverOf(m.Life)]
-			if leaver.life == m.Life && leaver.machine.Figures().ToRestore != 0 && r.leaderHears(m.Life) {
+			if leaver.life == m.Life && leaver.machine.Stats().ToRestore != 0 && r.leaderHears(m.Life) {
 				return fmt.Errorf("%s may leave, and has keys from a backup that are not in the store yet", m.Address)
 			}
 		}
@@ -99,7 +99,7 @@ var _ = backupsRules.define(rule{
 })
 
 // leaderHears tells whether whoever leads the configuration log has heard from another member for a while.
-func (r *run) leaderHears(life view.LifeID) bool {
+func (r *run) leaderHears(life view.IncarnationID) bool {
 	return slices.ContainsFunc(r.servers, func(s *server) bool {
 		return s != nil && s.adopted != nil && ofProcess[leadership](s).leads && s.adopted.MemberOf(life) >= 0 && s.machine.Up(s.adopted.MemberOf(life)) &&
 			s.times.peerChanged+netsim.Second < r.world.Now()
@@ -111,7 +111,7 @@ var _ = backupsRules.define(rule{
 	says: "No member of a settled store has anything left to import.",
 	check: func(r *run, _ *observation) error {
 		for i, s := range r.servers {
-			if f := s.machine.Figures(); r.isMember(i) && f.ToRestore != 0 && !r.lacksOwners() && !r.excused(restoreCrawls, r.world.Now()) {
+			if f := s.machine.Stats(); r.isMember(i) && f.ToRestore != 0 && !r.lacksOwners() && !r.excused(restoreCrawls, r.world.Now()) {
 				return fmt.Errorf("%s has restored %d of %s", r.names[i], f.Restored, words.Counted(int(f.ToRestore), "key"))
 			}
 		}
@@ -133,7 +133,7 @@ var _ = backupsRules.define(rule{
 			}
 		}
 	}, atWipe: func(r *run, o *observation) {
-		if o.server.machine.Figures().ToRestore != 0 && r.excusedAt(restoreIsLost, 0, netsim.Nodes(o.server.id())) {
+		if o.server.machine.Stats().ToRestore != 0 && r.excusedAt(restoreIsLost, 0, netsim.Nodes(o.server.id())) {
 			ofRun[interruptedRestores](r).servers |= netsim.Nodes(o.server.id())
 		}
 	}},
@@ -153,7 +153,7 @@ var _ = backupsRules.define(rule{
 
 // hasRestored tells whether a server has done all its imports, whatever became of it since.
 func (r *run) hasRestored(server int) bool {
-	return !ofRun[interruptedRestores](r).servers.Has(netsim.NodeID(server)) && r.servers[server].machine.Configuration() != nil && r.servers[server].machine.Figures().ToRestore == 0
+	return !ofRun[interruptedRestores](r).servers.Has(netsim.NodeID(server)) && r.servers[server].machine.Configuration() != nil && r.servers[server].machine.Stats().ToRestore == 0
 }
 
 // isThere judges what became of an import.

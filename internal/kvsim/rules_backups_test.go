@@ -60,7 +60,7 @@ func leavesFirst(r *run, o *observation) func() {
 		m := &r.oracle.newest.Members[i]
 		server := r.oracle.serverOf(m.Life)
 		if m.Unseated || server < 0 || o.before.MemberOf(m.Life) < 0 || r.servers[server].life != m.Life ||
-			r.servers[server].machine.Figures().ToRestore == 0 || !r.leaderHears(m.Life) {
+			r.servers[server].machine.Stats().ToRestore == 0 || !r.leaderHears(m.Life) {
 			continue
 		}
 		return replace(&m.Unseated, true)
@@ -80,7 +80,7 @@ func restoresStill(t *testing.T, r *run) {
 	}
 	newest := *r.oracle.newest
 	newest.Members = append([]view.Member(nil), newest.Members...)
-	newest.Members[newest.MemberAt(r.names[0])].Life = machine.Life()
+	newest.Members[newest.MemberAt(r.names[0])].Life = machine.Incarnation()
 	r.oracle.newest, r.servers[0].machine = &newest, machine
 }
 

@@ -181,7 +181,7 @@ var _ = conditionsRules.define(rule{
 		"not noticed the end of its lease.",
 	only: func(s *Scenario) bool { return s.Workload.Conditional > 0 },
 	check: func(r *run, o *observation) error {
-		owners, ballot := o.server.machine.Mandate()
+		owners, ballot := o.server.machine.LeaderLease()
 		number := int32(o.accepted.Request) - 1
 		if ballot == (mandate.Ballot{}) || o.accepted.Anew == nil && (number < 0 || r.plan[number].If == always) {
 			return nil
@@ -237,11 +237,11 @@ var _ = conditionsRules.define(rule{
 // ballots is what a process has heard of the lease that it asked for last.
 type ballots struct {
 	ballot   mandate.Ballot
-	asked    uint64                 // number of its last question
-	answered map[view.LifeID]uint64 // the last question that a voter has answered
-	refused  map[view.LifeID]bool   // voters for a later ballot
-	before   map[int32]uint64       // by operation: the last question before it came
-	held     []heldBack             // results that began to wait for replicas
+	asked    uint64                        // number of its last question
+	answered map[view.IncarnationID]uint64 // the last question that a voter has answered
+	refused  map[view.IncarnationID]bool   // voters for a later ballot
+	before   map[int32]uint64              // by operation: the last question before it came
+	held     []heldBack                    // results that began to wait for replicas
 }
 
 // heldBack is when a result began to wait for replicas, and how many owners its shard had then.
@@ -263,19 +263,19 @@ func (b *ballots) ownersFor(r *run, s *server, number int32) int {
 
 // follow notes what a step takes and sends.
 func (b *ballots) follow(r *run) {
-	if said, ok := received[*wire.Mandate](r); ok && said.Answer && b.answered != nil {
+	if said, ok := received[*wire.LeaderLease](r); ok && said.Answer && b.answered != nil {
 		if said.Ballot == b.ballot {
 			b.answered[r.received.From] = max(b.answered[r.received.From], said.Round)
 		} else if said.Ballot.Compare(b.ballot) > 0 {
 			b.refused[r.received.From] = true
 		}
 	}
-	for _, question := range sends[*wire.Mandate](r) {
+	for _, question := range sends[*wire.LeaderLease](r) {
 		if question.Answer || question.Ballot == (mandate.Ballot{}) {
 			continue
 		}
 		if b.asked = question.Round; b.ballot != question.Ballot {
-			b.ballot, b.answered, b.refused = question.Ballot, make(map[view.LifeID]uint64), make(map[view.LifeID]bool)
+			b.ballot, b.answered, b.refused = question.Ballot, make(map[view.IncarnationID]uint64), make(map[view.IncarnationID]bool)
 		}
 	}
 }
@@ -332,7 +332,7 @@ var _ = conditionsRules.define(rule{
 	only: func(s *Scenario) bool { return s.Workload.Conditional > 0 },
 	check: func(r *run, o *observation) error {
 		s := o.server
-		said, ok := received[*wire.Mandate](r)
+		said, ok := received[*wire.LeaderLease](r)
 		lost := slices.Index(r.output.Probes, core.ProbeMandateLost)
 		if !ok || !said.Answer || lost < 0 || !slices.Contains(r.output.Probes[lost:], core.ProbeConditionUnknown) {
 			return nil
@@ -347,7 +347,7 @@ var _ = conditionsRules.define(rule{
 // electorate is an owner among others.
 type electorate struct {
 	owners uint64
-	life   view.LifeID
+	life   view.IncarnationID
 }
 
 // voters is what servers had when they became owners.
@@ -357,7 +357,7 @@ type voters struct {
 }
 
 // heardHoldings is when a process last heard what another life holds, by its own life and that one.
-type heardHoldings map[[2]view.LifeID]netsim.Time
+type heardHoldings map[[2]view.IncarnationID]netsim.Time
 
 var _ = conditionsRules.define(rule{
 	name: "vote.is_of_who_has_everything", spec: 34, scenario: "contended", at: atSendWork, needsHonestDisk: true,
@@ -367,7 +367,7 @@ var _ = conditionsRules.define(rule{
 	notes: notes{
 		atAdopt: func(r *run, o *observation) {
 			s, v := o.server, ofRun[voters](r)
-			owners, _ := s.machine.Mandate()
+			owners, _ := s.machine.LeaderLease()
 			at := electorate{owners, s.life}
 			if _, known := v.had[at]; owners != 0 && !known {
 				put(&v.had, at, s.synced.Clone())
@@ -379,25 +379,25 @@ var _ = conditionsRules.define(rule{
 		},
 		atReceiveWork: func(r *run, o *observation) {
 			s, m := o.server, r.received
-			if _, ok := m.Body.(*wire.Holdings); ok && s.adopted != nil && m.Epoch == s.adopted.Epoch && m.To == s.life {
-				put(ofProcess[heardHoldings](s), [2]view.LifeID{s.life, m.From}, r.world.Now())
+			if _, ok := m.Body.(*wire.DurabilityReport); ok && s.adopted != nil && m.Epoch == s.adopted.Epoch && m.To == s.life {
+				put(ofProcess[heardHoldings](s), [2]view.IncarnationID{s.life, m.From}, r.world.Now())
 			}
 		},
 	},
 	check: func(r *run, o *observation) error {
 		s, c := o.server, o.server.adopted
-		for _, vote := range sends[*wire.Mandate](r) {
+		for _, vote := range sends[*wire.LeaderLease](r) {
 			if !vote.Answer || c == nil || c.Shard(s.machine.Shard()) == nil {
 				continue
 			}
-			if owners, _ := s.machine.Mandate(); vote.Owners != owners {
+			if owners, _ := s.machine.LeaderLease(); vote.Owners != owners {
 				continue // it repeats a vote among former owners
 			}
 			home := c.Shard(s.machine.Shard())
 			since, isNew := ofRun[voters](r).since[electorate{vote.Owners, s.life}]
 			for _, member := range home.Serving {
 				life := c.Members[member].Life
-				if isNew && since > s.hot.comeback.at && life != s.life && (*ofProcess[heardHoldings](s))[[2]view.LifeID{s.life, life}] < since {
+				if isNew && since > s.hot.comeback.at && life != s.life && (*ofProcess[heardHoldings](s))[[2]view.IncarnationID{s.life, life}] < since {
 					return fmt.Errorf("%s votes on who decides, and %s has not told what it holds since both are owners", r.names[s.index], c.Members[member].Address)
 				}
 				for _, p := range ofRun[voters](r).had[electorate{vote.Owners, life}] {
@@ -406,7 +406,7 @@ var _ = conditionsRules.define(rule{
 					if !some {
 						continue
 					}
-					if dot, lacks := c.Missing(slot, s.machine.Have().At(slot), p.Vector); lacks {
+					if dot, lacks := c.Missing(slot, s.machine.Applied().At(slot), p.Vector); lacks {
 						return fmt.Errorf("%s votes on who decides, and lacks the write %s, which %s had when it became an owner",
 							r.names[s.index], dot, c.Members[member].Address)
 					}
@@ -433,7 +433,7 @@ var _ = conditionsRules.define(rule{
 	notes: notes{atSendWork: func(r *run, o *observation) {
 		votes := ofProcess[lastVotes](o.server)
 		votes.before = votes.now
-		for _, vote := range sends[*wire.Mandate](r) {
+		for _, vote := range sends[*wire.LeaderLease](r) {
 			if vote.Answer && vote.Ballot != (mandate.Ballot{}) { // else it only yields
 				votes.now = lastVote{true, vote.Ballot, vote.Until}
 			}
@@ -441,8 +441,8 @@ var _ = conditionsRules.define(rule{
 	}},
 	check: func(r *run, o *observation) error {
 		s, c, last := o.server, o.server.adopted, ofProcess[lastVotes](o.server).before
-		asked, _ := received[*wire.Mandate](r)
-		for _, vote := range sends[*wire.Mandate](r) {
+		asked, _ := received[*wire.LeaderLease](r)
+		for _, vote := range sends[*wire.LeaderLease](r) {
 			if !vote.Answer {
 				continue
 			}

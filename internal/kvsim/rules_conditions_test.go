@@ -39,7 +39,7 @@ var _ = breaks("write.is_later_than_earlier_mandates", decidedLater)
 
 // decidedLater has an earlier holder of the mandate have dated its writes later.
 func decidedLater(r *run, o *observation) func() {
-	owners, ballot := o.server.machine.Mandate()
+	owners, ballot := o.server.machine.LeaderLease()
 	if ballot == (mandate.Ballot{}) || r.plan[o.accepted.Request-1].If == always {
 		return nil
 	}
@@ -68,7 +68,7 @@ var _ = breaks("mandate.is_kept", func(r *run, o *observation) func() {
 	if r.received == nil || o.server.owners() < 3 {
 		return nil
 	}
-	if said, ok := r.received.Body.(*wire.Mandate); !ok || !said.Answer {
+	if said, ok := r.received.Body.(*wire.LeaderLease); !ok || !said.Answer {
 		return nil
 	}
 	return all(replace(&ofProcess[ballots](o.server).refused, nil),
@@ -76,21 +76,21 @@ var _ = breaks("mandate.is_kept", func(r *run, o *observation) func() {
 })
 
 var _ = breaks("vote.is_of_who_has_everything", func(r *run, o *observation) func() {
-	vote, s := sent[*wire.Mandate](r, -1), o.server
-	if vote == nil || !vote.Message.Body.(*wire.Mandate).Answer || s.adopted == nil {
+	vote, s := sent[*wire.LeaderLease](r, -1), o.server
+	if vote == nil || !vote.Message.Body.(*wire.LeaderLease).Answer || s.adopted == nil {
 		return nil
 	}
-	at := electorate{vote.Message.Body.(*wire.Mandate).Owners, s.life}
+	at := electorate{vote.Message.Body.(*wire.LeaderLease).Owners, s.life}
 	had := ofRun[voters](r).had[at]
 	ofRun[voters](r).had[at] = causal.Coverage{{Slots: s.adopted.Shard(s.machine.Shard()).Slots, Vector: beyond(nil, s.machine.Replica()).Raise(
 		causal.Dot{Replica: s.machine.Replica(), Seq: 1 << 40})}}
 	return func() { ofRun[voters](r).had[at] = had }
 }, func(r *run, o *observation) func() {
-	vote, s := sent[*wire.Mandate](r, -1), o.server
-	if vote == nil || !vote.Message.Body.(*wire.Mandate).Answer || s.owners() < 2 {
+	vote, s := sent[*wire.LeaderLease](r, -1), o.server
+	if vote == nil || !vote.Message.Body.(*wire.LeaderLease).Answer || s.owners() < 2 {
 		return nil
 	}
-	at := electorate{vote.Message.Body.(*wire.Mandate).Owners, s.life}
+	at := electorate{vote.Message.Body.(*wire.LeaderLease).Owners, s.life}
 	since, isNew := ofRun[voters](r).since[at]
 	put(&ofRun[voters](r).since, at, r.world.Now()+1)
 	return func() {
@@ -102,7 +102,7 @@ var _ = breaks("vote.is_of_who_has_everything", func(r *run, o *observation) fun
 
 var _ = breaks("vote.waits_for_retirement", func(r *run, o *observation) func() { // a replica id of its shard is closed
 	s := o.server
-	if s.adopted == nil || s.machine.Replica() == 0 || sent[*wire.Mandate](r, 0) == nil {
+	if s.adopted == nil || s.machine.Replica() == 0 || sent[*wire.LeaderLease](r, 0) == nil {
 		return nil
 	}
 	return ifJudged("vote.waits_for_retirement", r, o, all(

@@ -50,7 +50,7 @@ var _ = configurationRules.define(rule{
 			if r.dead(i) {
 				continue
 			}
-			c, obstacle := s.machine.Configuration(), s.machine.Obstacle()
+			c, obstacle := s.machine.Configuration(), s.machine.NotServingReason()
 			deleted := r.oracle.newest != nil && r.oracle.newest.MemberAt(r.names[i]) < 0
 			switch {
 			case obstacle != "" && r.neverFound(s):
@@ -95,7 +95,7 @@ var _ = configurationRules.define(rule{
 			if m.Life == 0 && r.neverFound(r.servers[at]) {
 				continue
 			}
-			if (m.Leaving || r.dead(at) || r.servers[at].machine.Life() != m.Life) && !r.abandoned(m.Shard) {
+			if (m.Leaving || r.dead(at) || r.servers[at].machine.Incarnation() != m.Life) && !r.abandoned(m.Shard) {
 				return errors.New(r.describeMember(m))
 			}
 		}
@@ -283,12 +283,12 @@ var _ = configurationRules.define(rule{
 func (s *server) missesVoters() (missing []string, present, over int) {
 	c := s.adopted
 	for _, id := range s.machine.LogStatus().Voters {
-		switch i := c.MemberOf(view.LifeID(id)); {
+		switch i := c.MemberOf(view.IncarnationID(id)); {
 		case i < 0:
 			missing = append(missing, "a former member")
 		case s.run.isLost(&c.Members[i]) && s.machine.Silent(i) <= s.settings.SuspectAfter:
 			over++
-		case view.LifeID(id) != s.life && (s.machine.Silent(i) > s.settings.SuspectAfter || s.machine.Full(i)):
+		case view.IncarnationID(id) != s.life && (s.machine.Silent(i) > s.settings.SuspectAfter || s.machine.Full(i)):
 			missing = append(missing, c.Members[i].Address)
 		default:
 			present++

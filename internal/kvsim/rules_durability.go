@@ -42,7 +42,7 @@ var _ = durabilityRules.define(rule{
 	name: "crash.keeps_its_life", spec: 10, at: atBoot, needsHonestDisk: true,
 	says: "A node that restarts with its disk is the same life, once another node has seen that life.",
 	check: func(r *run, o *observation) error {
-		old, life := r.oracle.lives[o.server.index], o.server.machine.Life()
+		old, life := r.oracle.lives[o.server.index], o.server.machine.Incarnation()
 		if old == life || !r.oracle.lifeShown[o.server.index] {
 			return nil
 		}
@@ -58,13 +58,13 @@ var _ = durabilityRules.define(rule{
 		if g.newest != nil && g.newest.HasEnded(s.life) {
 			return nil // the store has given up what it held
 		}
-		c, have := s.machine.Configuration(), s.machine.Have()
+		c, have := s.machine.Configuration(), s.machine.Applied()
 		if err := checkRetained(s.machine, g.shown[s.index], have); err != nil {
 			return fmt.Errorf("after its crash %s covers %s, but it had shown that it covers %s: %w", r.names[s.index], formatCoverage(have), formatCoverage(g.shown[s.index]), err)
 		}
 		for id := range g.replicas {
 			of, own := &g.replicas[id], causal.ReplicaID(id)
-			if of.life != s.machine.Life() || of.shown == 0 || c != nil && own < c.NextReplica && c.Assignment(own) == nil {
+			if of.life != s.machine.Incarnation() || of.shown == 0 || c != nil && own < c.NextReplica && c.Assignment(own) == nil {
 				continue // another's, or it has retired
 			}
 			if c == nil || c.Assignment(own) == nil {
@@ -85,7 +85,7 @@ var _ = durabilityRules.define(rule{
 		s := o.server
 		for _, dot := range r.oracle.answers[s.index] {
 			w := r.oracle.lookup(dot)
-			if w == nil || s.machine.Have().At(w.slot) == nil && !holds(s.machine, w.slot) {
+			if w == nil || s.machine.Applied().At(w.slot) == nil && !holds(s.machine, w.slot) {
 				continue // said elsewhere; or it is in charge of other slots now
 			}
 			dropped := slices.ContainsFunc(r.output.Collected, func(c core.Collected) bool { // in this very step: see collects
@@ -408,7 +408,7 @@ var _ = durabilityRules.define(rule{
 		}
 		*lacks = slices.DeleteFunc(*lacks, func(dot causal.Dot) bool {
 			w := r.oracle.lookup(dot)
-			return w == nil || !holdsAs(s.adopted, s.life, w.slot, view.Serving) || s.machine.Have().At(w.slot).Covers(dot) || r.oracle.lost(dot)
+			return w == nil || !holdsAs(s.adopted, s.life, w.slot, view.Serving) || s.machine.Applied().At(w.slot).Covers(dot) || r.oracle.lost(dot)
 		})
 		if len(*lacks) > 0 && s.lists() {
 			return fmt.Errorf("%s lists keys, and lacks the write %s, for which it had no room", r.names[s.index], (*lacks)[0])

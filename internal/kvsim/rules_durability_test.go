@@ -22,7 +22,7 @@ var _ = breaks("crash.keeps_its_life", func(r *run, o *observation) func() {
 	if !r.oracle.lifeShown[o.server.index] {
 		return nil
 	}
-	return replace(&r.oracle.lives[o.server.index], o.server.machine.Life()+1)
+	return replace(&r.oracle.lives[o.server.index], o.server.machine.Incarnation()+1)
 })
 
 var _ = breaks("crash.keeps_what_was_shown", func(r *run, o *observation) func() {
@@ -53,7 +53,7 @@ var _ = breaks("crash.keeps_what_was_answered", func(r *run, o *observation) fun
 
 // anyWrite finds a write that a machine holds.
 func anyWrite(r *run, o *observation) (dot causal.Dot, ok bool) {
-	for _, p := range o.server.machine.Have() {
+	for _, p := range o.server.machine.Applied() {
 		for _, last := range p.Vector {
 			if w := r.oracle.lookup(last); w != nil && p.Slots.Has(w.slot) {
 				return last, true
@@ -92,7 +92,7 @@ var _ = breaks("order.answer_waits_for_what_it_tells", func(_ *run, o *observati
 })
 
 var _ = breaks("order.message_waits_for_what_it_tells",
-	early[*wire.Batch], early[*wire.State], early[*wire.Pledge], early[*wire.Hello], early[*wire.Raft],
+	early[*wire.Batch], early[*wire.State], early[*wire.BootstrapVote], early[*wire.Hello], early[*wire.Raft],
 	early[*wire.Configuration], early[*wire.Reply], early[*wire.Forward],
 	func(r *run, o *observation) func() {
 		if b := sent[*wire.Heartbeat](r, -1); b != nil && o.server.machine.Configuration() != nil {

@@ -81,10 +81,10 @@ var _ = dutiesRules.define(rule{
 	says: "A member that hears of tombstones at another one sends its holdings with its next heartbeat.",
 	notes: notes{atStep: func(r *run, o *observation) {
 		s, d := o.server, &o.server.hot.holdingsOwed
-		if said, ok := received[*wire.Holdings](r); ok && said.Wanted && s.sender() >= 0 && r.received.Epoch == s.adopted.Epoch {
+		if said, ok := received[*wire.DurabilityReport](r); ok && said.Wanted && s.sender() >= 0 && r.received.Epoch == s.adopted.Epoch {
 			d.owe(s)
 		}
-		if d.since != 0 && (!s.works() || sendsAny[*wire.Heartbeat](r) && sendsAny[*wire.Holdings](r)) {
+		if d.since != 0 && (!s.works() || sendsAny[*wire.Heartbeat](r) && sendsAny[*wire.DurabilityReport](r)) {
 			d.since = 0
 		}
 	}},
@@ -97,7 +97,7 @@ var _ = dutiesRules.define(rule{
 })
 
 // handedAt is, by life, when a process last sent that life a configuration.
-type handedAt map[view.LifeID]time.Duration
+type handedAt map[view.IncarnationID]time.Duration
 
 var _ = dutiesRules.define(rule{
 	name: "configuration.is_handed_on", spec: 18, scenario: "membership", at: atOtherEpoch, severity: minor,
@@ -134,7 +134,7 @@ var _ = dutiesRules.define(rule{
 // hasFollower tells whether another voter is a member whose life goes on. The dead get no messages.
 func (s *server) hasFollower() bool {
 	return slices.ContainsFunc(s.log.Voters, func(id consensus.ID) bool {
-		life := view.LifeID(id)
+		life := view.IncarnationID(id)
 		return life != s.life && s.adopted.MemberOf(life) >= 0 && slices.Contains(s.run.oracle.lives, life)
 	})
 }
@@ -166,7 +166,7 @@ var _ = dutiesRules.define(rule{
 			return fmt.Errorf("%s leads the log, and has sent nothing for %s", r.names[s.index], seconds(netsim.Time(s.input.Mono-t.heartbeat.since)))
 		}
 		if waited := r.world.Now() - s.times.entered; !t.heard && waited.Duration() < s.settings.SuspectAfter && sendsAny[*wire.Raft](r) &&
-			len(s.log.Voters) > 0 && view.LifeID(slices.Min(s.log.Voters)) != s.life {
+			len(s.log.Voters) > 0 && view.IncarnationID(slices.Min(s.log.Voters)) != s.life {
 			return fmt.Errorf("%s starts an election after %s, and its life is not the lowest", r.names[s.index], seconds(waited))
 		}
 		return nil
@@ -256,7 +256,7 @@ var _ = dutiesRules.define(rule{
 			return nil
 		}
 		// Earlier batches may wait in the buffer for writes of other replicas. Then the gap does not show yet.
-		if has := s.machine.Have().At(slot).Get(b.Replica); has < b.From && s.hot.mending.came[b.Replica] <= has {
+		if has := s.machine.Applied().At(slot).Get(b.Replica); has < b.From && s.hot.mending.came[b.Replica] <= has {
 			return fmt.Errorf("%s has %d writes of replica %d, gets those after %d, and asks for nothing", r.names[s.index], has, b.Replica, b.From)
 		}
 		return nil
@@ -265,8 +265,8 @@ var _ = dutiesRules.define(rule{
 
 // restartNews is what a process has heard since it started.
 type restartNews struct {
-	under    *view.Configuration  // that it found on its disk, nil for none
-	holdings map[view.LifeID]bool // the lives that have sent theirs
+	under    *view.Configuration         // that it found on its disk, nil for none
+	holdings map[view.IncarnationID]bool // the lives that have sent theirs
 }
 
 var _ = dutiesRules.define(rule{
@@ -275,7 +275,7 @@ var _ = dutiesRules.define(rule{
 	notes: notes{
 		atRestored: func(_ *run, o *observation) { ofProcess[restartNews](o.server).under = o.server.adopted },
 		atReceiveWork: func(r *run, o *observation) {
-			if _, ok := received[*wire.Holdings](r); ok {
+			if _, ok := received[*wire.DurabilityReport](r); ok {
 				put(&ofProcess[restartNews](o.server).holdings, r.received.From, true)
 			}
 		},
@@ -304,7 +304,7 @@ var _ = dutiesRules.define(rule{
 		if s.times.ready != 0 || took <= most || s.adopted == nil || ofProcess[restartNews](s).under != s.adopted || !s.adopted.Settled() {
 			return nil
 		}
-		why := s.machine.Unready()
+		why := s.machine.NotReadyReason()
 		if !strings.Contains(why, "clock") && !strings.Contains(why, "conditional") {
 			return nil
 		}
@@ -357,19 +357,19 @@ var _ = dutiesRules.define(rule{
 
 // candidacy is what a process has said and heard of the next lease.
 type candidacy struct {
-	ballot    mandate.Ballot       // that it has asked for last
-	announced debt                 // itself, since then
-	yielded   map[view.LifeID]bool // the lives that have answered since then
-	overruled view.LifeID          // an owner that this step has not waited for
+	ballot    mandate.Ballot              // that it has asked for last
+	announced debt                        // itself, since then
+	yielded   map[view.IncarnationID]bool // the lives that have answered since then
+	overruled view.IncarnationID          // an owner that this step has not waited for
 }
 
 // note follows the votes that a step takes and asks for.
 func (c *candidacy) note(r *run, s *server) {
-	if said, ok := received[*wire.Mandate](r); ok && said.Answer {
+	if said, ok := received[*wire.LeaderLease](r); ok && said.Answer {
 		put(&c.yielded, r.received.From, true)
 	}
 	c.overruled = 0
-	for _, asks := range sends[*wire.Mandate](r) {
+	for _, asks := range sends[*wire.LeaderLease](r) {
 		switch {
 		case asks.Answer || asks.Ballot == c.ballot && asks.Ballot.Replica != 0:
 		case asks.Ballot.Replica == 0:
@@ -385,7 +385,7 @@ func (c *candidacy) note(r *run, s *server) {
 }
 
 // silentOwner is another owner that could have answered, and has not; zero for none.
-func (c *candidacy) silentOwner(r *run, s *server) view.LifeID {
+func (c *candidacy) silentOwner(r *run, s *server) view.IncarnationID {
 	if !s.works() || s.machine.Shard() == 0 {
 		return 0
 	}
@@ -407,11 +407,11 @@ type abdication struct {
 // note looks whether a step has taken an announcement, or the request to stop.
 func (t *abdication) note(r *run, s *server) {
 	t.ended = t.ends
-	said, ok := received[*wire.Mandate](r)
+	said, ok := received[*wire.LeaderLease](r)
 	if !ok && s.input.Kind != core.InputStop {
 		return
 	}
-	if owners, ballot := s.machine.Mandate(); !ok || !said.Answer && said.Ballot.Replica == 0 && said.Owners == owners && s.sender() >= 0 {
+	if owners, ballot := s.machine.LeaderLease(); !ok || !said.Answer && said.Ballot.Replica == 0 && said.Owners == owners && s.sender() >= 0 {
 		t.ends = ballot
 	}
 }
@@ -433,7 +433,7 @@ var _ = dutiesRules.define(rule{
 		if o.moment != atMint || r.plan[o.minted.operation].If == always {
 			return nil
 		}
-		if _, ballot := s.machine.Mandate(); ballot == ofProcess[abdication](s).ended && ballot.Replica == o.accepted.Dot.Replica {
+		if _, ballot := s.machine.LeaderLease(); ballot == ofProcess[abdication](s).ended && ballot.Replica == o.accepted.Dot.Replica {
 			return fmt.Errorf("%s makes %s under a lease that it is to hand over", r.names[s.index], r.plan[o.minted.operation].name())
 		}
 		return nil
@@ -530,7 +530,7 @@ var _ = dutiesRules.define(rule{
 			return nil
 		}
 		switch m.Body.(type) {
-		case *wire.Hello, *wire.Welcome, *wire.Pledge:
+		case *wire.Hello, *wire.Welcome, *wire.BootstrapVote:
 		case *wire.Enter:
 			if !s.works() || m.Cluster != s.adopted.Cluster || m.To != s.life {
 				return nil

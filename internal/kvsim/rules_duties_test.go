@@ -74,7 +74,7 @@ var _ = breaksWhereJudged("mandate.is_handed_over",
 		return replace(ofProcess[candidacy](o.server), *c)
 	},
 	func(_ *run, o *observation) func() {
-		_, ballot := o.server.machine.Mandate()
+		_, ballot := o.server.machine.LeaderLease()
 		return replace(&ofProcess[abdication](o.server).ended, ballot)
 	},
 )

@@ -72,8 +72,8 @@ func (r *run) noteExpelled(before *view.Configuration) {
 }
 
 // died yields the owners whose lives have ended since a configuration, with their writes still in question.
-func (r *run) died(before *view.Configuration) func(yield func(view.LifeID) bool) {
-	return func(yield func(view.LifeID) bool) {
+func (r *run) died(before *view.Configuration) func(yield func(view.IncarnationID) bool) {
+	return func(yield func(view.IncarnationID) bool) {
 		now := r.oracle.newest
 		for a := range each(before.Assignments) {
 			if !now.HasEnded(a.Life) || before.HasEnded(a.Life) {
@@ -209,7 +209,7 @@ func (r *run) noteHearsay(s *server) {
 	if beat, ok := received[*wire.Heartbeat](r); ok && beat.Full {
 		h.fullSaid = now
 	}
-	if vote, ok := received[*wire.Mandate](r); ok && vote.Answer {
+	if vote, ok := received[*wire.LeaderLease](r); ok && vote.Answer {
 		if left := netsim.Time(vote.Before.Millis()-s.input.Wall) * milli; left > netsim.Time(r.scenario.Core.RetryInterval) && left <= longestLead {
 			h.leaseEnd = max(h.leaseEnd, now+left)
 		}
@@ -354,7 +354,7 @@ var _ = excusesRules.define(rule{
 		if now < netsim.Time(*asked)+second {
 			return nil
 		}
-		if why := s.machine.Unready(); why != "" && r.isMember(s.index) && !r.excused(notReady, now-votingSteps*netsim.Time(s.settings.HeartbeatInterval)) {
+		if why := s.machine.NotReadyReason(); why != "" && r.isMember(s.index) && !r.excused(notReady, now-votingSteps*netsim.Time(s.settings.HeartbeatInterval)) {
 			return unexcused(notReady, "%s is not ready: %s", r.names[s.index], why)
 		}
 		*asked = readinessAsked(now)

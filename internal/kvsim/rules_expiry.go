@@ -180,7 +180,7 @@ func (s *server) hearsNobody() bool {
 	m, belongs := s.machine, (s.run.world.Now() - s.times.entered).Duration()
 	for i := range m.Configuration().Members {
 		life := m.Configuration().Members[i].Life
-		if life != 0 && life != m.Life() && m.Up(i) && (m.Silent(i) < belongs || belongs < s.settings.HeartbeatInterval/2) {
+		if life != 0 && life != m.Incarnation() && m.Up(i) && (m.Silent(i) < belongs || belongs < s.settings.HeartbeatInterval/2) {
 			return false
 		}
 	}
@@ -225,7 +225,7 @@ var _ = expiryRules.define(rule{
 		if known.sure || s.adopted == nil || s.times.gap > netsim.Time(s.settings.HeartbeatInterval) || since <= netsim.Time(s.settings.SuspectAfter+s.settings.HeartbeatInterval*5/4) {
 			return nil
 		}
-		why := s.machine.Unready()
+		why := s.machine.NotReadyReason()
 		if known.sure = why == ""; strings.HasPrefix(why, "This node compares its clock") && !r.clockWasSet(s) {
 			return fmt.Errorf("%s is back for %s, and says: %s", r.names[s.index], seconds(since), why)
 		}
@@ -341,12 +341,12 @@ var _ = expiryRules.define(rule{
 		if o.server.adopted == nil {
 			return nil
 		}
-		for _, said := range sends[*wire.Holdings](r) {
+		for _, said := range sends[*wire.DurabilityReport](r) {
 			if said.Promise == 0 {
 				continue
 			}
 			for _, s := range r.servers {
-				if s != nil && o.server.adopted.MemberOf(s.life) >= 0 && s.machine.Figures().ToRestore != 0 {
+				if s != nil && o.server.adopted.MemberOf(s.life) >= 0 && s.machine.Stats().ToRestore != 0 {
 					return fmt.Errorf("%s promises to write nothing under old times, and %s restores a backup", r.names[o.server.index], r.names[s.index])
 				}
 			}

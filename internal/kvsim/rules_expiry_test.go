@@ -154,8 +154,8 @@ var _ = breaks("promise.waits_for_restores", promisesEarly)
 
 // promisesEarly has a node promise something while another one restores a backup.
 func promisesEarly(r *run, o *observation) func() {
-	if r.scenario.Restores.Num == 0 || o.server.adopted == nil || o.server.machine.Figures().ToRestore == 0 {
+	if r.scenario.Restores.Num == 0 || o.server.adopted == nil || o.server.machine.Stats().ToRestore == 0 {
 		return nil
 	}
-	return replace(&r.output.Sends, []core.Send{{Message: &wire.Message{Body: &wire.Holdings{Promise: 1}}}})
+	return replace(&r.output.Sends, []core.Send{{Message: &wire.Message{Body: &wire.DurabilityReport{Promise: 1}}}})
 }

@@ -148,7 +148,7 @@ var _ = membersRules.define(rule{
 			return nil
 		}
 		inForce := func(a *view.Assignment) bool { return a.Stage != view.Closed && !a.Target }
-		down := func(life view.LifeID) bool { return slices.Contains(remove.Down, life) }
+		down := func(life view.IncarnationID) bool { return slices.Contains(remove.Down, life) }
 		var own *view.Assignment
 		for i := range o.before.Assignments {
 			if a := &o.before.Assignments[i]; a.Life == life && inForce(a) {
@@ -246,7 +246,7 @@ var _ = membersRules.define(rule{
 				if s == nil || c.MemberOf(s.life) < 0 || s.wiped() {
 					continue
 				}
-				have := s.machine.Have()
+				have := s.machine.Applied()
 				if !r.world.Up(s.id()) { // what it had not synced is gone
 					have = s.synced
 				}
@@ -265,7 +265,7 @@ var _ = membersRules.define(rule{
 	name: "have.within_finals", spec: 20, scenario: "membership", at: atCover, needsHonestDisk: true,
 	says: "No node covers more writes of a dead replica id than its final.",
 	check: func(r *run, o *observation) error {
-		c, have := o.server.machine.Configuration(), o.server.machine.Have()
+		c, have := o.server.machine.Configuration(), o.server.machine.Applied()
 		if c == nil {
 			return nil
 		}
@@ -330,8 +330,8 @@ var _ = membersRules.define(rule{
 
 // sources is what a process knows of the slots that it has in full.
 type sources struct {
-	complete shard.Set              // before the step
-	gave     map[view.LifeID]uint64 // in which epoch a member has given it a whole copy
+	complete shard.Set                     // before the step
+	gave     map[view.IncarnationID]uint64 // in which epoch a member has given it a whole copy
 }
 
 var _ = membersRules.define(rule{

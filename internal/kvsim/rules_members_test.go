@@ -102,7 +102,7 @@ func lessCounts(_ *run, o *observation) func() {
 	}
 	for i := range c.Assignments {
 		a := &c.Assignments[i]
-		for _, p := range o.server.machine.Have() {
+		for _, p := range o.server.machine.Applied() {
 			if a.Dead && a.Fixed && p.Slots.Intersects(&a.Slots) && p.Vector.Get(a.Replica) > 0 {
 				return replace(&a.Finals, nil)
 			}

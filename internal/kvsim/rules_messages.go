@@ -38,7 +38,7 @@ var _ = messagesRules.define(rule{
 				return fmt.Errorf("%s answers a pull, which was for a life before", name)
 			}
 		case *wire.Batch:
-			if last := (causal.Dot{Replica: b.Replica, Seq: b.To}); coversAnywhere(o.server.machine.Have(), last) && !coversAnywhere(o.server.have, last) {
+			if last := (causal.Dot{Replica: b.Replica, Seq: b.To}); coversAnywhere(o.server.machine.Applied(), last) && !coversAnywhere(o.server.have, last) {
 				return fmt.Errorf("%s takes writes up to %s, which were for a life before", name, last)
 			}
 		default:
@@ -130,7 +130,7 @@ var _ = messagesRules.define(rule{
 func (r *run) answersWelcomes(m *wire.Message) bool {
 	_, welcomed := received[*wire.Welcome](r)
 	switch m.Body.(type) {
-	case *wire.Enter, *wire.Pledge:
+	case *wire.Enter, *wire.BootstrapVote:
 		return welcomed && r.received.From == m.To && r.excused(heldBackAnswers, r.world.Now())
 	default:
 		return false
@@ -355,11 +355,11 @@ var _ = messagesRules.define(rule{
 				continue
 			}
 			last = beat
-			if o.server.machine.Have().CoversAll(beat.Have) { // nearly always
+			if o.server.machine.Applied().CoversAll(beat.Have) { // nearly always
 				continue
 			}
 			said := beat.Have.Clone().Forget(func(replica causal.ReplicaID) bool { return c.Assignment(replica) == nil })
-			if has := o.server.machine.Have(); !has.CoversAll(said) {
+			if has := o.server.machine.Applied(); !has.CoversAll(said) {
 				return fmt.Errorf("%s says that it has %s, and has %s", r.names[o.server.index], formatCoverage(said), formatCoverage(has))
 			}
 		}

@@ -31,7 +31,7 @@ var _ = breaks("message.is_for_one_life", func(r *run, o *observation) func() {
 		return nil
 	}
 	if b, ok := r.received.Body.(*wire.Batch); ok {
-		if last := (causal.Dot{Replica: b.Replica, Seq: b.To}); coversAnywhere(o.server.machine.Have(), last) && !coversAnywhere(o.server.have, last) {
+		if last := (causal.Dot{Replica: b.Replica, Seq: b.To}); coversAnywhere(o.server.machine.Applied(), last) && !coversAnywhere(o.server.have, last) {
 			return replace(&o.server.formerLife, 1)
 		}
 	}
@@ -153,7 +153,7 @@ func TestHoldsTogether(t *testing.T) {
 		"a dead owner":           func(c *view.Configuration) { c.Assignments[0].Dead = true },
 		"the finals of an owner": func(c *view.Configuration) { c.Assignments[0].Finals = []view.Extent{{Seq: 1}} },
 	} {
-		c := view.Found(view.Founding{ShardCount: 1, Founders: []view.Founder{{Address: "n1", Life: 1}, {Address: "n2", Life: 2}}})
+		c := view.InitialConfiguration(view.BootstrapProposal{ShardCount: 1, Founders: []view.InitialMember{{Address: "n1", Life: 1}, {Address: "n2", Life: 2}}})
 		if change(c); isConsistent(c) != (name == "") {
 			t.Errorf("%q: %v", name, isConsistent(c))
 		}

@@ -285,7 +285,7 @@ var _ = onceRules.define(rule{
 	says: "A member calls the outcome of a write with an id unknown only after it has tried for two ForwardTimeouts, or when it stops.",
 	check: func(r *run, o *observation) error {
 		s, f, a := o.server, &r.opStates[o.number], r.clientLog.txnOf[o.number]
-		if a == nil || a.ID == "" || o.response.Status != wire.StatusUnknown || f.outcome != pending || s.stopping.asked || s.machine.Obstacle() != "" {
+		if a == nil || a.ID == "" || o.response.Status != wire.StatusUnknown || f.outcome != pending || s.stopping.asked || s.machine.NotServingReason() != "" {
 			return nil
 		}
 		if waited := s.input.Mono - s.waits.sinceOf(o.number); waited < 2*s.settings.ForwardTimeout {

@@ -131,7 +131,7 @@ var _ = ownersRules.define(rule{
 	check: func(r *run, o *observation) error {
 		last := ofProcess[pace](o.server)
 		s, now, beat := o.server, r.world.Now(), netsim.Time(o.server.settings.HeartbeatInterval)
-		if o.server.input.Full || s.adopted == nil || s.adopted.Reshard.Phase != view.Copying || view.LifeID(s.log.Leader) != s.life ||
+		if o.server.input.Full || s.adopted == nil || s.adopted.Reshard.Phase != view.Copying || view.IncarnationID(s.log.Leader) != s.life ||
 			slices.Contains(r.output.Probes, core.ProbeReshardGivenUp) {
 			*last = pace{since: now}
 			return nil
@@ -230,7 +230,7 @@ type fullCopy struct {
 }
 
 // fullCopies are those that each life has begun.
-type fullCopies map[view.LifeID][]fullCopy
+type fullCopies map[view.IncarnationID][]fullCopy
 
 var _ = ownersRules.define(rule{
 	name: "learner.copies_anew", spec: 21, scenario: "membership", at: atEntry,
@@ -352,7 +352,7 @@ var _ = ownersRules.define(rule{
 			if !r.isMember(i) {
 				continue
 			}
-			c, have := s.machine.Configuration(), s.machine.Have()
+			c, have := s.machine.Configuration(), s.machine.Applied()
 			var charged shard.Set
 			for _, a := range c.AssignmentsOf(s.life) {
 				charged = charged.Union(&a.Slots)

@@ -67,9 +67,9 @@ var _ = questionsRules.define(rule{
 
 // answerOf is what a configuration says to a question. It goes by the assignments, and not by what
 // the configuration derives from them for the machine.
-func answerOf(c *view.Configuration, self view.LifeID, question *Operation) core.Response {
+func answerOf(c *view.Configuration, self view.IncarnationID, question *Operation) core.Response {
 	want, shards := core.Response{Status: wire.StatusAnswered}, len(c.Layout.Shards())
-	home, closed := map[view.LifeID]shard.ID{}, false
+	home, closed := map[view.IncarnationID]shard.ID{}, false
 	for a := range each(c.Assignments) {
 		if closed = closed || a.Stage == view.Closed; a.Stage != view.Closed && !a.Target {
 			home[a.Life] = a.Shard

@@ -22,7 +22,7 @@ var _ = replicationRules.define(rule{
 	name: "dot.belongs_to_its_minter", spec: 8, at: atMint | atImport | atMade, severity: guard,
 	says: "A node writes only under its own replica id.",
 	check: func(r *run, o *observation) error {
-		life := o.server.machine.Life()
+		life := o.server.machine.Incarnation()
 		if of := r.oracle.replica(o.accepted.Dot.Replica); of == nil || of.life != life {
 			return fmt.Errorf("%s, life %s, made the write %s under a replica id that is not its own", r.names[o.server.index], life, o.accepted.Dot)
 		}
@@ -123,7 +123,7 @@ var _ = replicationRules.define(rule{
 	name: "have.never_falls", spec: 8, at: atCover,
 	says: "A process keeps the writes that it covers, as long as they count.",
 	check: func(r *run, o *observation) error {
-		have := o.server.machine.Have()
+		have := o.server.machine.Applied()
 		if o.server.machine.Configuration() == nil {
 			return nil // its life has ended
 		}
@@ -139,7 +139,7 @@ var _ = replicationRules.define(rule{
 	says: "A node holds every write that it covers, or a later write of that key.",
 	check: func(r *run, o *observation) error {
 		s := o.server
-		have := s.machine.Have()
+		have := s.machine.Applied()
 		for i := range have {
 			for _, dot := range have[i].Vector {
 				from := leastBefore(s.have, &have[i].Slots, dot.Replica)
@@ -166,7 +166,7 @@ var _ = replicationRules.define(rule{
 			if v == nil || c.Assignment(v.Dot.Replica) == nil {
 				continue // nobody speaks any more of who has retired
 			}
-			if !o.server.machine.Have().At(shard.SlotOf(key)).Covers(v.Dot) {
+			if !o.server.machine.Applied().At(shard.SlotOf(key)).Covers(v.Dot) {
 				return fmt.Errorf("%s has copied %s, a write of %s, and does not say that it has it", r.names[o.server.index], v.Dot, key)
 			}
 		}
@@ -179,12 +179,12 @@ var _ = replicationRules.define(rule{
 	says: "A node covers exactly its own writes, in every slot of their replica id.",
 	check: func(r *run, o *observation) error {
 		m := o.server.machine
-		c, have := m.Configuration(), m.Have()
-		if c == nil || r.oracle.newest.HasEnded(m.Life()) {
+		c, have := m.Configuration(), m.Applied()
+		if c == nil || r.oracle.newest.HasEnded(m.Incarnation()) {
 			return nil // the store has given up what it held
 		}
 		for a := range each(c.Assignments) {
-			if a.Life != m.Life() {
+			if a.Life != m.Incarnation() {
 				continue
 			}
 			minted := r.oracle.made(a.Replica)
@@ -218,7 +218,7 @@ var _ = replicationRules.define(rule{
 			if part.First {
 				c.transfer, c.to = part.Transfer, part.To.CopyInto(c.to)
 			}
-			if part.Last && part.Transfer == c.transfer && !s.have.CoversAll(c.to) && s.machine.Have().CoversAll(c.to) {
+			if part.Last && part.Transfer == c.transfer && !s.have.CoversAll(c.to) && s.machine.Applied().CoversAll(c.to) {
 				c.came = c.to.CopyInto(c.came)
 			}
 		},
@@ -251,7 +251,7 @@ var _ = replicationRules.define(rule{
 
 // transfer is the name of a copy: who asks for it, and its number there.
 type transfer struct {
-	by     view.LifeID
+	by     view.IncarnationID
 	number uint64
 }
 
@@ -323,9 +323,9 @@ var _ = replicationRules.define(rule{
 	check: func(r *run, _ *observation) error {
 		for i, s := range r.servers {
 			for j, other := range r.servers[:i] {
-				if r.isMember(i) && r.isMember(j) && !equalInCommon(s.machine.Have(), other.machine.Have()) {
+				if r.isMember(i) && r.isMember(j) && !equalInCommon(s.machine.Applied(), other.machine.Applied()) {
 					return fmt.Errorf("%s and %s do not cover the same writes of what both hold: %s covers %s, %s covers %s",
-						r.names[i], r.names[j], r.names[i], formatCoverage(s.machine.Have()), r.names[j], formatCoverage(other.machine.Have()))
+						r.names[i], r.names[j], r.names[i], formatCoverage(s.machine.Applied()), r.names[j], formatCoverage(other.machine.Applied()))
 				}
 			}
 		}
@@ -341,7 +341,7 @@ var _ = replicationRules.define(rule{
 			if !r.isMember(i) {
 				continue
 			}
-			c, have := s.machine.Configuration(), s.machine.Have()
+			c, have := s.machine.Configuration(), s.machine.Applied()
 			for a := range each(c.Assignments) {
 				if r.lostQuorum() && c.MemberOf(a.Life) >= 0 && r.isLost(&c.Members[c.MemberOf(a.Life)]) {
 					continue // nobody can say any more how many of them count

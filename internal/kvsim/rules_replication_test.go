@@ -13,7 +13,7 @@ var _ = breaks("dot.belongs_to_its_minter", func(_ *run, o *observation) func() 
 
 var _ = breaks("dot.is_an_owners", func(_ *run, o *observation) func() {
 	for slot := range shard.Slot(shard.Slots) {
-		if held := o.server.machine.Have().Slots(); !held.Has(slot) {
+		if held := o.server.machine.Applied().Slots(); !held.Has(slot) {
 			return replace(&o.minted.slot, slot)
 		}
 	}

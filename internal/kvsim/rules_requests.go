@@ -61,7 +61,7 @@ var _ = requestsRules.define(rule{
 		if c == nil || s.stopping.asked || !plan.Op.OnKey() || plan.If != always || plan.Copies != core.CopiesOne || asks || writes || need.Epoch > c.Epoch {
 			return nil
 		}
-		if _, lacks := c.Missing(slot, s.machine.Have().At(slot), need.Vector); !lacks && holdsAs(c, s.life, slot, view.Serving) {
+		if _, lacks := c.Missing(slot, s.machine.Applied().At(slot), need.Vector); !lacks && holdsAs(c, s.life, slot, view.Serving) {
 			return fmt.Errorf("%s lets %s wait, though it owns %s and has all that the request depends on", r.names[s.index], plan.name(), plan.Key)
 		}
 		return nil
@@ -130,7 +130,7 @@ var _ = requestsRules.define(rule{
 
 // forwardsSeen is the highest number of a forwarded write on each link.
 type forwardsSeen struct {
-	highest  map[[2]view.LifeID]uint64
+	highest  map[[2]view.IncarnationID]uint64
 	repeated bool // the forward of this step may have come before
 }
 
@@ -140,7 +140,7 @@ var _ = requestsRules.define(rule{
 		"subscribers wait silently.",
 	notes: notes{atReceiveForward: func(r *run, _ *observation) {
 		if f, ok := received[*wire.Forward](r); ok {
-			seen, link := ofRun[forwardsSeen](r), [2]view.LifeID{r.received.From, r.received.To}
+			seen, link := ofRun[forwardsSeen](r), [2]view.IncarnationID{r.received.From, r.received.To}
 			if seen.repeated = f.Op.Writes() && f.Counter <= seen.highest[link]; f.Op.Writes() && !seen.repeated {
 				put(&seen.highest, link, f.Counter)
 			}
@@ -187,7 +187,7 @@ var _ = requestsRules.define(rule{
 		if reply.Status == wire.StatusUncovered || reply.Status == wire.StatusRefused && way.op == wire.OpList { // the forward is over: a second copy of it may still be answered
 			put(&ofProcess[uncovered](s).forwards, reply.Counter, true)
 		}
-		ends := reply.Status.Tells()
+		ends := reply.Status.RevealsState()
 		if way.op == wire.OpList {
 			ends = ends && len(reply.Value) > 0 || reply.Status == wire.StatusMoved && r.received.Epoch > s.adopted.Epoch
 		}

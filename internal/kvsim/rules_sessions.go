@@ -58,7 +58,7 @@ var _ = sessionsRules.define(rule{
 			return nil
 		}
 		slot := shard.SlotOf(plan.Key)
-		have := s.machine.Have().At(slot)
+		have := s.machine.Applied().At(slot)
 		for _, dot := range f.need.Vector {
 			a := assignmentOf(s.adopted, dot.Replica)
 			if a == nil || !a.Slots.Has(slot) {
@@ -192,7 +192,7 @@ var _ = sessionsRules.define(rule{
 	name: "token.is_request_and_version", spec: 6, at: atAnswer, needsHonestDisk: true,
 	says: "The token of an answer is the token of the request, merged with the context of the version.",
 	check: func(r *run, o *observation) error {
-		if !o.response.Status.Tells() || !r.plan[o.number].Op.OnKey() {
+		if !o.response.Status.RevealsState() || !r.plan[o.number].Op.OnKey() {
 			return nil
 		}
 		want := r.opStates[o.number].need

@@ -31,7 +31,7 @@ var _ = breaks("answer.has_what_it_depends_on", func(r *run, o *observation) fun
 	if a := s.adopted.Assignment(own); a == nil || !a.Slots.Has(shard.SlotOf(r.plan[o.number].Key)) {
 		return nil
 	}
-	return replace(&f.need.Vector, beyond(s.machine.Have().At(shard.SlotOf(r.plan[o.number].Key)), own))
+	return replace(&f.need.Vector, beyond(s.machine.Applied().At(shard.SlotOf(r.plan[o.number].Key)), own))
 })
 
 var _ = breaks("token.is_readable", func(r *run, o *observation) func() {

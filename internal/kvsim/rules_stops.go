@@ -123,10 +123,10 @@ var _ = stopsRules.define(rule{
 
 // service is what clients could expect during stops in turns.
 type service struct {
-	owed        map[int32]bool // by operation: its node was ready when the request came
-	rearranging bool           // owners change: the configuration is not at rest, or has not reached all members,
-	rearranged  netsim.Time    // or they did so until then
-	shardless   []view.LifeID  // members that were deleted while they had no shard
+	owed        map[int32]bool       // by operation: its node was ready when the request came
+	rearranging bool                 // owners change: the configuration is not at rest, or has not reached all members,
+	rearranged  netsim.Time          // or they did so until then
+	shardless   []view.IncarnationID // members that were deleted while they had no shard
 
 	replaced map[shard.ID]netsim.Time // when an assignment of a shard last changed, in a run without operators
 }
@@ -335,7 +335,7 @@ var _ = stopsRules.define(rule{
 	},
 	check: func(r *run, o *observation) error {
 		s, back := o.server, &o.server.hot.comeback
-		if back.missed == nil || s.machine.Unready() != "" {
+		if back.missed == nil || s.machine.NotReadyReason() != "" {
 			return nil
 		}
 		missed, c := back.missed, s.machine.Configuration()
@@ -352,7 +352,7 @@ var _ = stopsRules.define(rule{
 				if member := c.MemberOf(b.by.life); member < 0 || !s.machine.Up(member) || r.servers[b.by.index] != b.by {
 					continue
 				}
-				if dot, lacks := c.Missing(slot, s.machine.Have().At(slot), b.have.At(slot)); lacks && !b.hid(r, slot, dot) {
+				if dot, lacks := c.Missing(slot, s.machine.Applied().At(slot), b.have.At(slot)); lacks && !b.hid(r, slot, dot) {
 					return fmt.Errorf("%s says that it is ready, and lacks the write %s, which %s had when it started", r.names[s.index], dot, r.names[b.by.index])
 				}
 			}
@@ -377,7 +377,7 @@ func comesBack(r *run, o *observation) {
 
 // noteOldHoldings notes holdings that have just arrived, and lack what their sender had at the return.
 func (back *comeback) noteOldHoldings(r *run) {
-	said, ok := received[*wire.Holdings](r)
+	said, ok := received[*wire.DurabilityReport](r)
 	if !ok || r.world.Now() < back.heeds {
 		return
 	}
@@ -416,11 +416,11 @@ var _ = stopsRules.define(rule{
 		if known.in == s.adopted && slices.Equal(known.voters, voters) {
 			return nil
 		}
-		gone := slices.IndexFunc(voters, func(id consensus.ID) bool { return s.adopted.MemberOf(view.LifeID(id)) < 0 })
+		gone := slices.IndexFunc(voters, func(id consensus.ID) bool { return s.adopted.MemberOf(view.IncarnationID(id)) < 0 })
 		if gone < 0 {
 			known.in, known.voters = s.adopted, append(known.voters[:0], voters...)
-		} else if s.machine.Unready() == "" {
-			return fmt.Errorf("%s says that it is ready, and life %s votes still, which is gone", r.names[s.index], view.LifeID(voters[gone]))
+		} else if s.machine.NotReadyReason() == "" {
+			return fmt.Errorf("%s says that it is ready, and life %s votes still, which is gone", r.names[s.index], view.IncarnationID(voters[gone]))
 		}
 		return nil
 	},
@@ -449,10 +449,10 @@ var _ = stopsRules.define(rule{
 // complains is what a member has to say against the store or itself, "" for nothing.
 func (r *run) complains(s *server) string {
 	m, c := s.machine, s.machine.Configuration()
-	if why := m.Unready(); why != "" {
+	if why := m.NotReadyReason(); why != "" {
 		return why
 	}
-	f := m.Figures()
+	f := m.Stats()
 	switch {
 	case f.Leader == "":
 		return "nobody leads the configuration log"
@@ -461,11 +461,11 @@ func (r *run) complains(s *server) string {
 	case f.KeptWhy == "is down" || f.KeptWhy == "has no room for writes" || f.KeptWhy == "runs an earlier release" || f.KeptWhy == "restores a backup":
 		return f.KeptFor + " " + f.KeptWhy
 	}
-	if why := m.Needed(); why != "" {
+	if why := m.RejoinWarning(); why != "" {
 		return why
 	}
 	if shard := m.Shard(); shard != 0 && len(c.Shards[shard-1].Serving) > 1 {
-		return m.Alone()
+		return m.UnreplicatedWarning()
 	}
 	return ""
 }
@@ -480,7 +480,7 @@ var _ = stopsRules.define(rule{
 			return nil // others may have given up what it takes them to hold
 		}
 		for dot, w := range r.oracle.all {
-			if !s.machine.Have().At(w.slot).Covers(dot) || r.somebodyHas(w, func(other *server) bool { return other != nil && other != s }) {
+			if !s.machine.Applied().At(w.slot).Covers(dot) || r.somebodyHas(w, func(other *server) bool { return other != nil && other != s }) {
 				continue
 			}
 			for _, i := range c.Shard(c.Layout.Owner(w.slot)).Serving {

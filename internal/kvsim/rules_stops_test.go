@@ -61,14 +61,14 @@ var _ = breaks("ready.has_what_it_missed", missedMore)
 // missedMore has a ready server have missed a write that another one had.
 func missedMore(r *run, o *observation) func() {
 	s := o.server
-	if s.machine.Configuration() == nil || s.machine.Unready() != "" {
+	if s.machine.Configuration() == nil || s.machine.NotReadyReason() != "" {
 		return nil
 	}
 	for _, other := range r.servers {
 		if other == nil || other == s || other.machine.Shard() != s.machine.Shard() || !s.machine.Up(s.machine.Configuration().MemberOf(other.life)) {
 			continue
 		}
-		have := other.machine.Have().Clone()
+		have := other.machine.Applied().Clone()
 		for i := range have {
 			have[i].Vector = have[i].Vector.Raise(causal.Dot{Replica: other.machine.Replica(), Seq: 1 << 40})
 		}
@@ -81,7 +81,7 @@ var _ = breaks("ready.counts_on_votes", countsOnNobody)
 
 // countsOnNobody has all voters be gone of whom a ready node knows.
 func countsOnNobody(_ *run, o *observation) func() {
-	if o.server.adopted == nil || o.server.machine.Unready() != "" {
+	if o.server.adopted == nil || o.server.machine.NotReadyReason() != "" {
 		return nil
 	}
 	return replace(&o.server.adopted, &view.Configuration{})

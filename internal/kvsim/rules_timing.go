@@ -193,7 +193,7 @@ var _ = timingRules.define(rule{
 })
 
 // saysItStops tells whether the message of a step is a notice of a life, which may say that.
-func saysItStops(r *run, life view.LifeID) bool {
+func saysItStops(r *run, life view.IncarnationID) bool {
 	_, notice := received[*wire.Notice](r)
 	return notice && r.received.From == life
 }

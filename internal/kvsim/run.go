@@ -158,5 +158,5 @@ func (r *run) dead(server int) bool { return r.world.Killed().Has(netsim.NodeID(
 // isMember reports whether a server's current incarnation is a member of the cluster.
 func (r *run) isMember(server int) bool {
 	s := r.servers[server]
-	return s != nil && !r.dead(server) && r.oracle.newest != nil && r.oracle.newest.MemberOf(s.machine.Life()) >= 0
+	return s != nil && !r.dead(server) && r.oracle.newest != nil && r.oracle.newest.MemberOf(s.machine.Incarnation()) >= 0
 }

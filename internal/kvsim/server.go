@@ -32,8 +32,8 @@ type server struct {
 	input      core.Input
 	times      times
 	chance     uint64 // samples the occasional checks; derived from the time, so earlier steps do not affect it
-	life       view.LifeID
-	formerLife view.LifeID         // before the step
+	life       view.IncarnationID
+	formerLife view.IncarnationID  // before the step
 	adopted    *view.Configuration // configuration after the step, or nil
 	former     *view.Configuration // configuration before the step
 	have       causal.Coverage     // applied vector after the step
@@ -103,10 +103,10 @@ func (r *run) bootServer(boot netsim.Boot[Packet]) netsim.Node[Packet] {
 		panic(fmt.Errorf("core.New: %w", err))
 	}
 	s := &server{
-		run: r, index: int(boot.ID), machine: machine, life: machine.Life(),
+		run: r, index: int(boot.ID), machine: machine, life: machine.Incarnation(),
 		durable: core.Position(boot.Position), position: core.Position(boot.Position), settings: config,
 	}
-	s.selfObservation.server, s.ledger.have = s, s.ledger.have.Join(machine.Have())
+	s.selfObservation.server, s.ledger.have = s, s.ledger.have.Join(machine.Applied())
 	r.booted(s, r.servers[s.index], &boot)
 	return s
 }
@@ -168,7 +168,7 @@ func (s *server) receiveRequest(now netsim.Clock, ask *clientRequest, out *netsi
 	if f.delivered {
 		return
 	}
-	f.delivered, f.server, f.life = true, s.index, s.machine.Life()
+	f.delivered, f.server, f.life = true, s.index, s.machine.Incarnation()
 	f.process = s
 	s.run.checkRules(atRequest, observation{server: s, number: number})
 	waiting := s.machine.Waiting()
@@ -311,7 +311,7 @@ func (s *server) reply(response *core.Response, outbox *netsim.Outbox[Packet]) {
 
 // noteSynced records that the machine's entire state is on disk.
 func (s *server) noteSynced() {
-	s.synced, s.syncedUnder = s.machine.Have().CopyInto(s.synced), s.machine.Configuration()
+	s.synced, s.syncedUnder = s.machine.Applied().CopyInto(s.synced), s.machine.Configuration()
 }
 
 // id returns the server's ID in the simulation.

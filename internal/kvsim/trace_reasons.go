@@ -195,14 +195,14 @@ var (
 func (s *server) Inside() []string {
 	m := s.machine
 	serves := "serves no shard"
-	if why := m.Obstacle(); why != "" {
+	if why := m.NotServingReason(); why != "" {
 		serves = "does not serve: " + why
 	} else if m.Shard() != 0 {
 		serves = fmt.Sprintf("serves shard %s as replica %d", m.Shard(), m.Replica())
 	}
-	figures := m.Figures()
+	figures := m.Stats()
 	all := []string{fmt.Sprintf("%s; holds %s and %s, writes up to %s", serves,
-		words.Counted(figures.Keys, "key"), words.Counted(figures.Tombstones, "tombstone"), m.Have())}
+		words.Counted(figures.Keys, "key"), words.Counted(figures.Tombstones, "tombstone"), m.Applied())}
 	for _, key := range s.run.keys {
 		if v := m.Lookup(key); v != nil {
 			value := string(v.Value)

@@ -90,8 +90,8 @@ func (r *run) fellBack(s *server) bool {
 func (r *run) rollBackConfiguration(s *server) {
 	g, c, voters := &r.oracle, s.adopted, s.machine.LogStatus().Voters
 	lives := func(id consensus.ID) bool { // another voter, which may have the entry
-		other := r.servers[g.serverOf(view.LifeID(id))]
-		return other != s && other != nil && other.life == view.LifeID(id) && !other.wiped()
+		other := r.servers[g.serverOf(view.IncarnationID(id))]
+		return other != s && other != nil && other.life == view.IncarnationID(id) && !other.wiped()
 	}
 	if c == nil || g.newest == nil || c.Cluster != g.cluster || c.Index >= g.newest.Index || len(voters) == 0 || slices.ContainsFunc(voters, lives) ||
 		slices.ContainsFunc(r.servers, func(other *server) bool { return other != nil && other.adopted != nil && other.adopted.Index > c.Index }) ||
@@ -147,7 +147,7 @@ func (r *run) lostQuorum() bool {
 // whose incarnation has ended.
 func (r *run) voters() (lost, voters, dead int, open bool) {
 	g := &r.oracle
-	over := func(life view.LifeID) bool {
+	over := func(life view.IncarnationID) bool {
 		server := g.serverOf(life)
 		s := r.servers[server]
 		return s.life != life || s.wiped() || r.dead(server) || g.newest.HasEnded(life)
@@ -163,7 +163,7 @@ func (r *run) voters() (lost, voters, dead int, open bool) {
 	}
 	status := left.machine.LogStatus()
 	for _, id := range status.Voters {
-		life := view.LifeID(id)
+		life := view.IncarnationID(id)
 		if !over(life) {
 			continue
 		}
@@ -259,7 +259,7 @@ func (r *run) isUncoverable(slot shard.Slot, dot causal.Dot) bool {
 		return false
 	}
 	return !slices.ContainsFunc(r.servers, func(s *server) bool {
-		return s != nil && r.isMember(s.index) && s.machine.Have().At(slot).Covers(dot)
+		return s != nil && r.isMember(s.index) && s.machine.Applied().At(slot).Covers(dot)
 	})
 }
 
@@ -367,7 +367,7 @@ func (r *run) hasQuorumWithout(absent netsim.NodeSet) bool {
 		if s == nil || absent.Has(s.id()) {
 			return false
 		}
-		f := s.machine.Figures()
+		f := s.machine.Stats()
 		return f.Leader == r.names[s.index] && 2*f.VotersUp > f.Voters
 	})
 }

@@ -138,7 +138,7 @@ func describeBody(b wire.Body) string {
 	switch b.(type) {
 	case *wire.Heartbeat:
 		return "a heartbeat"
-	case *wire.Holdings:
+	case *wire.DurabilityReport:
 		return "what it knows of tombstones"
 	case *wire.Pull:
 		return "a pull"
@@ -146,7 +146,7 @@ func describeBody(b wire.Body) string {
 		return "writes"
 	case *wire.State:
 		return "part of a copy"
-	case *wire.Pledge:
+	case *wire.BootstrapVote:
 		return "a pledge"
 	case *wire.Forward:
 		return "a forward"
@@ -177,11 +177,11 @@ func (s *server) messageWaits(r *run, after core.Position, m *wire.Message) erro
 		}
 	}
 	switch b := m.Body.(type) {
-	case *wire.Pledge:
+	case *wire.BootstrapVote:
 		return l.waits(after, "its pledge", func(p *unsynced) bool { return p.key[0] == recordPledge })
 	case *wire.Heartbeat:
 		return s.coverageWaits(after, b.Have)
-	case *wire.Holdings:
+	case *wire.DurabilityReport:
 		if err := s.coverageWaits(after, b.Have); err != nil {
 			return err
 		}

@@ -113,7 +113,7 @@ func (p *Player) Next() (err error) {
 			return io.EOF
 		case digestItem:
 			r := codec.NewReader(payload)
-			if r.Fixed64() != p.digest.withApplied(p.Machine.Have()) {
+			if r.Fixed64() != p.digest.withApplied(p.Machine.Applied()) {
 				return fmt.Errorf("%w: before input %d. It was recorded by %s; replay it with the same version", ErrDiffers, p.Number+1, p.Header.Program)
 			}
 			p.Digests++

@@ -54,7 +54,7 @@ func newRecordedNode(t *testing.T, dir string, maxBytes int64, h recording.Heade
 	for range 10 {
 		n.step(core.Input{Kind: core.InputWake})
 	}
-	if obstacle := machine.Obstacle(); obstacle != "" {
+	if obstacle := machine.NotServingReason(); obstacle != "" {
 		t.Fatal(obstacle)
 	}
 	return n
@@ -65,7 +65,7 @@ func (n *recordedNode) step(in core.Input) {
 	in.Mono, in.Wall, in.Durable = n.now, 1_700_000_000_000+n.now.Milliseconds(), n.durable
 	n.file.Input(&in)
 	n.machine.Step(in, &n.output)
-	n.file.Output(&n.output, n.machine.Have())
+	n.file.Output(&n.output, n.machine.Applied())
 	n.durable = n.output.Position
 	n.records = append(n.records, n.output.Records...)
 }

@@ -33,7 +33,7 @@ func TestEncodingFollowsPeerRelease(t *testing.T) {
 	defer server.Close()
 	to, tr := server.Listener.Addr().String(), newTransport(testAddress, slog.New(slog.DiscardHandler))
 	defer tr.Close(time.Second)
-	message := &wire.Message{From: 1, To: 2, Body: &wire.Holdings{Ready: true}}
+	message := &wire.Message{From: 1, To: 2, Body: &wire.DurabilityReport{Ready: true}}
 	for _, process := range []struct {
 		runs  string
 		forms []release.Number // expected encodings of the first messages

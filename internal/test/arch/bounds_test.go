@@ -25,7 +25,7 @@ var fixedNumbers = []struct {
 	patterns []string
 }{
 	{"a part of an encoding, which all releases must read alike", []string{
-		"codec/codec.go *", "hlc/hlc.go *", "peer.go applyClock *", "record.go *Schema", "view/entry.go kind*", "view/bootstrap.go Found 16",
+		"codec/codec.go *", "hlc/hlc.go *", "peer.go applyClock *", "record.go *Schema", "view/entry.go kind*", "view/bootstrap.go InitialConfiguration 16",
 		"consensus/message.go minEntryBytes", "wire/replication.go minVersionSize", "wire/notice.go stampMark", "wire/request.go String *",
 		"token/token.go macLength", "token/token.go parse 17", "store/transfer_source.go cursorBits", "watch.go cursorOf *", "page/source.go boot",
 		"hidden/intent.go *", "write_execution.go leaseBits",

@@ -1,0 +1,31 @@
+package consensus
+
+// Bury is the former name of MarkDead.
+//
+// Deprecated: use MarkDead.
+func (l *Log) Bury(id ID) { l.MarkDead(id) }
+
+// Buried is the former name of IsDead.
+//
+// Deprecated: use IsDead.
+func (l *Log) Buried(id ID) bool { return l.IsDead(id) }
+
+// Exhume is the former name of UnmarkDead.
+//
+// Deprecated: use UnmarkDead.
+func (l *Log) Exhume(id ID) { l.UnmarkDead(id) }
+
+// Decides is the former name of HasQuorum.
+//
+// Deprecated: use HasQuorum.
+func (l *Log) Decides(up func(ID) bool) bool { return l.HasQuorum(up) }
+
+// Spares is the former name of CanSpare.
+//
+// Deprecated: use CanSpare.
+func (l *Log) Spares(id ID, up func(ID) bool) bool { return l.CanSpare(id, up) }
+
+// Succeed is the former name of ExpectShutdown.
+//
+// Deprecated: use ExpectShutdown.
+func (l *Log) Succeed(leader ID) { l.ExpectShutdown(leader) }
