@@ -15,10 +15,10 @@ const batchConcurrency = 16
 // PutAll writes several keys concurrently. It is not atomic: each key is a separate write, and readers may see some
 // before others. Use [Store.Write] for a transaction.
 //
-// The returned error joins one [*Error] for each key that failed. The writes are sent [WithoutID], because the
-// cluster keeps every idempotency key in memory.
+// The returned error joins one [*Error] for each key that failed. The writes are sent [WithoutIdempotencyKey], because
+// the cluster keeps every idempotency key in memory.
 func (s *Store) PutAll(ctx context.Context, values map[string]any, options ...Option) error {
-	options = append([]Option{WithoutID()}, options...)
+	options = append([]Option{WithoutIdempotencyKey()}, options...)
 	return forEachKey(slices.Collect(maps.Keys(values)), func(key string) error { return s.Put(ctx, key, values[key], options...) })
 }
 

@@ -37,12 +37,13 @@
 // outcome, even during node failures and resharding.
 //
 // A write still fails with [Unknown] if the context or Config.Patience expires first, if there has been no quorum for
-// 10 s, or if it had no idempotency key. A write has no idempotency key with [WithoutID], in [Store.PutAll], while a
-// node runs a release before 0.4.0, and if it proceeds without a quorum. After Unknown, read the key and decide
-// whether to write again. The read may miss the write for as long as the node that accepted it is down.
+// 10 s, or if it had no idempotency key. A write has no idempotency key with [WithoutIdempotencyKey], in
+// [Store.PutAll], while a node runs a release before 0.4.0, and if it proceeds without a quorum. After Unknown, read
+// the key and decide whether to write again. The read may miss the write for as long as the node that accepted it is
+// down.
 //
-// [Repeatable] marks a write that is safe to apply twice. [ID] sets your own idempotency key, so that another process
-// can retry the write.
+// [Repeatable] marks a write that is safe to apply twice. [IdempotencyKey] sets your own idempotency key, so that
+// another process can retry the write.
 //
 // # Transactions, counters, sets and leases
 //
@@ -72,4 +73,5 @@
 //	cluster_prefix.go          filtering out the tokens of other clusters
 //	middleware.go              Handler, CookieHandler and Transport
 //	watch.go, stream.go        Watch, its age and failover; parsing the event stream, and its timeouts
+//	deprecated.go              older names
 package client

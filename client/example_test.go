@@ -36,7 +36,7 @@ var (
 
 // Using the order number as the idempotency key makes the sale safe to retry, even after the program restarts.
 func ExampleStore_Add() {
-	switch left, err := shop.Add(background, "stock/tea", -3, client.AtLeast(0), client.ID("order 7")); {
+	switch left, err := shop.Add(background, "stock/tea", -3, client.AtLeast(0), client.IdempotencyKey("order 7")); {
 	case errors.Is(err, client.NotMet):
 		fmt.Println("only", left, "are there")
 	case err != nil:

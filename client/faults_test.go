@@ -90,7 +90,7 @@ func TestAge(t *testing.T) {
 	for name, fault := range map[string]func(t *testing.T) (*storetest.Store, func()){
 		"cut": func(t *testing.T) (*storetest.Store, func()) {
 			s := storetest.New(t)
-			return s, func() { s.Cut(s.Nodes[0]) }
+			return s, func() { s.Partition(s.Nodes[0]) }
 		},
 		"shard": func(t *testing.T) (*storetest.Store, func()) {
 			s := storetest.Start(t, 6, 3)
@@ -127,7 +127,7 @@ func TestAge(t *testing.T) {
 func TestStreamAheadOfNode(t *testing.T) {
 	t.Parallel()
 	store, ctx := storetest.New(t), client.WithSession(t.Context())
-	store.Cut(store.Nodes[0])
+	store.Partition(store.Nodes[0])
 	if err := store.Nodes[0].Client().Put(ctx, "x", 1); err != nil {
 		t.Fatal(err)
 	}

@@ -97,7 +97,7 @@ func errOf[T any](_ T, err error) error { return err }
 
 // TestWriteRetries gives one write a sequence of responses and checks each attempt.
 func TestWriteRetries(t *testing.T) {
-	absent, own, repeatable := client.IfAbsent(), client.ID("own"), client.Repeatable()
+	absent, own, repeatable := client.IfAbsent(), client.IdempotencyKey("own"), client.Repeatable()
 	batch := func(ctx context.Context, s *client.Store) error { return s.PutAll(ctx, map[string]any{"x": 1}) }
 	for _, test := range []struct {
 		name  string
@@ -133,7 +133,7 @@ func TestWriteRetries(t *testing.T) {
 		{"an own id may be a repetition", put(own), nil, []string{noQuorum, done}, "id1 0s, id1 0s", nil, 0},
 		{"it may be used up", put(own), nil, []string{reused}, "id1 0s", client.Invalid, 0},
 		{"it is not ignored", put(own), []string{oldRelease}, []string{done}, "", client.Unavailable, 30 * time.Second},
-		{"no id", put(client.WithoutID()), nil, []string{outcomeUnknown, done}, "0s", client.Unknown, time.Second},
+		{"no id", put(client.WithoutIdempotencyKey()), nil, []string{outcomeUnknown, done}, "0s", client.Unknown, time.Second},
 		{"a batch has none", batch, nil, []string{done}, "0s", nil, 0},
 
 		{"an earlier release", put(), []string{oldRelease}, []string{outcomeUnknown, done}, "0s", client.Unknown, time.Second},
@@ -265,9 +265,9 @@ func TestCallerID(t *testing.T) {
 	t.Parallel()
 	nodes, ctx := storetest.New(t), t.Context()
 	for _, node := range nodes.Nodes {
-		if sum, err := node.Client().Add(ctx, "paid", 30, client.ID("order 7")); sum != 30 || err != nil {
+		if sum, err := node.Client().Add(ctx, "paid", 30, client.IdempotencyKey("order 7")); sum != 30 || err != nil {
 			t.Errorf("%d are paid: %v", sum, err)
 		}
 	}
-	wantErr(t, errOf(nodes.Client().Add(ctx, "paid", 31, client.ID("order 7"))), client.Invalid)
+	wantErr(t, errOf(nodes.Client().Add(ctx, "paid", 31, client.IdempotencyKey("order 7"))), client.Invalid)
 }

@@ -121,8 +121,8 @@ func (l *Lease) renew(since time.Time) time.Time {
 // session.
 func (l *Lease) Context() context.Context { return l.ctx }
 
-// Number returns the fencing token of the lease, which is greater than that of every earlier holder of the key.
-func (l *Lease) Number() int64 { return l.number }
+// FencingToken returns the fencing token of the lease, which is greater than that of every earlier holder of the key.
+func (l *Lease) FencingToken() int64 { return l.number }
 
 // Holding makes a write conditional on l still being held. Otherwise the write fails with [NotMet], and the error's
 // Key is the key of the lease.

@@ -41,8 +41,8 @@ func TestLease(t *testing.T) {
 	wantErr(t, first.Release(first.Context(), client.Delete("job")), nil)
 	wantErr(t, context.Cause(first.Context()), client.ErrLeaseReleased)
 	next := <-waiting
-	if next.Number() <= first.Number() {
-		t.Errorf("number %d follows %d", next.Number(), first.Number())
+	if next.FencingToken() <= first.FencingToken() {
+		t.Errorf("number %d follows %d", next.FencingToken(), first.FencingToken())
 	}
 	wantErr(t, first.Release(ctx), nil)
 	wantNotMet(t, first.Release(ctx, client.Delete("put")), "taken")

@@ -63,19 +63,23 @@ func waitForReplicas(n string) Option { return Option{applyWrite: func(w *write)
 // retries at another node even without an idempotency key.
 func Repeatable() Option { return Option{applyWrite: func(w *write) { w.repeatable = true }} }
 
-// ID sets the idempotency key of a write, in place of a random one. It must have 1 to 255 printable ASCII characters.
+// IdempotencyKey sets the idempotency key of a write, in place of a random one. It must have 1 to 255 printable ASCII
+// characters.
 //
 // A later call with the same id and the same changes receives the original response, even in another process, within
 // the cluster's repeat window (5 minutes by default). Reusing the id for different changes to the key fails with
 // [Invalid].
 //
-// A write with an ID always needs a quorum. [Unavailable] then means only that this call applied nothing; an earlier
-// call with the same id may have.
-func ID(id string) Option {
+// A write with this option always needs a quorum. [Unavailable] then means only that this call applied nothing; an
+// earlier call with the same id may have.
+func IdempotencyKey(id string) Option {
 	return Option{applyWrite: func(w *write) { w.id, w.idMode = id, callerID }}
 }
 
-// WithoutID sends a write without an idempotency key, so the client does not retry it if its outcome is [Unknown]. In
-// return, the nodes keep no idempotency record in memory, and an addition without bounds does not wait for a quorum.
-// A Put or Delete without an idempotency key also keeps the nodes' data readable by releases before 0.4.0.
-func WithoutID() Option { return Option{applyWrite: func(w *write) { w.id, w.idMode = "", noID }} }
+// WithoutIdempotencyKey sends a write without an idempotency key, so the client does not retry it if its outcome is
+// [Unknown]. In return, the nodes keep no idempotency record in memory, and an addition without bounds does not wait
+// for a quorum. A Put or Delete without an idempotency key also keeps the nodes' data readable by releases before
+// 0.4.0.
+func WithoutIdempotencyKey() Option {
+	return Option{applyWrite: func(w *write) { w.id, w.idMode = "", noID }}
+}

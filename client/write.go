@@ -103,11 +103,11 @@ func (w *write) reject(key, reason string) {
 	}
 }
 
-// rejectCallerID marks the write as invalid if it has the option ID. It is for calls that make several writes or
-// cannot use a replayed response.
+// rejectCallerID marks the write as invalid if it has the option IdempotencyKey. It is for calls that make several
+// writes or cannot use a replayed response.
 func (w *write) rejectCallerID(call string) {
 	if w.idMode == callerID {
-		w.reject("", call+" generates its own idempotency keys; use the option ID only with single writes")
+		w.reject("", call+" generates its own idempotency keys; use the option IdempotencyKey only with single writes")
 	}
 }
 

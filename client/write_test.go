@@ -51,7 +51,7 @@ func TestCountersAndSets(t *testing.T) {
 		err    error
 	}{
 		{5, 5, client.Option{}, nil}, {-7, 5, client.AtLeast(0), client.NotMet}, {-5, 0, client.AtLeast(0), nil},
-		{0, 0, client.Option{}, nil}, {3, 3, client.AtMost(3), nil}, {1, 3, client.AtMost(3), client.NotMet}, {1, 4, client.WithoutID(), nil},
+		{0, 0, client.Option{}, nil}, {3, 3, client.AtMost(3), nil}, {1, 3, client.AtMost(3), client.NotMet}, {1, 4, client.WithoutIdempotencyKey(), nil},
 	} {
 		if sum, err := store.Add(ctx, "stock", step.n, step.bound); sum != step.sum || !errors.Is(err, step.err) {
 			t.Errorf("adding %d gives %d, %v; want %d, %v", step.n, sum, err, step.sum, step.err)
@@ -68,7 +68,7 @@ func TestCountersAndSets(t *testing.T) {
 func TestBothSidesWrite(t *testing.T) {
 	t.Parallel()
 	nodes := storetest.New(t)
-	nodes.Cut(nodes.Nodes[0])
+	nodes.Partition(nodes.Nodes[0])
 	var seen []string
 	for i, name := range []string{"few", "many"} {
 		store, ctx := nodes.Nodes[i].Client(), client.WithSession(t.Context())
@@ -121,14 +121,16 @@ func TestInvalidWrites(t *testing.T) {
 		"applies to the whole write":      write(client.Put("a", 1, client.OnAll())),
 		"apply only to Add":               put(client.AtLeast(0)),
 		"TTL applies only to Put":         add(client.TTL(time.Second)),
-		"the id must have 1 to 255":       put(client.ID("")),
-		"printable":                       put(client.ID("a\nb")),
+		"the id must have 1 to 255":       put(client.IdempotencyKey("")),
+		"printable":                       put(client.IdempotencyKey("a\nb")),
 		"must be positive, got 0s":        func(ctx context.Context, s *client.Store) error { return errOf(s.Acquire(ctx, "a", 1, 0)) },
 		"a lease generates its own": func(ctx context.Context, s *client.Store) error {
-			return errOf(s.Acquire(ctx, "a", 1, 1, client.ID("x")))
+			return errOf(s.Acquire(ctx, "a", 1, 1, client.IdempotencyKey("x")))
 		},
-		"Update generates its own": func(ctx context.Context, s *client.Store) error { return s.Update(ctx, "a", nil, client.ID("x")) },
-		"sets its own condition":   func(ctx context.Context, s *client.Store) error { return s.Update(ctx, "a", nil, client.IfAbsent()) },
+		"Update generates its own": func(ctx context.Context, s *client.Store) error {
+			return s.Update(ctx, "a", nil, client.IdempotencyKey("x"))
+		},
+		"sets its own condition": func(ctx context.Context, s *client.Store) error { return s.Update(ctx, "a", nil, client.IfAbsent()) },
 	} {
 		if err := call(t.Context(), store); !errors.Is(err, client.Invalid) || !strings.Contains(err.Error(), why) {
 			t.Errorf("%v, want %q", err, why)

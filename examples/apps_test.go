@@ -45,7 +45,7 @@ func TestDisturbed(t *testing.T) {
 		{"kill", lasting(some().Kill)},
 		{"hang", lasting(some().Hang)},
 		{"orderly stop", lasting(some().Stop)},
-		{"partition", lasting(func() { nodes.Cut(oneOfEachShard(nodes)...) })},
+		{"partition", lasting(func() { nodes.Partition(oneOfEachShard(nodes)...) })},
 		{"reshard", func() { nodes.Reshard(3); w.awaitProgress(); nodes.Reshard(2) }},
 		{"lost disk", some().LoseDisk},
 		{"kill of all", func() {

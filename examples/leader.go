@@ -29,8 +29,8 @@ func (e Election) Campaign(ctx context.Context, candidate string) (*client.Lease
 // Decide counts a decision in the journal. It returns client.NotMet if the lease has ended.
 func (e Election) Decide(ctx context.Context, lease *client.Lease) error {
 	_, err := client.Update(ctx, e.Store, "journal", func(terms []Term, _ bool) ([]Term, error) {
-		if len(terms) == 0 || terms[len(terms)-1].Number != lease.Number() {
-			terms = append(terms, Term{Number: lease.Number()})
+		if len(terms) == 0 || terms[len(terms)-1].Number != lease.FencingToken() {
+			terms = append(terms, Term{Number: lease.FencingToken()})
 		}
 		terms[len(terms)-1].Decisions++
 		return terms, nil

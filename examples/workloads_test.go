@@ -160,16 +160,16 @@ func runElection(w *world) (check func(context.Context)) {
 		return highest
 	}
 	decide := func(ctx context.Context, election examples.Election, lease *client.Lease) error {
-		deposed := latest(0) > lease.Number()
+		deposed := latest(0) > lease.FencingToken()
 		if err := election.Decide(ctx, lease); err != nil {
 			return err
 		}
 		if w.count("decisions"); deposed {
-			return fmt.Errorf("leader %d has written after leader %d began", lease.Number(), latest(0))
+			return fmt.Errorf("leader %d has written after leader %d began", lease.FencingToken(), latest(0))
 		}
 		mu.Lock()
 		defer mu.Unlock()
-		decisions[lease.Number()]++
+		decisions[lease.FencingToken()]++
 		return nil
 	}
 	for i := range 3 {
@@ -183,8 +183,8 @@ func runElection(w *world) (check func(context.Context)) {
 			if err != nil {
 				return err
 			}
-			if latest(lease.Number()); lease.Number() <= before {
-				return fmt.Errorf("number %d follows %d", lease.Number(), before)
+			if latest(lease.FencingToken()); lease.FencingToken() <= before {
+				return fmt.Errorf("number %d follows %d", lease.FencingToken(), before)
 			}
 			if last != nil {
 				err = ignoreErr(decide(ctx, election, last), client.NotMet) // the key exists, but holds another lease

@@ -13,9 +13,9 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/auth"
 )
 
-// Doors configures TLS and authentication. The zero value allows all access. Peer authentication works only if the
+// Security configures TLS and authentication. The zero value allows all access. Peer authentication works only if the
 // node is served by Run, not if the caller serves Handler itself.
-type Doors = auth.Config
+type Security = auth.Config
 
 // checkOpenPaths returns an error if one of the paths cannot be exempted from authentication.
 func checkOpenPaths(paths []string) error {
@@ -49,7 +49,7 @@ type connKey struct{}
 // connContext returns the ConnContext hook that lets handlers find their connection, or nil if the node is not
 // secured.
 func (n *Node) connContext() func(context.Context, net.Conn) context.Context {
-	if n.door == nil {
+	if n.guard == nil {
 		return nil
 	}
 	return func(ctx context.Context, conn net.Conn) context.Context {
@@ -69,13 +69,13 @@ func isLocalListener(listener net.Listener) bool {
 // checkConnection is middleware that accepts peer messages only from authenticated peers, and rejects plaintext
 // client requests where TLS is required.
 func (n *Node) checkConnection(next http.Handler) http.Handler {
-	if n.door == nil {
+	if n.guard == nil {
 		return next
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		conn, _ := r.Context().Value(connKey{}).(*auth.Conn)
 		if conn != nil {
-			r.TLS = conn.TLS() // package door terminates TLS, so net/http has not set it
+			r.TLS = conn.TLS() // package auth terminates TLS, so net/http has not set it
 		}
 		switch {
 		case r.URL.Path == peers.Path:
@@ -85,7 +85,7 @@ func (n *Node) checkConnection(next http.Handler) http.Handler {
 				fail(w, r, http.StatusForbidden, "Peers have to prove that they belong to this store")
 				return
 			}
-		case !n.door.TakesPlain(r.URL.Path) && r.TLS == nil:
+		case !n.guard.AllowsPlaintext(r.URL.Path) && r.TLS == nil:
 			n.denied[deniedPlain].Add(1)
 			w.Header().Set("Connection", "close")
 			fail(w, r, http.StatusBadRequest, "This node speaks TLS: its URL begins with https://")
@@ -97,7 +97,7 @@ func (n *Node) checkConnection(next http.Handler) http.Handler {
 
 // authorized wraps the handler of a route with authentication, the permission check and auditing.
 func (n *Node) authorized(t *route) httprouter.Handle {
-	if n.door == nil || t.permission == auth.Free {
+	if n.guard == nil || t.permission == auth.Public {
 		return t.handle
 	}
 	return func(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
@@ -109,10 +109,10 @@ func (n *Node) authorized(t *route) httprouter.Handle {
 			prefix = t.prefix(r, params)
 		}
 		if t.path == listingPath && t.permission == auth.Write { // a transaction has its keys in the body
-			n.handleOrDeny(w, r, params, t, n.door.AdmitSome(r, t.permission))
+			n.handleOrDeny(w, r, params, t, n.guard.AuthorizeAny(r, t.permission))
 			return
 		}
-		client, denied := n.door.Admit(r, t.permission, prefix)
+		client, denied := n.guard.Authorize(r, t.permission, prefix)
 		if denied == nil && t.permission == auth.Write && (r.Method == http.MethodPost || isConditional(r.Header)) {
 			denied = n.requireRead(r, prefix)
 		}
@@ -129,7 +129,7 @@ func (n *Node) authorized(t *route) httprouter.Handle {
 
 // requireRead returns a denial unless the client may read key. It applies to writes whose response reveals the value.
 func (n *Node) requireRead(r *http.Request, key string) *auth.Denial {
-	if _, blind := n.door.Admit(r, auth.Read, key); blind != nil {
+	if _, denied := n.guard.Authorize(r, auth.Read, key); denied != nil {
 		return &auth.Denial{Status: http.StatusForbidden, Reason: "A write that depends on the value of its key takes the right to read it. Nothing was written"}
 	}
 	return nil
@@ -139,11 +139,11 @@ func (n *Node) requireRead(r *http.Request, key string) *auth.Denial {
 // response.
 func (n *Node) authorizeChanges(w http.ResponseWriter, r *http.Request, changes []wire.Change) bool {
 	for i := range changes {
-		c, right := &changes[i], auth.Write
+		c, permission := &changes[i], auth.Write
 		if c.Action == wire.Check {
-			right = auth.Read
+			permission = auth.Read
 		}
-		_, denied := n.door.Admit(r, right, c.Key)
+		_, denied := n.guard.Authorize(r, permission, c.Key)
 		if denied == nil && (c.NeedsQuorum() || c.Action == wire.Add || c.Action == wire.Amend) {
 			denied = n.requireRead(r, c.Key)
 		}
@@ -208,5 +208,5 @@ func (n *Node) audit(r *http.Request, client *auth.Client, a *auditWriter) {
 	if !a.completed {
 		a.status = 0
 	}
-	n.door.Audit(n.logger, n.Address(), &auth.Entry{Client: client.Name, Method: r.Method, Path: clip(r.URL.Path), Status: a.status, Remote: r.RemoteAddr})
+	n.guard.Audit(n.logger, n.Address(), &auth.Entry{Client: client.Name, Method: r.Method, Path: clip(r.URL.Path), Status: a.status, Remote: r.RemoteAddr})
 }

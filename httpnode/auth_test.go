@@ -25,11 +25,11 @@ import (
 
 // writeClientsFile writes a clients file with one client per permission, each for all keys. It returns the file and
 // the clients' secrets.
-func writeClientsFile(t testing.TB) (file string, secrets map[auth.Right]string) {
+func writeClientsFile(t testing.TB) (file string, secrets map[auth.Permission]string) {
 	t.Helper()
 	var text bytes.Buffer
-	secrets = make(map[auth.Right]string)
-	for _, right := range []auth.Right{auth.Read, auth.Write, auth.Administer, auth.Observe} {
+	secrets = make(map[auth.Permission]string)
+	for _, right := range []auth.Permission{auth.Read, auth.Write, auth.Administer, auth.Observe} {
 		secrets[right] = auth.NewSecret()
 		text.WriteString(right.String() + "er " + auth.Hash(secrets[right]) + " " + right.String() + "\n")
 	}
@@ -46,7 +46,7 @@ func TestEveryRouteRequiresAuth(t *testing.T) {
 			inputs++
 		}
 	}}
-	n := fakeNode(t, m, Config{Doors: Doors{ClientsFile: file, Secret: auth.NewSecret(), OpenPaths: []string{}}})
+	n := fakeNode(t, m, Config{Doors: Security{ClientsFile: file, Secret: auth.NewSecret(), OpenPaths: []string{}}})
 	routes := n.routes(n.clients)
 	if len(routes) < 20 {
 		t.Fatalf("%d routes", len(routes))
@@ -72,7 +72,7 @@ func TestEveryRouteRequiresAuth(t *testing.T) {
 				refused(http.StatusForbidden)
 				continue
 			}
-			if one.permission == auth.Free {
+			if one.permission == auth.Public {
 				t.Errorf("%s %s is open to all", method, path)
 			}
 			refused(http.StatusUnauthorized)
@@ -82,7 +82,7 @@ func TestEveryRouteRequiresAuth(t *testing.T) {
 			refused(http.StatusUnauthorized, "Authorization", secret)
 			refused(http.StatusUnauthorized, "Authorization", "Bearer "+secret, "Authorization", "Bearer x")
 			for right, secret := range secrets {
-				if right != one.permission && one.permission != auth.Known {
+				if right != one.permission && one.permission != auth.ListNodes {
 					refused(http.StatusForbidden, "Authorization", "Bearer "+secret)
 				}
 			}
@@ -107,7 +107,7 @@ func TestPrefixes(t *testing.T) {
 	var asked []core.Request
 	var logged lockedBuffer
 	n := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusCreated}, &asked), Config{
-		Doors:  Doors{ClientsFile: writeTestFile(t, t.TempDir(), "clients", []byte(list))},
+		Doors:  Security{ClientsFile: writeTestFile(t, t.TempDir(), "clients", []byte(list))},
 		Logger: slog.New(slog.NewTextHandler(&logged, nil)),
 	})
 	for _, row := range []struct {
@@ -154,8 +154,8 @@ func TestPrefixes(t *testing.T) {
 func TestAuditLog(t *testing.T) {
 	file, secrets := writeClientsFile(t)
 	log := filepath.Join(t.TempDir(), "audit")
-	n := fakeNode(t, &fakeMachine{configuration: bootstrapConfig(1, testAddress)}, Config{Doors: Doors{ClientsFile: file, AuditFile: log}})
-	for _, right := range []auth.Right{auth.Administer, auth.Read} {
+	n := fakeNode(t, &fakeMachine{configuration: bootstrapConfig(1, testAddress)}, Config{Doors: Security{ClientsFile: file, AuditFile: log}})
+	for _, right := range []auth.Permission{auth.Administer, auth.Read} {
 		do(n.Handler(), http.MethodDelete, "/key-value-store-view", `{"socket-address":1}`, "Authorization", "Bearer "+secrets[right])
 	}
 	do(n.Handler(), http.MethodDelete, "/key-value-store-view", "")
@@ -187,28 +187,28 @@ func TestPeerAuthentication(t *testing.T) {
 	secret := auth.NewSecret()
 	authority, cert, key := issueCert(t)
 	dir := t.TempDir()
-	certificate := Doors{CertFile: writeTestFile(t, dir, "cert", cert), KeyFile: writeTestFile(t, dir, "key", key), CAFile: writeTestFile(t, dir, "ca", authority.PEM)}
+	certificate := Security{CertFile: writeTestFile(t, dir, "cert", cert), KeyFile: writeTestFile(t, dir, "key", key), CAFile: writeTestFile(t, dir, "ca", authority.PEM)}
 	foreign, cert, key := issueCert(t)
-	other := Doors{CertFile: writeTestFile(t, dir, "cert2", cert), KeyFile: writeTestFile(t, dir, "key2", key), CAFile: writeTestFile(t, dir, "ca2", append(slices.Clone(authority.PEM), foreign.PEM...))}
+	other := Security{CertFile: writeTestFile(t, dir, "cert2", cert), KeyFile: writeTestFile(t, dir, "key2", key), CAFile: writeTestFile(t, dir, "ca2", append(slices.Clone(authority.PEM), foreign.PEM...))}
 	for _, test := range []struct {
-		name          string
-		doors, sender Doors
-		accepted      bool
-		reason        string // expected in the sender's log
+		name             string
+		security, sender Security
+		accepted         bool
+		reason           string // expected in the sender's log
 	}{
-		{"the secret", Doors{Secret: secret}, Doors{Secret: secret}, true, ""},
-		{"one of two secrets", Doors{Secret: auth.NewSecret() + " " + secret}, Doors{Secret: secret + " " + auth.NewSecret()}, true, ""},
-		{"another secret", Doors{Secret: secret}, Doors{Secret: auth.NewSecret()}, false, "does not accept the proof of this node"},
-		{"no secret", Doors{Secret: secret}, Doors{}, false, "Peers have to prove that they belong to this store"},
-		{"both ways", Doors{Secret: secret}, Doors{Secret: "open " + auth.NewSecret()}, false, "Peers have to prove"},
-		{"a secret for an open node", Doors{}, Doors{Secret: secret}, false, "its peer protocol is open"},
-		{"an open node for a time", Doors{}, Doors{Secret: "open " + secret}, true, ""},
-		{"open for a time", Doors{Secret: "open " + secret}, Doors{}, true, ""},
+		{"the secret", Security{Secret: secret}, Security{Secret: secret}, true, ""},
+		{"one of two secrets", Security{Secret: auth.NewSecret() + " " + secret}, Security{Secret: secret + " " + auth.NewSecret()}, true, ""},
+		{"another secret", Security{Secret: secret}, Security{Secret: auth.NewSecret()}, false, "does not accept the proof of this node"},
+		{"no secret", Security{Secret: secret}, Security{}, false, "Peers have to prove that they belong to this store"},
+		{"both ways", Security{Secret: secret}, Security{Secret: "open " + auth.NewSecret()}, false, "Peers have to prove"},
+		{"a secret for an open node", Security{}, Security{Secret: secret}, false, "its peer protocol is open"},
+		{"an open node for a time", Security{}, Security{Secret: "open " + secret}, true, ""},
+		{"open for a time", Security{Secret: "open " + secret}, Security{}, true, ""},
 		{"a certificate", certificate, certificate, true, ""},
 		{"a certificate of another authority", certificate, other, false, "does not accept the proof of this node"},
 		{"a node with a certificate of another authority", other, certificate, false, "this node does not accept its proof"},
-		{"a secret in place of a certificate", certificate, Doors{Secret: secret}, false, "does not accept the proof of this node"},
-		{"an open node with TLS for clients", Doors{CertFile: certificate.CertFile, KeyFile: certificate.KeyFile}, Doors{}, true, ""},
+		{"a secret in place of a certificate", certificate, Security{Secret: secret}, false, "does not accept the proof of this node"},
+		{"an open node with TLS for clients", Security{CertFile: certificate.CertFile, KeyFile: certificate.KeyFile}, Security{}, true, ""},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			taken := make(chan uint64, 100)
@@ -217,7 +217,7 @@ func TestPeerAuthentication(t *testing.T) {
 					taken <- input.Message.Epoch
 				}
 			}}
-			_, address := serveNode(t, m, Config{Doors: test.doors})
+			_, address := serveNode(t, m, Config{Doors: test.security})
 			var logged lockedBuffer
 			logger := slog.New(slog.NewTextHandler(&logged, nil))
 			d, err := auth.New(test.sender, logger)
@@ -250,7 +250,7 @@ func TestPeerTrafficCannotBeReplayed(t *testing.T) {
 		if input.Kind == core.InputMessage {
 			taken <- input.Message.Epoch
 		}
-	}}, Config{Doors: Doors{Secret: secret}})
+	}}, Config{Doors: Security{Secret: secret}})
 	between := listen(t)
 	defer between.Close()
 	var said lockedBuffer
@@ -269,7 +269,7 @@ func TestPeerTrafficCannotBeReplayed(t *testing.T) {
 		_, _ = io.Copy(node, io.TeeReader(conn, &said))
 	}()
 	logger := slog.New(slog.DiscardHandler)
-	d, err := auth.New(Doors{Secret: secret}, logger)
+	d, err := auth.New(Security{Secret: secret}, logger)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -300,11 +300,11 @@ func TestPeerTrafficCannotBeReplayed(t *testing.T) {
 func TestClientsSpeakTLS(t *testing.T) {
 	authority, cert, key := issueCert(t)
 	dir := t.TempDir()
-	doors := Doors{CertFile: writeTestFile(t, dir, "cert", cert), KeyFile: writeTestFile(t, dir, "key", key), Secret: auth.NewSecret()}
+	security := Security{CertFile: writeTestFile(t, dir, "cert", cert), KeyFile: writeTestFile(t, dir, "key", key), Secret: auth.NewSecret()}
 	plain := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	for _, optional := range []bool{false, true} {
-		doors.PlainToo = optional
-		_, address := serveNode(t, nil, Config{Doors: doors})
+		security.PlainToo = optional
+		_, address := serveNode(t, nil, Config{Doors: security})
 		want := http.StatusBadRequest
 		if optional {
 			want = http.StatusCreated
@@ -316,7 +316,7 @@ func TestClientsSpeakTLS(t *testing.T) {
 			t.Errorf("%v: %d, %v", optional, status, err)
 		}
 	}
-	_, address := serveNode(t, nil, Config{Doors: Doors{Secret: auth.NewSecret()}})
+	_, address := serveNode(t, nil, Config{Doors: Security{Secret: auth.NewSecret()}})
 	if conn, err := tls.Dial("tcp", address, &tls.Config{InsecureSkipVerify: true}); err == nil {
 		_ = conn.Close()
 		t.Error("a node without a certificate speaks TLS with a client")
@@ -328,7 +328,7 @@ func TestOpenPaths(t *testing.T) {
 	_, cert, key := issueCert(t)
 	file, _ := writeClientsFile(t)
 	dir := t.TempDir()
-	doors := Doors{CertFile: writeTestFile(t, dir, "cert", cert), KeyFile: writeTestFile(t, dir, "key", key), ClientsFile: file}
+	security := Security{CertFile: writeTestFile(t, dir, "cert", cert), KeyFile: writeTestFile(t, dir, "key", key), ClientsFile: file}
 	for _, test := range []struct {
 		paths  []string
 		status map[string]int
@@ -337,8 +337,8 @@ func TestOpenPaths(t *testing.T) {
 		{[]string{metricsPath}, map[string]int{healthPath: 400, readyPath: 400, metricsPath: 200, statusPath: 400}},
 		{[]string{}, map[string]int{healthPath: 400, metricsPath: 400}},
 	} {
-		doors.OpenPaths = test.paths
-		n, _ := serveNode(t, nil, Config{Doors: doors})
+		security.OpenPaths = test.paths
+		n, _ := serveNode(t, nil, Config{Doors: security})
 		for path, status := range test.status {
 			if w := do(n.Handler(), http.MethodGet, path, ""); w.Code != status {
 				t.Errorf("%v are open: %s answers %d %.100s", test.paths, path, w.Code, w.Body)

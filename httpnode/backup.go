@@ -50,7 +50,7 @@ func (b *backupHandler) get(w http.ResponseWriter, r *http.Request, _ httprouter
 		unavailable(w, r, "Another backup of this node is being read; try again later")
 		return
 	}
-	ctx, done := b.node.door.While(r, auth.Read, "")
+	ctx, done := b.node.guard.WhileAuthorized(r, auth.Read, "")
 	defer done()
 	var writer *backup.Writer
 	err := log.Snapshot(ctx, func(position core.Position) (err error) {

@@ -71,7 +71,7 @@ type Config struct {
 
 	Recording Recording
 	Stop      Stop
-	Doors     Doors
+	Doors     Security // TLS and authentication
 
 	// Logger, if not nil, receives the node's log. Logging never blocks the node: if the handler is too slow or
 	// fails, lines are dropped and counted. A process that logs to standard error should ignore SIGPIPE.

@@ -22,7 +22,7 @@ type limitListener struct {
 	limit   int64
 	open    atomic.Int64 // connections
 	refused atomic.Uint64
-	door    *auth.Door
+	guard   *auth.Guard
 	logger  *slog.Logger
 	warned  time.Time // time of the last logged Accept error; only one goroutine calls Accept
 }
@@ -44,7 +44,7 @@ func connectionLimit(wanted int, descriptors uint64) int64 {
 // configured.
 func (n *Node) newLimitListener(listener net.Listener) *limitListener {
 	most := maxOpenFiles()
-	g := &limitListener{Listener: listener, limit: connectionLimit(n.config.MaxConnections, most), door: n.door, logger: n.logger}
+	g := &limitListener{Listener: listener, limit: connectionLimit(n.config.MaxConnections, most), guard: n.guard, logger: n.logger}
 	if g.limit < int64(n.config.MaxConnections) {
 		n.logger.Warn("the limit of open files leaves room for fewer connections; raise it (ulimit -n) if more clients come",
 			"connections", g.limit, "wanted", n.config.MaxConnections, "open_files", most)
@@ -68,7 +68,7 @@ func (g *limitListener) Accept() (net.Conn, error) {
 			return nil, err
 		}
 		if g.open.Add(1) <= g.limit {
-			return &limitedConn{Conn: g.door.Accept(socket.Quick(conn)), listener: g}, nil
+			return &limitedConn{Conn: g.guard.Accept(socket.Quick(conn)), listener: g}, nil
 		}
 		g.open.Add(-1)
 		g.refused.Add(1)

@@ -19,6 +19,7 @@
 //	diskspace.go, memory.go  detecting a full disk; detecting full memory (--max-memory)
 //	peers.go                 the route for peer messages; the transport is package httpnode/internal/peers
 //	recorder.go              starting and ending recordings (--record, --record-again)
+//	deprecated.go            older names
 //
 // A request:
 //

@@ -316,8 +316,8 @@ func TestMachinePanics(t *testing.T) {
 	}}, Config{Logger: lines.logger()})
 	w := do(n.Handler(), "GET", "/key-value-store/x", "")
 	wantJSON(t, w, 503, `{"error":"This node has failed and serves nothing more; its log says why; use another node","message":"Error in GET"}`)
-	if w.Header().Get("Retry-After") != "" || n.Obstacle() != panicked {
-		t.Errorf("Retry-After %q, obstacle %q", w.Header().Get("Retry-After"), n.Obstacle())
+	if w.Header().Get("Retry-After") != "" || n.NotServingReason() != panicked {
+		t.Errorf("Retry-After %q, obstacle %q", w.Header().Get("Retry-After"), n.NotServingReason())
 	}
 	logbuf.Drain(n.logger)
 	if lines.count("panic=planted") != 1 || lines.count("engine_test.go") == 0 {

@@ -49,13 +49,13 @@ func requestedPrefix(r *http.Request, _ httprouter.Params) string {
 type listHandler struct {
 	*api
 	busy       chan struct{} // semaphore for pages being built
-	door       *auth.Door
+	guard      *auth.Guard
 	hub        *hub          // for watchers
 	catchingUp chan struct{} // semaphore for watchers that are catching up
 }
 
-func newListHandler(a *api, h *hub, d *auth.Door) *listHandler {
-	return &listHandler{api: a, busy: make(chan struct{}, maxConcurrentPages), door: d, hub: h, catchingUp: make(chan struct{}, maxConcurrentCatchUps)}
+func newListHandler(a *api, h *hub, guard *auth.Guard) *listHandler {
+	return &listHandler{api: a, busy: make(chan struct{}, maxConcurrentPages), guard: guard, hub: h, catchingUp: make(chan struct{}, maxConcurrentCatchUps)}
 }
 
 // pageQuery holds the parameters of a listing request.

@@ -231,12 +231,12 @@ func (m metrics) transport(out sink) {
 	for why := range denialsEnd {
 		count := m.node.denied[why].Load()
 		if why == deniedPeer {
-			count += m.node.door.Refused()
+			count += m.node.guard.FailedHandshakes()
 		}
 		counter(out, "denied_total", count, "Requests that were not let in, by why.", "reason", why.String())
 	}
 	end := int64(0)
-	if at := m.node.door.Expires(); !at.IsZero() {
+	if at := m.node.guard.Expires(); !at.IsZero() {
 		end = at.Unix()
 	}
 	gauge(out, "certificate_end_timestamp_seconds", end, "When the certificate for clients ends, in seconds since 1970; 0 without one.")

@@ -30,7 +30,7 @@ type Node struct {
 	receiver  *peers.Receiver
 	handler   http.Handler
 	listener  atomic.Pointer[limitListener] // nil until Run
-	door      *auth.Door                    // nil if the node is not secured
+	guard     *auth.Guard                   // nil if the node is not secured
 	denied    [denialsEnd]atomic.Uint64
 	start     func() error // boots the machine; tests replace it
 
@@ -48,7 +48,7 @@ func New(config Config) (*Node, error) {
 	config.setDefaults()
 	n := &Node{config: config, created: time.Now(), logger: config.Logger.With("node", config.Machine.Address)}
 	var err error
-	if n.door, err = auth.New(config.Doors, n.logger); err != nil {
+	if n.guard, err = auth.New(config.Doors, n.logger); err != nil {
 		return nil, fmt.Errorf("httpnode: %w", err)
 	}
 	n.connect()
@@ -73,7 +73,7 @@ func (n *Node) Start() error {
 	if n.started.Swap(true) {
 		return errors.New("httpnode: the node was started before; make a new one")
 	}
-	n.door.Watch()
+	n.guard.Watch()
 	return n.start()
 }
 
@@ -111,14 +111,14 @@ func (n *Node) boot() error {
 // node is serving and holds the data of its replicas.
 func (n *Node) Ready() <-chan struct{} { return n.engine.ready }
 
-// Obstacle returns the reason why the node is not serving, or "" if it is.
-func (n *Node) Obstacle() string { return n.engine.notServingReason() }
+// NotServingReason returns the reason why the node is not serving, or "" if it is.
+func (n *Node) NotServingReason() string { return n.engine.notServingReason() }
 
 // Close stops the machine, tries to deliver queued peer messages, and closes the log.
 func (n *Node) Close() error {
 	defer logbuf.Drain(n.logger)
 	n.hub.close()
-	n.door.Close()
+	n.guard.Close()
 	n.engine.close()
 	n.transport.Close(flushTime)
 	n.engine.stopRecording()
@@ -144,7 +144,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	}
 	n.logger.Info("node is starting", "listen", listener.Addr().String(), "view", strings.Join(n.config.Machine.View, ","),
 		"shard_count", n.config.Machine.ShardCount, "volatile", n.config.Machine.Volatile)
-	n.door.Announce(n.logger, isLocalListener(listener))
+	n.guard.LogConfig(n.logger, isLocalListener(listener))
 	if most := n.config.MaxMemory; most == 0 || most >= 32*ballast {
 		defer runtime.KeepAlive(make([]byte, ballast))
 	}
@@ -158,7 +158,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	}()
 	// Serve before booting: recovery may take a while, and clients should learn that the node is starting.
 	if err = n.Start(); err == nil {
-		if err = n.await(ctx, served); err == nil || errors.Is(err, ErrRecorded) {
+		if err = n.await(ctx, served); err == nil || errors.Is(err, ErrRecordingEnded) {
 			n.stopGracefully()
 		}
 	}
@@ -182,7 +182,7 @@ func (n *Node) await(ctx context.Context, served <-chan error) error {
 		case <-leave:
 			if n.mayRestart(time.Now()) {
 				n.logger.Info("node starts again, for a new recording")
-				return ErrRecorded
+				return ErrRecordingEnded
 			}
 			leave = time.After(time.Second)
 		case <-ready:

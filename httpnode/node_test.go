@@ -81,7 +81,7 @@ func TestOneNode(t *testing.T) {
 	if w := do(h, "GET", key, `{"causal-metadata":"`+changed+`"}`); changed != first && w.Code != 400 {
 		t.Errorf("a changed token: %d %s", w.Code, w.Body)
 	}
-	if got := n.Obstacle(); got != "" {
+	if got := n.NotServingReason(); got != "" {
 		t.Errorf("obstacle %q", got)
 	}
 	if shards := n.Shards(); len(shards) != 1 || shards[0].ID != "1" || shards[0].Members[0] != testAddress {
@@ -105,8 +105,8 @@ func TestForming(t *testing.T) {
 	for _, path := range []string{"/key-value-store/x", "/key-value-store-view", "/key-value-store-shard/shard-ids", "/key-value-store-shard/shard-id-members/9"} {
 		wantJSON(t, do(n.Handler(), "GET", path, ""), 503, `{"error":"`+sentence+`","message":"Error in GET"}`)
 	}
-	if n.Obstacle() != sentence || n.Shards() != nil {
-		t.Errorf("obstacle %q, shards %v", n.Obstacle(), n.Shards())
+	if n.NotServingReason() != sentence || n.Shards() != nil {
+		t.Errorf("obstacle %q, shards %v", n.NotServingReason(), n.Shards())
 	}
 	if err := n.Close(); err != nil {
 		t.Error(err)

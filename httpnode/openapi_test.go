@@ -74,7 +74,7 @@ func TestDescribedRoutes(t *testing.T) {
 	n := realNode(t, Config{})
 	for _, r := range n.routes(n.clients) {
 		right := r.permission.String()
-		if r.permission == auth.Known {
+		if r.permission == auth.ListNodes {
 			right = ""
 		}
 		if r.path != peers.Path {

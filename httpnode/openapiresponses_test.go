@@ -229,9 +229,9 @@ func TestDescribedRefusals(t *testing.T) {
 	c := newConformance(t)
 	all := func(*specOperation) bool { return true }
 	file, secrets := writeClientsFile(t)
-	closed := realNode(t, Config{Doors: Doors{ClientsFile: file, OpenPaths: []string{}}})
+	closed := realNode(t, Config{Doors: Security{ClientsFile: file, OpenPaths: []string{}}})
 	c.askEverything(closed.Handler(), all)
-	for _, right := range []auth.Right{auth.Read, auth.Observe} {
+	for _, right := range []auth.Permission{auth.Read, auth.Observe} {
 		c.askEverything(closed.Handler(), all, "Authorization", "Bearer "+secrets[right])
 	}
 	idle, err := New(Config{Machine: core.Config{Address: testAddress}})

@@ -106,7 +106,7 @@ func TestPermissionsOfChanges(t *testing.T) {
 	line := "app " + auth.Hash(secret)
 	file := writeTestFile(t, t.TempDir(), "clients", []byte(line+" read r/ rw/\n"+line+" write w/ rw/\nanybody - read,write public/\n"))
 	var asked []core.Request
-	h := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusShardDown}, &asked), Config{Doors: Doors{ClientsFile: file}}).Handler()
+	h := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusShardDown}, &asked), Config{Doors: Security{ClientsFile: file}}).Handler()
 	want := func(status int, target, body string, header ...string) {
 		t.Helper()
 		if w := do(h, "POST", target, body, header...); w.Code != status || (len(asked) > 0) != (status == http.StatusServiceUnavailable) {

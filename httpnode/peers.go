@@ -12,7 +12,7 @@ import (
 
 // connect creates the engine, the peer transport and the receiver, and wires them together.
 func (n *Node) connect() {
-	n.transport = peers.NewTransport(n.Address(), n.logger, n.door, n.config.Dialer)
+	n.transport = peers.NewTransport(n.Address(), n.logger, n.guard, n.config.Dialer)
 	n.engine = newEngine(n.config.Log, n.logger, n.transport.Queue)
 	n.engine.flush, n.engine.flushDirectly = n.transport.Flush, n.transport.FlushDirectly
 	n.engine.setPeers = n.transport.Follow

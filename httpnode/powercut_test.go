@@ -123,7 +123,7 @@ func (c *host) serves(t *testing.T) {
 	select {
 	case <-c.node.Ready():
 	case <-time.After(20 * time.Second):
-		t.Fatalf("%s: %s", c.address, c.node.Obstacle())
+		t.Fatalf("%s: %s", c.address, c.node.NotServingReason())
 	}
 }
 

@@ -17,12 +17,12 @@ type Recording struct {
 	Dir        string // if empty, nothing is recorded
 	MaxBytes   int64  // total for this node; one recording may use half; 0: DefaultMaxRecording
 	HideValues bool   // record only the length of values
-	Again      bool   // Run returns ErrRecorded when the recording is full or its file is gone, so that a new node can start the next; failing to record is not fatal
+	Again      bool   // Run returns ErrRecordingEnded when the recording is full or its file is gone, so that a new node can start the next; failing to record is not fatal
 	Program    string // version of the program, shown on replay
 }
 
-// ErrRecorded is returned by Run if Recording.Again is set and the recording is full or its file is gone.
-var ErrRecorded = errors.New("httpnode: the recording has ended")
+// ErrRecordingEnded is returned by Run if Recording.Again is set and the recording is full or its file is gone.
+var ErrRecordingEnded = errors.New("httpnode: the recording has ended")
 
 // These limits keep a node with little room for recordings out of a restart loop.
 const (

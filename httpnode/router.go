@@ -12,7 +12,7 @@ import (
 // route is an endpoint and the permission that it requires.
 type route struct {
 	method, path string
-	permission   auth.Right
+	permission   auth.Permission
 	prefix       func(*http.Request, httprouter.Params) string // returns the prefix of the affected keys; nil: all keys
 	audited      bool
 	handle       httprouter.Handle
@@ -33,7 +33,7 @@ func (n *Node) routes(a *api) []route {
 		{del, keyPrefix + "*key", auth.Write, one, false, k.delete},
 		{post, keyPrefix + "*key", auth.Write, one, false, k.post},
 		{post, listingPath, auth.Write, nil, false, k.postTransaction}, // authorizeChanges checks each key
-		{get, listingPath, auth.Read, requestedPrefix, false, newListHandler(a, n.hub, n.door).get},
+		{get, listingPath, auth.Read, requestedPrefix, false, newListHandler(a, n.hub, n.guard).get},
 
 		{get, "/key-value-store-view", auth.Observe, nil, false, a.getView},
 		{put, "/key-value-store-view", auth.Administer, nil, true, a.invite},
@@ -50,11 +50,11 @@ func (n *Node) routes(a *api) []route {
 		{get, readyPath, auth.Observe, nil, false, n.ready},
 		{get, startupPath, auth.Observe, nil, false, n.startup},
 		{get, statusPath, auth.Observe, nil, false, n.status},
-		{get, nodesPath, auth.Known, nil, false, n.nodes},
-		{get, openAPIPath, auth.Known, nil, false, serveOpenAPI},
+		{get, nodesPath, auth.ListNodes, nil, false, n.nodes},
+		{get, openAPIPath, auth.ListNodes, nil, false, serveOpenAPI},
 		{get, metricsPath, auth.Observe, nil, false, n.newMetrics()},
 		{get, backupPath, auth.Read, nil, true, (&backupHandler{node: n, busy: make(chan struct{}, 1)}).get},
-		{post, peers.Path, auth.Free, nil, false, n.servePeer}, // checkConnection authenticates the peer
+		{post, peers.Path, auth.Public, nil, false, n.servePeer}, // checkConnection authenticates the peer
 	}
 }
 

@@ -43,7 +43,7 @@ func TestRollingSecretRotation(t *testing.T) {
 			load.waitForMore(t)
 		}
 	}
-	time.Sleep(auth.Lifetime + time.Second) // every connection is re-established
+	time.Sleep(auth.ConnLifetime + time.Second) // every connection is re-established
 	load.waitForMore(t)
 	load.stop()
 	if text := logged.String(); strings.Contains(text, "refuses") || strings.Contains(text, "do not accept") || strings.Contains(text, "is down") {

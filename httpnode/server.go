@@ -36,7 +36,7 @@ func (n *Node) newServer() runningServer {
 	ctx, cancel := context.WithCancel(context.Background())
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(true)
-	protocols.SetUnencryptedHTTP2(n.config.Doors.CertFile != "") // package door terminates TLS, so the server sees plaintext
+	protocols.SetUnencryptedHTTP2(n.config.Doors.CertFile != "") // package auth terminates TLS, so the server sees plaintext
 	s := runningServer{
 		Server: &http.Server{
 			Handler:                      n.handler,

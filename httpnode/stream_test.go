@@ -125,7 +125,7 @@ func TestStreamsOfSecuredCluster(t *testing.T) {
 	list := func(prefix string) string {
 		return writeTestFile(t, dir, "clients", fmt.Appendf(nil, "app %s read,write\npage %s read,write %s\n", auth.Hash("a"), auth.Hash("p"), prefix))
 	}
-	_, address := serveNode(t, nil, Config{MaxConnections: 2, Doors: Doors{CertFile: writeTestFile(t, dir, "cert", cert), KeyFile: writeTestFile(t, dir, "key", key), ClientsFile: list("b")}})
+	_, address := serveNode(t, nil, Config{MaxConnections: 2, Doors: Security{CertFile: writeTestFile(t, dir, "cert", cert), KeyFile: writeTestFile(t, dir, "key", key), ClientsFile: list("b")}})
 	client := tlsClient(t, authority.PEM, true)
 	client.Transport.(*http.Transport).ForceAttemptHTTP2 = true
 	base, cookie := "https://"+address, secretCookie+"=p"

@@ -32,9 +32,9 @@ func tlsClient(t testing.TB, authority []byte, keep bool) *http.Client {
 	return &http.Client{Transport: transport, Timeout: 20 * time.Second}
 }
 
-func issueCert(t testing.TB) (authority *auth.Authority, cert, key []byte) {
+func issueCert(t testing.TB) (authority *auth.CA, cert, key []byte) {
 	t.Helper()
-	authority, err := auth.NewAuthority()
+	authority, err := auth.NewCA()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,8 +74,8 @@ func TestCertificateReloads(t *testing.T) {
 	first, cert, key := issueCert(t)
 	second, nextCert, nextKey := issueCert(t)
 	var logged lockedBuffer
-	doors := Doors{CertFile: writeTestFile(t, dir, "cert", cert), KeyFile: writeTestFile(t, dir, "key", key)}
-	_, address := serveNode(t, nil, Config{Doors: doors, Logger: slog.New(slog.NewTextHandler(&logged, nil))})
+	security := Security{CertFile: writeTestFile(t, dir, "cert", cert), KeyFile: writeTestFile(t, dir, "key", key)}
+	_, address := serveNode(t, nil, Config{Doors: security, Logger: slog.New(slog.NewTextHandler(&logged, nil))})
 	url := "https://" + address + keyPrefix + "a"
 
 	both := bytes.Join([][]byte{first.PEM, second.PEM}, nil)
@@ -104,7 +104,7 @@ func TestCertificateReloads(t *testing.T) {
 	writeTestFile(t, dir, "cert", []byte("-----BEGIN CERTIFICATE-----\nbroken"))
 	waitFor(t, "a complaint", func() bool { return strings.Contains(logged.String(), "what was read before stays in force") })
 	if !reached(old) {
-		t.Error("a broken file has closed the door")
+		t.Error("an invalid file made the node reject clients")
 	}
 	writeTestFile(t, dir, "cert", nextCert) // one file at a time, as an operator would
 	writeTestFile(t, dir, "key", nextKey)

@@ -64,7 +64,7 @@ func (p *listHandler) watch(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	ctx, end := p.door.While(r, auth.Read, q.prefix)
+	ctx, end := p.guard.WhileAuthorized(r, auth.Read, q.prefix)
 	defer end()
 	defer context.AfterFunc(p.hub.open, end)()
 	t := &watcher{stream: newStream(ctx, w, q), pages: p, memory: p.events.Reserve()}

@@ -23,7 +23,7 @@ type network struct {
 	mu      sync.Mutex
 	changed chan struct{}   // closed on the next change
 	hangs   map[string]bool // keyed by address
-	side    map[string]int  // maps an address to the number of the last Cut that included it
+	side    map[string]int  // maps an address to the number of the last Partition that included it
 	cuts    int
 }
 

@@ -94,8 +94,8 @@ func (s *Store) client(config client.Config) *client.Store {
 	return c
 }
 
-// Cut partitions the given nodes from all others until [Store.Heal]. Clients can still reach both sides.
-func (s *Store) Cut(nodes ...*Node) {
+// Partition isolates the given nodes from all others until [Store.Heal]. Clients can still reach both sides.
+func (s *Store) Partition(nodes ...*Node) {
 	s.net.change(func() {
 		s.net.cuts++
 		for _, n := range nodes {

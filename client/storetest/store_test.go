@@ -53,7 +53,7 @@ func TestKill(t *testing.T) {
 func TestCut(t *testing.T) {
 	t.Parallel()
 	store, ctx := storetest.New(t), client.WithSession(t.Context())
-	store.Cut(store.Nodes[0])
+	store.Partition(store.Nodes[0])
 	put(ctx, t, store.Nodes[1], nil, client.OnMajority())
 	if _, err := store.Nodes[0].Client().Get(client.WithSession(briefly(t), client.Seen(ctx)), "x", nil); !errors.Is(err, client.Unavailable) {
 		t.Errorf("a read of the session behind the cut: %v", err)
@@ -61,7 +61,7 @@ func TestCut(t *testing.T) {
 	has(t.Context(), t, store.Nodes[0], false)
 	store.Heal()
 	has(ctx, t, store.Nodes[0], true)
-	store.Cut(store.Nodes[1:]...) // a test may end during a partition
+	store.Partition(store.Nodes[1:]...) // a test may end during a partition
 }
 
 func TestHang(t *testing.T) {

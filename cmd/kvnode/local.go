@@ -186,9 +186,9 @@ func (s *localCluster) wait() error {
 }
 
 // startupBanner returns the text that lists the nodes of a local cluster and shows example requests.
-func (s settingSource) startupBanner(doors *httpnode.Doors, addresses []string, shards []httpnode.Shard, kept string, took time.Duration) string {
+func (s settingSource) startupBanner(security *httpnode.Security, addresses []string, shards []httpnode.Shard, kept string, took time.Duration) string {
 	w := new(strings.Builder)
-	curl, scheme := s.curl(doors)
+	curl, scheme := s.curl(security)
 	first, last := addresses[0], addresses[max(0, len(addresses)-2)]
 	fmt.Fprintf(w, "%s, %s, %s, ready in %.1f s           Ctrl-C stops all nodes\n",
 		words.Counted(len(addresses), "node"), words.Counted(len(shards), "shard"), kept, took.Seconds())

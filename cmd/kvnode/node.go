@@ -55,7 +55,7 @@ func runNode(cmd *cobra.Command, env environment) error {
 	}
 	defer stopDebug()
 	for {
-		if err = node.Run(ctx); !errors.Is(err, httpnode.ErrRecorded) {
+		if err = node.Run(ctx); !errors.Is(err, httpnode.ErrRecordingEnded) {
 			return err
 		}
 		if node, err = newNode(o.Config, o.storage); err != nil {

@@ -71,11 +71,11 @@ func renewCertificate(w io.Writer, dir string, more []string) error {
 			return usagef("renewing a certificate requires %s, %s, %s and %s: %v", caName, caKeyName, certName, keyName, err)
 		}
 	}
-	authority, err := auth.ReadAuthority(texts[caName], texts[caKeyName])
+	ca, err := auth.ReadCA(texts[caName], texts[caKeyName])
 	if err != nil {
 		return usagef("%s and %s are not a CA certificate and its key: %v", caName, caKeyName, err)
 	}
-	certificate, hosts, err := authority.Renew(texts[certName], texts[keyName], more...)
+	certificate, hosts, err := ca.Renew(texts[certName], texts[keyName], more...)
 	if err != nil {
 		return usagef("%s cannot be renewed: %v", certName, err)
 	}
@@ -96,15 +96,15 @@ const operator = "operator"
 // generateSecurityDir writes a CA, a node certificate for hosts, secrets and a clients file to dir. It never
 // overwrites a file.
 func generateSecurityDir(dir string, hosts []string) error {
-	authority, err := auth.NewAuthority()
+	ca, err := auth.NewCA()
 	if err != nil {
 		return err
 	}
-	certificate, key, err := authority.Issue(hosts...)
+	certificate, key, err := ca.Issue(hosts...)
 	if err != nil {
 		return usagef("cannot create a certificate for %q: %v", hosts, err)
 	}
-	authorityKey, err := authority.Key()
+	caKey, err := ca.Key()
 	if err != nil {
 		return err
 	}
@@ -113,9 +113,9 @@ func generateSecurityDir(dir string, hosts []string) error {
 	}
 	secret := auth.NewSecret()
 	for _, file := range [][2]string{
-		{clusterSecretName, auth.NewSecret() + "\n"}, {certName, string(certificate)}, {keyName, string(key)}, {caName, string(authority.PEM)},
+		{clusterSecretName, auth.NewSecret() + "\n"}, {certName, string(certificate)}, {keyName, string(key)}, {caName, string(ca.PEM)},
 		{clientsName, clientLine(operator, secret, []string{"read", "write", "administer", "observe"}, nil)},
-		{clientSecretName, secret + "\n"}, {caKeyName, string(authorityKey)},
+		{clientSecretName, secret + "\n"}, {caKeyName, string(caKey)},
 	} {
 		if err := writeNew(filepath.Join(dir, file[0]), file[1]); err != nil {
 			return err

@@ -27,15 +27,15 @@ func (s settingSource) ensureSecurityDir() error {
 }
 
 // curl returns the curl command and the URL scheme for requests to a local cluster.
-func (s settingSource) curl(doors *httpnode.Doors) (command, scheme string) {
+func (s settingSource) curl(security *httpnode.Security) (command, scheme string) {
 	command, scheme = "curl", "http"
-	if doors.CertFile != "" {
+	if security.CertFile != "" {
 		scheme = "https"
-		if doors.CAFile != "" {
-			command += " --cacert " + words.ForShell(doors.CAFile)
+		if security.CAFile != "" {
+			command += " --cacert " + words.ForShell(security.CAFile)
 		}
 	}
-	if file, err := s.securityFile(clientSecretFile, clientSecretName); err == nil && file != "" && doors.ClientsFile != "" {
+	if file, err := s.securityFile(clientSecretFile, clientSecretName); err == nil && file != "" && security.ClientsFile != "" {
 		command += ` -H "Authorization: Bearer $(cat ` + words.ForShell(file) + `)"`
 	}
 	return command, scheme

@@ -276,7 +276,7 @@ func TestInvalidSecuritySettings(t *testing.T) {
 		{map[string]string{"TLS_OPTIONAL": "yes"}, nil, "true or false is expected"},
 		{map[string]string{"OPEN_PATHS": "/key-value-store-view"}, nil, "cannot be open to clients without a secret"},
 		{nil, []string{"client", "a b"}, "one word"},
-		{nil, []string{"client", "a", "--may", "fly"}, "is no right"},
+		{nil, []string{"client", "a", "--may", "fly"}, "is no permission"},
 		{nil, []string{"client", "a", "--may", "observe", "--under", "x"}, "only read and write"},
 		{nil, []string{"doors", dir}, "names or IP addresses"},
 	} {

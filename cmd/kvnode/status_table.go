@@ -148,7 +148,7 @@ func (n *nodeStatus) note(leader string) string {
 		if n.Status.KeptFor != "" {
 			notes = append(notes, "remembers "+words.Counted(n.Status.Tombstones, "deleted key")+": "+n.Status.KeptFor+" "+n.Status.KeptWhy)
 		}
-		if end := n.Status.CertificateEnd; !end.IsZero() && time.Until(end) < auth.Soon {
+		if end := n.Status.CertificateEnd; !end.IsZero() && time.Until(end) < auth.ExpiryWarningPeriod {
 			notes = append(notes, "certificate expiry: "+end.UTC().Format("2006-01-02 15:04 UTC"))
 		}
 		if n.Status.Copying {

@@ -63,14 +63,14 @@ func (a *auditFile) close() {
 }
 
 // Audit writes an entry to the audit log. It falls back to logger if there is no audit file or the write fails.
-func (d *Door) Audit(logger *slog.Logger, node string, e *Entry) {
+func (g *Guard) Audit(logger *slog.Logger, node string, e *Entry) {
 	attributes := []slog.Attr{
 		slog.String("client", e.Client), slog.String("method", e.Method), slog.String("path", e.Path), slog.Int("status", e.Status), slog.String("remote", e.Remote),
 	}
-	if d.audit != nil {
+	if g.audit != nil {
 		record := slog.NewRecord(time.Now(), slog.LevelInfo, "audit", 0)
 		record.AddAttrs(append(attributes, slog.String("node", node))...)
-		rotated, err := d.audit.write(record)
+		rotated, err := g.audit.write(record)
 		if err == nil {
 			if rotated { // so that deleting the file leaves a trace
 				logger.LogAttrs(context.Background(), slog.LevelInfo, "the audit log goes on in a new file, with this entry", attributes...)

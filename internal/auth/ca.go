@@ -16,8 +16,8 @@ import (
 	"time"
 )
 
-// Authority is a certificate authority (CA) for clusters that do not have their own.
-type Authority struct {
+// CA is a certificate authority for clusters that do not have their own.
+type CA struct {
 	PEM         []byte // the CA certificate, for nodes and clients to trust
 	certificate *x509.Certificate
 	key         crypto.PrivateKey
@@ -29,8 +29,8 @@ const (
 	nodeValidity = 824 * day // Apple systems reject certificates valid for over 825 days
 )
 
-// NewAuthority creates a self-signed CA.
-func NewAuthority() (*Authority, error) {
+// NewCA creates a self-signed CA.
+func NewCA() (*CA, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, err
@@ -41,18 +41,18 @@ func NewAuthority() (*Authority, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &Authority{PEM: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: signed}), key: key}
-	a.certificate, err = x509.ParseCertificate(signed)
-	return a, err
+	ca := &CA{PEM: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: signed}), key: key}
+	ca.certificate, err = x509.ParseCertificate(signed)
+	return ca, err
 }
 
-// ReadAuthority loads a CA from its PEM-encoded certificate and key.
-func ReadAuthority(certificate, key []byte) (*Authority, error) {
+// ReadCA loads a CA from its PEM-encoded certificate and key.
+func ReadCA(certificate, key []byte) (*CA, error) {
 	pair, err := readPair(certificate, key)
 	if err != nil {
 		return nil, err
 	}
-	return &Authority{PEM: certificate, certificate: pair.Leaf, key: pair.PrivateKey}, nil
+	return &CA{PEM: certificate, certificate: pair.Leaf, key: pair.PrivateKey}, nil
 }
 
 func readPair(certificate, key []byte) (tls.Certificate, error) {
@@ -60,7 +60,7 @@ func readPair(certificate, key []byte) (tls.Certificate, error) {
 }
 
 // Key returns the CA's private key in PEM format.
-func (a *Authority) Key() ([]byte, error) { return encodeKey(a.key) }
+func (ca *CA) Key() ([]byte, error) { return encodeKey(ca.key) }
 
 func encodeKey(key crypto.PrivateKey) ([]byte, error) {
 	encoded, err := x509.MarshalPKCS8PrivateKey(key)
@@ -68,12 +68,12 @@ func encodeKey(key crypto.PrivateKey) ([]byte, error) {
 }
 
 // Issue creates a key and a certificate for the given host names and IP addresses, both in PEM format.
-func (a *Authority) Issue(hosts ...string) (certificate, key []byte, err error) {
+func (ca *CA) Issue(hosts ...string) (certificate, key []byte, err error) {
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, nil, err
 	}
-	if certificate, err = a.sign(private.Public(), hosts); err != nil {
+	if certificate, err = ca.sign(private.Public(), hosts); err != nil {
 		return nil, nil, err
 	}
 	key, err = encodeKey(private)
@@ -82,7 +82,7 @@ func (a *Authority) Issue(hosts ...string) (certificate, key []byte, err error) 
 
 // Renew issues a replacement for the certificate old, with the same key. It covers the old certificate's hosts and
 // those in more, and returns that list.
-func (a *Authority) Renew(old, key []byte, more ...string) (certificate []byte, hosts []string, err error) {
+func (ca *CA) Renew(old, key []byte, more ...string) (certificate []byte, hosts []string, err error) {
 	pair, err := readPair(old, key)
 	if err != nil {
 		return nil, nil, err
@@ -93,11 +93,11 @@ func (a *Authority) Renew(old, key []byte, more ...string) (certificate []byte, 
 	}
 	slices.Sort(hosts)
 	hosts = slices.Compact(hosts)
-	certificate, err = a.sign(pair.Leaf.PublicKey, hosts)
+	certificate, err = ca.sign(pair.Leaf.PublicKey, hosts)
 	return certificate, hosts, err
 }
 
-func (a *Authority) sign(public crypto.PublicKey, hosts []string) ([]byte, error) {
+func (ca *CA) sign(public crypto.PublicKey, hosts []string) ([]byte, error) {
 	template := newTemplate("Node of a Sequitur store", nodeValidity)
 	template.KeyUsage = x509.KeyUsageDigitalSignature
 	template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
@@ -108,7 +108,7 @@ func (a *Authority) sign(public crypto.PublicKey, hosts []string) ([]byte, error
 			template.DNSNames = append(template.DNSNames, host)
 		}
 	}
-	signed, err := x509.CreateCertificate(rand.Reader, template, a.certificate, public, a.key)
+	signed, err := x509.CreateCertificate(rand.Reader, template, ca.certificate, public, ca.key)
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: signed}), err
 }
 

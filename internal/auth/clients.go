@@ -11,26 +11,26 @@ import (
 	"strings"
 )
 
-// Right is a client permission.
-type Right uint8
+// Permission is a client permission.
+type Permission uint8
 
-// The permissions. Free marks requests that need none.
+// The permissions. Public marks requests that need none.
 const (
-	Free       Right = iota
-	Read             // read and list keys; without a prefix, also take backups
-	Write            // write keys
-	Administer       // change membership and shards
-	Observe          // read status, metrics and membership
-	Known            // list the nodes; implicit for every authenticated client
-	rightsEnd
+	Public     Permission = iota
+	Read                  // read and list keys; without a prefix, also take backups
+	Write                 // write keys
+	Administer            // change membership and shards
+	Observe               // read status, metrics and membership
+	ListNodes             // list the nodes; implicit for every authenticated client
+	permissionsEnd
 )
 
-var rightNames = [rightsEnd]string{"", "read", "write", "administer", "observe", "learn the nodes"}
+var permissionNames = [permissionsEnd]string{"", "read", "write", "administer", "observe", "learn the nodes"}
 
-func (r Right) String() string { return rightNames[r] }
+func (p Permission) String() string { return permissionNames[p] }
 
-// Anybody replaces the hash in a line of the clients file that applies to clients without a secret.
-const Anybody = "-"
+// Anonymous replaces the hash in a line of the clients file that applies to clients without a secret.
+const Anonymous = "-"
 
 // Clients is a parsed clients file: the known clients and their permissions.
 type Clients struct {
@@ -52,8 +52,8 @@ type Client struct {
 
 // grant holds the permissions from one line of the clients file.
 type grant struct {
-	rights   [rightsEnd]bool
-	prefixes []string // key prefixes; empty means all keys
+	permissions [permissionsEnd]bool
+	prefixes    []string // key prefixes; empty means all keys
 }
 
 // ReadClients parses a clients file. Each line has a name, the Hash of the client's secret, comma-separated
@@ -77,7 +77,7 @@ func ReadClients(text []byte) (*Clients, error) {
 
 func (c *Clients) add(fields []string) error {
 	if len(fields) < 3 {
-		return errors.New("a name, the hash of a secret and rights are expected; kvnode client makes such a line")
+		return errors.New("a name, the hash of a secret and permissions are expected; kvnode client makes such a line")
 	}
 	client, err := c.client(fields[0], fields[1])
 	if err != nil {
@@ -85,11 +85,11 @@ func (c *Clients) add(fields []string) error {
 	}
 	var g grant
 	for name := range strings.SplitSeq(fields[2], ",") {
-		right := slices.Index(rightNames[1:Known], name) + 1
-		if right == 0 {
-			return fmt.Errorf("%q is no right; there are read, write, administer and observe", name)
+		permission := slices.Index(permissionNames[1:ListNodes], name) + 1
+		if permission == 0 {
+			return fmt.Errorf("%q is no permission; there are read, write, administer and observe", name)
 		}
-		g.rights[right] = true
+		g.permissions[permission] = true
 	}
 	for _, prefix := range fields[3:] {
 		key, err := url.PathUnescape(prefix)
@@ -98,8 +98,8 @@ func (c *Clients) add(fields []string) error {
 		}
 		g.prefixes = append(g.prefixes, key)
 	}
-	if len(g.prefixes) > 0 && (g.rights[Administer] || g.rights[Observe]) {
-		return errors.New("only read and write can be limited to prefixes; give the other rights on a line of their own")
+	if len(g.prefixes) > 0 && (g.permissions[Administer] || g.permissions[Observe]) {
+		return errors.New("only read and write can be limited to prefixes; give the other permissions on a line of their own")
 	}
 	client.grants = append(client.grants, g)
 	return nil
@@ -107,7 +107,7 @@ func (c *Clients) add(fields []string) error {
 
 // client returns the client with the given name and hash, creating it if necessary.
 func (c *Clients) client(name, hash string) (*Client, error) {
-	if hash == Anybody {
+	if hash == Anonymous {
 		if c.anonymous == nil {
 			c.anonymous = &Client{Name: name}
 		}
@@ -152,15 +152,15 @@ func (c *Clients) Find(secret string) *Client {
 	return client
 }
 
-// May reports whether the client has the permission for all keys with the given prefix. Only Read and Write depend on
+// Can reports whether the client has the permission for all keys with the given prefix. Only Read and Write depend on
 // the prefix.
-func (c *Client) May(right Right, prefix string) bool {
-	if right == Known {
+func (c *Client) Can(permission Permission, prefix string) bool {
+	if permission == ListNodes {
 		return true
 	}
 	for i := range c.grants {
 		g := &c.grants[i]
-		if g.rights[right] && (len(g.prefixes) == 0 || slices.ContainsFunc(g.prefixes, func(p string) bool { return strings.HasPrefix(prefix, p) })) {
+		if g.permissions[permission] && (len(g.prefixes) == 0 || slices.ContainsFunc(g.prefixes, func(p string) bool { return strings.HasPrefix(prefix, p) })) {
 			return true
 		}
 	}
@@ -168,6 +168,6 @@ func (c *Client) May(right Right, prefix string) bool {
 }
 
 // Has reports whether the client has the permission for at least some keys.
-func (c *Client) Has(right Right) bool {
-	return slices.ContainsFunc(c.grants, func(g grant) bool { return g.rights[right] })
+func (c *Client) Has(permission Permission) bool {
+	return slices.ContainsFunc(c.grants, func(g grant) bool { return g.permissions[permission] })
 }

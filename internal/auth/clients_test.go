@@ -18,8 +18,8 @@ func TestReadClients(t *testing.T) {
 		"\ufeffa\t" + hash + " read\r\n":            "",
 		"a " + hash + " read,write b/ c%20":         "",
 		"a " + hash:                                 "line 1: a name, the hash",
-		"\na " + hash + " read, write":              `line 2: "" is no right`,
-		"a " + hash + " Read":                       `"Read" is no right`,
+		"\na " + hash + " read, write":              `line 2: "" is no permission`,
+		"a " + hash + " Read":                       `"Read" is no permission`,
 		"a x read":                                  "no hash of a secret",
 		"a " + hash + "A read":                      "no hash of a secret",
 		"a " + hash + " read %":                     "not written as in a URL",
@@ -61,7 +61,7 @@ func BenchmarkAdmit(b *testing.B) {
 	if err := os.WriteFile(file, []byte("a "+Hash(secret)+" read app/\n"), 0o600); err != nil {
 		b.Fatal(err)
 	}
-	d, err := New(Config{ClientsFile: file}, slog.New(slog.DiscardHandler))
+	g, err := New(Config{ClientsFile: file}, slog.New(slog.DiscardHandler))
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -74,7 +74,7 @@ func BenchmarkAdmit(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
-				if _, denied := d.Admit(r, Read, "app/x"); (denied == nil) != (name == "good") {
+				if _, denied := g.Authorize(r, Read, "app/x"); (denied == nil) != (name == "good") {
 					b.Fatal(denied)
 				}
 			}

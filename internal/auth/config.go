@@ -10,7 +10,7 @@ import (
 // Config configures TLS and authentication. The zero value allows all access.
 type Config struct {
 	// Secret lists the accepted ways for peers to authenticate, separated by white space: secrets shared by all
-	// nodes, or the keywords WordOpen and WordCertificates. If it is empty, peers need certificates when CAFile is
+	// nodes, or the keywords "open" and "certificates". If it is empty, peers need certificates when CAFile is
 	// set, and no credentials otherwise.
 	Secret     string
 	SecretFile string // file with the contents of Secret; excludes Secret
@@ -26,8 +26,8 @@ type Config struct {
 
 // Keywords for Config.Secret.
 const (
-	WordOpen         = "open"         // also accept unauthenticated peers
-	WordCertificates = "certificates" // accept certificates from a CA in CAFile
+	keywordOpen         = "open"         // also accept unauthenticated peers
+	keywordCertificates = "certificates" // accept certificates from a CA in CAFile
 )
 
 // fileContents holds the contents of the files that a Config names.

@@ -11,7 +11,7 @@ import (
 // Conn is an accepted connection. It switches to TLS if its first byte starts a TLS handshake.
 type Conn struct {
 	net.Conn
-	door     *Door
+	guard    *Guard
 	sniffed  bool // Read has inspected the first byte
 	tlsConn  atomic.Pointer[tls.Conn]
 	tlsState atomic.Pointer[tls.ConnectionState]
@@ -23,13 +23,13 @@ type Conn struct {
 	lastValid    time.Time // when the credential was last found valid
 }
 
-// Accept wraps an accepted connection in a *Conn. A nil Door returns conn unchanged.
-func (d *Door) Accept(conn net.Conn) net.Conn {
-	if d == nil {
+// Accept wraps an accepted connection in a *Conn. A nil Guard returns conn unchanged.
+func (g *Guard) Accept(conn net.Conn) net.Conn {
+	if g == nil {
 		return conn
 	}
-	c := &Conn{Conn: conn, door: d}
-	if d.current.Load().peers.open {
+	c := &Conn{Conn: conn, guard: g}
+	if g.current.Load().peers.open {
 		c.lastValid = time.Now()
 	}
 	return c
@@ -95,7 +95,7 @@ func (c *Conn) TLS() *tls.ConnectionState {
 // connection stays valid for gracePeriod, so that a peer that has not yet seen the change loses no messages. The
 // credential counts from the handshake, because the configuration may change before the first request.
 func (c *Conn) IsPeer() bool {
-	if s := c.door.current.Load(); s != c.checkedState {
+	if s := c.guard.current.Load(); s != c.checkedState {
 		c.checkedState, c.valid = s, s.peers.admits(c.TLS(), c.handshakeAt)
 	}
 	now := time.Now()

@@ -17,7 +17,7 @@ func TestGracePeriod(t *testing.T) {
 	first, second := NewSecret(), NewSecret()
 	for name, c := range map[string]struct{ here, there, then string }{
 		"a secret": {first + " " + second, first + " " + second, second},
-		"open":     {WordOpen + " " + first, WordOpen, first},
+		"open":     {keywordOpen + " " + first, keywordOpen, first},
 	} {
 		t.Run(name, func(t *testing.T) {
 			file := filepath.Join(t.TempDir(), "secret")
@@ -51,7 +51,7 @@ func TestGracePeriod(t *testing.T) {
 }
 
 // connectPeers dials here from there, sends one byte, and returns the accepted connection.
-func connectPeers(t *testing.T, here, there *Door) *Conn {
+func connectPeers(t *testing.T, here, there *Guard) *Conn {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -6,10 +6,11 @@
 // # Reading order
 //
 //	config.go               the configuration, its files and its validation
-//	door.go                 Door: reloads certificates, secrets and clients every second (Watch, reload)
+//	guard.go                Guard: reloads certificates, secrets and clients every second (Watch, reload)
 //	conn.go, server.go      TLS and plain HTTP on one port; the handshake for clients and peers
 //	peerauth.go, secret.go  peer authentication, dialing and rejections; deriving a key pair from a secret
-//	clients.go, admit.go    the clients file and permissions; 401 and 403; ending streams after revocation
+//	clients.go              the clients file and permissions
+//	authorize.go            401 and 403; ending streams after revocation
 //	audit.go                the audit log and its rotation
 //	ca.go, expiry.go        issuing and renewing certificates; expiry warnings
 package auth

@@ -32,18 +32,18 @@ type peerAuth struct {
 func newPeerAuth(config *Config, text *fileContents, s *serverTLS) (p peerAuth, err error) {
 	words := strings.Fields(string(text.secret))
 	if len(words) == 0 {
-		words = []string{WordOpen}
+		words = []string{keywordOpen}
 		if config.CAFile != "" {
-			words = []string{WordCertificates}
+			words = []string{keywordCertificates}
 		}
 	}
 	for _, word := range words {
 		var one credential
 		switch word {
-		case WordOpen:
+		case keywordOpen:
 			p.open = true
 			continue
-		case WordCertificates:
+		case keywordCertificates:
 			one, err = certificateCredential(config, text, s)
 		default:
 			one, err = secretCredential(word)
@@ -72,11 +72,11 @@ func certificateCredential(config *Config, text *fileContents, s *serverTLS) (cr
 		return credential{}, err
 	}
 	return credential{protocol: peerProtocol + "certificate", certificate: s.certificate, check: func(chain []*x509.Certificate, at time.Time) error {
-		between := x509.NewCertPool()
+		intermediates := x509.NewCertPool()
 		for _, c := range chain[1:] {
-			between.AddCert(c)
+			intermediates.AddCert(c)
 		}
-		_, err := chain[0].Verify(x509.VerifyOptions{CurrentTime: at, Roots: roots, Intermediates: between, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
+		_, err := chain[0].Verify(x509.VerifyOptions{CurrentTime: at, Roots: roots, Intermediates: intermediates, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
 		return err
 	}}, nil
 }
@@ -172,27 +172,27 @@ func (p *peerAuth) clientConfig() *tls.Config {
 
 // Time limits of peer connections.
 const (
-	// Lifetime is how long a node uses an authenticated connection before it dials a new one with its newest
+	// ConnLifetime is how long a node uses an authenticated connection before it dials a new one with its newest
 	// credentials.
-	Lifetime = 10 * time.Second
+	ConnLifetime = 10 * time.Second
 	// gracePeriod is how long a connection stays valid after its credential is no longer accepted.
-	gracePeriod = 3 * Lifetime
+	gracePeriod = 3 * ConnLifetime
 
 	handshakeTimeout = 3 * time.Second
 )
 
-// RefusedError reports that two nodes failed to authenticate each other.
-type RefusedError struct{ Reason string }
+// RejectedError reports that two nodes failed to authenticate each other.
+type RejectedError struct{ Reason string }
 
-func (e *RefusedError) Error() string { return "door: " + e.Reason }
+func (e *RejectedError) Error() string { return "auth: " + e.Reason }
 
 // Dial connects to a peer with dial, and performs mutual authentication if this node has credentials.
-func (d *Door) Dial(ctx context.Context, dial func(context.Context) (net.Conn, error)) (net.Conn, error) {
+func (g *Guard) Dial(ctx context.Context, dial func(context.Context) (net.Conn, error)) (net.Conn, error) {
 	conn, err := dial(ctx)
-	if d == nil || err != nil {
+	if g == nil || err != nil {
 		return conn, err
 	}
-	p := &d.current.Load().peers
+	p := &g.current.Load().peers
 	if len(p.credentials) == 0 {
 		return conn, nil
 	}
@@ -200,7 +200,7 @@ func (d *Door) Dial(ctx context.Context, dial func(context.Context) (net.Conn, e
 	defer cancel()
 	secured := tls.Client(conn, p.clientConfig())
 	if err = secured.HandshakeContext(ctx); err == nil {
-		return &Proven{secured}, nil
+		return &PeerConn{secured}, nil
 	}
 	conn.Close()
 	reason := handshakeRejection(err)
@@ -210,7 +210,7 @@ func (d *Door) Dial(ctx context.Context, dial func(context.Context) (net.Conn, e
 	if p.open {
 		return dial(ctx)
 	}
-	return nil, &RefusedError{reason}
+	return nil, &RejectedError{reason}
 }
 
 // handshakeRejection explains a permanent handshake failure. It returns "" if the error may be temporary.
@@ -234,10 +234,10 @@ func isNetwork(err error) bool {
 	return errors.As(err, &network) || errors.Is(err, context.Canceled) || errors.Is(err, net.ErrClosed) || strings.HasSuffix(err.Error(), "EOF")
 }
 
-// Refusal returns the reason if err means that two nodes do not accept each other, and "" otherwise. It also
+// RejectionReason returns the reason if err means that two nodes do not accept each other, and "" otherwise. It also
 // recognizes a TLS alert that the peer sends after the handshake.
-func Refusal(err error) string {
-	if refused := (*RefusedError)(nil); errors.As(err, &refused) {
+func RejectionReason(err error) string {
+	if refused := (*RejectedError)(nil); errors.As(err, &refused) {
 		return refused.Reason
 	}
 	var opErr *net.OpError
@@ -247,17 +247,17 @@ func Refusal(err error) string {
 	return ""
 }
 
-// Proven is a mutually authenticated connection to a peer.
-type Proven struct{ *tls.Conn }
+// PeerConn is a mutually authenticated connection to a peer.
+type PeerConn struct{ *tls.Conn }
 
-// Wire returns the network connection underneath a *Proven, and any other connection unchanged.
-func Wire(conn net.Conn) net.Conn {
-	if proven, ok := conn.(*Proven); ok {
-		return proven.NetConn()
+// NetConn returns the network connection underneath a *PeerConn, and any other connection unchanged.
+func NetConn(conn net.Conn) net.Conn {
+	if peer, ok := conn.(*PeerConn); ok {
+		return peer.NetConn()
 	}
 	return conn
 }
 
 // Close closes the connection immediately, without a TLS close_notify alert. HTTP already marks the end of each
 // message.
-func (p *Proven) Close() error { return p.NetConn().Close() }
+func (p *PeerConn) Close() error { return p.NetConn().Close() }

@@ -12,11 +12,11 @@ import (
 // TestBrokenFiles corrupts each file in turn. The previous configuration must stay in effect, the error must be
 // logged once, and the repaired file must be loaded.
 func TestBrokenFiles(t *testing.T) {
-	authority, err := NewAuthority()
+	ca, err := NewCA()
 	if err != nil {
 		t.Fatal(err)
 	}
-	cert, key, err := authority.Issue("node1")
+	cert, key, err := ca.Issue("node1")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -32,14 +32,14 @@ func TestBrokenFiles(t *testing.T) {
 		}
 	}
 	files := map[string][]byte{
-		config.SecretFile: []byte("certificates " + secret), config.CertFile: cert, config.KeyFile: key, config.CAFile: authority.PEM,
+		config.SecretFile: []byte("certificates " + secret), config.CertFile: cert, config.KeyFile: key, config.CAFile: ca.PEM,
 		config.ClientsFile: []byte("a " + Hash(secret) + " read\n"),
 	}
 	for path, text := range files {
 		write(path, text)
 	}
 	var logged bytes.Buffer
-	d, err := New(config, slog.New(slog.NewTextHandler(&logged, nil)))
+	g, err := New(config, slog.New(slog.NewTextHandler(&logged, nil)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,22 +51,22 @@ func TestBrokenFiles(t *testing.T) {
 				}
 			}
 			logged.Reset()
-			before := d.current.Load()
+			before := g.current.Load()
 			for range 5 {
-				d.reload()
+				g.reload()
 			}
-			if d.current.Load() != before {
+			if g.current.Load() != before {
 				t.Errorf("%s: what is %s is in force", path, name)
 			}
 			if said := logged.String(); strings.Count(said, "\n") != 1 || !strings.Contains(said, "stays in force") || strings.Contains(said, secret) {
 				t.Errorf("%s is %s, and the log says\n%s", path, name, said)
 			}
 			write(path, append(whole, '\n')) // different bytes, same meaning
-			if d.reload(); d.current.Load() == before {
+			if g.reload(); g.current.Load() == before {
 				t.Errorf("%s is whole, and not taken", path)
 			}
 			write(path, whole)
-			d.reload()
+			g.reload()
 		}
 	}
 }
@@ -76,32 +76,32 @@ func TestBrokenFiles(t *testing.T) {
 func TestPartialUpdate(t *testing.T) {
 	var certs, keys [2][]byte
 	for i := range certs {
-		authority, err := NewAuthority()
+		ca, err := NewCA()
 		if err != nil {
 			t.Fatal(err)
 		}
-		if certs[i], keys[i], err = authority.Issue("node1"); err != nil {
+		if certs[i], keys[i], err = ca.Issue("node1"); err != nil {
 			t.Fatal(err)
 		}
 	}
 	dir := t.TempDir()
 	config := Config{CertFile: filepath.Join(dir, "cert"), KeyFile: filepath.Join(dir, "key")}
 	var logged bytes.Buffer
-	var d *Door
+	var g *Guard
 	for i := range certs {
 		for path, text := range map[string][]byte{config.CertFile: certs[i], config.KeyFile: keys[i]} {
 			for _, written := range [][]byte{nil, text} {
 				if err := os.WriteFile(path, written, 0o600); err != nil {
 					t.Fatal(err)
 				}
-				if d != nil {
-					d.reload()
+				if g != nil {
+					g.reload()
 				}
 			}
 		}
-		if d == nil {
+		if g == nil {
 			var err error
-			if d, err = New(config, slog.New(slog.NewTextHandler(&logged, nil))); err != nil {
+			if g, err = New(config, slog.New(slog.NewTextHandler(&logged, nil))); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -113,16 +113,16 @@ func TestPartialUpdate(t *testing.T) {
 
 // TestWindowsFiles checks that byte order marks and CRLF line endings do not change the meaning of the files.
 func TestWindowsFiles(t *testing.T) {
-	authority, err := NewAuthority()
+	ca, err := NewCA()
 	if err != nil {
 		t.Fatal(err)
 	}
-	cert, key, err := authority.Issue("node1")
+	cert, key, err := ca.Issue("node1")
 	if err != nil {
 		t.Fatal(err)
 	}
 	secret := NewSecret()
-	var doors [2]*Door
+	var doors [2]*Guard
 	for i := range doors {
 		dir := t.TempDir()
 		file := func(name, text string) string {
@@ -137,7 +137,7 @@ func TestWindowsFiles(t *testing.T) {
 		}
 		doors[i], err = New(Config{
 			SecretFile: file("secret", secret+" certificates\n"), CertFile: file("cert", string(cert)), KeyFile: file("key", string(key)),
-			CAFile: file("ca", string(authority.PEM)), ClientsFile: file("clients", "a "+Hash(secret)+" read\n"),
+			CAFile: file("ca", string(ca.PEM)), ClientsFile: file("clients", "a "+Hash(secret)+" read\n"),
 		}, slog.New(slog.DiscardHandler))
 		if err != nil {
 			t.Fatal(err)

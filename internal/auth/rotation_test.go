@@ -15,36 +15,36 @@ import (
 // writeCertFiles creates a new CA, and writes its certificate and a node's certificate and key to dir.
 func writeCertFiles(t *testing.T, dir string) Config {
 	t.Helper()
-	authority, err := NewAuthority()
+	ca, err := NewCA()
 	if err != nil {
 		t.Fatal(err)
 	}
-	cert, key, err := authority.Issue("node1")
+	cert, key, err := ca.Issue("node1")
 	c := Config{CertFile: filepath.Join(dir, "cert"), KeyFile: filepath.Join(dir, "key"), CAFile: filepath.Join(dir, "ca")}
-	if err := errors.Join(err, os.WriteFile(c.CertFile, cert, 0o600), os.WriteFile(c.KeyFile, key, 0o600), os.WriteFile(c.CAFile, authority.PEM, 0o600)); err != nil {
+	if err := errors.Join(err, os.WriteFile(c.CertFile, cert, 0o600), os.WriteFile(c.KeyFile, key, 0o600), os.WriteFile(c.CAFile, ca.PEM, 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	return c
 }
 
-func newLoggedDoor(t *testing.T, config Config) (*Door, *strings.Builder) {
+func newLoggedDoor(t *testing.T, config Config) (*Guard, *strings.Builder) {
 	t.Helper()
 	logged := new(strings.Builder)
-	d, err := New(config, slog.New(slog.NewTextHandler(logged, nil)))
+	g, err := New(config, slog.New(slog.NewTextHandler(logged, nil)))
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(d.Close)
-	return d, logged
+	t.Cleanup(g.Close)
+	return g, logged
 }
 
 func TestWarnsDailyBeforeExpiry(t *testing.T) {
-	d, logged := newLoggedDoor(t, writeCertFiles(t, t.TempDir()))
-	if time.Until(d.Expires()) > 825*day {
-		t.Errorf("systems of Apple refuse a certificate that ends at %v", d.Expires())
+	g, logged := newLoggedDoor(t, writeCertFiles(t, t.TempDir()))
+	if time.Until(g.Expires()) > 825*day {
+		t.Errorf("Apple systems reject a certificate that expires at %v", g.Expires())
 	}
-	for now := time.Now(); now.Before(d.Expires().Add(2 * day)); now = now.Add(time.Hour) {
-		d.warnExpiry(now)
+	for now := time.Now(); now.Before(g.Expires().Add(2 * day)); now = now.Add(time.Hour) {
+		g.warnExpiry(now)
 	}
 	if text := logged.String(); strings.Count(text, "level=WARN") != 23 || strings.Count(text, "level=ERROR") != 9 {
 		t.Errorf("want 23 days of warnings, then 9 of errors:\n%s", text)
@@ -53,13 +53,13 @@ func TestWarnsDailyBeforeExpiry(t *testing.T) {
 
 func TestAuthorityIsReplaced(t *testing.T) {
 	dir := t.TempDir()
-	d, _ := newLoggedDoor(t, writeCertFiles(t, dir))
-	conn := connectPeers(t, d, d)
+	g, _ := newLoggedDoor(t, writeCertFiles(t, dir))
+	conn := connectPeers(t, g, g)
 	if conn.lastValid = conn.lastValid.Add(-gracePeriod); !conn.IsPeer() {
 		t.Error("a peer with a certificate is turned away")
 	}
 	writeCertFiles(t, dir)
-	d.reload()
+	g.reload()
 	if conn.lastValid = conn.lastValid.Add(-gracePeriod); conn.IsPeer() {
 		t.Error("a peer keeps its connection, though its authority is not trusted any more")
 	}
@@ -71,9 +71,9 @@ func TestAuditIsRotated(t *testing.T) {
 	if err := os.WriteFile(config.ClientsFile, []byte("anybody - read\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	d, logged := newLoggedDoor(t, config)
+	g, logged := newLoggedDoor(t, config)
 	for _, name := range []string{"first", "second"} {
-		d.Audit(d.logger, "node1", &Entry{Client: name})
+		g.Audit(g.logger, "node1", &Entry{Client: name})
 		rotated := filepath.Join(dir, name)
 		if err := os.Rename(config.AuditFile, rotated); err != nil {
 			t.Fatal(err)
@@ -82,8 +82,8 @@ func TestAuditIsRotated(t *testing.T) {
 			t.Errorf("the %s file has %q", name, text)
 		}
 	}
-	d.Announce(d.logger, true)
+	g.LogConfig(g.logger, true)
 	if text := logged.String(); strings.Count(text, "new file") != 1 || !strings.Contains(text, "and peers do not") {
-		t.Errorf("the log has to tell of one rotation, and of the open door of peers:\n%s", text)
+		t.Errorf("want log lines for one rotation and for unauthenticated peers:\n%s", text)
 	}
 }

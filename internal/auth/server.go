@@ -31,12 +31,12 @@ func newServerTLS(config *Config, text *fileContents) (*serverTLS, error) {
 	}}, nil
 }
 
-// Refused returns the number of handshakes that failed because a peer had no valid credential.
-func (d *Door) Refused() uint64 {
-	if d == nil {
+// FailedHandshakes returns the number of handshakes that failed because a peer had no valid credential.
+func (g *Guard) FailedHandshakes() uint64 {
+	if g == nil {
 		return 0
 	}
-	return d.refused.Load()
+	return g.refused.Load()
 }
 
 // readRoots parses PEM-encoded CA certificates.
@@ -49,20 +49,20 @@ func readRoots(name string, text []byte) (*x509.CertPool, error) {
 }
 
 var (
-	errNoProof = errors.New("door: the peer has no proof that is accepted here")
-	errNoTLS   = errors.New("door: this node has no certificate for clients")
+	errNoCredential = errors.New("auth: the peer has no proof that is accepted here")
+	errNoTLS        = errors.New("auth: this node has no certificate for clients")
 )
 
 // serverConfig chooses the peer or client TLS configuration for a ClientHello.
 func (c *Conn) serverConfig(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-	d := c.door
-	s := d.current.Load()
+	g := c.guard
+	s := g.current.Load()
 	if config := s.peers.serverConfig(hello.SupportedProtos); config != nil {
 		verify := config.VerifyConnection
 		config.VerifyConnection = func(state tls.ConnectionState) error {
 			err := verify(state)
 			if err != nil {
-				d.refused.Add(1)
+				g.refused.Add(1)
 				return err
 			}
 			c.lastValid, c.handshakeAt, c.checkedState, c.valid = time.Now(), time.Now(), s, true
@@ -72,8 +72,8 @@ func (c *Conn) serverConfig(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 	}
 	for _, protocol := range hello.SupportedProtos {
 		if strings.HasPrefix(protocol, peerProtocol) {
-			d.refused.Add(1)
-			return nil, errNoProof
+			g.refused.Add(1)
+			return nil, errNoCredential
 		}
 	}
 	if s.server == nil {

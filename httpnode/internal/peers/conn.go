@@ -198,7 +198,7 @@ func (l *peerConn) close() {
 		return
 	}
 	l.stopAfterFunc()
-	if conn, ok := auth.Wire(l.conn).(interface{ SetLinger(int) error }); ok && unanswered {
+	if conn, ok := auth.NetConn(l.conn).(interface{ SetLinger(int) error }); ok && unanswered {
 		_ = conn.SetLinger(0) // discard unsent data: the kernel would retry for minutes and deliver a write late
 	}
 	l.conn.Close()

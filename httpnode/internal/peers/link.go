@@ -36,7 +36,7 @@ type link struct {
 	ctx     context.Context // canceling it aborts all deliveries
 	readers *sync.WaitGroup // goroutines that read responses
 	returns *returnSignal   // fires when the peer returns after a silence
-	door    *auth.Door      // nil if peers do not authenticate
+	guard   *auth.Guard     // nil if peers do not authenticate
 
 	buf []byte
 	peerConn
@@ -75,7 +75,7 @@ func (l *link) ready(timeout time.Duration) error {
 	}
 	switch {
 	case err == nil:
-		if l.door != nil && l.conn != nil && !l.open && time.Since(l.dialled) >= auth.Lifetime {
+		if l.guard != nil && l.conn != nil && !l.open && time.Since(l.dialled) >= auth.ConnLifetime {
 			l.renew(timeout)
 		}
 		return nil
@@ -224,7 +224,7 @@ func (l *link) connect(giveUp <-chan struct{}) (net.Conn, error) {
 		case <-ctx.Done():
 		}
 	}()
-	return l.door.Dial(ctx, func(ctx context.Context) (net.Conn, error) {
+	return l.guard.Dial(ctx, func(ctx context.Context) (net.Conn, error) {
 		conn, err := l.dialer.DialContext(ctx, "tcp", l.address)
 		return socket.Quick(conn), err
 	})

@@ -499,7 +499,7 @@ func TestLinkRenewFails(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l.door, l.dialled = d, l.dialled.Add(-auth.Lifetime)
+	l.guard, l.dialled = d, l.dialled.Add(-auth.ConnLifetime)
 	tried := 0
 	l.dialer = &net.Dialer{Control: func(string, string, syscall.RawConn) error {
 		tried++

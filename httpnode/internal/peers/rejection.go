@@ -16,7 +16,7 @@ import (
 
 // recordRejection records the reason if err is a rejection, and logs it at most once per reportInterval.
 func (t *Transport) recordRejection(p *peer, err error) {
-	message, reason := "a peer and this node do not accept each other", auth.Refusal(err)
+	message, reason := "a peer and this node do not accept each other", auth.RejectionReason(err)
 	if refused := (*rejection)(nil); errors.As(err, &refused) && !refused.temporary {
 		message, reason = "a peer refuses the messages of this node", refused.reason
 	}

@@ -40,7 +40,7 @@ const (
 type Transport struct {
 	self    string
 	logger  *slog.Logger
-	door    *auth.Door      // authenticates peers; nil if they need no credentials
+	guard   *auth.Guard     // authenticates peers; nil if they need no credentials
 	network Dialer          // nil means the system's network
 	ctx     context.Context // canceling it aborts all deliveries
 	cancel  context.CancelFunc
@@ -61,9 +61,9 @@ type Dialer interface {
 	DialContext(ctx context.Context, network, address string) (net.Conn, error)
 }
 
-// NewTransport returns a transport for the node at address self. door and network may be nil.
-func NewTransport(self string, logger *slog.Logger, door *auth.Door, network Dialer) *Transport {
-	t := &Transport{self: self, logger: logger, door: door, network: network, peers: make(map[string]*peer), closing: make(chan struct{})}
+// NewTransport returns a transport for the node at address self. guard and network may be nil.
+func NewTransport(self string, logger *slog.Logger, guard *auth.Guard, network Dialer) *Transport {
+	t := &Transport{self: self, logger: logger, guard: guard, network: network, peers: make(map[string]*peer), closing: make(chan struct{})}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	return t
 }
@@ -102,7 +102,7 @@ func (t *Transport) Queue(to string, message *wire.Message) {
 			return
 		}
 		p = newPeer(to, newLink(t.ctx, t.dialer(to), &t.readers, t.self, to))
-		p.link.door = t.door
+		p.link.guard = t.guard
 		p.onIdle = t.forget
 		p.setNonMember(t.isNonMember(to))
 		t.peers[to] = p

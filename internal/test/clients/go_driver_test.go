@@ -104,7 +104,7 @@ func (g *goDriver) run(ctx context.Context, name, command string, args list) (re
 		return result, err
 	case "put":
 		if len(args) > 2 && args[2].(object)["id"] == false {
-			return nil, store.Put(ctx, text(0), args[1], client.WithoutID())
+			return nil, store.Put(ctx, text(0), args[1], client.WithoutIdempotencyKey())
 		}
 		return nil, store.Put(ctx, text(0), args[1])
 	case "delete":

@@ -214,7 +214,7 @@ func testPartition(t *testing.T, d *driver) {
 	f := newFaultProxy(t, store.Nodes[0])
 	small, large := d.openPinned("a", 20, f.url), d.openPinned("b", 30, store.Nodes[1].Address)
 	small.do("add", "n", 1, object{"replicas": "all"}).returns(1)
-	store.Cut(store.Nodes[0])
+	store.Partition(store.Nodes[0])
 	awaitAlone(t, store.Nodes[0])
 
 	f.routeTo(store.Nodes[0])

@@ -128,7 +128,7 @@ func testSecuredCluster(t *testing.T, d *driver) {
 		return path
 	}
 	start := func() (url, caFile string) {
-		ca, err := auth.NewAuthority()
+		ca, err := auth.NewCA()
 		must(t, err)
 		cert, key, err := ca.Issue("127.0.0.1")
 		must(t, err)
@@ -137,7 +137,7 @@ func testSecuredCluster(t *testing.T, d *driver) {
 		clients := file([]byte("app " + auth.Hash(secret) + " read,write app/\n"))
 		node, err := httpnode.New(httpnode.Config{
 			Machine: core.Config{Address: listener.Addr().String()}, Listener: listener,
-			Doors: httpnode.Doors{CertFile: file(cert), KeyFile: file(key), ClientsFile: clients},
+			Doors: httpnode.Security{CertFile: file(cert), KeyFile: file(key), ClientsFile: clients},
 		})
 		must(t, err)
 		ctx, stop := context.WithCancel(context.Background())

@@ -108,7 +108,7 @@ func oversized(t *testing.T, store *storetest.Store, padding string) string {
 		writer := node.Client()
 		for range writes / len(store.Nodes) {
 			ctx := client.WithSession(t.Context())
-			must(t, writer.Put(ctx, fmt.Sprint("app/", len(tokens)), len(tokens), client.WithoutID()))
+			must(t, writer.Put(ctx, fmt.Sprint("app/", len(tokens)), len(tokens), client.WithoutIdempotencyKey()))
 			tokens = append(tokens, client.Seen(ctx)+padding)
 		}
 	}
@@ -182,7 +182,7 @@ func testMergingInPartition(t *testing.T, d *driver) {
 	p, saved := newStrictProxy(t, store, padding), oversized(t, store, padding)
 	node := store.Nodes[0]
 	local := localKeys(t, node, saved)
-	store.Cut(node)
+	store.Partition(node)
 	p.routeTo(node)
 	root := d.openPinned("root", 20, p.url)
 	for _, key := range local {
@@ -215,6 +215,6 @@ func localKeys(t *testing.T, node *storetest.Node, seen string) (keys []string) 
 		t.Fatalf("shard %q has only the keys %q", own, keys)
 	}
 	// A read can be proxied to a sibling, but a write waits until the node itself has the dependencies.
-	must(t, node.Client().Put(client.WithSession(t.Context(), strings.ReplaceAll(seen, padding, "")), keys[0], 0, client.WithoutID()))
+	must(t, node.Client().Put(client.WithSession(t.Context(), strings.ReplaceAll(seen, padding, "")), keys[0], 0, client.WithoutIdempotencyKey()))
 	return keys
 }

@@ -17,7 +17,7 @@ func testReadYourWrites(t *testing.T, d *driver) {
 	f := newFaultProxy(t, store.Nodes[0])
 	writer := d.openPinned("a", 2, f.url)
 	d.openPinned("first", 20, f.url).do("put", "other", 0).succeeds() // the first idempotent write waits until the members' releases are known
-	store.Cut(store.Nodes[2])
+	store.Partition(store.Nodes[2])
 	writer.do("put", "k", 1).succeeds()
 	seen := writer.do("seen").text()
 	f.routeTo(store.Nodes[2])
@@ -37,7 +37,7 @@ func testConcurrentCalls(t *testing.T, d *driver) {
 	store := storetest.New(t)
 	f := newFaultProxy(t, store.Nodes[0])
 	c := d.openPinned("a", 20, f.url)
-	store.Cut(store.Nodes[2])
+	store.Partition(store.Nodes[2])
 	var both sync.WaitGroup
 	both.Add(2)
 	f.set(func(n int64, w http.ResponseWriter, r *http.Request) {
@@ -117,7 +117,7 @@ func testManyImports(t *testing.T, d *driver) {
 // testForeignTokens imports a good token among bad ones. The good one still counts.
 func testForeignTokens(t *testing.T, d *driver) {
 	store := storetest.New(t)
-	store.Cut(store.Nodes[2])
+	store.Partition(store.Nodes[2])
 	tokenOf := func(node *storetest.Node) string {
 		ctx := client.WithSession(t.Context())
 		must(t, node.Client().Put(ctx, "k", 1))

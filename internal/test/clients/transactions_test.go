@@ -146,7 +146,7 @@ func testLeaseCutOff(t *testing.T, d *driver) {
 	store := storetest.New(t)
 	ada, bo := d.openPinned("a", 600, store.Nodes[0].Address), d.openPinned("b", 30, store.Nodes[1].Address)
 	ada.do("try acquire", "lease", "ada", 8).succeeds()
-	store.Cut(store.Nodes[0])
+	store.Partition(store.Nodes[0])
 	ada.do("ended").returns(false)
 	bo.do("acquire", "lease", "bo", 8, 40).succeeds()
 	ada.do("ended").returns(true)

@@ -61,7 +61,7 @@ func count(store *client.Store, name string) {
 	}
 	var naming client.Option
 	if name == counters[0] { // the other counter repeats its writes, and hardly meets Unknown
-		naming = client.WithoutID()
+		naming = client.WithoutIdempotencyKey()
 	}
 	for next := seen[name] + 1; ; next++ {
 		switch err := store.Put(ctx, name, next, naming); {

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// Door authenticates and authorizes peers and clients. A nil *Door allows all access.
-type Door struct {
+// A Guard authenticates and authorizes peers and clients. A nil *Guard allows all access.
+type Guard struct {
 	config  Config
 	logger  *slog.Logger
 	current atomic.Pointer[state]
@@ -40,64 +40,64 @@ type state struct {
 // reloadInterval is how often the files are checked for changes.
 const reloadInterval = time.Second
 
-// New loads the files of config. It returns a nil *Door if config.IsOpen.
-func New(config Config, logger *slog.Logger) (*Door, error) {
+// New loads the files of config. It returns a nil *Guard if config.IsOpen.
+func New(config Config, logger *slog.Logger) (*Guard, error) {
 	if config.IsOpen() {
 		return nil, nil
 	}
 	if err := config.validate(); err != nil {
 		return nil, err
 	}
-	d := &Door{config: config, logger: logger}
+	g := &Guard{config: config, logger: logger}
 	text, err := config.read()
 	if err != nil {
 		return nil, err
 	}
-	s, err := d.newState(text)
+	s, err := g.newState(text)
 	if err != nil {
 		return nil, err
 	}
-	if d.audit, err = openAudit(config.AuditFile); err != nil {
+	if g.audit, err = openAudit(config.AuditFile); err != nil {
 		return nil, err
 	}
-	d.loaded = text
-	d.current.Store(s)
-	return d, nil
+	g.loaded = text
+	g.current.Store(s)
+	return g, nil
 }
 
 // newState parses the contents of the files.
-func (d *Door) newState(text *fileContents) (*state, error) {
+func (g *Guard) newState(text *fileContents) (*state, error) {
 	s := &state{replaced: make(chan struct{})}
 	var err error
-	if s.server, err = newServerTLS(&d.config, text); err != nil {
+	if s.server, err = newServerTLS(&g.config, text); err != nil {
 		return nil, err
 	}
-	if s.peers, err = newPeerAuth(&d.config, text, s.server); err != nil {
+	if s.peers, err = newPeerAuth(&g.config, text, s.server); err != nil {
 		return nil, err
 	}
-	if d.config.ClientsFile != "" {
+	if g.config.ClientsFile != "" {
 		if s.clients, err = ReadClients(text.clients); err != nil {
-			return nil, fmt.Errorf("%s: %w", d.config.ClientsFile, err)
+			return nil, fmt.Errorf("%s: %w", g.config.ClientsFile, err)
 		}
 	}
 	return s, nil
 }
 
 // Watch starts a goroutine that reloads the files when they change, until Close.
-func (d *Door) Watch() {
-	if d == nil || d.stop != nil {
+func (g *Guard) Watch() {
+	if g == nil || g.stop != nil {
 		return
 	}
-	d.stop = make(chan struct{})
-	d.watching.Go(func() {
+	g.stop = make(chan struct{})
+	g.watching.Go(func() {
 		ticker := time.NewTicker(reloadInterval)
 		defer ticker.Stop()
 		for {
-			d.warnExpiry(time.Now())
+			g.warnExpiry(time.Now())
 			select {
 			case <-ticker.C:
-				d.reload()
-			case <-d.stop:
+				g.reload()
+			case <-g.stop:
 				return
 			}
 		}
@@ -105,63 +105,63 @@ func (d *Door) Watch() {
 }
 
 // Close stops watching the files and closes the audit log.
-func (d *Door) Close() {
-	if d == nil {
+func (g *Guard) Close() {
+	if g == nil {
 		return
 	}
-	if d.stop != nil {
-		close(d.stop)
-		d.watching.Wait()
-		d.stop = nil
+	if g.stop != nil {
+		close(g.stop)
+		g.watching.Wait()
+		g.stop = nil
 	}
-	if d.audit != nil {
-		d.audit.close()
+	if g.audit != nil {
+		g.audit.close()
 	}
 }
 
 // reload applies changes to the files. An error is logged only if the next reload finds it too, because a certificate
 // and its key may be written one after the other, and a file is briefly empty while it is rewritten.
-func (d *Door) reload() {
-	text, s, err := d.loadIfChanged()
+func (g *Guard) reload() {
+	text, s, err := g.loadIfChanged()
 	switch {
 	case err != nil:
-		d.logReloadError(err.Error())
+		g.logReloadError(err.Error())
 		return
 	case s != nil:
-		d.loaded, d.nextExpiryWarning = text, time.Time{}
-		close(d.current.Swap(s).replaced)
-		s.log(&d.config, d.logger, "who gets in was read again", false)
+		g.loaded, g.nextExpiryWarning = text, time.Time{}
+		close(g.current.Swap(s).replaced)
+		s.log(&g.config, g.logger, "who gets in was read again", false)
 	}
-	d.lastErr, d.loggedErr = "", ""
+	g.lastErr, g.loggedErr = "", ""
 }
 
 // loadIfChanged reads the files and parses them. The state is nil if they have not changed.
-func (d *Door) loadIfChanged() (*fileContents, *state, error) {
-	text, err := d.config.read()
-	if err != nil || text.equal(d.loaded) {
+func (g *Guard) loadIfChanged() (*fileContents, *state, error) {
+	text, err := g.config.read()
+	if err != nil || text.equal(g.loaded) {
 		return nil, nil, err
 	}
-	s, err := d.newState(text)
+	s, err := g.newState(text)
 	return text, s, err
 }
 
 // logReloadError logs an error once, when it has occurred in two consecutive reloads.
-func (d *Door) logReloadError(trouble string) {
-	if trouble == d.lastErr && trouble != d.loggedErr {
-		d.loggedErr = trouble
-		d.logger.Error("who gets in cannot be read again; what was read before stays in force", "error", trouble)
+func (g *Guard) logReloadError(message string) {
+	if message == g.lastErr && message != g.loggedErr {
+		g.loggedErr = message
+		g.logger.Error("who gets in cannot be read again; what was read before stays in force", "error", message)
 	}
-	d.lastErr = trouble
+	g.lastErr = message
 }
 
-// Announce logs the security configuration at startup. Incomplete protection is a warning unless local is set,
+// LogConfig logs the security configuration at startup. Incomplete protection is a warning unless local is set,
 // meaning that only this machine can reach the node.
-func (d *Door) Announce(logger *slog.Logger, local bool) {
-	if d == nil {
+func (g *Guard) LogConfig(logger *slog.Logger, local bool) {
+	if g == nil {
 		new(state).log(new(Config), logger, "the store is open to whoever reaches the port, for peers and for clients; kvnode doors makes what closes it", local)
 		return
 	}
-	d.current.Load().log(&d.config, logger, "who gets in", local)
+	g.current.Load().log(&g.config, logger, "who gets in", local)
 }
 
 // log logs how peers and clients are authenticated.

@@ -1,0 +1,103 @@
+package auth
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+)
+
+// A Denial is the HTTP status and message with which a request is rejected.
+type Denial struct {
+	Status int
+	Reason string
+}
+
+// AllowsPlaintext reports whether clients may request path without TLS. Config.OpenPaths never need TLS, because
+// monitoring systems may not have the certificates.
+func (g *Guard) AllowsPlaintext(path string) bool {
+	return g == nil || g.config.PlainToo || g.current.Load().server == nil || slices.Contains(g.config.OpenPaths, path)
+}
+
+// Authorize authenticates the client of a request and checks that it has the permission for the keys with the given
+// prefix. The client is nil if the request needs no authentication.
+func (g *Guard) Authorize(r *http.Request, permission Permission, prefix string) (*Client, *Denial) {
+	if g == nil || permission == Public {
+		return nil, nil
+	}
+	clients := g.current.Load().clients
+	if clients == nil || slices.Contains(g.config.OpenPaths, r.URL.Path) {
+		return nil, nil
+	}
+	var client *Client
+	if sent := r.Header["Authorization"]; len(sent) > 0 {
+		secret, ok := bearer(sent[0])
+		if !ok || len(sent) > 1 {
+			return nil, &Denial{http.StatusUnauthorized, "Authorization is not understood: send it once, as Bearer and the secret of a client"}
+		}
+		if client = clients.Find(secret); client == nil {
+			return nil, &Denial{http.StatusUnauthorized, "The secret of the client is not known here"}
+		}
+	}
+	switch {
+	case client != nil && client.Can(permission, prefix):
+		return client, nil
+	case clients.anonymous != nil && permission != ListNodes && clients.anonymous.Can(permission, prefix):
+		return cmp.Or(client, clients.anonymous), nil
+	case client == nil:
+		return nil, &Denial{http.StatusUnauthorized, "Clients have to say who they are: send the header Authorization: Bearer and the secret of a client"}
+	case client.Has(permission):
+		return client, &Denial{http.StatusForbidden, fmt.Sprintf("%s may not %s these keys, only such with another prefix", client.Name, permission)}
+	default:
+		return client, &Denial{http.StatusForbidden, fmt.Sprintf("%s has no permission to %s", client.Name, permission)}
+	}
+}
+
+// AuthorizeAny denies a request unless its client has the permission for at least some keys. It lets the caller reject
+// a request before reading a body that names the keys.
+func (g *Guard) AuthorizeAny(r *http.Request, permission Permission) *Denial {
+	client, denied := g.Authorize(r, permission, "")
+	if denied == nil || client != nil && client.Has(permission) {
+		return nil
+	}
+	known := client != nil || len(r.Header["Authorization"]) == 0
+	if all := g.current.Load().clients.anonymous; known && all != nil && all.Has(permission) {
+		return nil
+	}
+	return denied
+}
+
+// WhileAuthorized returns a context, derived from the request's, that is canceled when the client loses the permission.
+// It is meant for long-running responses. The caller must cancel it.
+func (g *Guard) WhileAuthorized(r *http.Request, permission Permission, prefix string) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(r.Context())
+	if g == nil || g.config.ClientsFile == "" {
+		return ctx, cancel
+	}
+	go func() {
+		defer cancel()
+		for {
+			replaced := g.current.Load().replaced
+			if _, denied := g.Authorize(r, permission, prefix); denied != nil {
+				return
+			}
+			select {
+			case <-replaced:
+			case <-ctx.Done():
+				return
+			}
+		}
+	}()
+	return ctx, cancel
+}
+
+// bearer returns the secret of an Authorization header.
+func bearer(header string) (secret string, ok bool) {
+	const scheme = "Bearer "
+	if len(header) <= len(scheme) || !strings.EqualFold(header[:len(scheme)], scheme) {
+		return "", false
+	}
+	return strings.TrimSpace(header[len(scheme):]), true
+}
