@@ -92,7 +92,16 @@ func (e envelope) in(links map[string]bool) bool {
 	return false
 }
 
+// kindOf returns the name by which scripts refer to a type of message.
 func kindOf(body wire.Body) string {
+	switch body.(type) {
+	case *wire.BootstrapVote:
+		return "vote"
+	case *wire.DurabilityReport:
+		return "report"
+	case *wire.LeaderLease:
+		return "leader-lease"
+	}
 	return strings.ToLower(strings.TrimPrefix(fmt.Sprintf("%T", body), "*wire."))
 }
 
@@ -234,7 +243,7 @@ func (c *cluster) sync(name string) {
 func (c *cluster) flush(n *node) {
 	n.sends.Release(n.durable, func(s *core.Send) bool {
 		e := envelope{from: n.name, to: s.To, kind: kindOf(s.Message.Body), data: c.encode(s)}
-		unknown := n.oldRelease && (e.kind == "holdings" || e.kind == "notice" || e.kind == "release")
+		unknown := n.oldRelease && (e.kind == "report" || e.kind == "notice" || e.kind == "release")
 		if !e.in(c.cut) && !unknown {
 			c.inflight = append(c.inflight, e)
 		}

@@ -16,7 +16,7 @@ import (
 )
 
 // hidden are the kinds of messages that are printed only when traced.
-var hidden = map[string]bool{"heartbeat": true, "hello": true, "welcome": true, "pledge": true, "raft": true, "holdings": true, "notice": true, "release": true}
+var hidden = map[string]bool{"heartbeat": true, "hello": true, "welcome": true, "vote": true, "raft": true, "report": true, "notice": true, "release": true}
 
 // describe formats a message.
 func (s *script) describe(m *wire.Message) string {
@@ -31,14 +31,14 @@ func (s *script) describe(m *wire.Message) string {
 		}
 		return text
 	case *wire.BootstrapVote:
-		return "pledge " + s.founding(b.Founding)
+		return "vote " + s.founding(b.Founding)
 	case *wire.Heartbeat:
 		if b.Full {
 			return "heartbeat: disk full, have " + b.Have.String()
 		}
 		return "heartbeat: have " + b.Have.String()
 	case *wire.DurabilityReport:
-		text := "holdings: have " + b.Have.String()
+		text := "report: have " + b.Have.String()
 		if b.Promise != 0 {
 			text += ", nothing more up to " + clockText(b.Promise)
 		}
@@ -66,7 +66,7 @@ func (s *script) describe(m *wire.Message) string {
 	case *wire.Release:
 		return "release " + b.Number.String()
 	case *wire.LeaderLease:
-		return describeMandate(b)
+		return describeLeaderLease(b)
 	case *wire.Batch:
 		return fmt.Sprintf("batch %d.(%d,%d]: %s", b.Replica, b.From, b.To, describeVersions(b.Writes))
 	case *wire.Pull:
@@ -115,15 +115,15 @@ func describeState(b *wire.State) string {
 	return text
 }
 
-func describeMandate(b *wire.LeaderLease) string {
+func describeLeaderLease(b *wire.LeaderLease) string {
 	switch {
 	case b.Ballot.Replica != 0:
 	case b.Answer:
-		return "mandate of nobody"
+		return "leader-lease of nobody"
 	default:
-		return "mandate: make way"
+		return "leader-lease: make way"
 	}
-	text := fmt.Sprintf("mandate of replica %d, up to %s", b.Ballot.Replica, clockText(b.Until))
+	text := fmt.Sprintf("leader-lease of replica %d, up to %s", b.Ballot.Replica, clockText(b.Until))
 	if !b.Answer {
 		return text + "?"
 	}
