@@ -261,10 +261,13 @@ var table = []row{
 	{packages: "./cmd/judge", allow: []string{"./internal/judgecmd", "./internal/version"}, never: portable},
 	{packages: "./cmd/tab/store", allow: []string{"./internal/kvsim", "./netsim/lab/tab"}, testAllow: []string{"./netsim/lab"}},
 	{packages: "./cmd/tab"},
+	{packages: "./cmd/try", allow: []string{"./internal/try"}}, // a separate program, because it runs WebAssembly
+	{packages: "./cmd/try/...", allow: []string{"./netsim", "./netsim/program", "./netsim/program/web", "./cmd/try/...", "./internal/base/words", "go.yaml.in/yaml/v3"}},
 	{
-		// A separate program, because it runs WebAssembly.
-		packages: "./cmd/try/...",
-		allow:    append([]string{"./netsim", "./netsim/lab", "./netsim/program/...", "./cmd/try/...", "./internal/base/secret", "./internal/version", "./internal/base/words", "go.yaml.in/yaml/v3"}, terminal...),
+		packages: "./internal/try/...",
+		allow:    append([]string{"./netsim", "./netsim/lab", "./netsim/program/...", "./cmd/try/...", "./internal/try/output", "./internal/base/secret", "./internal/version", "./internal/base/words"}, terminal...),
+
+		testAllow: []string{"go.yaml.in/yaml/v3"},
 	},
 	{
 		packages: "./internal/recording",

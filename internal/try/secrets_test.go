@@ -1,6 +1,7 @@
-package main
+package try
 
 import (
+	"cmp"
 	"encoding/base64"
 	"go/ast"
 	"go/parser"
@@ -110,7 +111,7 @@ func TestSecretsInErrors(t *testing.T) {
 		{"--seeds", "postgres://me:CANARY@db"},
 	} {
 		var out strings.Builder
-		if code := run(t.Context(), append(args, "."), &out, &out); code != exitUsage {
+		if code := Run(t.Context(), append(args, "."), &out, &out); code != exitUsage {
 			t.Errorf("%q: exit code %d", args, code)
 		}
 		noCanary(t, "the error", out.String())
@@ -171,15 +172,16 @@ var bypass = regexp.MustCompile(`^(os\.(Stdout|Stderr|Create|CreateTemp|OpenFile
 // TestOutputIsNotBypassed checks that all text leaves the command through package output.
 func TestOutputIsNotBypassed(t *testing.T) {
 	allowed := map[string]bool{
-		"main.go main os.Stdout": true, "main.go main os.Stderr": true, // run wraps them
-		"pasted/split.go main fmt.Print": true, "pasted/split.go main os.Stderr": true, // a separate command of the action
+		"cmd/try/main.go main os.Stdout": true, "cmd/try/main.go main os.Stderr": true, // Run wraps them
+		"cmd/try/pasted/split.go main fmt.Print": true, "cmd/try/pasted/split.go main os.Stderr": true, // a separate command of the action
 	}
-	err := filepath.WalkDir(".", func(name string, entry fs.DirEntry, err error) error {
+	t.Chdir("../..")
+	check := func(name string, entry fs.DirEntry, err error) error {
 		name = filepath.ToSlash(name)
 		switch {
 		case err != nil:
 			return err
-		case entry.Name() == "testdata" || name == "internal/output":
+		case entry.Name() == "testdata" || name == "internal/try/output":
 			return filepath.SkipDir
 		case !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go"):
 			return nil
@@ -196,7 +198,8 @@ func TestOutputIsNotBypassed(t *testing.T) {
 			delete(allowed, key) // each is allowed once
 		}
 		return nil
-	})
+	}
+	err := cmp.Or(filepath.WalkDir("cmd/try", check), filepath.WalkDir("internal/try", check))
 	if err != nil || len(allowed) > 0 {
 		t.Errorf("error %v; allowed, but not found: %v", err, allowed)
 	}

@@ -1,12 +1,8 @@
-// Command try runs a Go service in a simulation with injected faults, and checks that it loses no acknowledged write.
-// "try test" runs the tests of packages in the simulation, and explains why one is flaky.
-//
-//	go run github.com/sequitur-kv/sequitur/cmd/try@latest ./cmd/server
-//	go run github.com/sequitur-kv/sequitur/cmd/try@latest test ./...
+// Package try implements the program try: the fault injection for services, and "try test" for flaky tests.
 //
 // # Reading order
 //
-//	main.go, trial.go          flags and exit codes; the phases of one trial
+//	command.go, trial.go       flags and exit codes; the phases of one trial
 //	requests.go                --request, --requests and --login, which package pasted parses
 //	discover.go                before the faults: source analysis (packages routes, needs) and the survey (package survey)
 //	programs.go, machines.go   finding the main packages; compiling them and setting up their machines
@@ -19,7 +15,7 @@
 //	progress.go                the progress line
 //	writetest.go               --write-test
 //	writetest_secrets.go       keeping secrets out of the generated test
-//	secrets.go                 collecting secrets; package internal/output masks them in the output
+//	secrets.go                 collecting secrets; package output masks them in the output
 //
 // The files of "try test":
 //
@@ -28,4 +24,4 @@
 //	flaky_report.go   the report: which goroutine was delayed, and how likely the failure is
 //	flaky_replay.go   -again, and the commands that reproduce a run
 //	flaky_keep.go     -keep and -kept: saving failures as a regression test
-package main
+package try

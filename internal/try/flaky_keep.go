@@ -1,4 +1,4 @@
-package main
+package try
 
 import (
 	"bufio"
@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sequitur-kv/sequitur/cmd/try/internal/output"
+	"github.com/sequitur-kv/sequitur/internal/try/output"
 	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
 

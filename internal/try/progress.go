@@ -1,11 +1,11 @@
-package main
+package try
 
 import (
 	"fmt"
 	"sync"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/cmd/try/internal/output"
+	"github.com/sequitur-kv/sequitur/internal/try/output"
 )
 
 // step displays the progress of a slow activity: as a line that is updated in place on a terminal, and as a new line

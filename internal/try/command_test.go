@@ -1,4 +1,4 @@
-package main
+package try
 
 import (
 	"bytes"
@@ -36,7 +36,7 @@ func try(t *testing.T, args ...string) (code int, stdout, stderr string) {
 		t.Skip("it compiles a program, which takes some seconds")
 	}
 	var out, progress bytes.Buffer
-	code = run(context.Background(), args, &out, &progress)
+	code = Run(context.Background(), args, &out, &progress)
 	return code, out.String(), progress.String()
 }
 
@@ -62,7 +62,7 @@ func TestLossy(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	contains(t, string(test), "func TestLossy(t *testing.T)", `Build(t, "github.com/sequitur-kv/sequitur/cmd/try/testdata/lossy")`, `{Method: "PUT", Path: "/value", Body: "$value", Key: "/value"`)
+	contains(t, string(test), "func TestLossy(t *testing.T)", `Build(t, "github.com/sequitur-kv/sequitur/internal/try/testdata/lossy")`, `{Method: "PUT", Path: "/value", Body: "$value", Key: "/value"`)
 }
 
 // TestKept checks that a correct service passes, and checks the JSON report.
@@ -193,17 +193,18 @@ func TestForgetful(t *testing.T) {
 	contains(t, string(test), "netsim.Crash")
 }
 
-func TestMistakes(t *testing.T) {
+func TestUsageErrors(t *testing.T) {
+	t.Chdir("../../cmd/try") // a directory with exactly one main package
 	for _, test := range []struct{ args, want string }{
 		{"", "There is one here: try ."},
-		{"./testdata", "./testdata is no program (package main). There is one here: try ."},
+		{"../../docs", "../../docs is no program (package main). There is one here: try ."},
 		{"--faults rain .", "--faults rain: there are none, connections"},
 		{"--machines 0 .", "1 to 9"},
 		{"--with back .", `write a name, a package`},
 		{"--with=s_. .", `write a name, a package`},
 		{"--seeds 0 .", "tests nothing"},
 		{"--write-test x.go .", "ends in _test.go"},
-		{"--write-test main_test.go .", "there is such a file"},
+		{"--write-test ../../internal/try/command_test.go .", "there is such a file"},
 		{"--real oracle .", "write postgres, mysql or redis"},
 		{"--real db=localhost:1 .", "write postgres, mysql or redis"},
 		{"--real redis --with redis .", "name redis twice"},
@@ -214,7 +215,7 @@ func TestMistakes(t *testing.T) {
 		{"--request put .", "write it like PUT /value hello"},
 	} {
 		var out, progress bytes.Buffer
-		if code := run(context.Background(), strings.Fields(test.args), &out, &progress); code != exitUsage || !strings.Contains(progress.String(), test.want) {
+		if code := Run(context.Background(), strings.Fields(test.args), &out, &progress); code != exitUsage || !strings.Contains(progress.String(), test.want) {
 			t.Errorf("%s: exit code %d, %s", test.args, code, progress.String())
 		}
 	}

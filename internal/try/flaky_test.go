@@ -1,4 +1,4 @@
-package main
+package try
 
 import (
 	"bytes"
@@ -34,7 +34,7 @@ func TestFlagsOfTests(t *testing.T) {
 	}
 	for _, args := range [][]string{{"-bench", "."}, {"-for", "0s"}, {"-timeout", "1h"}, {"-again", "x"}} {
 		var out, errs bytes.Buffer
-		if code := run(context.Background(), append([]string{"test"}, args...), &out, &errs); code != exitUsage || !strings.HasPrefix(errs.String(), "try: test: ") {
+		if code := Run(context.Background(), append([]string{"test"}, args...), &out, &errs); code != exitUsage || !strings.HasPrefix(errs.String(), "try: test: ") {
 			t.Errorf("%q: exit code %d, %s", args, code, &errs)
 		}
 	}
@@ -103,7 +103,7 @@ func TestFailureIsKept(t *testing.T) {
 	call := func(want int, args ...string) string {
 		t.Helper()
 		var out, errs bytes.Buffer
-		if code := run(t.Context(), append([]string{"test"}, args...), &out, &errs); code != want {
+		if code := Run(t.Context(), append([]string{"test"}, args...), &out, &errs); code != want {
 			t.Errorf("%q: exit code %d, want %d\n%s%s", args, code, want, &out, &errs)
 		}
 		return out.String()
