@@ -11,7 +11,7 @@
 // # Definitions
 //
 // A node is a transaction or a standalone operation. A swap is a read and a write in one
-// node, and a deletion is a write. The initial state, in which every key holds nothing, comes before
+// node, and a deletion is a write. The initial state, in which every key is absent, comes before
 // everything. These relations matter:
 //
 //	so   session order: a comes before b in one session

@@ -29,9 +29,9 @@ func Example() {
 	// Output:
 	// causal consistency is violated: writes follow reads
 	//
-	//   session Cy read question = nothing, although it knew answer=now, which was written with knowledge of question=when?, and question=when? had been written before:
-	//     nothing        → question=when?   every key holds nothing at first; session Bo wrote question=when?
+	//   session Cy read question = nothing, although it had seen answer=now, which causally depends on question=when?, and question=when? had been written before:
+	//     nothing        → question=when?   every key is initially absent; session Bo wrote question=when?
 	//     question=when? → answer=now       session Ada had read question=when? when it wrote answer=now
 	//     answer=now     → Cy               Cy read it
-	//     Cy             → Cy               it was answered with nothing
+	//     Cy             → Cy               the read returned nothing
 }

@@ -130,12 +130,12 @@ func (v Verdict) summary(s describer) string {
 		return session + " read " + s.assignment(op.Key, v.Newer) + s.from(first) + " and later " + read + ", although " + replaced
 	case MonotonicWrites:
 		later := v.Edges[len(v.Edges)-2].From
-		return session + " read " + read + ", although it knew " + s.noun(later) + ", which session " + s.name(later) +
+		return session + " read " + read + ", although it had seen " + s.noun(later) + ", which session " + s.name(later) +
 			" wrote after " + s.noun(v.Newer) + ", and " + replaced
 	default:
 	}
 	later := v.Edges[len(v.Edges)-2].From
-	return session + " read " + read + ", although it knew " + s.noun(later) + ", which was written with knowledge of " +
+	return session + " read " + read + ", although it had seen " + s.noun(later) + ", which causally depends on " +
 		s.noun(v.Newer) + ", and " + replaced
 }
 
@@ -168,32 +168,32 @@ func explainThinAir(b *strings.Builder, s describer, r int) {
 // the path ends, or None.
 func (s describer) arrows(edges []Edge, last, indent int) []arrow {
 	var arrows []arrow
-	tell := func(from, to, why string) {
+	add := func(from, to, why string) {
 		arrows = append(arrows, arrow{from: from, to: to, why: why, indent: indent})
 	}
 	for i := 0; i < len(edges); i++ {
 		e := edges[i]
 		switch {
 		case e.Kind == Initial:
-			tell(s.label(None), s.label(e.To), "every key holds nothing at first; session "+s.name(e.To)+" "+s.wrote(e.To)+s.place(e.To))
+			add(s.label(None), s.label(e.To), "every key is initially absent; session "+s.name(e.To)+" "+s.wrote(e.To)+s.place(e.To))
 		case e.Kind == ReadsFrom && i+1 < len(edges) && edges[i+1].To != last:
 			write := edges[i+1].To
-			tell(s.label(e.From), s.label(write), "session "+s.name(write)+" had read "+s.noun(e.From)+s.place(e.To)+
+			add(s.label(e.From), s.label(write), "session "+s.name(write)+" had read "+s.noun(e.From)+s.place(e.To)+
 				" when it "+s.wrote(write)+s.place(write))
 			i++
 		case e.Kind == ReadsFrom:
-			tell(s.label(e.From), s.name(e.To), s.name(e.To)+" read it"+s.source(e.To, "from"))
+			add(s.label(e.From), s.name(e.To), s.name(e.To)+" read it"+s.source(e.To, "from"))
 		case e.Kind == Conflict:
-			tell(s.label(e.From), s.label(e.To), "session "+s.name(e.Read)+" read "+s.noun(e.To)+s.place(e.Read)+
-				" when it knew "+s.noun(e.From)+":")
+			add(s.label(e.From), s.label(e.To), "session "+s.name(e.Read)+" read "+s.noun(e.To)+s.place(e.Read)+
+				" when it had seen "+s.noun(e.From)+":")
 			arrows = append(arrows, s.arrows(e.Past, e.Read, indent+2)...)
 		case e.To == last:
 			if s.history.Operations[e.From].Kind != Read {
-				tell(s.label(e.From), s.name(e.To), s.name(e.To)+" "+s.did(e.From)+" itself"+s.source(e.From, "at"))
+				add(s.label(e.From), s.name(e.To), s.name(e.To)+" "+s.did(e.From)+" itself"+s.source(e.From, "at"))
 			}
-			tell(s.name(e.To), s.name(e.To), s.response(last))
+			add(s.name(e.To), s.name(e.To), s.response(last))
 		default:
-			tell(s.label(e.From), s.label(e.To), "session "+s.name(e.From)+" "+s.wrote(e.From)+s.place(e.From)+
+			add(s.label(e.From), s.label(e.To), "session "+s.name(e.From)+" "+s.wrote(e.From)+s.place(e.From)+
 				" before it "+s.wrote(e.To)+s.place(e.To))
 		}
 	}
@@ -203,12 +203,9 @@ func (s describer) arrows(edges []Edge, last, indent int) []arrow {
 // response describes the response to the final read r.
 func (s describer) response(r int) string {
 	op := s.history.Operations[r]
-	who := "it was answered"
+	who := "the read"
 	if op.Node != "" {
-		who = printable(op.Node) + " answered"
-	}
-	if instant := s.instant(r); instant != "" {
-		who += " at " + instant
+		who = printable(op.Node)
 	}
 	what := "nothing"
 	if op.Version != "" {
@@ -217,7 +214,10 @@ func (s describer) response(r int) string {
 			what = clip(op.Value)
 		}
 	}
-	text := who + " with " + what
+	text := who + " returned " + what
+	if instant := s.instant(r); instant != "" {
+		text += " at " + instant
+	}
 	for _, remark := range []string{s.line(r), printable(op.Note)} {
 		if remark != "" {
 			text += ": " + remark

@@ -118,7 +118,7 @@ func (t transactionExplainer) why(e Edge) string {
 	from, to := t.names[e.From], t.names[e.To]
 	switch e.Kind {
 	case Initial:
-		return "every key holds nothing at first; " + to + " " + t.performed(e.To)
+		return "every key is initially absent; " + to + " " + t.performed(e.To)
 	case SessionOrder:
 		return "session " + t.name(e.To) + " ran them in this order"
 	case Handed:

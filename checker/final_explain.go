@@ -54,7 +54,7 @@ func (l Loss) explain(b *strings.Builder, h History) {
 		b.WriteString(", but no write that may have happened created it\n")
 		return
 	case CausallyOlder:
-		b.WriteString(", which a later write knew and replaced:\n")
+		b.WriteString(", which a causally later write replaced:\n")
 	case LowerStamp:
 		b.WriteString(", although a write with a greater stamp happened:\n")
 	case HoldsNothing:

@@ -16,8 +16,8 @@ var differences = []difference{
 
 // rejections has the files that are not read.
 var rejections = []rejection{
-	{`C4/History/testcase/viper/tap-[a-d]$`, "it has no operations"},  // files of 0 bytes
-	{`porcupine/test_data/jepsen/etcd_095\.`, "it has no operations"}, // likewise
+	{`C4/History/testcase/viper/tap-[a-d]$`, "the history has no operations"},  // files of 0 bytes
+	{`porcupine/test_data/jepsen/etcd_095\.`, "the history has no operations"}, // likewise
 
 	// These are not histories of registers or lists.
 	{`elle-cli/histories/jepsen/bank`, "bank workload"},

@@ -18,8 +18,8 @@ func op(session int, kind checker.Kind, key, version string) checker.Operation {
 	return checker.Operation{Session: session, Kind: kind, Key: key, Version: version, Outcome: checker.Acknowledged}
 }
 
-// told lists the points from left to right, and then the arrows.
-func told(d *picture.Diagram) string {
+// outline lists the points from left to right, and then the arrows.
+func outline(d *picture.Diagram) string {
 	var b strings.Builder
 	points := slices.Clone(d.Points)
 	slices.SortStableFunc(points, func(p, q picture.Point) int { return int(1000 * (p.At - q.At)) })
@@ -57,7 +57,7 @@ y passes its token to x = 1: strong true
 x = 1 is read by x = 1: strong true
 z = 1 is read by z = 1: strong false
 `
-	if got := told(d); got != want || !strings.HasPrefix(d.Summary, "6 of 10 operations") {
+	if got := outline(d); got != want || !strings.HasPrefix(d.Summary, "6 of 10 operations") {
 		t.Errorf("%s\n%s\nwant\n%s", d.Summary, got, want)
 	}
 }
@@ -100,7 +100,7 @@ func TestPlaces(t *testing.T) {
 		}
 		for _, a := range d.Arrows {
 			if d.Points[a.From].At >= d.Points[a.To].At {
-				t.Fatalf("seed %d: %+v leads back\n%s", seed, a, told(d))
+				t.Fatalf("seed %d: %+v leads back\n%s", seed, a, outline(d))
 			}
 		}
 		shown := choose(h, wit.steps(wit.arrows())).shown

@@ -37,7 +37,7 @@ func reason(kind checker.EdgeKind) (text string, concluded bool) {
 // label returns the point of an operation with its texts.
 func label(h checker.History, i int) picture.Point {
 	if i == checker.None {
-		return picture.Point{Verb: "every key", Text: "holds nothing"}
+		return picture.Point{Verb: "every key", Text: "is absent"}
 	}
 	op := &h.Operations[i]
 	p := picture.Point{Verb: op.Kind.String(), Text: effect(op), Unsure: op.Outcome == checker.Indeterminate}

@@ -22,7 +22,7 @@ func (p *awditParser) step() error {
 		p.nextSession()
 	}
 	line, err := p.in.nextLine()
-	if errors.Is(err, io.EOF) && p.out.acceptCut && len(p.ops) > 0 {
+	if errors.Is(err, io.EOF) && p.out.allowTruncated && len(p.ops) > 0 {
 		return atLine(p.in.line, errLast)
 	} else if err != nil {
 		if errors.Is(err, io.EOF) {
@@ -50,7 +50,7 @@ func (p *awditParser) add(line []byte) error {
 	if verb != 'r' && verb != 'w' || key == nil || value == nil || len(rest) > 0 {
 		return fmt.Errorf("%.100q is not r KEY VALUE or w KEY VALUE in whole numbers, nor a line of - or of =", line)
 	}
-	if p.in.unterminated && !p.out.acceptCut {
+	if p.in.unterminated && !p.out.allowTruncated {
 		p.out.warnUnterminated(p.in.line)
 	}
 	p.ops = append(p.ops, p.operation(verb == 'w', key, value, p.in.line))

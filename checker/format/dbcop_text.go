@@ -53,7 +53,7 @@ func (p *dbcopTextParser) transaction(text []byte) ([]byte, error) {
 		p.ops = append(p.ops, p.operation(write, key, value, p.in.line))
 	}
 	if len(rest) == 0 && p.in.unterminated { // a ! may be missing
-		if p.out.acceptCut {
+		if p.out.allowTruncated {
 			return nil, errUnterminated
 		}
 		p.out.warnUnterminated(p.in.line)

@@ -14,11 +14,12 @@
 //	input.go          the input buffer of the parsers; lines
 //	detect.go         format detection
 //	directory.go      histories that are directories
-//	output.go         the parsers' output: operations, names and remarks
+//	output.go         the parsers' output: operations, names and warnings
 //	alloc_linux.go    allocating a long history; alloc_other.go
 //	truncated.go      reading a truncated history
 //	write.go          Write, and its validation
 //	adapt.go          the capabilities of each format, and adapting a history to them
+//	deprecated.go     older names
 //
 // The formats of this project:
 //

@@ -8,15 +8,15 @@ import (
 )
 
 var (
-	// ErrCut is wrapped by the Error for an input that ends in the middle of a record or of a
-	// compressed stream. See Reader.AcceptCut.
-	ErrCut = errors.New("the input is truncated")
+	// ErrTruncated is wrapped by the Error for an input that ends in the middle of a record or of a
+	// compressed stream. See Reader.AllowTruncated.
+	ErrTruncated = errors.New("the input is truncated")
 
 	// ErrEmpty is the error for an input without operations.
-	ErrEmpty = errors.New("it has no operations")
+	ErrEmpty = errors.New("the history has no operations")
 
 	// ErrTooMany is the error for a history with more operations than Reader.Bound allows.
-	ErrTooMany = errors.New("it has too many operations")
+	ErrTooMany = errors.New("the history has too many operations")
 )
 
 // Error describes a problem in the input and its position. It does not include the path that was opened.
@@ -56,7 +56,7 @@ func atLine(line int, err error) error {
 }
 
 // truncatedIn returns the error for an input that ends in the middle of the named element.
-func truncatedIn(what string) error { return fmt.Errorf("%w in the middle of %s", ErrCut, what) }
+func truncatedIn(what string) error { return fmt.Errorf("%w in the middle of %s", ErrTruncated, what) }
 
 // withoutPath strips the path, which the caller knows, from an error.
 func withoutPath(err error) error {

@@ -200,7 +200,7 @@ func TestGolden(t *testing.T) {
 		if got := brief(h); got != test.want || r.Format() != test.format {
 			t.Errorf("%s: as %s\n got %s\nwant %s", test.name, r.Format(), got, test.want)
 		}
-		if remarks := strings.Join(r.Remarks(), "\n"); !strings.Contains(remarks, test.remark) {
+		if remarks := strings.Join(r.Warnings(), "\n"); !strings.Contains(remarks, test.remark) {
 			t.Errorf("%s: the remarks lack %q:\n%s", test.name, test.remark, remarks)
 		}
 		h, err = readEach(iotest.OneByteReader(strings.NewReader(test.content)))

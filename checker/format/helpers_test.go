@@ -70,13 +70,13 @@ func briefOperation(op checker.Operation) string {
 }
 
 // readAll reads a history whole, with Auto.
-func readAll(content string, acceptCut bool) (checker.History, *Reader, error) {
+func readAll(content string, allowTruncated bool) (checker.History, *Reader, error) {
 	r, err := NewReader(strings.NewReader(content), Auto)
 	if err != nil {
 		return checker.History{}, nil, err
 	}
-	if acceptCut {
-		r.AcceptCut()
+	if allowTruncated {
+		r.AllowTruncated()
 	}
 	h, err := r.ReadAll()
 	return h, r, err

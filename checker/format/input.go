@@ -114,7 +114,7 @@ func (in *input) lastLine() ([]byte, error) {
 
 // lineError attributes err to the last line. If that line is unterminated, it reports truncation as the likely cause.
 func (in *input) lineError(err error) error {
-	if err != nil && in.unterminated && !errors.Is(err, ErrCut) {
+	if err != nil && in.unterminated && !errors.Is(err, ErrTruncated) {
 		err = fmt.Errorf("%w, apparently: %w", truncatedIn("a line"), err)
 	}
 	return atLine(in.line, err)

@@ -19,30 +19,30 @@ func TestWrong(t *testing.T) {
 		invoke = "{:type :invoke, :f :write, :value 1, :process 0, :time 5}\n"
 	)
 	for _, test := range []struct{ content, want string }{
-		{"", "it has no operations"},
-		{"# nothing\n,,,\n", "it has no operations"},
+		{"", "the history has no operations"},
+		{"# nothing\n,,,\n", "the history has no operations"},
 		{"PK\x03\x04 and so on", "line 1: it is packed by zip; unpack it"},
 		{"\x1f\x8b and no gzip at all", "byte 0: its gzip stream is damaged: gzip: invalid header"},
 		{"\x28\xb5\x2f\xfd\x00\xa8\x01\x00\x00",
 			"line 1: its zstd stream needs a window of more than 128 MiB; decompress it first"},
 
-		{text + "bob write caf\xe9 c1", "line 2: it is not UTF-8; save the file as UTF-8"},
+		{text + "bob write caf\xe9 c1", "line 2: invalid UTF-8; save the file as UTF-8"},
 		{text + "bob\x00 read photo p1", `line 2: "bob\x00 read photo p1" has a control character; remove it`},
 		{"Session,Kind,Key,Version\n",
 			`line 1: the second word of "Session,Kind,Key,Version" is not read, write or delete`},
-		{text + "bob,read,photo,", `line 2: "bob,read,photo," lacks the key or the version`},
-		{text + "bob read photo unknown", `line 2: "bob read photo unknown" has unknown where the version should be`},
-		{text + "bob read my photo p1", `line 2: "p1" follows the version, where only unknown may stand`},
+		{text + "bob,read,photo,", `line 2: "bob,read,photo," is missing the key or the version`},
+		{text + "bob read photo unknown", `line 2: "bob read photo unknown" has "unknown" in place of the version`},
+		{text + "bob read my photo p1", `line 2: unexpected word "p1" after the version`},
 		{text + "bob read my new photo p1", `line 2: "bob read my new photo p1" has 6 words`},
 		{text + `bob read "photo p1`, `line 2: the quotes in "\"photo p1" are not closed`},
-		{text + `bob read "my"photo p1`, `line 2: "\"my\"photo p1" is no word in quotes with a space behind it`},
+		{text + `bob read "my"photo p1`, `line 2: "\"my\"photo p1" is not a valid quoted word followed by a space`},
 		{text + `bob,read,"photo,p1`, `line 2: "bob,read,\"photo,p1": extraneous or missing " in quoted-field`},
-		{text + `bob read photo ""`, `line 2: the version is empty; it is - if a read found nothing`},
+		{text + `bob read photo ""`, `line 2: the version is empty; use - if a read found nothing`},
 		{"a write x -\n", "line 1: a write needs a version"},
 		{"a swap x 1\n", `line 1: "a swap x 1" is not SESSION swap KEY EXPECTED VERSION`},
 		{"a write x 1 unmet\n", "line 1: only a swap can be unmet"},
 		{"a write x 1 failed unknown\n", `line 1: "unknown" is a second outcome`},
-		{"a write x 1 tokn=1\n", `line 1: "tokn=1" is none of value=, token=`},
+		{"a write x 1 tokn=1\n", `line 1: "tokn=1" does not start with one of value=, token=`},
 		{"a write x 1 start=5 end=4\n", "line 1: the operation ends before it starts"},
 		{"a write x 1 start=noon\n", `line 1: "noon" is not a valid time`},
 		{"a list x [1 2\n", `line 1: "[1 2" is not a list`},
@@ -117,7 +117,7 @@ func TestHugeCounts(t *testing.T) {
 	runtime.ReadMemStats(&before)
 	for _, parts := range [][]any{{huge}, {0, 0, 0, huge}, {0, 0, 0, 1, huge}, {0, 0, 0, 1, 1, huge}} {
 		content := packed(binary.LittleEndian, append([]any{0, 1, 1, 1, 1}, parts...)...)
-		if _, _, err := readAll(content, false); !errors.Is(err, ErrCut) {
+		if _, _, err := readAll(content, false); !errors.Is(err, ErrTruncated) {
 			t.Errorf("%v: %v", parts, err)
 		}
 	}

@@ -206,7 +206,7 @@ func (j *jepsen) settle(op *checker.Operation) {
 
 // end handles the error that ended the events, and returns it.
 func (j *jepsen) end(err error) error {
-	if errors.Is(err, io.EOF) || errors.Is(err, ErrCut) && j.out.acceptCut {
+	if errors.Is(err, io.EOF) || errors.Is(err, ErrTruncated) && j.out.allowTruncated {
 		for session := range j.out.sessions {
 			if j.pending[session] != nil {
 				j.abandon(session)

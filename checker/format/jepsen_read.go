@@ -134,7 +134,7 @@ func (p *logParser) line(line []byte) error {
 	switch {
 	case isComment(line):
 		return nil
-	case p.in.unterminated && p.out.acceptCut:
+	case p.in.unterminated && p.out.allowTruncated:
 		return errUnterminated
 	case !ok && !p.table && !looksLikeEvent(line):
 		p.out.count("line", "of the log without an event ignored")

@@ -94,7 +94,7 @@ func mutate(random *rand.Rand, content string) string {
 }
 
 // checkMutant reads and checks a file. It returns the kind of result, and an error if that result is not allowed.
-func checkMutant(content string, acceptCut bool) (ending string, err error) {
+func checkMutant(content string, allowTruncated bool) (ending string, err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
 			err = fmt.Errorf("panic: %v\n%s", cause, debug.Stack())
@@ -102,7 +102,7 @@ func checkMutant(content string, acceptCut bool) (ending string, err error) {
 	}()
 	var said strings.Builder
 	_, eachErr := readEach(strings.NewReader(content))
-	h, r, err := readAll(content, acceptCut)
+	h, r, err := readAll(content, allowTruncated)
 	for _, err := range []error{eachErr, err} {
 		if placed := (*Error)(nil); err != nil && !errors.As(err, &placed) && !errors.Is(err, ErrEmpty) {
 			return "", fmt.Errorf("an error without a place: %w", err)
@@ -110,7 +110,7 @@ func checkMutant(content string, acceptCut bool) (ending string, err error) {
 		fmt.Fprintln(&said, err)
 	}
 	if ending = "located error"; err == nil {
-		fmt.Fprintln(&said, r.Remarks())
+		fmt.Fprintln(&said, r.Warnings())
 		report, err := checker.Judge(h, checker.Options{Limits: checker.Limits{Steps: 100_000}})
 		if ending = report.Status().String(); errors.Is(err, checker.ErrMalformed) {
 			ending = "malformed"

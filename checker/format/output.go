@@ -24,9 +24,9 @@ type output struct {
 	transactions int
 	exact        bool
 
-	acceptCut bool
-	cut       bool // something was left out because of acceptCut
-	remarks   []remark
+	allowTruncated bool
+	cut            bool // something was left out because of allowTruncated
+	remarks        []remark
 }
 
 // A remark is a warning for the user. If thing is set, the text is prefixed with count and thing.

@@ -119,7 +119,7 @@ func (p *plumeParser) abort(s *plumeSession, op checker.Operation) {
 
 // end ends the last transactions, also if the input is cut off.
 func (p *plumeParser) end(err error) error {
-	if errors.Is(err, io.EOF) && p.out.acceptCut && p.out.held > 0 {
+	if errors.Is(err, io.EOF) && p.out.allowTruncated && p.out.held > 0 {
 		err = atLine(p.in.line, errLast)
 	}
 	if !errors.Is(err, io.EOF) {

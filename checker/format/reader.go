@@ -124,11 +124,11 @@ func sizeOf(source io.Reader) int64 {
 // reader allocates only a few hundred more than that.
 func (r *Reader) Bound(operations int) { r.bound = operations }
 
-// AcceptCut makes the reader accept truncated input. It returns the complete records, with a remark instead of the
-// error that wraps ErrCut. It also drops records that may be incomplete, such as a last line without a newline.
-// ReadAll then also drops the reads of versions that were never written, since their writes may have been lost. Call
-// it before the first Next or ReadAll.
-func (r *Reader) AcceptCut() { r.out.acceptCut = true }
+// AllowTruncated makes the reader accept truncated input. It returns the complete records, with a warning instead of
+// the error that wraps ErrTruncated. It also drops records that may be incomplete, such as a last line without a
+// newline. ReadAll then also drops the reads of versions that were never written, since their writes may have been
+// lost. Call it before the first Next or ReadAll.
+func (r *Reader) AllowTruncated() { r.out.allowTruncated = true }
 
 // Format returns the format that is read. It is never Auto.
 func (r *Reader) Format() Format { return r.format }
@@ -198,7 +198,7 @@ func (r *Reader) readToEnd() {
 			f.finish(r.out.ops)
 		}
 		// Truncation between two records is detectable only in formats with an explicit end.
-		if r.out.cut || r.out.acceptCut && r.format != DBCop && r.format != DBCopJSON {
+		if r.out.cut || r.out.allowTruncated && r.format != DBCop && r.format != DBCopJSON {
 			r.out.dropOrphans()
 		}
 	}
@@ -241,9 +241,9 @@ func (r *Reader) Sessions() []string { return r.out.sessions }
 // Next.
 func (r *Reader) Exact() bool { return r.out.exact }
 
-// Remarks returns warnings about the input so far, one sentence each. They describe data that was dropped and
+// Warnings returns warnings about the input so far, one sentence each. They describe data that was dropped and
 // assumptions that were made, and should be shown to the user.
-func (r *Reader) Remarks() []string { return r.out.sentences() }
+func (r *Reader) Warnings() []string { return r.out.sentences() }
 
 // Close closes the files that Open opened.
 func (r *Reader) Close() error {

@@ -82,7 +82,7 @@ func TestBound(t *testing.T) {
 	}
 }
 
-// TestCut cuts a history that holds after each of its bytes. With AcceptCut the rest has to be read,
+// TestCut cuts a history that holds after each of its bytes. With AllowTruncated the rest has to be read,
 // to hold, and to consist of whole transactions of the original.
 func TestCut(t *testing.T) {
 	h, _, _ := readAll("0 begin\n0 write 1 12\n0 write 2 345\n0 commit\n0 read 3 67\n"+
@@ -107,10 +107,10 @@ func TestCut(t *testing.T) {
 			if v, err := checker.CheckCausal(cut); err != nil || !v.OK() {
 				t.Errorf("%s: the cut has made a violation: %v\n%s", f, err, content[:n])
 			}
-			// Without AcceptCut, a cut within a line never goes unmentioned.
+			// Without AllowTruncated, a cut within a line never goes unmentioned.
 			_, r, err := readAll(content[:n], false)
 			closed := strings.ContainsRune("\n)}]-=", rune(content[n-1])) && f != DBCop
-			if err == nil && !closed && !strings.Contains(fmt.Sprint(r.Remarks()), "truncated") {
+			if err == nil && !closed && !strings.Contains(fmt.Sprint(r.Warnings()), "truncated") {
 				t.Errorf("%s: nothing is said about\n%s", f, content[:n])
 			}
 		}
@@ -123,12 +123,12 @@ func TestCutStream(t *testing.T) {
 	for name, stream := range map[string]string{"gzip": gzipped(content), "zstd": zstded(content)} {
 		for _, n := range []int{len(stream) / 2, len(stream) - 1} {
 			_, _, err := readAll(stream[:n], false)
-			if !errors.Is(err, ErrCut) || !strings.Contains(err.Error(), "its "+name+" stream") {
+			if !errors.Is(err, ErrTruncated) || !strings.Contains(err.Error(), "its "+name+" stream") {
 				t.Errorf("%s: %v", name, err)
 			}
 			h, r, err := readAll(stream[:n], true)
-			if err != nil || len(h.Operations) < 5000 || len(h.Operations)%10 != 0 || len(r.Remarks()) != 1 {
-				t.Errorf("%s: %v, %d operations, %q", name, err, len(h.Operations), r.Remarks())
+			if err != nil || len(h.Operations) < 5000 || len(h.Operations)%10 != 0 || len(r.Warnings()) != 1 {
+				t.Errorf("%s: %v, %d operations, %q", name, err, len(h.Operations), r.Warnings())
 			}
 		}
 	}

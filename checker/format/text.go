@@ -47,7 +47,7 @@ func (p *textParser) step() error {
 	if isTextComment(line) {
 		return nil
 	}
-	if p.in.unterminated && p.out.acceptCut {
+	if p.in.unterminated && p.out.allowTruncated {
 		return atLine(p.in.line, errUnterminated)
 	}
 	if err := p.add(line); err != nil {
@@ -77,7 +77,7 @@ func (p *textParser) end(err error) error {
 // add takes a line.
 func (p *textParser) add(line string) (err error) {
 	if !utf8.ValidString(line) {
-		return errors.New("it is not UTF-8; save the file as UTF-8")
+		return errors.New("invalid UTF-8; save the file as UTF-8")
 	}
 	if strings.ContainsFunc(line, func(r rune) bool { return r != '\t' && unicode.IsControl(r) }) {
 		return fmt.Errorf("%.100q has a control character; remove it", line)
@@ -87,7 +87,7 @@ func (p *textParser) add(line string) (err error) {
 	}
 	if !hasVerb(p.row) {
 		return fmt.Errorf("the second word of %.100q is not read, write or delete; "+
-			"if this is a header or a remark, put # before it", line)
+			"if this is a header or a comment, start the line with #", line)
 	}
 	session := p.out.session([]byte(p.row[0]))
 	if kindNamed(p.row[1]) == 0 {
@@ -172,7 +172,7 @@ func parseTextOperation(op *checker.Operation, row []string, line string) error 
 	case len(row) < needed && op.Kind == checker.ReadList:
 		return fmt.Errorf("%.100q has no key or no list; write [] for an empty list", line)
 	case len(row) < needed:
-		return fmt.Errorf("%.100q lacks the key or the version; the version is - if a read found nothing", line)
+		return fmt.Errorf("%.100q is missing the key or the version; use - as the version if a read found nothing", line)
 	}
 	for _, detail := range row[needed:] {
 		switch {
@@ -183,18 +183,17 @@ func parseTextOperation(op *checker.Operation, row []string, line string) error 
 		case op.Kind == checker.Read && strings.HasPrefix(row[3], "["):
 			return fmt.Errorf("%.100q seems to read a list; write list instead of read", line)
 		case strings.Contains(detail, "="):
-			return fmt.Errorf("%.100q is none of %s=", detail, strings.Join(detailNames, "=, "))
+			return fmt.Errorf("%.100q does not start with one of %s=", detail, strings.Join(detailNames, "=, "))
 		case len(row) > needed+1:
-			return fmt.Errorf("%.100q has %s; write SESSION KIND KEY VERSION, and words with spaces in quotes",
+			return fmt.Errorf("%.100q has %s; write SESSION KIND KEY VERSION, and quote words that contain spaces",
 				line, words.Counted(len(row), "word"))
 		default:
-			return fmt.Errorf("%.100q follows the version, where only unknown may stand; "+
-				"put words with spaces in quotes", detail)
+			return fmt.Errorf("unexpected word %.100q after the version; quote words that contain spaces", detail)
 		}
 	}
 	op.Key = row[2]
 	if needed > 3 && strings.EqualFold(row[needed-1], "unknown") {
-		return fmt.Errorf("%.100q has unknown where the version should be; it comes after that", line)
+		return fmt.Errorf("%.100q has \"unknown\" in place of the version; put it after the version", line)
 	}
 	if err := setVersions(op, row[3:needed]); err != nil {
 		return err
@@ -213,7 +212,7 @@ func setVersions(op *checker.Operation, versions []string) error {
 	}
 	for _, version := range versions {
 		if version == "" {
-			return errors.New("the version is empty; it is - if a read found nothing")
+			return errors.New("the version is empty; use - if a read found nothing")
 		}
 		if version == "-" {
 			version = ""

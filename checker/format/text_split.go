@@ -114,7 +114,7 @@ func splitAtSpace(row []string, line string) ([]string, error) {
 			word = line[:len(line)-len(rest)]
 		} else if line[0] == '"' {
 			if word, rest, err = cutQuoted(line); err == nil && rest != "" && strings.TrimSpace(rest) == rest {
-				err = fmt.Errorf("%.100q is no word in quotes with a space behind it", line)
+				err = fmt.Errorf("%.100q is not a valid quoted word followed by a space", line)
 			}
 		} else if end := strings.IndexFunc(line, unicode.IsSpace); end >= 0 {
 			word, rest = line[:end], line[end:]

@@ -8,15 +8,15 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// These errors are returned only with AcceptCut, since a complete file may end in the same way.
+// These errors are returned only with AllowTruncated, since a complete file may end in the same way.
 var (
-	errUnterminated = fmt.Errorf("%w, or its last line has no newline", ErrCut)
-	errLast         = fmt.Errorf("%w, or the last transaction ends here", ErrCut)
+	errUnterminated = fmt.Errorf("%w, or its last line has no newline", ErrTruncated)
+	errLast         = fmt.Errorf("%w, or the last transaction ends here", ErrTruncated)
 )
 
-// tolerateTruncation turns a truncation error into a remark if AcceptCut was called, and reports whether it did.
+// tolerateTruncation turns a truncation error into a warning if AllowTruncated was called, and reports whether it did.
 func (o *output) tolerateTruncation(err error) bool {
-	if !o.acceptCut || !errors.Is(err, ErrCut) {
+	if !o.allowTruncated || !errors.Is(err, ErrTruncated) {
 		return false
 	}
 	o.cut = true

@@ -13,8 +13,8 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// ErrUnsayable is wrapped by the error for a history that a format cannot represent.
-var ErrUnsayable = errors.New("cannot represent")
+// ErrUnrepresentable is wrapped by the error for a history that a format cannot represent.
+var ErrUnrepresentable = errors.New("cannot represent")
 
 // Write writes a history. If the format cannot represent all of it, Write writes nothing and returns an error that
 // names the first unsupported feature; see Adapt.
@@ -117,16 +117,16 @@ func writable(f Format, h checker.History) (Format, [][]int, error) {
 				return f, nil, fmt.Errorf("%s: %w", place(h, i), err)
 			}
 			if what := unsupported(f, op, len(node) > 1); what != "" {
-				return f, nil, fmt.Errorf("the format %s %w %s, as in %s", f, ErrUnsayable, what, place(h, i))
+				return f, nil, fmt.Errorf("the format %s %w %s, as in %s", f, ErrUnrepresentable, what, place(h, i))
 			}
 		}
 	}
 	if i := movedToken(h, nodes); i >= 0 {
 		const what = "which of two overlapping transactions got a token first"
-		return f, nil, fmt.Errorf("the format %s %w %s, as in %s", f, ErrUnsayable, what, place(h, i))
+		return f, nil, fmt.Errorf("the format %s %w %s, as in %s", f, ErrUnrepresentable, what, place(h, i))
 	}
 	if a := newAdapter(f, h, false); a.run() {
-		return f, nil, fmt.Errorf("the format %s %w %s", f, ErrUnsayable, a.lost)
+		return f, nil, fmt.Errorf("the format %s %w %s", f, ErrUnrepresentable, a.lost)
 	}
 	return f, nodes, nil
 }

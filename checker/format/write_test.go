@@ -88,7 +88,7 @@ func TestRoundTrip(t *testing.T) {
 			h := randomHistory(rand.New(rand.NewPCG(seed, 1)), f)
 			before := brief(h)
 			adapted, remarks := Adapt(f, h)
-			if _, _, err := roundTrip(t, f, h); errors.Is(err, ErrUnsayable) != (len(remarks) > 0) ||
+			if _, _, err := roundTrip(t, f, h); errors.Is(err, ErrUnrepresentable) != (len(remarks) > 0) ||
 				brief(h) != before {
 				t.Fatalf("%s, seed %d: %v, but the remarks are %q", f, seed, err, remarks)
 			}
@@ -186,7 +186,7 @@ func TestUnsayable(t *testing.T) {
 	other, last := write, write
 	other.Session, other.Token, last.Token = 1, "t", "t"
 	h := checker.History{Operations: []checker.Operation{write, other, last}}
-	if err := Write(&strings.Builder{}, JSONLines, h); !errors.Is(err, ErrUnsayable) {
+	if err := Write(&strings.Builder{}, JSONLines, h); !errors.Is(err, ErrUnrepresentable) {
 		t.Errorf("the token has moved to another session: %v", err)
 	}
 }
@@ -230,7 +230,7 @@ func TestDirectories(t *testing.T) {
 		{files: map[string]string{"J1.log": `{"value": [["w", 1, 2, true]]}`,
 			"J2.log": `{"value": [["r", 1, 2, false]]}`},
 			want: "J1: write 1 2; J2: read 1 2"},
-		{files: map[string]string{"J1.log": ""}, want: "it has no operations"},
+		{files: map[string]string{"J1.log": ""}, want: "the history has no operations"},
 		{files: map[string]string{"history.bincode": bincode[:50]},
 			want: "history.bincode, byte 50: the input is truncated in the middle of a number"},
 		{files: map[string]string{"history.txt": "x", "history.edn": "{:type :ok :f :read :process 0}",
@@ -248,7 +248,7 @@ func TestDirectories(t *testing.T) {
 		r, err := Open(directory, Auto)
 		if err == nil {
 			if test.cut {
-				r.AcceptCut()
+				r.AllowTruncated()
 			}
 			h, err = r.ReadAll()
 			err = errors.Join(err, r.Close())

@@ -60,7 +60,7 @@ func (q *Request) GotList(elements []string, err error) ([]string, error) {
 	return elements, err
 }
 
-// Swapped ends a swap, which has found what it expected or not. It panics if the request is of
+// Swapped ends a swap; swapped is true if it found the expected value. It panics if the request is of
 // another kind.
 func (q *Request) Swapped(swapped bool, err error) (bool, error) {
 	q.expect(checker.Swap, "Swapped")

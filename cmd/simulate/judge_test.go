@@ -20,13 +20,13 @@ bob read photo -
 `
 	albumViolated = `causal consistency is violated: monotonic writes
 
-  session bob read photo = nothing, although it knew album=a1, which session alice wrote after photo=p1, and photo=p1 had been written before:
-    nothing  → photo=p1   every key holds nothing at first; session alice wrote photo=p1 (line 1)
+  session bob read photo = nothing, although it had seen album=a1, which session alice wrote after photo=p1, and photo=p1 had been written before:
+    nothing  → photo=p1   every key is initially absent; session alice wrote photo=p1 (line 1)
     photo=p1 → album=a1   session alice wrote photo=p1 (line 1) before it wrote album=a1 (line 2)
     album=a1 → bob        bob read it (line 3)
-    bob      → bob        it was answered with nothing: line 4
+    bob      → bob        the read returned nothing: line 4
 `
-	albumHolds = "\nwhat still holds: read your writes, monotonic reads and writes follow reads (--level all judges every level)\n"
+	albumHolds = "\nlevels that still hold: read your writes, monotonic reads and writes follow reads (--level all checks every level)\n"
 )
 
 // judge writes a history to a file and runs the judge command on it.
@@ -139,21 +139,21 @@ func TestJudgeStandardInput(t *testing.T) {
 func TestJudgeWrongly(t *testing.T) {
 	const first = "alice write photo p1\n"
 	for _, test := range []struct{ history, want string }{
-		{"", "it has no operations"},
-		{"# nothing\n,,,\n", "it has no operations"},
+		{"", "the history has no operations"},
+		{"# nothing\n,,,\n", "the history has no operations"},
 		{"PK\x03\x04 and so on", "it is packed by zip; unpack it"},
-		{first + "bob write caf\xe9 c1", "line 2: it is not UTF-8; save the file as UTF-8"},
+		{first + "bob write caf\xe9 c1", "line 2: invalid UTF-8; save the file as UTF-8"},
 		{first + "bob\x00 read photo p1", `line 2: "bob\x00 read photo p1" has a control character; remove it`},
-		{"Session,Kind,Key,Version\n" + first, `line 1: the second word of "Session,Kind,Key,Version" is not read, write or delete; if this is a header or a remark, put # before it`},
-		{first + "bob", `line 2: the second word of "bob" is not read, write or delete; if this is a header or a remark, put # before it`},
-		{first + "bob,read,photo,", `line 2: "bob,read,photo," lacks the key or the version; the version is - if a read found nothing`},
-		{first + "bob read photo unknown", `line 2: "bob read photo unknown" has unknown where the version should be; it comes after that`},
-		{first + "bob read my photo p1", `line 2: "p1" follows the version, where only unknown may stand; put words with spaces in quotes`},
-		{first + "bob read my new photo p1", `line 2: "bob read my new photo p1" has 6 words; write SESSION KIND KEY VERSION, and words with spaces in quotes`},
+		{"Session,Kind,Key,Version\n" + first, `line 1: the second word of "Session,Kind,Key,Version" is not read, write or delete; if this is a header or a comment, start the line with #`},
+		{first + "bob", `line 2: the second word of "bob" is not read, write or delete; if this is a header or a comment, start the line with #`},
+		{first + "bob,read,photo,", `line 2: "bob,read,photo," is missing the key or the version; use - as the version if a read found nothing`},
+		{first + "bob read photo unknown", `line 2: "bob read photo unknown" has "unknown" in place of the version; put it after the version`},
+		{first + "bob read my photo p1", `line 2: unexpected word "p1" after the version; quote words that contain spaces`},
+		{first + "bob read my new photo p1", `line 2: "bob read my new photo p1" has 6 words; write SESSION KIND KEY VERSION, and quote words that contain spaces`},
 		{first + `bob read "photo p1`, `line 2: the quotes in "\"photo p1" are not closed`},
-		{first + `bob read "my"photo p1`, `line 2: "\"my\"photo p1" is no word in quotes with a space behind it`},
+		{first + `bob read "my"photo p1`, `line 2: "\"my\"photo p1" is not a valid quoted word followed by a space`},
 		{first + `bob,read,"photo,p1`, `line 2: "bob,read,\"photo,p1": extraneous or missing " in quoted-field`},
-		{first + `bob read photo ""`, `line 2: the version is empty; it is - if a read found nothing`},
+		{first + `bob read photo ""`, `line 2: the version is empty; use - if a read found nothing`},
 	} {
 		output, code := judge(t, test.history)
 		if code != command.ExitUsage || !strings.Contains(output, "history.txt: ") || !strings.Contains(output, ": "+test.want+"\n") {
@@ -161,7 +161,7 @@ func TestJudgeWrongly(t *testing.T) {
 		}
 	}
 	for _, test := range []struct{ args, want string }{
-		{"", "which history? name its file, or - for the standard input"},
+		{"", "no history given; pass a file name, or - for standard input"},
 		{"nothing.txt", "nothing.txt: no such file or directory"},
 	} {
 		output, code := simulate(t, append([]string{"judge"}, strings.Fields(test.args)...)...)

@@ -59,7 +59,7 @@ func NewJudge(exit Exit) *cobra.Command {
 		Long:  fmt.Sprintf(judgeHelp, listed("Formats:", formatNames()), listed("Levels: ", levelNames())),
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return errors.New("which history? name its file, or - for the standard input")
+				return errors.New("no history given; pass a file name, or - for standard input")
 			}
 			return nil
 		},

@@ -254,14 +254,14 @@ func stillHolds(weaker checker.Report) string {
 	text := "no weaker level holds"
 	undecided := levelsWith(weaker, checker.Undecided, checker.Level.String)
 	if holding := levelsWith(weaker, checker.Holds, checker.Level.String); len(holding) > 0 {
-		text = "what still holds: " + words.List(holding)
+		text = "levels that still hold: " + words.List(holding)
 	} else if len(undecided) > 0 {
 		text = "no weaker level is known to hold"
 	}
 	if len(undecided) > 0 {
 		text += "; undecided: " + words.List(undecided)
 	}
-	return text + " (--level all judges every level)"
+	return text + " (--level all checks every level)"
 }
 
 // levelsWith names the levels that have a status.

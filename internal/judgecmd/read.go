@@ -80,7 +80,7 @@ func (s *source) open(path string, stdin io.Reader) (in *input, err error) {
 		return nil, withoutPath(err)
 	}
 	if s.cut {
-		in.AcceptCut()
+		in.AllowTruncated()
 	}
 	return in, nil
 }
@@ -112,7 +112,7 @@ func (s *source) load(path string, stdin io.Reader) (l loaded, err error) {
 		}
 		in.Bound(int(max(1, min(most, math.MaxInt32))))
 		l.history, err = in.ReadAll()
-		l.format, l.remarks = in.Format(), in.Remarks()
+		l.format, l.remarks = in.Format(), in.Warnings()
 		if err == nil && s.memory.available() < 0 {
 			err = errMemory
 		}
@@ -120,7 +120,7 @@ func (s *source) load(path string, stdin io.Reader) (l loaded, err error) {
 	switch {
 	case errors.Is(err, errMemory), errors.Is(err, format.ErrTooMany):
 		return loaded{format: l.format}, fmt.Errorf("%w %s; raise it", errMemory, s.memory.text)
-	case errors.Is(err, format.ErrCut) && !s.cut:
+	case errors.Is(err, format.ErrTruncated) && !s.cut:
 		return loaded{}, fmt.Errorf("%w; use --cut to read the complete records", err)
 	case err != nil:
 		return loaded{}, err

@@ -231,7 +231,7 @@ func (f *streamReader) read(j *judgeCommand, in *input) error {
 		}
 		over := f.done || err != nil || f.settled(j)
 		if over && !f.done {
-			f.result.remarks = in.Remarks()
+			f.result.remarks = in.Warnings()
 		}
 		f.mu.Unlock()
 		if over {

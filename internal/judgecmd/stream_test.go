@@ -37,7 +37,7 @@ func TestStreamOfFiles(t *testing.T) {
 		"repeated":               {"so far", "line 60002 retracts", "undecided", "exit code 3"},
 		"invented":               {"thin air", "line 201", "exit code 1"},
 		"broken":                 {"line 20001", "exit code 2"},
-		"short":                  {"read your writes", "what still holds", "exit code 1"},
+		"short":                  {"read your writes", "levels that still hold", "exit code 1"},
 		"good short":             {"1 holding, 1 violated", "exit code 1"},
 		"short --cut":            {"remove --stream", "exit code 2"},
 		"short --attempts 2":     {"remove --stream", "exit code 2"},
@@ -120,7 +120,7 @@ func TestStreamOfASlowPipeEndsAsTheFileDoes(t *testing.T) {
 	}{
 		"deletion":   {"a write x 1\na read x -\n", "c delete x\n", "line 3 retracts", ExitHolds},
 		"repetition": {"a write x 1\na write x 2\na read x 1\n", "b write x 1\n", "line 4 retracts", ExitHolds},
-		"neither":    {"a write x 1\na read x -\n", "c delete y\n", "what still holds", ExitViolated},
+		"neither":    {"a write x 1\na read x -\n", "c delete y\n", "levels that still hold", ExitViolated},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -31,7 +31,7 @@ func TestRandomHasEveryFeature(t *testing.T) {
 	}
 }
 
-// Level.Implies has to be true, and to say all that is true.
+// Level.Implies must be sound and complete.
 func TestRandomTellsLevelsApart(t *testing.T) {
 	rng := rand.New(rand.NewPCG(2, 49))
 	apart := make(map[[2]checker.Level]int)
