@@ -94,7 +94,7 @@ func (p *idempotentWriter) post(path, body string) error {
 	if !errors.Is(err, errUnknown) {
 		return err
 	}
-	_, err = pollUntil(time.Minute, "the outcome of a write with an id is unknown", func() (bool, error) {
+	_, err = pollUntil(time.Minute, "a write with an idempotency key has an unknown outcome", func() (bool, error) {
 		err := p.do(p.request)
 		if p.status == http.StatusServiceUnavailable {
 			return false, nil

@@ -53,7 +53,7 @@ func TestAdditionsAreExact(t *testing.T) {
 }
 
 func TestTransfersMustBeMade(t *testing.T) {
-	for made, want := range map[int]string{2: "", 1: "the answered transfers leave", 0: "the answered transfers leave"} {
+	for made, want := range map[int]string{2: "", 1: "the acknowledged transfers leave", 0: "the acknowledged transfers leave"} {
 		balances := map[string]int{"a": openingBalance, "b": openingBalance}
 		var mu sync.Mutex
 		e, address := serve(t, func(w http.ResponseWriter, r *http.Request) {

@@ -27,8 +27,8 @@ type counter interface {
 
 // Errors that do not abort a round. Such requests do not count towards throughput.
 var (
-	errUnavailable = errors.New("nothing was written")
-	errUnknown     = errors.New("the write may have been made")
+	errUnavailable = errors.New("the write was not applied")
+	errUnknown     = errors.New("the write may have been applied")
 )
 
 func (c casBench) setup(e *system) (roundFunc, error) {
@@ -88,7 +88,7 @@ func (c casBench) newRound(counters []counter, settle func() error) (roundFunc, 
 		})
 	}
 	return func(length time.Duration) (outcome, error) {
-		refused, unknown, stale := make([]int, c.clients), make([]int, c.clients), make([]bool, c.clients)
+		rejected, unknown, stale := make([]int, c.clients), make([]int, c.clients), make([]bool, c.clients)
 		timely, end := tally{make([]int, c.clients), length}, time.Now().Add(length)
 		t, err := repeat(c.clients, length, func(i, _ int) (success bool, err error) {
 			if stale[i] {
@@ -106,7 +106,7 @@ func (c casBench) newRound(counters []counter, settle func() error) (roundFunc, 
 			} else if !errors.Is(err, errUnavailable) {
 				return success, err
 			}
-			refused[i]++
+			rejected[i]++
 			return false, nil
 		})
 		if err != nil {
@@ -117,7 +117,7 @@ func (c casBench) newRound(counters []counter, settle func() error) (roundFunc, 
 		for i, n := range t.successes {
 			least[i%c.keys] += n
 			most[i%c.keys] += n + unknown[i]
-			out.rejected += refused[i]
+			out.rejected += rejected[i]
 		}
 		return out, verify()
 	}, verify()
@@ -133,7 +133,7 @@ type storeCounter struct {
 
 // create retries on 503, because a node that has just started rejects conditional writes.
 func (c *storeCounter) create() error {
-	_, err := pollUntil(startTimeout, "the store takes no conditional write", func() (bool, error) {
+	_, err := pollUntil(startTimeout, "the cluster does not accept conditional writes", func() (bool, error) {
 		err := c.do(rawRequest("PUT", c.path, "If-None-Match: *\r\n", `{"value":0}`))
 		if c.status == http.StatusServiceUnavailable {
 			return false, nil
@@ -159,14 +159,14 @@ func (c *storeCounter) learn() (err error) {
 	_, rest, _ := bytes.Cut(c.body, []byte(`"value":`))
 	digits := rest[:max(0, bytes.IndexAny(rest, ",}"))]
 	if c.known, err = strconv.Atoi(string(digits)); err != nil {
-		return fmt.Errorf("no number in the answer %s", c.body)
+		return fmt.Errorf("no number in the response %s", c.body)
 	}
 	return nil
 }
 
 func (c *storeCounter) increment() (bool, error) {
 	if len(c.tag) == 0 {
-		return false, fmt.Errorf("no ETag with the answer %s", c.body)
+		return false, fmt.Errorf("no ETag in the response %s", c.body)
 	}
 	body := `{"value":` + strconv.Itoa(c.known+1) + `}`
 	c.request = fmt.Appendf(c.request[:0], "PUT %s HTTP/1.1\r\nHost: n\r\nIf-Match: %s\r\nContent-Length: %d\r\n\r\n%s", c.path, c.tag, len(body), body)

@@ -157,7 +157,7 @@ func (s *cluster) end(i int, signal os.Signal) error {
 // wait blocks until all addresses serve requests.
 func (s *cluster) wait(addresses ...string) error {
 	for _, address := range addresses {
-		if _, err := pollUntil(startTimeout, address+" does not serve", func() (bool, error) {
+		if _, err := pollUntil(startTimeout, address+" is not serving", func() (bool, error) {
 			status, _, err := s.do(http.MethodGet, address, keysPath+"x", "")
 			return err == nil && status < http.StatusInternalServerError, s.ctx.Err()
 		}); err != nil {

@@ -54,9 +54,9 @@ func measureDeletions(o options, s *cluster, clients []*client, w io.Writer) err
 	if err = errors.Join(err, heapErr); err != nil {
 		return err
 	}
-	fmt.Fprintf(w, "%d processes on %d processors, %d keys, and as many more that were written and deleted\n", deletionsNodes, runtime.NumCPU(), o.keys)
-	fmt.Fprintf(w, "no tombstone is left %.1f s after the last deletion (%d are; bar %v)\n", took.Seconds(), left, maxUntilForgotten)
-	fmt.Fprintf(w, "live heap of a node: %.0f MiB before, %.0f MiB then, %.0f MiB in the end, %.2f times that before (bar %.2f)\n",
+	fmt.Fprintf(w, "%d processes on %d CPUs, %d keys, and as many more that were written and deleted\n", deletionsNodes, runtime.NumCPU(), o.keys)
+	fmt.Fprintf(w, "tombstone collection took %.1f s after the last deletion (%d tombstones left; target %v)\n", took.Seconds(), left, maxUntilForgotten)
+	fmt.Fprintf(w, "live heap of a node: %.0f MiB before, %.0f MiB after the deletions, %.0f MiB after collection, %.2f times the initial size (target %.2f)\n",
 		before/mebibyte, full/mebibyte, after/mebibyte, after/before, maxHeapAfter)
 	return missedIf(left > 0 || took > maxUntilForgotten || after > maxHeapAfter*before)
 }
@@ -91,5 +91,5 @@ func numberAfter(prefix string, text []byte) (float64, error) {
 			return strconv.ParseFloat(strings.TrimSpace(value), 64)
 		}
 	}
-	return 0, fmt.Errorf("no line of the answer begins with %q", prefix)
+	return 0, fmt.Errorf("no line of the response begins with %q", prefix)
 }

@@ -43,7 +43,7 @@
 //	listing.go, deletions.go    read latency while all keys are listed; tombstone collection
 //	pair.go                     comparing two clusters that differ in one of the following:
 //	secured.go, recording.go    TLS and authentication; recording
-//	watchers.go, earlier.go     thousands of watchers; an earlier release
+//	watchers.go, release.go     thousands of watchers; an earlier release
 //	soak.go, soaksession.go     the soak test, a long run in which every response is checked
 //	soakfaults.go               its fault injection
 //	soakmetrics.go              its check for resource growth; soakcharts.go renders the charts

@@ -53,6 +53,6 @@ func measureSync(dir string, w io.Writer) (err error) {
 		took = append(took, time.Since(begin))
 	}
 	slices.Sort(took)
-	fmt.Fprintf(w, "one fdatasync where the data is: median %s, 99 %% %s\n", ms(took.quantile(0.5)), ms(took.quantile(0.99)))
+	fmt.Fprintf(w, "fdatasync latency in the data directory: median %s, p99 %s\n", ms(took.quantile(0.5)), ms(took.quantile(0.99)))
 	return nil
 }

@@ -33,7 +33,7 @@ func (e *system) startEtcd() (members []etcd, err error) {
 		}
 	}
 	for _, address := range clients {
-		if _, err := pollUntil(startTimeout, "etcd does not listen", func() (bool, error) {
+		if _, err := pollUntil(startTimeout, "etcd is not listening", func() (bool, error) {
 			c, err := e.connect(address)
 			if err == nil {
 				members = append(members, etcd{newChannel(c.conn)})
@@ -139,7 +139,7 @@ func watchEtcd(e *system) (watchPair, error) {
 	create := message{}.withBytes(1, []byte(watchedPrefix)).withBytes(2, []byte(watchedPrefix+"\xff")) // key, range_end
 	stream := members[1].open("/etcdserverpb.Watch/Watch", message{}.withBytes(1, create), false)
 	if first, err := stream.receive(time.After(requestTimeout)); first.number(3) != 1 { // created
-		return watchPair{}, errors.Join(errors.New("etcd has created no watch"), err)
+		return watchPair{}, errors.Join(errors.New("etcd did not create the watch"), err)
 	}
 	return watchPair{
 		write: func(key string) error { return members[0].put(key, plainValue) },

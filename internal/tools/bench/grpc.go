@@ -202,11 +202,11 @@ func (s *stream) receive(limit <-chan time.Time) (message, error) {
 	select {
 	case m, ok := <-s.messages:
 		if !ok {
-			return nil, errors.New("the call has failed")
+			return nil, errors.New("the call failed")
 		}
 		return m, nil
 	case <-limit:
-		return nil, errors.New("no answer")
+		return nil, errors.New("no response")
 	}
 }
 

@@ -60,19 +60,19 @@ const (
 )
 
 // each sends one request per key; client i handles the keys that equal i modulo the number of clients. It calls
-// answered with every response or error, and stops if answered returns an error.
-func (k *keyspace) each(clients []*client, request func(key int) []byte, answered func(key int, c *client, err error) error) error {
+// handle with every response or error, and stops if handle returns an error.
+func (k *keyspace) each(clients []*client, request func(key int) []byte, handle func(key int, c *client, err error) error) error {
 	return parallel(len(clients), func(i int) (err error) {
 		for first := i; first < len(k.writes) && err == nil; first += pipelined * len(clients) {
 			last := min(len(k.writes), first+pipelined*len(clients))
-			err = k.batch(clients[i], first, last, len(clients), request, answered)
+			err = k.batch(clients[i], first, last, len(clients), request, handle)
 		}
 		return err
 	})
 }
 
 // batch pipelines the requests for every step-th key in [first, last).
-func (k *keyspace) batch(c *client, first, last, step int, request func(key int) []byte, answered func(key int, c *client, err error) error) error {
+func (k *keyspace) batch(c *client, first, last, step int, request func(key int) []byte, handle func(key int, c *client, err error) error) error {
 	var requests []byte
 	for key := first; key < last; key += step {
 		requests = append(requests, request(key)...)
@@ -86,7 +86,7 @@ func (k *keyspace) batch(c *client, first, last, step int, request func(key int)
 	for key := first; key < last; key += step {
 		err := c.read()
 		k.recordShard(key, c.body)
-		if err := answered(key, c, err); err != nil {
+		if err := handle(key, c, err); err != nil {
 			return err
 		}
 	}

@@ -52,9 +52,9 @@ func measureListings(o options, s *cluster, keys *keyspace, clients []*client, w
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(w, "%d processes on %d processors, %d keys, %d requests/s from %d sessions, one in five writes; all keys are listed %d times, in turns of %v with rest\n",
+	fmt.Fprintf(w, "%d processes on %d CPUs, %d keys, %d requests/s from %d sessions, 20 %% writes; all keys are listed %d times, alternating with pauses of %v\n",
 		listingNodes, runtime.NumCPU(), o.keys, o.rate, keyClients, o.rounds, o.roundTime)
-	fmt.Fprintf(w, "memory of a node: loaded %v; listed %v\n\n", before, s.memory())
+	fmt.Fprintf(w, "memory of a node: after loading %v; after listing %v\n\n", before, s.memory())
 	return reportListings(w, samples, spans)
 }
 
@@ -69,7 +69,7 @@ func (s *cluster) listWithPauses(o options, now func() time.Duration, w io.Write
 	}
 	err = s.list(o.keys, func(last bool) {
 		if first {
-			fmt.Fprintf(w, "the first page came after %v\n", now()-begin)
+			fmt.Fprintf(w, "the first page arrived after %v\n", now()-begin)
 			first = false
 		}
 		if last || now()-began >= o.roundTime {
@@ -83,9 +83,9 @@ func (s *cluster) listWithPauses(o options, now func() time.Duration, w io.Write
 
 func reportListings(w io.Writer, samples []sample, spans []span) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "\ttime\tprocessors that the nodes used\tGET\tmedian\t99 %\t99.9 %\tworst\t99 % of the median turn")
+	fmt.Fprintln(table, "\ttime\tCPUs used by nodes\tGET\tmedian\tp99\tp99.9\tmax\tp99, median of rounds")
 	var slow [2]float64 // medians over rounds, which one stall of the machine does not affect
-	for i, name := range []string{"nobody lists", "keys are listed"} {
+	for i, name := range []string{"without listing", "during listing"} {
 		var took, cpu time.Duration
 		var all latencies
 		var turns []float64
@@ -104,7 +104,7 @@ func reportListings(w io.Writer, samples []sample, spans []span) error {
 		return err
 	}
 	slower := slow[1] / max(slow[0], 1)
-	fmt.Fprintf(w, "\n99th percentile of GET during a listing: %.2f times that without (bar %.1f)\n", slower, maxSlowerListed)
+	fmt.Fprintf(w, "\n99th percentile of GET during a listing: %.2f times that without a listing (target %.1f)\n", slower, maxSlowerListed)
 	return missedIf(slower > maxSlowerListed)
 }
 
@@ -121,7 +121,7 @@ func (s *cluster) list(keys int, between func(last bool)) error {
 		}
 		for _, key := range page.Keys {
 			if key <= last {
-				return fmt.Errorf("%s comes after %s", key, last)
+				return fmt.Errorf("the listing is out of order: %s comes after %s", key, last)
 			}
 			last = key
 		}
@@ -129,7 +129,7 @@ func (s *cluster) list(keys int, between func(last bool)) error {
 		next = page.Next
 	}
 	if found != keys {
-		return fmt.Errorf("%d keys are listed of %d", found, keys)
+		return fmt.Errorf("the listing has %d keys, want %d", found, keys)
 	}
 	return nil
 }

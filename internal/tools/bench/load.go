@@ -103,7 +103,7 @@ func (c *client) read() error {
 	if c.status = status; status/100 == 2 {
 		return nil
 	}
-	return statusError("answer " + strconv.Itoa(status) + ": " + string(bytes.TrimSpace(c.body)))
+	return statusError("response " + strconv.Itoa(status) + ": " + string(bytes.TrimSpace(c.body)))
 }
 
 // statusError is an unsuccessful response.
@@ -155,7 +155,7 @@ func (l *load) count(requests [][]byte, turn time.Duration) (tally, error) {
 		c, next := l.clients[i], i*len(requests)/len(l.clients)+n
 		err := c.exchange(requests[next%len(requests)])
 		if err == nil && !bytes.Contains(c.body, l.want) {
-			err = fmt.Errorf("the answer %q lacks %s", c.body, l.want)
+			err = fmt.Errorf("the response %q does not contain %s", c.body, l.want)
 		}
 		return true, err
 	})

@@ -54,7 +54,7 @@ const (
 )
 
 // errMissed is returned by a benchmark that missed a target.
-var errMissed = errors.New("a bar is missed")
+var errMissed = errors.New("a target was missed")
 
 func missedIf(missed bool) error {
 	if missed {
@@ -65,25 +65,25 @@ func missedIf(missed bool) error {
 
 // choose declares the flags of the named benchmark and returns its function, or nil if there is none.
 func (o *options) choose(name string, flags *flag.FlagSet) func(options, io.Writer) error {
-	keys := func() { flags.IntVar(&o.keys, "keys", 1_000_000, "keys in the store") }
-	rate := func(usual int) { flags.IntVar(&o.rate, "rate", usual, "requests in a second") }
+	keys := func() { flags.IntVar(&o.keys, "keys", 1_000_000, "number of keys in the cluster") }
+	rate := func(usual int) { flags.IntVar(&o.rate, "rate", usual, "requests per second") }
 	switch name {
 	case tableCommand:
 		o.roundFlags(flags, 5)
 		o.baseFlag(flags, lastRelease())
-		flags.IntVar(&o.keys, "keys", 200_000, "keys whose memory is measured; GET and PUT use 1,000 of them at most")
-		flags.BoolVar(&o.rivals, "rivals", true, "measure etcd and Redis, too")
+		flags.IntVar(&o.keys, "keys", 200_000, "number of keys for the memory row; GET and PUT use at most 1,000")
+		flags.BoolVar(&o.rivals, "rivals", true, "also measure etcd and Redis")
 		return printTable
 	case "":
 		o.loadFlags(flags)
-		flags.BoolVar(&o.durable, "durable", false, "have the nodes keep their data on disk, in the directory for temporary files")
-		flags.StringVar(&o.only, "only", "", "measure just the workload of this name")
+		flags.BoolVar(&o.durable, "durable", false, "store the nodes' data on disk, in a temporary directory")
+		flags.StringVar(&o.only, "only", "", "measure only the workload with this name")
 		return benchCeiling
 	case "durable":
 		o.durable = true
 		o.roundFlags(flags, 7)
-		flags.IntVar(&o.rate, "rate", 1000, "requests in a second while reads are measured; half of them write. More than the processors are good for measures only who waits for one")
-		flags.DurationVar(&o.period, "period", 2*time.Second, "time of each measurement of reads")
+		flags.IntVar(&o.rate, "rate", 1000, "requests per second while read latency is measured, half of them writes; a rate that saturates the CPUs measures only queueing")
+		flags.DurationVar(&o.period, "period", 2*time.Second, "duration of each measurement of read latency")
 		return benchDurable
 	case "restart":
 		o.durable = true
@@ -92,13 +92,13 @@ func (o *options) choose(name string, flags *flag.FlagSet) func(options, io.Writ
 	case "reshard":
 		keys()
 		rate(5000)
-		flags.DurationVar(&o.period, "period", 10*time.Second, "time of the measurements before and after")
+		flags.DurationVar(&o.period, "period", 10*time.Second, "duration of the measurements before and after the reshard")
 		return benchReshard
 	case "listing":
 		keys()
 		rate(1000)
-		flags.IntVar(&o.rounds, "rounds", 2, "listings")
-		flags.DurationVar(&o.roundTime, "turn", time.Second, "for how long keys are listed before a rest as long")
+		flags.IntVar(&o.rounds, "rounds", 2, "number of listings")
+		flags.DurationVar(&o.roundTime, "turn", time.Second, "duration of each period of listing, and of the pause after it")
 		return benchListing
 	case "deletions":
 		o.heap = true
@@ -112,38 +112,38 @@ func (o *options) choose(name string, flags *flag.FlagSet) func(options, io.Writ
 		return benchSecured
 	case "watchers":
 		o.loadFlags(flags)
-		flags.IntVar(&o.keys, "watchers", 10_000, "clients that watch")
+		flags.IntVar(&o.keys, "watchers", 10_000, "number of watchers")
 		return benchWatchers
 	case "earlier":
 		o.loadFlags(flags)
 		o.baseFlag(flags, lastRelease())
 		return benchEarlier
 	case "simulator":
-		flags.IntVar(&o.rounds, "rounds", 7, "rounds; the median counts")
+		flags.IntVar(&o.rounds, "rounds", 7, "number of rounds; the median is reported")
 		o.baseFlag(flags, "")
 		return benchSimulator
 	case "soak":
 		o.durable = true
 		rate(300)
-		flags.DurationVar(&o.period, "for", 10*time.Minute, "how long")
-		flags.StringVar(&o.picture, "picture", "soak.html", "file of the picture")
+		flags.DurationVar(&o.period, "for", 10*time.Minute, "duration of the test")
+		flags.StringVar(&o.picture, "picture", "soak.html", "output file for the charts")
 		return benchSoak
 	}
 	return nil
 }
 
 func (o *options) roundFlags(flags *flag.FlagSet, rounds int) {
-	flags.IntVar(&o.rounds, "rounds", rounds, "rounds; the median counts")
-	flags.DurationVar(&o.roundTime, "turn", 700*time.Millisecond, "time of each measurement")
+	flags.IntVar(&o.rounds, "rounds", rounds, "number of rounds; the median is reported")
+	flags.DurationVar(&o.roundTime, "turn", 700*time.Millisecond, "duration of each round")
 }
 
 func (o *options) loadFlags(flags *flag.FlagSet) {
 	o.roundFlags(flags, 7)
-	flags.IntVar(&o.connections, "connections", defaultClients, "connections at a time")
+	flags.IntVar(&o.connections, "connections", defaultClients, "number of concurrent connections")
 }
 
 func (o *options) baseFlag(flags *flag.FlagSet, base string) {
-	flags.StringVar(&o.base, "base", base, "the earlier release or commit")
+	flags.StringVar(&o.base, "base", base, "release or commit to compare with")
 }
 
 func lastRelease() string {
@@ -161,12 +161,12 @@ func main() {
 	}
 	var o options
 	flags := flag.NewFlagSet("bench", flag.ExitOnError)
-	flags.StringVar(&o.kvnode, "kvnode", "", "kvnode program to measure (default: build it)")
-	flags.BoolVar(&o.strict, "strict", false, "exit with 1 when a bar is missed, too")
+	flags.StringVar(&o.kvnode, "kvnode", "", "kvnode binary to measure (default: build it)")
+	flags.BoolVar(&o.strict, "strict", false, "exit with status 1 if a target is missed")
 	flags.StringVar(&o.profile, "profile", "", "write CPU profiles of the first node to this directory")
 	measured := o.choose(name, flags)
 	if measured == nil {
-		exit(fmt.Errorf("there is no measurement %q; make bench WHAT=help lists them", name))
+		exit(fmt.Errorf("unknown benchmark %q; make bench WHAT=help lists them", name))
 	}
 	for _ = flags.Parse(args); flags.NArg() > 0; _ = flags.Parse(flags.Args()[1:]) { // Parse exits on error
 		o.rows = append(o.rows, flags.Arg(0))

@@ -16,7 +16,7 @@ import (
 
 // markdown prints the table, and reports whether any goal was missed or could not be checked.
 func (t *table) markdown(w io.Writer, all []measuredRow) (missed bool) {
-	fmt.Fprintf(w, "| work | this tree | %s | etcd | Redis | goal | result |\n|---|---|---|---|---|---|---|\n", t.title(colBase))
+	fmt.Fprintf(w, "| workload | this tree | %s | etcd | Redis | goal | result |\n|---|---|---|---|---|---|---|\n", t.title(colBase))
 	for _, m := range all {
 		for i, l := range m.lines {
 			texts := []string{l.work}
@@ -87,7 +87,7 @@ func (t *table) showGoal(l line) string {
 	case g == goal{}:
 		return "–"
 	case g.never:
-		return fmt.Sprintf("> %g in each turn", g.bound)
+		return fmt.Sprintf("> %g in each round", g.bound)
 	case g.of == colCeiling:
 		return fmt.Sprintf("≥ %.2f of the ceiling", g.bound)
 	case g.of != colNone:
@@ -144,9 +144,9 @@ func (t *table) footnotes(w io.Writer, all []measuredRow, took time.Duration) {
 	fmt.Fprintf(w, "\nMeasured in %.0f s on %d cores of %s (%s/%s), which servers and clients share.\n",
 		took.Seconds(), runtime.NumCPU(), processor(), runtime.GOOS, runtime.GOARCH)
 	fmt.Fprintf(w, "Versions: %s.\n", strings.Join(t.versions(all), ", "))
-	fmt.Fprintf(w, "A figure is the median of %d turns of %v, or of %d longer ones; ± is half their range.\n", t.rounds, t.roundTime, (t.rounds+1)/2)
+	fmt.Fprintf(w, "Each result is the median of %d rounds of %v, or of %d longer ones; ± is half their range.\n", t.rounds, t.roundTime, (t.rounds+1)/2)
 	if slices.ContainsFunc(all, func(m measuredRow) bool { return m.pace == paceSingle }) {
-		fmt.Fprintln(w, "A figure without ± is of one turn.")
+		fmt.Fprintln(w, "A result without ± comes from a single round.")
 	}
 	var ceilings []string
 	for _, m := range all {
@@ -155,7 +155,7 @@ func (t *table) footnotes(w io.Writer, all []measuredRow, took time.Duration) {
 		}
 	}
 	if ceilings != nil {
-		fmt.Fprintf(w, "The ceiling, a constant handler of net/http, answered %s.\n", strings.Join(ceilings, ", "))
+		fmt.Fprintf(w, "The ceiling, a net/http handler that returns a constant, served %s.\n", strings.Join(ceilings, ", "))
 	}
 	for col := colTree; col < numColumns; col++ {
 		missing := false
@@ -163,7 +163,7 @@ func (t *table) footnotes(w io.Writer, all []measuredRow, took time.Duration) {
 			if c := m.cells[col]; c != nil {
 				missing = missing || c.missing
 				if n := c.rejected(); n > 0 {
-					fmt.Fprintf(w, "Not counted: %d requests that %s refused (%s).\n", n, t.title(col), m.name)
+					fmt.Fprintf(w, "Not counted: %d requests that %s rejected (%s).\n", n, t.title(col), m.name)
 				}
 			}
 		}

@@ -94,7 +94,7 @@ func (s *cluster) profile(o options, name string, round int) (done func()) {
 	}()
 	return func() {
 		if err := <-ended; err != nil {
-			fmt.Fprintln(os.Stderr, "bench: no profile:", err)
+			fmt.Fprintln(os.Stderr, "bench: cannot write the profile:", err)
 		}
 	}
 }

@@ -10,12 +10,13 @@ import (
 
 const (
 	memberTimeout = time.Minute
-	maxReturn     = 10 * time.Second // target for recovery from data loss, with 100,000 keys
+	maxRecovery   = 10 * time.Second // target for recovery from data loss, with recoveryKeys in the shard
+	recoveryKeys  = 100_000
 	memberShard   = "1"
 )
 
 // measureMembers measures how long a new node takes to join the cluster, to join a shard, and to recover from data
-// loss.
+// loss. It returns errMissed if the recovery is too slow.
 func measureMembers(s *cluster, keys int, w io.Writer) error {
 	addresses, err := freeAddresses(1)
 	if err != nil {
@@ -43,22 +44,28 @@ func measureMembers(s *cluster, keys int, w io.Writer) error {
 	if s.nodes[i], err = s.startNode(i); err != nil {
 		return err
 	}
-	returned, err := pollUntil(memberTimeout, "the node has not returned to its shard", func() (bool, error) {
+	recovered, err := pollUntil(memberTimeout, "the node has not rejoined its shard", func() (bool, error) {
 		st, err := s.status(address)
 		return err == nil && st.serves(address), nil // errors are expected until it listens
 	})
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(w, "\none more node, %d keys in its shard: in the view after %.2f s; member of the shard after %.2f s; back without memory after %.2f s (bar %.0f s with 100,000)\n",
-		keys, joined.Seconds(), added.Seconds(), returned.Seconds(), maxReturn.Seconds())
+	target := recoveryTarget(keys)
+	fmt.Fprintf(w, "\nadding a node, %d keys in its shard: joined the view in %.2f s; joined the shard in %.2f s; recovered from data loss in %.2f s (target %.1f s)\n",
+		keys, joined.Seconds(), added.Seconds(), recovered.Seconds(), target.Seconds())
 	fmt.Fprintf(w, "memory of a node: %v\n", s.memory())
-	return nil
+	return missedIf(recovered > target)
+}
+
+// recoveryTarget returns the target for recovery from data loss. Beyond recoveryKeys, it grows with the shard's size.
+func recoveryTarget(keys int) time.Duration {
+	return maxRecovery / recoveryKeys * time.Duration(max(keys, recoveryKeys))
 }
 
 // awaitInView waits until the node at asked has address in its view.
 func (s *cluster) awaitInView(asked, address string) (time.Duration, error) {
-	return pollUntil(memberTimeout, "the new node is in no view", func() (bool, error) {
+	return pollUntil(memberTimeout, "the new node is not in the view", func() (bool, error) {
 		_, text, err := s.do(http.MethodGet, asked, "/key-value-store-view", "")
 		return bytes.Contains(text, []byte(address)), err
 	})

@@ -49,10 +49,10 @@ func (p *pair) compare(o options, w io.Writer) (missed bool, err error) {
 		}
 		defer p.clients[i].close()
 	}
-	fmt.Fprintf(w, "two stores of %d processes, one of which %s; %d connections to one node of each; %d rounds of %v, medians\n\n",
+	fmt.Fprintf(w, "two clusters of %d processes, one of which %s; %d connections to one node of each; %d rounds of %v, medians\n\n",
 		ceilingNodes, p.description, o.connections, o.rounds, o.roundTime)
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(table, "request\t%s\t%s\tshare\tbar\t\tCPU, %s\t%s\n", p.names[0], p.names[1], p.names[0], p.names[1])
+	fmt.Fprintf(table, "request\t%s\t%s\tratio\ttarget\t\tCPU, %s\t%s\n", p.names[0], p.names[1], p.names[0], p.names[1])
 	for k := range workloadsOf[0] {
 		slow, err := p.measure(o, table, workloadsOf[0][k], workloadsOf[1][k])
 		if err != nil {
@@ -79,7 +79,7 @@ func (p *pair) measure(o options, table io.Writer, requests ...workload) (missed
 			turn[i], err = p.clients[i].send(requests[i].requests, o.roundTime)
 			done()
 			if err != nil {
-				return false, fmt.Errorf("%s in round %d at the %s store: %w", requests[i].name, round, p.names[i], err)
+				return false, fmt.Errorf("%s in round %d at the %s cluster: %w", requests[i].name, round, p.names[i], err)
 			}
 			counts[i], used[i] = counts[i]+turn[i]*o.roundTime.Seconds(), used[i]+s.cpuTime()-before
 		}
@@ -87,12 +87,12 @@ func (p *pair) measure(o options, table io.Writer, requests ...workload) (missed
 			rates[0], rates[1] = append(rates[0], turn[0]), append(rates[1], turn[1])
 		}
 	}
-	bar := p.targets[0]
+	target := p.targets[0]
 	if requests[0].writes {
-		bar = p.targets[1]
+		target = p.targets[1]
 	}
 	share := medianRatio(rates[1], rates[0])
-	fmt.Fprintf(table, "%s\t%.0f\t%.0f\t%s\t%s\t%s\n", requests[0].name, median(rates[0]), median(rates[1]), formatWithTarget(share, bar),
+	fmt.Fprintf(table, "%s\t%.0f\t%.0f\t%s\t%s\t%s\n", requests[0].name, median(rates[0]), median(rates[1]), formatWithTarget(share, target),
 		perRequest(used[0], counts[0]), perRequest(used[1], counts[1]))
-	return share < bar, nil
+	return share < target, nil
 }

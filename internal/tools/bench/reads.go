@@ -57,8 +57,8 @@ func compareReads(o options, w io.Writer, sides ...*readSide) error {
 	}
 	memory, disk := sides[0].slow, sides[1].slow
 	slower := medianRatio(disk, memory)
-	fmt.Fprintf(w, "\nGET while %d PUTs come in a second, %d rounds of %v: 99 %% %.2f ms in memory, %.2f ms on disk, %.2f times (bar %.1f: %s)\n",
+	fmt.Fprintf(w, "\nGET latency during %d PUTs/s, %d rounds of %v: p99 %.2f ms in memory, %.2f ms on disk, ratio %.2f (target %.1f: %s)\n",
 		o.rate/2, o.rounds, o.period, median(memory), median(disk), slower, maxSlowerRead, verdict(slower > maxSlowerRead))
-	fmt.Fprintf(w, "processors that the nodes used meanwhile: %.2f in memory, %.2f on disk, of %d\n", median(sides[0].busy), median(sides[1].busy), runtime.NumCPU())
+	fmt.Fprintf(w, "CPUs used by the nodes: %.2f in memory, %.2f on disk, of %d\n", median(sides[0].busy), median(sides[1].busy), runtime.NumCPU())
 	return missedIf(slower > maxSlowerRead)
 }

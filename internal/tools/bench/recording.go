@@ -21,7 +21,7 @@ const (
 func benchRecording(o options, w io.Writer) error {
 	recorded := o
 	recorded.record = filepath.Join(o.scratch, "recordings")
-	p := pair{description: "records itself", names: [2]string{"unrecorded", "recorded"}, targets: [2]float64{minRecorded, minRecorded}}
+	p := pair{description: "records its inputs", names: [2]string{"unrecorded", "recorded"}, targets: [2]float64{minRecorded, minRecorded}}
 	return p.with(o, recorded, func() error {
 		missed, err := p.compare(o, w)
 		if err = cmp.Or(err, p.clusters[1].end(0, syscall.SIGTERM)); err != nil {
@@ -53,7 +53,7 @@ func replayNode(ctx context.Context, dir string, w io.Writer) (slow bool, err er
 		return false, err
 	}
 	speed := summary.Recorded / summary.Replayed
-	fmt.Fprintf(w, "\n%d inputs of %.0f s, %.0f bytes each on disk, were replayed in %.1f s: %.0f times as fast (bar %d); %s\n",
+	fmt.Fprintf(w, "\n%d inputs recorded in %.0f s, %.0f bytes each on disk, were replayed in %.1f s: %.0f times as fast (target %d); %s\n",
 		summary.Inputs, summary.Recorded, float64(info.Size())/float64(summary.Inputs), summary.Replayed, speed, minReplaySpeed, summary.End)
 	return speed < minReplaySpeed, nil
 }

@@ -31,7 +31,7 @@ func (e *system) startRedis(durable bool, args ...string) (c *client, address st
 	if err := e.startProcess(competitorOf(colRedis).program, args...); err != nil {
 		return nil, "", err
 	}
-	_, err = pollUntil(startTimeout, "Redis does not answer", func() (bool, error) {
+	_, err = pollUntil(startTimeout, "Redis is not responding", func() (bool, error) {
 		if c, err = e.connect(address); err != nil {
 			return false, e.ctx.Err() // not listening yet
 		}
@@ -72,7 +72,7 @@ func readRedis(c *client) error {
 		}
 		return err
 	}
-	return statusError(fmt.Sprintf("answer %q", line))
+	return statusError(fmt.Sprintf("unexpected reply %q", line))
 }
 
 // watchRedis writes to a primary and subscribes to keyspace events on one of its replicas.
@@ -88,7 +88,7 @@ func watchRedis(e *system) (watchPair, error) {
 			return watchPair{}, err
 		}
 	}
-	if _, err := pollUntil(startTimeout, "the replicas of Redis do not follow", func() (bool, error) {
+	if _, err := pollUntil(startTimeout, "the Redis replicas have not caught up", func() (bool, error) {
 		if err := primary.do(redisCommand("SET", "ready", "1")); err != nil {
 			return false, err
 		}

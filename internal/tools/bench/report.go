@@ -20,7 +20,7 @@ func report(w io.Writer, o options, results []result) error {
 	fmt.Fprintf(w, "%d processes, %d shards, %s; %d connections to one of them; %d rounds of %v, medians\n\n",
 		ceilingNodes, ceilingShards, where, o.connections, o.rounds, o.roundTime)
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "request\tper second\tceiling\tshare\tbar\t\tCPU\tof ceiling\treplicas equal after")
+	fmt.Fprintln(table, "request\tper second\tceiling\tratio\ttarget\t\tCPU\tceiling's CPU\tconverged after")
 	var slow, missed bool
 	for _, r := range results {
 		share, settled := medianRatio(r.rates, r.ceilings), "–"
@@ -37,18 +37,18 @@ func report(w io.Writer, o options, results []result) error {
 		return err
 	}
 	if slow {
-		return fmt.Errorf("replicas were not equal %v after the last write", maxSettle)
+		return fmt.Errorf("the replicas had not converged %v after the last write", maxSettle)
 	}
 	return missedIf(missed)
 }
 
 // formatWithTarget returns three table cells: a value, its minimum target (0 for none), and whether the target was
 // met.
-func formatWithTarget(figure, bar float64) string {
-	if bar == 0 {
+func formatWithTarget(figure, target float64) string {
+	if target == 0 {
 		return fmt.Sprintf("%.2f\t–\t", figure)
 	}
-	return fmt.Sprintf("%.2f\t%.2f\t%s", figure, bar, verdict(figure < bar))
+	return fmt.Sprintf("%.2f\t%.2f\t%s", figure, target, verdict(figure < target))
 }
 
 func verdict(missed bool) string {

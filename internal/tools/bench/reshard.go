@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -31,7 +32,7 @@ const (
 type reshardResult struct {
 	keys                int
 	samples             []sample
-	began, answered     time.Duration // the reshard's request and response, from the start of the load
+	began, responded    time.Duration // the reshard's request and response, from the start of the load
 	settled, over       time.Duration
 	failed, lost, moved int
 	cpu                 time.Duration // used by the nodes before the reshard
@@ -45,7 +46,10 @@ func benchReshard(o options, w io.Writer) error {
 			return err
 		}
 		verdict := r.report(o, w)
-		return cmp.Or(measureMembers(s, o.keys/reshardTo, w), verdict)
+		if err = measureMembers(s, o.keys/reshardTo, w); errors.Is(err, errMissed) {
+			return cmp.Or(verdict, err) // a missed target must not hide lost keys
+		}
+		return cmp.Or(err, verdict)
 	})
 }
 
@@ -58,7 +62,7 @@ func measureReshard(o options, s *cluster, keys *keyspace, clients []*client, w 
 	used := s.cpuTime()
 	time.Sleep(o.period)
 	r.began, r.cpu = load.now(), s.cpuTime()-used
-	if r.answered, r.settled, err = s.reshard(load.now); err == nil {
+	if r.responded, r.settled, err = s.reshard(load.now); err == nil {
 		time.Sleep(o.period)
 	}
 	r.over = load.now()
@@ -83,17 +87,17 @@ func measureReshard(o options, s *cluster, keys *keyspace, clients []*client, w 
 
 // reshard changes the number of shards. It returns the times, according to now, when the response arrived and when
 // all remaining work was done.
-func (s *cluster) reshard(now func() time.Duration) (answered, settled time.Duration, err error) {
+func (s *cluster) reshard(now func() time.Duration) (responded, settled time.Duration, err error) {
 	err = s.doJSON(nil, http.MethodPut, s.addresses[0], shardPath+"reshard", fmt.Sprintf(`{"shard-count":%d}`, reshardTo))
-	if answered = now(); err != nil {
-		return answered, 0, err
+	if responded = now(); err != nil {
+		return responded, 0, err
 	}
-	_, err = pollUntil(reshardTimeout, "the reshard has not settled", func() (bool, error) {
+	_, err = pollUntil(reshardTimeout, "the reshard has not finished", func() (bool, error) {
 		var progress struct{ Phase string }
 		err := s.doJSON(&progress, http.MethodGet, s.addresses[0], shardPath+"reshard", "")
 		return progress.Phase == "idle", err
 	})
-	return answered, now(), err
+	return responded, now(), err
 }
 
 // checkKeyCount checks that the members of each shard hold equally many keys, and that the shards add up to keys.
@@ -114,19 +118,19 @@ func (s *cluster) checkKeyCount(keys int) error {
 		}
 	}
 	if total != uint64(keys) {
-		return fmt.Errorf("the shards hold %v keys, together not %d", held, keys)
+		return fmt.Errorf("the shards hold %v keys, want %d in total", held, keys)
 	}
 	return nil
 }
 
 // report prints the results. It returns an error if a request failed, a key was lost or a target was missed.
 func (r *reshardResult) report(o options, w io.Writer) error {
-	fmt.Fprintf(w, "%d processes, %d keys, %d requests/s from %d sessions, one in five writes; latencies since a request was due\n",
+	fmt.Fprintf(w, "%d processes, %d keys, %d requests/s from %d sessions, 20 %% writes; latencies are measured from the scheduled send time\n",
 		reshardNodes, r.keys, o.rate, keyClients)
-	fmt.Fprintf(w, "%d shards became %d in %.2f s; nothing was left to do after %.2f s\n\n",
-		reshardFrom, reshardTo, (r.answered - r.began).Seconds(), (r.settled - r.began).Seconds())
+	fmt.Fprintf(w, "resharding from %d to %d shards returned after %.2f s, and finished after %.2f s\n\n",
+		reshardFrom, reshardTo, (r.responded - r.began).Seconds(), (r.settled - r.began).Seconds())
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "when\trequest\tcount\tmedian\t99 %\t99.9 %\tworst")
+	fmt.Fprintln(table, "when\trequest\tcount\tmedian\tp99\tp99.9\tmax")
 	for _, write := range []bool{false, true} {
 		name := "GET"
 		if write {
@@ -135,7 +139,7 @@ func (r *reshardResult) report(o options, w io.Writer) error {
 		for _, phase := range []struct {
 			name     string
 			from, to time.Duration
-		}{{"before", warmUp, r.began}, {"until the answer", r.began, r.answered}, {"until all is done", r.answered, r.settled}, {"after", r.settled, r.over}} {
+		}{{"before", warmUp, r.began}, {"until the response", r.began, r.responded}, {"until completion", r.responded, r.settled}, {"after", r.settled, r.over}} {
 			fmt.Fprintf(table, "%s\t%s\t%s\n", phase.name, name, between(r.samples, phase.from, phase.to, write).row())
 		}
 	}
@@ -146,11 +150,11 @@ func (r *reshardResult) report(o options, w io.Writer) error {
 	slower := float64(during.quantile(0.99)) / float64(max(1, before.quantile(0.99)))
 	least := float64(r.keys) / reshardTo
 	moved := float64(r.moved) / least
-	fmt.Fprintf(w, "\n99th percentile of GET: %.1f times that before (bar %.1f)\n", slower, maxSlower)
-	fmt.Fprintf(w, "keys that changed their shard: %d, %.3f times the least (bar %.1f)\n", r.moved, moved, maxMoved)
-	fmt.Fprintf(w, "failed requests: %d; lost keys: %d (bar 0)\n", r.failed, r.lost)
-	fmt.Fprintf(w, "processors that the nodes used before: %.2f of %d\n", r.cpu.Seconds()/o.period.Seconds(), runtime.NumCPU())
-	fmt.Fprintf(w, "memory of a node: loaded %v; after the reshard %v\n", r.before, r.after)
+	fmt.Fprintf(w, "\n99th percentile of GET: %.1f times that before the reshard (target %.1f)\n", slower, maxSlower)
+	fmt.Fprintf(w, "keys moved: %d, %.3f times the minimum (target %.1f)\n", r.moved, moved, maxMoved)
+	fmt.Fprintf(w, "failed requests: %d; lost keys: %d (target 0)\n", r.failed, r.lost)
+	fmt.Fprintf(w, "CPUs used by the nodes before the reshard: %.2f of %d\n", r.cpu.Seconds()/o.period.Seconds(), runtime.NumCPU())
+	fmt.Fprintf(w, "memory of a node: after loading %v; after the reshard %v\n", r.before, r.after)
 	if r.failed > 0 || r.lost > 0 {
 		return fmt.Errorf("%d requests failed, %d keys are lost", r.failed, r.lost)
 	}

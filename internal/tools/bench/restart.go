@@ -30,7 +30,7 @@ func measureRestarts(o options, s *cluster, w io.Writer) error {
 		if best == 0 || took < best {
 			best = took
 		}
-		fmt.Fprintf(w, "a node with %d keys serves %.1f s after its start, of which %.1f s of processor time; memory %v\n",
+		fmt.Fprintf(w, "a node with %d keys serves requests %.1f s after it starts (%.1f s of CPU time); memory %v\n",
 			o.keys, took.Seconds(), s.cpuTime().Seconds(), s.memory())
 	}
 	if err := s.checkKeyCount(o.keys); err != nil {
@@ -85,7 +85,7 @@ func (s *cluster) backUp(o options, w io.Writer) error {
 	}); err != nil {
 		return err
 	}
-	fmt.Fprintf(w, "backup %.1f s, restore %.1f s, all keys in a new store %.1f s after its start (%.1f s of processor time); memory %v\n",
+	fmt.Fprintf(w, "backup %.1f s, restore %.1f s, a new cluster has all keys %.1f s after it starts (%.1f s of CPU time); memory %v\n",
 		saved.Sub(begin).Seconds(), restored.Sub(saved).Seconds(), time.Since(started).Seconds(), s.cpuTime().Seconds(), s.memory())
 	return s.checkKeyCount(o.keys)
 }

@@ -55,23 +55,23 @@ func allRows() []row {
 		{"durable", with(colCeiling, colEtcd, colRedis), paceNormal, throughputBench{"PUT", durableClients, true}.setup,
 			share("durable PUT, 256 connections", goalDurable)},
 		{"conditional", with(colEtcd), paceNormal, casBench{defaultClients, defaultClients}.setup, []line{
-			{"conditional write, 64 clients with a key each", "/s", goal{bound: 3, of: colEtcd}},
+			{"conditional write, 64 clients with one key each", "/s", goal{bound: 3, of: colEtcd}},
 		}},
 		{"counter", with(colEtcd), paceLong, casBench{defaultClients, 1}.setup, []line{
 			{"conditional write, 64 clients increment one key", "/s", goal{}},
-			{"… fewest successes of a client ÷ mean", "", goal{never: true}},
+			{"… fairness: successes of the least successful client ÷ mean", "", goal{never: true}},
 		}},
 		{"add", []column{colTree, colEtcd, colRedis}, paceLong, addBench{defaultClients, true}.setup, []line{
-			{"64 clients add to one counter, exactly once", "/s", goal{bound: 3000}},
+			{"64 clients increment one counter, with idempotency keys", "/s", goal{bound: 3000}},
 		}},
 		{"add-no-id", []column{colTree, colRedis}, paceLong, addBench{defaultClients, false}.setup, []line{
-			{"64 clients add to one counter, without ids", "/s", goal{}},
+			{"64 clients increment one counter, without idempotency keys", "/s", goal{}},
 		}},
 		{"transfer", []column{colTree}, paceLong, setupTransfers, []line{
-			{"transfer between two shards, 64 clients", "/s", goal{}},
+			{"transaction between two shards, 64 clients", "/s", goal{}},
 		}},
 		{"watch", with(colEtcd, colRedis), paceLong, setupWatch, []line{
-			{"from a write to its watcher, median", " ms", goal{bound: 1, atMost: true}},
+			{"latency from a write to its watch event, median", " ms", goal{bound: 1, atMost: true}},
 			{"… 99th percentile", " ms", goal{bound: 5, atMost: true}},
 		}},
 		{"simulator", ours, paceLong, setupSimulator, []line{
@@ -81,10 +81,10 @@ func allRows() []row {
 			{"programs: runs of three HTTP nodes, 300 requests", "/s", goal{bound: 20}},
 		}},
 		{"start", ours, paceSingle, setupFirstStart, []line{
-			{"first start of the second program of a module", " s", goal{bound: 5, atMost: true}},
+			{"first simulated start of a program after an edit", " s", goal{bound: 5, atMost: true}},
 		}},
 		{"memory", with(colRedis), paceSingle, setupMemory, []line{
-			{"memory of a key beside itself and its value", " bytes", goal{bound: 150, atMost: true}},
+			{"memory per key, in addition to the key and its value", " bytes", goal{bound: 150, atMost: true}},
 		}},
 	}
 }
@@ -98,7 +98,7 @@ func chooseRows(names []string) ([]row, error) {
 	}
 	for _, name := range names {
 		if !slices.Contains(known, name) {
-			return nil, fmt.Errorf("there is no row %q; the rows are %s", name, strings.Join(known, ", "))
+			return nil, fmt.Errorf("unknown row %q; the rows are %s", name, strings.Join(known, ", "))
 		}
 	}
 	return slices.DeleteFunc(rows, func(r row) bool { return len(names) > 0 && !slices.Contains(names, r.name) }), nil

@@ -45,10 +45,10 @@ func newSecurity(ctx context.Context, kvnode, dir string) (d security, err error
 
 // benchSecured compares a secured cluster with an unsecured one.
 func benchSecured(o options, w io.Writer) (err error) {
-	closed := o
-	if closed.security, err = newSecurity(o.ctx, o.kvnode, filepath.Join(o.scratch, "doors")); err != nil {
+	secured := o
+	if secured.security, err = newSecurity(o.ctx, o.kvnode, filepath.Join(o.scratch, "doors")); err != nil {
 		return err
 	}
-	p := pair{description: "has TLS, a secret and clients with rights", names: [2]string{"open", "closed"}, targets: [2]float64{minSecuredGet, minSecuredPut}}
-	return p.run(o, w, o, closed)
+	p := pair{description: "uses TLS, authentication and permissions", names: [2]string{"unsecured", "secured"}, targets: [2]float64{minSecuredGet, minSecuredPut}}
+	return p.run(o, w, o, secured)
 }

@@ -99,7 +99,7 @@ func (s *sessions) exchange(i, key int, write bool) error {
 			s.keys.writes[key]++
 		}
 	} else if err = c.exchange(s.keys.get(key, s.tokens[i])); err == nil && key%len(s.clients) == i && !s.keys.holds(key, c.body) {
-		err = statusError(fmt.Sprintf("key-%d: a session does not read its own write %s: %s", key, valueOf(key, s.keys.writes[key]), c.body))
+		err = statusError(fmt.Sprintf("key-%d: a session did not read its own write %s: %s", key, valueOf(key, s.keys.writes[key]), c.body))
 	}
 	if err != nil {
 		return fmt.Errorf("session %d, key-%d: %w", i, key, err)

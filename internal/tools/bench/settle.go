@@ -45,7 +45,7 @@ func (s *cluster) status(address string) (st status, err error) {
 
 // settle waits until the members of each shard have applied the same writes, and returns how long that took.
 func (s *cluster) settle() (time.Duration, error) {
-	return pollUntil(10*maxSettle, "the replicas are not equal", s.equal)
+	return pollUntil(10*maxSettle, "the replicas have not converged", s.equal)
 }
 
 // pollUntil calls done until it returns true or an error, or limit has passed. It returns the elapsed time.

@@ -43,7 +43,7 @@ func (s *simulator) run(ctx context.Context, what sweep) (speeds sweepSpeeds, er
 	c.Dir, c.Env = s.dir, append(os.Environ(), "GOMAXPROCS=1")
 	text, err := output(c)
 	if err == nil && (json.Unmarshal(text, &speeds) != nil || speeds.Seeds == 0) {
-		err = fmt.Errorf("a sweep of %s has no figures: %.200s", what.scenario, text)
+		err = fmt.Errorf("the sweep of %s printed no statistics: %.200s", what.scenario, text)
 	}
 	return speeds, err
 }
@@ -110,7 +110,7 @@ func calibrate() float64 {
 }
 
 func reportSweeps(w io.Writer, simulators []*simulator, sweeps []sweep, steps float64) {
-	fmt.Fprintf(w, "on one core, which makes %.0f million steps of the calibrated loop a second; medians of %d turns\n\n",
+	fmt.Fprintf(w, "on one core, which runs %.0f million steps of the calibration loop per second; medians of %d rounds\n\n",
 		steps/1e6, len(simulators[0].took[sweeps[0].scenario]))
 	fmt.Fprintf(w, "%-12s %-12s %8s %10s %22s\n", "scenario", "", "seeds/s", "events/s", "seeds/billion steps")
 	for _, what := range sweeps {
@@ -123,7 +123,7 @@ func reportSweeps(w io.Writer, simulators []*simulator, sweeps []sweep, steps fl
 			fmt.Fprintf(w, "%-12s %-12.12s %8.1f %10.0f %22.1f\n", what.scenario, s.name, median(seeds[i]), median(events), median(seeds[i])/steps*1e9)
 		}
 		if len(simulators) > 1 {
-			fmt.Fprintf(w, "%-12s %-12s %7.2f ×  (median of the ratios of the turns, not the ratio of the medians)\n", "", "", medianRatio(seeds[0], seeds[1]))
+			fmt.Fprintf(w, "%-12s %-12s %7.2f ×  (median of the ratios of the rounds, not the ratio of the medians)\n", "", "", medianRatio(seeds[0], seeds[1]))
 		}
 	}
 }

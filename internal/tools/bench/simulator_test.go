@@ -10,12 +10,12 @@ func TestReportOfSweeps(t *testing.T) {
 	base := &simulator{name: "0.1.0", took: map[string][]sweepSpeeds{"standard": {{45, 250_000}, {40, 220_000}, {15, 80_000}}}}
 	var out strings.Builder
 	reportSweeps(&out, []*simulator{now, base}, []sweep{{"standard", 200}}, 500e6)
-	const want = `on one core, which makes 500 million steps of the calibrated loop a second; medians of 3 turns
+	const want = `on one core, which runs 500 million steps of the calibration loop per second; medians of 3 rounds
 
 scenario                   seeds/s   events/s    seeds/billion steps
 standard     this tree        90.0     500000                  180.0
 standard     0.1.0            40.0     220000                   80.0
-                             2.00 ×  (median of the ratios of the turns, not the ratio of the medians)
+                             2.00 ×  (median of the ratios of the rounds, not the ratio of the medians)
 `
 	if out.String() != want {
 		t.Errorf("got\n%s\nwant\n%s", out.String(), want)

@@ -45,7 +45,7 @@ func benchSoak(o options, w io.Writer) (err error) {
 	}
 	defer func() { err = cmp.Or(s.stop(), err) }()
 	s.client.Transport = &http.Transport{MaxIdleConnsPerHost: soakSessions}
-	fmt.Fprintf(w, "%d processes, %d sessions, about %d requests/s, for %v; a line for each disturbance\n", soakNodes, soakSessions, o.rate, o.period)
+	fmt.Fprintf(w, "%d processes, %d sessions, about %d requests/s, for %v; each line is an injected fault or operation\n", soakNodes, soakSessions, o.rate, o.period)
 	s.begin = time.Now()
 
 	over := make(chan struct{})
@@ -68,7 +68,7 @@ func benchSoak(o options, w io.Writer) (err error) {
 	if drawn := s.writeCharts(o.picture); drawn != nil {
 		failed = errors.Join(failed, drawn)
 	} else {
-		fmt.Fprintf(w, "\n%s shows it\n", o.picture)
+		fmt.Fprintf(w, "\ncharts written to %s\n", o.picture)
 	}
 	judged := s.check()
 	if failed != nil && errors.Is(judged, errMissed) {
@@ -79,7 +79,7 @@ func benchSoak(o options, w io.Writer) (err error) {
 
 // restAndRead waits for the replicas to converge, then makes every session read all shared keys.
 func (s *soak) restAndRead(sessions []*soakSession) error {
-	if _, err := pollUntil(2*time.Minute, "the replicas are not equal", s.equal); err != nil {
+	if _, err := pollUntil(2*time.Minute, "the replicas have not converged", s.equal); err != nil {
 		return err
 	}
 	for i, session := range sessions {
@@ -103,7 +103,7 @@ func (s *soak) reportViolation(format string, args ...any) {
 
 // check prints the verdict. It returns an error if a guarantee was violated or resource use grew.
 func (s *soak) check() error {
-	fmt.Fprintf(s.log, "%d operations on shared keys, %d on keys of one session; %d without success\n", s.shared, s.owned, s.unavailable)
+	fmt.Fprintf(s.log, "%d operations on shared keys, %d on private keys; %d failed\n", s.shared, s.owned, s.unavailable)
 	grown := s.reportGrowth()
 	report, history, err := s.stream.Close()
 	switch {
@@ -115,8 +115,8 @@ func (s *soak) check() error {
 		}
 		return fmt.Errorf("causal convergence is %v", report.Status())
 	case len(s.violations) > 0:
-		return fmt.Errorf("%d answers were wrong", len(s.violations))
+		return fmt.Errorf("%d responses were incorrect", len(s.violations))
 	}
-	fmt.Fprintln(s.log, "no violation: the history is causally convergent, and every session read what it wrote")
+	fmt.Fprintln(s.log, "no violation: the history is causally convergent, and every session read its own writes")
 	return missedIf(grown)
 }

@@ -52,7 +52,7 @@ type band struct {
 func (s *soak) writeCharts(path string) error {
 	measured := s.measured[:max(0, len(s.measured)-1)]
 	if len(measured) == 0 {
-		return fmt.Errorf("there is nothing to draw after less than %v", measureEvery)
+		return fmt.Errorf("charts need a run of at least %v", measureEvery)
 	}
 	whole := float64(measured[len(measured)-1].at)
 	x := func(at time.Duration) float64 { return float64(at) / whole * chartWidth }
@@ -60,7 +60,7 @@ func (s *soak) writeCharts(path string) error {
 	for _, f := range soakMetrics() {
 		charts = append(charts, chartOf(&f, measured, x))
 	}
-	failures := metric{name: "requests without success", of: func(m *measurement) []float64 { return []float64{float64(m.failed)} }}
+	failures := metric{name: "failed requests", of: func(m *measurement) []float64 { return []float64{float64(m.failed)} }}
 	charts = append(charts, chartOf(&failures, measured, x))
 	var bands []band
 	room := 0.0

@@ -49,7 +49,7 @@ func (s *soak) injectFaults(period time.Duration) error {
 		case 3:
 			name, act = name+" is restarted", func() error { return s.restartAfter(i, syscall.SIGTERM, 0) }
 		case 4:
-			name, act = name+" gives a backup", func() error { return s.backUpOnce(i) }
+			name, act = name+" is backed up", func() error { return s.backUpOnce(i) }
 		case 5:
 			name, act = name+" is replaced", func() error { return s.replace(i, shards) }
 		default:
@@ -126,7 +126,7 @@ func (s *soak) changeShards(shards int) error {
 
 // administer requests a membership change, retrying while the previous one is in progress.
 func (s *soak) administer(method, address, path, body string) error {
-	_, err := pollUntil(2*time.Minute, method+" "+path+" "+body+" is not done", func() (bool, error) {
+	_, err := pollUntil(2*time.Minute, method+" "+path+" "+body+" has not succeeded", func() (bool, error) {
 		code, text, err := s.do(method, address, path, body)
 		switch {
 		case err != nil:

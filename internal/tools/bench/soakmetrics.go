@@ -108,9 +108,9 @@ func soakMetrics() []metric {
 	return []metric{
 		{"memory of a node", "MB", func(m *measurement) []float64 { return m.memory }, 1.1},
 		{"open files and connections of a node", "", func(m *measurement) []float64 { return m.descriptors }, 1.1},
-		{"data of a node on disk", "MB", func(m *measurement) []float64 { return m.disk }, 1.1},
-		{"99 % of the GETs take at most", "ms", latency(func(m *measurement) latencies { return m.reads }), 1.5},
-		{"99 % of the writes take at most", "ms", latency(func(m *measurement) latencies { return m.writes }), 1.5},
+		{"disk usage of a node", "MB", func(m *measurement) []float64 { return m.disk }, 1.1},
+		{"p99 latency of GETs", "ms", latency(func(m *measurement) latencies { return m.reads }), 1.5},
+		{"p99 latency of writes", "ms", latency(func(m *measurement) latencies { return m.writes }), 1.5},
 	}
 }
 
@@ -124,7 +124,7 @@ func (s *soak) reportGrowth() (grown bool) {
 	}
 	long := measured[len(measured)-1].at >= minGrowthRun-2*measureEvery
 	if !long {
-		fmt.Fprintf(s.log, "\nin less than %.0f minutes, growth is warming up:", minGrowthRun.Minutes())
+		fmt.Fprintf(s.log, "\ngrowth is not checked, because a run of less than %.0f minutes is still warming up:", minGrowthRun.Minutes())
 	}
 	table := tabwriter.NewWriter(s.log, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "\nmedians\t2nd quarter\tlast quarter\t")
@@ -141,7 +141,7 @@ func (s *soak) reportGrowth() (grown bool) {
 		if long && late > f.maxGrowth*early {
 			verdict, grown = "GREW", true
 		}
-		fmt.Fprintf(table, "%s\t%.1f %s\t%.1f %s\t%.2f times (bar %.2f) %s\n", f.name, early, f.unit, late, f.unit, late/max(early, 1e-9), f.maxGrowth, verdict)
+		fmt.Fprintf(table, "%s\t%.1f %s\t%.1f %s\t%.2f times (limit %.2f) %s\n", f.name, early, f.unit, late, f.unit, late/max(early, 1e-9), f.maxGrowth, verdict)
 	}
 	if err := table.Flush(); err != nil {
 		return grown

@@ -161,11 +161,11 @@ func (c *soakSession) expect(k *ownKey, i int, a soakResponse, found string) {
 	switch {
 	case a.outcome != checker.Acknowledged:
 	case a.status == http.StatusNotFound && k.value != "" && a.to.Before(k.earliest):
-		c.soak.reportViolation("session %d finds nothing at %s under %s, %v before %s expires", c.number, c.soak.addresses[c.node], c.path(k, i), k.earliest.Sub(a.to), k.value)
+		c.soak.reportViolation("session %d read nothing from %s at %s, %v before %s expires", c.number, c.soak.addresses[c.node], c.path(k, i), k.earliest.Sub(a.to), k.value)
 	case a.status != http.StatusNotFound && found != k.value:
-		c.soak.reportViolation("session %d finds %q at %s under %s, and had written %q", c.number, found, c.soak.addresses[c.node], c.path(k, i), k.value)
+		c.soak.reportViolation("session %d read %q from %s at %s, but had written %q", c.number, found, c.soak.addresses[c.node], c.path(k, i), k.value)
 	case a.status != http.StatusNotFound && a.from.After(k.last):
-		c.soak.reportViolation("session %d finds %q at %s under %s, %v after it has expired", c.number, found, c.soak.addresses[c.node], c.path(k, i), a.from.Sub(k.last))
+		c.soak.reportViolation("session %d read %q from %s at %s, %v after it expired", c.number, found, c.soak.addresses[c.node], c.path(k, i), a.from.Sub(k.last))
 	}
 }
 
@@ -214,7 +214,7 @@ func (c *soakSession) exchange(method, key, body string) (status int, value stri
 	}
 	var found struct{ Value string }
 	if json.Unmarshal(text, &found) != nil {
-		c.soak.reportViolation("%s %s at %s: no JSON: %s", method, key, c.soak.addresses[c.node], text)
+		c.soak.reportViolation("%s %s at %s: invalid JSON: %s", method, key, c.soak.addresses[c.node], text)
 	}
 	c.token = response.Header.Get("X-Causal-Metadata")
 	return response.StatusCode, found.Value, checker.Acknowledged

@@ -249,7 +249,7 @@ func (t *table) runRound(m *measuredRow, e *system, next roundFunc, round int, l
 	out, err := next(length)
 	servers, generator = cpuTimeOfAll(e.processes)-servers, cpuTimeOf(os.Getpid())-generator
 	done()
-	text := fmt.Sprintf("%-12s %-10s turn %d:", m.name, t.title(e.column), round+1)
+	text := fmt.Sprintf("%-12s %-10s round %d:", m.name, t.title(e.column), round+1)
 	if err != nil {
 		fmt.Fprintln(t.progress, text, err)
 		return err
@@ -258,7 +258,7 @@ func (t *table) runRound(m *measuredRow, e *system, next roundFunc, round int, l
 		text += " " + number(out.values[i]) + l.unit
 	}
 	if out.done > 0 {
-		text += fmt.Sprintf("; CPU for each: servers %s, load generator %s", perRequest(servers, float64(out.done)), perRequest(generator, float64(out.done)))
+		text += fmt.Sprintf("; CPU per request: servers %s, load generator %s", perRequest(servers, float64(out.done)), perRequest(generator, float64(out.done)))
 	}
 	fmt.Fprintln(t.progress, text)
 	c := m.cells[e.column]

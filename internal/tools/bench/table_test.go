@@ -106,13 +106,13 @@ func TestMarkdown(t *testing.T) {
 		fixedRow(line{"alone", "/s", goal{bound: 3, of: colEtcd}}, turns{colTree: {5, 5, 5}, colEtcd: {1}}),
 		fixedRow(line{"broken", "/s", goal{bound: 1}}, turns{colTree: {5, 5}, colBase: {5, 5, 5}}),
 	}, &out)
-	const want = `| work | this tree | 0.1.0 | etcd | Redis | goal | result |
+	const want = `| workload | this tree | 0.1.0 | etcd | Redis | goal | result |
 |---|---|---|---|---|---|---|
 | share | 0.90 ±10 % (18,000/s) | 0.50 ±0 % (10,000/s) | – | not installed | ≥ 0.90 of the ceiling | met |
 | times | 290/s ±0 % | 300/s ±0 % | 100/s ±0 % | – | ≥ 3 × etcd | missed: 2.90 ×; worse than 0.1.0 |
 | delay | 1.00 ms ±50 % | 6.00 ms ±0 % | – | – | ≤ 1 ms | met |
 | late | 7.00 ms ±0 % | 6.00 ms ±0 % | – | – | ≤ 1 ms | missed; worse than 0.1.0 |
-| starved | 0.50 ±50 % | – | – | – | > 0 in each turn | missed |
+| starved | 0.50 ±50 % | – | – | – | > 0 in each round | missed |
 | free | 5.00/s ±0 % | – | – | – | – | – |
 | alone | 5.00/s ±0 % | – | failed | – | ≥ 3 × etcd | unknown without etcd |
 | broken | failed | 5.00/s ±0 % | – | – | ≥ 1/s | not measured |

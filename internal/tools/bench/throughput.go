@@ -36,7 +36,7 @@ func (f throughputBench) setup(e *system) (roundFunc, error) {
 }
 
 // newRound returns a round that sends requests to address. Every response must contain want.
-func (f throughputBench) newRound(e *system, address string, requests [][]byte, want string, answer func(*client) error) (roundFunc, error) {
+func (f throughputBench) newRound(e *system, address string, requests [][]byte, want string, readResponse func(*client) error) (roundFunc, error) {
 	l, err := dial(address, f.connections, nil)
 	if err != nil {
 		return nil, err
@@ -44,7 +44,7 @@ func (f throughputBench) newRound(e *system, address string, requests [][]byte, 
 	e.onCleanup(l.close)
 	l.want = []byte(want)
 	for _, c := range l.clients {
-		c.readResponse = answer
+		c.readResponse = readResponse
 	}
 	return func(length time.Duration) (outcome, error) {
 		t, err := l.count(requests, length)
@@ -89,7 +89,7 @@ func (s *cluster) checkReplicated(next roundFunc) roundFunc {
 		}
 		after, err := s.status(s.addresses[0])
 		if made := after.writes() - before.writes(); err == nil && made < uint64(out.done) {
-			err = fmt.Errorf("%d writes were answered, and %d were made", out.done, made)
+			err = fmt.Errorf("%d writes were acknowledged, but %d were applied", out.done, made)
 		}
 		return out, err
 	}

@@ -46,7 +46,7 @@ func setupTransfers(e *system) (roundFunc, error) {
 		}
 		b.writers = append(b.writers, newIdempotentWriter(conn))
 	}
-	if _, err := pollUntil(startTimeout, "the store takes no transfer", func() (bool, error) { // a new cluster may reject it at first
+	if _, err := pollUntil(startTimeout, "the cluster does not accept transfers", func() (bool, error) { // a new cluster may reject it at first
 		return b.transfer(b.writers[0])
 	}); err != nil {
 		return nil, err
@@ -68,29 +68,29 @@ func (b *bank) open(s *cluster, accounts int) error {
 	for i := 0; i < accounts || len(b.shards[0]) == 0 || len(b.shards[1]) == 0; i++ {
 		a := &account{key: fmt.Sprint(accountPrefix, i)}
 		a.balance.Store(openingBalance)
-		var answer struct {
+		var body struct {
 			Shard int `json:"shard-id,string"`
 		}
-		if err := s.doJSON(&answer, http.MethodPut, s.addresses[0], keysPath+a.key, fmt.Sprintf(`{"value":%d}`, openingBalance)); err != nil {
+		if err := s.doJSON(&body, http.MethodPut, s.addresses[0], keysPath+a.key, fmt.Sprintf(`{"value":%d}`, openingBalance)); err != nil {
 			return err
 		}
-		b.shards[answer.Shard%2] = append(b.shards[answer.Shard%2], a)
+		b.shards[body.Shard%2] = append(b.shards[body.Shard%2], a)
 	}
 	_, err := s.settle()
 	return err
 }
 
 func (b *bank) runRound(length time.Duration) (outcome, error) {
-	var refused atomic.Int64
+	var rejected atomic.Int64
 	t, err := repeat(len(b.writers), length, func(i, _ int) (bool, error) {
 		made, err := b.transfer(b.writers[i])
 		if !made {
-			refused.Add(1)
+			rejected.Add(1)
 		}
 		return made, err
 	})
 	out := t.outcome()
-	out.rejected = int(refused.Load())
+	out.rejected = int(rejected.Load())
 	return out, err
 }
 
@@ -130,7 +130,7 @@ func (b *bank) verify(s *cluster) error {
 		for _, accounts := range b.shards {
 			for _, a := range accounts {
 				if has, want := listed[a.key], a.balance.Load(); has != want || has < 0 {
-					return fmt.Errorf("%s has %d at %s; the answered transfers leave %d", a.key, has, address, want)
+					return fmt.Errorf("%s has %d at %s; the acknowledged transfers leave %d", a.key, has, address, want)
 				}
 			}
 		}

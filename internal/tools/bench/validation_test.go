@@ -44,14 +44,14 @@ func TestThroughputCountsOnlyCorrectResponses(t *testing.T) {
 		body, want string
 	}{
 		"honest":      {200, plainValue, ""},
-		"refusal":     {503, plainValue, "answer 503"},
-		"wrong value": {200, "other", "lacks " + plainValue},
-		"no body":     {204, "", "lacks " + plainValue},
+		"refusal":     {503, plainValue, "response 503"},
+		"wrong value": {200, "other", "does not contain " + plainValue},
+		"no body":     {204, "", "does not contain " + plainValue},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var answers atomic.Int64
+			var responses atomic.Int64
 			e, address := serve(t, func(w http.ResponseWriter, _ *http.Request) {
-				if answers.Add(1) != 3 {
+				if responses.Add(1) != 3 {
 					fmt.Fprint(w, plainValue)
 					return
 				}
@@ -63,15 +63,15 @@ func TestThroughputCountsOnlyCorrectResponses(t *testing.T) {
 				t.Fatal(err)
 			}
 			out, err := next(e.roundTime)
-			if expect(t, err, test.want); err == nil && int64(out.done) != answers.Load() {
-				t.Errorf("%d answers count as %d", answers.Load(), out.done)
+			if expect(t, err, test.want); err == nil && int64(out.done) != responses.Load() {
+				t.Errorf("%d responses count as %d", responses.Load(), out.done)
 			}
 		})
 	}
 }
 
 func TestAcknowledgedWritesMustBeApplied(t *testing.T) {
-	for made, want := range map[int64]string{10: "", 9: "10 writes were answered, and 9 were made"} {
+	for made, want := range map[int64]string{10: "", 9: "10 writes were acknowledged, but 9 were applied"} {
 		var have atomic.Int64
 		e, address := serve(t, func(w http.ResponseWriter, _ *http.Request) {
 			fmt.Fprintf(w, `{"have":{"1":%d,"2":50}}`, have.Load())
@@ -87,12 +87,12 @@ func TestAcknowledgedWritesMustBeApplied(t *testing.T) {
 
 // fakeCounter serves one key. If trick is set, it handles the first write whose condition holds.
 type fakeCounter struct {
-	mu               sync.Mutex
-	n, held, answers int
-	extra            int // added by trick; visible after the next write
-	trick            func(f *fakeCounter, w http.ResponseWriter)
-	unconditional    bool
-	stuck            bool // every condition fails
+	mu                 sync.Mutex
+	n, held, responses int
+	extra              int // added by trick; visible after the next write
+	trick              func(f *fakeCounter, w http.ResponseWriter)
+	unconditional      bool
+	stuck              bool // every condition fails
 }
 
 func (f *fakeCounter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -111,7 +111,7 @@ func (f *fakeCounter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		f.trick(f, w)
 		return
 	default:
-		f.n, f.held, f.answers = body.Value+f.extra, f.held+1, f.answers+1
+		f.n, f.held, f.responses = body.Value+f.extra, f.held+1, f.responses+1
 		f.extra = 0
 	}
 	w.Header().Set("ETag", fmt.Sprintf(`"%d"`, f.n))
@@ -120,7 +120,7 @@ func (f *fakeCounter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func TestCounterEqualsSuccesses(t *testing.T) {
-	answer := func(status int, code string, added int) *fakeCounter {
+	fake := func(status int, code string, added int) *fakeCounter {
 		return &fakeCounter{trick: func(f *fakeCounter, w http.ResponseWriter) {
 			f.extra = added
 			w.WriteHeader(status)
@@ -132,11 +132,11 @@ func TestCounterEqualsSuccesses(t *testing.T) {
 		want string
 	}{
 		"honest":                {&fakeCounter{}, ""},
-		"refuses":               {answer(503, "unavailable", 0), ""},
-		"does not know":         {answer(503, "unknown", 1), ""},
-		"refuses, and writes":   {answer(503, "unavailable", 1), "a counter is"},
-		"drops a write":         {answer(200, "", 0), "a counter is"},
-		"fails":                 {answer(500, "", 0), "answer 500"},
+		"refuses":               {fake(503, "unavailable", 0), ""},
+		"does not know":         {fake(503, "unknown", 1), ""},
+		"refuses, and writes":   {fake(503, "unavailable", 1), "a counter is"},
+		"drops a write":         {fake(200, "", 0), "a counter is"},
+		"fails":                 {fake(500, "", 0), "response 500"},
 		"ignores the condition": {&fakeCounter{unconditional: true}, "a counter is"},
 		"never writes":          {&fakeCounter{stuck: true}, "no request succeeded"},
 	} {
@@ -157,8 +157,8 @@ func TestCounterEqualsSuccesses(t *testing.T) {
 			out, err := next(e.roundTime)
 			test.fake.mu.Lock()
 			defer test.fake.mu.Unlock()
-			if expect(t, err, test.want); err == nil && (out.done != test.fake.answers || out.done+out.rejected != test.fake.held) {
-				t.Errorf("%d successes and %d refusals are counted; %d of %d writes succeeded", out.done, out.rejected, test.fake.answers, test.fake.held)
+			if expect(t, err, test.want); err == nil && (out.done != test.fake.responses || out.done+out.rejected != test.fake.held) {
+				t.Errorf("%d successes and %d rejections are counted; %d of %d writes succeeded", out.done, out.rejected, test.fake.responses, test.fake.held)
 			}
 		})
 	}
@@ -170,8 +170,8 @@ func TestWatcherMustReceiveEvent(t *testing.T) {
 		key, want string // key in the event; "" means the written key
 	}{
 		"honest":      {201, "", ""},
-		"another key": {201, watchedKey(0), "no event tells of " + watchedKey(1)},
-		"refusal":     {503, "", "answer 503"},
+		"another key": {201, watchedKey(0), "no watch event for " + watchedKey(1)},
+		"refusal":     {503, "", "response 503"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			written := make(chan string, 1)
@@ -206,8 +206,8 @@ func TestWatcherMustReceiveEvent(t *testing.T) {
 	}
 }
 
-// TestChannel tests the gRPC client against net/http's HTTP/2 server, which echoes the request or fails.
-func TestChannel(t *testing.T) {
+// TestGRPCChannel tests the gRPC client against net/http's HTTP/2 server, which echoes the request or fails.
+func TestGRPCChannel(t *testing.T) {
 	e, address := serve(t, func(w http.ResponseWriter, r *http.Request) {
 		request, _ := io.ReadAll(r.Body)
 		switch r.URL.Path {
@@ -235,11 +235,11 @@ func TestChannel(t *testing.T) {
 	}), "")
 	for _, method := range []string{"/nothing", "/abort"} {
 		_, err = ch.call(method, nil)
-		expect(t, err, method+": the call has failed")
+		expect(t, err, method+": the call failed")
 	}
 	c.conn.Close()
 	_, err = ch.call("/echo", nil)
-	expect(t, err, "the call has failed")
+	expect(t, err, "the call failed")
 }
 
 func TestRedisErrorReplies(t *testing.T) {

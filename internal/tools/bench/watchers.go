@@ -18,7 +18,7 @@ const watchedPause = 10 * time.Millisecond
 // benchWatchers compares a cluster with many watchers with one that has none.
 func benchWatchers(o options, w io.Writer) error {
 	p := pair{
-		description: fmt.Sprintf("has %d clients that watch keys of their own, of which one changes each %v", o.keys, watchedPause), names: [2]string{"unwatched", "watched"},
+		description: fmt.Sprintf("has %d watchers of separate prefixes, with a write to one of them every %v", o.keys, watchedPause), names: [2]string{"unwatched", "watched"},
 		targets: [2]float64{minWatched, minWatched},
 	}
 	return p.with(o, o, func() error { return p.compareWatched(o, w) })
@@ -39,7 +39,7 @@ func (p *pair) compareWatched(o options, w io.Writer) error {
 	for _, c := range watchers.clients {
 		for line := []byte(nil); !bytes.HasPrefix(line, []byte("data: ")); {
 			if line, err = c.reader.ReadSlice('\n'); err != nil || bytes.HasPrefix(line, []byte("HTTP/")) && !bytes.Contains(line, []byte(" 200 ")) {
-				return fmt.Errorf("a client that watches: %q, %w", line, err)
+				return fmt.Errorf("watcher: %q, %w", line, err)
 			}
 		}
 	}
@@ -72,7 +72,7 @@ func change(stores [2]*cluster, watchers []*client, ticks <-chan time.Time, over
 		for line := []byte(nil); !bytes.Contains(line, want); {
 			var err error
 			if line, err = watchers[k].reader.ReadSlice('\n'); err != nil {
-				return fmt.Errorf("a client that watches: %w", err)
+				return fmt.Errorf("watcher: %w", err)
 			}
 		}
 	}

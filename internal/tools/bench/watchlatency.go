@@ -99,7 +99,7 @@ func (w watchPair) once(key string, arrivals <-chan arrival, limit time.Duration
 				return a.at.Sub(sent), a.err
 			}
 		case <-late:
-			return 0, fmt.Errorf("no event tells of %s after %v", key, limit)
+			return 0, fmt.Errorf("no watch event for %s after %v", key, limit)
 		}
 	}
 }

@@ -39,20 +39,20 @@ func workloads(s *cluster, keys int) ([]workload, error) {
 	}
 	for i := 0; len(own) < keys || len(other) < keys; i++ {
 		key := fmt.Sprintf("key-%d", i)
-		var answer struct {
+		var body struct {
 			Shard string `json:"shard-id"`
 			Token string `json:"causal-metadata"`
 		}
-		if err := s.doJSON(&answer, http.MethodPut, s.addresses[0], keysPath+key, value); err != nil {
+		if err := s.doJSON(&body, http.MethodPut, s.addresses[0], keysPath+key, value); err != nil {
 			return nil, err
 		}
 		list := &own
-		if answer.Shard != home.Shard {
+		if body.Shard != home.Shard {
 			list = &other
 		}
 		if len(*list) < keys {
 			*list = append(*list, key)
-			tokens[key] = answer.Token
+			tokens[key] = body.Token
 		}
 	}
 	all := []workload{

@@ -20,6 +20,6 @@ func benchEarlier(o options, w io.Writer) error {
 	if err != nil {
 		return err
 	}
-	p := pair{description: "is of " + o.base + ", and one of today", names: [2]string{"earlier", "today"}, targets: [2]float64{minVersusEarlier, minVersusEarlier}}
+	p := pair{description: "runs this tree while the other runs " + o.base, names: [2]string{"earlier", "current"}, targets: [2]float64{minVersusEarlier, minVersusEarlier}}
 	return p.run(o, w, before, o)
 }
