@@ -76,12 +76,12 @@ func Read(file string) (Bug, error) {
 			bug.Test = value
 		case word == "sweep":
 			if bug.Sweep, err = strconv.ParseUint(value, 10, 64); err != nil {
-				return bug, fmt.Errorf("planted: %s: %q is no number of seeds", file, value)
+				return bug, fmt.Errorf("planted: %s: sweep needs a number of seeds, got %q", file, value)
 			}
 		case word == "layer" && value == "configuration":
 			bug.Configuration = true
 		default:
-			return bug, fmt.Errorf("planted: %s: %q is unknown; known are rule, scenario, script, test, sweep and layer configuration", file, line)
+			return bug, fmt.Errorf("planted: %s: unknown header line %q (known: rule, scenario, script, test, sweep, layer configuration)", file, line)
 		}
 	}
 	return bug, nil

@@ -116,7 +116,7 @@ func (b *Builder) program(ctx context.Context, bug *Bug, pkgDir string) (string,
 }
 
 // AimedFails runs a bug's script or test with and without the bug, and reports whether it fails with the bug. It
-// returns an error if the test does not pass without the bug, or cannot be run with it.
+// returns an error if the test fails even without the bug, or cannot be run with it.
 func (b *Builder) AimedFails(ctx context.Context, bug *Bug) (bool, error) {
 	pkgDir, name := "", ""
 	if bug.Script != "" {
@@ -135,7 +135,7 @@ func (b *Builder) AimedFails(ctx context.Context, bug *Bug) (bool, error) {
 	}
 	output, err := run(nil)
 	if err != nil || !bytes.Contains(output, []byte("--- PASS: "+name+" ")) {
-		return false, fmt.Errorf("planted: %s does not pass without the bug: %w\n%s", name, err, output)
+		return false, fmt.Errorf("planted: %s fails even without the bug: %w\n%s", name, err, output)
 	}
 	output, err = run(bug)
 	if err != nil && !bytes.Contains(output, []byte("--- FAIL: "+name+" ")) {

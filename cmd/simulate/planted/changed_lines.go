@@ -26,7 +26,7 @@ func (l Lines) Has(file string, line int) bool {
 func ChangedSince(ctx context.Context, commit, below string) (Lines, error) {
 	output, err := exec.CommandContext(ctx, "git", "diff", "--unified=0", "--no-renames", "--no-color", "--no-ext-diff", commit, "--", below).Output()
 	if err != nil {
-		return nil, fmt.Errorf("planted: git does not tell what has changed since %s: %w", commit, err)
+		return nil, fmt.Errorf("planted: git diff since %s failed: %w", commit, err)
 	}
 	changed, file := make(Lines), ""
 	for line := range strings.Lines(string(output)) {
@@ -41,12 +41,12 @@ func ChangedSince(ctx context.Context, commit, below string) (Lines, error) {
 		from, count, several := strings.Cut(added, ",")
 		first, err := strconv.Atoi(from)
 		if err != nil {
-			return nil, fmt.Errorf("planted: git says %q: %w", line, err)
+			return nil, fmt.Errorf("planted: cannot parse git diff line %q: %w", line, err)
 		}
 		n := 1
 		if several {
 			if n, err = strconv.Atoi(count); err != nil {
-				return nil, fmt.Errorf("planted: git says %q: %w", line, err)
+				return nil, fmt.Errorf("planted: cannot parse git diff line %q: %w", line, err)
 			}
 		}
 		changed[file] = append(changed[file], [2]int{first, first + n})

@@ -70,7 +70,7 @@ func apply(root, change, block string, changed map[string]string) error {
 	name, rest, ok1 := strings.Cut(block, "\nold\n")
 	old, replacement, ok2 := strings.Cut(rest, "new\n")
 	if !ok1 || !ok2 || old == "" {
-		return fmt.Errorf("planted: %s lacks file, old or new", change)
+		return fmt.Errorf("planted: %s: each edit needs the lines file, old and new", change)
 	}
 	target, err := filepath.Abs(filepath.Join(root, name))
 	if err != nil {
@@ -85,7 +85,7 @@ func apply(root, change, block string, changed map[string]string) error {
 		text = string(read)
 	}
 	if n := strings.Count(text, old); n != 1 {
-		return fmt.Errorf("planted: the old text of %s occurs %d times in %s, want once; make it follow the code", change, n, target)
+		return fmt.Errorf("planted: the old text of %s occurs %d times in %s, want once; update the bug to match the code", change, n, target)
 	}
 	if !strings.HasSuffix(replacement, "\n") && strings.HasSuffix(old, "\n") && replacement != "" {
 		replacement += "\n" // the separator of the next block took it

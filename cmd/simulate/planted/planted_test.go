@@ -89,7 +89,7 @@ func TestPlantedBugs(t *testing.T) {
 				var swept struct{ Complaints []string }
 				code := builder.simulate(t, &bug, &swept, "sweep", "--scenario", bug.Scenario, "--seeds", fmt.Sprint("1..", bug.Sweep), "--capsules", "")
 				if code != 1 || len(swept.Complaints) == 0 {
-					t.Errorf("no effort doubles: exit code %d", code)
+					t.Errorf("no effort statistic doubled: exit code %d", code)
 				}
 				return
 			}
@@ -99,7 +99,7 @@ func TestPlantedBugs(t *testing.T) {
 			}
 			var with, without []replay
 			if code := builder.simulate(t, &bug, &with, "replay", "--verdict-only", capsule); code != 0 {
-				t.Errorf("the capsule no longer shows the bug: %s; make scorecard WRITE=1 finds it anew", with[0].Differs)
+				t.Errorf("the capsule no longer reproduces the bug: %s; regenerate it with make scorecard WRITE=1", with[0].Differs)
 			}
 			if builder.simulate(t, nil, &without, "replay", "--verdict-only", capsule); without[0].Verdict != "holds" {
 				t.Errorf("without the bug the capsule is %s %s", without[0].Verdict, without[0].Rule)
@@ -145,7 +145,7 @@ func TestBugsApply(t *testing.T) {
 			shows = filepath.Join(root, bug.Script)
 		}
 		if _, err := os.Stat(shows); err != nil && bug.Test == "" && bug.Sweep == 0 {
-			t.Errorf("%s: nothing shows it: %v", bug.Name, err)
+			t.Errorf("%s: no capsule reproduces it: %v", bug.Name, err)
 		}
 		if bug.Configuration && bug.Rule == "" {
 			t.Errorf("%s does not say which rule it breaks", bug.Name)
@@ -215,6 +215,6 @@ func TestOverlay(t *testing.T) {
 		}
 	}
 	if _, err := Read(write("bad.txt", "x\nnonsense 1\nfile a.go\nold\none\nnew\n")); err == nil || !strings.Contains(err.Error(), "nonsense") {
-		t.Errorf("an unknown head is accepted: %v", err)
+		t.Errorf("an unknown header line is accepted: %v", err)
 	}
 }

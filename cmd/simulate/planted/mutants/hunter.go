@@ -61,9 +61,9 @@ func (h *hunter) trySimulation(ctx context.Context, m mutant) (outcome, error) {
 	}
 	if !h.results.Scan() {
 		if err := h.stop(); err != nil {
-			return outcome{}, fmt.Errorf("mutants: the search for %q ends: %w", m.name, err)
+			return outcome{}, fmt.Errorf("mutants: the search for %q failed: %w", m.name, err)
 		}
-		return outcome{by: byRuns, how: "the process goes on"}, nil
+		return outcome{by: byRuns, how: "the search process exited"}, nil
 	}
 	var found struct {
 		Met, Changes   bool
@@ -75,17 +75,17 @@ func (h *hunter) trySimulation(ctx context.Context, m mutant) (outcome, error) {
 		return outcome{}, err
 	}
 	switch {
-	case found.Rule == "the run ends":
+	case found.Rule == "the run hangs or exhausts memory":
 		_ = h.stop() // it has ended by itself
 		fallthrough
 	case found.Rule != "":
 		return outcome{by: byRuns, how: fmt.Sprintf("%s, %s seed %d", found.Rule, found.Scenario, found.Seed), seconds: found.Seconds}, nil
 	case !found.Met:
-		return outcome{how: "no run comes here"}, nil
+		return outcome{how: "not reached by any run"}, nil
 	case !found.Changes:
-		return outcome{how: "no run changes", seconds: found.Seconds}, nil
+		return outcome{how: "no effect on any run", seconds: found.Seconds}, nil
 	}
-	return outcome{how: "all rules hold", seconds: found.Seconds}, nil
+	return outcome{how: "no rule is violated", seconds: found.Seconds}, nil
 }
 
 func (h *hunter) start(ctx context.Context) (err error) {
@@ -154,5 +154,5 @@ func firstFailure(output []byte) string {
 			return string(name)
 		}
 	}
-	return "does not end as it should"
+	return "crashed or timed out"
 }

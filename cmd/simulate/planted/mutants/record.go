@@ -47,7 +47,7 @@ func openRecord(name string) (*record, error) {
 		}
 		seconds, err := strconv.ParseFloat(parts[1], 64)
 		if err != nil {
-			return nil, fmt.Errorf("%s is no record of mutants: %w", name, err)
+			return nil, fmt.Errorf("%s is not a file of mutant results: %w", name, err)
 		}
 		r.outcomes[parts[3]] = outcome{by: parts[0], how: parts[2], seconds: seconds}
 	}
@@ -79,7 +79,7 @@ func readHarmless(name string) (harmlessList, error) {
 		case line[0] != '\t':
 			all = append(all, struct{ name, why string }{name: line})
 		case len(all) == 0:
-			return nil, fmt.Errorf("%s: %q is the reason of nothing", name, line)
+			return nil, fmt.Errorf("%s: the reason %q has no mutant name before it", name, line)
 		default:
 			last := &all[len(all)-1]
 			last.why = strings.TrimSpace(last.why + " " + strings.TrimSpace(line))
@@ -87,7 +87,7 @@ func readHarmless(name string) (harmlessList, error) {
 	}
 	for _, r := range all {
 		if r.why == "" {
-			return nil, fmt.Errorf("%s does not say why %q is harmless", name, r.name)
+			return nil, fmt.Errorf("%s: the mutant %q needs a reason on the next line", name, r.name)
 		}
 	}
 	return all, nil

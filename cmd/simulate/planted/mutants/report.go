@@ -27,21 +27,21 @@ func (t *tally) add(f outcome, explained bool) {
 }
 
 // report prints the surviving mutants, and the detection rates by package and by age of the code.
-func report(out io.Writer, mutants []mutant, recent planted.Lines, fates map[string]outcome, explained harmlessList) {
+func report(out io.Writer, mutants []mutant, recent planted.Lines, outcomes map[string]outcome, explained harmlessList) {
 	var all, changed tally
-	folders, names := make(map[string]*tally), []string(nil)
+	packages, names := make(map[string]*tally), []string(nil)
 	missed := ""
 	for _, m := range mutants {
-		f, ok := fates[m.name]
+		f, ok := outcomes[m.name]
 		if !ok {
 			continue
 		}
 		pkgDir := path.Dir(m.file)
-		if folders[pkgDir] == nil {
-			folders[pkgDir], names = new(tally), append(names, pkgDir)
+		if packages[pkgDir] == nil {
+			packages[pkgDir], names = new(tally), append(names, pkgDir)
 		}
 		harmless := explained.contains(m.name)
-		folders[pkgDir].add(f, harmless)
+		packages[pkgDir].add(f, harmless)
 		all.add(f, harmless)
 		if recent.Has(m.file, m.line) {
 			changed.add(f, harmless)
@@ -51,14 +51,14 @@ func report(out io.Writer, mutants []mutant, recent planted.Lines, fates map[str
 		}
 	}
 	if missed != "" {
-		fmt.Fprintln(out, "Nobody finds:")
+		fmt.Fprintln(out, "Surviving mutants:")
 		w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 		_, _ = io.WriteString(w, missed)
 		_ = w.Flush()
 		fmt.Fprintln(out)
 	}
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(w, "mutants\tby runs\tby tests\tby nobody\tand harmless\t")
+	fmt.Fprintln(w, "mutants\tkilled by runs\tkilled by tests\tsurvived\tharmless (excluded)\t")
 	row := func(name string, t tally) {
 		if t.known == 0 {
 			return
@@ -67,10 +67,10 @@ func report(out io.Writer, mutants []mutant, recent planted.Lines, fates map[str
 		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%d\t  %s\n", t.known, share(t.runs), share(t.tests), share(t.known-t.runs-t.tests), t.harmless, name)
 	}
 	for _, name := range names {
-		row(name, *folders[name])
+		row(name, *packages[name])
 	}
 	row("all", all)
-	row("changed since", changed)
+	row("recently changed", changed)
 	_ = w.Flush()
-	fmt.Fprintf(out, "%d of %d mutants are known.\n", all.known, len(mutants))
+	fmt.Fprintf(out, "%d of %d mutants have been tested.\n", all.known, len(mutants))
 }

@@ -47,7 +47,7 @@ func plant(ctx context.Context, root, below string) (*mutatedTree, error) {
 		}
 	}
 	if len(c.mutants) == 0 {
-		return nil, fmt.Errorf("mutants: there is nothing to change in %s", below)
+		return nil, fmt.Errorf("mutants: no code to mutate in %s", below)
 	}
 	return c, nil
 }

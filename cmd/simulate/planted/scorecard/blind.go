@@ -13,7 +13,7 @@ import (
 // searchBlind searches for each bug with the swarm, ignoring the scenario, script or test that its file names.
 func searchBlind(ctx context.Context, out io.Writer, builder *planted.Builder, bugs []planted.Bug, most uint64, dir string) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(w, "seeds\t  bug, and what found it in the swarm")
+	fmt.Fprintln(w, "seeds\t  bug, and the rule that detected it in the swarm")
 	var seeds []float64
 	for _, bug := range bugs {
 		s := score{bug: bug}
@@ -28,6 +28,6 @@ func searchBlind(ctx context.Context, out io.Writer, builder *planted.Builder, b
 		fmt.Fprint(w, line)
 		progress(line)
 	}
-	fmt.Fprintf(w, "%.0f\t  median of those found: %d of %d\n", median(seeds), len(seeds), len(bugs))
+	fmt.Fprintf(w, "%.0f\t  median of the bugs found (%d of %d)\n", median(seeds), len(seeds), len(bugs))
 	return w.Flush()
 }

@@ -47,7 +47,7 @@ func reportByCode(ctx context.Context, out io.Writer, scores []score) error {
 		ages[age], parts[part] = ages[age].with(s.found && !aimed), parts[part].with(s.found && !aimed)
 	}
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(w, "bugs\tfound by runs\t  in code that is")
+	fmt.Fprintln(w, "bugs\tfound by runs\t  code")
 	for i, s := range ages {
 		name := "older"
 		if i < len(releases) {

@@ -45,7 +45,7 @@ func compare(ctx context.Context, out io.Writer, dir, tree, base string, names [
 		return err
 	}
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintf(w, "%s\t%s\t  seconds of processor time until a bug is found\n", here.name, there.name)
+	fmt.Fprintf(w, "%s\t%s\t  CPU seconds to find a bug\n", here.name, there.name)
 	for _, bug := range here.bugs {
 		i := slices.IndexFunc(there.bugs, func(b planted.Bug) bool { return b.Name == bug.Name })
 		if i < 0 || len(names) > 0 && !slices.Contains(names, bug.Name) {
@@ -67,9 +67,9 @@ func compare(ctx context.Context, out io.Writer, dir, tree, base string, names [
 		}
 		fmt.Fprintf(w, "%.2f\t%.2f\t  %s\n", a, b, bug.Name)
 	}
-	fmt.Fprintf(w, "%.2f\t%.2f\t  median of %d, each with the start of a process\n", median(here.seconds), median(there.seconds), len(here.seconds))
+	fmt.Fprintf(w, "%.2f\t%.2f\t  median of %d bugs, including process startup\n", median(here.seconds), median(there.seconds), len(here.seconds))
 	fmt.Fprintf(w, "%.0f\t%.0f\t  seeds, median\n", median(here.seeds), median(there.seeds))
-	fmt.Fprintf(w, "%.2f\t%.2f\t  all together\n", sum(here.seconds), sum(there.seconds))
+	fmt.Fprintf(w, "%.2f\t%.2f\t  total\n", sum(here.seconds), sum(there.seconds))
 	fmt.Fprintf(w, "%d\t%d\t  not found\n", here.missed, there.missed)
 	return w.Flush()
 }

@@ -45,11 +45,11 @@ type score struct {
 }
 
 func main() {
-	write := flag.Bool("write", false, "store the shrunk capsules beside the bugs")
-	bugDir := flag.String("bugs", "cmd/simulate/planted/testdata", "the folder of the bugs")
-	base := flag.String("base", "", "only measure how long it takes to find the bugs, beside this `commit`")
-	rows := flag.Bool("rows", false, "only say which scenarios of \"make seeds\" find a bug that no other one finds (about an hour)")
-	blind := flag.Uint64("blind", 0, "only look for the bugs in so many `seeds` of the swarm")
+	write := flag.Bool("write", false, "save the shrunk capsules next to the bug files")
+	bugDir := flag.String("bugs", "cmd/simulate/planted/testdata", "`directory` of the bug files")
+	base := flag.String("base", "", "only compare the time to find the bugs with this `commit`")
+	rows := flag.Bool("rows", false, "only report which scenarios of \"make seeds\" find a bug that no other one finds (about an hour)")
+	blind := flag.Uint64("blind", 0, "only search for the bugs in this many `seeds` of the swarm")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
@@ -87,7 +87,7 @@ func run(ctx context.Context, out io.Writer, bugDir string, names []string, m mo
 		bugs = slices.DeleteFunc(bugs, func(b planted.Bug) bool { return !slices.Contains(names, b.Name) })
 	}
 	if len(bugs) == 0 {
-		return false, fmt.Errorf("no bug in %s is called %s", bugDir, strings.Join(names, " or "))
+		return false, fmt.Errorf("%s has no bug named %s", bugDir, strings.Join(names, " or "))
 	}
 	dir, err := os.MkdirTemp("", "scorecard")
 	if err != nil {
@@ -239,11 +239,11 @@ func report(out io.Writer, scores []score) bool {
 	}
 	ok := true
 	if len(data) > 0 {
-		table(out, "the data plane", data)
+		table(out, "data-plane", data)
 		ok = checkDataPlane(out, data)
 	}
 	if len(configuration) > 0 {
-		table(out, "the configuration", configuration)
+		table(out, "configuration", configuration)
 		ok = checkConfiguration(out, configuration) && ok
 	}
 	return ok
@@ -251,7 +251,7 @@ func report(out io.Writer, scores []score) bool {
 
 func table(out io.Writer, layer string, scores []score) {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight|tabwriter.DiscardEmptyColumns)
-	fmt.Fprintf(w, "seeds\tseconds\tfaults\toperations\tshrinking\t  bug of %s, and what found it\n", layer)
+	fmt.Fprintf(w, "seeds\tseconds\tfaults\toperations\tshrinking\t  %s bug, and the rule or test that detected it\n", layer)
 	for _, s := range scores {
 		what := fmt.Sprintf("  %s: %s", s.bug.Name, s.by)
 		_, aimed := s.bug.Aimed()
@@ -309,7 +309,7 @@ func checkDataPlane(out io.Writer, scores []score) bool {
 	t := add(scores)
 	ok := (t.searched-t.found)*maxMissedOneIn <= t.searched && median(t.seeds) <= medianSeeds && median(t.elements) <= medianElements &&
 		median(t.shrinkings) <= medianSeconds && t.silent == 0
-	fmt.Fprintf(out, "\n%d of %d found within %d seeds, median %.0f (bar %d); shrunk to %.0f faults and operations (bar %d) in %.1f s (bar %.0f), medians: %s\n\n",
+	fmt.Fprintf(out, "\n%d of %d found within %d seeds; medians: %.0f seeds (limit %d), shrunk to %.0f faults and operations (limit %d) in %.1f s (limit %.0f); %s\n\n",
 		t.found, t.searched, maxSeeds, median(t.seeds), medianSeeds, median(t.elements), medianElements, median(t.shrinkings), medianSeconds, verdict(ok))
 	return ok
 }
@@ -320,16 +320,16 @@ func checkConfiguration(out io.Writer, scores []score) bool {
 	t := add(scores)
 	missed := t.searched - t.found + t.silent
 	ok := missed*maxMissedOneIn <= len(scores)
-	fmt.Fprintf(out, "\n%d of %d found: %d by scripts and tests, %d within %d seeds, median %.0f; shrunk to %.0f faults and operations in %.1f s, medians: %s\n\n",
+	fmt.Fprintf(out, "\n%d of %d found: %d by scripts and tests, %d within %d seeds; medians: %.0f seeds, shrunk to %.0f faults and operations in %.1f s; %s\n\n",
 		len(scores)-missed, len(scores), t.aimed-t.silent, t.found, maxSeeds, median(t.seeds), median(t.elements), median(t.shrinkings), verdict(ok))
 	return ok
 }
 
 func verdict(ok bool) string {
 	if ok {
-		return "all bars are met"
+		return "all thresholds met"
 	}
-	return "A BAR IS MISSED"
+	return "THRESHOLD MISSED"
 }
 
 // median returns the median. For an even count it returns the greater of the two middle values.

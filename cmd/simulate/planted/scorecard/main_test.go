@@ -18,7 +18,7 @@ func found(seeds uint64, elements int, shrinking float64) score {
 	}
 }
 
-func TestBars(t *testing.T) {
+func TestThresholds(t *testing.T) {
 	missed := score{bug: planted.Bug{Name: "hidden", Scenario: "restarts"}, by: "not found"}
 	deaf := score{bug: planted.Bug{Name: "deaf", Script: "x.txt"}, by: "script x.txt"}
 	heard := deaf

@@ -53,7 +53,7 @@ func pruneRows(out io.Writer, rows []*row, bugs []planted.Bug, finds finder) err
 			return err
 		}
 		if r.only != "" {
-			fmt.Fprintf(out, "%-23s stays: no other row finds %s\n", r.Name, r.only)
+			fmt.Fprintf(out, "%-23s is needed: no other scenario finds %s\n", r.Name, r.only)
 			continue
 		}
 		text := ""
@@ -63,7 +63,7 @@ func pruneRows(out io.Writer, rows []*row, bugs []planted.Bug, finds finder) err
 				text += fmt.Sprintf("; %s finds %s", heir.Name, r.bugs[bug].Name)
 			}
 		}
-		fmt.Fprintf(out, "%-23s can be left to hunts%s\n", r.Name, text)
+		fmt.Fprintf(out, "%-23s is redundant%s\n", r.Name, text)
 		rows = slices.Delete(rows, i, i+1)
 	}
 	return nil

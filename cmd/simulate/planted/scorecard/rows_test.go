@@ -7,9 +7,9 @@ import (
 	"github.com/sequitur-kv/sequitur/cmd/simulate/planted"
 )
 
-// TestWeigh checks that one of two rows that find the same bug stays, and that a row is not kept for a bug that it
+// TestPruneRows checks that one of two rows that find the same bug stays, and that a row is not kept for a bug that it
 // does not find.
-func TestWeigh(t *testing.T) {
+func TestPruneRows(t *testing.T) {
 	var rows []*row
 	for name := range strings.FieldsSeq("base twin blind other alone covered") {
 		rows = append(rows, &row{Name: name})
@@ -18,8 +18,8 @@ func TestWeigh(t *testing.T) {
 	foundBy := map[string]string{"shared": "twin other", "own": "alone", "easy": "covered base"}
 	var out strings.Builder
 	err := pruneRows(&out, rows, bugs, func(r *row, bug *planted.Bug) (bool, error) { return strings.Contains(foundBy[bug.Name], r.Name), nil })
-	const want = "covered can be left to hunts; base finds easy alone stays: no other row finds own " +
-		"other can be left to hunts; twin finds shared blind can be left to hunts twin stays: no other row finds shared"
+	const want = "covered is redundant; base finds easy alone is needed: no other scenario finds own " +
+		"other is redundant; twin finds shared blind is redundant twin is needed: no other scenario finds shared"
 	if got := strings.Join(strings.Fields(out.String()), " "); err != nil || got != want {
 		t.Errorf("%v\n%s", err, out.String())
 	}

@@ -74,7 +74,7 @@ func run(args []string) error {
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 		mutant, err := strconv.Atoi(lines.Text())
 		if err != nil || mutant < 1 || mutant > mutants {
-			return fmt.Errorf("%q is no number of a mutant", lines.Text())
+			return fmt.Errorf("invalid mutant number %q", lines.Text())
 		}
 		s.report(s.search(mutant, seconds))
 	}
@@ -228,7 +228,7 @@ func (s *searcher) watchdog() {
 			s.mu.Unlock()
 			continue
 		}
-		s.now.Rule, s.now.Seeds, s.now.Seconds = "the run ends", s.now.Seeds+1, s.now.Seconds+took
+		s.now.Rule, s.now.Seeds, s.now.Seconds = "the run hangs or exhausts memory", s.now.Seeds+1, s.now.Seconds+took
 		s.report(s.now)
 		os.Exit(0)
 	}
