@@ -57,7 +57,7 @@ func (c Client) Try(url, method, path, body string, header ...string) (a Answer,
 		return a, nil
 	}
 	if err := json.Unmarshal(raw, &a.Members); err != nil {
-		return a, fmt.Errorf("%s %.100s answers %v: %w", method, path, a, err)
+		return a, fmt.Errorf("%s %.100s returned %v: %w", method, path, a, err)
 	}
 	return a, nil
 }
@@ -95,7 +95,7 @@ func (c Client) Until(t *testing.T, limit time.Duration, url, path string, ok fu
 		select {
 		case <-ticker.C:
 		case <-deadline:
-			t.Fatalf("GET %s%s still answers %v (error: %v) after %v", url, path, a, err, limit)
+			t.Fatalf("GET %s%s still returns %v (error: %v) after %v", url, path, a, err, limit)
 		}
 	}
 }

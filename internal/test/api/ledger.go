@@ -64,7 +64,7 @@ func (l *Ledger) read(a Answer, key int) error {
 	case a.Status == 404 && e.known == 0:
 		return nil
 	case a.Status != 200 || err != nil || value != e.known && !e.unknown[value]:
-		return fmt.Errorf("%s is %v; %d was acknowledged or read last, %d sent, without an answer: %v", l.path(key), a, e.known, e.sent, e.unknown)
+		return fmt.Errorf("%s is %v; last acknowledged or read: %d, last sent: %d, unacknowledged: %v", l.path(key), a, e.known, e.sent, e.unknown)
 	}
 	delete(e.unknown, value)
 	e.known, l.token = value, a.Token()
@@ -107,7 +107,7 @@ func (l *Ledger) Audit(c Client, urls []string) (err error) {
 				failed = l.read(a, key)
 			}
 			if failed != nil {
-				err = errors.Join(err, fmt.Errorf("in the end, %s: %w", url, failed))
+				err = errors.Join(err, fmt.Errorf("final check of %s: %w", url, failed))
 			}
 		}
 	}

@@ -59,7 +59,7 @@ func (a Answer) Check(status int, want string) error {
 	}
 	if want == "" {
 		if a.Text != "" {
-			return fmt.Errorf("it has a body")
+			return fmt.Errorf("the response has an unexpected body")
 		}
 		return nil
 	}
@@ -71,10 +71,10 @@ func (a Answer) Check(status int, want string) error {
 	}
 	var wanted, got map[string]json.RawMessage
 	if err := json.Unmarshal([]byte(want), &wanted); err != nil {
-		return fmt.Errorf("the expectation is no JSON object: %w: %.400s", err, want)
+		return fmt.Errorf("the expected body is not a JSON object: %w: %.400s", err, want)
 	}
 	if err := json.Unmarshal([]byte(a.Text), &got); err != nil {
-		return fmt.Errorf("the body is no JSON object: %w", err)
+		return fmt.Errorf("the body is not a JSON object: %w", err)
 	}
 	if code, ok := got["code"]; ok && wanted["code"] == nil {
 		if err := checkCode(status, string(code)); err != nil {

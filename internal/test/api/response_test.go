@@ -48,18 +48,18 @@ func TestCheck(t *testing.T) {
 		}
 		err := a.Check(test.wantStatus, test.want)
 		if (err == nil) != (test.complaint == "") || err != nil && !strings.Contains(err.Error(), test.complaint) {
-			t.Errorf("%s: %v, want a complaint about %q", test.name, err, test.complaint)
+			t.Errorf("%s: %v, want an error containing %q", test.name, err, test.complaint)
 		}
 	}
 	plain := Answer{Status: 200, Text: "{}", Header: http.Header{}}
 	if err := plain.Check(200, "{}"); err == nil || !strings.Contains(err.Error(), "Content-Type") {
-		t.Errorf("an answer without Content-Type: %v", err)
+		t.Errorf("a response without Content-Type: %v", err)
 	}
 }
 
-// TestEveryRowIsThereOnce looks for duplicate rows. It skips the stories about keys, where identical rows can differ
+// TestNoDuplicateRows looks for duplicate rows. It skips the stories about keys, where identical rows can differ
 // in the requests that precede them.
-func TestEveryRowIsThereOnce(t *testing.T) {
+func TestNoDuplicateRows(t *testing.T) {
 	limits := Limits{KeyLength: 50, ValueSize: 10_000}
 	for name, rows := range map[string][]Row{
 		"bad input": BadInput(limits), "values": Values(limits), "key bytes": KeyBytes(limits),
@@ -69,7 +69,7 @@ func TestEveryRowIsThereOnce(t *testing.T) {
 		for _, r := range rows {
 			request := [6]string{r.Method, r.Path, r.Body, r.Token, r.Header, r.Want}
 			if seen[request] {
-				t.Errorf("%s: %.200q is there twice", name, request)
+				t.Errorf("%s: %.200q is a duplicate row", name, request)
 			}
 			seen[request] = true
 		}

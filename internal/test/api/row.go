@@ -55,11 +55,11 @@ func play(t *testing.T, c Client, url string, variables map[string]string, r Row
 	switch {
 	case err != nil:
 	case r.Returns != "" && a.Token() != fill(r.Returns):
-		err = fmt.Errorf("its token is %q, want %q", a.Token(), fill(r.Returns))
+		err = fmt.Errorf("the token is %q, want %q", a.Token(), fill(r.Returns))
 	case r.Retry && a.Header.Get("Retry-After") == "":
-		err = fmt.Errorf("it has no header Retry-After")
+		err = fmt.Errorf("the Retry-After header is missing")
 	case r.Replayed != (a.Header.Get("Idempotent-Replayed") == "true"):
-		err = fmt.Errorf("its header Idempotent-Replayed is %q", a.Header.Get("Idempotent-Replayed"))
+		err = fmt.Errorf("the Idempotent-Replayed header is %q", a.Header.Get("Idempotent-Replayed"))
 	}
 	if err != nil {
 		t.Errorf("%s %s%.100s %.100s %s\ngot  %v\n%v", r.Method, url, fill(r.Path), fill(r.Body), r.Header, a, err)

@@ -30,11 +30,11 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/test/api"
 )
 
-// TestSimulatedClientsAskAsRowsDo runs the rows against real nodes, and checks that the simulator also generates
+// TestSimulatedClientsCoverRowShapes runs the rows against real nodes, and checks that the simulator also generates
 // every shape of request that reached a machine. Add a missing shape to kvsim/variety.go.
-func TestSimulatedClientsAskAsRowsDo(t *testing.T) {
+func TestSimulatedClientsCoverRowShapes(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it takes long")
+		t.Skip("slow test")
 	}
 	const mix, seeds = "membership+conditions+listings+watches+variety+changes", 100
 	missing := map[string]core.Request{}
@@ -58,7 +58,7 @@ func TestSimulatedClientsAskAsRowsDo(t *testing.T) {
 		runner.Run(seed)
 	}
 	for _, shape := range slices.Sorted(maps.Keys(missing)) {
-		t.Errorf("no client asks like this in %d seeds of %s: %s; a row does, with the key %.40q", seeds, mix, shape, missing[shape].Key)
+		t.Errorf("no simulated client sends a request of this shape in %d seeds of %s: %s; a row does, with the key %.40q", seeds, mix, shape, missing[shape].Key)
 	}
 }
 
@@ -149,7 +149,7 @@ type allowlistDialer []string
 
 func (a allowlistDialer) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
 	if !slices.Contains(a, address) {
-		return nil, fmt.Errorf("%s is no node of the test", address)
+		return nil, fmt.Errorf("%s is not a node of this test", address)
 	}
 	return new(net.Dialer).DialContext(ctx, network, address)
 }

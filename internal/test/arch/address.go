@@ -17,7 +17,7 @@ func (w *walker) address(expr ast.Expr, value types.TypeAndValue) {
 		return
 	}
 	if hasVerb(constant.StringVal(value.Value), 'p') {
-		w.add(expr.Pos(), "address", "format with %%p: an address differs between runs; write %%%%p if this is no format")
+		w.add(expr.Pos(), "address", "format with %%p: addresses differ between runs; write %%%%p if this is not a format string")
 	}
 }
 

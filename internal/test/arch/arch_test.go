@@ -23,7 +23,7 @@ func TestModuleFollowsPolicy(t *testing.T) {
 	}
 	for i := range table {
 		if !slices.ContainsFunc(tree.packages, func(m *member) bool { return policyFor(tree.local(m.path)) == &table[i] }) {
-			t.Errorf("the row %s decides for no package of the module", table[i].packages)
+			t.Errorf("the row %s applies to no package of the module", table[i].packages)
 		}
 	}
 	narrow := errorsOn32Bit(t, tree, func(path string) bool { return !strings.HasPrefix(path, "./internal/") })

@@ -24,30 +24,30 @@ var fixedNumbers = []struct {
 	reason   string
 	patterns []string
 }{
-	{"a part of an encoding, which all releases must read alike", []string{
+	{"part of an encoding, which must be the same in all releases", []string{
 		"codec/codec.go *", "hlc/hlc.go *", "peer.go applyClock *", "record.go *Schema", "view/entry.go kind*", "view/bootstrap.go InitialConfiguration 16",
 		"consensus/message.go minEntryBytes", "wire/replication.go minVersionSize", "wire/notice.go stampMark", "wire/request.go String *",
 		"token/token.go macLength", "token/token.go parse 17", "store/transfer_source.go cursorBits", "watch.go cursorOf *", "page/source.go boot",
 		"hidden/intent.go *", "write_execution.go leaseBits",
 	}},
-	{"a bound of a format: a reader refuses more", []string{
+	{"a limit of a format, which decoders enforce", []string{
 		"consensus/consensus.go MaxVoters", "token/token.go maxText", "wire/condition.go MaxTags", "wire/change.go Max*",
 	}},
 	{"the number of slots, which is part of every layout", []string{"shard/*.go *", "store/slot_tables.go rowLength"}},
-	{"a weight: it is counted against a bound of Config", []string{"store/transfer_staging.go entryBytes", "store/transfer_source.go scanCost", "store/ttl.go Expire 8"}},
-	{"a promise of the API, which scripts reach", []string{"hidden/receipt.go MaxShown", "idempotency.go aloneWindow"}},
-	{"so few that runs reach it as it is", []string{
+	{"a cost that is counted against a limit in Config", []string{"store/transfer_staging.go entryBytes", "store/transfer_source.go scanCost", "store/ttl.go Expire 8"}},
+	{"an API guarantee, which test scripts reach", []string{"hidden/receipt.go MaxShown", "idempotency.go aloneWindow"}},
+	{"small enough that simulated runs reach it", []string{
 		"pause.go maxStampedForwards", "peer.go most", "state_transfer.go maxPullAttempts", "store/slot_table.go arrive 16",
 	}},
-	{"the size of an index: the search behind it has the same results", []string{"view/configuration.go maxSpan", "store/hash_table.go *"}},
-	{"how versions lie in memory, which no run can tell", []string{"store/entry.go *"}},
-	{"a pace, in multiples of a time of Config, or of a measured one", []string{
+	{"the size of an index, which does not affect lookup results", []string{"view/configuration.go maxSpan", "store/hash_table.go *"}},
+	{"the memory layout of versions, which runs cannot observe", []string{"store/entry.go *"}},
+	{"an interval, as a multiple of a configured or measured duration", []string{
 		"clock_skew.go noticeEvery", "discovery.go searchEvery", "discovery.go eagerSearches", "discovery.go maxSearchBackoff", "state_transfer_install.go times",
 	}},
-	{"how far clocks may be off, or late: faults of clocks and pauses reach it", []string{
+	{"a tolerance for clock skew or pauses, which injected faults reach", []string{
 		"clock_skew.go maxClock*", "clock_skew.go reportLead *", "pause.go pauseThreshold", "pause.go detectPause *", "ttl.go due 1000", "page/dependencies.go expiryOverlap",
 	}},
-	{"no bound", []string{"clock_skew.go day", "clock_skew.go formatDuration *", "consensus/timer.go never"}},
+	{"not a limit", []string{"clock_skew.go day", "clock_skew.go formatDuration *", "consensus/timer.go never"}},
 }
 
 // TestBoundsAreLimits checks that every limit in core is a field of core.Limits or core.Config, where a scenario can
@@ -62,7 +62,7 @@ func TestBoundsAreLimits(t *testing.T) {
 				return matches
 			})
 			if len(found) == before {
-				t.Errorf("fixedNumbers has %q, which explains no number", pattern)
+				t.Errorf("fixedNumbers has %q, which matches no constant", pattern)
 			}
 		}
 	}

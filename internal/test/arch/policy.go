@@ -351,7 +351,7 @@ var vocabularies = map[string]vocabulary{
 	"time": {
 		rule: "clock", except: true,
 		names: []string{"Duration", "ParseDuration", "Nanosecond", "Microsecond", "Millisecond", "Second", "Minute", "Hour"},
-		why:   "time enters as data; only time.Duration and its constants are pure",
+		why:   "the time must be passed in as an input; only time.Duration and its constants are pure",
 	},
 	"math/rand/v2": {
 		rule: "rand", except: true,
@@ -361,7 +361,7 @@ var vocabularies = map[string]vocabulary{
 	"maps": {
 		rule:  "maprange",
 		names: []string{"All", "Keys", "Values", "DeleteFunc", "EqualFunc"},
-		why:   "it visits a map in random order; keep a sorted slice beside the map",
+		why:   "it iterates over a map in random order; keep a sorted slice of the keys",
 	},
 	"iter": {
 		rule:  "go",
@@ -371,7 +371,7 @@ var vocabularies = map[string]vocabulary{
 	"runtime/debug": {
 		rule: "runtime", except: true,
 		names: []string{"Stack"},
-		why:   "pure code does not steer the runtime; only the stack of a panic may be shown",
+		why:   "pure code must not control the runtime; it may only capture the stack of a panic",
 	},
 	"fmt": {
 		rule:  "io",

@@ -122,7 +122,7 @@ func (w *walker) unary(n *ast.UnaryExpr) {
 func (w *walker) ranges(n *ast.RangeStmt) {
 	t := w.Info.TypeOf(n.X)
 	if anyTerm(t, isMap) {
-		w.add(n.Pos(), "maprange", "range over a map visits it in random order; keep a sorted slice beside the map")
+		w.add(n.Pos(), "maprange", "range over a map has a random order; keep a sorted slice of the keys")
 	}
 	if anyTerm(t, isChan) {
 		w.add(n.Pos(), "channel", "range over a channel")

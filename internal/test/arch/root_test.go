@@ -15,6 +15,6 @@ func TestRootHasNoLeftovers(t *testing.T) {
 	}
 	left, err := exec.Command("git", "-C", "../../..", "ls-files", "--cached", "--ignored", "--exclude-per-directory=.gitignore", ":(glob)*").CombinedOutput()
 	if err != nil || len(left) > 0 {
-		t.Errorf("committed, though .gitignore names them (%v):\n%s", err, left)
+		t.Errorf("these files are committed although .gitignore matches them (%v):\n%s", err, left)
 	}
 }

@@ -33,7 +33,7 @@ func TestNames(t *testing.T) {
 		}
 	}
 	for message := range unused {
-		t.Errorf("accepted, and not found: %s", message)
+		t.Errorf("listed as an accepted incompatibility, but not reported: %s", message)
 	}
 }
 

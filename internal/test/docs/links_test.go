@@ -45,11 +45,11 @@ func TestLinks(t *testing.T) {
 				target = filepath.Join(filepath.Dir(page), path)
 			}
 			if _, err := os.Stat(target); err != nil {
-				t.Errorf("%s: %s leads to no file", page, found[1])
+				t.Errorf("%s: %s links to a missing file", page, found[1])
 			} else if anchor != "" && !slices.ContainsFunc(title.FindAllStringSubmatch(prose(t, target), -1), func(heading []string) bool {
 				return strings.ReplaceAll(noAnchor.ReplaceAllString(strings.ToLower(heading[1]), ""), " ", "-") == anchor
 			}) {
-				t.Errorf("%s: %s leads to no heading", page, found[1])
+				t.Errorf("%s: %s links to a missing heading", page, found[1])
 			}
 		}
 	}

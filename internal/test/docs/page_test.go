@@ -82,7 +82,7 @@ func runPage(t *testing.T, page string, runs, failed int) {
 			shown = ran
 			if is, says := normalizeOutput(output), normalizeOutput(body); is != says {
 				if os.Getenv("WRITE") == "" {
-					t.Errorf("command %d prints\n%s\nand the page says\n%s\nWRITE=1 corrects the page", ran, is, says)
+					t.Errorf("command %d prints\n%s\nbut the page shows\n%s\nset WRITE=1 to update the page", ran, is, says)
 				}
 				return "```\n" + is + "```\n"
 			}
@@ -90,7 +90,7 @@ func runPage(t *testing.T, page string, runs, failed int) {
 		return block
 	})
 	if ran != runs || shown != failed {
-		t.Errorf("the page has %d commands and shows what %d print", ran, shown)
+		t.Errorf("the page has %d commands and shows the output of %d", ran, shown)
 	}
 	if os.Getenv("WRITE") != "" {
 		write(t, page, written)
@@ -133,7 +133,7 @@ func applyDiff(t *testing.T, dir, diff string) {
 			return
 		}
 	}
-	t.Fatalf("no file has once %s", from.String())
+	t.Fatalf("no file contains exactly one occurrence of %s", from.String())
 }
 
 func write(t *testing.T, file, text string) {

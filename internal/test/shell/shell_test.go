@@ -52,13 +52,13 @@ func checkHistoryFrom(agreed netsim.Time, h *lab.History) *lab.Failure {
 		switch {
 		case c.Invoked > agreed && c.Invoked < endTime-clientTimeout && (!answered || answer.Status >= http.StatusInternalServerError):
 			return &lab.Failure{Kind: lab.KindHistory, Name: "unserved", Operation: c.Operation,
-				Explanation: fmt.Sprintf("no fault is left, and %s answers %s %s with: %d %s", c.Node, request.Method, request.Path, answer.Status, answer.Body)}
+				Explanation: fmt.Sprintf("all faults have ended, but %s responds to %s %s with: %d %s", c.Node, request.Method, request.Path, answer.Status, answer.Body)}
 		case !answered:
 		case request.Method == http.MethodPut:
 			acknowledged[request.Path] = answer.Status < http.StatusBadRequest
 		case acknowledged[request.Path] && c.Invoked > agreed && !strings.Contains(answer.Body, `"value":"kept"`):
 			return &lab.Failure{Kind: lab.KindHistory, Name: "lost", Operation: c.Operation,
-				Explanation: fmt.Sprintf("%s was acknowledged, and %s answers: %s", request.Path, c.Node, answer.Body)}
+				Explanation: fmt.Sprintf("%s was acknowledged, but %s returns: %s", request.Path, c.Node, answer.Body)}
 		}
 	}
 	return nil

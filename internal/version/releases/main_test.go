@@ -45,7 +45,7 @@ func TestTags(t *testing.T) {
 		t.Run(r.Tag(), func(t *testing.T) {
 			commit, err := git(root, "rev-parse", "--verify", "--quiet", "refs/tags/"+r.Tag()+"^{commit}")
 			if err != nil {
-				t.Skip("no such tag here; go run ./internal/version/releases -tag creates it")
+				t.Skip("this clone has no such tag; go run ./internal/version/releases -tag creates it")
 			}
 			if !strings.HasPrefix(commit, r.Commit) {
 				t.Errorf("the tag points at %s, the table names %s", commit, r.Commit)
