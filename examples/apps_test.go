@@ -24,9 +24,9 @@ const (
 	timeout       = 2 * time.Minute         // for clients and the test; far longer than any fault
 )
 
-// TestDisturbed runs all applications at once while it injects faults. No call may fail, in particular not with
+// TestUnderFaults runs all applications at once while it injects faults. No call may fail, in particular not with
 // Unknown.
-func TestDisturbed(t *testing.T) {
+func TestUnderFaults(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it takes most of a minute")
 	}
@@ -41,10 +41,10 @@ func TestDisturbed(t *testing.T) {
 		name string
 		do   func()
 	}{
-		{"calm", func() {}},
+		{"no faults", func() {}},
 		{"kill", lasting(some().Kill)},
 		{"hang", lasting(some().Hang)},
-		{"orderly stop", lasting(some().Stop)},
+		{"graceful stop", lasting(some().Stop)},
 		{"partition", lasting(func() { nodes.Partition(oneOfEachShard(nodes)...) })},
 		{"reshard", func() { nodes.Reshard(3); w.awaitProgress(); nodes.Reshard(2) }},
 		{"lost disk", some().LoseDisk},
