@@ -1,5 +1,5 @@
-# The fast second layer: the law of the architecture is internal/test/arch.
-# Run it with "make lint", which installs the pinned version into bin/.
+# internal/test/arch enforces the architecture. The depguard and forbidigo rules here repeat a part of it.
+# Run the linter with "make lint", which installs the pinned version into bin/.
 version: "2"
 
 run:
@@ -29,41 +29,41 @@ linters:
         core:
           files: ["**/core/**.go", "!$test"]
           deny:
-            - {pkg: github.com/sequitur-kv/sequitur/netsim, desc: the core knows nothing of the worlds that run it}
-            - {pkg: github.com/sequitur-kv/sequitur/httpnode, desc: the core knows nothing of the worlds that run it}
-            - {pkg: github.com/sequitur-kv/sequitur/checker, desc: the core knows nothing of what judges it}
-            - {pkg: github.com/sequitur-kv/sequitur/internal, desc: the core knows nothing of the worlds that run it}
-        alone:
+            - {pkg: github.com/sequitur-kv/sequitur/netsim, desc: the core must not depend on the code that runs it}
+            - {pkg: github.com/sequitur-kv/sequitur/httpnode, desc: the core must not depend on the code that runs it}
+            - {pkg: github.com/sequitur-kv/sequitur/checker, desc: the core must not depend on the checker}
+            - {pkg: github.com/sequitur-kv/sequitur/internal, desc: the core must not depend on the code that runs it}
+        standalone:
           files: ["**/netsim/*.go", "**/checker/*.go", "!$test"]
           list-mode: lax
           allow: [github.com/sequitur-kv/sequitur/internal/base/outbox, github.com/sequitur-kv/sequitur/checker/internal]
           deny:
-            - {pkg: github.com/sequitur-kv/sequitur, desc: netsim and checker serve any state machine}
+            - {pkg: github.com/sequitur-kv/sequitur, desc: netsim and checker must not depend on the store}
         pure:
           files: ["**/core/**.go", "**/netsim/*.go", "**/checker/*.go", "!$test"]
           deny:
-            - {pkg: context, desc: pure code neither waits nor is cancelled}
-            - {pkg: crypto/rand, desc: randomness comes from a seed}
+            - {pkg: context, desc: pure code does not block and cannot be canceled}
+            - {pkg: crypto/rand, desc: randomness must come from a seed}
             - {pkg: math/rand$, desc: use a seeded generator of math/rand/v2}
             - {pkg: net$, desc: pure code does no IO}
             - {pkg: net/http, desc: pure code does no IO}
             - {pkg: os, desc: pure code does no IO}
-            - {pkg: reflect, desc: it visits maps in random order}
+            - {pkg: reflect, desc: it iterates over maps in random order}
             - {pkg: runtime$, desc: pure code does not depend on where it runs}
-            - {pkg: sync, desc: the machine has one owner}
-            - {pkg: unsafe, desc: layouts differ between platforms}
+            - {pkg: sync, desc: pure code is single-threaded}
+            - {pkg: unsafe, desc: memory layouts differ between platforms}
         portable:
           files: ["**/internal/kvsim/**.go", "**/cmd/simulate/**.go"]
           deny:
-            - {pkg: github.com/sequitur-kv/sequitur/httpnode, desc: the simulator compiles for WebAssembly}
-            - {pkg: net/http, desc: the simulator compiles for WebAssembly}
-            - {pkg: github.com/cockroachdb/pebble, desc: the simulator compiles for WebAssembly}
+            - {pkg: github.com/sequitur-kv/sequitur/httpnode, desc: the simulator must compile for WebAssembly}
+            - {pkg: net/http, desc: the simulator must compile for WebAssembly}
+            - {pkg: github.com/cockroachdb/pebble, desc: the simulator must compile for WebAssembly}
         shell:
           files: ["**/httpnode/**.go", "**/cmd/kvnode/**.go"]
           deny:
-            - {pkg: github.com/sequitur-kv/sequitur/netsim, desc: a real node does not know that it can be simulated}
-            - {pkg: github.com/sequitur-kv/sequitur/internal/kvsim, desc: a real node does not know that it can be simulated}
-            - {pkg: github.com/sequitur-kv/sequitur/checker, desc: a real node does not know that it can be judged}
+            - {pkg: github.com/sequitur-kv/sequitur/netsim, desc: production code must not depend on the simulator}
+            - {pkg: github.com/sequitur-kv/sequitur/internal/kvsim, desc: production code must not depend on the simulator}
+            - {pkg: github.com/sequitur-kv/sequitur/checker, desc: production code must not depend on the checker}
         everywhere:
           files: ["$all"]
           deny:
@@ -91,15 +91,15 @@ linters:
       forbid:
         - pattern: ^time\.(Now|Since|Until|After|Tick|Sleep|NewTimer|NewTicker|AfterFunc)$
           pkg: ^time$
-          msg: time enters as data
+          msg: pure code must receive the time as an input
         - pattern: ^maps\.(All|Keys|Values|DeleteFunc|EqualFunc)$
           pkg: ^maps$
-          msg: it visits the map in random order; keep a sorted slice beside it
+          msg: it iterates in random order; keep a sorted slice of the keys
         - pattern: ^fmt\.(Print|Printf|Println)$
           pkg: ^fmt$
-          msg: write to a writer that the caller gives
+          msg: write to an io.Writer from the caller
         - pattern: ^print(ln)?$
-          msg: write to a writer that the caller gives
+          msg: write to an io.Writer from the caller
 
     funlen:
       lines: 70
@@ -140,7 +140,7 @@ linters:
     rules:
       - path: _test\.go$
         linters: [funlen, exhaustive]
-      # Clocks, maps and printing are forbidden to pure code only.
+      # Clocks, map iteration and printing are forbidden only in pure code.
       - path-except: ^(core|netsim|checker)/
         linters: [forbidigo]
       - path: (_test\.go$|^netsim/(netsimtest|lab/command|program)/)

@@ -1,10 +1,10 @@
-# Every target but test-with and lint-clients needs only Go and make; test-releases needs the whole git history.
+# All targets except test-with and lint-clients need only Go and make; test-releases also needs the full git history.
 # Tools are built at pinned versions into bin/, which git ignores.
 
 GOLANGCI_VERSION := v2.15.0
 GOLANGCI := bin/golangci-lint-$(GOLANGCI_VERSION)
 
-# The part of test-with, test-programs, test-found, test-releases, judge-binaries or bench to run.
+# Selects a part of test-with, test-programs, test-found, test-releases, judge-binaries or bench.
 WHAT ?=
 FUZZTIME ?= 30s
 BENCH ?= .
@@ -13,18 +13,18 @@ BENCHTIME ?= 1s
 SEEDS ?=
 # A release number or a commit to compare with.
 BASE ?=
-# The length of a hunt, a soak or a run of mutants.
+# The duration of hunt, soak and mutants.
 MINUTES ?= 10
-# Mutants of lines that have changed since this commit come first.
+# For mutants: start with the lines that have changed since this commit.
 SINCE ?=
-# The seeds of the swarm in which the scorecard looks for each bug; empty means its own scenario.
+# For scorecard: search for each bug in this many seeds of the swarm; empty means in the bug's own scenario.
 BLIND ?=
-# The planted bugs of the scorecard; empty means all.
+# For scorecard: the planted bugs to search for; empty means all.
 BUGS ?=
 
-# More flags of "make test".
+# Extra "go test" flags for "make test".
 TESTFLAGS ?=
-# So that all targets share what is compiled. The programs need no C.
+# No program needs cgo. One setting lets all targets share the build cache.
 export CGO_ENABLED ?= 0
 
 .DEFAULT_GOAL := help
@@ -34,7 +34,7 @@ export CGO_ENABLED ?= 0
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
-demo: ## start a store on this machine, use it, print its real answers
+demo: ## start a local cluster, tour its API, then run the simulator
 	SEEDS=$(SEEDS) ./scripts/demo
 
 test: ## run the quick tests
@@ -43,13 +43,13 @@ test: ## run the quick tests
 test-all: ## run all tests, with many more random runs
 	go test -timeout 30m -vet=off ./...
 
-check: lint test ## what to run before a commit: lint, and the quick and slow tests
+check: lint test ## run the linter and the quick and slow tests; do this before a commit
 	./scripts/test slow
 
 fmt: $(GOLANGCI) ## format all Go files
 	$(GOLANGCI) fmt
 
-lint: $(GOLANGCI) ## run golangci-lint (installs it at first)
+lint: $(GOLANGCI) ## run golangci-lint (installs it on first use)
 	GOGC=800 $(GOLANGCI) run
 
 lint-clients: ## lint and type-check the Python, TypeScript and JavaScript code (needs flake8, mypy, tsc and eslint)
@@ -58,60 +58,60 @@ lint-clients: ## lint and type-check the Python, TypeScript and JavaScript code 
 test-with: ## run tests that need more than Go: WHAT=race, 386, wasm, pages, clients, browser, docker, servers, kubernetes or histories
 	./scripts/test-with $(WHAT)
 
-test-releases: ## compare this tree with each release: WHAT=names (exported names, flags) or upgrade (one store of both); default: both
+test-releases: ## check compatibility with each release: WHAT=names (Go API, flags) or upgrade (mixed-version cluster); default: both
 	$(if $(filter-out names upgrade,$(WHAT)),$(error WHAT is names or upgrade))
 	$(if $(filter names,$(or $(WHAT),names)),cd internal/test/compat && go test -count=1)
 	$(if $(filter upgrade,$(or $(WHAT),upgrade)),./scripts/test-upgrade)
 
-test-shell: ## crash kvnode, with Pebble in it, at any write, in the simulator (NETSIM_FOR=1h for fresh seeds)
+test-shell: ## run the real kvnode with Pebble in the simulator, and crash it at arbitrary writes (NETSIM_FOR=1h for fresh seeds)
 	SHELL_TEST=1 go test -count=1 -timeout 0 -v ./internal/test/shell
 
-test-programs: ## run other programs in the simulator: WHAT=libraries, servers, queue or versions; default: all (half an hour)
+test-programs: ## run third-party programs in the simulator: WHAT=libraries, servers, queue or versions; default: all (half an hour)
 	SEEDS=$(SEEDS) GO=$(GO) ./scripts/test-programs $(WHAT)
 
 test-found: ## reproduce the bugs found in other projects (WHAT=NAME for one; power cuts need root)
 	./scripts/test-found $(WHAT)
 
-simulate-image: ## build the image of the simulator, for deploy/simulate.yaml
+simulate-image: ## build the simulator's container image, for deploy/simulate.yaml
 	CGO_ENABLED=0 go build -trimpath -ldflags='-s -w' -o bin/image/simulate ./cmd/simulate
 	docker build -t sequitur-simulate -f deploy/simulate.Dockerfile bin/image
 
-judge-binaries: ## build static files of the program judge for a release, into bin/release/ (WHAT=linux/amd64 for one)
+judge-binaries: ## build static release binaries of judge into bin/release/ (WHAT=linux/amd64 for one)
 	./scripts/judge-binaries $(WHAT)
 
-bench: ## print the table of speeds (seven minutes), or measure WHAT=go, ceiling, durable, restart, reshard, listing, deletions, recording, closed, watchers, earlier, simulator or checker
+bench: ## print the benchmark table (seven minutes); WHAT=help lists the other benchmarks
 	@BENCH='$(BENCH)' BENCHTIME=$(BENCHTIME) BASE=$(BASE) ./scripts/bench $(WHAT)
 
-soak: ## use and disturb a store of processes for MINUTES=10, judge every answer, and draw how it was (soak.html)
+soak: ## run a real cluster under load and faults for MINUTES=10, check every response, and write charts to soak.html
 	go run ./internal/tools/bench soak $(if $(MINUTES),-for $(MINUTES)m)
 
 sweep: ## simulate fresh seeds (or SEEDS=A..B)
 	go run ./cmd/simulate $(if $(SEEDS),sweep --seeds $(SEEDS))
 
-seeds: ## simulate the same seeds of every scenario each time
+seeds: ## simulate a fixed set of seeds of every scenario
 	./scripts/seeds
 
-hunt: ## look for bugs with fresh seeds for MINUTES=10, and keep their capsules in found/
+hunt: ## search for bugs with fresh seeds for MINUTES=10, and save the capsules of failures in found/
 	./scripts/hunt $(MINUTES)
 
-planted: ## plant every bug and replay what shows it
+planted: ## check that each planted bug is still detected by its capsule, script or test
 	go test -count=1 -timeout 30m ./cmd/simulate/planted -all
 
-scorecard: ## plant bugs and look for them, about ten minutes (BUGS=… for some; WRITE=1 stores the capsules; ROWS=1 names the scenarios that alone find one; BASE=commit compares the time; BLIND=3000 looks in so many seeds of the swarm)
+scorecard: ## measure how fast sweeps find the planted bugs (ten minutes; options: cmd/simulate/planted/testdata/README.md)
 	go run ./cmd/simulate/planted/scorecard $(if $(WRITE),-write) $(if $(ROWS),-rows) $(if $(BLIND),-blind $(BLIND)) $(if $(BASE),-base $(BASE)) $(BUGS)
 
-mutants: ## change the core by rule for MINUTES=10, and list the changes that nobody notices; goes on where it stopped
+mutants: ## run mutation tests of the core for MINUTES=10, and list the surviving mutants; resumes the previous run
 	go run ./cmd/simulate/planted/mutants -for $(MINUTES)m $(if $(SINCE),-since $(SINCE))
 
 fuzz: ## run every fuzz target for FUZZTIME=30s
 	./scripts/fuzz $(FUZZTIME)
 
-cover: ## write cover.html: which lines the tests reach
+cover: ## write a test coverage report to cover.html
 	go test -coverpkg=./... -coverprofile=cover.out ./...
 	go tool cover -html=cover.out -o cover.html
 	go tool cover -func=cover.out | tail -n 1
 
-clean: ## remove what these targets write
+clean: ## remove generated files
 	rm -rf bin cover.out cover.html found
 
 $(GOLANGCI):
