@@ -1,5 +1,5 @@
-// Command actions has one URL for all that can be done: a header says what. It remembers nothing,
-// but with an argument, which names a file, it writes there that it has begun.
+// Command actions has one URL for all operations, which a header selects. It persists nothing, but if an argument names
+// a file, it logs its start there.
 package main
 
 import (

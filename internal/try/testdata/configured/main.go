@@ -1,4 +1,4 @@
-// Command configured reads where it listens from a file, and remembers a value: PUT and GET /value.
+// Command configured reads its listen address from a file, and serves one value: PUT and GET /value.
 package main
 
 import (

@@ -1,4 +1,4 @@
-// Command forgetful has package keep judge a store that syncs every tenth value.
+// Command forgetful uses package keep to check a store that syncs only every tenth value.
 package main
 
 import (

@@ -1,4 +1,4 @@
-// Command kept keeps notes in a file, and answers when they are on the disk: POST and GET /notes.
+// Command kept stores notes in a file, and responds once they are durable: POST and GET /notes.
 package main
 
 import (

@@ -1,4 +1,4 @@
-// Command notes keeps notes in Postgres. An argument says what it does when an insert fails:
+// Command notes stores notes in Postgres. An argument selects how it handles a failed insert:
 //
 //	retries  inserts again, although the first one may have been committed
 //	once     inserts again under the same id, which cannot add a second note

@@ -1,5 +1,5 @@
-// Command orders takes orders, and shows each one to who has its id. There is no list of them, but with the argument
-// listed. With the argument closed it knows its clients by a token, which they get when they log in.
+// Command orders stores orders and returns them by ID. With the argument "listed" it also lists them. With the argument
+// "closed" it requires a token, which clients get by logging in.
 package main
 
 import (

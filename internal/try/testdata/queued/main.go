@@ -1,5 +1,5 @@
 // Command queued takes orders through Kafka. POST /orders produces one, a consumer appends it to a file,
-// and GET /orders lists the file. The argument says what the consumer does:
+// and GET /orders lists the file. The argument selects the consumer's behavior:
 //
 //	early   commits the offset, then appends: a crash between the two loses the order
 //	twice   appends, then commits: a crash between the two repeats the order

@@ -1,4 +1,4 @@
-// Command start listens where it is told to, and at no other address.
+// Command start has no default listen address.
 package main
 
 import (

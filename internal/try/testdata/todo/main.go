@@ -1,4 +1,4 @@
-// Command todo keeps a list whose items have URLs of their own, and notes below a path. With an argument it answers that status to everything.
+// Command todo has a list whose items have their own URLs, and notes below a path. An argument sets the status of all responses.
 package main
 
 import (
@@ -68,7 +68,7 @@ func change(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// note takes every method but PUT for a question.
+// note treats every method except PUT as a read.
 func note(w http.ResponseWriter, r *http.Request) {
 	name := strings.TrimPrefix(r.URL.Path, "/notes/")
 	if name == "" {

@@ -1,5 +1,5 @@
-// Command databases commits numbers into a database, as it is, and counts on what was committed.
-// Its test takes the power away.
+// Command databases commits numbers to an unmodified embedded database, and checks that no commit is lost.
+// The test cuts the power.
 //
 //	databases sqlite FULL|EXTRA|…   (PRAGMA synchronous)
 //	databases bbolt [nosync]
@@ -21,7 +21,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/sim"
 )
 
-// database keeps numbers.
+// database stores numbers.
 type database interface {
 	numbers() (count, last int64, err error)
 	commit(n int64) error
@@ -34,8 +34,8 @@ func main() {
 	}
 }
 
-// run commits one number after the other. After each commit it notes the number in a file, which it
-// syncs: what it may count on.
+// run commits consecutive numbers. After each commit it records the number in a synced file, so that it knows after a
+// restart which numbers the database must have.
 func run(arguments []string) error {
 	if err := os.MkdirAll("/data", 0o700); err != nil {
 		return err
@@ -70,7 +70,7 @@ func run(arguments []string) error {
 	}
 }
 
-// key has the order of the numbers.
+// key encodes a number so that keys sort numerically.
 func key(n int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(n)) }
 
 func number(key []byte) int64 { return int64(binary.BigEndian.Uint64(key)) }
@@ -86,7 +86,7 @@ func note(n int64) error {
 	return errors.Join(err, file.Sync(), file.Close())
 }
 
-// noted is 0 in the beginning.
+// noted returns the last recorded number, or 0.
 func noted() (int64, error) {
 	text, err := os.ReadFile(notes)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && len(text) == 0 {

@@ -1,5 +1,5 @@
-// Command etcd is an etcd server, as it is, and a client that counts on what the servers acknowledged.
-// Their test has three of them, cuts them off from each other, and takes their power away.
+// Command etcd runs an unmodified etcd server, or a client that checks that acknowledged writes are not lost.
+// The test runs three servers, partitions them, and cuts their power.
 //
 //	etcd serve SERVERS [unsafe-no-fsync]   (how many there are)
 //	etcd count SERVERS
@@ -32,7 +32,7 @@ func main() {
 	os.Exit(1)
 }
 
-// address is a URL of a server, whose name is that of its node.
+// address returns the URL of the server on the named node.
 func address(name string, port int) url.URL {
 	return url.URL{Scheme: "http", Host: fmt.Sprintf("%s:%d", name, port)}
 }
@@ -58,7 +58,7 @@ func serve(servers int, unsafe bool) error {
 		members = append(members, other+"="+at.String())
 	}
 	config.InitialCluster = strings.Join(members, ",")
-	config.QuotaBackendBytes = 8 << 20 // its database is mapped as a whole
+	config.QuotaBackendBytes = 8 << 20 // the whole database is memory-mapped
 	config.UnsafeNoFsync = unsafe
 	config.LogLevel, config.LogOutputs = "error", []string{"stdout"}
 	server, err := embed.StartEtcd(config)
@@ -68,8 +68,8 @@ func serve(servers int, unsafe bool) error {
 	return <-server.Err()
 }
 
-// count puts one key after the other, each until it is acknowledged, and counts them: there are never fewer than
-// that. There may be one more, as a put without an answer may be made, even later.
+// count puts keys one at a time, retrying each until it is acknowledged, and checks that at least that many exist.
+// There may be one more, because a put that timed out can still take effect.
 func count(servers int) error {
 	var endpoints []string
 	for i := range servers {

@@ -1,6 +1,6 @@
-// Command gossip is a member of a group that finds out by itself who belongs to it, with
-// hashicorp/memberlist as it is. After a minute all must know all. Its test cuts one off for a
-// while.
+// Command gossip is a member of a cluster that uses an unmodified hashicorp/memberlist. It checks that it knows all
+// members after a minute. The test temporarily partitions one member from the
+// others.
 //
 //	gossip [-rejoin] SEED
 package main

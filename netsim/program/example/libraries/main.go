@@ -1,5 +1,5 @@
-// Command libraries writes a value with a library that knows no WebAssembly, and reads it again. Its
-// argument says which one.
+// Command libraries writes a value and reads it back, using a library that does not support WebAssembly. The argument
+// selects the library.
 package main
 
 import (

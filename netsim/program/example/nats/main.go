@@ -1,5 +1,5 @@
-// Command nats is a NATS server with JetStream, as it is, and a publisher that counts on
-// what the server acknowledged. Their test takes the server's power away.
+// Command nats runs an unmodified NATS server with JetStream, or a publisher that checks that acknowledged messages
+// are not lost. The test cuts the server's power.
 //
 //	nats serve [-sync-always]
 //	nats publish
@@ -42,8 +42,8 @@ func serve(always bool) {
 	s.WaitForShutdown()
 }
 
-// publish publishes ten messages a second. The server numbers what it keeps, so the
-// numbers of what it acknowledged grow, unless it has forgotten some.
+// publish publishes ten messages per second. The server numbers the messages that it stores, so acknowledged sequence
+// numbers increase unless it has lost some.
 func publish() {
 	last := uint64(0)
 	for {
@@ -58,10 +58,10 @@ func publish() {
 	}
 }
 
-// connection is made with the first message, and mends itself from then on.
+// connection is opened for the first message, and reconnects automatically.
 var connection jetstream.JetStream
 
-// one publishes a message. The stream is made once: made again, it would hide that it was lost.
+// one publishes a message. It creates the stream only at first, because recreating it would hide its loss.
 func one(last uint64) (uint64, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 500*time.Millisecond)
 	defer cancel()

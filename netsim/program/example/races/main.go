@@ -1,5 +1,5 @@
-// Command races answers requests, with a mistake that only shows when a goroutine is interrupted where it does not
-// wait. Its first argument says which mistake; with "mended" behind it, there is none.
+// Command races is an HTTP server with bugs that appear only if a goroutine is preempted between two statements.
+// The first argument selects the bug. With a second argument, the bug is fixed.
 package main
 
 import (
@@ -20,7 +20,7 @@ func main() {
 
 var mended = len(os.Args) > 2
 
-// guard is a lock that only a mended program takes.
+// guard is a mutex that is locked only if the bug is fixed.
 type guard struct{ sync.Mutex }
 
 func (g *guard) Lock() {
@@ -39,7 +39,7 @@ var lacking guard
 
 var sold int
 
-// check looks whether one of three tickets is left, and then sells it.
+// check is a check-then-act race: it checks that one of three tickets is left, and then sells it.
 func check(http.ResponseWriter, *http.Request) {
 	lacking.Lock()
 	defer lacking.Unlock()
@@ -54,7 +54,7 @@ var (
 	owners = map[string]int{}
 )
 
-// checkMap looks whether somebody has a name, and then gives it away. Both is done under a lock, but not under one.
+// checkMap checks that a name is free, and then assigns it. It releases the lock between the two steps.
 func checkMap(_ http.ResponseWriter, r *http.Request) {
 	lacking.Lock()
 	defer lacking.Unlock()
@@ -70,7 +70,7 @@ func checkMap(_ http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// closeTwice has a job that is over when it is done, or after its time.
+// closeTwice closes a channel when a job finishes or times out, and can do both.
 func closeTwice(_ http.ResponseWriter, _ *http.Request) {
 	over, closed := make(chan struct{}), false
 	end := func() {
@@ -86,7 +86,7 @@ func closeTwice(_ http.ResponseWriter, _ *http.Request) {
 	<-over
 }
 
-// loseWakeUp waits for something that is set without the lock of the one who waits.
+// loseWakeUp waits for a condition that is set without holding the waiter's lock.
 func loseWakeUp(http.ResponseWriter, *http.Request) {
 	ready, changed := false, sync.NewCond(&sync.Mutex{})
 	time.AfterFunc(5*time.Millisecond, func() {
@@ -109,7 +109,7 @@ var (
 	asked    int
 )
 
-// lockInAnyOrder takes two locks, each second time in the other order.
+// lockInAnyOrder takes two locks, in the opposite order on every other request.
 func lockInAnyOrder(http.ResponseWriter, *http.Request) {
 	asked++
 	first, second := &accounts[asked%2], &accounts[(asked+1)%2]
@@ -122,7 +122,7 @@ func lockInAnyOrder(http.ResponseWriter, *http.Request) {
 	defer second.Unlock()
 }
 
-// outliveContext has a room for 20 ms, and looks whether that is over before it goes in.
+// outliveContext holds a room for 20 ms, and checks that the time has not expired before it enters.
 func outliveContext(http.ResponseWriter, *http.Request) {
 	mine := true
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Millisecond)

@@ -1,5 +1,5 @@
-// Command register keeps one value: an ordinary HTTP service with a file. Nothing in it
-// knows of a simulation; its test runs it in one.
+// Command register is an ordinary HTTP service that stores one value in a file. It does not depend on the simulator,
+// but its test runs it there.
 //
 //	curl -X PUT -d hello http://127.0.0.1:8080/value
 //	curl http://127.0.0.1:8080/value
@@ -30,7 +30,7 @@ func main() {
 	os.Exit(1)
 }
 
-// register is a value, and the file that remembers it.
+// register is a value and the file that persists it.
 type register struct {
 	mutex sync.Mutex
 	file  *os.File
@@ -38,7 +38,7 @@ type register struct {
 	lazy  bool
 }
 
-// open finds the last whole line of the file: what comes after it was never answered.
+// open recovers the value from the last complete line of the file. A partial line was never acknowledged.
 func open(name string, lazy bool) (*register, error) {
 	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o644)
 	if err != nil {
@@ -87,7 +87,7 @@ func (r *register) put(w http.ResponseWriter, request *http.Request) {
 	r.value = string(value)
 }
 
-// keep writes a value to the file. Nobody may see it before that is done.
+// keep persists a value. Readers must not see the value until it returns.
 func (r *register) keep(value string) error {
 	if _, err := r.file.WriteString(value + "\n"); err != nil {
 		return err

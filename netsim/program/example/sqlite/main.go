@@ -1,5 +1,5 @@
-// Command sqlite commits values with the usual driver for SQLite, which is cgo. Its argument is the name of the
-// database.
+// Command sqlite commits values with mattn/go-sqlite3, which normally needs cgo. Its argument is the data source
+// name.
 package main
 
 import (

@@ -8,10 +8,10 @@ import (
 	"unsafe"
 )
 
-// kept is memory that the system is told of by its address alone. It neither moves nor goes.
+// kept is memory that is passed to system calls as a uintptr, so it must not be moved or freed.
 var kept = [][]byte{make([]byte, 200)}
 
-// calls go to the system by their numbers, as those of C do.
+// calls makes raw system calls, as C code does.
 func calls() {
 	here := -100 // AT_FDCWD
 	call := func(number uintptr, a ...uintptr) string {

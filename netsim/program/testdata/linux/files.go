@@ -113,7 +113,7 @@ func flags() {
 	}
 }
 
-// modes are those of files and directories, and who owns them.
+// modes tests the modes and owners of files and directories.
 func modes() {
 	is := func(name string) any {
 		info, err := os.Lstat(name)
@@ -192,7 +192,7 @@ func lengths() {
 	say("length after fallocate", info.Size())
 }
 
-// removed goes on with what has no name any more.
+// removed uses open files after they have been removed.
 func removed() {
 	put("f", "still here")
 	f := open("f", os.O_RDWR)
@@ -222,7 +222,7 @@ func removed() {
 	say("list a removed directory", list, err, d.Sync())
 }
 
-// times are those of files; old is one that no clock shows.
+// times tests file times. old differs from the time on any clock.
 func times() {
 	old := time.Date(2020, 1, 2, 3, 4, 5, 6000, time.UTC)
 	put("f", "x")
@@ -272,7 +272,7 @@ func times() {
 	}
 }
 
-// locks are those of flock, which stores hold on their directory.
+// locks tests flock, with which stores lock their directory.
 func locks() {
 	put("lock", "")
 	one, two, three := open("lock", os.O_RDWR), open("lock", os.O_RDONLY), open("lock", os.O_WRONLY)
@@ -308,7 +308,7 @@ func locks() {
 	}
 }
 
-// maps has files as memory.
+// maps tests memory-mapped files.
 func maps() {
 	const both = syscall.PROT_READ | syscall.PROT_WRITE
 	put("m", "0123456789")

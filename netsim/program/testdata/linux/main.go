@@ -1,5 +1,5 @@
-// Command linux does what stores and servers do with files, directories and sockets, and prints what
-// comes of it. The tests of package program run it natively and in a world, and compare.
+// Command linux uses files, directories and sockets as stores and servers do, and prints the results. The tests of
+// package program compare its native output with its output in the simulator.
 // Every socket is on the loopback.
 package main
 
@@ -26,7 +26,7 @@ func check(err error) {
 	}
 }
 
-// say prints a result under a name that is its own within a role.
+// say prints a result under a name that is unique within a role.
 func say(what string, results ...any) {
 	for i, r := range results {
 		if err, ok := r.(error); ok {
@@ -36,7 +36,7 @@ func say(what string, results ...any) {
 	fmt.Printf("%s: %s\n", what, strings.TrimSpace(fmt.Sprintln(results...)))
 }
 
-// why is an error without ports and directories, which differ from run to run.
+// why formats an error without ports and directories, which differ from run to run.
 func why(err error) string {
 	if of, ok := errors.AsType[*net.OpError](err); ok {
 		return of.Op + ": " + of.Err.Error()
@@ -46,7 +46,7 @@ func why(err error) string {
 
 func put(name, text string) { check(os.WriteFile(name, []byte(text), 0o600)) }
 
-// get is the text of a file, or why there is none.
+// get returns the content of a file, or the error.
 func get(name string) string {
 	text, err := os.ReadFile(name)
 	if err != nil {

@@ -70,7 +70,7 @@ func directories() {
 	say("temporary", len(temporary) > 4, second(os.Stat(temporary)))
 }
 
-// renames has the errors of rename(2) by what is there before.
+// renames tests the errors of rename(2) for each kind of existing target.
 func renames() {
 	prepare := func() {
 		check(os.RemoveAll("w"))
@@ -94,7 +94,7 @@ func renames() {
 	say("a directory goes along", os.Rename("w/full", "w/moved"), second(os.Stat("w/moved/x")), second(os.Stat("w/full/x")))
 }
 
-// paths are odd ones.
+// paths tests unusual paths.
 func paths() {
 	put("f", "f")
 	check(os.Mkdir("d", 0o700))
@@ -152,7 +152,7 @@ func below() {
 	say("open the outside", second(os.OpenInRoot("r", "../secret")))
 }
 
-// links are further names of a file, and files that lead to others.
+// links tests hard and symbolic links.
 func links() {
 	put("f", "text")
 	say("link", os.Link("f", "hard"), get("hard"))

@@ -12,7 +12,7 @@ import (
 
 const patience = 100 * time.Millisecond
 
-// pair is both sides of a connection: who dialed and who accepted.
+// pair returns the dialing and the accepting end of a connection.
 func pair() (here, there *net.TCPConn) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	check(err)
@@ -34,7 +34,7 @@ func read(c net.Conn) error {
 
 func write(c net.Conn) error { return second(c.Write([]byte("x"))) }
 
-// connections end in order.
+// connections tests orderly shutdown.
 func connections() {
 	here, there := pair()
 	say("addresses", here.LocalAddr().String() == there.RemoteAddr().String(), here.RemoteAddr().String() == there.LocalAddr().String(), there.LocalAddr().(*net.TCPAddr).IP)
@@ -66,7 +66,7 @@ func connections() {
 	say("closed while reading", here.Close(), <-done)
 }
 
-// resets come of what is not done in order.
+// resets tests the ways to cause a connection reset.
 func resets() {
 	here, there := pair()
 	check(there.Close())
@@ -116,7 +116,7 @@ func resets() {
 	say("refused", err, errors.Is(err, syscall.ECONNREFUSED))
 }
 
-// deadlines end waits.
+// deadlines tests that deadlines unblock calls.
 func deadlines() {
 	here, there := pair()
 	err := read(here)
@@ -141,7 +141,7 @@ func deadlines() {
 	say("closed while accepting", second(l.Accept()))
 }
 
-// ports are in use, or not.
+// ports tests used and unused ports.
 func ports() {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	check(err)
@@ -176,7 +176,7 @@ func ports() {
 	say("the same of UDP twice", second(net.ListenPacket("udp", p.LocalAddr().String())))
 }
 
-// datagrams are those of UDP.
+// datagrams tests UDP.
 func datagrams() {
 	one, err := net.ListenPacket("udp", "127.0.0.1:0")
 	check(err)
@@ -200,7 +200,7 @@ func datagrams() {
 	say("nobody listens, then read", read(two))
 }
 
-// sockets are those of Unix.
+// sockets tests Unix sockets.
 func sockets() {
 	l, err := net.Listen("unix", "s")
 	check(err)

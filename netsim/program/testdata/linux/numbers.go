@@ -1,12 +1,12 @@
 // Code generated in this form, and not by a program: DO NOT EDIT.
 
-// Nobody is held back in generated code, so its loops are as short here as in other modules.
+// Generated code gets no interruption points, so these loops compile as they would in another module.
 
 package main
 
 import "fmt"
 
-// numbers compares what machine code makes of arithmetic and comparisons.
+// numbers tests the machine code for arithmetic and comparisons.
 func numbers() {
 	fmt.Println("int32:", counted([]int32{0, 1, -1, 2, 6, -8, 1 << 30, -1 << 31}))
 	fmt.Println("int64:", counted([]int64{0, 1, -1, 2, 6, -8, 1 << 40, -1 << 63}))

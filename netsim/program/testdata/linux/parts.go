@@ -11,10 +11,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Locks that belong to who opened a file, and not to its process.
+// Open file description locks, which belong to an open file rather than to a process.
 const ofdGet, ofdSet, ofdWait = unix.F_OFD_GETLK, unix.F_OFD_SETLK, unix.F_OFD_SETLKW
 
-// parts are locked of a file, as databases do.
+// parts tests byte-range locks, which databases use.
 func parts() {
 	put("f", "0123456789")
 	one, two, r, w := open("f", os.O_RDWR), open("f", os.O_RDWR), open("f", os.O_RDONLY), open("f", os.O_WRONLY)
@@ -24,7 +24,7 @@ func parts() {
 	share := func(f *os.File, from, length int64) error { return lock(f, ofdSet, syscall.F_RDLCK, from, length) }
 	alone := func(f *os.File, from, length int64) error { return lock(f, ofdSet, syscall.F_WRLCK, from, length) }
 	unlock := func(f *os.File, from, length int64) error { return lock(f, ofdSet, syscall.F_UNLCK, from, length) }
-	// against says what is in the way of a lock of two, from byte to byte.
+	// against returns the lock that conflicts with a lock of two on the given range.
 	against := func(command int, from, length int64) string {
 		l := syscall.Flock_t{Type: syscall.F_WRLCK, Start: from, Len: length}
 		if err := syscall.FcntlFlock(two.Fd(), command, &l); err != nil {
@@ -80,7 +80,7 @@ func parts() {
 	waited := make(chan error)
 	check(alone(one, 0, 1))
 	go func() { waited <- lock(two, ofdWait, syscall.F_WRLCK, 0, 0) }()
-	time.Sleep(50 * time.Millisecond) // nothing says that somebody waits
+	time.Sleep(50 * time.Millisecond) // there is no way to detect that the other goroutine is blocked
 	select {
 	case <-waited:
 		say("waiting", "not at all")

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// process asks for what programs want to know of where they run.
+// process queries the properties of the process and its host.
 func process() {
 	name, err := os.Hostname()
 	say("hostname", name != "", err)
@@ -39,7 +39,7 @@ func process() {
 	}
 }
 
-// texts are those of the errors that programs compare and log.
+// texts prints the error messages that programs compare and log.
 func texts() {
 	for name, e := range map[string]syscall.Errno{
 		"EACCES": syscall.EACCES, "EADDRINUSE": syscall.EADDRINUSE, "EADDRNOTAVAIL": syscall.EADDRNOTAVAIL, "EAGAIN": syscall.EAGAIN,

@@ -1,6 +1,6 @@
 // Code generated in this form, and not by a program: DO NOT EDIT.
 
-// Nobody is held back in generated code, so its jumps are those of other modules.
+// Generated code gets no interruption points, so these jumps compile as they would in another module.
 
 package main
 
@@ -10,7 +10,7 @@ import (
 	"runtime"
 )
 
-// shapes compares what package rewrite makes of jumps, frames and copies.
+// shapes tests how package rewrite translates jumps, frames and copies.
 func shapes() {
 	say("jumps into loops", tangled(0), tangled(1), tangled(2), tangled(3))
 	say("resumed in loops", nested(5))
@@ -77,7 +77,7 @@ type chain struct {
 	next  *chain
 }
 
-// faulted returns the line of the nil pointer that it follows, counted from its own, and resumes at its deferred calls.
+// faulted dereferences a nil pointer, recovers, and returns the line of the fault relative to its own.
 func faulted(p *chain, way int) (line int) {
 	_, _, begin, _ := runtime.Caller(0)
 	for range 2 {
@@ -101,7 +101,7 @@ func faulted(p *chain, way int) (line int) {
 	return -1
 }
 
-// deep has its stack grow, and then shrink below frames that point into it.
+// deep makes its stack grow and then shrink, while frames point into it.
 func deep(n int) int {
 	var here [5]int
 	if at := &here[n%5]; n > 0 {

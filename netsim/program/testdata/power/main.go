@@ -1,5 +1,5 @@
-// Command power changes files in one of many ways, so that a test can take the power away after it and
-// look what is left: on a real file system, and in a world.
+// Command power modifies files in one of many ways. A test then cuts the power, and compares the remaining files on a
+// real file system with those in the simulator.
 package main
 
 import (
@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// steps are what is done after everything was synced. The files are a, "0123456789", and b, "new".
+// steps are the modifications, made after a full sync. Initially, file a holds "0123456789" and file b holds "new".
 var steps = map[string]func(){
 	"a new file: synced":                            func() { put("c", "c"); syncs("c") },
 	"a new file in a new directory: synced":         func() { check(os.Mkdir("d", 0o700)); put("d/c", "c"); syncs("d/c") },
@@ -52,12 +52,12 @@ func main() {
 		syncs("a", "b", "still", "begun", ".")
 		steps[what]()
 	}
-	if len(os.Args) < 3 { // in a world it waits for its end
+	if len(os.Args) < 3 { // in the simulator, wait for the power loss
 		time.Sleep(time.Hour)
 	}
 }
 
-// left prints all files, with zeros that can be seen.
+// left prints all files, with NUL bytes made visible.
 func left() {
 	var all []string
 	for _, name := range []string{"a", "b", "c", "d/c"} {
@@ -90,7 +90,7 @@ func change(name string, flags int, text string) {
 	check(f.Close())
 }
 
-// keep writes a file anew and leaves it open.
+// keep rewrites a file and leaves it open.
 func keep(name, text string) {
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_TRUNC, 0)
 	check(err)

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Channels, wait groups and atomics that order less than was hoped for.
+// Channels, wait groups and atomics that provide less ordering than the code assumes.
 
 type future struct {
 	answer int

@@ -124,7 +124,7 @@ func TestMapInsert(t *testing.T) {
 	var wg sync.WaitGroup
 	for i, id := range []string{"u1", "u2"} {
 		wg.Go(func() {
-			time.Sleep(time.Duration(i) * time.Millisecond) // asks someone
+			time.Sleep(time.Duration(i) * time.Millisecond) // simulates a remote call
 			failed[id] = true
 		})
 	}

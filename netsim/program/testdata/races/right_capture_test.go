@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// The tests of racy_capture_test.go, mended.
+// The tests of racy_capture_test.go, with the races fixed.
 
 func TestRightLoopVariable(t *testing.T) {
 	var wg sync.WaitGroup

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// The tests of racy_lock_test.go, mended.
+// The tests of racy_lock_test.go, with the races fixed.
 
 func TestRightMutexPointer(t *testing.T) {
 	deposit := func(mu *sync.Mutex, balance *int, amount int) {

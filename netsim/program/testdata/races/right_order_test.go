@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// The tests of racy_order_test.go, mended, and more ways to hand over.
+// The tests of racy_order_test.go, with the races fixed, and more ways to transfer ownership.
 
 func TestRightFuture(t *testing.T) {
 	f := &future{done: make(chan struct{})}

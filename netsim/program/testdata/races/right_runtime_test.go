@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Timers, finalizers, iterators and what else the runtime itself calls.
+// Timers, finalizers, iterators and other code that the runtime calls.
 
 func TestRightIteratorPulled(t *testing.T) {
 	step := 0

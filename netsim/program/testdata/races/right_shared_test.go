@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// The tests of racy_shared_test.go, mended, and what is ordered by files, pipes and the network.
+// The tests of racy_shared_test.go, with the races fixed, and ordering through files, pipes and the network.
 
 func TestRightStructCopy(t *testing.T) {
 	live := settings{host: "localhost", retries: 1}

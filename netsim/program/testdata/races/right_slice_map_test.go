@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// The tests of racy_slice_map_test.go, mended.
+// The tests of racy_slice_map_test.go, with the races fixed.
 
 func TestRightSliceHeader(t *testing.T) {
 	var mu sync.Mutex

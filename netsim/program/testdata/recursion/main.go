@@ -1,6 +1,6 @@
 // Code generated in this form, and not by a program: DO NOT EDIT.
 
-// Command recursion goes as deep as its argument says, with the smallest frames: generated code has no points.
+// Command recursion recurses to the depth in its argument. As generated code, it has no interruption points and tiny frames.
 package main
 
 import (

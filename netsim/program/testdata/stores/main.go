@@ -1,5 +1,5 @@
-// Command stores keeps numbers in files, right or with a bug that only a failing disk shows. It says
-// what it begins to write, what it keeps, and what it finds at its start.
+// Command stores persists numbers in files, either correctly or with a bug that only a disk fault exposes. It prints
+// each write that it starts, each that it completes, and the state that it recovers at startup.
 package main
 
 import (
@@ -17,13 +17,13 @@ import (
 
 // The bugs.
 const (
-	syncsAgain    = "syncs-again"    // takes the second sync for the first one
-	startsAnew    = "starts-anew"    // takes a file that it cannot read for none
-	writesOn      = "writes-on"      // leaves half a record where it is, and appends
-	appendsBehind = "appends-behind" // reads up to half a record, and appends at the end of the file
+	syncsAgain    = "syncs-again"    // retries a failed sync and trusts the result
+	startsAnew    = "starts-anew"    // treats an unreadable file as missing
+	writesOn      = "writes-on"      // appends after a partial record
+	appendsBehind = "appends-behind" // reads up to a partial record, but appends at the end of the file
 	believes      = "believes"       // has no checksum
 	oneCopy       = "one-copy"       // has no other page to compare with
-	anyPlace      = "any-place"      // does not know where a page belongs
+	anyPlace      = "any-place"      // does not store a page's number in the page
 	wantsBoth     = "wants-both"     // gives up if only one of two files is there
 )
 
@@ -33,20 +33,20 @@ func main() {
 	map[string]func(){"log": keepLog, "pages": keepPages, "pairs": keepPairs}[os.Args[1]]()
 }
 
-// insist tries until there is no error.
+// insist retries until there is no error.
 func insist(do func() error) {
 	for do() != nil {
 		time.Sleep(time.Millisecond)
 	}
 }
 
-// line is a record of the log.
+// line returns a log record.
 func line(number int) string {
 	text := strconv.Itoa(number)
 	return fmt.Sprintf("%08x %s\n", crc32.ChecksumIEEE([]byte(text)), text)
 }
 
-// parse counts the records up to the first that is none, and says where that is.
+// parse returns the number of valid records, and the offset of the first invalid one.
 func parse(data string) (count, end int) {
 	for record := range strings.Lines(data) {
 		if record != line(count+1) {
@@ -101,7 +101,7 @@ func keepLog() {
 	}
 }
 
-// anew writes all records to another file: nobody knows what a failed sync has left of the old one.
+// anew rewrites all records to another file, because a file's content is unknown after a failed sync.
 func anew(count int) (f *os.File) {
 	insist(func() (err error) {
 		if f, err = os.Create("log.new"); err != nil {
@@ -141,7 +141,7 @@ func page(number, value int) []byte {
 	return p
 }
 
-// value is the largest that a page keeps; 0 if it is no good.
+// value returns the largest value in a page, or 0 if the page is corrupt.
 func value(p []byte, number int) int {
 	kept := 0
 	for value := range slices.Chunk(p[16:], 8) {

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// machine says whether it finds what every machine has. Its file outlives a crash.
+// machine prints whether the standard files of a node exist. Its own file survives a crash.
 func machine() {
 	const name = "old"
 	info, err := os.Stat(name)
@@ -48,7 +48,7 @@ func machine() {
 	time.Sleep(time.Hour)
 }
 
-// files writes in all ways that a loss of power can see, and says first what is left.
+// files prints the surviving files, and then writes in every way that a power loss can distinguish.
 func files() {
 	for _, name := range []string{"synced", "half", "unsynced", "renamed durably", "renamed"} {
 		data, err := os.ReadFile("/data/" + name)
@@ -93,7 +93,7 @@ func write(name, text string) *os.File {
 	return f
 }
 
-// likeUnix does what programs get wrong, or rely on, and says what comes of it.
+// likeUnix prints the results of Unix behavior that programs rely on or get wrong.
 func likeUnix() {
 	check(os.Mkdir("segments", 0o755))
 	for i := range 400 {
@@ -134,7 +134,7 @@ func likeUnix() {
 	fmt.Println(err)
 }
 
-// mapped writes to the memory of a file. The second time it says what is left there.
+// mapped writes to a memory-mapped file. After a restart it prints the surviving content.
 func mapped(at int) {
 	const name, size = "/mapped", 3 * 4096
 	before, err := os.ReadFile(name)
@@ -159,7 +159,7 @@ func mapped(at int) {
 	fmt.Printf("%q %q %q %v\n", now[:6], now[4096:4103], data[8192:8203], err)
 }
 
-// syncs shows that a sync holds up its own goroutine only.
+// syncs shows that a sync blocks only the calling goroutine.
 func syncs() {
 	f, err := os.Create("/f")
 	check(err)
@@ -171,7 +171,7 @@ func syncs() {
 	wait.Wait()
 }
 
-// journal adds a line to a file every 10 ms, and says what it cannot.
+// journal appends a line to a file every 10 ms, and prints any error.
 func journal() {
 	f, err := os.OpenFile("/journal", os.O_CREATE|os.O_WRONLY|os.O_APPEND|os.O_SYNC, 0o644)
 	check(err)

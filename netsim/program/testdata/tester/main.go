@@ -1,5 +1,5 @@
-// Command tester is what the tests of package program run in a world: ordinary code that
-// knows nothing of it, but for package sim.
+// Command tester is the program that the tests of package program simulate. Apart from package sim, it does not depend
+// on the simulator.
 package main
 
 import (
@@ -45,7 +45,7 @@ func main() {
 	roles[os.Args[1]]()
 }
 
-// spinUntil is where nothing can interrupt it.
+// spinUntil is a busy loop without interruption points.
 //
 //go:nosplit
 func spinUntil(ready *bool) {
@@ -91,7 +91,7 @@ func signals() {
 	<-c
 }
 
-// spin looks at the clock until a minute has passed, and then until it has heard from itself.
+// spin polls the clock until a minute has passed, and then until it has received its own message.
 func spin() {
 	for start := time.Now(); time.Since(start) < time.Minute; {
 	}
@@ -111,7 +111,7 @@ func spin() {
 	fmt.Println("heard after", time.Since(start).Round(time.Second))
 }
 
-// calls makes calls of Linux that WASI does not know, and one that no simulated machine has.
+// calls makes Linux system calls outside WASI, including one that the simulator does not support.
 func calls() {
 	f, err := os.Create("f")
 	check(err)
@@ -126,7 +126,7 @@ func calls() {
 	check(syscall.Mkfifo("pipe", 0o600))
 }
 
-// pid does what daemons do with the file of their number.
+// pid uses a PID file as daemons do.
 func pid() {
 	own := os.Getpid()
 	text, err := os.ReadFile("pid")
@@ -145,7 +145,7 @@ func pid() {
 
 var variable [1 << 20]byte
 
-// marks looks for marks in memory that is new to it, and leaves some there.
+// marks searches newly allocated memory for the marks of earlier processes, and leaves its own.
 func marks() {
 	heap, mark := make([]byte, 16<<20), []byte{0xa5}
 	fmt.Println(bytes.Count(variable[:], mark), bytes.Count(heap, mark))
@@ -154,7 +154,7 @@ func marks() {
 	}
 }
 
-// rule breaks a rule.
+// rule violates a rule.
 func rule() {
 	sim.Reached("late")
 	sim.Always(true, "sums", "never said")

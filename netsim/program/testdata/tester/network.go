@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// sockets uses what services do beyond HTTP: sockets of the file system, options, and names that nobody has.
+// sockets tests Unix sockets, socket options and unknown host names.
 func sockets() {
 	own, err := net.InterfaceAddrs()
 	fmt.Println(own, err)
@@ -45,7 +45,7 @@ func sockets() {
 // echo sends datagrams back.
 func echo() { echoAt(":9000") }
 
-// near does so for its own machine only.
+// near is like echo, but for its own node only.
 func near() { echoAt("127.0.0.1:9000") }
 
 func echoAt(address string) {
@@ -59,7 +59,7 @@ func echoAt(address string) {
 	}
 }
 
-// shout sends datagrams to who has asked somebody else, from the same port.
+// shout sends datagrams to a client that is connected to another address, from the same port.
 func shout() {
 	socket, err := net.ListenPacket("udp", ":9000")
 	check(err)
@@ -72,7 +72,7 @@ func shout() {
 	}
 }
 
-// call sends datagrams to the server and to itself, and counts the answers.
+// call sends datagrams to the server and to itself, and counts the replies.
 func call() {
 	go echo()
 	for _, host := range []string{"server", "localhost"} {
@@ -106,7 +106,7 @@ func count() {
 	check(http.ListenAndServe(":8080", nil))
 }
 
-// ask asks the server for the count, ten times a second, and says what it hears.
+// ask requests the count from the server ten times per second, and prints the responses.
 func ask() {
 	client := &http.Client{Timeout: 500 * time.Millisecond}
 	for {
@@ -122,7 +122,7 @@ func ask() {
 	}
 }
 
-// give sends a megabyte to whoever connects, and ends after five seconds.
+// give sends a megabyte to each client, and exits after five seconds.
 func give() {
 	l, err := net.Listen("tcp", ":9000")
 	check(err)
@@ -130,7 +130,7 @@ func give() {
 	for {
 		conn, err := l.Accept()
 		check(err)
-		_, _ = conn.Write(megabyte()) // who does not want it all may go
+		_, _ = conn.Write(megabyte()) // the client may disconnect early
 	}
 }
 
@@ -142,7 +142,7 @@ func megabyte() []byte {
 	return data
 }
 
-// take reads from the server until the connection ends, says how it did, and connects
+// take reads from the server until the connection ends, prints how it ended, and connects
 // once more.
 func take() {
 	conn, err := net.Dial("tcp", "server:9000")
@@ -156,7 +156,7 @@ func take() {
 	fmt.Println("again:", err)
 }
 
-// hold accepts connections and says nothing.
+// hold accepts connections and never writes to them.
 func hold() {
 	l, err := net.Listen("tcp", ":9000")
 	check(err)
@@ -166,7 +166,7 @@ func hold() {
 	}
 }
 
-// rest waits at connections that ask in different ways whether the server is still there.
+// rest blocks on connections with different keep-alive settings.
 func rest() {
 	for _, keep := range []net.KeepAliveConfig{{}, {Enable: true}, {Enable: true, Idle: time.Second, Interval: time.Second, Count: 3}} {
 		conn, err := (&net.Dialer{KeepAlive: -1, KeepAliveConfig: keep}).Dial("tcp", "server:9000")
@@ -180,14 +180,14 @@ func rest() {
 	time.Sleep(time.Hour)
 }
 
-// dial says how long it takes until a connection comes to nothing.
+// dial prints how long a failing dial takes.
 func dial() {
 	start := time.Now()
 	_, err := net.Dial("tcp", "server:9000")
 	fmt.Println(time.Since(start).Round(time.Second), err)
 }
 
-// self asks itself.
+// self sends a request to its own server.
 func self() {
 	l, err := net.Listen("tcp", "127.0.0.1:9000")
 	check(err)
@@ -205,7 +205,7 @@ func self() {
 	time.Sleep(time.Hour)
 }
 
-// addresses listens at one port of two addresses, and looks for names that only a DNS server would know.
+// addresses listens on one port at two addresses, and looks up names that only a DNS server could resolve.
 func addresses() {
 	for _, at := range []string{"server:9100", "127.0.0.1:9100", ":9100", ":9200", "127.0.0.1:9200"} {
 		l, err := net.Listen("tcp", at)

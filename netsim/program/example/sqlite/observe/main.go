@@ -1,7 +1,7 @@
 //go:build cgo || wasip1
 
-// Command observe prints what mattn/go-sqlite3 does, one observation a line, as "name: result". Its test runs it
-// with that driver, and in a simulated machine with the stand-in, and compares the two.
+// Command observe prints the behavior of mattn/go-sqlite3, one "name: result" per line. Its test compares the output of
+// the real driver with that of the simulator's substitute.
 //
 // # Reading order
 //
@@ -38,14 +38,14 @@ func say(name string, results ...any) {
 	fmt.Println(strings.ReplaceAll(name+": "+strings.Join(shown, " "), "\n", `\n`))
 }
 
-// show writes a value with its type, and an error with its codes.
+// show formats a value with its type, and an error with its codes.
 func show(value any) string {
 	switch v := value.(type) {
 	case nil:
 		return "nil"
 	case sqlite3.Error:
 		text := v.Error()
-		if v.SystemErrno != 0 { // WebAssembly writes these with a capital
+		if v.SystemErrno != 0 { // these messages are capitalized on WebAssembly
 			text = strings.ToLower(text)
 		}
 		return fmt.Sprintf("Error(%d %d at %d, missing %t, %s)", v.Code, v.ExtendedCode, v.SQLOffset(), errors.Is(v, syscall.ENOENT), text)
@@ -75,7 +75,7 @@ func check(err error) {
 // database has one connection.
 type database struct{ *sql.DB }
 
-// open carries out the statements, if there are any.
+// open opens a database and executes the statements, if any.
 func open(name, statements string) database {
 	db := database{must(sql.Open("sqlite3", name))}
 	db.SetMaxOpenConns(1)
@@ -87,7 +87,7 @@ func open(name, statements string) database {
 
 func (db database) close() { check(db.Close()) }
 
-// raw is the connection of the driver.
+// raw returns the driver's connection.
 func (db database) raw() (c *sqlite3.SQLiteConn) {
 	conn := must(db.Conn(background))
 	check(conn.Raw(func(of any) error {
@@ -115,7 +115,7 @@ func title(query string, args []any) string {
 	return query
 }
 
-// read has the values of all rows, and then the error that ended them.
+// read returns the values of all rows, followed by the final error.
 func read(rows *sql.Rows, err error) (all []any) {
 	if err != nil {
 		return []any{"at once", err}

@@ -14,7 +14,7 @@ import (
 const pragmas = `auto_vacuum busy_timeout cache_size defer_foreign_keys foreign_keys ignore_check_constraints journal_mode
 	locking_mode query_only recursive_triggers secure_delete synchronous writable_schema wal_autocheckpoint page_size temp_store`
 
-// settings are the pragmas of a database, and whether LIKE ignores the case.
+// settings returns the pragmas of a database, and whether LIKE ignores case.
 func settings(name string) (all []any) {
 	db := open(name, "")
 	defer db.close()
@@ -54,7 +54,7 @@ func names() {
 
 func first(text string, _ int, _ string) string { return text }
 
-// files shows which files the names lead to.
+// files prints the files that data source names refer to.
 func files() {
 	check(os.Mkdir("files", 0o700))
 	for _, name := range []string{"files/a?mode=memory", "file:files/b?mode=memory", "file:files/c%20d?_fk=1", "files/e%20f", "file:files/g#h"} {

@@ -68,7 +68,7 @@ func columns() {
 	check(rows.Close())
 }
 
-// texts have no statement, or several.
+// texts executes queries with no statement, or with several.
 func texts() {
 	db := open(":memory:", "CREATE TABLE t (id INTEGER PRIMARY KEY, a)")
 	defer db.close()
@@ -136,7 +136,7 @@ func failures() {
 	}
 }
 
-// features depend on the options with which SQLite is compiled.
+// features probes the features that depend on SQLite's compile-time options.
 func features() {
 	db := open(":memory:", "CREATE TABLE f (a)")
 	defer db.close()

@@ -9,7 +9,7 @@ type Counter struct {
 	n     int
 }
 
-// Add counts one, some time.
+// Add increments the counter asynchronously.
 func (c *Counter) Add() {
 	go func() {
 		c.mutex.Lock()
@@ -18,7 +18,7 @@ func (c *Counter) Add() {
 	}()
 }
 
-// Sum is what has been counted.
+// Sum returns the current count.
 func (c *Counter) Sum() int {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()

@@ -48,7 +48,7 @@ func TestHangs(t *testing.T) {
 	go func() {
 		select {
 		case done <- true:
-		case <-time.After(20 * time.Millisecond): // nobody wants it any more
+		case <-time.After(20 * time.Millisecond): // the receiver has given up
 		}
 	}()
 	go func() { again <- <-done }()
@@ -185,7 +185,7 @@ func TestSpeaksLate(t *testing.T) {
 	}()
 }
 
-// prepared waits often, as who waits for a server does.
+// prepared blocks many times, like setup code that waits for a server.
 func prepared() bool {
 	for range 300 {
 		time.Sleep(time.Microsecond)

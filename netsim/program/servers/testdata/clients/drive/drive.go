@@ -1,4 +1,4 @@
-// Package drive writes numbers to a server that loses power, and then looks for those that were acknowledged.
+// Package drive writes numbers to a server that loses power, and then checks that the acknowledged ones exist.
 package drive
 
 import (
@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// Writers write at the same time. The writer of a number is its remainder.
+	// Writers is the number of concurrent writers. Number n is written by writer n % Writers.
 	Writers = 3
 
 	calm = 6 * time.Second  // the last loss of power is over
@@ -22,7 +22,7 @@ const (
 type Client struct {
 	Prepare func(ctx context.Context) error
 	Write   func(ctx context.Context, n int) error
-	// Read returns the numbers that the server has. It calls Expect for all else that has to be true.
+	// Read returns the numbers that the server has. It checks any other conditions with Expect.
 	Read func(ctx context.Context) ([]int, error)
 }
 

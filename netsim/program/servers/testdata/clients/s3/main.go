@@ -1,4 +1,4 @@
-// Command s3 writes objects by path, by virtual host and in parts, to a bucket that nobody has created.
+// Command s3 writes objects by path, by virtual host and in parts, without creating their bucket.
 package main
 
 import (
