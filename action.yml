@@ -1,13 +1,13 @@
 name: Try Go tests, or a Go program
-description: Runs tests with late goroutines, and fails if one is flaky; or a program while machines lose their power, and fails if it loses what it answered
+description: Finds flaky Go tests by delaying goroutines, or checks a Go service for lost writes under simulated faults
 inputs:
   test:
-    description: What follows "try test" on a command line, as ./... or -since origin/main -race ./...
+    description: Arguments for "try test", such as ./... or -since origin/main -race ./...
   try:
-    description: What follows "try" on a command line, as --faults power ./cmd/server -listen :3000
+    description: Arguments for "try", such as --faults power ./cmd/server -listen :3000. Ignored if "test" is set
     default: .
   folder:
-    description: The folder of the module
+    description: The directory of the Go module
     default: .
 runs:
   using: composite
@@ -18,13 +18,13 @@ runs:
         SOURCE: ${{ github.action_path }}
         ARGUMENTS: ${{ inputs.try }}
         TESTS: ${{ inputs.test }}
-      # macOS has Bash 3.2 and the tools of BSD.
+      # macOS has Bash 3.2 and BSD tools.
       run: |
         needed=$(sed -n 's/^go \([0-9.]*\).*/\1/p' "$SOURCE/go.mod")
         minor() { sed -n 's/^[^0-9]*1\.\([0-9]*\).*/\1/p' <<<"$1"; }
         found=$(go env GOVERSION) || found=
         if [ -z "$found" ] || [ "$(minor "$found")" -lt 21 ]; then
-          echo "try: it needs Go 1.21 or later to get Go $needed, and finds ${found:-none}; put actions/setup-go before this step" >&2
+          echo "try: Go 1.21 or later is required to download Go $needed, but found ${found:-none}; add actions/setup-go before this step" >&2
           exit 2
         fi
         if [ "$(minor "$found")" -lt "$(minor "$needed")" ]; then
@@ -33,12 +33,12 @@ runs:
         fi
         (
           cd "$SOURCE"
-          export GOFLAGS=-mod=readonly GOWORK=off GOOS= GOARCH= # those of the job are meant for its own module
+          export GOFLAGS=-mod=readonly GOWORK=off GOOS= GOARCH= # the job's settings apply only to its own module
           go build -o "$RUNNER_TEMP/try" ./cmd/try
           go build -o "$RUNNER_TEMP/try-split" cmd/try/pasted/split.go
         )
         [ -z "$TESTS" ] || ARGUMENTS="test $TESTS"
-        # try-split handles quotes as a shell does, and expands nothing. The words may be secrets, so no file gets them.
+        # try-split handles quotes as a shell does, and expands nothing. The arguments may be secrets, so they are never written to a file.
         "$RUNNER_TEMP/try-split" "$ARGUMENTS" >/dev/null # ends the step if the input is malformed
         words=()
         while IFS= read -r -d '' word; do words+=("$word"); done < <("$RUNNER_TEMP/try-split" "$ARGUMENTS")

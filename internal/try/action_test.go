@@ -16,7 +16,7 @@ import (
 func runAction(t *testing.T, temp, try, test string, env ...string) (code int, out, summary string) {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("it compiles commands, which takes some seconds")
+		t.Skip("skipped in short mode: compiles commands")
 	}
 	text, err := os.ReadFile("../../action.yml")
 	if err != nil {
@@ -103,10 +103,10 @@ func TestActionWithOtherGo(t *testing.T) {
 		says         string
 	}{
 		{"go1.25.3", ".", exitHolds, "built by go1.26.0+auto, runs with go1.26.0+auto\n<.>"},
-		{"go1.20", ".", exitUsage, "and finds go1.20; put actions/setup-go before"},
+		{"go1.20", ".", exitUsage, "but found go1.20; add actions/setup-go before"},
 		{"go1.99rc1", `-r "POST /x {\"a\":1}" '' * $HOME $(id) \` + "\n" + `'a` + "\n" + `b' ;` + "\n", exitHolds,
 			"built by local, runs with local\n" + `<-r><POST /x {"a":1}><><*><$HOME><$(id)><a` + "\nb><;>"},
-		{"go1.99.0", `--env KEY=hunter2 -r "open`, exitUsage, "try: the input of the action: a quote is open"},
+		{"go1.99.0", `--env KEY=hunter2 -r "open`, exitUsage, "try: invalid action input: unterminated quote"},
 	} {
 		code, out, _ := runAction(t, temp, test.try, "", withOtherGo(t, test.version)...)
 		if code != test.code {

@@ -29,21 +29,28 @@ type exitError int
 
 func (e exitError) Error() string { return fmt.Sprintf("exit code %d", int(e)) }
 
-const longHelp = `try compiles a Go program, runs it in a simulated world, and looks at what it answers. Then it lets
-clients ask while machines lose their power, processes end, disks fill up and networks fail. Every
-URL that is written is a register: what was answered has to stay, and nobody may go back in time.
+const longHelp = `try runs a Go service in a simulator and sends it requests while it injects faults: power loss,
+killed processes, full disks and network failures. It checks that no acknowledged write is lost or
+duplicated, and that no read returns an overwritten value.
 
-It needs no change of the program, and no test. Requests come from --request and --requests, or
-else from the routes in the source. Settings and tables come from the repository. A Postgres, MariaDB
-or Redis that the program needs is started, if it is installed; connections to it break, too.
+You do not need to change the service or write a test. try finds the routes in the source, unless you
+pass --request or --requests, and reads settings and migrations from the repository. If the service
+needs PostgreSQL, MariaDB or Redis, try starts the installed server and also breaks connections to it.
 
+To find out why a Go test is flaky, see "try test --help".
+
+Examples:
   try ./cmd/server
   try --request "curl -X PUT -d hello localhost:8080/value" ./cmd/server -listen :8080
   try --real db=localhost:5432 --with kafka ./cmd/server
   try --name front --with "back ./cmd/store" ./cmd/front -store back1:9000
   try --version
 
-Exit codes: 0 all held; 1 a failure was found; 2 bad usage, or it does not build; 3 undecided: no write was read back.`
+Exit codes:
+  0  no failure was found
+  1  a failure was found
+  2  invalid usage, an unavailable server, or a build error
+  3  undecided: the service did not start, or too few writes were read back`
 
 // Run executes a command line and returns its exit code. Only the console writes to the two streams.
 func Run(ctx context.Context, args []string, stdout, stderr io.Writer) (code int) {
@@ -72,19 +79,19 @@ func (c console) execute(ctx context.Context, args []string) error {
 	t := trial{console: c}
 	command := &cobra.Command{
 		Use:           "try [flags] PACKAGE [ARGUMENTS]",
-		Short:         "Run a Go program in a simulated world",
+		Short:         "Test a Go service under simulated faults",
 		Long:          longHelp,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		RunE: func(command *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				if found := programs(command.Context()); len(found) > 0 {
-					return errors.New("which program? There " + found.String())
+					return errors.New("no package specified; " + found.String())
 				}
 				if text := goListError(command.Context()); text != "" {
-					return errors.New("the go command lists no packages here:\n" + text)
+					return errors.New("no package specified, and go list failed in the current directory:\n" + text)
 				}
-				return errors.New("which program? name its package, like: try ./cmd/server")
+				return errors.New("no package specified; pass a main package, for example: try ./cmd/server")
 			}
 			t.pkg, t.arguments = args[0], args[1:]
 			return t.run(command.Context())
@@ -92,26 +99,26 @@ func (c console) execute(ctx context.Context, args []string) error {
 	}
 	flags := command.Flags()
 	flags.SetInterspersed(false) // arguments after the package belong to the program
-	flags.StringArrayVarP(&t.requestFlags, "request", "r", nil, "a `REQUEST` of clients, as \"PUT /value hello\" or as a line of curl; can be repeated")
-	flags.StringVar(&t.file, "requests", "", "a `FILE` with such lines, an HTTP archive (.har) as browsers save it, or an OpenAPI description")
-	flags.StringArrayVar(&t.logins, "login", nil, "a `REQUEST` that logs in; the others show its token or cookie; can be repeated, with a sign-up first")
-	flags.StringArrayVar(&t.headers, "header", nil, "a `\"NAME: VALUE\"` that all requests have; can be repeated")
-	flags.StringVar(&t.name, "name", "s", "the machines of the program are called `NAME`1, NAME2 and so on")
-	flags.IntVar(&t.count, "machines", 1, "how many machines run the program")
-	flags.StringArrayVar(&t.others, "with", nil, "another program beside it: its `\"NAME PACKAGE ARGUMENTS\"`; its machine is called NAME1. Or a server: "+simulatedServerNames()+"; can be repeated")
-	flags.StringArrayVar(&t.reals, "real", nil, "a real `SERVER`: postgres, mysql or redis to start one, db=localhost:5432 or a URL for one that runs; can be repeated")
-	flags.StringArrayVar(&t.schemas, "schema", nil, "the `PATH` of SQL that makes the tables, a file or a folder (default: the migrations of the repository)")
-	flags.StringArrayVar(&t.env, "env", nil, "a `NAME=VALUE` of the environment of all programs; can be repeated")
-	flags.StringArrayVar(&t.files, "file", nil, "the `PATH` of a file or folder that the programs read, beside those of the current folder; can be repeated")
+	flags.StringArrayVarP(&t.requestFlags, "request", "r", nil, "send this `REQUEST`, written as \"PUT /value hello\" or as a curl command (repeatable)")
+	flags.StringVar(&t.file, "requests", "", "read requests from `FILE`: one request per line, an HTTP archive (.har), or an OpenAPI description")
+	flags.StringArrayVar(&t.logins, "login", nil, "log in with this `REQUEST`, and send the resulting token or cookie with all others (repeatable; put a sign-up first)")
+	flags.StringArrayVar(&t.headers, "header", nil, "add the header `\"NAME: VALUE\"` to every request (repeatable)")
+	flags.StringVar(&t.name, "name", "s", "name the service's nodes `NAME`1, NAME2 and so on")
+	flags.IntVar(&t.count, "machines", 1, "number of nodes that run the service, from 1 to 9")
+	flags.StringArrayVar(&t.others, "with", nil, "also run the program `\"NAME PACKAGE ARGUMENTS\"` on a node NAME1, or a simulated server: "+simulatedServerNames()+" (repeatable)")
+	flags.StringArrayVar(&t.reals, "real", nil, "use a real `SERVER`: postgres, mysql or redis starts one; db=localhost:5432 or a URL selects a running one (repeatable)")
+	flags.StringArrayVar(&t.schemas, "schema", nil, "create the tables from the SQL file or directory at `PATH` (default: the repository's migrations)")
+	flags.StringArrayVar(&t.env, "env", nil, "set the environment variable `NAME=VALUE` for all programs (repeatable)")
+	flags.StringArrayVar(&t.files, "file", nil, "copy the file or directory at `PATH` to the simulated disks, in addition to the current directory (repeatable)")
 	flags.StringVar(&t.tags, "tags", "", "build `TAGS`, as for go build")
-	flags.IntVar(&t.port, "port", 0, "the port at which clients ask (default: the one that answers)")
-	flags.StringSliceVar(&t.only, "faults", nil, "only these `KINDS`: "+strings.Join(groupNames(), ", "))
-	flags.Uint64Var(&t.seed, "seed", 0, "run this seed alone, as a failure names it")
-	flags.IntVar(&t.seeds, "seeds", 40, "runs for each kind of faults")
-	flags.DurationVar(&t.limit, "for", 10*time.Second, "the longest time for each kind of faults")
-	flags.StringVar(&t.test, "write-test", "", "write a test to this `FILE`, in the folder of the program, with which you can go on")
+	flags.IntVar(&t.port, "port", 0, "port to send requests to (default: the port that responds to HTTP)")
+	flags.StringSliceVar(&t.only, "faults", nil, "inject only these `KINDS` of fault: "+strings.Join(groupNames(), ", "))
+	flags.Uint64Var(&t.seed, "seed", 0, "run only this seed, to reproduce a failure")
+	flags.IntVar(&t.seeds, "seeds", 40, "number of runs for each kind of fault")
+	flags.DurationVar(&t.limit, "for", 10*time.Second, "time limit for each kind of fault")
+	flags.StringVar(&t.test, "write-test", "", "generate a Go test that repeats these checks, as `FILE` in the service's directory")
 	flags.BoolVar(&t.json, "json", false, "print the result as JSON")
-	flags.BoolVarP(&t.verbose, "verbose", "v", false, "print what the program says, and each request, while try looks at it")
+	flags.BoolVarP(&t.verbose, "verbose", "v", false, "print the service's output and each request while try discovers its API")
 	command.CompletionOptions.DisableDefaultCmd = true
 	command.SetArgs(args)
 	command.SetOut(c.out)

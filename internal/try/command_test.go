@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
 func try(t *testing.T, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("it compiles a program, which takes some seconds")
+		t.Skip("skipped in short mode: compiles a program")
 	}
 	var out, progress bytes.Buffer
 	code = Run(context.Background(), args, &out, &progress)
@@ -108,13 +108,13 @@ func TestOrders(t *testing.T) {
 	code, out, _ = try(t, "--seeds", "5", "--faults", "none", "-r", `POST /orders {"item":"$value"}`, "-r", `PUT /orders/$id {"item":"$value"}`,
 		"-r", "GET /orders/$id", "-r", "GET /orders", "./testdata/orders", "listed")
 	if code != exitHolds || strings.Contains(out, "left out") {
-		t.Errorf("exit code %d, or nobody makes what the others ask about:\n%s", code, out)
+		t.Errorf("exit code %d, or the request that creates orders was skipped:\n%s", code, out)
 	}
 	code, out, _ = try(t, "./testdata/orders", "closed")
 	if code != exitUndecided {
 		t.Errorf("exit code %d", code)
 	}
-	contains(t, out, "it lets nobody in; for instance", "401 Unauthorized", "--login")
+	contains(t, out, "the service requires authentication; for example", "401 Unauthorized", "--login")
 	code, out, _ = try(t, "--seeds", "2", "--faults", "none", "--login", "POST /login", "./testdata/orders", "closed")
 	if code != exitHolds {
 		t.Errorf("with a login the exit code is %d:\n%s", code, out)
@@ -132,8 +132,8 @@ func TestOrders(t *testing.T) {
 func TestDown(t *testing.T) {
 	for status, want := range map[string][]string{
 		"503": {"503 Service Unavailable no database", "--request", "--with"},
-		"405": {"it has no use for what its source suggests", "405 Method Not Allowed", "--request", "--requests FILE", "--help"},
-		"501": {"it has no use for what its source suggests", "501 Not Implemented", "--request", "--requests FILE", "--help"},
+		"405": {"rejects the requests derived from its source", "405 Method Not Allowed", "--request", "--requests FILE", "--help"},
+		"501": {"rejects the requests derived from its source", "501 Not Implemented", "--request", "--requests FILE", "--help"},
 	} {
 		code, out, _ := try(t, "./testdata/todo", status)
 		if code != exitUndecided {
@@ -170,12 +170,12 @@ func TestStart(t *testing.T) {
 	if code != exitUndecided {
 		t.Errorf("exit code %d", code)
 	}
-	contains(t, out, "start: which address?", "-listen", "arguments, after ./testdata/start", "--env NAME=VALUE")
+	contains(t, out, "start: which address?", "-listen", "arguments (after ./testdata/start)", "--env NAME=VALUE")
 	code, out, _ = try(t, "./testdata/start", "-listen", ":0")
 	if code != exitUndecided {
 		t.Errorf("exit code %d", code)
 	}
-	contains(t, out, "at another one after its next start", "--env PORT=8080")
+	contains(t, out, "on a different port after a restart", "--env PORT=8080")
 }
 
 // TestForgetful checks a storage program that does not serve HTTP.
@@ -196,23 +196,23 @@ func TestForgetful(t *testing.T) {
 func TestUsageErrors(t *testing.T) {
 	t.Chdir("../../cmd/try") // a directory with exactly one main package
 	for _, test := range []struct{ args, want string }{
-		{"", "There is one here: try ."},
-		{"../../docs", "../../docs is no program (package main). There is one here: try ."},
-		{"--faults rain .", "--faults rain: there are none, connections"},
+		{"", "no package specified; did you mean: try ."},
+		{"../../docs", "../../docs is not a main package; did you mean: try ."},
+		{"--faults rain .", `--faults: unknown kind "rain"; the kinds are none, connections`},
 		{"--machines 0 .", "1 to 9"},
-		{"--with back .", `write a name, a package`},
-		{"--with=s_. .", `write a name, a package`},
-		{"--seeds 0 .", "tests nothing"},
-		{"--write-test x.go .", "ends in _test.go"},
-		{"--write-test ../../internal/try/command_test.go .", "there is such a file"},
-		{"--real oracle .", "write postgres, mysql or redis"},
-		{"--real db=localhost:1 .", "write postgres, mysql or redis"},
-		{"--real redis --with redis .", "name redis twice"},
+		{"--with back .", `want a name, a package`},
+		{"--with=s_. .", `want a name, a package`},
+		{"--seeds 0 .", "must be at least 1, got 0"},
+		{"--write-test x.go .", "must end in _test.go"},
+		{"--write-test ../../internal/try/command_test.go .", "already exists"},
+		{"--real oracle .", "want postgres, mysql or redis"},
+		{"--real db=localhost:1 .", "want postgres, mysql or redis"},
+		{"--real redis --with redis .", "specify redis twice"},
 		{"--header secret .", "X-API-Key: secret"},
 		{"--env PORT .", "NAME=VALUE"},
 		{"--schema missing .", "--schema: "},
 		{"--requests missing .", "no such file"},
-		{"--request put .", "write it like PUT /value hello"},
+		{"--request put .", "want a request such as PUT /value hello"},
 	} {
 		var out, progress bytes.Buffer
 		if code := Run(context.Background(), strings.Fields(test.args), &out, &progress); code != exitUsage || !strings.Contains(progress.String(), test.want) {
@@ -261,10 +261,10 @@ func TestActions(t *testing.T) {
 	contains(t, out, "100 % of the requests were refused")
 }
 
-func TestStoryWithoutRepeats(t *testing.T) {
+func TestTraceWithoutRepeats(t *testing.T) {
 	story := []traceEvent{{Text: "s1 crashed"}}
 	for i := range 9 {
-		story = append(story, traceEvent{Text: fmt.Sprintf("s1 ended with exit status 2 after the words \"line %d\"", i)})
+		story = append(story, traceEvent{Text: fmt.Sprintf("s1 exited with status 2; last output: \"line %d\"", i)})
 	}
 	story = append(story, traceEvent{Text: "GET /", Wrong: true})
 	short := withoutRepeats(story)
@@ -290,7 +290,7 @@ func TestQueue(t *testing.T) {
 	}
 }
 
-func TestStoryOfOneValue(t *testing.T) {
+func TestTraceOfOneValue(t *testing.T) {
 	f := failure{Rule: "carried out twice", Text: "GET / has 2 items of POST / v30002"}
 	var want []string
 	for i, text := range []string{

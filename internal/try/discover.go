@@ -34,7 +34,7 @@ func (t *trial) analyzeSource(ctx context.Context) error {
 			name, value, _ := strings.Cut(v, "=")
 			t.needs.Env = append(t.needs.Env, needs.Setting{Name: name, Value: value, From: needs.Given})
 		}
-		t.warn("its settings could not be read: " + strings.TrimPrefix(err.Error(), "needs: "))
+		t.warn("cannot read the service's settings: " + strings.TrimPrefix(err.Error(), "needs: "))
 		return ctx.Err()
 	}
 	text := words.Counted(len(t.routes), "route")
@@ -185,27 +185,27 @@ func truncateRequest(request string) string {
 
 // noWorkloadError returns the error for a program for which no write can be read back.
 func (t *trial) noWorkloadError(r survey.Refusal) error {
-	const how = `Say what clients ask: --request "PUT /path hello" --request "GET /path", or a line of curl` + "\n" +
-		"--requests FILE has one a line, or is an OpenAPI description or an HTTP archive; --verbose shows what was tried; --help lists all flags"
+	const how = `Specify the requests with --request "PUT /path hello" --request "GET /path", or as curl commands` + "\n" +
+		"--requests FILE reads one request per line, an OpenAPI description or an HTTP archive; --verbose prints the attempts; --help lists all flags"
 	instance := "\n  " + oneLine(r.Request) + "\n  answer: " + oneLine(r.Answer)
 	switch {
 	case len(t.missedWrites) > 0:
 		return errors.New(t.missedWriteMessage())
 	case r.Status == http.StatusUnauthorized || r.Status == http.StatusForbidden:
-		return fmt.Errorf("it lets nobody in; for instance%s\n"+
-			`Say how clients log in: --login 'POST /login {"user":"x","password":"y"}', or what they show: --header 'Authorization: Bearer KEY'`, instance)
+		return fmt.Errorf("the service requires authentication; for example%s\n"+
+			`Log in with --login 'POST /login {"user":"x","password":"y"}', or send a key with --header 'Authorization: Bearer KEY'`, instance)
 	case r.Status >= http.StatusInternalServerError && r.Status != http.StatusNotImplemented:
 		if t.firstErrorLine != "" {
-			instance += "\n  it has printed: " + t.firstErrorLine
+			instance += "\n  the service logged: " + t.firstErrorLine
 		}
-		return fmt.Errorf("it carries out no write that can be read back; for instance%s\n"+
-			"If it lacks tables: --schema PATH; a server: --real or --with\n%s", instance, how)
+		return fmt.Errorf("no write succeeded and could be read back; for example%s\n"+
+			"If tables are missing, pass --schema PATH; if a server is missing, pass --real or --with\n%s", instance, how)
 	case len(t.report.Requests) > 0:
-		return errors.New("none of its writes can be read back, so nothing could be missed\n" + how)
+		return errors.New("none of the service's writes can be read back, so a lost write cannot be detected\n" + how)
 	case r.Status != 0:
-		return fmt.Errorf("it has no use for what its source suggests; for instance%s\n%s", instance, how)
+		return fmt.Errorf("the service rejects the requests derived from its source; for example%s\n%s", instance, how)
 	}
-	return errors.New("its source has no route that writes, so nothing could be lost\n" + how)
+	return errors.New("found no route in the source that writes data, so there is nothing to check\n" + how)
 }
 
 // handleNonHTTP handles a program that does not serve HTTP. Such a program is checked only for whether it restarts,
@@ -213,7 +213,7 @@ func (t *trial) noWorkloadError(r survey.Refusal) error {
 func (t *trial) handleNonHTTP(s *surveyWorld) error {
 	kept := s.world.Met(keep.Committed)
 	if text := s.first.Output(); kept == 0 && len(s.first.Ports()) == 0 && len(t.routes) > 0 {
-		return errors.New(strings.Join(append([]string{"it listens at no port a minute after its start"}, text[max(0, len(text)-3):]...), "\n"))
+		return errors.New(strings.Join(append([]string{"the service is not listening on any port a minute after its start"}, text[max(0, len(text)-3):]...), "\n"))
 	}
 	t.report.StartsWithin = 0
 	text := "at no port"

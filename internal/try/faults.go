@@ -62,11 +62,11 @@ func groupNames() (names []string) {
 func (t *trial) checkGroups() error {
 	for _, name := range t.only {
 		if !slices.Contains(groupNames(), name) {
-			return fmt.Errorf("--faults %s: there are %s", name, words.List(groupNames()))
+			return fmt.Errorf("--faults: unknown kind %q; the kinds are %s", name, words.List(groupNames()))
 		}
 	}
 	if t.seeds < 1 {
-		return fmt.Errorf("--seeds %d tests nothing", t.seeds)
+		return fmt.Errorf("--seeds must be at least 1, got %d", t.seeds)
 	}
 	return nil
 }

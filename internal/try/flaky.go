@@ -19,14 +19,21 @@ import (
 
 const testUsage = `usage: try test [packages] [flags]
 
-It runs the tests of packages as they are, again and again in a simulated machine. Each time another goroutine is late. It says
-which tests fail then, who was late, by how little, and who did not wait.
+try test finds out why a test is flaky. It runs your unmodified tests repeatedly in a simulator, and delays a different
+goroutine in each run. For each test that fails, it reports the goroutine, the line, the shortest delay that causes the
+failure, and where the test should have waited.
 
+Examples:
   try test ./...
   try test -run TestStop -race ./server
 
-Exit codes: 0 all held; 1 a test fails, now and then or always; 2 bad usage, or it does not build; 3 nothing was tested.
+Exit codes:
+  0  no failure was found
+  1  a test fails, in some runs or in all
+  2  invalid usage or a build error
+  3  nothing was tested
 
+Flags:
 `
 
 // testCommand is one invocation of "try test".
@@ -51,20 +58,20 @@ type testCommand struct {
 func (t *testCommand) parse(args []string, stderr io.Writer) error {
 	flags := flag.NewFlagSet("try test", flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
-	flags.StringVar(&t.run, "run", "", "only the tests that this `REGEXP` names")
-	flags.StringVar(&t.tags, "tags", "", "build `TAGS`")
-	flags.BoolVar(&t.short, "short", false, "tell the tests that time is short")
-	flags.BoolVar(&t.race, "race", false, "look for data races, too")
-	flags.BoolVar(&t.verbose, "v", false, "name the tests that hold, too")
+	flags.StringVar(&t.run, "run", "", "run only the tests that match `REGEXP`")
+	flags.StringVar(&t.tags, "tags", "", "build `TAGS`, as for go build")
+	flags.BoolVar(&t.short, "short", false, "make testing.Short report true")
+	flags.BoolVar(&t.race, "race", false, "enable the race detector")
+	flags.BoolVar(&t.verbose, "v", false, "also list the tests that pass")
 	flags.BoolVar(&t.json, "json", false, "print the result as JSON")
-	flags.IntVar(&t.runs, "count", 0, "the most `RUNS` of each test (default: some for each place where a goroutine can be late)")
-	flags.DurationVar(&t.limit, "for", time.Minute, "the longest `TIME` for each package, without its compilation")
-	flags.DurationVar(&t.late, "late", 500*time.Millisecond, "how late a goroutine may be, as a `TIME`")
-	flags.DurationVar(&t.simulated, "timeout", 590*time.Second, "the longest `TIME` of a run, which is simulated; at most the default")
-	flags.BoolVar(&t.keeps, "keep", false, "keep the failures in "+keptRuns+", with a test that repeats them")
-	flags.BoolVar(&t.kept, "kept", false, "only the tests whose failures are kept, beginning with those runs")
-	flags.StringVar(&t.since, "since", "", "only tests that have changed since this `COMMIT`, or whose package has")
-	flags.Var(&t.again, "again", "a `RUN` that failed, as this command printed it; if it holds now, others follow")
+	flags.IntVar(&t.runs, "count", 0, "maximum number of `RUNS` per test (default: a few for each point where a goroutine can be delayed)")
+	flags.DurationVar(&t.limit, "for", time.Minute, "`TIME` limit for each package, excluding compilation")
+	flags.DurationVar(&t.late, "late", 500*time.Millisecond, "maximum `TIME` by which a goroutine is delayed")
+	flags.DurationVar(&t.simulated, "timeout", 590*time.Second, "limit on the simulated `TIME` of one run; at most the default")
+	flags.BoolVar(&t.keeps, "keep", false, "save failing runs in "+keptRuns+", and generate a test that replays them")
+	flags.BoolVar(&t.kept, "kept", false, "run only the tests with failures saved by -keep, starting with the saved runs")
+	flags.StringVar(&t.since, "since", "", "run only the tests that changed since `COMMIT`, or whose package did")
+	flags.Var(&t.again, "again", "replay a failing `RUN` from a report; if it passes, search for other failures")
 	for len(args) > 0 {
 		switch err := flags.Parse(args); {
 		case errors.Is(err, flag.ErrHelp):
@@ -83,10 +90,10 @@ func (t *testCommand) parse(args []string, stderr io.Writer) error {
 		t.patterns = []string{"."}
 	}
 	if t.runs < 0 {
-		return errors.New("test: -count is a number of runs")
+		return fmt.Errorf("test: -count must not be negative, got %d", t.runs)
 	}
 	if t.simulated <= 0 || t.simulated > 590*time.Second || t.late <= 0 || t.limit <= 0 {
-		return errors.New("test: -timeout, -late and -for are times above zero, and -timeout at most 590s")
+		return fmt.Errorf("test: -timeout, -late and -for must be positive, and -timeout at most 590s; got %v, %v and %v", t.simulated, t.late, t.limit)
 	}
 	return nil
 }

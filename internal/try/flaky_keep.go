@@ -23,7 +23,7 @@ const (
 	keptTest = "late_runs_test.go"
 
 	keptHead = `# Runs in which tests of this package failed, for "try test -kept" and ` + keptTest + `.
-# A line has the test, and who was late in it, as -again takes it.
+# Each line has a test name and a run, in the format of -again.
 `
 )
 
@@ -43,7 +43,7 @@ func readKeptRuns(dir string) (map[string]*gotest.Run, error) {
 		}
 		var run runFlag
 		if len(fields) != 2 {
-			err = errors.New("a line has a test and a run")
+			err = errors.New("want a test name and a run, separated by a space")
 		} else {
 			err = run.Set(fields[1])
 		}
@@ -109,14 +109,14 @@ import (
 	"testing"
 )
 
-// TestLateRuns repeats the runs of ` + keptRuns + `, in which tests failed since a goroutine was late.
+// TestLateRuns replays the runs in ` + keptRuns + `, in which a delayed goroutine made a test fail.
 func TestLateRuns(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it compiles the tests for a simulated machine")
+		t.Skip("skipped in short mode: compiles the tests for the simulator")
 	}
-	said, err := exec.Command("go", "run", "github.com/sequitur-kv/sequitur/cmd/try@%s", "test", "-kept", ".").CombinedOutput()
+	output, err := exec.Command("go", "run", "github.com/sequitur-kv/sequitur/cmd/try@%s", "test", "-kept", ".").CombinedOutput()
 	if err != nil {
-		t.Errorf("%%v\n%%s", err, said)
+		t.Errorf("%%v\n%%s", err, output)
 	}
 }
 `

@@ -33,7 +33,7 @@ func (a *runFlag) String() string {
 
 // Set implements flag.Value.
 func (a *runFlag) Set(text string) error {
-	wrong := errors.New("write it as it was printed, like 1,60:940µs")
+	wrong := errors.New("want a run as printed in a report, such as 1,60:940µs")
 	parts := strings.Split(text, ",")
 	run := &gotest.Run{}
 	var err error

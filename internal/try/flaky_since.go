@@ -28,11 +28,11 @@ var (
 // changedSince runs git diff in the current directory. Uncommitted changes are included.
 func changedSince(ctx context.Context, commit string) (changes, error) {
 	if strings.HasPrefix(commit, "-") {
-		return nil, fmt.Errorf("-since: %q is no commit", commit)
+		return nil, fmt.Errorf("-since: %q is not a commit", commit)
 	}
 	top, err := exec.CommandContext(ctx, "git", "rev-parse", "--show-toplevel").Output()
 	if err != nil {
-		return nil, errors.New("-since: this is no repository of git")
+		return nil, errors.New("-since: the current directory is not in a Git repository")
 	}
 	diff := exec.CommandContext(ctx, "git", "-c", "core.quotePath=false", "diff", "--unified=0", "--no-color", "--no-ext-diff", "--no-prefix", commit, "--", ":/")
 	out, err := diff.Output()

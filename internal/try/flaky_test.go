@@ -91,7 +91,7 @@ func TestSince(t *testing.T) {
 // TestFailureIsKept checks that a saved failure fails again, and passes once it is fixed.
 func TestFailureIsKept(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it compiles tests")
+		t.Skip("skipped in short mode: compiles tests")
 	}
 	t.Chdir(t.TempDir())
 	const late = "package late\n\nimport (\n\t\"testing\"\n\t\"time\"\n)\n\nfunc TestLateOne(t *testing.T) {\n\tdone := make(chan bool, 1)\n\tgo func() { done <- true }()\n\ttime.Sleep(time.Millisecond)\n\tselect {\n\tcase <-done:\n\tdefault:\n\t\tt.Error(\"not done\")\n\t}\n}\n"

@@ -3,7 +3,6 @@ package try
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os/exec"
 	"path/filepath"
@@ -43,7 +42,7 @@ func (t *trial) parseMachines() ([]machines, error) {
 			return nil, fmt.Errorf("--with %q: %w", text, err)
 		}
 		if len(fields) < 2 {
-			return nil, fmt.Errorf("--with %q: write a name, a package and its arguments, like: \"back ./cmd/store -v\"; or one of %s", text, simulatedServerNames())
+			return nil, fmt.Errorf("--with %q: want a name, a package and its arguments, such as \"back ./cmd/store -v\", or one of %s", text, simulatedServerNames())
 		}
 		all = append(all, machines{name: fields[0], count: 1, pkg: fields[1], arguments: fields[2:]})
 	}
@@ -56,14 +55,14 @@ func (t *trial) parseMachines() ([]machines, error) {
 	}
 	for i, name := range names {
 		if !plainName.MatchString(name) {
-			return nil, fmt.Errorf("%q is no name of a machine; take letters and digits", name)
+			return nil, fmt.Errorf("invalid node name %q: it must start with a letter and contain only letters, digits and hyphens", name)
 		}
 		if slices.Contains(names[:i], name) {
-			return nil, fmt.Errorf("two programs have machines called %s; give one of them another name", name)
+			return nil, fmt.Errorf("two programs use the node name %s; rename one with --name or --with", name)
 		}
 	}
 	if t.count < 1 || t.count > 9 {
-		return nil, errors.New("--machines: there can be 1 to 9 of them")
+		return nil, fmt.Errorf("--machines must be from 1 to 9, got %d", t.count)
 	}
 	return all, nil
 }
@@ -77,7 +76,7 @@ func (t *trial) build(ctx context.Context) error {
 	}
 	tree, err := program.ReadTree(".", t.dirImportPath(ctx))
 	if err != nil {
-		return fmt.Errorf("the current folder: %w", err)
+		return fmt.Errorf("reading the current directory: %w", err)
 	}
 	tree = tree.With(t.overlayFiles())
 	for i := range t.machines {
@@ -147,7 +146,7 @@ var buildProgram = func(ctx context.Context, step *step, pkg string, flags []str
 	if err != nil {
 		return nil, err
 	}
-	step.next("making machine code of %s", pkg)
+	step.next("translating %s to machine code", pkg)
 	return program.New(wasm)
 }
 
@@ -164,7 +163,7 @@ func (t *trial) compile(ctx context.Context, pkg string) (*program.Program, erro
 	}
 	if err != nil {
 		if others := programs(ctx); len(others) > 0 && !isProgram(ctx, pkg) {
-			return nil, fmt.Errorf("%s is no program (package main). There %s", pkg, others.String())
+			return nil, fmt.Errorf("%s is not a main package; %s", pkg, others.String())
 		}
 		return nil, err
 	}

@@ -39,13 +39,13 @@ func mainPackageDirs(ctx context.Context, pattern string) []string {
 	return strings.FieldsFunc(string(out), func(c rune) bool { return c == '\n' || c == '\r' })
 }
 
-// String completes a sentence that begins with "There" and suggests commands: "is one here: try ./cmd/server".
+// String suggests a command for each package: "did you mean: try ./cmd/server".
 func (f programDirs) String() string {
 	const limit = 8
 	if len(f) == 1 {
-		return "is one here: try " + f[0]
+		return "did you mean: try " + f[0]
 	}
-	text := "are these here:"
+	text := "did you mean one of these?"
 	for _, path := range f[:min(limit, len(f))] {
 		text += "\n  try " + path
 	}

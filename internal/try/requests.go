@@ -40,7 +40,7 @@ func (t *trial) requests() (all web.Requests, err error) {
 func (t *trial) loginRequests() (all web.Requests, err error) {
 	for _, line := range t.headers {
 		if name, _, found := strings.Cut(line, ":"); !found || strings.ContainsAny(name, " \t") || name == "" || strings.ContainsAny(line, "\r\n") {
-			return nil, errors.New(`--header: write it like "X-API-Key: secret"`)
+			return nil, errors.New(`--header: want one line of the form "NAME: VALUE", such as "X-API-Key: secret"`)
 		}
 	}
 	for _, line := range t.logins {

@@ -79,7 +79,7 @@ func parseReal(text string) (*server, error) {
 		}
 	}
 	if kind == "" || named && address == "" {
-		return nil, fmt.Errorf("--real %s: write postgres, mysql or redis to have one started; for one that runs, postgres=HOST:PORT or postgres://USER:PASSWORD@HOST:PORT", text)
+		return nil, fmt.Errorf("--real %s: want postgres, mysql or redis to start a server; for a running server, use postgres=HOST:PORT or postgres://USER:PASSWORD@HOST:PORT", text)
 	}
 	if name == "" || !named {
 		name = string(kind)
@@ -93,7 +93,7 @@ func invalidURL(address string) error {
 	if realKinds[scheme] == "" {
 		scheme = string(outside.Postgres)
 	}
-	return fmt.Errorf("--real: invalid URL; write it like %s://USER:PASSWORD@HOST:PORT, "+
+	return fmt.Errorf("--real: invalid URL; use the form %s://USER:PASSWORD@HOST:PORT, "+
 		"and percent-encode special characters in the password (%%23 for #, %%2F for /, %%3F for ?, %%25 for %%)", scheme)
 }
 
@@ -113,7 +113,7 @@ func (t *trial) serversFromFlags() (all []*server, err error) {
 	}
 	for i, s := range all {
 		if slices.ContainsFunc(all[:i], func(other *server) bool { return other.kind == s.kind }) {
-			return nil, fmt.Errorf("--real and --with name %s twice; a program gets one server of a kind", s.kind)
+			return nil, fmt.Errorf("--real and --with specify %s twice; only one server of each kind is supported", s.kind)
 		}
 		s.ports = []int{defaultPort(s.kind)}
 	}
@@ -162,7 +162,7 @@ func (t *trial) startReal(ctx context.Context) error {
 			_, replaced := servers.Named(s.kind)
 			switch missing := errors.Is(err, outside.ErrNotInstalled); {
 			case missing && (!replaced || s.where == placeReal):
-				errs[i] = fmt.Errorf("it needs %s, and %w\nInstall it (Debian: apt-get install %s), or name one that runs: --real %[1]s://USER:PASSWORD@localhost:%[4]d",
+				errs[i] = fmt.Errorf("the service needs %s, but %w\nInstall it (Debian: apt-get install %s), or use a running server: --real %[1]s://USER:PASSWORD@localhost:%[4]d",
 					s.kind, err, map[string]string{"postgres": "postgresql", "mysql": "mariadb-server", "redis": "redis-server"}[s.kind], defaultPort(s.kind))
 			case errors.Is(err, outside.ErrUnsafe):
 				errs[i] = fmt.Errorf("%s %s: %w\nOr let try start a temporary server: --real %[1]s", s.kind, s.address, err)
@@ -222,9 +222,9 @@ func (t *trial) loadSchema(ctx context.Context, s *server, scripts []needs.Scrip
 	if failed := (*outside.ScriptError)(nil); errors.As(err, &failed) && failed.Index >= 0 {
 		t.badScript = fmt.Sprintf("%s fails in %s: %v", scripts[failed.Index].Path, s.real.Version, failed.Err)
 		if strings.Contains(t.badScript, "extension") {
-			t.badScript += "; install that, or name a server that has it by --real"
+			t.badScript += "; install it, or use --real to select a server that has it"
 		} else {
-			t.badScript += "; --schema PATH names the right files"
+			t.badScript += "; use --schema PATH to select the right files"
 		}
 		return nil
 	}

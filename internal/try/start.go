@@ -40,7 +40,7 @@ func (t *trial) start(ctx context.Context) (s *surveyWorld, port int, err error)
 		}
 		port, err = t.findPort(s)
 		if port == 0 && err == nil && s.first.Ended() {
-			err = errors.New("it " + s.first.Condition() + "\nThere is nothing to disturb; this is for programs that go on, such as servers")
+			err = errors.New("the program " + s.first.Condition() + "\ntry tests only programs that keep running, such as servers")
 		}
 		if len(t.machines[0].program.Args) == len(t.arguments) {
 			first = err
@@ -56,7 +56,7 @@ func (t *trial) start(ctx context.Context) (s *surveyWorld, port int, err error)
 			return nil, 0, cmp.Or(failed, first, err)
 		}
 	}
-	return nil, 0, cmp.Or(first, err, errors.New("it does not start"))
+	return nil, 0, cmp.Or(first, err, errors.New("the program did not start"))
 }
 
 // impossible reports whether the program needs something that no setting can provide. Guessing settings could then
@@ -306,6 +306,6 @@ func (t *trial) checkStablePort(ctx context.Context, port int) error {
 	if err != nil || slices.Contains(s.ports(), port) {
 		return err
 	}
-	return fmt.Errorf("it listens at port %d, and at another one after its next start, so clients would not find it\n"+
-		"Give it a port, as an argument or by --env PORT=8080", port)
+	return fmt.Errorf("the service listens on port %d, but on a different port after a restart, so clients cannot reach it\n"+
+		"Set a fixed port with an argument or with --env PORT=8080", port)
 }

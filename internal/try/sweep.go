@@ -167,7 +167,7 @@ func subsumes(before, later faultGroup) bool {
 
 // stripAPIAdvice removes advice that applies only to users of the Go API.
 func stripAPIAdvice(text string) string {
-	return strings.Replace(text, "; Program.Restart would start it again", "", 1)
+	return strings.Replace(text, "; set Program.Restart to restart it", "", 1)
 }
 
 // details returns the program's last output, or the stack of a panic.

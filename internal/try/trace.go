@@ -28,7 +28,7 @@ var (
 	uneventfulRead = regexp.MustCompile(`^c\d+ asks \S+: GET .*; answer: (200|404)`)
 	clientRequest  = regexp.MustCompile(`^c\d+ asks `)
 	machineEvent   = regexp.MustCompile(`^\S+: `) // of a machine
-	lastingEvent   = regexp.MustCompile(`^\S+: (finds its|ended with|interrupted|.*had no room)`)
+	lastingEvent   = regexp.MustCompile(`^\S+: (recovered its|exited with|interrupted|.*had no space)`)
 	breaks         = regexp.MustCompile(`^connections to `)
 )
 
@@ -96,7 +96,7 @@ func withoutRepeats(story []traceEvent) (short []traceEvent) {
 			}
 			return r
 		}, s.Text)
-		if seen[about]++; seen[about] > 3 && strings.Contains(about, " ended with exit status ") && !s.Wrong && i < len(story)-1 {
+		if seen[about]++; seen[about] > 3 && strings.Contains(about, " exited with status ") && !s.Wrong && i < len(story)-1 {
 			continue
 		}
 		short = append(short, s)

@@ -117,7 +117,7 @@ func (t *trial) parseFlags() (err error) {
 	}
 	for i, v := range t.env {
 		if name, _, found := strings.Cut(v, "="); !found || name == "" {
-			return fmt.Errorf("--env number %d: write NAME=VALUE", i+1) // not quoted: a value without a name may be a secret
+			return fmt.Errorf("--env number %d is not of the form NAME=VALUE", i+1) // not quoted: a value without a name may be a secret
 		}
 	}
 	if t.servers, err = t.serversFromFlags(); err != nil {

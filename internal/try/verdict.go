@@ -19,7 +19,7 @@ func (t *trial) giveUp(err error) error {
 	why := stripAPIAdvice(err.Error())
 	t.report.Verdict, t.report.Why = lab.Undecided.String(), why
 	if len(t.unavailable) > 0 {
-		t.warn("it has dialed " + words.List(t.unavailable) + ", which try cannot give it; --with \"NAME PACKAGE\" runs a program in Go that can stand in")
+		t.warn("the service connects to " + words.List(t.unavailable) + ", which try cannot provide; --with \"NAME PACKAGE\" runs a Go program as a substitute")
 	}
 	t.warnOfRestrictions()
 	if t.json {
@@ -27,7 +27,7 @@ func (t *trial) giveUp(err error) error {
 	}
 	t.printLine("undecided", "%s", firstLines(why, strings.Repeat(" ", 13)))
 	if t.report.Port == 0 {
-		t.printLine("", "what it may need: arguments, after %s; settings, by --env NAME=VALUE; a file, by --file PATH; a server, by --real or --with", t.pkg)
+		t.printLine("", "the program may need arguments (after %s), settings (--env NAME=VALUE), a file (--file PATH) or a server (--real, --with)", t.pkg)
 	}
 	t.printWarnings()
 	return exitError(exitUndecided)

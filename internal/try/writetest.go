@@ -69,7 +69,7 @@ func (t *trial) planLiteral(b *bytes.Buffer, secrets *testSecrets, nodes string,
 	}
 	fmt.Fprintf(b, "plan := lab.Plan[program.Message]{\nNodes: %s,\nClients: %s.Clients(%d),\nHistory: %[2]s.Judge,\n%[4]s}\n", nodes, check, clients, more)
 	if several {
-		fmt.Fprintf(b, "plan.Clients.Ask = %d // the others are behind them\n", t.count)
+		fmt.Fprintf(b, "plan.Clients.Ask = %d // clients send requests only to the first program\n", t.count)
 	}
 }
 
@@ -212,10 +212,10 @@ func (t *trial) checkTestFile() error {
 		return nil
 	}
 	if !strings.HasSuffix(t.test, "_test.go") {
-		return fmt.Errorf("--write-test %s: the name of a test ends in _test.go", t.test)
+		return fmt.Errorf("--write-test %s: the file name must end in _test.go", t.test)
 	}
 	if _, err := os.Stat(t.test); !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("--write-test %s: there is such a file; take another name", t.test)
+		return fmt.Errorf("--write-test %s: the file already exists; choose another name", t.test)
 	}
 	if _, err := os.Stat(filepath.Dir(t.test)); err != nil {
 		return fmt.Errorf("--write-test: %w", err)

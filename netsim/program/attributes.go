@@ -67,7 +67,7 @@ var attributeCalls = []call{
 			}
 		}
 		if to.mode &= 0o7777; to.mode != i.mode {
-			p.node.traceFile("gave", i, fmt.Sprintf("the mode %04o", to.mode))
+			p.node.traceFile("changed", i, fmt.Sprintf("to mode %04o", to.mode))
 		}
 		p.node.disk.setAttributes(i, to)
 		i.changed = p.wall()

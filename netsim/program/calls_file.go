@@ -77,7 +77,7 @@ var fileCalls = []call{
 		}
 		p.node.flushMappings(f.inode)
 		p.node.disk.resize(f.inode, int(a[1]))
-		p.node.traceFile("cut", f.inode, fmt.Sprintf("to %d bytes", a[1]))
+		p.node.traceFile("truncated", f.inode, fmt.Sprintf("to %d bytes", a[1]))
 		p.node.truncateMappings(f.inode)
 		p.touch(f.inode)
 		return ok
@@ -104,7 +104,7 @@ var fileCalls = []call{
 			return eNoSpace
 		}
 		made := p.node.disk.create(at.parent, at.name, true, p.newAttributes().mode)
-		p.node.traceFile("made", made, "")
+		p.node.traceFile("created", made, "")
 		p.touch(made, at.parent)
 		return ok
 	})},
@@ -200,7 +200,7 @@ var fileCalls = []call{
 			return eNoEnt
 		}
 		made := p.node.disk.symlink(at, readString(m, a[0], a[1]))
-		p.node.traceFile("made", made, "lead to "+printable(made.target))
+		p.node.traceFile("created", made, "as a symlink to "+printable(made.target))
 		p.touch(made, at.parent)
 		return ok
 	}},

@@ -16,9 +16,9 @@ func (n *Node) Condition() string {
 	case p == nil:
 		return "was never started"
 	case p.over:
-		text := fmt.Sprintf("has ended with exit status %d", p.code)
+		text := fmt.Sprintf("exited with status %d", p.code)
 		if tail := n.output.tail(p.code); len(tail) > 0 {
-			text += ", and said last:\n" + strings.Join(tail, "\n")
+			text += "; last output:\n" + strings.Join(tail, "\n")
 		}
 		return text
 	case slices.Contains(n.Ports(), n.program.port()):
@@ -26,9 +26,9 @@ func (n *Node) Condition() string {
 	}
 	ports := n.Ports()
 	if len(ports) == 0 {
-		return fmt.Sprintf("runs, and listens at no port; clients ask at port %d", n.program.port())
+		return fmt.Sprintf("is running but not listening on any port; clients send requests to port %d", n.program.port())
 	}
-	return fmt.Sprintf("listens at port %s; clients ask at port %d, unless Program.Port says another one",
+	return fmt.Sprintf("listens on port %s, but clients send requests to port %d; set Program.Port to change that",
 		strings.Trim(fmt.Sprint(ports), "[]"), n.program.port())
 }
 

@@ -47,8 +47,8 @@ func TestPowerLossKeepsWhatWasSynced(t *testing.T) {
 	}
 }
 
-// TestEndInOrderKeepsEverything checks that stopping a process loses no data, synced or not.
-func TestEndInOrderKeepsEverything(t *testing.T) {
+// TestStopLosesNoData checks that stopping a process loses no data, synced or not.
+func TestStopLosesNoData(t *testing.T) {
 	r := runTester(t, testWorld{nodes: "one files", faults: "at 1s for 1s stop one", end: 3 * netsim.Second})
 	said := r.printed("one")
 	want := []string{`synced: "kept"`, `half: "kept lost"`, `unsynced: "lost"`, `renamed durably: "kept"`, `renamed: "kept"`}
@@ -107,8 +107,8 @@ func TestLogIsTheDisk(t *testing.T) {
 	}
 }
 
-// TestModesLast checks that a file's mode and owner become durable when it is synced, and not before.
-func TestModesLast(t *testing.T) {
+// TestModeDurability checks that a file's mode and owner become durable when it is synced, and not before.
+func TestModeDurability(t *testing.T) {
 	for _, kind := range []Disk{Ext4, POSIX} {
 		d := newDisk(kind, nil, nil)
 		var log [][]byte
@@ -127,9 +127,9 @@ func TestModesLast(t *testing.T) {
 	}
 }
 
-// TestPromises checks where the two disk models differ: names whose directory was not synced, and background
+// TestDiskModels checks where the two disk models differ: names whose directory was not synced, and background
 // writeback.
-func TestPromises(t *testing.T) {
+func TestDiskModels(t *testing.T) {
 	const file, directory, soon, late = "its file synced", "its directory synced", "5 s later", "35 s later"
 	for _, c := range []struct {
 		kind  Disk
@@ -169,8 +169,8 @@ func TestPromises(t *testing.T) {
 	}
 }
 
-// TestKernelWaits checks that the length of a steadily growing file is persisted every 5 s, not on each write.
-func TestKernelWaits(t *testing.T) {
+// TestPeriodicWriteback checks that the length of a steadily growing file is persisted every 5 s, not on each write.
+func TestPeriodicWriteback(t *testing.T) {
 	d := newDisk(Ext4, nil, nil)
 	i := d.create(d.root, "log", false, modeFile)
 	d.write(i, []byte("synced"), 0)
@@ -229,22 +229,22 @@ func TestMappedFile(t *testing.T) {
 	wantOutput(t, runTester(t, testWorld{nodes: "one leaves", restart: 15 * netsim.Second}), "one", first, `"writte" is left, <nil>`)
 }
 
-// TestDeeds checks that the trace shows a program's file operations, the data lost in a power loss, and the last
+// TestFileTrace checks that the trace shows a program's file operations, the data lost in a power loss, and the last
 // output of a process.
-func TestDeeds(t *testing.T) {
-	told := func(s testWorld) string { return strings.Join(runTester(t, s).trace, "\n") }
+func TestFileTrace(t *testing.T) {
+	traceOf := func(s testWorld) string { return strings.Join(runTester(t, s).trace, "\n") }
 	lost := ""
 	for seed := netsim.Seed(0); lost == "" && seed < 20; seed++ {
-		all := told(testWorld{seed: seed, nodes: "one files", faults: "at 1s for 1s crash one", end: 3 * netsim.Second})
+		all := traceOf(testWorld{seed: seed, nodes: "one files", faults: "at 1s for 1s crash one", end: 3 * netsim.Second})
 		if !strings.Contains(all, "one wrote data/tmp (4 bytes)\n") || !strings.Contains(all, "one renamed it to data/renamed\n") {
-			t.Fatalf("nobody tells of the files in\n%s", all)
+			t.Fatalf("file operations are missing from\n%s", all)
 		}
-		_, lost, _ = strings.Cut(all, "one finds its ext4 disk. Lost: ")
+		_, lost, _ = strings.Cut(all, "one recovered its ext4 disk. Lost: ")
 	}
 	if want := "the new name of data/renamed (directory never synced)"; !strings.Contains(lost, want) {
 		t.Errorf("%q is not lost in\n%s", want, lost)
 	}
-	if all := told(testWorld{nodes: "one exit", restart: 8 * netsim.Second}); !strings.Contains(all, `one ended with exit status 3 after the words "bye"`) {
-		t.Errorf("no last words in\n%s", all)
+	if all := traceOf(testWorld{nodes: "one exit", restart: 8 * netsim.Second}); !strings.Contains(all, `one exited with status 3; last output: "bye"`) {
+		t.Errorf("the last output is missing from\n%s", all)
 	}
 }

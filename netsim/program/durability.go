@@ -230,7 +230,7 @@ func (d *disk) crashRecords(draw netsim.Stream) (records [][]byte, lost []string
 		gone[c.file] = gone[c.file] || !c.attrsOnly
 	}
 	for _, i := range d.dirtyInodes() {
-		what := fmt.Sprintf("what was written to %s (never synced)", i.path())
+		what := fmt.Sprintf("data written to %s (never synced)", i.path())
 		if nothing || d.kind == Ext4 && gone[i] || draw.Below(3) == 0 {
 			if !gone[i] {
 				lost = append(lost, what)
@@ -239,7 +239,7 @@ func (d *disk) crashRecords(draw netsim.Stream) (records [][]byte, lost []string
 		}
 		left, whole := d.survivingData(i, &draw)
 		if records = append(records, left...); !whole {
-			lost = append(lost, "a part of "+what)
+			lost = append(lost, "some "+what)
 		}
 	}
 	return records, lost

@@ -94,7 +94,7 @@ func (f *openFile) writeAt(buf []byte, at int) (int, errno) {
 		f.node.traceFile("could not write to", f.inode, "")
 		return 0, eIO
 	case room == 0:
-		f.node.traceFile("had no room for", f.inode, "")
+		f.node.traceFile("had no space for", f.inode, "")
 		return 0, eNoSpace
 	case f.node.out.DiskFails(netsim.FailFiles):
 		if room = int(f.node.faultRand.Below(uint64(len(buf)))); room == 0 {

@@ -169,7 +169,7 @@ func (g *Gateway) forwardRequests() (some bool) {
 		if data := make([]byte, len(l.conn.in)); len(data) > 0 {
 			some = true
 			if g.machine.out.Breaks() {
-				g.breakConn(l, nil, "a connection broke before the server had the request")
+				g.breakConn(l, nil, "a connection broke before the server received the request")
 				return true
 			}
 			l.conn.read(data)
@@ -192,7 +192,7 @@ func (g *Gateway) forwardResponses() (ended bool) {
 	g.conns = slices.DeleteFunc(g.conns, func(l *proxiedConn) bool {
 		r := l.link.Take()
 		if r.Committed && g.machine.out.Breaks() {
-			g.breakConn(l, r.Steps, "the connection broke before the answer")
+			g.breakConn(l, r.Steps, "the connection broke before the response")
 			ended = true
 			return true
 		}

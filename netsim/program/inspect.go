@@ -21,7 +21,7 @@ func (n *Node) Inside() (all []string) {
 		all = append(all, fmt.Sprintf("not durable: %s (%s)", c.what, c.missingSync()))
 	}
 	for _, i := range n.disk.dirtyInodes() {
-		all = append(all, fmt.Sprintf("not durable: what was written to %s (never synced)", i.path()))
+		all = append(all, fmt.Sprintf("not durable: data written to %s (never synced)", i.path()))
 	}
 	for _, r := range n.syncing {
 		all = append(all, fmt.Sprintf("not durable yet: record %d, which is being synced", r.at))

@@ -140,8 +140,8 @@ func compare(t *testing.T, linux, world, known map[string]string) {
 	}
 }
 
-// TestProcessNumbers checks process IDs by running a daemon three times, as a supervisor would.
-func TestProcessNumbers(t *testing.T) {
+// TestProcessIDs checks process IDs by running a daemon three times, as a supervisor would.
+func TestProcessIDs(t *testing.T) {
 	r := runTester(t, testWorld{nodes: "one pid", restart: 8 * netsim.Second})
 	native, dir := buildNative(t, "./testdata/tester"), t.TempDir()
 	var want []string

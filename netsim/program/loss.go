@@ -37,7 +37,7 @@ func (n *Node) survivingRecords(boot *netsim.Boot[Message]) (records [][]byte, l
 		return n.disk.flushAll(), nil
 	case broken: // later changes would depend on lost records
 		_, lost = n.disk.crashRecords(netsim.Seed(0).Stream("nothing"))
-		return records, append([]string{"what was being synced"}, lost...)
+		return records, append([]string{"data whose sync was in progress"}, lost...)
 	}
 	left, lost := n.disk.crashRecords(netsim.Seed(boot.Random).Stream("remains"))
 	return append(records, left...), lost
@@ -49,7 +49,7 @@ func (n *Node) traceLoss() {
 	if len(n.lost) == 0 || !n.out.Heard() {
 		return
 	}
-	text := fmt.Sprintf("finds its %s disk. Lost: %s", n.program.Disk, joinLast(n.lost, most))
+	text := fmt.Sprintf("recovered its %s disk. Lost: %s", n.program.Disk, joinLast(n.lost, most))
 	var there []string
 	for _, number := range slices.Sorted(maps.Keys(n.disk.inodes)) {
 		if i := n.disk.inodes[number]; !i.dir() && i.links > 0 && i.source == nil {
@@ -59,7 +59,7 @@ func (n *Node) traceLoss() {
 	if len(there) == 0 {
 		there = []string{"nothing"}
 	}
-	n.out.Tell(text + ". There: " + joinLast(there, most))
+	n.out.Tell(text + ". Remaining: " + joinLast(there, most))
 	n.lost = nil
 }
 

@@ -57,7 +57,7 @@ func (i *image) memory() experimental.LinearMemory {
 		_, err = unix.MmapPtr(int(i.file.Fd()), 0, base, uintptr(len(i.data)), access, unix.MAP_PRIVATE|unix.MAP_FIXED)
 	}
 	if err != nil {
-		panic(fmt.Errorf("program: no address space for a process: %w", err))
+		panic(fmt.Errorf("program: cannot reserve address space for a process: %w", err))
 	}
 	m := &mapped{image: i, base: base}
 	m.lost = runtime.AddCleanup(m, unmap, base)

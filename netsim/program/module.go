@@ -55,7 +55,7 @@ var anonymous = wazero.NewModuleConfig().WithName("").WithStartFunctions()
 func newModule(wasm []byte, needed *needed) (*module, error) {
 	source, err := rewrite.Parse(wasm)
 	if err != nil {
-		return nil, fmt.Errorf("program: %w; make it with netsim/program/build", err)
+		return nil, fmt.Errorf("program: %w; build it with netsim/program/build", err)
 	}
 	image, err := newImage(source.Data)
 	if err != nil {
@@ -67,7 +67,7 @@ func newModule(wasm []byte, needed *needed) (*module, error) {
 		return nil, fmt.Errorf("program: %w", err)
 	}
 	if err := m.recompileCore(); err != nil {
-		return nil, fmt.Errorf("program: this cannot be run: %w; is it made by netsim/program/build?", err)
+		return nil, fmt.Errorf("program: cannot load the module: %w; build it with netsim/program/build", err)
 	}
 	return m, nil
 }

@@ -70,7 +70,7 @@ func TestAnyCoreGivesTheSameRun(t *testing.T) {
 // TestDeepRecursion recurses deeper than wazero's stack allows. Calls through parts need twice as much stack.
 func TestDeepRecursion(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it compiles a program")
+		t.Skip("skipped in short mode: compiles a program")
 	}
 	wasm, err := compile.Program(t.Context(), "./testdata/recursion")
 	if err != nil {
@@ -88,12 +88,12 @@ func TestDeepRecursion(t *testing.T) {
 		t.Fatal(err)
 	}
 	second := runProgram(t, p, testWorld{nodes: "one -1"})
-	if first.err == nil || !strings.Contains(first.err.Error(), "stack overflow: a function") || first.digest != second.digest {
+	if first.err == nil || !strings.Contains(first.err.Error(), "stack overflow: probably infinite recursion") || first.digest != second.digest {
 		t.Errorf("without an end: %v; the digests are %x and %x", first.err, first.digest, second.digest)
 	}
 }
 
-func TestNeededFileBeginsAnew(t *testing.T) {
+func TestNeededFileIsReset(t *testing.T) {
 	for name, size := range map[string]int{"torn": 12, "too large": maxNeededSize + 8} {
 		file := filepath.Join(t.TempDir(), "needed")
 		if err := os.WriteFile(file, make([]byte, size), 0o600); err != nil {

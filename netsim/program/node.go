@@ -178,8 +178,8 @@ func earlier(a, b netsim.Time) netsim.Time {
 func (n *Node) handleExit(p *process) {
 	p.closeAll()
 	n.out.Log(fmt.Sprintf("exit status %d", p.code))
-	if said := n.output.tail(p.code); p.err == nil && p.violation == nil {
-		n.traceText(fmt.Sprintf("ended with exit status %d after the words %q", p.code, strings.Join(said[max(0, len(said)-3):], "\n")))
+	if tail := n.output.tail(p.code); p.err == nil && p.violation == nil {
+		n.traceText(fmt.Sprintf("exited with status %d; last output: %q", p.code, strings.Join(tail[max(0, len(tail)-3):], "\n")))
 	}
 	switch {
 	case p.violation != nil:
@@ -187,11 +187,11 @@ func (n *Node) handleExit(p *process) {
 	case p.err != nil:
 		why, _, _ := strings.Cut(p.err.Error(), "\n") // drop the simulator's own stack trace
 		if strings.Contains(why, "stack overflow") {
-			why = "stack overflow: a function that calls itself without end?"
+			why = "stack overflow: probably infinite recursion"
 		}
-		panic(Failure{"program", fmt.Sprintf("%s cannot go on: %s", n.names[n.id], why)})
+		panic(Failure{"program", fmt.Sprintf("%s aborted: %s", n.names[n.id], why)})
 	case p.code == exitSpinning:
-		panic(Failure{"spins", n.names[n.id] + " computes for ever: it made four billion loops without a call of the system. Does one of them wait for another goroutine? runtime.Gosched() in it lets others run"})
+		panic(Failure{"spins", n.names[n.id] + " is stuck in a busy loop: four billion iterations without a system call. If the loop waits for another goroutine, call runtime.Gosched() in it"})
 	case n.program.Restart > 0:
 		n.restartAt = n.now.Mono + n.program.Restart
 	case p.code != 0:
@@ -205,21 +205,21 @@ var unsupportedErrors = []string{"not implemented on wasip1", "function not impl
 // exitFailure returns the failure for a process that exited with an error and is not restarted.
 func (n *Node) exitFailure(status string) Failure {
 	tail := strings.Join(n.output.tail(n.process.code), "\n")
-	rule, why := status, "; Program.Restart would start it again"
+	rule, why := status, "; set Program.Restart to restart it"
 	if slices.ContainsFunc(unsupportedErrors, func(text string) bool { return strings.Contains(tail, text) }) {
-		rule, why = "unsupported", ", perhaps for want of something that simulated machines lack: that is no fault of the program"
+		rule, why = "unsupported", ", probably because it needs a feature that the simulator does not support"
 		if n.process.unsupportedCall != "" {
-			why += "; the last one was the call " + n.process.unsupportedCall
+			why += "; the last unsupported call was " + n.process.unsupportedCall
 		}
 	}
 	return Failure{rule, strings.TrimSpace(n.names[n.id] + " ended with " + status + why + "\n" + tail)}
 }
 
 // log appends records to the node's log. If onMedia is set, they are already on the disk and survive any crash.
-func (n *Node) log(records [][]byte, platter bool) {
+func (n *Node) log(records [][]byte, onMedia bool) {
 	for _, record := range records {
 		n.logged = n.out.Append(record)
-		n.syncing = append(n.syncing, pendingRecord{n.logged, record, platter})
+		n.syncing = append(n.syncing, pendingRecord{n.logged, record, onMedia})
 	}
 }
 

@@ -25,7 +25,7 @@ var (
 func built(t testing.TB, pkg string, flags ...string) *Program {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("it compiles a program")
+		t.Skip("skipped in short mode: compiles a program")
 	}
 	building.Lock()
 	defer building.Unlock()
@@ -177,7 +177,7 @@ func TestInside(t *testing.T) {
 	text := strings.Join(inside, "\n")
 	for _, want := range []string{
 		"file kept, 3 bytes\n", "file new, 4 bytes\n",
-		"not durable: the new file new (directory never synced)\n", "not durable: what was written to new (never synced)\n",
+		"not durable: the new file new (directory never synced)\n", "not durable: data written to new (never synced)\n",
 		"goroutine 1 waits in main.keeps (main.go:",
 	} {
 		if !strings.Contains(text, want) {
@@ -217,12 +217,12 @@ func TestProcess(t *testing.T) {
 	wantOutput(t, runTester(t, testWorld{nodes: "one spin", end: 90 * netsim.Second}), "one", "heard after 1s")
 	wantOutput(t, runTester(t, testWorld{nodes: "one exit", restart: 8 * netsim.Second}), "one", "bye", "bye", "bye")
 	for role, want := range map[string][2]string{
-		"exit":    {"exit status 3", "one ended with exit status 3; Program.Restart would start it again\nbye"},
-		"panic":   {"exit status 2", "one ended with exit status 2; Program.Restart would start it again\npanic: oh\n\ngoroutine 1 [running]:\nmain.main"},
+		"exit":    {"exit status 3", "one ended with exit status 3; set Program.Restart to restart it\nbye"},
+		"panic":   {"exit status 2", "one ended with exit status 2; set Program.Restart to restart it\npanic: oh\n\ngoroutine 1 [running]:\nmain.main"},
 		"rule":    {"sums", "one: 1 is not 2"},
-		"calls":   {"unsupported", "one ended with exit status 2, perhaps for want of something that simulated machines lack: that is no fault of the program; the last one was the call Mkfifo\npanic: "},
-		"pipe":    {"unsupported", "one ended with exit status 1, perhaps for want of something that simulated machines lack: that is no fault of the program\npipe: function not implemented"},
-		"forever": {"spins", "one computes for ever"},
+		"calls":   {"unsupported", "one ended with exit status 2, probably because it needs a feature that the simulator does not support; the last unsupported call was Mkfifo\npanic: "},
+		"pipe":    {"unsupported", "one ended with exit status 1, probably because it needs a feature that the simulator does not support\npipe: function not implemented"},
+		"forever": {"spins", "one is stuck in a busy loop"},
 	} {
 		r := runTester(t, testWorld{nodes: "one " + role})
 		var f Failure
@@ -244,7 +244,7 @@ func TestMachine(t *testing.T) {
 		"a new file is 0s old", "it can be 1h0m0s old", "0 0 05:30", "its file is 10s old")
 }
 
-func TestWhatIsNoProgram(t *testing.T) {
+func TestInvalidModule(t *testing.T) {
 	for _, wasm := range []string{"", "\x7fELF and more", "\x00asm\x01\x00\x00\x00\x0b\x7f", "\x00asm\x01\x00\x00\x00\x0b\x02\x01\x00"} {
 		if _, err := New([]byte(wasm)); err == nil || !strings.Contains(err.Error(), "netsim/program/build") {
 			t.Errorf("%q: %v", wasm, err)

@@ -24,7 +24,7 @@ const warning = "WARNING: DATA RACE"
 // TestRacesOfPatterns checks that racy patterns are reported within 20 seeds, and that synchronized ones never are.
 func TestRacesOfPatterns(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it compiles tests")
+		t.Skip("skipped in short mode: compiles tests")
 	}
 	wasm, err := compile.Tests(t.Context(), "./testdata/races", "-race")
 	if err != nil {

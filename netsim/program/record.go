@@ -77,7 +77,7 @@ type reader []byte
 func (r *reader) number() uint64 {
 	x, n := binary.Uvarint(*r)
 	if n <= 0 {
-		panic(fmt.Sprintf("program: the log holds what is no record of a disk: %x", []byte(*r)))
+		panic(fmt.Sprintf("program: invalid disk record in the log: %x", []byte(*r)))
 	}
 	*r = (*r)[n:]
 	return x

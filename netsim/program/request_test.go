@@ -32,7 +32,7 @@ func (a *testClient) Receive(_ netsim.Clock, _ netsim.NodeID, m Message, _ *nets
 	a.heard = append(a.heard, fmt.Sprintf("%d: %s, %s", m.ID, m, m.Get("greeting")))
 }
 
-func TestStateMachineAsksProgram(t *testing.T) {
+func TestRequestFromStateMachine(t *testing.T) {
 	p := built(t, "./testdata/tester")
 	a := &testClient{}
 	w, err := netsim.New(netsim.Config[Message]{

@@ -47,7 +47,7 @@ func ReadSchema(paths ...string) ([]Script, error) {
 			return nil, fmt.Errorf("needs: %w", err)
 		}
 		if len(scripts) == 0 {
-			return nil, fmt.Errorf("needs: %s has no SQL that migrates up", p)
+			return nil, fmt.Errorf("needs: %s contains no SQL for an up migration", p)
 		}
 		all = append(all, scripts...)
 	}

@@ -40,10 +40,10 @@ type fileReader func(name string) (string, error)
 
 func readFile(name string) (string, error) {
 	if name == "-" {
-		return "", errors.New("it reads from standard input; write the text, or name a file")
+		return "", errors.New("reading from standard input is not supported; give the text or a file name")
 	}
 	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
-		return "", fmt.Errorf("%s is no regular file", name)
+		return "", fmt.Errorf("%s is not a regular file", name)
 	}
 	text, err := os.ReadFile(name)
 	return string(text), err
@@ -112,7 +112,7 @@ func (c *curl) option(words []string) (others []string, err error) {
 		c.method = http.MethodHead
 	case slices.Contains(ignoredFlags, name):
 	case !slices.Contains(requestOptions, name) && !slices.Contains(ignoredValueOptions, name):
-		return nil, fmt.Errorf("%s is an option of curl that is not known here; leave it out", firstLine(word))
+		return nil, fmt.Errorf("unsupported curl option %s; remove it", firstLine(word))
 	case !given && len(others) == 0:
 		return nil, fmt.Errorf("%s needs a value", word)
 	default:
@@ -127,7 +127,7 @@ func (c *curl) option(words []string) (others []string, err error) {
 }
 
 func errTypographic(word string) error {
-	return fmt.Errorf("%s begins with a typographic quote or dash; write ' or \" or - in its place", firstLine(word))
+	return fmt.Errorf("%s begins with a typographic quote or dash; replace it with ', \" or -", firstLine(word))
 }
 
 // set applies an option that has a value.
@@ -138,18 +138,18 @@ func (c *curl) set(name, value string) (err error) {
 	switch name {
 	case "request":
 		if c.method = strings.ToUpper(value); !method.MatchString(c.method) {
-			return fmt.Errorf("%q is no method", value)
+			return fmt.Errorf("%q is not an HTTP method", value)
 		}
 	case "url":
 		if c.url != "" {
-			return fmt.Errorf("it has two addresses, %q and %q; a quote may be missing", firstLine(c.url), firstLine(value))
+			return fmt.Errorf("the command has two URLs, %q and %q; a quote may be missing", firstLine(c.url), firstLine(value))
 		}
 		c.url = value
 	case "header":
 		return c.setHeaders(value)
 	case "cookie":
 		if value != "" && !strings.Contains(value, "=") {
-			return fmt.Errorf("%s is a file of cookies; write them as NAME=VALUE", value)
+			return fmt.Errorf("cookie file %s is not supported; give the cookies as NAME=VALUE", value)
 		}
 		c.addCookie(value)
 	case "user-agent", "referer":
@@ -183,7 +183,7 @@ func (c *curl) setHeaders(value string) (err error) {
 		case !found && strings.HasSuffix(line, ";"):
 			c.add(strings.TrimSuffix(line, ";"), "")
 		case !found:
-			return fmt.Errorf("%q is no header; write it like 'Name: value'", firstLine(line))
+			return fmt.Errorf("invalid header %q; want 'Name: value'", firstLine(line))
 		case value == "":
 			c.removed = append(c.removed, strings.ToLower(name))
 		default:
@@ -230,7 +230,7 @@ func (c *curl) finish() (r web.Request, err error) {
 	data := strings.Join(c.data, "&")
 	switch {
 	case c.data != nil && c.fields != nil:
-		return r, errors.New("it has both --data and --form, and a request has one body")
+		return r, errors.New("--data and --form cannot be combined")
 	case c.upload != "":
 		if c.method = cmp.Or(c.method, http.MethodPut); strings.HasSuffix(c.path, "/") {
 			c.path += filepath.Base(c.upload)

@@ -101,30 +101,30 @@ func TestRequests(t *testing.T) {
 }
 
 var invalidLines = map[string]string{
-	"": "write it like", "hello": "write it like", "put /a b": "write it like",
-	"curl":                          "no address",
+	"": "want a request", "hello": "want a request", "put /a b": "want a request",
+	"curl":                          "no URL",
 	"curl ws://x":                   "ws://",
-	"curl --proxy a x":              "--proxy is an option",
+	"curl --proxy a x":              "unsupported curl option --proxy",
 	"curl -d":                       "-d needs a value",
 	"curl -d @missing x":            "missing",
-	"curl -d @. x":                  "no regular file",
+	"curl -d @. x":                  "not a regular file",
 	"curl -d @- x":                  "standard input",
 	"curl x <<END":                  "standard input",
-	"curl 'x":                       "quote is open",
-	`curl ^"x`:                      "quote is open",
-	`curl x \`:                      "a line is missing",
-	"curl x -d a b":                 "two addresses",
-	"curl x\n-d a":                  `"-d a" follows`,
-	"curl x -b jar":                 "file of cookies",
-	"curl x -d a -F b=c":            "one body",
+	"curl 'x":                       "unterminated quote",
+	`curl ^"x`:                      "unterminated quote",
+	`curl x \`:                      "next line is missing",
+	"curl x -d a b":                 "two URLs",
+	"curl x\n-d a":                  `unexpected "-d a"`,
+	"curl x -b jar":                 "cookie file jar",
+	"curl x -d a -F b=c":            "cannot be combined",
 	"curl x -H ‘A: b’":              "typographic",
-	`curl x -H "A: $(cat token)"`:   "write its result",
+	`curl x -H "A: $(cat token)"`:   "command substitution",
 	"curl.exe x `\n -d a":           "PowerShell",
 	"Invoke-WebRequest -Uri x":      "PowerShell",
-	`fetch('/a', {method: 'POST'})`: "have to be JSON",
+	`fetch('/a', {method: 'POST'})`: "must be JSON",
 }
 
-func TestRefusedLines(t *testing.T) {
+func TestInvalidLines(t *testing.T) {
 	for line, cause := range invalidLines {
 		if got, err := Request(line); err == nil || !strings.Contains(err.Error(), cause) {
 			t.Errorf("%q: %v, %v; want %q", line, got, err, cause)

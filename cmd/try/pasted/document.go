@@ -37,11 +37,11 @@ func parseDocument(text string) (web.Requests, error) {
 	case root["log"] != nil:
 		return parseHAR(asList(asObject(root["log"])["entries"]))
 	case root["info"] != nil && root["item"] != nil:
-		return nil, errors.New("it is a collection of Postman; copy its requests as cURL, under Code")
+		return nil, errors.New("collections from Postman are not supported; copy each request as cURL from its Code panel")
 	case root["_type"] == "export":
-		return nil, errors.New("it is an export of Insomnia; export it as HAR")
+		return nil, errors.New("the Insomnia format is not supported; export the requests as HAR")
 	}
-	return nil, errors.New(`it is neither an HTTP archive, which has "log", nor an OpenAPI description, which has "openapi" or "swagger"`)
+	return nil, errors.New(`the file is neither an HTTP archive (no "log" field) nor an OpenAPI description (no "openapi" or "swagger" field)`)
 }
 
 // parseTree parses text as JSON or, failing that, as YAML. JSON comes first because the YAML parser rejects some
@@ -57,7 +57,7 @@ func parseTree(text string) (tree any, err error) {
 	if err = yaml.Unmarshal([]byte(text), &node); err == nil {
 		left := 10*len(text) + 10_000
 		if tree = fromYAML(&node, &left, 0); left < 0 {
-			return nil, errors.New("its aliases of YAML multiply without end")
+			return nil, errors.New("the YAML aliases expand to too many values")
 		}
 		return tree, nil
 	}
@@ -65,9 +65,9 @@ func parseTree(text string) (tree any, err error) {
 		return nil, err
 	}
 	if mistake, ok := errors.AsType[*json.SyntaxError](notJSON); ok {
-		return nil, fmt.Errorf("line %d is no JSON: %w", lineAt(text, min(int(mistake.Offset), len(text))), notJSON)
+		return nil, fmt.Errorf("invalid JSON at line %d: %w", lineAt(text, min(int(mistake.Offset), len(text))), notJSON)
 	}
-	return nil, errors.New("its JSON is cut off, or more follows it")
+	return nil, errors.New("the JSON is truncated or followed by other text")
 }
 
 // fromYAML converts node to the values that the equivalent JSON would yield: dates and keys remain strings. left is

@@ -162,11 +162,11 @@ var scheme = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9+.-]*)://`)
 // parseAddress parses a URL. It also accepts forms that net/url rejects, such as $HOST/path and {{base}}/path.
 func parseAddress(text string) (a address, err error) {
 	if text = strings.TrimSpace(text); text == "" {
-		return a, errors.New("it has no address")
+		return a, errors.New("the request has no URL")
 	}
 	if found := scheme.FindStringSubmatch(text); found != nil {
 		if name := strings.ToLower(found[1]); name != "http" && name != "https" {
-			return a, fmt.Errorf("its address begins with %s, and clients speak HTTP", found[0])
+			return a, fmt.Errorf("the URL begins with %s, but only HTTP is supported", found[0])
 		}
 		text = text[len(found[0]):]
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-var errScript = errors.New(`this call of fetch is JavaScript that nobody runs here; its arguments have to be JSON, as "Copy as fetch" writes them`)
+var errScript = errors.New(`JavaScript is not evaluated; the arguments of fetch must be JSON, as produced by "Copy as fetch"`)
 
 // parseFetch parses the arguments and the closing parenthesis of a fetch call.
 func parseFetch(text string) (r web.Request, rest string, err error) {
@@ -36,7 +36,7 @@ func parseFetch(text string) (r web.Request, rest string, err error) {
 	}
 	d := draft{method: strings.ToUpper(cmp.Or(options.Method, http.MethodGet)), body: options.Body, recorded: true}
 	if !method.MatchString(d.method) {
-		return r, "", fmt.Errorf("%q is no method", options.Method)
+		return r, "", fmt.Errorf("%q is not an HTTP method", options.Method)
 	}
 	if d.address, err = parseAddress(location); err != nil {
 		return r, "", err

@@ -55,7 +55,7 @@ var (
 func parseField(text string, verbatim bool, read fileReader) (f field, err error) {
 	var found bool
 	if f.name, f.value, found = strings.Cut(text, "="); !found {
-		return f, fmt.Errorf("%q is no field; write it like name=value", firstLine(text))
+		return f, fmt.Errorf("invalid form field %q; want name=value", firstLine(text))
 	}
 	if verbatim {
 		return f, nil

@@ -34,12 +34,12 @@ func parseHAR(recorded []any) (all web.Requests, err error) {
 		}
 	}
 	if len(entries) == 0 {
-		return nil, errors.New("there is no request in it")
+		return nil, errors.New("the archive contains no requests")
 	}
 	site := siteOf(entries[0].host)
 	entries = slices.DeleteFunc(entries, func(e entry) bool { return e.static && !written[e.path] })
 	if len(entries) == 0 {
-		return nil, errors.New("all its requests get scripts, styles or pictures; record some that read and write data")
+		return nil, errors.New("the archive has only requests for scripts, styles or images; record some that read and write data")
 	}
 	host, seen := serviceHost(entries, site), map[web.Request]bool{}
 	tokens := map[string]string{} // maps a token from a response to its placeholder

@@ -48,10 +48,10 @@ func parseOpenAPI(root object) (all web.Requests, err error) {
 		}
 	}
 	if d.externalRef != "" {
-		return nil, fmt.Errorf("it refers to another file, %s; bundle the description into one", d.externalRef)
+		return nil, fmt.Errorf("references to other files are not supported (%s); bundle the description into one file", d.externalRef)
 	}
 	if len(operations) == 0 {
-		return nil, errors.New("there is no operation in it")
+		return nil, errors.New("the description contains no operations")
 	}
 	addAuthorization(operations)
 	for _, o := range operations {
@@ -84,7 +84,7 @@ func (o *operation) build() error {
 		case place == "formData":
 			form = append(form, p)
 		case place != nil && place != "query" && place != "header" && place != "cookie" && place != "querystring":
-			return fmt.Errorf("the parameter %s is in %q, which OpenAPI does not know", name, asText(place))
+			return fmt.Errorf("parameter %s has the invalid location %q", name, asText(place))
 		}
 	}
 	route, _, _ := strings.Cut(o.route, "#")

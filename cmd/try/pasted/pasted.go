@@ -22,7 +22,7 @@ func Request(line string) (web.Request, error) {
 	}
 	r, rest, err := parseFirst(line, readFile)
 	if rest = skipBlank(rest); err == nil && rest != "" {
-		return r, fmt.Errorf("%q follows the request; give each one by itself, or end the line before with a backslash", firstLine(rest))
+		return r, fmt.Errorf("unexpected %q after the request; pass each request separately, or end the previous line with a backslash", firstLine(rest))
 	}
 	return r, err
 }
@@ -47,7 +47,7 @@ func parseFile(data []byte, read fileReader) (all web.Requests, err error) {
 		all, rest = append(all, r), skipBlank(after)
 	}
 	if len(all) == 0 {
-		return nil, errors.New("there is no request in it; write one a line, like: PUT /value hello")
+		return nil, errors.New("the file contains no requests; write one per line, such as PUT /value hello")
 	}
 	return all, nil
 }
@@ -57,7 +57,7 @@ func decode(data []byte) (string, error) {
 	var order binary.ByteOrder
 	switch {
 	case bytes.HasPrefix(data, []byte("PK\x03\x04")), bytes.HasPrefix(data, []byte("\x1f\x8b")):
-		return "", errors.New("it is compressed; unpack it first")
+		return "", errors.New("the file is compressed; decompress it first")
 	case len(data) < 2:
 	case data[0] == 0xff && data[1] == 0xfe, data[1] == 0:
 		order = binary.LittleEndian
@@ -84,7 +84,7 @@ var (
 	continued = regexp.MustCompile(`^(?:.*\\\n)*.*`)
 	method    = regexp.MustCompile(`^[A-Z][A-Z_-]*$`)
 
-	errPowerShell = errors.New(`it is a command for PowerShell; copy it with "Copy as cURL" for bash or for cmd`)
+	errPowerShell = errors.New(`PowerShell commands are not supported; use "Copy as cURL" for bash or cmd`)
 )
 
 func skipBlank(text string) string { return text[len(blank.FindString(text)):] }
@@ -130,7 +130,7 @@ func parsePlain(line string) (r web.Request, err error) {
 		r.Path = address.path
 	}
 	if !method.MatchString(r.Method) || !strings.HasPrefix(r.Path, "/") {
-		return web.Request{}, errors.New("write it like PUT /value hello, or as a line of curl")
+		return web.Request{}, errors.New("want a request such as PUT /value hello, or a curl command")
 	}
 	if r.Body == "HTTP/1.1" { // copied from an access log
 		r.Body = ""

@@ -66,12 +66,12 @@ func TestEncodings(t *testing.T) {
 }
 
 var invalidFiles = map[string]string{
-	"":                              "no request in it",
-	"GET /a\n\nhello":               `line 3, "hello": write it like`,
-	"{":                             "cut off",
-	"{\n\"log\": [1}\n}":            "line 2 is no JSON",
+	"":                              "contains no requests",
+	"GET /a\n\nhello":               `line 3, "hello": want a request`,
+	"{":                             "truncated",
+	"{\n\"log\": [1}\n}":            "invalid JSON at line 2",
 	`{"a":1}`:                       "neither an HTTP archive",
-	`{"log":{"entries":[]}}`:        "no request in it",
+	`{"log":{"entries":[]}}`:        "contains no requests",
 	`{"openapi":"3.0.0"}`:           "no operation",
 	"openapi: 3.0.0\n\tpaths: {}":   "line 2",
 	"openapi: 3.0.0\na: &a [*a]":    "aliases",
@@ -79,12 +79,12 @@ var invalidFiles = map[string]string{
 	"PK\x03\x04":                    "compressed",
 	"$session = New-Object Session": "PowerShell",
 
-	"swagger: 2.0\npaths: {/a: {put: {parameters: [{name: b, in: Body}]}}}": `PUT /a: the parameter b is in "Body"`,
-	"swagger: 2.0\npaths: {/a: {$ref: a.yaml}}":                             "another file, a.yaml",
-	`{"log":{"entries":[{"request":{"url":"http://x/a.css"}}]}}`:            "scripts, styles or pictures",
+	"swagger: 2.0\npaths: {/a: {put: {parameters: [{name: b, in: Body}]}}}": `PUT /a: parameter b has the invalid location "Body"`,
+	"swagger: 2.0\npaths: {/a: {$ref: a.yaml}}":                             "other files are not supported (a.yaml)",
+	`{"log":{"entries":[{"request":{"url":"http://x/a.css"}}]}}`:            "scripts, styles or images",
 }
 
-func TestRefusedFiles(t *testing.T) {
+func TestInvalidFiles(t *testing.T) {
 	for text, cause := range invalidFiles {
 		if all, err := File([]byte(text)); err == nil || !strings.Contains(err.Error(), cause) {
 			t.Errorf("%q: %v, %v; want %q", text, all, err, cause)

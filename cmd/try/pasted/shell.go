@@ -23,7 +23,7 @@ type shell struct {
 }
 
 var (
-	errOpenQuote = errors.New("a quote is open at its end")
+	errOpenQuote = errors.New("unterminated quote")
 
 	// gap matches the space between words. It includes a backslash followed by blanks, which is a line continuation
 	// that lost its newline or has trailing blanks.
@@ -46,7 +46,7 @@ func (s *shell) words() (all []string, err error) {
 			s.rest = s.rest[1:]
 			continue
 		case s.command && s.rest[0] == '<':
-			return nil, errors.New("it reads from standard input with <; write the body after -d, or name a file: -d @FILE")
+			return nil, errors.New("input redirection with < is not supported; give the body with -d TEXT or -d @FILE")
 		}
 		for s.word.Reset(); !endOfWord.MatchString(s.rest) && (!s.command || !lastOfLine.MatchString(s.rest)); {
 			if err := s.part(); err != nil {
@@ -79,7 +79,7 @@ func (s *shell) part() error {
 	case s.skip("\\\n"), s.skip("\\\r\n"):
 		return nil
 	case s.rest == `\`:
-		return errors.New("it ends with a backslash, so a line is missing")
+		return errors.New("the command ends with a backslash; its next line is missing")
 	case s.skip(`\`):
 		return s.take()
 	case s.skip(`$'`):
@@ -119,7 +119,7 @@ func (s *shell) unevaluated() error {
 	case backtickEnd.MatchString(s.rest):
 		return errPowerShell
 	case strings.HasPrefix(s.rest, "$("), strings.HasPrefix(s.rest, "`"):
-		return errors.New("no shell runs the command in $(…) or `…` here; write its result")
+		return errors.New("command substitution with $(…) or `…` is not supported; replace it with its output")
 	}
 	return s.take()
 }

@@ -14,7 +14,7 @@ import (
 func main() {
 	words, err := pasted.Words(os.Args[1])
 	if err != nil {
-		fmt.Fprintf(os.Stderr, "try: the input of the action: %v\n", err) // the input may hold secrets
+		fmt.Fprintf(os.Stderr, "try: invalid action input: %v\n", err) // the input may hold secrets
 		os.Exit(2)
 	}
 	for _, word := range words {

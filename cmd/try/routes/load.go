@@ -73,7 +73,7 @@ func (l *loader) parse(dir string) (files []*ast.File, err error) {
 	if err != nil {
 		return nil, err
 	}
-	err = fmt.Errorf("there are no Go files in %s", dir)
+	err = fmt.Errorf("no Go files in %s", dir)
 	for _, e := range entries {
 		if !strings.HasSuffix(e.Name(), ".go") || strings.HasSuffix(e.Name(), "_test.go") || l.ctx.Err() != nil {
 			continue

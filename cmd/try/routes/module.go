@@ -31,7 +31,7 @@ func directoryOf(ctx context.Context, pkg, tags string) (string, error) {
 			return dir, nil
 		}
 	}
-	return "", fmt.Errorf("there is no package %s", pkg)
+	return "", fmt.Errorf("package %s not found", pkg)
 }
 
 // modules maps the paths of the program's own modules to their directories.

@@ -79,7 +79,7 @@ func (k Kind) String() string {
 func Find(ctx context.Context, pkg, tags string) (found []Route, err error) {
 	defer func() { // go/types and the walker can panic on a program with missing imports
 		if p := recover(); p != nil {
-			found, err = nil, fmt.Errorf("the routes of %s cannot be read: %v", pkg, p)
+			found, err = nil, fmt.Errorf("cannot analyze the routes of %s: %v", pkg, p)
 		}
 	}()
 	p, err := load(ctx, pkg, tags)

@@ -200,7 +200,7 @@ func TestWalkEnds(t *testing.T) {
 
 func TestErrors(t *testing.T) {
 	inModule(t, map[string]string{"go.mod": "module app\n", "main.go": "package main\n", "empty/README": "", "wide/main.go": "\xff\xfep\x00a\x00"})
-	for pkg, want := range map[string]string{"./missing": "there is no package ./missing", "./empty": "no Go files", "./wide": "main.go"} {
+	for pkg, want := range map[string]string{"./missing": "package ./missing not found", "./empty": "no Go files", "./wide": "main.go"} {
 		if _, err := Find(t.Context(), pkg, ""); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: the error is %v, want one with %q", pkg, err, want)
 		}

@@ -82,10 +82,10 @@ var socketChanges = slices.Concat(
 	because("a Unix socket can be in the current directory", fakeNet,
 		function("validateResolvedAddr").ifOn("i").condition().replace("i < 0"),
 		function("validateResolvedAddr").ifOn("i").before("if i == 0 && !os.IsPathSeparator(sa.Name[0]) { return nil }")),
-	because("socket errors are those of Linux", fakeNet,
+	because("socket errors match Linux", fakeNet,
 		function("fakeListen").call("os.NewSyscallError").argument(0).replace(`"bind"`),
 		function("fakeConnect").call("sockets.Load").statement().next().result().replace(`os.NewSyscallError("connect", syscall.ENOENT)`)),
-	because("socket errors are those of Linux", "net/fd_fake.go",
+	because("socket errors match Linux", "net/fd_fake.go",
 		declaration("readSyscallName").value().replace(`"read"`),
 		declaration("writeSyscallName").value().replace(`"write"`)),
 	because("an accepted connection has its addresses", "net/fd_fake.go",
@@ -119,11 +119,11 @@ func acceptOption(name, statements string) edit {
 }
 
 var processChanges = slices.Concat(
-	because("errors have the texts and the classes that they have on Linux", wasiSyscalls,
+	because("error messages and classes match Linux", wasiSyscalls,
 		function("Errno.Error").ifOn("s").result().wrap("worldText(e, ", ")"),
 		function("Errno.Is").caseOf("errors.ErrUnsupported").result().wrap("", " || e == ENOTSUP || e == EOPNOTSUPP"),
 		function("Errno.Temporary").result().wrap("e == ENFILE || ", "")),
-	because("system calls by number work", wasiSyscalls,
+	because("raw system calls work", wasiSyscalls,
 		function("Syscall").replaceBody("return worldCall(trap, a1, a2, a3, 0, 0, 0)"),
 		function("RawSyscall").replaceBody("return worldCall(trap, a1, a2, a3, 0, 0, 0)"),
 		function("Syscall6").replaceBody("return worldCall(trap, a1, a2, a3, a4, a5, a6)"),

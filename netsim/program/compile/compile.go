@@ -175,7 +175,7 @@ func findGoroot(ctx context.Context, dir string) (*goroot, error) {
 		return nil, err
 	}
 	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
-		return nil, fmt.Errorf("compile: -C: %s is no directory", dir)
+		return nil, fmt.Errorf("compile: -C: %s is not a directory", dir)
 	}
 	cmd := exec.CommandContext(ctx, "go", "env", "-json", "GOROOT", "GOVERSION", "GOMOD", "GOWORK", "GOMODCACHE")
 	cmd.Dir = dir

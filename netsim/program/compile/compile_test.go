@@ -56,7 +56,7 @@ func checkChanged(t *testing.T, g *goroot, files map[string][]byte, changes []ch
 func TestOtherGo(t *testing.T) {
 	dir := t.TempDir()
 	other := goroot{Root: dir, Version: "go9.9"}
-	if _, err := other.overlay(); err == nil || !strings.Contains(err.Error(), "go9.9 lacks a file") {
+	if _, err := other.overlay(); err == nil || !strings.Contains(err.Error(), "go9.9 is missing a file") {
 		t.Errorf("a missing file: %v", err)
 	}
 	for i := range changes {
@@ -121,7 +121,7 @@ func TestLibrary(t *testing.T) {
 
 func TestCommand(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it compiles a program")
+		t.Skip("skipped in short mode: compiles a program")
 	}
 	wasm := filepath.Join(t.TempDir(), "program.wasm")
 	command, err := Command(t.Context(), "-o", wasm, "../example/races")
@@ -140,7 +140,7 @@ func TestCommand(t *testing.T) {
 // TestSecondBuild checks that a program is linked again only if it has changed.
 func TestSecondBuild(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it compiles programs")
+		t.Skip("skipped in short mode: compiles programs")
 	}
 	const source = "package main\n\nimport _ \"embed\"\n\n//go:embed text\nvar text string\n\nfunc main() { println(text) }\n"
 	dir := writeFiles(t, map[string]string{"go.mod": "module a\n\ngo 1.26\n", "main.go": source})
@@ -162,7 +162,7 @@ func TestSecondBuild(t *testing.T) {
 	}
 }
 
-func TestLighter(t *testing.T) {
+func TestSizeTags(t *testing.T) {
 	codec := []string{"fmt", "github.com/ugorji/go/codec"}
 	gin, other := listedPackage{ImportPath: "github.com/gin-gonic/gin/render", Imports: codec}, listedPackage{ImportPath: "other", Imports: codec}
 	if sizeTags([]listedPackage{gin}) == nil || sizeTags([]listedPackage{gin, other}) != nil || sizeTags([]listedPackage{other, gin}) != nil || sizeTags([]listedPackage{{ImportPath: "other"}}) != nil {

@@ -84,7 +84,7 @@ func (g *goroot) failedPackages(output string) (list []failedPackage) {
 			o.module, o.dir = g.locateDir(filepath.Dir(m[1]))
 			list, path = append(list, o), ""
 		} else if m := excluded.FindStringSubmatch(line); m != nil {
-			o := failedPackage{path: m[1], why: "it has nothing for this system"}
+			o := failedPackage{path: m[1], why: "build constraints exclude all its Go files"}
 			o.module, o.dir = g.locateDir(m[2])
 			list = append(list, o)
 		}
@@ -168,12 +168,12 @@ func (b *builder) nativeBuildError(ctx context.Context, list []failedPackage, go
 		return nil
 	}
 	if m != nil {
-		words += "\n" + m[1] + " has to be generated first: //go:embed puts it into the program"
+		words += "\n" + m[1] + " must be generated first, because //go:embed requires it"
 	}
 	if i := slices.IndexFunc(b.packages, b.g.ungenerated); i >= 0 {
-		words += "\n" + b.packages[i].ImportPath + " is a missing folder of this module: it may have to be generated first"
+		words += "\n" + b.packages[i].ImportPath + " belongs to this module but does not exist; it may need to be generated first"
 	}
-	return cmp.Or(environmentError(words), fmt.Errorf("compile: it does not build, and go %s fails as well:\n%s", command[0], words))
+	return cmp.Or(environmentError(words), fmt.Errorf("compile: the build failed, and a native go %s fails too:\n%s", command[0], words))
 }
 
 // ungenerated reports whether p belongs to a main module but does not exist.
@@ -195,11 +195,11 @@ func explain(list []failedPackage, output string, failed error) error {
 			if o.importer != "" {
 				importer = ", which " + o.importer + " imports,"
 			}
-			const advice = "do without it in a file with //go:build " + Tag + ", or mend it in " + userFilesDir
-			return fmt.Errorf("compile: %s%s does not build for a simulated machine: %s; %s/%s", o.path, importer, o.why, advice, o.path)
+			const advice = "avoid the import with a //go:build " + Tag + " file, or add replacement files in " + userFilesDir
+			return fmt.Errorf("compile: %s%s does not build for the simulator: %s; %s/%s", o.path, importer, o.why, advice, o.path)
 		}
 	}
-	return fmt.Errorf("compile: it does not build for GOOS=wasip1 (%w):\n%s%s", failed, output, Explain(output))
+	return fmt.Errorf("compile: the build for GOOS=wasip1 failed (%w):\n%s%s", failed, output, Explain(output))
 }
 
 // Messages of the go command.
@@ -211,9 +211,9 @@ const (
 // Explain returns a hint on what the output of a failed build means for the simulator, or "" if it has none.
 func Explain(output string) string {
 	for _, known := range [][2]string{
-		{oneMain, "a program is a package main, and one at a time\n"},
-		{noFiles, "simulated machines have no cgo, and nothing that is for other systems only\n"},
-		{"undefined: ", "what is there on other systems may be missing here: a file with //go:build wasip1 can do without it\n"},
+		{oneMain, "specify exactly one main package\n"},
+		{noFiles, "the simulator supports neither cgo nor packages that build only for other platforms\n"},
+		{"undefined: ", "the name may exist only on other platforms; provide an alternative in a file with //go:build wasip1\n"},
 	} {
 		if strings.Contains(output, known[0]) {
 			return known[1]

@@ -14,13 +14,13 @@ import (
 // TestFailures checks that each cause of failure has its own message, and that positions refer to the user's files.
 func TestFailures(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it compiles programs")
+		t.Skip("skipped in short mode: compiles programs")
 	}
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }))
 	defer proxy.Close()
 	t.Setenv("GOPROXY", proxy.URL)
 	t.Setenv("GOTOOLCHAIN", "local")
-	const both, sum = "compile: it does not build, and go build fails as well:\n", " h1:47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=\n"
+	const both, sum = "compile: the build failed, and a native go build fails too:\n", " h1:47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=\n"
 	for name, test := range map[string]struct {
 		files      map[string]string
 		title, has string
@@ -34,11 +34,11 @@ func TestFailures(t *testing.T) {
 				"main.go":  "package main\n\nfunc main() {}\n",
 				"other.go": "//go:build netsim\n\npackage main\n\nfunc f() { println(); missing() }\n",
 			},
-			"compile: it does not build for GOOS=wasip1", "\n" + filepath.FromSlash("./other.go") + ":5:23: undefined: missing",
+			"compile: the build for GOOS=wasip1 failed", "\n" + filepath.FromSlash("./other.go") + ":5:23: undefined: missing",
 		},
 		"front end": {
 			map[string]string{"main.go": "package main\n\nimport \"embed\"\n\n//go:embed all:dist\nvar dist embed.FS\n\nfunc main() {}\n"},
-			both + "main.go:5:12: pattern all:dist: no matching files found", "\ndist has to be generated first",
+			both + "main.go:5:12: pattern all:dist: no matching files found", "\ndist must be generated first",
 		},
 		"generated package": {
 			map[string]string{
@@ -47,7 +47,7 @@ func TestFailures(t *testing.T) {
 				"lib/go.mod":       "module example.com/lib\n",
 				"lib/lib_linux.go": "package lib\n",
 			},
-			both, "\nexample.com/a/api is a missing folder of this module",
+			both, "\nexample.com/a/api belongs to this module but does not exist",
 		},
 		"old Go": {
 			map[string]string{"go.mod": "module a\n\ngo 1.999\n", "main.go": "package main\n\nfunc main() {}\n"},
@@ -73,7 +73,7 @@ func TestFailures(t *testing.T) {
 }
 
 func TestNoDirectory(t *testing.T) {
-	if _, err := Program(t.Context(), ".", "-C", filepath.Join(t.TempDir(), "none")); err == nil || !strings.HasSuffix(err.Error(), "none is no directory") {
+	if _, err := Program(t.Context(), ".", "-C", filepath.Join(t.TempDir(), "none")); err == nil || !strings.HasSuffix(err.Error(), "none is not a directory") {
 		t.Error(err)
 	}
 }

@@ -78,7 +78,7 @@ func (g *goroot) readUserFiles(root string) error {
 			}
 		}
 		if module == "" {
-			return fmt.Errorf("compile: %s/%s is for no module that go.mod requires", userFilesDir, below)
+			return fmt.Errorf("compile: %s/%s does not belong to any module that go.mod requires", userFilesDir, below)
 		}
 		if g.userFiles[module] == nil {
 			g.userFiles[module] = map[string][]byte{}

@@ -17,7 +17,7 @@ import (
 // necessary, and gets the files that the user adds.
 func TestForks(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it compiles programs")
+		t.Skip("skipped in short mode: compiles programs")
 	}
 	files := map[string]string{
 		"go.mod":                           "module forks\n\ngo 1.26.0\n\nrequire example.com/lib v1.0.0\n\nreplace example.com/lib v1.0.0 => ./lib\n",
@@ -40,7 +40,7 @@ func TestForks(t *testing.T) {
 	if err := os.Remove("_netsim/example.com/lib/sub/o.go"); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Program(t.Context(), "./own"); err == nil || !strings.Contains(err.Error(), "go build fails as well:\n# forks/own\n"+filepath.FromSlash("own/main.go:5:19: undefined: sub.Own")) {
+	if _, err := Program(t.Context(), "./own"); err == nil || !strings.Contains(err.Error(), "go build fails too:\n# forks/own\n"+filepath.FromSlash("own/main.go:5:19: undefined: sub.Own")) {
 		t.Errorf("without that file: %v", err)
 	}
 	if err := os.RemoveAll("own"); err != nil {
@@ -56,7 +56,7 @@ func TestForks(t *testing.T) {
 	if err := os.WriteFile("_netsim/example.com/x.go", nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Program(t.Context(), "."); err == nil || !strings.Contains(err.Error(), "_netsim/example.com/x.go is for no module that go.mod requires") {
+	if _, err := Program(t.Context(), "."); err == nil || !strings.Contains(err.Error(), "_netsim/example.com/x.go does not belong to any module that go.mod requires") {
 		t.Errorf("a file for no module: %v", err)
 	}
 }
@@ -64,7 +64,7 @@ func TestForks(t *testing.T) {
 // TestOverlayOfModule overlays a file of another module, which the go command itself rejects.
 func TestOverlayOfModule(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it compiles programs")
+		t.Skip("skipped in short mode: compiles programs")
 	}
 	const module = "github.com/cespare/xxhash/v2"
 	at, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", module).Output()
@@ -108,7 +108,7 @@ var linuxOnly = map[string]string{
 // needs a copy and has another nested in its directory.
 func TestVendor(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it compiles a program")
+		t.Skip("skipped in short mode: compiles a program")
 	}
 	t.Setenv("GOPROXY", "off")
 	dir := writeFiles(t, map[string]string{
@@ -128,7 +128,7 @@ func TestVendor(t *testing.T) {
 // TestWorkspace checks that the modules of a go.work are found and ported, even if another module needs a copy.
 func TestWorkspace(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it compiles a program")
+		t.Skip("skipped in short mode: compiles a program")
 	}
 	t.Setenv("GOPROXY", "off")
 	t.Setenv("GOWORK", "")
@@ -171,7 +171,7 @@ func wantUnchanged(t *testing.T, dir string, files map[string]string) {
 // TestModfile checks that the file given to -modfile is read but not modified.
 func TestModfile(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it compiles a program")
+		t.Skip("skipped in short mode: compiles a program")
 	}
 	files := map[string]string{
 		"go.mod":    "module a\n\ngo 1.22\n",

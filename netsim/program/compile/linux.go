@@ -47,7 +47,7 @@ func linuxStubs(dir string, others map[string][]byte, syscalls *source) ([]byte,
 		}
 	}
 	var text bytes.Buffer
-	fmt.Fprintf(&text, "// Made of the source for Linux.\n\npackage %s\n\n", there.all[0].Name.Name)
+	fmt.Fprintf(&text, "// Generated from the Linux source.\n\npackage %s\n\n", there.all[0].Name.Name)
 	imported := map[string]bool{}
 	for _, f := range there.all {
 		for _, i := range f.Imports {

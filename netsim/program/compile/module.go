@@ -27,7 +27,7 @@ var modules embed.FS
 const addedPackage = "world"
 
 // errPatchMismatch means that a patch does not apply to this version of its module.
-var errPatchMismatch = errors.New("this version is built otherwise")
+var errPatchMismatch = errors.New("the patch does not apply to this version")
 
 // patchesFor returns the candidate patches for a module; the first that applies is used. The last one, if needed,
 // only ports packages and adds the user's files.
@@ -74,7 +74,7 @@ func (g *goroot) copyModules(ctx context.Context, cache string, ported map[strin
 				continue
 			}
 			if err != nil {
-				return nil, fmt.Errorf("compile: %s, which needs more files for WebAssembly: %w", path, err)
+				return nil, fmt.Errorf("compile: patching %s for WebAssembly: %w", path, err)
 			}
 			if g.copies[dir] = path; from.mod != nil && path == sysPath { // the build cache keys a package by its module's version
 				required[path] = from.Version

@@ -88,7 +88,7 @@ func (g *goroot) linkOutOfModCache(dir string) error {
 		fresh := fmt.Sprintf("%s-%x", link, rand.Uint64()) // unique, since builds may run concurrently
 		err := errors.Join(os.MkdirAll(dir, 0o755), os.Symlink(g.Root, fresh), os.Rename(fresh, link))
 		if err != nil {
-			return fmt.Errorf("compile: %s was downloaded as a module, whose files cannot be replaced, and cannot have another name; install it: %w", g.Version, err)
+			return fmt.Errorf("compile: %s is in the module cache, where overlays do not apply, and linking to it failed; install this Go version: %w", g.Version, err)
 		}
 	}
 	g.Root = link
@@ -128,7 +128,7 @@ func (g *goroot) change(files map[string][]byte, changes []change) error {
 		if files[name] == nil {
 			source, err := os.ReadFile(name)
 			if err != nil {
-				return fmt.Errorf("compile: %s lacks a file that is changed so that %s: %w", g.Version, c.why, err)
+				return fmt.Errorf("compile: %s is missing a file that must be changed so that %s: %w", g.Version, c.why, err)
 			}
 			files[name] = source
 		}
@@ -222,7 +222,7 @@ func replacements(dir string, lists []string) (map[string]string, error) {
 				by = absolute(dir, by)
 			}
 			if _, twice := replace[name]; twice {
-				return nil, fmt.Errorf("compile: -overlay: %s replaces %s, which another overlay, or the simulation, replaces, too", list, name)
+				return nil, fmt.Errorf("compile: -overlay: %s replaces %s, which another overlay or the simulator already replaces", list, name)
 			}
 			replace[name] = by
 		}

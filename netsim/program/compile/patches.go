@@ -81,14 +81,14 @@ var modulePatches = []modulePatch{
 	},
 	{
 		path:    "github.com/hashicorp/go-sockaddr",
-		changes: because("it works without routes, as on other systems that have none", "route_info_default.go", treatAs("wasip1", "js")),
+		changes: because("the package works without a routing table, as on js", "route_info_default.go", treatAs("wasip1", "js")),
 	},
 	// These compile, but would reuse pooled connections that the server has closed.
 	poolCheckPatch("github.com/go-sql-driver/mysql", "conncheck.go"),
 	{
 		path:   "github.com/go-sql-driver/mysql",
 		ported: []string{"."},
-		changes: because("the connection check reads, as it does where it cannot peek", "conncheck.go",
+		changes: because("the connection check falls back to reading, because it cannot peek", "conncheck.go",
 			function("connCheck").ifOn("syscall.ENOTSOCK").require(),
 			function("connCheck").definition("n").using("syscall.Recvfrom").replace("n, err := 0, error(syscall.ENOTSOCK)")),
 	},

@@ -137,7 +137,7 @@ func (g *goroot) bundle(ctx context.Context, cache string) (string, error) {
 				return err
 			}
 			if err := g.writeBundled(filepath.Join(dir, filepath.FromSlash(v.Path)), m); err != nil {
-				return fmt.Errorf("compile: %s, which takes the place of %s: %w", v.Path, sqlite3Path, err)
+				return fmt.Errorf("compile: %s, the substitute for %s: %w", v.Path, sqlite3Path, err)
 			}
 		}
 		return os.WriteFile(filepath.Join(dir, "go.mod"), append(bareMod(bundlePath, safeLanguage), "\nrequire "+sysPath+" "+sysVersion+"\n"...), 0o644)

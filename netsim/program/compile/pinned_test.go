@@ -21,7 +21,7 @@ import (
 func oldModule(t *testing.T, source string, required ...string) (string, map[string]string) {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("it compiles a program")
+		t.Skip("skipped in short mode: compiles a program")
 	}
 	files := map[string]string{"go.mod": "module old\n\ngo 1.13\n\nrequire (\n" + strings.Join(required, "\n") + "\n)\n", "main.go": source}
 	dir := writeFiles(t, files)

@@ -69,7 +69,7 @@ func (g *goroot) points(dir string, packages []listedPackage, others, arguments 
 	}
 	for _, module := range others {
 		if !found[module] && len(packages) > 0 {
-			return "", fmt.Errorf("compile: -interrupt=%s: the program has no package of such a module", module)
+			return "", fmt.Errorf("compile: -interrupt=%s: the program imports no package from this module", module)
 		}
 	}
 	return writeOverlay(dir, "points", replace)

@@ -87,7 +87,7 @@ func TestPointsOfOthers(t *testing.T) {
 	}{
 		{nil, []string{"main.go"}, ""},
 		{[]string{"example.com/b"}, []string{"b.go", "main.go"}, ""},
-		{[]string{"example.com/c"}, nil, "has no package of such a module"},
+		{[]string{"example.com/c"}, nil, "imports no package from this module"},
 	} {
 		overlay, err := g.points(cache, packages, test.others, []string{"."})
 		if test.err != "" {

@@ -111,8 +111,8 @@ func wasmFiles(t *testing.T, dir string, tags ...string) []string {
 	return p.GoFiles
 }
 
-// TestObstacle checks that a failed package is reported once, in one line.
-func TestObstacle(t *testing.T) {
+// TestFailedPackageError checks that a failed package is reported once, in one line.
+func TestFailedPackageError(t *testing.T) {
 	g := goroot{modCache: "/mod", copies: map[string]string{"/copy": "example.com/copied"}}
 	output := `# example.com/Some/lib/sub
 /mod/example.com/!some/lib@v1.0.0/sub/a.go:1:2: undefined: tty.Open
@@ -132,14 +132,14 @@ func TestObstacle(t *testing.T) {
 	if !slices.Equal(list, want) {
 		t.Errorf("%+v", list)
 	}
-	const line = "compile: example.com/Some/lib/sub, which me imports, does not build for a simulated machine: undefined: tty.Open; do without it in a file with //go:build netsim, or mend it in _netsim/example.com/Some/lib/sub"
+	const line = "compile: example.com/Some/lib/sub, which me imports, does not build for the simulator: undefined: tty.Open; avoid the import with a //go:build netsim file, or add replacement files in _netsim/example.com/Some/lib/sub"
 	if err := explain(list, output, errors.New("exit status 1")); err.Error() != line {
 		t.Error(err)
 	}
 }
 
-// TestUnfitHelp checks that a program builds with a version of a module to which the patch does not apply.
-func TestUnfitHelp(t *testing.T) {
+// TestPatchMismatch checks that a program builds with a version of a module to which the patch does not apply.
+func TestPatchMismatch(t *testing.T) {
 	t.Chdir(writeFiles(t, map[string]string{
 		"main.go": "package main\n\nfunc main() {}\n",
 		"go.sum":  "",

@@ -140,13 +140,13 @@ func (g *goroot) raceCompiler(ctx context.Context, cache string) (string, error)
 	if err != nil {
 		return "", err
 	}
-	fmt.Fprintf(os.Stderr, "compile: the first program with -race: building a compiler for that from the source of %s, which takes half a minute or so\n", g.Version)
+	fmt.Fprintf(os.Stderr, "compile: first use of -race: building a compiler from the source of %s, which takes about 30 s\n", g.Version)
 	fresh := fmt.Sprintf("%s-%x", name, rand.Uint64()) // unique, since builds may run concurrently
 	cmd := exec.CommandContext(ctx, filepath.Join(g.Root, "bin", "go"), "build", "-overlay", overlay, "-o", fresh, "-pgo=off", "-ldflags=-s -w", "cmd/compile")
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "GOOS="+runtime.GOOS, "GOARCH="+runtime.GOARCH, "CGO_ENABLED=0", "GOFLAGS=", "GOWORK=off", "GOTOOLCHAIN=local", "GOROOT="+g.Root)
 	if goOutput, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("compile: a compiler for -race cannot be built from %s: %w\n%s", g.Root, err, goOutput)
+		return "", fmt.Errorf("compile: cannot build a compiler for -race from %s: %w\n%s", g.Root, err, goOutput)
 	}
 	return name, os.Rename(fresh, name)
 }

@@ -17,7 +17,7 @@ import (
 func built(t *testing.T) *Suite {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("it compiles tests")
+		t.Skip("skipped in short mode: compiles tests")
 	}
 	packages, err := List(t.Context(), "", "./testdata/late")
 	if err != nil || len(packages) != 1 {
@@ -131,7 +131,7 @@ func TestOrders(t *testing.T) {
 	}
 }
 
-func TestWords(t *testing.T) {
+func TestOutputParsing(t *testing.T) {
 	var w testOutput
 	for i, line := range strings.Split(`=== RUN   TestA
 === RUN   TestA/b

@@ -47,7 +47,7 @@ func Build(ctx context.Context, p Package, flags ...string) (*Suite, error) {
 		return nil, err
 	}
 	if made.Tree, err = program.ReadTree(p.Root, p.Module); err != nil {
-		return nil, fmt.Errorf("the folder of the module: %w", err)
+		return nil, fmt.Errorf("reading the module's directory: %w", err)
 	}
 	made.Shuffles = true
 	made.Env = []string{"PWD=/" + p.Rel(), "TMPDIR=/tmp"}
@@ -88,7 +88,7 @@ const (
 	runTimeout      = 5 * time.Second
 )
 
-var errTimeout = errors.New("it takes too long here")
+var errTimeout = errors.New("a simulated run exceeded the real-time limit; the test is probably CPU-bound")
 
 // testNode is the node that runs the tests. It captures the goroutine stacks when the run ends or is stopped for
 // inspection.
@@ -129,7 +129,7 @@ func (s *Suite) runner(pattern string, environment ...string) (*runner, error) {
 		Eventually: func(*netsim.World[program.Message]) error {
 			if !r.node.Ended() {
 				r.node.stacks = r.node.Stacks()
-				return errors.New("it does not end")
+				return errors.New("the test did not finish")
 			}
 			return nil
 		},
@@ -275,7 +275,7 @@ func (r *runner) outcome(result *lab.Result) Outcome {
 			}
 		}
 	case len(r.output.panicLines) > 0 && strings.HasPrefix(r.output.panicLines[0], "fatal error: out of memory"):
-		o.Verdict, o.Message = Unable, "it needs more memory than 1 GiB, which is all that a simulated machine has"
+		o.Verdict, o.Message = Unable, "the test needs more than the 1 GiB of memory available to a simulated process"
 	case len(r.output.panicLines) > 0:
 		o.Verdict, o.Test, o.Message = Fails, max(o.Test, r.output.running()), r.panicMessage()
 		o.Over = o.Test == ""

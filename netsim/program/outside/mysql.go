@@ -66,7 +66,7 @@ func startMySQL(ctx context.Context) (server *Server, err error) {
 func parseAddress(address string, kind Kind) (*url.URL, error) {
 	u, err := url.Parse(address)
 	if err != nil || u.Hostname() == "" {
-		return nil, fmt.Errorf("write HOST:PORT, or %s://USER:PASSWORD@HOST:PORT", kind) // err would show the password
+		return nil, fmt.Errorf("invalid address; want HOST:PORT or %s://USER:PASSWORD@HOST:PORT", kind) // err would show the password
 	}
 	u.Host = net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), fmt.Sprint(kind.Port())))
 	return u, nil

@@ -102,7 +102,7 @@ func (c *postgresLink) handleStartup(ctx context.Context, message []byte) error 
 	}
 	c.backend, c.link.conn = b, b.conn
 	if !c.execInternal(fmt.Sprintf("select setseed(0.%d)", c.link.seed())) {
-		return errors.New("the server has closed a new connection")
+		return errors.New("the server closed a new connection")
 	}
 	c.sendToClient(&pgproto3.AuthenticationOk{})
 	for _, name := range slices.Sorted(maps.Keys(b.statuses)) {

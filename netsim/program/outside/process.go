@@ -101,7 +101,7 @@ func (h *serverProcess) start(ctx context.Context, ready func() error, path stri
 		case <-limit:
 		}
 		logText, _ := os.ReadFile(h.path("log")) // best effort
-		return fmt.Errorf("%s does not start: %s", filepath.Base(path), lastLines(logText))
+		return fmt.Errorf("%s failed to start: %s", filepath.Base(path), lastLines(logText))
 	}
 	return nil
 }

@@ -9,7 +9,7 @@ import (
 )
 
 func handOver(string) error {
-	return errors.New("servers are started on Unix only; name one that runs")
+	return errors.New("starting a server is supported only on Unix; connect to a running server instead")
 }
 
 func detach(*exec.Cmd) {}

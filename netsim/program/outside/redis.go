@@ -32,7 +32,7 @@ func startRedis(ctx context.Context) (*Server, error) {
 	path, err := findExecutable("redis-server")
 	if err != nil {
 		if path, err = findExecutable("valkey-server"); err != nil {
-			return nil, fmt.Errorf("a server of Redis is %w", ErrNotInstalled)
+			return nil, fmt.Errorf("the Redis server is %w", ErrNotInstalled)
 		}
 	}
 	r := &redis{path: path}
@@ -115,7 +115,7 @@ func (r *redis) load(_ context.Context, scripts []string) error { return rejectS
 
 func rejectSQL(scripts []string) error {
 	if len(scripts) > 0 {
-		return errors.New("a server of Redis takes no SQL")
+		return errors.New("cannot load SQL scripts into Redis")
 	}
 	return nil
 }

@@ -100,7 +100,7 @@ func Connect(ctx context.Context, kind Kind, address string) (*Server, error) {
 }
 
 func unknown(kind Kind) error {
-	return fmt.Errorf("%q is no kind of real servers: there are postgres, mysql and redis", kind)
+	return fmt.Errorf("unknown server kind %q (known: postgres, mysql, redis)", kind)
 }
 
 // Load sets the SQL scripts that initialize the database of each later run, replacing any earlier scripts. A
@@ -131,7 +131,7 @@ func (s *Server) Open(random uint64) (program.Session, error) {
 	opened := &session{server: s, random: random, wall: netsim.DefaultEpoch}
 	var err error
 	if opened.database, err = s.driver.open(ctx, opened); err != nil {
-		return nil, fmt.Errorf("%s gives no database for a run: %w", s.Version, err)
+		return nil, fmt.Errorf("cannot create a database for a run on %s: %w", s.Version, err)
 	}
 	s.sessions.Store(opened, nil)
 	return opened, nil

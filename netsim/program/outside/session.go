@@ -230,7 +230,7 @@ func (l *link) await(ctx context.Context) (moved bool, err error) {
 			return true, nil
 		}
 		if ctx.Err() != nil {
-			return moved, fmt.Errorf("no answer for %v", timeout)
+			return moved, fmt.Errorf("no response within %v", timeout)
 		}
 		waits, err := l.isBlocked(ctx)
 		if l.waiting = waits; waits || err != nil {

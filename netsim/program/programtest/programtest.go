@@ -23,7 +23,7 @@ var (
 func Build(t testing.TB, pkg string, flags ...string) *program.Program {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("it compiles a program, which takes some seconds")
+		t.Skip("skipped in short mode: compiles a program")
 	}
 	mutex.Lock()
 	defer mutex.Unlock()

@@ -24,7 +24,7 @@ func (r *reader) byte() byte {
 func (r *reader) number() int {
 	value, n := binary.Uvarint(r.rest)
 	if n <= 0 || value >= 1<<31 {
-		panic("no number")
+		panic("invalid LEB128 number")
 	}
 	r.rest = r.rest[n:]
 	return int(value)

@@ -190,7 +190,7 @@ func (f *function) next(r *reader) instruction {
 	case op <= opNop, op == opElse, op == opEnd, op == opReturn, op == opDrop:
 	default:
 		if _, computes := op.operands(); !computes {
-			panic("Go does not use this instruction")
+			panic("instruction that the Go compiler does not emit")
 		}
 	}
 	return i

@@ -168,7 +168,7 @@ func (m *Module) Function(slot uint32) (int, error) {
 	if f := int64(slot) - int64(m.firstSlot); f >= 0 && f < int64(len(m.functions)) {
 		return int(f), nil
 	}
-	return 0, fmt.Errorf("a call of %#x, which is no function", slot)
+	return 0, fmt.Errorf("call of %#x, which is not a function", slot)
 }
 
 // Part returns a module with a single function. Instantiating it puts the function into a core's table.

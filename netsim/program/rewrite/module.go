@@ -34,7 +34,7 @@ const (
 )
 
 // ErrModule is returned for input that is not a module written by Go's linker.
-var ErrModule = errors.New("this is no WebAssembly of a Go program")
+var ErrModule = errors.New("not a WebAssembly module built by Go")
 
 // Module is a program as written by Go's linker. Its functions are numbered from 0, excluding imports. It is safe for
 // concurrent use.
@@ -115,7 +115,7 @@ func (m *Module) section(id byte, r *reader) {
 		case sectionImport:
 			module, name := string(r.sized()), string(r.sized())
 			if r.byte() != kindFunction {
-				panic("Go imports functions alone")
+				panic("import that is not a function")
 			}
 			m.imports = append(m.imports, imported{module, name, r.number()})
 		case sectionFunction:
@@ -146,7 +146,7 @@ func (m *Module) section(id byte, r *reader) {
 func constant(r *reader) int64 {
 	op, value := operation(r.byte()), r.signed()
 	if op != opConst32 && op != opConst64 || operation(r.byte()) != opEnd {
-		panic("no constant")
+		panic("expected a constant")
 	}
 	return value
 }
@@ -157,7 +157,7 @@ func (m *Module) dataSegment(r *reader) {
 	place, piece := constant(r), r.sized()
 	end := place + int64(len(piece))
 	if end > min(int64(m.pages)*pageSize, 1<<30) {
-		panic("data outside of the memory")
+		panic("data segment outside the memory")
 	}
 	if int(end) > cap(m.Data) { // the gaps between segments are less than half their size
 		m.Data = append(make([]byte, 0, int(end)+len(r.rest)*3/2), m.Data...)

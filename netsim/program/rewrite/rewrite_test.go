@@ -16,7 +16,7 @@ import (
 func linux(t *testing.T) ([]byte, *Module) {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("it compiles a program")
+		t.Skip("skipped in short mode: compiles a program")
 	}
 	wasm, err := compile.Program(t.Context(), "../testdata/linux")
 	if err != nil {

@@ -37,7 +37,7 @@ func All() []Server {
 		{Name: "kafka", Port: 9092, Is: "kfake of franz-go", Keeps: "records, offsets and transactions, but not the members of groups"},
 		{Name: "mysql", Port: 3306, Is: "go-mysql-server", Keeps: "committed transactions, which run one at a time and have no savepoints"},
 		{Name: "nats", Port: 4222, Is: "nats-server with JetStream", Keeps: "streams in files and consumers, but not a consumer's acks of the last 0.1 s"},
-		{Name: "redis", Port: 6379, Is: "miniredis", Keeps: "every answered write, as with appendfsync always"},
+		{Name: "redis", Port: 6379, Is: "miniredis", Keeps: "every acknowledged write, as with appendfsync always"},
 		{Name: "s3", Port: 9000, Is: "gofakes3", Keeps: "buckets, objects and multipart uploads"},
 	}
 }
@@ -56,7 +56,7 @@ func Named(name string) (Server, bool) {
 func (s Server) Build(ctx context.Context) (*program.Program, error) {
 	known, ok := Named(s.Name)
 	if !ok {
-		return nil, fmt.Errorf("servers: there is no server %q", s.Name)
+		return nil, fmt.Errorf("servers: unknown server %q", s.Name)
 	}
 	p, err := build(ctx, known.Name)
 	if err != nil {

@@ -18,7 +18,7 @@ func TestNamed(t *testing.T) {
 		t.Errorf("Kafka is %+v, %v", s, ok)
 	}
 	for _, name := range []string{"", "postgres", "shared"} {
-		if _, err := (Server{Name: name}).Build(t.Context()); err == nil || !strings.Contains(err.Error(), "there is no server") {
+		if _, err := (Server{Name: name}).Build(t.Context()); err == nil || !strings.Contains(err.Error(), "unknown server") {
 			t.Errorf("the build of %q: %v", name, err)
 		}
 	}

@@ -77,8 +77,8 @@ func TestValues(t *testing.T) {
 	}
 }
 
-// TestMade checks that a created resource is tracked by the ID in the response.
-func TestMade(t *testing.T) {
+// TestCreatedResource checks that a created resource is tracked by the ID in the response.
+func TestCreatedResource(t *testing.T) {
 	notes := Requests{{Method: "POST", Path: "/notes", Body: `{"text":"$value"}`, Key: "/notes/$id"}, {Path: "/notes/$id"}}
 	made := program.Message{Status: 201, Body: `{"note":{"by":{"id":"x"},"id":17}}`}
 	clients := notes.Clients(1)
@@ -152,9 +152,9 @@ func TestReadBack(t *testing.T) {
 	}
 }
 
-// TestFirstThings checks that a client logs in, creates prerequisites, retries a request without a response, and logs
+// TestPrerequisites checks that a client logs in, creates prerequisites, retries a request without a response, and logs
 // in again.
-func TestFirstThings(t *testing.T) {
+func TestPrerequisites(t *testing.T) {
 	const token = "Authorization: $login_token"
 	r := Requests{
 		{Method: "POST", Path: "/signup", Body: "$client", Opens: true}, {Method: "POST", Path: "/login", Opens: true, As: "login"},
@@ -188,9 +188,9 @@ func TestStatus(t *testing.T) {
 	}
 }
 
-// TestHalfSilent checks that a service fails if it stops accepting writes or serving one read, even though other
+// TestPartialOutage checks that a service fails if it stops accepting writes or serving one read, even though other
 // requests succeed.
-func TestHalfSilent(t *testing.T) {
+func TestPartialOutage(t *testing.T) {
 	const put, get, list = 0, 1, 4
 	for broken, rule := range map[int]string{put: AnswersAgain, list: AnswersAgain, -1: ""} {
 		calls := []lab.Call{call(1, put, 10001, 200, ""), call(2, list, 0, 200, "[]")}

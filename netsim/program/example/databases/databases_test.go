@@ -11,7 +11,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/programtest"
 )
 
-// plan cuts the power ten times, at any moment.
+// plan cuts the power ten times, at random times.
 func plan(t *testing.T, arguments ...string) lab.Plan[program.Message] {
 	t.Helper()
 	db := programtest.Build(t, ".").With(arguments...)
@@ -23,7 +23,7 @@ func plan(t *testing.T, arguments ...string) lab.Plan[program.Message] {
 	}
 }
 
-// loses wants some seeds to fail with a text, and none otherwise.
+// loses checks that some seeds fail, and that every failure message contains text.
 func loses(t *testing.T, text string, arguments ...string) {
 	t.Helper()
 	system, err := lab.New(plan(t, arguments...))
@@ -42,7 +42,7 @@ func loses(t *testing.T, text string, arguments ...string) {
 	t.Logf("%d of 20 seeds: %s", len(swept.Failures), swept.Failures[0].Failure.Headline())
 }
 
-// TestSQLiteFull: that the journal is gone is not synced by itself, but on ext4 with the note that follows the commit.
+// TestSQLiteFull passes because of ext4: SQLite does not sync the journal's removal, but the next sync of any file does.
 func TestSQLiteFull(t *testing.T) { netsimtest.Sweep(t, 20, plan(t, "sqlite", "FULL")) }
 
 func TestSQLiteExtra(t *testing.T) { netsimtest.Sweep(t, 20, plan(t, "sqlite", "EXTRA")) }
@@ -51,5 +51,5 @@ func TestBolt(t *testing.T) { netsimtest.Sweep(t, 20, plan(t, "bbolt")) }
 
 func TestBadger(t *testing.T) { netsimtest.Sweep(t, 20, plan(t, "badger")) }
 
-// TestLevelDB: the release makes a new manifest the current one without a sync of it.
+// TestLevelDB reproduces a known bug: goleveldb switches to a new manifest without syncing it.
 func TestLevelDB(t *testing.T) { loses(t, "manifest corrupted", "leveldb") }

@@ -12,7 +12,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/programtest"
 )
 
-// plan cuts servers off, and takes the power of one and then of all.
+// plan partitions the servers, and cuts the power of one and then of all.
 func plan(t *testing.T, options ...string) lab.Plan[program.Message] {
 	t.Helper()
 	etcd := programtest.Build(t, ".")
@@ -31,7 +31,7 @@ at 20s for 1s crash server1..server3`,
 
 func TestDefault(t *testing.T) { netsimtest.Sweep(t, 3, plan(t)) }
 
-// TestNoFsync switches off what makes the difference.
+// TestNoFsync checks that acknowledged writes are lost without fsync.
 func TestNoFsync(t *testing.T) {
 	system, err := lab.New(plan(t, "unsafe-no-fsync"))
 	if err != nil {
@@ -44,7 +44,7 @@ func TestNoFsync(t *testing.T) {
 		}
 	}
 	if len(swept.Failures) == 0 {
-		t.Fatal("no seed shows that nothing is synced")
+		t.Fatal("no seed lost a write without fsync")
 	}
 	first, _, _ := strings.Cut(swept.Failures[0].Failure.Explanation, "\n\n")
 	t.Logf("%d of 4 seeds: %s", len(swept.Failures), first)

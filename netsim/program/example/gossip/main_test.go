@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/programtest"
 )
 
-// plan cuts the last of three members off for twenty seconds, on a network that loses one packet of fifty.
+// plan isolates the last of three members for twenty seconds, and drops 2 % of the packets sent to it.
 func plan(t *testing.T, options ...string) lab.Plan[program.Message] {
 	t.Helper()
 	member := programtest.Build(t, ".").With(append(options, "member1")...)
@@ -24,8 +24,8 @@ func plan(t *testing.T, options ...string) lab.Plan[program.Message] {
 	}
 }
 
-// TestLeftAlone: whoever was taken for dead everywhere, and takes all others for dead, is never called again.
-func TestLeftAlone(t *testing.T) {
+// TestIsolatedMember checks that a member never rejoins once it and the others have declared each other dead.
+func TestIsolatedMember(t *testing.T) {
 	system, err := lab.New(plan(t))
 	if err != nil {
 		t.Fatal(err)

@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/programtest"
 )
 
-// TestLibraries run though they know no WebAssembly.
+// TestLibraries checks that libraries without WebAssembly support work in the simulator.
 func TestLibraries(t *testing.T) {
 	libraries := programtest.Build(t, ".")
 	for _, name := range []string{"pebble", "moss", "fiber", "raft-boltdb", "raft-wal"} {

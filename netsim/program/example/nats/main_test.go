@@ -13,7 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/programtest"
 )
 
-// plan cuts the power of the server once, at any time.
+// plan cuts the server's power once.
 func plan(t *testing.T, options ...string) lab.Plan[program.Message] {
 	t.Helper()
 	nats := programtest.Build(t, ".")
@@ -27,7 +27,7 @@ func plan(t *testing.T, options ...string) lab.Plan[program.Message] {
 	}
 }
 
-// TestDefault loses messages: JetStream syncs every two minutes unless it is told otherwise.
+// TestDefault checks that messages are lost, because by default JetStream syncs every two minutes.
 func TestDefault(t *testing.T) {
 	system, err := lab.New(plan(t))
 	if err != nil {
@@ -40,7 +40,7 @@ func TestDefault(t *testing.T) {
 		}
 	}
 	if len(swept.Failures) == 0 {
-		t.Fatal("no seed lost what was acknowledged")
+		t.Fatal("no seed lost an acknowledged message")
 	}
 	t.Logf("%d of 10 seeds: %s", len(swept.Failures), swept.Failures[0].Failure.Headline())
 }
@@ -49,10 +49,10 @@ func TestSyncAlways(t *testing.T) {
 	netsimtest.Sweep(t, 10, plan(t, "-sync-always"))
 }
 
-// TestStreamLost: a server that syncs always writes two files for a new stream. If the power goes between them, the
-// stream is there until the next start, and then gone with all that was acknowledged meanwhile.
+// TestStreamLost checks that a stream can be lost even with SyncAlways. A new stream has two files. After a power loss
+// between them, the stream works until the next restart, and then disappears with all its acknowledged messages.
 func TestStreamLost(t *testing.T) {
-	for write := 1; write <= 8; write++ { // which of them it is depends on what the server writes at its start
+	for write := 1; write <= 8; write++ { // the critical write depends on the server's writes at startup
 		two := plan(t, "-sync-always")
 		two.Script = fmt.Sprintf("when %s disk.durable at server1 then crash server1 for 500ms\nat 5s for 500ms crash server1", ordinal(write))
 		system, err := lab.New(two)
@@ -71,7 +71,7 @@ func TestStreamLost(t *testing.T) {
 	t.Fatal("no seed loses the stream")
 }
 
-// ordinal is a number as a script has it.
+// ordinal formats a number for a fault script: 1st, 2nd and so on.
 func ordinal(n int) string {
 	return fmt.Sprintf("%d%s", n, map[int]string{1: "st", 2: "nd", 3: "rd"}[n]+strings.Repeat("th", min(1, n/4)))
 }

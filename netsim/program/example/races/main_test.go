@@ -14,8 +14,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/programtest"
 )
 
-// races sweeps the program until a seed fails. Clients insist: a request that is never answered is a
-// failure, too.
+// races sweeps the program until a seed fails. With Insist, a request that never gets a response is
+// also a failure.
 func races(t *testing.T, seeds uint64, kinds []netsim.FaultKind, arguments ...string) (lab.System, *lab.Result) {
 	t.Helper()
 	system, err := lab.New(lab.Plan[program.Message]{
@@ -41,30 +41,30 @@ func races(t *testing.T, seeds uint64, kinds []netsim.FaultKind, arguments ...st
 
 func TestRaces(t *testing.T) {
 	interrupts := []netsim.FaultKind{netsim.Interrupt}
-	for mistake, function := range map[string]string{
+	for bug, function := range map[string]string{
 		"check": "check", "map": "checkMap", "close": "closeTwice.func1", "wake": "loseWakeUp", "order": "lockInAnyOrder", "context": "outliveContext",
 	} {
-		if _, found := races(t, 3, []netsim.FaultKind{}, mistake); found != nil {
-			t.Errorf("%s fails without interruptions: %s", mistake, found.Failure.Headline())
+		if _, found := races(t, 3, []netsim.FaultKind{}, bug); found != nil {
+			t.Errorf("%s fails without interruptions: %s", bug, found.Failure.Headline())
 		}
-		if _, found := races(t, 10, interrupts, mistake, "mended"); found != nil {
-			t.Errorf("%s is mended, and fails: %s", mistake, found.Failure.Headline())
+		if _, found := races(t, 10, interrupts, bug, "mended"); found != nil {
+			t.Errorf("%s fails after the fix: %s", bug, found.Failure.Headline())
 		}
-		system, found := races(t, 200, interrupts, mistake)
+		system, found := races(t, 200, interrupts, bug)
 		if found == nil {
-			t.Errorf("%s is not found", mistake)
+			t.Errorf("%s is not found", bug)
 			continue
 		}
 		shrunk, err := lab.Shrink(lab.Record(system, found), lab.ShrinkOptions{Workers: 1})
 		if err != nil {
 			t.Fatal(err)
 		}
-		story := fmt.Sprint(shrunk.Result.Story)
-		if len(shrunk.Capsule.Faults) != 1 || !strings.Contains(story, "in main."+function+" (main.go:") {
-			t.Errorf("%s: seed %d: %s\n%s", mistake, found.Seed, story, shrunk.Capsule.Format())
+		trace := fmt.Sprint(shrunk.Result.Story)
+		if len(shrunk.Capsule.Faults) != 1 || !strings.Contains(trace, "in main."+function+" (main.go:") {
+			t.Errorf("%s: seed %d: %s\n%s", bug, found.Seed, trace, shrunk.Capsule.Format())
 		}
 		if f := shrunk.Result.Failure; f.Rule() == "answered" && !strings.Contains(f.Explanation, " waits in main."+function+" (main.go:") {
-			t.Errorf("%s: nobody says who waits: %s", mistake, f.Explanation)
+			t.Errorf("%s: the failure does not name the blocked goroutine: %s", bug, f.Explanation)
 		}
 	}
 }

@@ -16,38 +16,38 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/programtest"
 )
 
-// ask draws a request: half of them write a value that nobody else writes.
-func ask(draw *netsim.Stream, client netsim.NodeID, number int) program.Message {
+// nextRequest returns a random request. Half of the requests write a unique value.
+func nextRequest(random *netsim.Stream, client netsim.NodeID, number int) program.Message {
 	m := program.Message{ID: number + 1, Path: "/value"}
-	if draw.Below(2) == 0 {
+	if random.Below(2) == 0 {
 		m.Method, m.Body = http.MethodPut, fmt.Sprintf("%c%d", '@'+rune(client), number)
 	}
 	return m
 }
 
-// access says what a call did to the register.
+// access describes a call as a read or a write of the register.
 func access(c *lab.Call) lab.Access {
 	if request := c.Request.(program.Message); request.Method == http.MethodPut {
 		return lab.Access{Write: true, Value: request.Body}
 	}
-	answer, _ := c.Answer.(program.Message) // none: nobody knows
-	return lab.Access{Value: answer.Body}
+	response, _ := c.Answer.(program.Message) // zero if there was no response
+	return lab.Access{Value: response.Body}
 }
 
 func plan(p *program.Program) lab.Plan[program.Message] {
 	return lab.Plan[program.Message]{
 		Nodes:   lab.Nodes("s", 1, p.Boot),
-		Clients: lab.Clients[program.Message]{Count: 3, Next: ask, Answers: program.Answers},
-		History: lab.Registers(access),
+		Clients: lab.Clients[program.Message]{Count: 3, Next: nextRequest, Answers: program.Answers},
+		Hitrace: lab.Registers(access),
 	}
 }
 
-// TestRegister looks for a seed in which the service breaks its word.
+// TestRegister checks that the service is linearizable under faults.
 func TestRegister(t *testing.T) {
 	netsimtest.Sweep(t, 20, plan(programtest.Build(t, ".")))
 }
 
-// TestLazy shows what a sync too late comes to: netsimtest.Sweep does the same, and fails.
+// TestLazy checks that responding before the sync loses writes. netsimtest.Sweep would fail the test on the same run.
 func TestLazy(t *testing.T) {
 	system, err := lab.New(plan(programtest.Build(t, ".").With("-lazy")))
 	if err != nil {
@@ -55,23 +55,23 @@ func TestLazy(t *testing.T) {
 	}
 	swept := lab.Sweep(t.Context(), system, lab.SweepOptions{First: 1, Last: 200, Workers: runtime.GOMAXPROCS(0), FirstFailure: true})
 	if len(swept.Failures) == 0 {
-		t.Fatal("200 seeds do not notice that values are lost")
+		t.Fatal("no lost write in 200 seeds")
 	}
 	small, err := lab.Shrink(lab.Record(system, &swept.Failures[0]), lab.ShrinkOptions{Workers: runtime.GOMAXPROCS(0)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	story := ""
+	trace := ""
 	for _, s := range small.Result.Story {
-		story += fmt.Sprintf("%7.3f s  %s  %s\n", s.At.Duration().Seconds(), s.Text, s.Mark)
+		trace += fmt.Sprintf("%7.3f s  %s  %s\n", s.At.Duration().Seconds(), s.Text, s.Mark)
 	}
-	t.Logf("seed %d, %d runs to make it small:\n%s", swept.Failures[0].Seed, small.Runs, story)
-	if len(small.Capsule.Faults) > 3 || !strings.Contains(story, "s1 crashed") || !strings.Contains(story, "violates linearizability") {
-		t.Errorf("%d faults are left, and the story is not that of a crash", len(small.Capsule.Faults))
+	t.Logf("seed %d, %d runs to shrink it:\n%s", swept.Failures[0].Seed, small.Runs, trace)
+	if len(small.Capsule.Faults) > 3 || !strings.Contains(trace, "s1 crashed") || !strings.Contains(trace, "violates linearizability") {
+		t.Errorf("want at most 3 faults and a trace with a crash and a violation; got %d faults", len(small.Capsule.Faults))
 	}
-	for _, part := range []string{"s1: PUT /value → wrote ", "s1: finds its ext4 disk. Lost: "} {
-		if !strings.Contains(story, part) {
-			t.Errorf("the story does not say: %s", part)
+	for _, part := range []string{"s1: PUT /value → wrote ", "s1: recovered its ext4 disk. Lost: "} {
+		if !strings.Contains(trace, part) {
+			t.Errorf("the trace does not contain %q", part)
 		}
 	}
 }

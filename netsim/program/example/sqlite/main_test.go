@@ -13,7 +13,7 @@ import (
 
 const seeds = 20
 
-// plan cuts the power ten times, at any moment.
+// plan cuts the power ten times, at random times.
 func plan(t *testing.T, database string) lab.Plan[program.Message] {
 	t.Helper()
 	return lab.Plan[program.Message]{
@@ -29,7 +29,7 @@ func TestLogSynced(t *testing.T) {
 	netsimtest.Sweep(t, seeds, plan(t, "my.db?_journal_mode=WAL&_synchronous=FULL"))
 }
 
-// TestLog: this driver has SQLite sync a write-ahead log only when it is full.
+// TestLog checks that commits are lost in WAL mode, where this driver's default syncs the log only when it is full.
 func TestLog(t *testing.T) {
 	system, err := lab.New(plan(t, "my.db?_journal_mode=WAL"))
 	if err != nil {

@@ -18,18 +18,18 @@ import (
 //go:embed observe/differences.txt
 var differences string
 
-// TestSameAsDriver runs one program with the real driver and with the stand-in. The lines that differ have to be
-// in differences.txt, and no others.
+// TestSameAsDriver runs one program with the real driver and with the substitute. Exactly the lines in
+// differences.txt must differ.
 func TestSameAsDriver(t *testing.T) {
-	simulated := withStandIn(t)
+	simulated := withSubstitute(t)
 	native := withDriver(t)
 	if len(native) != len(simulated) || native[len(native)-1] != "end: bool(true)" {
-		t.Fatalf("%d lines with the driver, %d with the stand-in, whose last is %q", len(native), len(simulated), simulated[max(len(simulated)-1, 0):])
+		t.Fatalf("%d lines with the driver, %d with the substitute, whose last is %q", len(native), len(simulated), simulated[max(len(simulated)-1, 0):])
 	}
 	var known []string
 	for line := range strings.Lines(differences) {
-		if said, indented := strings.CutPrefix(line, "\t"); indented {
-			known = append(known, strings.TrimSpace(said))
+		if output, indented := strings.CutPrefix(line, "\t"); indented {
+			known = append(known, strings.TrimSpace(output))
 		}
 	}
 	for i, line := range simulated {
@@ -39,21 +39,21 @@ func TestSameAsDriver(t *testing.T) {
 		if at := slices.Index(known, line); at >= 0 {
 			known = slices.Delete(known, at, at+1)
 		} else {
-			t.Errorf("\ndriver:   %s\nstand-in: %s", native[i], line)
+			t.Errorf("\ndriver:     %s\nsubstitute: %s", native[i], line)
 		}
 	}
 	for _, line := range known {
-		t.Errorf("differences.txt has a line that is no difference: %s", line)
+		t.Errorf("differences.txt lists a line that does not differ: %s", line)
 	}
 	t.Logf("%d observations", len(native))
 }
 
-func withStandIn(t *testing.T) (lines []string) {
+func withSubstitute(t *testing.T) (lines []string) {
 	t.Helper()
 	p := programtest.Build(t, "./observe")
 	p.Prints = func(_ netsim.Time, line string) { lines = append(lines, line) }
 	boot := func(b netsim.Boot[program.Message]) *program.Node {
-		lines = nil // a plan boots a machine more than once
+		lines = nil // a plan boots a node more than once
 		return p.Boot(b)
 	}
 	system, err := lab.New(lab.Plan[program.Message]{Nodes: lab.Nodes("db", 1, boot), Ends: 30 * netsim.Second})
