@@ -57,9 +57,9 @@ func (t *trial) relaxWorkload(read web.Request, f *lab.Failure, given bool) (cha
 	for i := range t.workload {
 		r := &t.workload[i]
 		switch {
-		case f.Name == web.Twice && r.As == read.Lists && r.Repeats:
+		case f.Name == web.DuplicateWrite && r.As == read.Lists && r.Repeats:
 			return false // the service guarantees idempotency
-		case f.Name == web.Twice && !given && *r == read:
+		case f.Name == web.DuplicateWrite && !given && *r == read:
 			r.Lists, changed = "", true
 		case f.Name == web.WrongAnswer && about(*r) && r.Writes() && r.Late == 0:
 			r.Late, changed = survey.Late, true

@@ -52,7 +52,7 @@ func (f *failure) focus(begins netsim.Time) {
 		switch client := clientRequest.FindString(s.Text); {
 		case client != "":
 			request, _, _ := strings.Cut(s.Text, "; ")
-			if keep = strings.Contains(request, value) || f.Rule != web.Twice && f.Rule != web.Lost && f.Rule != web.WrongAnswer; keep {
+			if keep = strings.Contains(request, value) || f.Rule != web.DuplicateWrite && f.Rule != web.LostWrite && f.Rule != web.WrongAnswer; keep {
 				wrote = client
 			} else if client == wrote {
 				wrote = ""
@@ -78,7 +78,7 @@ var sqliteFiles = regexp.MustCompile(`Lost: .*?\S-(wal|journal)\b`)
 // cause returns the explanation for a data loss whose trace matches a known pattern, or "".
 func (f *failure) cause() string {
 	for _, s := range f.Story {
-		if m := sqliteFiles.FindStringSubmatch(s.Text); m != nil && f.Rule == web.Lost {
+		if m := sqliteFiles.FindStringSubmatch(s.Text); m != nil && f.Rule == web.LostWrite {
 			return "SQLite may lose its last commits when the power fails, as its setting synchronous allows. If that is not meant, set it to " +
 				map[string]string{"wal": "FULL", "journal": "EXTRA"}[m[1]]
 		}

@@ -59,12 +59,12 @@ func merged(header, more string) string {
 // withoutLogin treats the leading requests as a login if their responses define a placeholder that a later header
 // needs. It moves them to s.loginRequests and returns the others.
 func (s *surveyor) withoutLogin(all web.Requests) web.Requests {
-	first := slices.IndexFunc(all, func(r web.Request) bool { return s.client.vars.Lacks(r.Header) != "" })
+	first := slices.IndexFunc(all, func(r web.Request) bool { return s.client.vars.Unresolved(r.Header) != "" })
 	for i := 0; i < first; i++ {
 		if all[i].Writes() || all[i].Reads() {
 			continue
 		}
-		if s.put(all[i]); s.client.vars.Lacks(all[first].Header) != "" {
+		if s.put(all[i]); s.client.vars.Unresolved(all[first].Header) != "" {
 			continue
 		}
 		var rest web.Requests

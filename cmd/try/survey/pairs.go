@@ -81,7 +81,7 @@ func (s *surveyor) pairUp(write web.Request, value int, resp program.Message, re
 		}
 		for i, read := range readers {
 			w := written{&pair{write: write, read: read}, value, s.pinned(read)}
-			if s.client.vars.Lacks(read.Path) != "" || !s.isVisible(w) || s.echoes(w) {
+			if s.client.vars.Unresolved(read.Path) != "" || !s.isVisible(w) || s.echoes(w) {
 				continue
 			}
 			s.status[requestKey(&read)] = s.status[requestKey(&w.at)]

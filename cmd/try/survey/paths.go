@@ -81,7 +81,7 @@ func (s *surveyor) idOf(name string) string {
 	}
 	if slices.Contains([]string{"user", "owner", "author", "creator"}, stem) {
 		for _, word := range []string{"$login_user_id", "$login_userId", "$login_id", "$account_id", "$account_user_id", "$account_ID"} {
-			if len(s.loginRequests) > 0 && s.client.vars.Lacks(word) == "" {
+			if len(s.loginRequests) > 0 && s.client.vars.Unresolved(word) == "" {
 				return word
 			}
 		}
@@ -129,7 +129,7 @@ func (s *surveyor) ids(r *web.Request, resp program.Message) (all []string) {
 		names = append(names, "sentid")
 	}
 	for _, name := range append(names, "sent") {
-		if word := "$" + r.As + "_" + name; s.client.vars.Lacks(word) == "" {
+		if word := "$" + r.As + "_" + name; s.client.vars.Unresolved(word) == "" {
 			all = append(all, word)
 		}
 	}

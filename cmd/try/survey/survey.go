@@ -85,7 +85,7 @@ type surveyor struct {
 // account is a client of the survey.
 type account struct {
 	number     int // the value of $client
-	vars       web.Told
+	vars       web.Responses
 	loggedInAt netsim.Time
 }
 
@@ -145,7 +145,7 @@ func (s *surveyor) do(r web.Request, value int) program.Message {
 		s.runLogin()
 		resp = s.send(s.client.vars.Fill(r.With(value)))
 	}
-	s.client.vars.Note(&r, value, resp)
+	s.client.vars.Record(&r, value, resp)
 	if succeeded(resp.Status) || s.status[requestKey(&r)] == 0 {
 		s.status[requestKey(&r)] = resp.Status
 	}

@@ -13,13 +13,12 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
-// The rules that Judge reports in addition to those for registers: a duplicate write, a lost write, a stale read, and
-// no recovery.
+// The rules that Judge reports in addition to those for registers.
 const (
-	Twice        = "carried out twice"
-	Lost         = "answered and then lost"
-	BackInTime   = "back in time"
-	AnswersAgain = "answers again"
+	DuplicateWrite = "carried out twice"
+	LostWrite      = "answered and then lost"
+	StaleRead      = "back in time"
+	NoRecovery     = "answers again"
 	// WrongAnswer is a read that misses a write that is not necessarily lost, because a later read shows it or the
 	// faults were not yet over.
 	WrongAnswer = "wrong answer"
@@ -97,11 +96,11 @@ func checkDuplicates(all []observation) *lab.Failure {
 				continue
 			}
 			if count := write.request.among(items, write.value); count > 1 {
-				text := fmt.Sprintf("%s: %s has %d items of %s", Twice, describeRequest(read), count, describeRequest(write))
+				text := fmt.Sprintf("%s: %s has %d items of %s", DuplicateWrite, describeRequest(read), count, describeRequest(write))
 				if write.request.Repeats {
 					text += ", which clients repeat with the same id"
 				}
-				return &lab.Failure{Kind: lab.KindHistory, Name: Twice, Operation: read.Operation, Explanation: text}
+				return &lab.Failure{Kind: lab.KindHistory, Name: DuplicateWrite, Operation: read.Operation, Explanation: text}
 			}
 		}
 	}
@@ -120,8 +119,8 @@ func checkReusedIDs(all []observation) *lab.Failure {
 			if first := &all[j]; !removed && first.request == second.request && first.Key == second.Key && !first.Unknown && first.value != second.value &&
 				first.request.Lasts == 0 {
 				return &lab.Failure{
-					Kind: lab.KindHistory, Name: Lost, Operation: second.Operation,
-					Explanation: fmt.Sprintf("%s: %s has made %s, and then %s has got the same id", Lost, describeRequest(first), first.Key, describeRequest(second)),
+					Kind: lab.KindHistory, Name: LostWrite, Operation: second.Operation,
+					Explanation: fmt.Sprintf("%s: %s has made %s, and then %s has got the same id", LostWrite, describeRequest(first), first.Key, describeRequest(second)),
 				}
 			}
 		}
@@ -148,7 +147,7 @@ func checkLostWrites(all []observation, healed, calm netsim.Time) (wrong *lab.Fa
 			f := missingWriteFailure(all, read, write)
 			switch {
 			case f == nil:
-			case f.Name == Lost && (read.Invoked < calm || shownAfter(all, write, read)):
+			case f.Name == LostWrite && (read.Invoked < calm || shownAfter(all, write, read)):
 				f.Name = WrongAnswer
 				f.Explanation = fmt.Sprintf("%s: %s says by %d that what %s wrote is not there", WrongAnswer, describeRequest(read), read.response.Status, describeRequest(write))
 				wrong = cmp.Or(wrong, f)
@@ -178,16 +177,16 @@ func missingWriteFailure(all []observation, read, write *observation) *lab.Failu
 			}
 		}
 		return &lab.Failure{
-			Kind: lab.KindHistory, Name: Lost, Operation: read.Operation,
-			Explanation: fmt.Sprintf("%s: %s lacks what %s wrote", Lost, describeRequest(read), describeRequest(write)),
+			Kind: lab.KindHistory, Name: LostWrite, Operation: read.Operation,
+			Explanation: fmt.Sprintf("%s: %s lacks what %s wrote", LostWrite, describeRequest(read), describeRequest(write)),
 		}
 	}
 	for i := range all {
 		old := &all[i]
 		if old.Write && !old.Unknown && old.Key == read.Key && old.Value == read.Value && before(old, write) && old.request.Late == 0 && !old.request.Repeats {
 			return &lab.Failure{
-				Kind: lab.KindHistory, Name: BackInTime, Operation: read.Operation,
-				Explanation: fmt.Sprintf("%s: %s shows %s, which %s had overwritten", BackInTime, describeRequest(read), read.Value, describeRequest(write)),
+				Kind: lab.KindHistory, Name: StaleRead, Operation: read.Operation,
+				Explanation: fmt.Sprintf("%s: %s shows %s, which %s had overwritten", StaleRead, describeRequest(read), read.Value, describeRequest(write)),
 			}
 		}
 	}

@@ -75,22 +75,22 @@ func (r Requests) fill(m program.Message, earlier []lab.Call) program.Message {
 }
 
 // collectResponses collects the successful responses to calls.
-func (r Requests) collectResponses(calls []lab.Call) *Told {
-	known := &Told{}
+func (r Requests) collectResponses(calls []lab.Call) *Responses {
+	known := &Responses{}
 	for i := range calls {
 		r.note(known, &calls[i])
 	}
 	return known
 }
 
-func (r Requests) note(known *Told, c *lab.Call) {
+func (r Requests) note(known *Responses, c *lab.Call) {
 	m := c.Request.(program.Message)
 	request, value := r.of(&m)
 	if request == nil {
 		request = &Request{Method: m.Method}
 	}
 	answer, _ := c.Answer.(program.Message) // status 0 if there was no response
-	known.Note(request, value, answer)
+	known.Record(request, value, answer)
 }
 
 // retry returns a repetition of the last request, and whether to send it. An idempotent request is repeated while its
@@ -123,7 +123,7 @@ const retryStride = 100 * valuesPerClient
 func (r Requests) repetition(m *program.Message) int { return (m.ID - 1) / len(r) / retryStride }
 
 // substitute returns the index of the request that must be sent instead of drawn, or -1.
-func (r Requests) substitute(drawn *Request, known *Told, earlier []lab.Call) int {
+func (r Requests) substitute(drawn *Request, known *Responses, earlier []lab.Call) int {
 	chosen := -1
 	if drawn.Most > 0 && drawn.Most <= r.count(drawn, earlier) {
 		if chosen = slices.IndexFunc(r, func(read Request) bool { return read.Reads() && read.About() == drawn.About() }); chosen >= 0 {
@@ -134,7 +134,7 @@ func (r Requests) substitute(drawn *Request, known *Told, earlier []lab.Call) in
 		return next
 	}
 	for range r { // a prerequisite may have its own
-		lacks := known.Lacks(drawn.Path + " " + drawn.Body)
+		lacks := known.Unresolved(drawn.Path + " " + drawn.Body)
 		maker := slices.IndexFunc(r, func(other Request) bool { return other.Makes(lacks) })
 		if maker < 0 || r[maker].Opens || r[maker].Most > 0 && r[maker].Most <= r.count(&r[maker], earlier) {
 			break
@@ -145,7 +145,7 @@ func (r Requests) substitute(drawn *Request, known *Told, earlier []lab.Call) in
 }
 
 // nextLogin returns the index of the next sign-up or login request, or -1 if none is needed.
-func (r Requests) nextLogin(drawn *Request, known *Told, earlier []lab.Call) int {
+func (r Requests) nextLogin(drawn *Request, known *Responses, earlier []lab.Call) int {
 	var last *Request
 	denied := false
 	if len(earlier) > 0 {
@@ -165,7 +165,7 @@ func (r Requests) nextLogin(drawn *Request, known *Told, earlier []lab.Call) int
 			}
 		}
 	}
-	if denied || known.Lacks(drawn.Header) != "" {
+	if denied || known.Unresolved(drawn.Header) != "" {
 		return first
 	}
 	return -1

@@ -25,6 +25,7 @@
 //	observation.go   each call's effect on its key, and the values in its response
 //	check.go         the rules about values: lost, duplicate and stale writes
 //	recovery.go      the rule that the service responds again after the faults
+//	deprecated.go    older names
 //
 // The package has a build constraint because package program has one.
 package web

@@ -31,11 +31,11 @@ type observation struct {
 // determined has an empty key.
 func (r Requests) observe(h *lab.History) []observation {
 	var all []observation
-	known := &Told{}
+	known := &Responses{}
 	for i := range h.Calls {
 		c := &h.Calls[i]
 		if i > 0 && h.Calls[i-1].Client != c.Client {
-			known = &Told{}
+			known = &Responses{}
 		}
 		m := c.Request.(program.Message)
 		if request, value := r.of(&m); request != nil && (request.Writes() || request.Reads()) {
@@ -70,9 +70,9 @@ func recovered(h *lab.History, c *lab.Call) bool {
 
 // key returns the key of a call, given the client's earlier responses. It returns "" if the created resource is
 // unknown.
-func (r Requests) key(request *Request, c *lab.Call, known *Told) string {
+func (r Requests) key(request *Request, c *lab.Call, known *Responses) string {
 	m := c.Request.(program.Message)
-	itself := &Told{}
+	itself := &Responses{}
 	r.note(itself, c)
 	key := placeholder.ReplaceAllStringFunc(request.About(), func(name string) string {
 		if request.has(name) && !isBuiltin(name) { // otherwise its own response identifies the resource
@@ -89,7 +89,7 @@ func (r Requests) key(request *Request, c *lab.Call, known *Told) string {
 	return key
 }
 
-// lookBackFor returns how many responses Told.Fill went back to expand the path of m.
+// lookBackFor returns how many responses Responses.Fill went back to expand the path of m.
 func lookBackFor(m *program.Message, request *Request) int {
 	if len(placeholder.FindAllString(request.With(valuesPerClient).Path, 2)) > 1 {
 		return 0

@@ -19,11 +19,11 @@ import (
 // placeholder matches a placeholder in a request template.
 var placeholder = regexp.MustCompile(`\$[A-Za-z]\w*`)
 
-// Told holds the responses that a client has received. A placeholder refers to the JSON member of that name in them.
+// Responses holds the responses that a client has received. A placeholder refers to the JSON member of that name in them.
 // If there is no such member, $cookie is the cookies that a response set, $authorization is that header, $location is
 // the last path element in the Location header or in a one-word response, and $sent and $sentid are the request's
 // $value and $newid.
-type Told struct{ all []response }
+type Responses struct{ all []response }
 
 // response is the response to a successful request.
 type response struct {
@@ -32,8 +32,8 @@ type response struct {
 	message program.Message
 }
 
-// Note records the response to a request that was sent with the given value.
-func (t *Told) Note(r *Request, value int, answer program.Message) {
+// Record records the response to a request that was sent with the given value.
+func (t *Responses) Record(r *Request, value int, answer program.Message) {
 	if answer.Status != 0 && answer.Status < http.StatusBadRequest {
 		t.all = append(t.all, response{r, value, answer})
 	}
@@ -47,7 +47,7 @@ func Fill(m program.Message, earlier []lab.Call) program.Message {
 
 // Fill expands placeholders from the latest responses. A client's read, which has an ID, often uses an older response
 // of a request with Request.As, to check that old resources still exist.
-func (t *Told) Fill(m program.Message) program.Message {
+func (t *Responses) Fill(m program.Message) program.Message {
 	m.Path = t.fill(m.Path, lookBack(&m), url.PathEscape)
 	m.Header, m.Body = t.fill(m.Header, 0, strings.TrimSpace), t.fill(m.Body, 0, strings.TrimSpace)
 	return m
@@ -62,7 +62,7 @@ func lookBack(m *program.Message) int {
 	return int(drawn >> 48)
 }
 
-func (t *Told) fill(text string, back int, written func(string) string) string {
+func (t *Responses) fill(text string, back int, written func(string) string) string {
 	if !strings.Contains(text, "$") {
 		return text
 	}
@@ -77,8 +77,8 @@ func (t *Told) fill(text string, back int, written func(string) string) string {
 	})
 }
 
-// Lacks returns the first placeholder in text that has no value, or "".
-func (t *Told) Lacks(text string) string {
+// Unresolved returns the first placeholder in text that has no value, or "".
+func (t *Responses) Unresolved(text string) string {
 	for _, name := range placeholder.FindAllString(text, -1) {
 		if !isBuiltin(name) && t.resolve(name, 0) == "" {
 			return name
@@ -92,7 +92,7 @@ func (r *Request) Makes(name string) bool { return r.As != "" && strings.HasPref
 
 // resolve returns the value of a placeholder, or "". Responses to GET requests are tried last, because they may
 // describe other clients' resources.
-func (t *Told) resolve(name string, back int) string {
+func (t *Responses) resolve(name string, back int) string {
 	if isBuiltin(name) {
 		return ""
 	}

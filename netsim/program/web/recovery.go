@@ -70,7 +70,7 @@ func (r Requests) checkResponding(h *lab.History, what string, enough int, kind 
 		how = fmt.Sprintf("was carried out (%d)", last)
 	}
 	return &lab.Failure{
-		Kind: lab.KindPromise, Name: AnswersAgain, Plain: true, At: first,
+		Kind: lab.KindPromise, Name: NoRecovery, Plain: true, At: first,
 		Explanation: fmt.Sprintf("it does not answer again: all faults are over since %.0f s, and none of the last %d %s %s", (h.End - h.Healed).Duration().Seconds(), asked, what, how),
 	}
 }

@@ -17,7 +17,7 @@ import (
 // Request is a template for requests that clients send repeatedly. Path, Header and Body may contain placeholders.
 // $value expands to a word, $number to a number and $newid to a UUID, each unique to the request; $client expands to
 // a number unique to the client. Any other placeholder refers to the client's earlier responses: $id is the latest
-// JSON member "id" that it received (see Told).
+// JSON member "id" that it received (see Responses).
 type Request struct {
 	Method string // "" means GET
 	Path   string // includes the query

@@ -115,22 +115,22 @@ func TestTraits(t *testing.T) {
 		calls       []lab.Call
 		rule        string
 	}{
-		"twice":           {Request{As: "n"}, Request{Lists: "n"}, []lab.Call{added, call(2, list, 0, 200, `{"all":[{"n":10001},{"n":10001}]}`)}, Twice},
-		"twice, unknown":  {Request{As: "n"}, Request{Lists: "n"}, []lab.Call{call(1, add, 10001, 0, ""), call(2, list, 0, 200, "10001\n10001\n")}, Twice},
+		"twice":           {Request{As: "n"}, Request{Lists: "n"}, []lab.Call{added, call(2, list, 0, 200, `{"all":[{"n":10001},{"n":10001}]}`)}, DuplicateWrite},
+		"twice, unknown":  {Request{As: "n"}, Request{Lists: "n"}, []lab.Call{call(1, add, 10001, 0, ""), call(2, list, 0, 200, "10001\n10001\n")}, DuplicateWrite},
 		"in two members":  {Request{As: "n"}, Request{Lists: "n"}, []lab.Call{added, call(2, list, 0, 200, `[{"n":10001,"m":10001}]`)}, ""},
 		"in a time":       {Request{As: "n"}, Request{Lists: "n"}, []lab.Call{added, call(2, list, 0, 200, `[{"n":10001},{"at":"0:00.10001"}]`)}, ""},
 		"back later":      {Request{}, Request{}, []lab.Call{added, empty(2), call(3, list, 0, 200, "[10001]")}, WrongAnswer},
 		"in the queue":    {Request{Late: 5 * netsim.Second}, Request{}, []lab.Call{added, empty(14)}, ""},
-		"never arrives":   {Request{Late: 5 * netsim.Second}, Request{}, []lab.Call{added, empty(16)}, Lost},
+		"never arrives":   {Request{Late: 5 * netsim.Second}, Request{}, []lab.Call{added, empty(16)}, LostWrite},
 		"expired":         {Request{Lasts: 3 * netsim.Second}, Request{}, []lab.Call{added, empty(4)}, ""},
-		"before it is to": {Request{Lasts: 3 * netsim.Second}, Request{}, []lab.Call{added, empty(3)}, Lost},
+		"before it is to": {Request{Lasts: 3 * netsim.Second}, Request{}, []lab.Call{added, empty(3)}, LostWrite},
 		"taken":           {Request{}, Request{Takes: true}, []lab.Call{added, call(2, list, 0, 0, ""), empty(3)}, ""},
-		"absent, by 422":  {Request{}, Request{Absent: 422}, []lab.Call{added, call(2, list, 0, 422, "")}, Lost},
-		"the same words":  {Request{}, Request{Absent: 400, Says: "no note"}, []lab.Call{added, call(2, list, 0, 400, `"no note 17"`)}, Lost},
+		"absent, by 422":  {Request{}, Request{Absent: 422}, []lab.Call{added, call(2, list, 0, 422, "")}, LostWrite},
+		"the same words":  {Request{}, Request{Absent: 400, Says: "no note"}, []lab.Call{added, call(2, list, 0, 400, `"no note 17"`)}, LostWrite},
 		"other words":     {Request{}, Request{Absent: 400, Says: "no note"}, []lab.Call{added, call(2, list, 0, 400, "no database")}, ""},
 		"an error":        {Request{}, Request{Absent: 500}, []lab.Call{added, call(2, list, 0, 500, ""), repeated(call(3, list, 0, 500, "")), call(14, 1, 0, 200, ""), call(15, list, 0, 500, "")}, ""},
-		"absent, by 500":  {Request{}, Request{Absent: 500}, []lab.Call{added, call(14, 1, 0, 200, ""), call(15, list, 0, 500, ""), repeated(call(16, list, 0, 500, ""))}, Lost},
-		"never taken":     {Request{}, Request{Takes: true}, []lab.Call{added, empty(3)}, Lost},
+		"absent, by 500":  {Request{}, Request{Absent: 500}, []lab.Call{added, call(14, 1, 0, 200, ""), call(15, list, 0, 500, ""), repeated(call(16, list, 0, 500, ""))}, LostWrite},
+		"never taken":     {Request{}, Request{Takes: true}, []lab.Call{added, empty(3)}, LostWrite},
 	} {
 		r := slices.Clone(service)
 		r[list].Absent, r[list].Says = test.read.Absent, test.read.Says
@@ -192,7 +192,7 @@ func TestStatus(t *testing.T) {
 // requests succeed.
 func TestPartialOutage(t *testing.T) {
 	const put, get, list = 0, 1, 4
-	for broken, rule := range map[int]string{put: AnswersAgain, list: AnswersAgain, -1: ""} {
+	for broken, rule := range map[int]string{put: NoRecovery, list: NoRecovery, -1: ""} {
 		calls := []lab.Call{call(1, put, 10001, 200, ""), call(2, list, 0, 200, "[]")}
 		for at := 40; at < 60; at++ {
 			status := map[bool]int{true: 500, false: 200}
@@ -207,7 +207,7 @@ func TestPartialOutage(t *testing.T) {
 // TestSameID checks that a new resource may reuse an ID only after a delete.
 func TestSameID(t *testing.T) {
 	notes := Requests{{Method: "POST", Path: "/notes", Body: "$value", Key: "/notes/$id", Distinct: true}, {Method: "DELETE", Path: "/notes/$id"}}
-	for rule, asks := range map[string][]int{Lost: {0, 0}, "": {0, 1, 0}} {
+	for rule, asks := range map[string][]int{LostWrite: {0, 0}, "": {0, 1, 0}} {
 		h := lab.History{Clients: []string{"c1"}, Healed: 10 * netsim.Second, End: 20 * netsim.Second}
 		for at, i := range asks {
 			h.Calls = append(h.Calls, lab.Call{
