@@ -218,6 +218,7 @@ func fetchBackup(parent context.Context, env environment, v *nodeClient, address
 	defer cancel()
 	idle := time.AfterFunc(backupIdleTimeout, cancel)
 	defer idle.Stop()
+	start := time.Now()
 	failed := func(err error) error {
 		switch {
 		case parent.Err() != nil:
@@ -227,7 +228,7 @@ func fetchBackup(parent context.Context, env environment, v *nodeClient, address
 		case errors.Is(err, backup.ErrDamaged), errors.Is(err, backup.ErrForeign), errors.Is(err, backup.ErrNewer):
 			return fmt.Errorf("%s sent an invalid backup: %w", address, err)
 		}
-		return fmt.Errorf("cannot get a backup from %s: %s", address, networkReason(err))
+		return fmt.Errorf("cannot get a backup from %s: %s", address, networkReason(err, time.Since(start)))
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, v.base(address)+"/sequitur/backup", nil)
 	if err != nil {

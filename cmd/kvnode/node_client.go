@@ -135,12 +135,13 @@ func exchange(ctx context.Context, client *http.Client, method, url, body, token
 	if token != "" {
 		request.Header.Set(tokenHeader, token)
 	}
+	start := time.Now()
 	if response, err = client.Do(request); err != nil {
-		return nil, nil, errors.New("did not respond: " + networkReason(err))
+		return nil, nil, errors.New("did not respond: " + networkReason(err, time.Since(start)))
 	}
 	defer response.Body.Close()
 	if text, err = io.ReadAll(io.LimitReader(response.Body, maxBytes)); err != nil {
-		return response, nil, errors.New("sent an incomplete response: " + networkReason(err))
+		return response, nil, errors.New("sent an incomplete response: " + networkReason(err, time.Since(start)))
 	}
 	return response, text, nil
 }

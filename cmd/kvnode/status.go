@@ -178,8 +178,8 @@ func fetchNodeStatus(ctx context.Context, v *nodeClient, address string) (*httpn
 	return status, nil
 }
 
-// networkReason describes a network error for users.
-func networkReason(err error) string {
+// networkReason describes a network error for users. elapsed is the time since the request started.
+func networkReason(err error, elapsed time.Duration) string {
 	var name *net.DNSError
 	var timeout net.Error
 	var unknownCA x509.UnknownAuthorityError
@@ -189,7 +189,7 @@ func networkReason(err error) string {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "connection refused; check that the node is running"
 	case errors.Is(err, context.DeadlineExceeded), errors.As(err, &timeout) && timeout.Timeout():
-		return fmt.Sprintf("timed out after %d s", statusTimeout/time.Second)
+		return fmt.Sprintf("timed out after %.1f s", elapsed.Seconds())
 	case errors.As(err, &name):
 		return "unknown host " + name.Name
 	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):

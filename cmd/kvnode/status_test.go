@@ -117,10 +117,10 @@ func TestNetworkReasons(t *testing.T) {
 		{wrap(syscall.ECONNRESET), "connection closed by the server"},
 		{wrap(syscall.EACCES), "permission denied"},
 		{&url.Error{Err: io.EOF}, "connection closed by the server"},
-		{&url.Error{Err: context.DeadlineExceeded}, "timed out after 2 s"},
+		{&url.Error{Err: context.DeadlineExceeded}, "timed out after 7.3 s"},
 		{&url.Error{Err: &net.DNSError{Name: "elsewhere", Err: "no such host"}}, "unknown host elsewhere"},
 	} {
-		if got := networkReason(test.err); got != test.want {
+		if got := networkReason(test.err, 7304*time.Millisecond); got != test.want {
 			t.Errorf("%v\n is %q\nwant %q", test.err, got, test.want)
 		}
 	}
