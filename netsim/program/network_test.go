@@ -63,7 +63,7 @@ func TestKeepAlive(t *testing.T) {
 	wantOutput(t, r, "client", "true 4s true", "true 2m30s true")
 }
 
-func TestDialFailures(t *testing.T) {
+func TestDialTimeout(t *testing.T) {
 	r := runTester(t, testWorld{nodes: "server give, client dial", faults: "at 0s for 200s partition server | client", end: 200 * netsim.Second})
 	wantOutput(t, r, "client", "2m11s dial tcp 10.0.0.1:9000: connect: connection timed out")
 	dials := 0

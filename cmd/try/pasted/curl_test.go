@@ -109,7 +109,7 @@ var invalidLines = map[string]string{
 	"curl -d @missing x":            "missing",
 	"curl -d @. x":                  "not a regular file",
 	"curl -d @- x":                  "standard input",
-	"curl x <<END":                  "standard input",
+	"curl x <<END":                  "input redirection",
 	"curl 'x":                       "unterminated quote",
 	`curl ^"x`:                      "unterminated quote",
 	`curl x \`:                      "next line is missing",

@@ -38,7 +38,7 @@ func plan(p *program.Program) lab.Plan[program.Message] {
 	return lab.Plan[program.Message]{
 		Nodes:   lab.Nodes("s", 1, p.Boot),
 		Clients: lab.Clients[program.Message]{Count: 3, Next: nextRequest, Answers: program.Answers},
-		Hitrace: lab.Registers(access),
+		History: lab.Registers(access),
 	}
 }
 
