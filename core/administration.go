@@ -309,7 +309,7 @@ func (ad *administration) abortStalledReshard() {
 	}
 	ad.lastProgress.since = ad.mono
 	ad.probe(ProbeReshardGivenUp)
-	ad.log("the reshard makes no progress: it is rolled back")
+	ad.log("rolling back the reshard because it is making no progress")
 	ad.requests = append(ad.requests, &adminRequest{
 		operation: view.Abort{Started: reshard.Started}, deadline: ad.mono + ad.config.AdministrationWait,
 	})

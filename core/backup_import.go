@@ -76,7 +76,7 @@ func (i *imports) importSome() {
 	i.waitFor = i.latest()
 	if i.left() == 0 {
 		i.record(recordImport, nil, nil)
-		i.log("the restore is done: the store has all %d keys of it, or newer versions", i.total)
+		i.log("restore complete: the cluster has all %d keys of the backup, or newer versions of them", i.total)
 		i.inProgress, i.total, i.pending, i.failed = false, 0, nil, nil
 	}
 }
@@ -133,7 +133,7 @@ func (i *imports) check(calls []*call) error {
 		}
 	}
 	if i.active != active {
-		return fmt.Errorf("%d imports are said to be under way, %d are", i.active, active)
+		return fmt.Errorf("count of active imports is %d, want %d", i.active, active)
 	}
 	return nil
 }

@@ -31,8 +31,8 @@ func (m *Machine) notServing() (Status, string) {
 	case m.stage == starting:
 		return wire.StatusForming, "Cluster is forming: this node is starting"
 	}
-	if obstacle := m.bootstrapper.NotServingReason(); obstacle != "" {
-		return wire.StatusForming, obstacle
+	if reason := m.bootstrapper.NotServingReason(); reason != "" {
+		return wire.StatusForming, reason
 	}
 	return wire.StatusForming, m.bootstrapper.Waiting()
 }
@@ -68,7 +68,7 @@ func (m *Machine) voteBootstrap() {
 	if m.stage == deleted {
 		return
 	}
-	founding, fresh, replaced, ok := m.bootstrapper.Vote()
+	proposal, fresh, replaced, ok := m.bootstrapper.Vote()
 	if !ok {
 		return
 	}
@@ -76,12 +76,12 @@ func (m *Machine) voteBootstrap() {
 		m.probe(ProbeFormLifeChanged)
 	}
 	if fresh {
-		m.record(recordBootstrapVote, nil, view.AppendBootstrapProposal(nil, founding))
+		m.record(recordBootstrapVote, nil, view.AppendBootstrapProposal(nil, proposal))
 	}
-	pledge := &wire.BootstrapVote{Founding: founding}
-	for _, f := range founding.Founders {
+	body := &wire.BootstrapVote{Founding: proposal}
+	for _, f := range proposal.Founders {
 		if f.Address != m.identity.Address {
-			m.sendTo(f.Address, f.Life, m.latest(), pledge)
+			m.sendTo(f.Address, f.Life, m.latest(), body)
 		}
 	}
 	if formed, ok := m.bootstrapper.Formed(); ok {
@@ -122,7 +122,7 @@ func (m *Machine) receiveWelcome(message *wire.Message, w *wire.Welcome) {
 	}
 }
 
-func (m *Machine) receivePledge(message *wire.Message, p *wire.BootstrapVote) {
+func (m *Machine) receiveBootstrapVote(message *wire.Message, p *wire.BootstrapVote) {
 	if !m.stage.searches() || message.To != m.identity.Life {
 		return // already bootstrapped; the sender learns that from the response to its next Hello
 	}
@@ -136,20 +136,20 @@ func (m *Machine) receivePledge(message *wire.Message, p *wire.BootstrapVote) {
 // that cluster id only if it has the votes of all initial members. A process that restored its vote from disk waits
 // for a configuration instead, because the disk may have lost its membership; see enter.
 func (m *Machine) bootstrapFromForward(message *wire.Message) {
-	founding := m.bootstrapper.LastVote()
-	if m.readOnly || message.To != m.identity.Life || len(founding.Founders) == 0 || len(m.restoredVote.Founders) > 0 {
+	proposal := m.bootstrapper.LastVote()
+	if m.readOnly || message.To != m.identity.Life || len(proposal.Founders) == 0 || len(m.restoredVote.Founders) > 0 {
 		return
 	}
-	if view.InitialConfiguration(founding).Cluster == message.Cluster {
-		m.bootstrap(founding)
+	if view.InitialConfiguration(proposal).Cluster == message.Cluster {
+		m.bootstrap(proposal)
 	}
 }
 
 // bootstrap makes this node an initial member of the cluster.
-func (m *Machine) bootstrap(founding view.BootstrapProposal) {
-	m.adopt(view.InitialConfiguration(founding))
-	m.raft.begin(founding.Founders)
-	m.log("store %016x is formed by %s, in %s; this node serves shard %v",
+func (m *Machine) bootstrap(proposal view.BootstrapProposal) {
+	m.adopt(view.InitialConfiguration(proposal))
+	m.raft.begin(proposal.Founders)
+	m.log("cluster %016x bootstrapped with %s and %s; this node serves shard %v",
 		uint64(m.configuration.Cluster), pluralize(len(m.configuration.Members), "node"), pluralize(len(m.configuration.Shards), "shard"), m.home.ID)
 	m.nextHeartbeat = m.mono
 	m.sendHeartbeats()

@@ -98,22 +98,22 @@ func (m *Machine) resume() {
 
 // NotReadyReason returns the reason why this node is not ready, or "" if it is ready.
 func (m *Machine) NotReadyReason() string {
-	if obstacle := m.NotServingReason(); obstacle != "" {
-		return obstacle
+	if reason := m.NotServingReason(); reason != "" {
+		return reason
 	}
 	switch {
 	case m.isLearning():
-		return "This node copies its shard from others"
+		return "This node is copying its shard from other nodes"
 	case m.hangs:
 		return m.describeFull(m.self)
 	case !m.clocks.confirmed:
-		return "This node compares its clock with those of others"
+		return "This node is comparing its clock with the clocks of other nodes"
 	case m.lagging:
-		return "This node gets what was written while it was away"
+		return "This node is catching up on the writes that it missed"
 	case !m.raft.hasVote():
-		return "This node has no vote yet in changes of members and shards"
+		return "This node has no vote yet in the configuration log, which decides membership changes and reshards"
 	case !m.inQuorum:
-		return "This node takes no part yet in conditional writes"
+		return "This node cannot vote on conditional writes yet"
 	}
 	return ""
 }

@@ -133,7 +133,7 @@ func (c *clocks) reportOwn() {
 		off, which = -off, "behind"
 	}
 	c.probe(ProbeClockOff)
-	c.alarm("The clock of %s is %v %s those of other nodes. Set it right; until then the store goes by what most nodes say",
+	c.alarm("The clock of %s is %v %s the clocks of other nodes. Correct it; until then, the cluster uses the time of the majority",
 		c.identity.Address, formatDuration(off), which)
 }
 
@@ -176,8 +176,8 @@ func (c *clocks) reportLead() {
 	if i := c.configuration.MemberOf(c.leadBy); i >= 0 {
 		whose = " of " + c.addressOf(i)
 	}
-	c.alarm("The newest write%s is %v ahead of the clock of %s: one of the clocks is wrong, or was. Set it right. All later writes are "+
-		"dated after that one; a write that is made where it has not arrived yet loses against it",
+	c.alarm("The newest write%s is %v ahead of the clock of %s: one of the clocks is or was wrong. Check the clocks. Later writes get "+
+		"even higher timestamps, but a write on a node that has not received that write yet will lose to it",
 		whose, formatDuration(lead), c.identity.Address)
 }
 

@@ -276,7 +276,7 @@ func (c *cluster) encode(s *core.Send) []byte {
 		r.Count = uint64(r.Expires) // 0.3.0 stores it in this field
 	}
 	if other, err := wire.Decode(disguised); err != nil || !bytes.Equal(wire.AppendFor(nil, other, release.Current), wire.AppendFor(nil, m, release.Current)) {
-		c.t.Fatalf("in disguise %+v says something else: %v", m.Body, err)
+		c.t.Fatalf("the legacy encoding changes %+v: %v", m.Body, err)
 	}
 	if to := c.nodes[s.To]; to != nil && to.oldRelease {
 		return disguised
@@ -311,7 +311,7 @@ func (c *cluster) settle() {
 			continue
 		}
 		if delivered++; delivered > 20_000 {
-			c.t.Fatalf("messages go round for ever, as this one does: %s %s", e.link(), e.kind)
+			c.t.Fatalf("endless message loop: %s %s", e.link(), e.kind)
 		}
 		c.inflight = slices.Delete(c.inflight, i, i+1)
 		c.deliver(e)

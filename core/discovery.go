@@ -262,8 +262,8 @@ func (d *discovery) noteForeignPeer(address string, c *view.Configuration) {
 	slices.SortFunc(d.foreignPeers, func(a, b foreignPeer) int { return strings.Compare(a.address, b.address) })
 	switch after := d.wrongCluster(); {
 	case after == "":
-		d.alarm("%s is of store %016x, this node is of store %016x: each drops what the other sends. "+
-			"One of them was started with the --data-dir, or the VIEW, of another store",
+		d.alarm("%s belongs to cluster %016x, but this node belongs to cluster %016x, so they drop each other's messages. "+
+			"One of them was started with the --data-dir or VIEW of another cluster",
 			address, uint64(met.cluster), uint64(d.configuration.Cluster))
 	case before == "":
 		d.probe(ProbeElsewhere)
@@ -274,7 +274,7 @@ func (d *discovery) noteForeignPeer(address string, c *view.Configuration) {
 // noteReached records that a member of this node's cluster has been heard from.
 func (d *discovery) noteReached(address string) {
 	if d.wrongCluster() != "" {
-		d.log("%s belongs to store %016x as this node does, which serves again", address, uint64(d.configuration.Cluster))
+		d.log("reached %s, a member of this node's cluster %016x; this node is serving again", address, uint64(d.configuration.Cluster))
 	}
 	d.reached = true
 	d.forgetForeignPeer(address)

@@ -78,9 +78,9 @@ func (m *Machine) noteFull(from int, full bool) {
 	}
 	p.full = full
 	if full {
-		m.log("%s: others take the writes meanwhile", m.describeFull(from))
+		m.log("%s; sending writes to other replicas until it recovers", m.describeFull(from))
 	} else {
-		m.log("%s has room on its disk again", m.addressOf(from))
+		m.log("%s has free disk space again", m.addressOf(from))
 	}
 }
 

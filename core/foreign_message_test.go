@@ -13,7 +13,7 @@ import (
 )
 
 // A message from a non-member, or one that names the receiver as its sender, has no effect.
-func TestStrangersAreIgnored(t *testing.T) {
+func TestNonMembersAreIgnored(t *testing.T) {
 	c := newCluster(t, 2, 1, nil)
 	c.advance(time.Second)
 	n1, n2 := c.nodes["n1"].machine, c.nodes["n2"].machine
@@ -73,6 +73,6 @@ func TestEnterMarksNoOtherMemberDead(t *testing.T) {
 	if slices.ContainsFunc(c.output.Records, func(r core.Record) bool {
 		return bytes.HasSuffix(r.Key, codec.AppendFixed64(nil, uint64(n2.Incarnation())))
 	}) {
-		t.Error("n1 records that the life of n2 is over")
+		t.Error("n1 records the incarnation of n2 as ended")
 	}
 }

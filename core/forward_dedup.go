@@ -142,7 +142,7 @@ func (n *counterAllocator) nextFor(op Op) (counter uint64, after Position) {
 // check returns an error if a restart could reuse a number.
 func (n *counterAllocator) check() error {
 	if n.last > n.reserved || n.prevReserved > n.reserved || n.prevReservedAt > n.reservedAt {
-		return fmt.Errorf("numbers up to %d are used, and up to %d reserved; before, up to %d", n.last, n.reserved, n.prevReserved)
+		return fmt.Errorf("inconsistent forward counters: last used %d, reserved %d, previously reserved %d", n.last, n.reserved, n.prevReserved)
 	}
 	return nil
 }

@@ -203,9 +203,9 @@ func (m *Machine) WaitsFor(id RequestID) Wait {
 		switch {
 		case p.request != id:
 		case p.decided:
-			return Wait{Why: "the change is decided, and being carried out"}
+			return Wait{Why: "the membership change or reshard is committed and in progress"}
 		default:
-			return Wait{Why: "the change is not decided yet"}
+			return Wait{Why: "the membership change or reshard is not committed yet"}
 		}
 	}
 	return Wait{}
@@ -216,25 +216,25 @@ func (m *Machine) waitsFor(c *call) string {
 	switch {
 	case c.state == callConfirming:
 		have, want := m.confirmer.countReplicas(c, &c.result)
-		return fmt.Sprintf("the write is made, and %d of the %s wanted are known to have it", have, pluralize(want, "replica"))
+		return fmt.Sprintf("the write is applied, and %d of the %s required have confirmed it", have, pluralize(want, "replica"))
 	case c.contest != nil:
-		return "many clients write the key, and are answered in turns"
+		return "the key is contended, and the request is queued"
 	case c.made():
-		return "the write is made, and other replicas have not confirmed yet that it holds"
+		return "the write is applied, but a quorum has not confirmed it yet"
 	case c.state == callDeciding:
-		return "more than half of the replicas have to agree first"
+		return "the request needs the votes of a quorum of replicas"
 	case c.state == callForwarded:
-		return "the answer is to come from " + asked
+		return "the request was forwarded to " + asked
 	case c.missing != causal.Dot{}:
-		text := m.describeWrite(c.missing) + " is not here"
+		text := m.describeWrite(c.missing) + " has not arrived"
 		if asked != "" {
-			text += "; the answer may come from " + asked
+			text += "; the request was also forwarded to " + asked
 		}
 		return text
 	case max(c.epoch, c.context.Epoch) > m.configuration.Epoch:
-		return fmt.Sprintf("configuration %d is not here, only %d", max(c.epoch, c.context.Epoch), m.configuration.Epoch)
+		return fmt.Sprintf("the request needs epoch %d, but this node is at epoch %d", max(c.epoch, c.context.Epoch), m.configuration.Epoch)
 	default:
-		return "this node has to hear from others first what it missed"
+		return "this node must first catch up on the writes that it missed"
 	}
 }
 

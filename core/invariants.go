@@ -39,7 +39,7 @@ func (m *Machine) Check() error {
 // checkWritten compares the sequence number of this node's last write with the applied vector.
 func (m *Machine) checkWritten() error {
 	if last := m.lastWrite(); m.written != last {
-		return fmt.Errorf("the last own write is said to be number %d, and is %d", m.written, last)
+		return fmt.Errorf("cached sequence number of the last local write is %d, want %d", m.written, last)
 	}
 	return nil
 }
@@ -52,40 +52,40 @@ func (m *Machine) CheckAgain(next *Machine) error {
 	here, there := &m.collector.watermark, &next.collector.watermark
 	switch {
 	case m.identity != next.identity:
-		return fmt.Errorf("a restart takes life %s of %s for %s of %s", m.identity.Life, m.identity.Address, next.identity.Life, next.identity.Address)
+		return fmt.Errorf("restart changes incarnation %s at %s to %s at %s", m.identity.Life, m.identity.Address, next.identity.Life, next.identity.Address)
 	case m.schema != next.schema:
-		return fmt.Errorf("records need schema %d, and say %d", m.schema, next.schema)
+		return fmt.Errorf("restart changes the record format from %d to %d", m.schema, next.schema)
 	case m.clock.Highest() != next.clock.Highest():
-		return fmt.Errorf("the highest time that was seen is %s, after a restart %s", m.clock.Highest(), next.clock.Highest())
+		return fmt.Errorf("restart changes the highest hybrid time from %s to %s", m.clock.Highest(), next.clock.Highest())
 	case m.complete != next.complete:
-		return fmt.Errorf("%d slots are complete, after a restart %d, or others", m.complete.Len(), next.complete.Len())
+		return fmt.Errorf("restart changes the set of complete slots (%d before, %d after)", m.complete.Len(), next.complete.Len())
 	case !m.store.Applied().Equal(next.store.Applied()):
-		return fmt.Errorf("this node has %v, after a restart %v", m.store.Applied(), next.store.Applied())
+		return fmt.Errorf("restart changes the applied vector from %v to %v", m.store.Applied(), next.store.Applied())
 	case here.Epoch != there.Epoch || here.Clock != there.Clock || !bytes.Equal(causal.AppendContext(nil, *here), causal.AppendContext(nil, *there)):
-		return fmt.Errorf("the watermark is %s, after a restart %s", here.Clock, there.Clock)
+		return fmt.Errorf("restart changes the watermark from %s to %s", here.Clock, there.Clock)
 	case m.collector.expiredUpTo > next.collector.expiredUpTo:
-		return fmt.Errorf("keys that expired up to %s may be gone without a trace, after a restart up to %s", m.collector.expiredUpTo, next.collector.expiredUpTo)
+		return fmt.Errorf("restart lowers the time up to which expired keys may have been dropped from %s to %s", m.collector.expiredUpTo, next.collector.expiredUpTo)
 	case m.lease.Voter != next.lease.Voter || m.lease.voted != next.lease.voted:
-		return fmt.Errorf("this node has lent %+v, after a restart %+v", m.lease.Voter, next.lease.Voter)
+		return fmt.Errorf("restart changes the leader lease vote from %+v to %+v", m.lease.Voter, next.lease.Voter)
 	case m.counters.reserved != next.counters.last:
-		return fmt.Errorf("forwards up to number %d may have been made, after a restart up to %d", m.counters.reserved, next.counters.last)
+		return fmt.Errorf("forward counters are reserved up to %d, but a restart continues after %d", m.counters.reserved, next.counters.last)
 	}
 	return cmp.Or(m.checkRestoredVersions(next), m.checkRestoredPlacement(next), m.checkRestoredDedup(next), m.checkRestoredImports(next))
 }
 
 func (m *Machine) checkRestoredVersions(next *Machine) (err error) {
 	if m.store.Len() != next.store.Len() {
-		return fmt.Errorf("%d keys are here, after a restart %d", m.store.Len(), next.store.Len())
+		return fmt.Errorf("restart changes the number of keys from %d to %d", m.store.Len(), next.store.Len())
 	}
 	var here, there []byte
 	m.store.Versions(func(v *store.Version) bool {
 		again, _ := next.store.Lookup(v.Key)
 		if again == nil {
-			err = fmt.Errorf("%q is gone after a restart", v.Key)
+			err = fmt.Errorf("restart loses the key %q", v.Key)
 			return false
 		}
 		if here, there = store.AppendVersion(here[:0], v), store.AppendVersion(there[:0], again); !bytes.Equal(here, there) {
-			err = fmt.Errorf("%q is %s, after a restart %s", v.Key, v.Dot, again.Dot)
+			err = fmt.Errorf("restart changes the version of %q from %s to %s", v.Key, v.Dot, again.Dot)
 		}
 		return err == nil
 	})
@@ -98,7 +98,7 @@ func (m *Machine) checkRestoredPlacement(next *Machine) error {
 		return nil
 	}
 	if next.restored == nil || !bytes.Equal(m.encoded, view.AppendConfiguration(nil, next.restored)) {
-		return errors.New("after a restart another configuration is in force")
+		return errors.New("restart changes the configuration")
 	}
 	return m.raft.CheckAgain(next.raft.Log)
 }
@@ -114,7 +114,7 @@ func (m *Machine) checkRestoredDedup(next *Machine) error {
 		here, there := m.dedup.of(life), next.dedup.of(life)
 		for counter := max(there.highest, there.window) - there.window + 1; counter <= there.highest; counter++ {
 			if there.has(counter) && !here.tooOld(counter) && !here.has(counter) {
-				return fmt.Errorf("forward %d of %s has run by the records, and this node does not know that", counter, life)
+				return fmt.Errorf("forward %d of incarnation %s is recorded as executed on disk, but not in memory", counter, life)
 			}
 		}
 	}
@@ -123,7 +123,7 @@ func (m *Machine) checkRestoredDedup(next *Machine) error {
 
 func (m *Machine) checkRestoredImports(next *Machine) error {
 	if here, there := m.imports.left(), next.imports.left(); m.imports.inProgress != next.imports.inProgress || here != there {
-		return fmt.Errorf("%d keys are to be imported, after a restart %d", here, there)
+		return fmt.Errorf("restart changes the pending imports (%d before, %d after)", here, there)
 	}
 	return nil
 }

@@ -86,7 +86,7 @@ func (m *Machine) enter(c *view.Configuration) {
 	if own := m.configuration.Members[m.self].Shard; own != 0 {
 		home = "shard " + own.String()
 	}
-	m.log("this node belongs to store %016x now, with %s", uint64(c.Cluster), home)
+	m.log("this node joined cluster %016x, assigned to %s", uint64(c.Cluster), home)
 	m.sendHeartbeats()
 }
 
@@ -132,7 +132,7 @@ func (m *Machine) exclude(c *view.Configuration) {
 	m.logged = m.refusal
 	m.abandonAll()
 	if left := m.imports.left(); left > 0 {
-		m.log("the restore is not done: %d keys of it stay on record here, and come into the store once this node is put back", left)
+		m.log("restore incomplete: %d keys remain on this node's disk, and will be imported once it is added to the view again", left)
 	}
 	m.config.addToView(addressesOf(c)) // it must rejoin this cluster and never bootstrap another, regardless of its VIEW
 	m.bootstrapper = forming.New(m.identity, m.config.View, m.config.ShardCount, view.BootstrapProposal{})
@@ -184,7 +184,7 @@ func (m *Machine) startOver(c *view.Configuration) {
 	m.recordAddresses()
 	m.imports.persist()
 	m.seekCluster(view.BootstrapProposal{})
-	m.log("%s starts over as a new life, with an empty memory", m.identity.Address)
+	m.log("%s discarded its data and is rejoining as a new incarnation", m.identity.Address)
 }
 
 // receiveAdmission handles a configuration sent to a node that has none. The incarnation may be or have been a member

@@ -46,9 +46,9 @@ func (l *lister) releaseIdleIndex() {
 func (l *lister) checkOrder() error {
 	switch {
 	case l.listed == 0 && l.store.IsFollowed():
-		return errors.New("nobody lists keys, and they are kept in order")
+		return errors.New("the key index is maintained although no listing is active")
 	case l.listed != 0 && l.mono-l.listed > l.config.Limits.OrderKept+2*l.config.HeartbeatInterval:
-		return errors.New("nobody has listed keys for long, and they are said to be in order still")
+		return errors.New("the key index was not released after Limits.OrderKept without a listing")
 	}
 	return nil
 }

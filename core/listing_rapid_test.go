@@ -59,7 +59,7 @@ func (l *listings) reply(name string, r core.Response, token string) {
 	}
 	part, err := wire.ReadPart(r.Value)
 	if err != nil {
-		l.t.Fatalf("%s answers with what is no part: %v", name, err)
+		l.t.Fatalf("%s returned a malformed part: %v", name, err)
 	}
 	if !part.Last { // some runs use tiny parts
 		return

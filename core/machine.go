@@ -15,12 +15,12 @@ import (
 
 // Errors returned by New.
 var (
-	ErrAddress    = errors.New("core: a node needs an address")
+	ErrAddress    = errors.New("core: Config.Address must not be empty")
 	ErrShardCount = errors.New("core: every shard needs at least two nodes, except that a single node may form one shard")
-	ErrRecords    = errors.New("core: the records cannot be used")
+	ErrRecords    = errors.New("core: cannot use the stored records")
 	// ErrDamaged wraps ErrRecords. It means that the records are corrupt: no machine wrote them, and every node of
 	// any cluster would reject them.
-	ErrDamaged = fmt.Errorf("%w, as they are damaged", ErrRecords)
+	ErrDamaged = fmt.Errorf("%w: they are damaged", ErrRecords)
 )
 
 // Machine is the state machine of one node. Create one with New. It is not safe for concurrent use.

@@ -13,7 +13,7 @@ import (
 
 // reasonLeaving is the message with which a leaving member rejects writes. The owner's reply might arrive after this
 // node has been removed.
-const reasonLeaving = "This node is being deleted from the view; ask another one. Nothing was done"
+const reasonLeaving = "This node is being deleted from the view; retry at another node. Nothing was done"
 
 // finishesWrites reports whether some writes would end with an unknown outcome if this incarnation's closed replica
 // ids retired now. These are conditional writes waiting for the votes of former owners, and all writes that a leaving
@@ -25,16 +25,16 @@ func (m *Machine) finishesWrites() bool {
 
 // downBlockers returns the members that a leaving member is waiting for, if all of them have been down for
 // ForwardTimeout. Otherwise it returns nothing: either no member is blocking, or one will report soon.
-func (ad *administration) downBlockers(leaver view.IncarnationID) (lives []view.IncarnationID, addresses []string) {
-	lives = ad.configuration.WaitsFor(leaver)
-	for _, life := range lives {
+func (ad *administration) downBlockers(leaver view.IncarnationID) (down []view.IncarnationID, addresses []string) {
+	down = ad.configuration.WaitsFor(leaver)
+	for _, life := range down {
 		i := ad.configuration.MemberOf(life)
 		if ad.detector.Up(i) || ad.silence(i) < ad.config.ForwardTimeout {
 			return nil, nil
 		}
 		addresses = append(addresses, ad.addressOf(i))
 	}
-	return lives, addresses
+	return down, addresses
 }
 
 // expelRedundantLeavers proposes to remove leaving members that are waiting only for members that are down, if this
@@ -48,8 +48,8 @@ func (ad *administration) expelRedundantLeavers() {
 		if !leaver.Leaving || !leaver.Unseated {
 			continue
 		}
-		lives, addresses := ad.downBlockers(leaver.Life)
-		if len(lives) == 0 || !ad.configuration.Redundant(leaver.Life, lives) || !ad.raft.propose(view.Expel{Life: leaver.Life}) {
+		down, addresses := ad.downBlockers(leaver.Life)
+		if len(down) == 0 || !ad.configuration.Redundant(leaver.Life, down) || !ad.raft.propose(view.Expel{Life: leaver.Life}) {
 			continue
 		}
 		ad.probe(ProbeLeaverRedundant)
@@ -57,7 +57,7 @@ func (ad *administration) expelRedundantLeavers() {
 			continue // already logged, but not committed yet
 		}
 		ad.lastExpelled = leaver.Life
-		ad.log("%s is deleted: others hold all that it held, and %s, which is down, gets it from them", leaver.Address, strings.Join(addresses, ", "))
+		ad.log("removing %s: other replicas have all of its data, and %s (down) can catch up from them", leaver.Address, strings.Join(addresses, ", "))
 	}
 }
 
@@ -69,7 +69,7 @@ func (ad *administration) delayReason(p *adminRequest) string {
 		return ""
 	}
 	leaver := ad.incarnationOf(at)
-	lives, addresses := ad.downBlockers(leaver)
+	down, addresses := ad.downBlockers(leaver)
 	if len(addresses) == 0 {
 		return ""
 	}
@@ -78,7 +78,7 @@ func (ad *administration) delayReason(p *adminRequest) string {
 		verb, them = "are", "them"
 	}
 	text := fmt.Sprintf("%s %s down: bring %s back", strings.Join(addresses, ", "), verb, them)
-	if ad.configuration.ServedWithout(leaver, lives) {
+	if ad.configuration.ServedWithout(leaver, down) {
 		text += fmt.Sprintf(", or delete %s first", them)
 	}
 	return text
@@ -103,7 +103,7 @@ func (ad *administration) expelSilentLeavers() {
 		p.due = ad.mono + ad.config.RetryInterval
 		ad.probe(ProbeLeaverSilent)
 		if !p.expels {
-			ad.log("%s was to leave and is down: it is deleted without what only it held", removal.Address)
+			ad.log("removing %s without handover because it went down while leaving; writes that only it had are lost", removal.Address)
 		}
 		p.expels = true
 	}

@@ -243,21 +243,21 @@ func (m *Machine) checkPlacement() error {
 	}
 	switch {
 	case !bytes.Equal(m.encoded, view.AppendConfiguration(make([]byte, 0, len(m.encoded)), m.configuration)):
-		return errors.New("the configuration is handed to others as another one than is in force")
+		return errors.New("cached encoding of the configuration is stale")
 	case m.self != again.self || !slices.Equal(m.others, again.others) || len(m.peers) != len(m.configuration.Members):
-		return fmt.Errorf("this node takes itself for member %d of %d, and is member %d of %d", m.self, len(m.peers), again.self, len(m.configuration.Members))
+		return fmt.Errorf("cached membership is stale: member %d of %d, want %d of %d", m.self, len(m.peers), again.self, len(m.configuration.Members))
 	case !slices.Equal(m.own, again.own) || m.serving != again.serving || m.home != again.home || m.replica != again.replica:
-		return fmt.Errorf("this node takes itself for replica id %d, and is %d, or is wrong about its shard", m.replica, again.replica)
+		return fmt.Errorf("cached assignments or shard are stale: replica id %d, want %d", m.replica, again.replica)
 	case has != held:
-		return fmt.Errorf("this node holds %d slots, and is in charge of %d, or of others", has.Len(), held.Len())
+		return fmt.Errorf("held slots differ from assigned slots (%d held, %d assigned)", has.Len(), held.Len())
 	case m.active != growing:
-		return fmt.Errorf("this node takes writes for %d slots, and is to keep %d, or others", m.active.Len(), growing.Len())
+		return fmt.Errorf("active slots differ from the configuration (%d active, want %d)", m.active.Len(), growing.Len())
 	case !has.Contains(&m.complete):
-		return errors.New("this node says that it is complete in slots that it does not hold")
+		return errors.New("slots are marked complete but are not held")
 	case !slices.Equal(m.recipients, again.recipients):
-		return fmt.Errorf("this node sends its writes to %v, and is to send them to %v", m.recipients, again.recipients)
+		return fmt.Errorf("replication recipients are %v, want %v", m.recipients, again.recipients)
 	case !slices.Equal(m.sources, again.sources):
-		return fmt.Errorf("this node takes copies from %v, and can have them from %v", m.sources, again.sources)
+		return fmt.Errorf("state transfer sources are %v, want %v", m.sources, again.sources)
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ func (m *Machine) receive(message *wire.Message) {
 		m.receiveWelcome(message, body)
 		return
 	case *wire.BootstrapVote:
-		m.receivePledge(message, body)
+		m.receiveBootstrapVote(message, body)
 		return
 	}
 	if _, ok := message.Body.(*wire.Forward); ok && m.stage == seeking {

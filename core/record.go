@@ -124,12 +124,12 @@ func (m *Machine) checkRestored() error {
 	own := view.InitialMember{Address: m.config.Address, Life: m.identity.Life, Key: m.identity.Key}
 	switch {
 	case len(m.imports.pending) > 0 && !m.imports.inProgress:
-		return fmt.Errorf("%w: a restore that made them was cut short; restore into an empty directory again", ErrRecords)
+		return fmt.Errorf("%w: the restore that wrote them was interrupted; restore again into an empty directory", ErrRecords)
 	case m.newborn:
 	case m.identity.Life == 0:
-		return fmt.Errorf("%w: no life among them", ErrDamaged)
+		return fmt.Errorf("%w: the incarnation record is missing", ErrDamaged)
 	case m.restored != nil && !m.ownAddress(m.restored):
-		return fmt.Errorf("%w: they are those of %s in store %016x, and this node is %s: give it a directory of its own, or start it at that address",
+		return fmt.Errorf("%w: they belong to %s in cluster %016x, but this node is %s; give it its own data directory, or start it at that address",
 			ErrRecords, m.recordedAddress(), uint64(m.restored.Cluster), m.config.Address)
 	case m.restored == nil && len(m.restoredVote.Founders) > 0:
 		// Otherwise the others could bootstrap with the old vote while this node casts a new one.
@@ -140,7 +140,7 @@ func (m *Machine) checkRestored() error {
 		count := m.restoredVote.ShardCount
 		if !forming.SameView(addresses, m.config.View) || !slices.Contains(m.restoredVote.Founders, own) ||
 			m.config.ShardCount != 0 && m.config.ShardCount != count {
-			return fmt.Errorf("%w: this node, %s, has agreed to form a store of %s with VIEW=%s; start it so, or without its records",
+			return fmt.Errorf("%w: this node, %s, has already voted to bootstrap a cluster of %s with VIEW=%s; start it with those settings, or with an empty data directory",
 				ErrRecords, m.config.Address, pluralize(count, "shard"), strings.Join(addresses, ","))
 		}
 	}
@@ -158,7 +158,7 @@ func (m *Machine) recordedAddress() string {
 	if i := m.restored.MemberOf(m.identity.Life); i >= 0 {
 		return m.restored.Members[i].Address
 	}
-	return "a node that is no member"
+	return "a non-member"
 }
 
 func (m *Machine) restoreRecord(record *Record, have *causal.Coverage, log *[]consensus.Record) error {

@@ -42,7 +42,7 @@ func TestFormats(t *testing.T) {
 					}
 				}
 				if format != test.format {
-					t.Errorf("the records of %s are said to be of format %d, want %d", name, format, test.format)
+					t.Errorf("the records of %s have format %d, want %d", name, format, test.format)
 				}
 			}
 		})

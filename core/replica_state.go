@@ -137,11 +137,11 @@ func (c *advertisedVector) drop(slots *shard.Set) {
 func (c *advertisedVector) check(have causal.Coverage, position, durable Position, gone func(causal.ReplicaID) bool) error {
 	switch {
 	case c.at > durable:
-		return fmt.Errorf("this node tells of its state at position %d, and its disk is at %d", c.at, durable)
+		return fmt.Errorf("advertised state is at log position %d, beyond the durable position %d", c.at, durable)
 	case c.at == position && !c.have.Equal(have) || c.nextAt == position && position != 0 && !c.next.Equal(have):
-		return fmt.Errorf("this node has %v, and tells that it has %v, or will tell %v", have, c.have, c.next)
+		return fmt.Errorf("applied vector %v differs from the advertised %v or the pending %v", have, c.have, c.next)
 	case !have.CoversAll(c.have.Clone().Forget(gone)):
-		return fmt.Errorf("this node has %v, and tells that it has %v", have, c.have)
+		return fmt.Errorf("applied vector %v does not cover the advertised %v", have, c.have)
 	}
 	return nil
 }

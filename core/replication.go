@@ -268,11 +268,11 @@ func (m *Machine) checkStreams() error {
 		}
 		followed++
 		if s := m.streamOf(a.Replica); s == nil || s.life != a.Life {
-			return fmt.Errorf("this node takes no writes of replica id %d, which may make some in its slots", a.Replica)
+			return fmt.Errorf("no replication stream for replica id %d, which may write to this node's slots", a.Replica)
 		}
 	}
 	if len(m.streams) != followed {
-		return fmt.Errorf("this node takes writes of %d replica ids, and %d may make some in its slots", len(m.streams), followed)
+		return fmt.Errorf("%d replication streams, want %d", len(m.streams), followed)
 	}
 	return nil
 }
@@ -284,11 +284,11 @@ func (s *stream) check() error {
 		count += len(b.Writes)
 		size += sizeOf(b)
 		if i > 0 && b.From < s.held[i-1].From {
-			return fmt.Errorf("of replica id %d, writes from %d on wait behind those from %d on", s.replica, b.From, s.held[i-1].From)
+			return fmt.Errorf("stream of replica id %d: the batch from %d is buffered after the batch from %d", s.replica, b.From, s.held[i-1].From)
 		}
 	}
 	if s.count != count || s.size != size {
-		return fmt.Errorf("writes of replica id %d that wait are counted as %d of %d bytes, and are %d of %d bytes",
+		return fmt.Errorf("stream of replica id %d: buffer counts %d writes and %d bytes, want %d and %d",
 			s.replica, s.count, s.size, count, size)
 	}
 	return nil

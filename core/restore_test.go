@@ -160,9 +160,9 @@ func TestForeignRecords(t *testing.T) {
 		{"half a life", change('l', func(r *core.Record) { r.Value = r.Value[:20] }), n.durable, "malformed"},
 		{"half a version", change('v', func(r *core.Record) { r.Value = r.Value[:5] }), n.durable, "malformed"},
 		{"a longer state", change('s', func(r *core.Record) { r.Value = append(r.Value, 0) }), n.durable, "malformed"},
-		{"another life", change('l', func(r *core.Record) { r.Value[0] ^= 1 }), n.durable, "those of a node that is no member"},
-		{"no life", without('l'), n.durable, "no life"},
-		{"a format alone", slices.DeleteFunc(slices.Clone(good), func(r core.Record) bool { return r.Key[0] != 'a' }), n.durable, "no life"},
+		{"another incarnation", change('l', func(r *core.Record) { r.Value[0] ^= 1 }), n.durable, "belong to a non-member"},
+		{"no incarnation", without('l'), n.durable, "incarnation record is missing"},
+		{"a format alone", slices.DeleteFunc(slices.Clone(good), func(r core.Record) bool { return r.Key[0] != 'a' }), n.durable, "incarnation record is missing"},
 	} {
 		_, err := core.New(n.config, test.records, test.at)
 		if !errors.Is(err, core.ErrRecords) || !strings.Contains(err.Error(), test.want) {

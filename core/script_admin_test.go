@@ -36,7 +36,7 @@ func (s *script) cmdProgress(d directive) { s.ask(d, core.Request{Op: wire.OpPro
 func (s *script) cmdLeader(directive) {
 	leader := s.leader()
 	if leader == "" {
-		s.print("nobody leads\n")
+		s.print("no leader\n")
 		return
 	}
 	s.print("%s leads %d voters\n", leader, s.nodes[leader].machine.Stats().Voters)

@@ -117,7 +117,7 @@ func (s *script) cmdDelay(d directive) {
 		if address, reason := s.nodes[name].machine.CollectionDelay(); address != "" {
 			s.print("%s keeps tombstones: %s %s\n", name, address, reason)
 		} else {
-			s.print("%s: nobody\n", name)
+			s.print("%s: no delay\n", name)
 		}
 	}
 }

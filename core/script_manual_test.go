@@ -55,7 +55,7 @@ func TestScriptManual(t *testing.T) {
 		return
 	}
 	if flag.Lookup("rewrite").Value.String() != "true" {
-		t.Fatalf("%s is not what the comments say: run go test ./core -run TestScriptManual -rewrite", scriptManual)
+		t.Fatalf("%s is out of date: run go test ./core -run TestScriptManual -rewrite", scriptManual)
 	}
 	if err := os.WriteFile(scriptManual, []byte(want), 0o600); err != nil {
 		t.Error(err)

@@ -14,7 +14,7 @@ import (
 func (s *script) links(d directive) map[string]bool {
 	from, to, ok := strings.Cut(d.word(0), "->")
 	if !ok {
-		d.fail("%q is no link", d.word(0))
+		d.fail("%q is not a link", d.word(0))
 	}
 	links := []string{strings.TrimSuffix(from, "<") + "->" + to}
 	if strings.HasSuffix(from, "<") {
@@ -61,7 +61,7 @@ func (s *script) pick(d directive) (picked []envelope) {
 		return true
 	})
 	if len(picked) == 0 {
-		d.fail("no such message is under way")
+		d.fail("no such message is in flight")
 	}
 	return picked
 }

@@ -24,7 +24,7 @@ func (s *script) describe(m *wire.Message) string {
 	case *wire.Hello:
 		return fmt.Sprintf("hello: VIEW %s, SHARD_COUNT %d", strings.Join(b.View, ","), b.ShardCount)
 	case *wire.Welcome:
-		text := fmt.Sprintf("welcome of life %s", s.incarnationName(m.From))
+		text := fmt.Sprintf("welcome from incarnation %s", s.incarnationName(m.From))
 		if b.Formed {
 			r := codec.NewReader(b.Store)
 			text += ", formed " + s.members(view.ReadConfiguration(&r))
@@ -40,27 +40,27 @@ func (s *script) describe(m *wire.Message) string {
 	case *wire.DurabilityReport:
 		text := "report: have " + b.Have.String()
 		if b.Promise != 0 {
-			text += ", nothing more up to " + clockText(b.Promise)
+			text += ", no more writes up to " + clockText(b.Promise)
 		}
 		if b.Watermark.Clock != 0 {
 			text += ", watermark " + clockText(b.Watermark.Clock)
 		}
 		if b.Asked {
-			text += "; and you?"
+			text += "; reply requested"
 		}
 		return text
 	case *wire.NotUnderstood:
 		return "not understood"
 	case *wire.Notice:
-		text := "notice: it is " + clockText(hlc.At(int64(b.Wall)))
+		text := "notice: clock " + clockText(hlc.At(int64(b.Wall)))
 		if b.Stopping {
-			text += ", and this node stops"
+			text += ", stopping"
 		}
 		if b.Parted {
-			text += "; nothing more from you"
+			text += "; acknowledges the shutdown"
 		}
 		if b.Asked {
-			text += "; and you?"
+			text += "; reply requested"
 		}
 		return text
 	case *wire.Release:
@@ -119,11 +119,11 @@ func describeLeaderLease(b *wire.LeaderLease) string {
 	switch {
 	case b.Ballot.Replica != 0:
 	case b.Answer:
-		return "leader-lease of nobody"
+		return "leader-lease: no vote"
 	default:
-		return "leader-lease: make way"
+		return "leader-lease: yield"
 	}
-	text := fmt.Sprintf("leader-lease of replica %d, up to %s", b.Ballot.Replica, clockText(b.Until))
+	text := fmt.Sprintf("leader-lease for replica %d, up to %s", b.Ballot.Replica, clockText(b.Until))
 	if !b.Answer {
 		return text + "?"
 	}
@@ -154,11 +154,11 @@ func describeForward(b *wire.Forward) string {
 	}
 	switch {
 	case b.If.Asked && b.Final:
-		text += " if, to be decided there"
+		text += " if, for the leaseholder"
 	case b.If.Asked:
 		text += " if"
 	case b.Final:
-		text += ", from what is there"
+		text += ", without waiting"
 	}
 	if b.Time != 0 {
 		text += " at " + clockText(b.Time)
@@ -273,7 +273,7 @@ func (s *script) describeAnswer(r core.Response, token string) string {
 // context decodes a token of any cluster in the script.
 func (s *script) context(text string) causal.Context {
 	var c causal.Context
-	err := fmt.Errorf("no node is formed")
+	err := fmt.Errorf("no node belongs to a cluster")
 	for _, name := range s.names {
 		m := s.nodes[name].machine
 		if m == nil || m.Configuration() == nil {
@@ -295,7 +295,7 @@ func (s *script) configuration() *view.Configuration {
 			return m.Configuration()
 		}
 	}
-	s.t.Fatal("no node is formed")
+	s.t.Fatal("no node belongs to a cluster")
 	return nil
 }
 
@@ -345,7 +345,7 @@ func clockText(t hlc.Time) string {
 func hideNumbers(text string) string {
 	words := strings.SplitAfter(text, " ")
 	for i, word := range words {
-		if number := strings.TrimRight(word, " ,.:"); len(number) == 16 && strings.Trim(number, "0123456789abcdef") == "" {
+		if number := strings.TrimRight(word, " ,.:;"); len(number) == 16 && strings.Trim(number, "0123456789abcdef") == "" {
 			words[i] = "…" + word[len(number):]
 		}
 	}

@@ -20,7 +20,7 @@ func (s *script) cmdPut(d directive) {
 			return
 		}
 	}
-	d.fail("no KEY=VALUE")
+	d.fail("missing KEY=VALUE")
 }
 
 // get NODE KEY as=LABEL [after=LABEL,…]: reads a key.
@@ -70,7 +70,7 @@ func (s *script) cmdMembers(d directive) {
 func (d directive) shard(i int) shard.ID {
 	id, ok := shard.ParseID(d.word(i))
 	if !ok {
-		d.fail("%q is no shard", d.word(i))
+		d.fail("%q is not a shard id", d.word(i))
 	}
 	return id
 }
@@ -84,7 +84,7 @@ func (s *script) tokensOf(d directive) string {
 		} else if id, ok := s.ids[label]; ok {
 			tokens = append(tokens, s.tokens[id])
 		} else if label != "" {
-			d.fail("nothing is called %s", label)
+			d.fail("unknown label %s", label)
 		}
 	}
 	return strings.Join(tokens, ",")
@@ -130,7 +130,7 @@ func (s *script) cmdSpoil(d directive) {
 	case "text":
 		text = "v1:1.1"
 	default:
-		d.fail("unknown way %q", how)
+		d.fail("unknown value of how: %q", how)
 	}
 	s.tokenOverrides[d.option("as")] = text
 }

@@ -43,7 +43,7 @@ func (s *script) changeOf(d directive, words []string) wire.Change {
 		case "number":
 			outcome, _ := wire.ReadOutcome(s.replies[s.ids[value]].Value)
 			if _, err := fmt.Sscanf(string(outcome.Effects[0].Value), `{"number":%d`, &c.Lease); err != nil {
-				d.fail("%s is no lease: %v", value, err)
+				d.fail("%s is not a lease: %v", value, err)
 			}
 		default:
 			values = append(values, []byte(word))
@@ -107,7 +107,7 @@ func (s *script) fetch(d directive, p *page.Page, source *page.Source) {
 	case answered && r.Status == wire.StatusAnswered && source.Take(r.Value, r.Have, r.Clock) == nil:
 		p.See(s.tokens[id])
 	case question.Since == nil:
-		d.fail("shard %v tells no keys: %s", source.Shard, s.answer(id))
+		d.fail("shard %v returned no keys: %s", source.Shard, s.answer(id))
 	default:
 		s.step(d.word(0), core.Input{Kind: core.InputCancel, Request: core.Request{ID: id}})
 		p.Forgotten(source)

@@ -123,12 +123,12 @@ func (m *Machine) UnreplicatedWarning() string {
 			away = append(away, address)
 		}
 	}
-	text := "No other node that is up has all that was written here"
+	text := "No other running node has all of this node's writes"
 	if len(away) > 0 {
-		text += "; not up: " + strings.Join(away, ", ")
+		text += "; down: " + strings.Join(away, ", ")
 	}
 	if len(behind) > 0 {
-		text += "; not done with copying: " + strings.Join(behind, ", ")
+		text += "; still catching up: " + strings.Join(behind, ", ")
 	}
 	return text
 }
@@ -151,10 +151,10 @@ func (m *Machine) RejoinWarning() string {
 		return ""
 	}
 	if len(away) == 0 {
-		return "Too few other members vote to let it in again, as one that was deleted has its vote still"
+		return "Too few other voters to readmit this node if it loses its disk, because a deleted member is still a voter"
 	}
 	slices.Sort(away)
-	return "Too few other voting members are up to let it in again; not up: " + strings.Join(away, ", ")
+	return "Too few other voters are up to readmit this node if it loses its disk; down: " + strings.Join(away, ", ")
 }
 
 // unreplicatedSlots returns the slots in which no other node serves all of this node's writes, and whether a sibling
@@ -179,7 +179,7 @@ func (m *Machine) checkUnreplicated() error {
 		written = written || len(p.Vector) > 0
 	}
 	if alone, _ := m.unreplicatedSlots(); !written && !alone.IsEmpty() {
-		return fmt.Errorf("nothing was written here, and nobody else is said to have that in %s", pluralize(alone.Len(), "slot"))
+		return fmt.Errorf("this node has no writes, but reports unreplicated writes in %s", pluralize(alone.Len(), "slot"))
 	}
 	return nil
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // An echoed stamp counts for this process, or this shutdown, only if it falls within it.
-func TestStampsThatComeBack(t *testing.T) {
+func TestEchoedStamps(t *testing.T) {
 	m := &Machine{}
 	m.mono, m.stopping, m.stoppedAt = time.Minute, true, time.Minute-time.Second
 	for _, test := range []struct {

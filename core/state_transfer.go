@@ -75,14 +75,14 @@ func (c *transferState) check() error {
 	if t := c.full; t != nil {
 		left += t.keys - t.copied
 		if came := t.staged; came != nil && t.forReshard && !t.catchingUp && t.copied != uint64(came.Len()) {
-			return fmt.Errorf("%d keys of a copy are counted, and %d have come", t.copied, came.Len())
+			return fmt.Errorf("state transfer counts %d keys, but %d are staged", t.copied, came.Len())
 		}
 	}
 	if c.toCopy-c.copied != left {
-		return fmt.Errorf("%d of %d keys are said to be copied, and %d are left", c.copied, c.toCopy, int64(left))
+		return fmt.Errorf("reshard progress is %d of %d keys, but %d remain", c.copied, c.toCopy, int64(left))
 	}
 	if t := c.repair; t != nil && !t.slots.Has(t.wantSlot) {
-		return fmt.Errorf("a copy is to bring the write %s, and leaves its slot out", t.want)
+		return fmt.Errorf("the state transfer for write %s does not include its slot", t.want)
 	}
 	return nil
 }

@@ -245,7 +245,7 @@ func (c *transferManager) startFullTransfer() {
 		c.complete = c.complete.Union(&left)
 		c.recordState()
 		c.probe(ProbeStartedEmpty)
-		c.alarm("nobody has a full copy of %s any more: this node starts them from what is left of them", pluralize(left.Len(), "slot"))
+		c.alarm("possible data loss: no node has a complete copy of %s; this node will serve the data that remains", pluralize(left.Len(), "slot"))
 	}
 }
 
@@ -255,7 +255,7 @@ func (c *transferManager) reportDownHolders(down []string, slots int) {
 		return
 	}
 	slices.Sort(down)
-	text := fmt.Sprintf("nobody has a full copy of %s any more; what is left of them may be with %s: this node waits until that is up again, or deleted",
+	text := fmt.Sprintf("no node has a complete copy of %s; the remaining data may be on %s (down), so this node is waiting: restart each such node, or delete it from the view",
 		pluralize(slots, "slot"), strings.Join(down, ", "))
 	if text != c.logged {
 		c.logged = text

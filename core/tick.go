@@ -50,7 +50,7 @@ func (m *Machine) detectFailures() {
 	m.expired = m.detector.Expire(m.self, m.mono, m.expired[:0])
 	for _, member := range m.expired {
 		m.probe(ProbePeerDown)
-		m.log("%s is down: silent for more than %v", m.addressOf(member), m.config.SuspectAfter)
+		m.log("%s is down: no message for more than %v", m.addressOf(member), m.config.SuspectAfter)
 	}
 	for _, member := range m.expired {
 		m.failForwardsTo(m.incarnationOf(member))

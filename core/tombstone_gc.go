@@ -239,11 +239,11 @@ func (c *collector) check() error {
 	}
 	switch epoch, clock := c.store.Watermark(); {
 	case epoch != c.watermark.Epoch || clock != c.watermark.Clock:
-		return fmt.Errorf("the watermark is %s of epoch %d, the store has %s of epoch %d", c.watermark.Clock, c.watermark.Epoch, clock, epoch)
+		return fmt.Errorf("watermark is %s in epoch %d, but the store has %s in epoch %d", c.watermark.Clock, c.watermark.Epoch, clock, epoch)
 	case c.absence.Epoch() != absence.Epoch:
-		return fmt.Errorf("who finds nothing is to know epoch %d, and is told %d", absence.Epoch, c.absence.Epoch())
+		return fmt.Errorf("context for missing keys must have epoch %d, got %d", absence.Epoch, c.absence.Epoch())
 	case c.below > c.watermark.Clock:
-		return fmt.Errorf("tombstones are dropped up to %s, and the watermark is %s", c.below, c.watermark.Clock)
+		return fmt.Errorf("tombstones are dropped up to %s, beyond the watermark %s", c.below, c.watermark.Clock)
 	}
 	return nil
 }

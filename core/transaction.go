@@ -166,7 +166,7 @@ func (j *joint) giveWay(r result) {
 		j.attempt()
 	case again && j.retry(j.attempt):
 	case r.status == wire.StatusUnknown: // an intent is no write
-		j.answer(result{status: wire.StatusBusy, reason: "An owner of a key did not answer in time" + nothingWritten})
+		j.answer(result{status: wire.StatusBusy, reason: "A replica of one of the transaction's keys did not respond in time" + nothingWritten})
 	default:
 		j.answer(r)
 	}
@@ -203,7 +203,7 @@ func (j *joint) propose(proposal *hidden.Decision, whole []byte) {
 		case d.Verdict == hidden.Undecided:
 			j.probe(ProbeJointFenced)
 			j.fence, j.doubt = d.Fence, false
-			j.giveWay(result{status: wire.StatusBusy, reason: "The write took so long that its owners gave it up" + nothingWritten})
+			j.giveWay(result{status: wire.StatusBusy, reason: "The transaction took too long and was aborted" + nothingWritten})
 		case d.Commits(&j.try):
 			j.complete(d, r, j.resultOf(d, r, false))
 		case d.Attempt.Nonce == j.try.Nonce:
@@ -226,7 +226,7 @@ func (j *joint) complete(d *hidden.Decision, commit, answer result) {
 	j.settleAll(d, commit.context.Unpack(), j.copies, func(done bool) {
 		if j.unschedule(impatient); needed && !done {
 			answer.status = wire.StatusUnconfirmed
-			answer.reason = "The write took effect, and fewer replicas are known to have it than were asked for. It may still spread"
+			answer.reason = "The write took effect, but fewer replicas than requested have confirmed it. It may still reach the others"
 		}
 		j.tell(answer)
 	})

@@ -227,50 +227,50 @@ func (w *waiting) check() error {
 		forwarded += len(c.attempts)
 		switch {
 		case !c.fromMember() && w.own[c.request] != c:
-			return fmt.Errorf("request %d waits, and is not found by its number", c.request)
+			return fmt.Errorf("waiting request %d is not indexed by its id", c.request)
 		case slices.ContainsFunc(c.attempts, func(a attempt) bool { return w.forwarded[a.counter] != c }):
-			return fmt.Errorf("a call for %q waits for the answer of another node, which would not find it", c.key)
+			return fmt.Errorf("forwarded call for %q is not indexed by its counter", c.key)
 		case c.state == callConfirming && !slices.Contains(w.confirming, c):
-			return fmt.Errorf("a write of %q waits for other replicas, and nobody looks whether they have it", c.key)
+			return fmt.Errorf("write of %q is waiting for replicas, but is not in the confirming list", c.key)
 		case c.state == callParked && c.waitIndex >= 0:
 			parked++
 		case c.state == callParked:
 			ahead++
 			if !w.ahead.has(c) {
-				return fmt.Errorf("a call for %q waits for a newer configuration, and is not listed there", c.key)
+				return fmt.Errorf("call for %q is waiting for a newer configuration, but is not in the ahead list", c.key)
 			}
 		case c.state == callDeciding && !w.deciding.has(c):
-			return fmt.Errorf("a conditional write of %q waits for votes, and nobody counts them", c.key)
+			return fmt.Errorf("conditional write of %q is waiting for votes, but is not in the deciding list", c.key)
 		case c.state == callWatching && !w.watching.has(c):
-			return fmt.Errorf("a question waits for changes, and nobody tells it of any")
+			return fmt.Errorf("a watch is waiting, but is not in the watching list")
 		case c.waitIndex >= 0:
-			return fmt.Errorf("a call for %q waits elsewhere, and for the write %s as well", c.key, c.missing)
+			return fmt.Errorf("call for %q is not parked, but is indexed as waiting for write %s", c.key, c.missing)
 		}
 	}
 	for _, list := range w.missing {
 		for _, c := range list.calls.Items() {
 			if !c.waits() || c.state != callParked || c.missing.Replica != list.replica {
-				return fmt.Errorf("a call for %q is listed for writes of replica id %d, and does not wait for any", c.key, list.replica)
+				return fmt.Errorf("call for %q is indexed under replica id %d, but is not waiting for its writes", c.key, list.replica)
 			}
 		}
 		parked -= len(list.calls.Items())
 		if err := list.calls.Check(); err != nil {
-			return fmt.Errorf("calls that wait for writes of replica id %d: %w", list.replica, err)
+			return fmt.Errorf("calls parked on replica id %d: %w", list.replica, err)
 		}
 	}
 	switch {
 	case !w.ahead.isCounted() || !w.deciding.isCounted() || !w.watching.isCounted():
-		return errors.New("a list of calls is wrong about how many have left it")
+		return errors.New("a call list has a wrong count of removed calls")
 	case len(w.own) != own:
-		return fmt.Errorf("%d requests of own clients are found by their numbers, %d wait", len(w.own), own)
+		return fmt.Errorf("index of local requests has %d entries, want %d", len(w.own), own)
 	case len(w.forwarded) != forwarded:
-		return fmt.Errorf("%d answers of other nodes are waited for, calls wait for %d", len(w.forwarded), forwarded)
+		return fmt.Errorf("index of forwards has %d entries, want %d", len(w.forwarded), forwarded)
 	case parked != 0:
-		return fmt.Errorf("%d calls wait for writes, and are not listed there", parked)
+		return fmt.Errorf("%d parked calls are not indexed", parked)
 	case w.ahead.len() != ahead:
-		return fmt.Errorf("%d calls wait for a newer configuration, %d are listed", ahead, w.ahead.len())
+		return fmt.Errorf("%d calls are waiting for a newer configuration, but the ahead list has %d", ahead, w.ahead.len())
 	case w.parked != loads[&w.parked] || w.elsewhere != loads[&w.elsewhere]:
-		return fmt.Errorf("calls and their bytes are counted as %v here and %v with other nodes, and are %v and %v",
+		return fmt.Errorf("load is counted as %v parked and %v forwarded, want %v and %v",
 			w.parked, w.elsewhere, loads[&w.parked], loads[&w.elsewhere])
 	}
 	return w.timers.Check()
@@ -282,11 +282,11 @@ func (m *Machine) checkParked() error {
 		switch {
 		case c.state != callParked:
 		case m.stopping && !c.fromRestore():
-			return fmt.Errorf("a call for %q waits here for what it depends on, and this node stops", c.key)
+			return fmt.Errorf("call for %q is still parked during shutdown", c.key)
 		case c.waitIndex >= 0 && m.store.Applied().At(c.slot).Covers(c.missing):
-			return fmt.Errorf("a call for %q waits for the write %s, which is here", c.key, c.missing)
+			return fmt.Errorf("call for %q is waiting for write %s, which is already applied", c.key, c.missing)
 		case c.waitIndex < 0 && (!m.postponed || m.acceptsWrites()) && c.ttl == 0 && c.hold == nil && max(c.epoch, c.context.Epoch) <= m.configuration.Epoch:
-			return fmt.Errorf("a call for %q waits for this node to be back, or for the configuration of epoch %d: it is, and that of epoch %d is in force",
+			return fmt.Errorf("call for %q is parked without cause: this node has caught up, and the call needs epoch %d of the current %d",
 				c.key, max(c.epoch, c.context.Epoch), m.configuration.Epoch)
 		}
 	}

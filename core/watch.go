@@ -187,7 +187,7 @@ func (l *lister) notify() {
 // checkWatching returns an error if a query is waiting although it has a change to report.
 func (l *lister) checkWatching() (err error) {
 	if l.stopping && slices.ContainsFunc(l.waiting.timers.Items(), (*call).watches) {
-		return errors.New("a question waits for changes, and this node stops")
+		return errors.New("a watch is still waiting during shutdown")
 	}
 	for _, c := range l.waiting.watching.all() {
 		q, _ := wire.ReadListing(c.value)
@@ -195,7 +195,7 @@ func (l *lister) checkWatching() (err error) {
 		l.store.Versions(func(v *store.Version) bool {
 			known := since.Vector.Covers(v.Dot) || since.Epoch != 0 && l.configuration.Retired(v.Dot.Replica, since.Epoch)
 			if !known && q.Asks(v.Key) && l.home.Slots.Has(shard.SlotOf(v.Key)) && (since.Epoch != 0 || !v.Deleted && v.TTL == 0) {
-				err = fmt.Errorf("a question waits for changes, and write %s of %s is one", v.Dot, v.Key)
+				err = fmt.Errorf("a watch is still waiting although write %s of %s matches it", v.Dot, v.Key)
 			}
 			return err == nil
 		})

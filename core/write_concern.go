@@ -143,7 +143,7 @@ func (cf *confirmer) check() error {
 			continue
 		}
 		if have, want := cf.countReplicas(c, &c.result); have >= want {
-			return fmt.Errorf("a write of %q waits for replicas: %d have it, and %d are wanted", c.key, have, want)
+			return fmt.Errorf("write of %q is still waiting for replicas: %d have it, %d required", c.key, have, want)
 		}
 	}
 	return nil
@@ -154,14 +154,14 @@ func (cf *confirmer) unconfirmed(c *call, r *result) {
 	have, want := cf.countReplicas(c, r)
 	cf.probe(ProbeUnconfirmed)
 	r.status = wire.StatusUnconfirmed
-	r.reason = fmt.Sprintf("The write took effect, and %d of its %s known to have it; %d were asked for. It may still spread",
-		have, replicasAre(len(cf.replicasOf(c))), want)
+	r.reason = fmt.Sprintf("The write took effect, but only %d of its %s confirmed it; %d were requested. It may still reach the others",
+		have, replicasHave(len(cf.replicasOf(c))), want)
 	if have == 0 && cf.configuration.HasEnded(c.writer) {
 		r.reason = reasonMayBeLost
 	}
 }
 
-const reasonMayBeLost = "The write took effect, and the replica that took it is gone; it may be lost"
+const reasonMayBeLost = "The write took effect, but the replica that accepted it is gone, so it may be lost"
 
 // timeOut responds to a write whose deadline has passed. The last replica may have confirmed it in this same Step.
 func (cf *confirmer) timeOut(c *call) {
@@ -172,9 +172,9 @@ func (cf *confirmer) timeOut(c *call) {
 	cf.host.answer(c, r)
 }
 
-func replicasAre(n int) string {
+func replicasHave(n int) string {
 	if n == 1 {
-		return "1 replica is"
+		return "1 replica has"
 	}
-	return fmt.Sprintf("%d replicas are", n)
+	return fmt.Sprintf("%d replicas have", n)
 }

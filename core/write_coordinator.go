@@ -83,16 +83,16 @@ func problemOf(w *wire.Write, err error) string {
 			return reservedKey
 		}
 		if slices.ContainsFunc(w.Changes[:i], func(c wire.Change) bool { return c.Key == key }) {
-			return fmt.Sprintf("The key %q is changed twice", key)
+			return fmt.Sprintf("The key %q appears in more than one change", key)
 		}
 	}
 	if w.Alone && w.NeedsQuorum() {
-		return "The write needs a quorum, and cannot be made by one replica alone"
+		return "The write needs a quorum, so it cannot use w=1"
 	}
 	return ""
 }
 
-const reservedKey = "The key begins with bytes that the store keeps for itself"
+const reservedKey = "The key begins with a prefix that is reserved for system keys"
 
 // start waits until no member is of an earlier release, and takes the first step.
 func (w *writing) start() {
@@ -101,7 +101,7 @@ func (w *writing) start() {
 	case w.gone:
 		w.answer(result{status: wire.StatusUnsatisfied})
 	case old != "":
-		w.answer(result{status: wire.StatusTooOld, reason: old + " runs an earlier release, which knows no such write; update it" + nothingWritten})
+		w.answer(result{status: wire.StatusTooOld, reason: old + " runs an earlier release, which does not support this kind of write; update it" + nothingWritten})
 	case waits:
 		w.changer.awaits(w.schedule(w.config.RetryInterval/4, w.start))
 	case len(w.Changes) == 1:
@@ -209,9 +209,9 @@ func (w *writing) tell(r result) {
 
 func unfitFor(c *wire.Change) string {
 	if c.Action == wire.Add {
-		return "The value is no whole number without a time to live, or the sum would be beyond ±9007199254740991" + nothingWritten
+		return "Cannot add: the current value must be an integer without a time to live, and the sum must be within ±9007199254740991" + nothingWritten
 	}
-	return "The value is no array without a time to live, or would become too large" + nothingWritten
+	return "Cannot change the set: the current value must be an array without a time to live, and the result must not exceed the size limit" + nothingWritten
 }
 
 // answer ends the write for its client.

@@ -131,7 +131,7 @@ func appendResult(buf []byte, change *wire.Change, effect *wire.Effect) []byte {
 }
 
 // setTooLarge is the text with which the machine rejects a set that grows beyond its limit.
-const setTooLarge = "The value is no array without a time to live, or would become too large. Nothing was written"
+const setTooLarge = "Cannot change the set: the current value must be an array without a time to live, and the result must not exceed the size limit. Nothing was written"
 
 // rejectOversized rejects an insertion that fits into no set, without sending it to the owner of its key. It reads the
 // key instead, because the response shows the current value.

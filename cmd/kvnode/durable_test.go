@@ -189,8 +189,8 @@ func TestWrongRecords(t *testing.T) {
 	lives := c.incarnations(t)
 	c.processes[victim].kill()
 	c.processes[other].kill()
-	c.wantStartFailure(t, victim, exitFailed, "they are those of "+c.addresses[other]+" in store ", "DATA_DIR="+c.dataDir(other))
-	c.wantStartFailure(t, victim, exitFailed, "and this node is "+c.addresses[victim]+": give it a directory of its own", "DATA_DIR="+c.dataDir(other), "REPLACE_CORRUPT=true")
+	c.wantStartFailure(t, victim, exitFailed, "they belong to "+c.addresses[other]+" in cluster ", "DATA_DIR="+c.dataDir(other))
+	c.wantStartFailure(t, victim, exitFailed, "but this node is "+c.addresses[victim]+"; give it its own data directory", "DATA_DIR="+c.dataDir(other), "REPLACE_CORRUPT=true")
 	c.start(t, other) // its directory is unchanged
 	c.until(t, 20*time.Second, other, "/readyz", func(a api.Answer) bool { return a.Status == 200 })
 	c.wantKeys(t, other, token)

@@ -141,7 +141,7 @@ func TestHealthcheck(t *testing.T) {
 		case earlier && r.URL.Path == "/healthz", !earlier && r.URL.Path == "/startupz":
 			w.WriteHeader(status)
 			if status == http.StatusServiceUnavailable {
-				_, _ = io.WriteString(w, `{"error":"This node copies its shard from others"}`)
+				_, _ = io.WriteString(w, `{"error":"This node is copying its shard from other nodes"}`)
 			}
 		default:
 			w.WriteHeader(http.StatusNotFound)
@@ -156,7 +156,7 @@ func TestHealthcheck(t *testing.T) {
 		t.Errorf("address of the environment: %d %s", code, stderr)
 	}
 	status = http.StatusServiceUnavailable
-	want := "kvnode: " + address + " is not ready yet: This node copies its shard from others\n"
+	want := "kvnode: " + address + " is not ready yet: This node is copying its shard from other nodes\n"
 	if code, _, stderr := execute(ctx, nil, "healthcheck", address); code != exitFailed || stderr != want {
 		t.Errorf("%d %s", code, stderr)
 	}

@@ -138,14 +138,14 @@ func TestReplayNode(t *testing.T) {
 			`request 7  GET "cart"  found \d.1 after 50.0 ms`, `6 requests \(\d waited\)`, `the same again: \d+ digests agree. It ends there as the node was stopped`,
 		}},
 		{[]string{"--request", "why"}, []string{
-			`its client has seen writes up to (\d).1`, `\+0.0 ms  write \d.1 of b:1 is not here; the answer may come from b:1`,
+			`its client has seen writes up to (\d).1`, `\+0.0 ms  write \d.1 of b:1 has not arrived; the request was also forwarded to b:1`,
 			`\+50.0 ms  b:1 sends write \d.1, of "cart"`, `\+50.0 ms  the answer is: found, write \d.1`,
 		}},
 		{[]string{"--key", "cart"}, []string{`request 7  GET`, `request 8  GET "cart"  found \d.1 after 0.0 ms`,
 			`request 10  GET "cart"  not found \d.1, which deleted it after`, `request 12  GET "cart"  not found \d.2, which expired at 22:13:28.\d+ after`,
 		}},
 		{[]string{"--until", "22:13:25.010"}, []string{
-			`at 22:13:25.0`, `serves shard 1 as replica`, `request 7  GET "cart"  waits for \d+.0 ms: write \d.1 of b:1 is not here`, `the same so far`,
+			`at 22:13:25.0`, `serves shard 1 as replica`, `request 7  GET "cart"  waits for \d+.0 ms: write \d.1 of b:1 has not arrived`, `the same so far`,
 		}},
 		{[]string{"--until", "1s"}, []string{`0 keys`}},
 	} {

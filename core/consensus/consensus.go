@@ -79,19 +79,19 @@ func (c *Config) setDefaults() {
 func (c *Config) validate() error {
 	switch {
 	case !c.Self.valid():
-		return fmt.Errorf("%w: node %d", ErrConfig, c.Self)
+		return fmt.Errorf("%w: Self is not a valid id: %d", ErrConfig, c.Self)
 	case c.HeartbeatInterval <= 0 || c.ElectionTimeout <= c.HeartbeatInterval:
-		return fmt.Errorf("%w: heartbeats every %v, elections after %v", ErrConfig, c.HeartbeatInterval, c.ElectionTimeout)
+		return fmt.Errorf("%w: HeartbeatInterval (%v) must be positive and less than ElectionTimeout (%v)", ErrConfig, c.HeartbeatInterval, c.ElectionTimeout)
 	case c.Random == nil:
-		return fmt.Errorf("%w: no source of jitter", ErrConfig)
+		return fmt.Errorf("%w: Random must not be nil", ErrConfig)
 	case c.CompactAfter < 0:
-		return fmt.Errorf("%w: compaction after %d entries", ErrConfig, c.CompactAfter)
+		return fmt.Errorf("%w: CompactAfter must not be negative, got %d", ErrConfig, c.CompactAfter)
 	case min(c.Limits.CompactBytes, c.Limits.MessageBytes, c.Limits.UncommittedBytes, c.Limits.Inflight) < 0:
-		return fmt.Errorf("%w: a negative limit in %+v", ErrConfig, c.Limits)
+		return fmt.Errorf("%w: Limits must not be negative, got %+v", ErrConfig, c.Limits)
 	}
 	for i, id := range c.Founders {
 		if !id.valid() || i > 0 && c.Founders[i-1] >= id {
-			return fmt.Errorf("%w: founders %d", ErrConfig, c.Founders)
+			return fmt.Errorf("%w: Founders must be valid ids in ascending order, got %d", ErrConfig, c.Founders)
 		}
 	}
 	return nil

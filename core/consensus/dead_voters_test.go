@@ -21,9 +21,9 @@ func (w *world) loseDataAndNotify(victims ...*slot) {
 	}
 }
 
-// TestHalfForgets checks that when half of the voters lose their data, the other half admits their successors and
+// TestHalfLosesData checks that when half of the voters lose their data, the other half admits their successors and
 // nothing is lost.
-func TestHalfForgets(t *testing.T) {
+func TestHalfLosesData(t *testing.T) {
 	for _, voters := range []int{2, 4, 6} {
 		for _, leads := range []bool{true, false} {
 			w := newCluster(t, voters, 100)
@@ -202,8 +202,8 @@ func TestPendingVoterIsAsked(t *testing.T) {
 	w.heal()
 }
 
-// TestDeathIsOnRecord checks that MarkDead survives a restart.
-func TestDeathIsOnRecord(t *testing.T) {
+// TestDeathIsPersisted checks that MarkDead survives a restart.
+func TestDeathIsPersisted(t *testing.T) {
 	w := newCluster(t, 2, 100)
 	leader := w.leader()
 	w.runFor(election)

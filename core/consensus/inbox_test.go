@@ -9,9 +9,9 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// TestAnswersSurviveTheNextMessage checks that the inbox is not reused before Ready, since a response points into its
+// TestResponsesSurviveTheNextMessage checks that the inbox is not reused before Ready, since a response points into its
 // request.
-func TestAnswersSurviveTheNextMessage(t *testing.T) {
+func TestResponsesSurviveTheNextMessage(t *testing.T) {
 	l, err := New(Config{
 		Self: 3, Founders: []ID{1, 2, 3}, Genesis: []byte("g"),
 		HeartbeatInterval: time.Second, ElectionTimeout: 10 * time.Second, Random: rand.New(rand.NewPCG(1, 2)),

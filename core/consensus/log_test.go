@@ -203,14 +203,14 @@ func TestDeafLeader(t *testing.T) {
 	w.runFor(3 * election)
 	for _, s := range w.others(deaf) {
 		if leader := s.log.Status().Leader; leader == 0 || leader == deaf.life {
-			t.Errorf("node %d obeys %d", s.life, leader)
+			t.Errorf("node %d follows %d", s.life, leader)
 		}
 	}
 }
 
-// TestLonelyVoterDisturbsNobody checks that a voter cut off from the leader wins no votes from nodes that still hear
+// TestIsolatedVoterCausesNoElection checks that a voter cut off from the leader wins no votes from nodes that still hear
 // the leader.
-func TestLonelyVoterDisturbsNobody(t *testing.T) {
+func TestIsolatedVoterCausesNoElection(t *testing.T) {
 	w := newCluster(t, 3, 100)
 	leader := w.leader()
 	lonely := w.others(leader)[0]
@@ -383,7 +383,7 @@ func TestRollback(t *testing.T) {
 	w.boot(follower)
 	w.runFor(election / 2)
 	if w.counts["rollback"] == 0 {
-		t.Errorf("nobody noticed: %+v", follower.log.Status())
+		t.Errorf("rollback not detected: %+v", follower.log.Status())
 	}
 }
 
@@ -417,7 +417,7 @@ func TestRollbackToOtherEntries(t *testing.T) {
 	w.mustCommit("op 2")
 	w.runFor(election)
 	if w.counts["rollback"] == 0 {
-		t.Errorf("nobody noticed: %+v", liar.log.Status())
+		t.Errorf("rollback not detected: %+v", liar.log.Status())
 	}
 }
 
@@ -441,7 +441,7 @@ func TestOneHop(t *testing.T) {
 	}
 	other := w.others(leader, follower)[0]
 	if result := other.log.Step(follower.life, forwarded[0].Payload); result != consensus.Misdirected {
-		t.Errorf("a message for another life: %d", result)
+		t.Errorf("a message for another incarnation: %d", result)
 	}
 	for _, payload := range [][]byte{nil, {}, {9}, forwarded[0].Payload[:5]} {
 		if result := other.log.Step(follower.life, payload); result != consensus.Malformed {

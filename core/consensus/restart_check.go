@@ -15,16 +15,16 @@ func (l *Log) CheckAgain(next *Log) error {
 	here, there := &l.storage, &next.storage
 	switch {
 	case here.hard.GetTerm() != there.hard.GetTerm() || here.hard.GetVote() != there.hard.GetVote():
-		return fmt.Errorf("the vote in term %d was for %d; after a restart it is one in term %d, for %d",
+		return fmt.Errorf("restart changes term %d, vote %d to term %d, vote %d",
 			here.hard.GetTerm(), here.hard.GetVote(), there.hard.GetTerm(), there.hard.GetVote())
 	case here.hard.GetCommit() != there.hard.GetCommit():
-		return fmt.Errorf("entries up to %d are known to be committed, after a restart up to %d", here.hard.GetCommit(), there.hard.GetCommit())
+		return fmt.Errorf("restart changes the commit index from %d to %d", here.hard.GetCommit(), there.hard.GetCommit())
 	case here.base != there.base || !slices.EqualFunc(here.entries, there.entries, sameEntry):
-		return errors.New("after a restart there are other entries in the configuration log")
+		return errors.New("restart changes the entries of the configuration log")
 	case !bytes.Equal(appendStored(nil, here.snapshot), appendStored(nil, there.snapshot)):
-		return errors.New("after a restart the configuration log begins with another state")
+		return errors.New("restart changes the snapshot of the configuration log")
 	case len(l.deathRecords) == 0 && !slices.Equal(here.dead, there.dead):
-		return fmt.Errorf("lives %d are over, after a restart %d", here.dead, there.dead)
+		return fmt.Errorf("restart changes the dead incarnations from %d to %d", here.dead, there.dead)
 	}
 	return nil
 }

@@ -242,13 +242,13 @@ func (s *storage) appendAll(records []Record) []Record {
 func (s *storage) restore(records []Record) error {
 	for _, record := range records {
 		if len(record.Key) == 0 || len(record.Value) == 0 {
-			return fmt.Errorf("%w: an empty one", ErrRecords)
+			return fmt.Errorf("%w: empty key or value", ErrRecords)
 		}
 		if version := record.Value[0]; version != recordVersion {
 			return fmt.Errorf("%w: written in version %d, this release reads version %d", ErrRecords, version, recordVersion)
 		}
 		if !s.restoreRecord(record.Key, codec.NewReader(record.Value[1:])) {
-			return fmt.Errorf("%w: a malformed one of kind %q", ErrRecords, record.Key[0])
+			return fmt.Errorf("%w: malformed record of kind %q", ErrRecords, record.Key[0])
 		}
 	}
 	slices.SortFunc(s.entries, func(a, b *pb.Entry) int {
@@ -282,21 +282,21 @@ func (s *storage) restoreRecord(key []byte, r codec.Reader) bool {
 // check returns an error if no prefix of a Log's records could produce this state.
 func (s *storage) check() error {
 	if s.hard == nil {
-		return fmt.Errorf("%w: no term among them", ErrRecords)
+		return fmt.Errorf("%w: the record of the current term is missing", ErrRecords)
 	}
 	term := s.base.term
 	for i, e := range s.entries {
 		if e.GetIndex() != s.base.index+uint64(i)+1 || e.GetTerm() < term || e.GetTerm() > s.hard.GetTerm() {
-			return fmt.Errorf("%w: entry %d of term %d out of place", ErrRecords, e.GetIndex(), e.GetTerm())
+			return fmt.Errorf("%w: entry %d of term %d is out of order", ErrRecords, e.GetIndex(), e.GetTerm())
 		}
 		term = e.GetTerm()
 	}
 	covered, err := s.Term(s.snapshot.Index)
 	if err != nil || covered != s.snapshot.term || s.snapshot.Index < s.base.index {
-		return fmt.Errorf("%w: the snapshot at %d does not belong to the log", ErrRecords, s.snapshot.Index)
+		return fmt.Errorf("%w: the snapshot at index %d does not match the log", ErrRecords, s.snapshot.Index)
 	}
 	if commit := s.hard.GetCommit(); commit < s.snapshot.Index || commit > s.last() {
-		return fmt.Errorf("%w: %d entries committed, %d to %d on record", ErrRecords, commit, s.base.index+1, s.last())
+		return fmt.Errorf("%w: commit index %d does not match the stored entries %d to %d", ErrRecords, commit, s.base.index+1, s.last())
 	}
 	return nil
 }

@@ -44,18 +44,18 @@ type peer struct {
 }
 
 // New returns the bootstrap state for the node at self.Address. addresses must contain that address, and be sorted
-// and free of duplicates. pledged is this incarnation's vote from before a restart, or the zero value.
-func New(self view.InitialMember, addresses []string, shardCount int, pledged view.BootstrapProposal) *Former {
+// and free of duplicates. voted is this incarnation's vote from before a restart, or the zero value.
+func New(self view.InitialMember, addresses []string, shardCount int, voted view.BootstrapProposal) *Former {
 	addresses = distinct(addresses, self.Address)
 	f := &Former{view: addresses, shardCount: shardCount, peers: make([]peer, len(addresses))}
 	f.self = slices.Index(addresses, self.Address)
-	for _, p := range pledged.Founders {
+	for _, p := range voted.Founders {
 		// After a restart, resume with the incarnations in the vote, or this node's knowledge could go back in time.
 		if i := slices.IndexFunc(addresses, func(a string) bool { return SameAddress(a, p.Address) }); i >= 0 {
-			f.peers[i] = peer{founder: p, known: true, view: addresses, shardCount: pledged.ShardCount}
+			f.peers[i] = peer{founder: p, known: true, view: addresses, shardCount: voted.ShardCount}
 		}
 	}
-	f.peers[f.self] = peer{founder: self, known: true, view: addresses, shardCount: shardCount, vote: pledged}
+	f.peers[f.self] = peer{founder: self, known: true, view: addresses, shardCount: shardCount, vote: voted}
 	return f
 }
 
@@ -115,10 +115,10 @@ func (f *Former) AddressOf(life view.IncarnationID) string {
 }
 
 // ReceiveVote records the bootstrap vote of an incarnation.
-func (f *Former) ReceiveVote(life view.IncarnationID, founding view.BootstrapProposal) {
+func (f *Former) ReceiveVote(life view.IncarnationID, proposal view.BootstrapProposal) {
 	for i := range f.peers {
 		if p := &f.peers[i]; p.known && p.founder.Life == life {
-			p.vote = founding
+			p.vote = proposal
 		}
 	}
 }
@@ -126,37 +126,37 @@ func (f *Former) ReceiveVote(life view.IncarnationID, founding view.BootstrapPro
 // Vote returns this node's current bootstrap vote. fresh is true if the vote is new, in which case it must be
 // persisted before it is sent. replaced is true if it replaces an earlier vote. ok is false while the node cannot
 // vote.
-func (f *Former) Vote() (founding view.BootstrapProposal, fresh, replaced, ok bool) {
+func (f *Former) Vote() (proposal view.BootstrapProposal, fresh, replaced, ok bool) {
 	if slices.ContainsFunc(f.peers, func(p peer) bool { return !p.known }) || f.NotServingReason() != "" { // the first test avoids formatting a message
 		return view.BootstrapProposal{}, false, false, false
 	}
-	founding = view.BootstrapProposal{ShardCount: f.count(), Founders: make([]view.InitialMember, len(f.peers))}
+	proposal = view.BootstrapProposal{ShardCount: f.count(), Founders: make([]view.InitialMember, len(f.peers))}
 	for i := range f.peers {
-		founding.Founders[i] = f.peers[i].founder
+		proposal.Founders[i] = f.peers[i].founder
 	}
-	slices.SortFunc(founding.Founders, func(a, b view.InitialMember) int { return strings.Compare(a.Address, b.Address) })
+	slices.SortFunc(proposal.Founders, func(a, b view.InitialMember) int { return strings.Compare(a.Address, b.Address) })
 	own := &f.peers[f.self]
 	replaced = len(own.vote.Founders) > 0
-	fresh = !own.vote.Equal(founding)
-	own.vote = founding
-	return founding, fresh, fresh && replaced, true
+	fresh = !own.vote.Equal(proposal)
+	own.vote = proposal
+	return proposal, fresh, fresh && replaced, true
 }
 
 // LastVote returns this node's last vote, or the zero value.
 func (f *Former) LastVote() view.BootstrapProposal { return f.peers[f.self].vote }
 
-// Formed returns the founding if every initial member has cast the same vote as this node.
-func (f *Former) Formed() (founding view.BootstrapProposal, ok bool) {
-	founding = f.peers[f.self].vote
-	if len(founding.Founders) == 0 {
+// Formed returns the proposal if every initial member has cast the same vote as this node.
+func (f *Former) Formed() (proposal view.BootstrapProposal, ok bool) {
+	proposal = f.peers[f.self].vote
+	if len(proposal.Founders) == 0 {
 		return view.BootstrapProposal{}, false
 	}
 	for i := range f.peers {
-		if !f.peers[i].vote.Equal(founding) {
+		if !f.peers[i].vote.Equal(proposal) {
 			return view.BootstrapProposal{}, false
 		}
 	}
-	return founding, true
+	return proposal, true
 }
 
 // count returns the number of shards that the initial members request, or 1 if none specifies it.

@@ -189,7 +189,7 @@ func (w *world) settle() {
 
 // Incarnations end, nodes restart, and messages are lost, duplicated and reordered without limit. Two surviving
 // incarnations never belong to different clusters, and the cluster forms once the faults stop.
-func TestOneStoreForms(t *testing.T) {
+func TestOneClusterForms(t *testing.T) {
 	formed, late, changed := 0, 0, 0
 	property := func(t *rapid.T) {
 		w := newWorld(rapid.IntRange(1, 3).Draw(t, "nodes"), rapid.IntRange(0, 7).Draw(t, "capital letters"))
@@ -262,7 +262,7 @@ func answered(f *forming.Former, address string, life view.IncarnationID, addres
 	}
 }
 
-func TestObstacles(t *testing.T) {
+func TestNotServingReasons(t *testing.T) {
 	three := []string{"n1", "n2", "n3"}
 	self := view.InitialMember{Address: "n1", Life: 1}
 	for _, test := range []struct {
@@ -287,13 +287,13 @@ func TestObstacles(t *testing.T) {
 			t.Errorf("%s: %q, want %q", test.name, got, test.want)
 		}
 		if _, _, _, ok := f.Vote(); ok != (test.want == "") {
-			t.Errorf("%s: pledges %t", test.name, ok)
+			t.Errorf("%s: votes %t", test.name, ok)
 		}
 	}
 }
 
 // A response counts once, only for the latest Hello, and only from an address of VIEW.
-func TestOnlyTheNewestAnswerCounts(t *testing.T) {
+func TestOnlyLatestWelcomeCounts(t *testing.T) {
 	two := []string{"n1", "n2"}
 	peer := view.InitialMember{Address: "n2", Life: 2}
 	f := forming.New(view.InitialMember{Address: "n1", Life: 1}, two, 0, view.BootstrapProposal{})
@@ -315,12 +315,12 @@ func TestOnlyTheNewestAnswerCounts(t *testing.T) {
 	f.Welcomed(9, &wire.Welcome{Address: "n1"})
 	f.Welcomed(9, &wire.Welcome{Address: "n2"})
 	if founding, _, _, _ := f.Vote(); founding.Founders[0].Life != 1 || founding.Founders[1].Life != 3 {
-		t.Error("an answer that nobody asked for counts")
+		t.Error("an unsolicited welcome was accepted")
 	}
 }
 
 // A vote is fresh only the first time, and a different vote replaces it.
-func TestPledge(t *testing.T) {
+func TestVote(t *testing.T) {
 	two := []string{"n1", "n2"}
 	f := forming.New(view.InitialMember{Address: "n1", Life: 1}, two, 1, view.BootstrapProposal{})
 	answered(f, "n2", 2, two, 1)
@@ -335,19 +335,19 @@ func TestPledge(t *testing.T) {
 	answered(f, "n2", 3, two, 1)
 	second, fresh, replaced, _ := f.Vote()
 	if !fresh || !replaced || second.Equal(first) {
-		t.Errorf("another life: fresh %t, replaced %t", fresh, replaced)
+		t.Errorf("another incarnation: fresh %t, replaced %t", fresh, replaced)
 	}
 	f.ReceiveVote(2, second) // from an ended incarnation
 	if _, formed := f.Formed(); formed {
-		t.Error("formed with the pledge of an earlier life")
+		t.Error("formed with the vote of an earlier incarnation")
 	}
 	f.ReceiveVote(3, first)
 	if _, formed := f.Formed(); formed {
-		t.Error("formed with the pledge of another list")
+		t.Error("formed with a vote for another list")
 	}
 	f.ReceiveVote(3, second)
 	if founding, formed := f.Formed(); !formed || !founding.Equal(second) {
-		t.Error("not formed though both have pledged the list")
+		t.Error("not formed although both nodes voted for the list")
 	}
 }
 

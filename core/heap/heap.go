@@ -54,9 +54,9 @@ func (h *Heap[T]) Check() error {
 	for i, item := range h.items {
 		switch place := *h.index(item); {
 		case place != i:
-			return fmt.Errorf("the element at place %d of a heap takes itself to be at %d", i, place)
+			return fmt.Errorf("heap element %d stores the index %d", i, place)
 		case i > 0 && h.less(item, h.items[(i-1)/2]):
-			return fmt.Errorf("the element at place %d of a heap comes before the one above it", i)
+			return fmt.Errorf("heap element %d sorts before its parent", i)
 		}
 	}
 	return nil

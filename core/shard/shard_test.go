@@ -7,7 +7,7 @@ import (
 )
 
 // The hash determines where data is stored and sent, so it must never change.
-func TestSlotsAreForEver(t *testing.T) {
+func TestSlotOfIsStable(t *testing.T) {
 	for key, want := range map[string]shard.Slot{"": 957, "x": 370, "key0": 394, "key599": 426, "ключ": 645} {
 		if got := shard.SlotOf(key); got != want {
 			t.Errorf("slot of %q is %d, want %d", key, got, want)

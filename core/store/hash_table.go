@@ -121,7 +121,7 @@ func (t *hashTable) check() error {
 		held += int(t.buckets[i].used())
 	}
 	if held != t.count {
-		return fmt.Errorf("the table counts %d keys, and holds %d", t.count, held)
+		return fmt.Errorf("hash table counts %d keys, but holds %d", t.count, held)
 	}
 	return nil
 }

@@ -20,14 +20,14 @@ func (s *Store) Check(gone func(causal.ReplicaID) bool) error {
 		keys += st.entries.count
 		live += st.live
 		if due := st.expiring.due(); due != 0 && (s.due == 0 || s.due > due) {
-			return fmt.Errorf("slot %d has a key that expires at %s, and the store says that none does before %s", slot, due, s.due)
+			return fmt.Errorf("slot %d has a key that expires at %s, but the store's next expiry is %s", slot, due, s.due)
 		}
 	}
 	if i := slices.IndexFunc(s.growth, func(c growthMark) bool { return gone != nil && gone(c.dot.Replica) }); i >= 0 {
-		return fmt.Errorf("whoever asks for changes is told all since %s came, which everybody has", s.growth[i].dot)
+		return fmt.Errorf("growth mark %s of a retired replica id was not removed", s.growth[i].dot)
 	}
 	if s.keys != keys || s.live != live {
-		return fmt.Errorf("the store counts %d keys, %d of them not deleted; it holds %d and %d", s.keys, s.live, keys, live)
+		return fmt.Errorf("store counts %d keys and %d live keys, want %d and %d", s.keys, s.live, keys, live)
 	}
 	return s.checkListing()
 }
@@ -39,7 +39,7 @@ func (s *Store) checkGrowth(st *slotTable, gone func(causal.ReplicaID) bool) err
 	}
 	for _, a := range st.order {
 		if a.number >= s.next {
-			return fmt.Errorf("arrival %d is here, and the next one gets number %d", a.number, s.next)
+			return fmt.Errorf("arrival number %d is not below the next number %d", a.number, s.next)
 		}
 		if a.entry == nil {
 			continue
@@ -50,7 +50,7 @@ func (s *Store) checkGrowth(st *slotTable, gone func(causal.ReplicaID) bool) err
 		}
 		behind, _ := slices.BinarySearchFunc(s.growth, a.number+1, func(c growthMark, number uint64) int { return cmp.Compare(c.number, number) })
 		if !slices.ContainsFunc(s.growth[:behind], func(c growthMark) bool { return c.dot.Replica == dot.Replica && c.dot.Seq >= dot.Seq }) {
-			return fmt.Errorf("%s arrived as number %d, and nothing up to there says that writes of its replica id came", dot, a.number)
+			return fmt.Errorf("write %s has arrival number %d, but no growth mark up to that number covers it", dot, a.number)
 		}
 	}
 	return nil

@@ -14,12 +14,12 @@ func TestCheckFindsWrongCountsOfTombstones(t *testing.T) {
 		falsify func(s *Store, tombstone *entry, of *slotTable)
 		says    string
 	}{
-		"the store counts one too few":  {func(s *Store, _ *entry, _ *slotTable) { s.live++ }, "2 of them not deleted"},
-		"the store counts one too many": {func(s *Store, _ *entry, _ *slotTable) { s.live-- }, "0 of them not deleted"},
-		"its slot counts one too few":   {func(s *Store, _ *entry, of *slotTable) { s.live++; of.live++ }, "said to exist"},
-		"it has become a value":         {func(_ *Store, e *entry, _ *slotTable) { e.deleted = false }, "said to exist"},
-		"it is missing in the list":     {func(_ *Store, _ *entry, of *slotTable) { of.deleted = nil }, "0 keys are listed as deleted"},
-		"it is not marked as listed":    {func(_ *Store, e *entry, _ *slotTable) { e.listed = false }, "not listed as that"},
+		"the store counts one too few":  {func(s *Store, _ *entry, _ *slotTable) { s.live++ }, " 2 live keys"},
+		"the store counts one too many": {func(s *Store, _ *entry, _ *slotTable) { s.live-- }, " 0 live keys"},
+		"its slot counts one too few":   {func(s *Store, _ *entry, of *slotTable) { s.live++; of.live++ }, "count of live keys"},
+		"it has become a value":         {func(_ *Store, e *entry, _ *slotTable) { e.deleted = false }, "count of live keys"},
+		"it is missing in the list":     {func(_ *Store, _ *entry, of *slotTable) { of.deleted = nil }, "tombstone list has 0 keys"},
+		"it is not marked as listed":    {func(_ *Store, e *entry, _ *slotTable) { e.listed = false }, "missing from the tombstone list"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, all := New(), shard.All()
@@ -36,7 +36,7 @@ func TestCheckFindsWrongCountsOfTombstones(t *testing.T) {
 			tombstone, of := s.find("gone")
 			c.falsify(s, tombstone, of)
 			if err := s.Check(nil); err == nil || !strings.Contains(err.Error(), c.says) {
-				t.Errorf("Check says %v, want %q", err, c.says)
+				t.Errorf("Check returns %v, want %q", err, c.says)
 			}
 		})
 	}

@@ -208,14 +208,14 @@ func (s *Store) IsFollowed() bool {
 // check is the part of Store.Check for the key index of one table.
 func (n *keyIndex) check(entries *hashTable, hidden int) error {
 	if want := entries.count - hidden; n.kept && len(n.all) != want || !n.kept && len(n.all) != 0 {
-		return fmt.Errorf("%d keys are kept in order, of %d", len(n.all), want)
+		return fmt.Errorf("key index has %d keys, but the table has %d", len(n.all), want)
 	}
 	for i, e := range n.all {
 		if entries.get(string(e.key())) != e {
-			return fmt.Errorf("%q is kept in order, and is gone", e.key())
+			return fmt.Errorf("key index has %q, which is not in the table", e.key())
 		}
 		if i > 0 && i < n.sorted && byKey(n.all[i-1], e) >= 0 {
-			return fmt.Errorf("%q stands behind %q in the order of keys", e.key(), n.all[i-1].key())
+			return fmt.Errorf("key index is not sorted: %q follows %q", e.key(), n.all[i-1].key())
 		}
 	}
 	return nil
@@ -226,13 +226,13 @@ func (s *Store) checkListing() error {
 	heads := s.listing.heads
 	for i, h := range heads {
 		if i > 0 && h.key < heads[(i-1)/2].key {
-			return fmt.Errorf("a listing goes on with %q before %q", heads[(i-1)/2].key, h.key)
+			return fmt.Errorf("listing heap is not ordered: %q precedes %q", heads[(i-1)/2].key, h.key)
 		}
 		if h.table.keyIndex.moved || s.tables.at(shard.SlotOf(h.key)) != h.table {
 			continue // the next part seeks it again
 		}
 		if next, _ := h.table.keyIndex.head(s.listing.prefix, new(unpacker)); next != h.key {
-			return fmt.Errorf("a listing goes on with %q, and the next key is %q", h.key, next)
+			return fmt.Errorf("listing heap has %q, but the slot's next key is %q", h.key, next)
 		}
 	}
 	return nil

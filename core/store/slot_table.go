@@ -194,14 +194,14 @@ func (s *slotTable) check() error {
 		e := a.entry
 		switch {
 		case i > 0 && a.number < s.order[i-1].number:
-			return fmt.Errorf("arrival %d stands behind arrival %d", a.number, s.order[i-1].number)
+			return fmt.Errorf("arrivals are not sorted: %d follows %d", a.number, s.order[i-1].number)
 		case e == nil:
 			holes++
 			continue
 		case int(e.index) != i || s.entries.get(string(e.key())) != e:
-			return fmt.Errorf("%q arrived at place %d, and is said to be at %d", e.key(), i, e.index)
+			return fmt.Errorf("%q is at index %d of the arrival order, but stores index %d or is not in the hash table", e.key(), i, e.index)
 		case e.deleted && !e.listed:
-			return fmt.Errorf("%q is deleted, and not listed as that", e.key())
+			return fmt.Errorf("tombstone %q is missing from the tombstone list", e.key())
 		case e.listed:
 			listed++
 		}
@@ -209,20 +209,20 @@ func (s *slotTable) check() error {
 	}
 	for _, e := range s.deleted {
 		if !e.listed || e.index < 0 {
-			return fmt.Errorf("%q is listed as deleted, and does not know of that or is gone", e.key())
+			return fmt.Errorf("%q is in the tombstone list, but is removed or not marked as listed", e.key())
 		}
 	}
 	switch keys := len(s.order) - holes; {
 	case s.holes != holes:
-		return fmt.Errorf("%d places are said to be empty, %d are", s.holes, holes)
+		return fmt.Errorf("count of holes is %d, want %d", s.holes, holes)
 	case s.entries.count != keys:
-		return fmt.Errorf("%d keys are found by name, %d by their arrival", s.entries.count, keys)
+		return fmt.Errorf("hash table has %d keys, but the arrival order has %d", s.entries.count, keys)
 	case s.live != live:
-		return fmt.Errorf("%d keys are said to exist, %d do", s.live, live)
+		return fmt.Errorf("count of live keys is %d, want %d", s.live, live)
 	case 2*s.gone > keys:
-		return fmt.Errorf("%d keys are left, and the memory of %d that are gone was not given back", keys, s.gone)
+		return fmt.Errorf("table of %d keys was not compacted after %d removals", keys, s.gone)
 	case len(s.deleted) != listed:
-		return fmt.Errorf("%d keys are listed as deleted, and %d know of that", len(s.deleted), listed)
+		return fmt.Errorf("tombstone list has %d keys, but %d are marked as listed", len(s.deleted), listed)
 	}
 	return cmp.Or(s.entries.check(), s.expiring.check(s.order), s.system.check(s), s.keyIndex.check(&s.entries, s.system.all))
 }

@@ -49,7 +49,7 @@ func copyOf(to causal.Coverage, versions ...store.Version) *store.Copy {
 // A store keeps its invariant while it writes, receives writes, gains and drops slots, fetches transfers from
 // changing sources, and restarts. After transfers between all pairs of replicas, all holders of a slot are equal
 // there.
-func TestStoreKeepsItsPromise(t *testing.T) {
+func TestStoreMatchesModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld(4)
 		steps := [16]func(*rapid.T){

@@ -134,12 +134,12 @@ func (h *systemKeys) check(s *slotTable) error {
 		all, live = all+1, live+liveOf(e.deleted)
 		if !e.deleted && e.version().TTL == 0 {
 			if open++; !slices.Contains(h.open, e) {
-				return fmt.Errorf("%q is open, and not listed as that", e.key())
+				return fmt.Errorf("open system key %q is missing from the open list", e.key())
 			}
 		}
 	}
 	if all != h.all || live != h.live || open != len(h.open) {
-		return fmt.Errorf("hidden keys are counted as %d, %d live and %d open; they are %d, %d and %d", h.all, h.live, len(h.open), all, live, open)
+		return fmt.Errorf("system keys are counted as %d total, %d live and %d open, want %d, %d and %d", h.all, h.live, len(h.open), all, live, open)
 	}
 	return nil
 }

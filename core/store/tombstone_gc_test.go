@@ -93,7 +93,7 @@ func TestTombstoneUnderWatermarkYields(t *testing.T) {
 }
 
 // The memory of dropped keys is released, whichever keys remain.
-func TestCollectGivesMemoryBack(t *testing.T) {
+func TestCollectReleasesMemory(t *testing.T) {
 	const keys = 50_000
 	s, seq := full(), uint64(0)
 	put := func(name string, deleted bool) {

@@ -118,11 +118,11 @@ func (x *expiring) check(keys []arrival) error {
 		}
 		expire++
 		if known := e.expiry; known == nil || known.entry != e || known.at != v.Expires() {
-			return fmt.Errorf("%q expires at %s, and that is not noted", e.key(), v.Expires())
+			return fmt.Errorf("%q expires at %s, but has no matching expiry entry", e.key(), v.Expires())
 		}
 	}
 	if queued := len(x.next.Items()); noted != expire || queued != expire {
-		return fmt.Errorf("%d keys expire; it is noted of %d, and %d are waited for", expire, noted, queued)
+		return fmt.Errorf("%d keys have a TTL, but %d have an expiry entry and %d are queued", expire, noted, queued)
 	}
 	return x.next.Check()
 }

@@ -114,11 +114,11 @@ func (f *watchedStore) changes(slots *shard.Set, known causal.Vector) {
 	}
 	for key, dot := range lacks {
 		if got[key] != dot && !f.touched[key] {
-			f.t.Fatalf("%s has changed by %s, and %v is told", key, dot, got)
+			f.t.Fatalf("%s was changed by %s, but the watch reports %v", key, dot, got)
 		}
 	}
 	if len(lacks) == 0 && len(got) > len(f.touched) {
-		f.t.Fatalf("nothing has changed but %v, and %v is told", f.touched, got)
+		f.t.Fatalf("only %v changed, but the watch reports %v", f.touched, got)
 	}
 }
 
@@ -133,7 +133,7 @@ func (f *watchedStore) lapsed(slots *shard.Set, after hlc.Time) {
 	})
 	f.Lapsed(slots, after, f.now, func(v *store.Version) { got[v.Key] = v.Expires() })
 	if !maps.Equal(got, want) {
-		f.t.Fatalf("between %s and %s keys expired at %v, and %v is told", after, f.now, want, got)
+		f.t.Fatalf("between %s and %s keys expired at %v, but the watch reports %v", after, f.now, want, got)
 	}
 }
 
@@ -154,7 +154,7 @@ func TestManyKeysExpire(t *testing.T) {
 		told := map[string]bool{}
 		s.Lapsed(&all, hlc.At(int64(since+999)), hlc.At(keys+1000), func(v *store.Version) { told[v.Key] = true })
 		if len(told) != keys-since {
-			t.Errorf("%d keys are told, and %d have expired", len(told), keys-since)
+			t.Errorf("the watch reports %d keys, want %d expired keys", len(told), keys-since)
 		}
 	}
 }

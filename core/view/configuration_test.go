@@ -27,7 +27,7 @@ func drawFounding(t *rapid.T) view.BootstrapProposal {
 	return f
 }
 
-func TestFound(t *testing.T) {
+func TestInitialConfiguration(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		f := drawFounding(t)
 		c := view.InitialConfiguration(f)
@@ -72,7 +72,7 @@ func TestFound(t *testing.T) {
 }
 
 // Any difference between two foundings yields two clusters, which reject each other's tokens.
-func TestStoresDiffer(t *testing.T) {
+func TestClusterIDsDiffer(t *testing.T) {
 	base := view.BootstrapProposal{ShardCount: 1, Founders: []view.InitialMember{{Address: "a", Life: 1}, {Address: "b", Life: 2}}}
 	variants := []view.BootstrapProposal{base}
 	for _, change := range []func(*view.BootstrapProposal){
@@ -104,7 +104,7 @@ func TestStoresDiffer(t *testing.T) {
 	}
 }
 
-func TestFoundingRoundTrip(t *testing.T) {
+func TestBootstrapProposalRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		f := drawFounding(t)
 		r := codec.NewReader(view.AppendBootstrapProposal(nil, f))
@@ -132,22 +132,22 @@ func FuzzFounding(f *testing.F) {
 }
 
 // An invited member has no incarnation, and a lookup of the zero incarnation must not find it.
-func TestInvitedMemberHasNoLife(t *testing.T) {
+func TestInvitedMemberHasNoIncarnation(t *testing.T) {
 	c := view.InitialConfiguration(view.BootstrapProposal{ShardCount: 1, Founders: []view.InitialMember{{Address: "a", Life: 1}, {Address: "b", Life: 2}}})
 	c, _ = c.Apply(2, view.Request{By: 1, Number: 1, Operation: view.Invite{Address: "c"}})
 	c, outcome := c.Apply(3, view.Enter{Address: "d", Life: 4})
 	if outcome.Result != view.Done || c.MemberOf(0) != -1 {
-		t.Errorf("outcome %+v, the member without a life is %d", outcome, c.MemberOf(0))
+		t.Errorf("outcome %+v, MemberOf(0) = %d", outcome, c.MemberOf(0))
 	}
 	if invited := c.Members[c.MemberAt("c")]; invited.LastOutcome != (view.Outcome{}) {
-		t.Errorf("the invited member is told %+v", invited.LastOutcome)
+		t.Errorf("the invited member has the outcome %+v", invited.LastOutcome)
 	}
 	if next, outcome := c.Apply(4, view.Request{Number: 9, Operation: view.Invite{Address: "e"}}); next != c || outcome != (view.Outcome{}) {
-		t.Errorf("a request of nobody comes to %+v", outcome)
+		t.Errorf("a request from incarnation 0 has the outcome %+v", outcome)
 	}
 }
 
-func TestLifeText(t *testing.T) {
+func TestIncarnationIDString(t *testing.T) {
 	if got := view.IncarnationID(0xab).String(); got != "00000000000000ab" {
 		t.Error(got)
 	}

@@ -133,7 +133,7 @@ func FuzzConfiguration(f *testing.F) {
 }
 
 // Every result has a distinct message.
-func TestResultSentences(t *testing.T) {
+func TestResultMessages(t *testing.T) {
 	seen := map[string]view.Result{}
 	for r := view.Ignored; r <= view.Refused; r++ {
 		if other, known := seen[r.String()]; known || len(r.String()) < 4 {

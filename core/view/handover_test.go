@@ -32,7 +32,7 @@ func TestLeaverMustSeal(t *testing.T) {
 		view.Report{Life: 3, Epoch: 2},
 	)
 	if c.Redundant(3, nil) {
-		t.Error("c may go, and nobody knows its last write")
+		t.Error("c may leave although its last write is unknown")
 	}
 }
 
@@ -49,13 +49,13 @@ func TestLeaverWaitsForSilentLearner(t *testing.T) {
 	}
 }
 
-func TestImpossibleStoresAreRefused(t *testing.T) {
+func TestImpossibleConfigurationsAreRejected(t *testing.T) {
 	f := founded("a", "b")
 	c := view.InitialConfiguration(f)
 	c.Ended = []view.IncarnationID{2}
 	r := codec.NewReader(view.AppendConfiguration(nil, c))
 	if view.ReadConfiguration(&r); r.Close() == nil {
-		t.Error("a configuration is read in which the life of a member has ended")
+		t.Error("decoded a configuration in which a member's incarnation has ended")
 	}
 	f.ShardCount = 0
 	r = codec.NewReader(view.AppendBootstrapProposal(nil, f))

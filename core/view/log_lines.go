@@ -9,7 +9,7 @@ import (
 // next. They name the members that joined, returned after data loss or were deleted, and the progress of a reshard.
 // Changes that were undone in between are not mentioned.
 func DescribeChanges(old, next *Configuration) (lines []string) {
-	say := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
+	addf := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
 	for i := range next.Members {
 		m := &next.Members[i]
 		was := IncarnationID(0)
@@ -19,23 +19,23 @@ func DescribeChanges(old, next *Configuration) (lines []string) {
 		switch {
 		case m.Life == was || m.Life == 0 && was == 0:
 		case was == 0:
-			say("%s has joined the store", m.Address)
+			addf("%s joined the cluster", m.Address)
 		case m.Life == 0:
-			say("%s was deleted from the view, and invited again", m.Address)
+			addf("%s was deleted from the view, and invited again", m.Address)
 		default:
-			say("%s came back without its memory, as a new life", m.Address)
+			addf("%s lost its data and rejoined as a new incarnation", m.Address)
 		}
 	}
 	for i := range old.Members {
 		if address := old.Members[i].Address; next.MemberAt(address) < 0 {
-			say("%s was deleted from the view", address)
+			addf("%s was deleted from the view", address)
 		}
 	}
 	return append(lines, reshardLines(old, next)...)
 }
 
 func reshardLines(old, next *Configuration) (lines []string) {
-	say := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
+	addf := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
 	r := &next.Reshard
 	same := old.Reshard.Started == r.Started
 	if same && old.Reshard.Phase == r.Phase && old.handingOver() == next.handingOver() {
@@ -49,15 +49,15 @@ func reshardLines(old, next *Configuration) (lines []string) {
 	switch r.Phase {
 	case NoReshard:
 	case Copying:
-		say("%s: begun, from %d; %d slots move", name, len(old.Shards), r.Moves)
+		addf("%s: started; previous shard count %d, %d slots to move", name, len(old.Shards), r.Moves)
 	case Aborted:
-		say("%s: rolled back, %d serve as before", name, len(next.Shards))
+		addf("%s: rolled back; the shard count remains %d", name, len(next.Shards))
 	case Switched:
 		if !known {
-			say("%s: switched, the new owners serve", name)
+			addf("%s: switched to the new owners", name)
 		}
 		if !next.handingOver() {
-			say("%s: done, the former owners have handed over", name)
+			addf("%s: done; the former owners have handed over their data", name)
 		}
 	}
 	return lines

@@ -40,7 +40,7 @@ func allReported(c *view.Configuration) *view.Configuration {
 	return after(c, reports...)
 }
 
-func TestNews(t *testing.T) {
+func TestDescribeChanges(t *testing.T) {
 	f := view.BootstrapProposal{ShardCount: 2}
 	for i, address := range []string{"a", "b", "c", "d"} {
 		f.Founders = append(f.Founders, view.InitialMember{Address: address, Life: view.IncarnationID(i + 1)})
@@ -64,33 +64,33 @@ func TestNews(t *testing.T) {
 		want      []string
 	}{
 		{"nothing", founded, founded, nil},
-		{"a stranger joins", founded, after(founded, view.Enter{Address: "e", Life: 8}), []string{"e has joined the store"}},
+		{"a new node joins", founded, after(founded, view.Enter{Address: "e", Life: 8}), []string{"e joined the cluster"}},
 		{"invited", founded, invited, nil},
-		{"who was invited joins", invited, met, []string{"e has joined the store"}},
-		{"amnesia", founded, forgot, []string{"b came back without its memory, as a new life"}},
+		{"an invited node joins", invited, met, []string{"e joined the cluster"}},
+		{"data loss", founded, forgot, []string{"b lost its data and rejoined as a new incarnation"}},
 		{"deleted", founded, deleted, []string{"c was deleted from the view"}},
 		{"deleted and invited", founded, reinvited, []string{"c was deleted from the view, and invited again"}},
-		{"back without a place", founded, after(reinvited, view.Enter{Address: "c", Life: 9}), []string{"c came back without its memory, as a new life"}},
+		{"back without a place", founded, after(reinvited, view.Enter{Address: "c", Life: 9}), []string{"c lost its data and rejoined as a new incarnation"}},
 		{"never met", invited, founded, []string{"e was deleted from the view"}},
 		{"several at once", after(deleted, view.Enter{Address: "e", Life: 8}), forgot, []string{
-			"b came back without its memory, as a new life", "c has joined the store", "e was deleted from the view",
+			"b lost its data and rejoined as a new incarnation", "c joined the cluster", "e was deleted from the view",
 		}},
-		{"reshard begun", founded, copying, []string{"reshard to 1 shard, epoch 2: begun, from 2; 512 slots move"}},
+		{"reshard begun", founded, copying, []string{"reshard to 1 shard, epoch 2: started; previous shard count 2, 512 slots to move"}},
 		{"copied by some", copying, after(copying, view.Report{Life: 1, Epoch: 2, Ready: []causal.ReplicaID{5}}), nil},
-		{"switched", copying, switched, []string{"reshard to 1 shard, epoch 3: switched, the new owners serve"}},
-		{"done", switched, done, []string{"reshard to 1 shard, epoch 4: done, the former owners have handed over"}},
+		{"switched", copying, switched, []string{"reshard to 1 shard, epoch 3: switched to the new owners"}},
+		{"done", switched, done, []string{"reshard to 1 shard, epoch 4: done; the former owners have handed over their data"}},
 		{"done at once", copying, done, []string{
-			"reshard to 1 shard, epoch 4: switched, the new owners serve", "reshard to 1 shard, epoch 4: done, the former owners have handed over",
+			"reshard to 1 shard, epoch 4: switched to the new owners", "reshard to 1 shard, epoch 4: done; the former owners have handed over their data",
 		}},
-		{"never seen to begin", founded, switched, []string{"reshard to 1 shard, epoch 3: switched, the new owners serve"}},
-		{"rolled back", copying, aborted, []string{"reshard to 1 shard, epoch 3: rolled back, 2 serve as before"}},
-		{"rolled back at once", founded, aborted, []string{"reshard to 1 shard, epoch 3: rolled back, 2 serve as before"}},
-		{"another one", aborted, again, []string{"reshard to 2 shards, epoch 4: begun, from 2; 0 slots move"}},
-		{"another one, of which one knows no end", copying, again, []string{"reshard to 2 shards, epoch 4: begun, from 2; 0 slots move"}},
+		{"never seen to begin", founded, switched, []string{"reshard to 1 shard, epoch 3: switched to the new owners"}},
+		{"rolled back", copying, aborted, []string{"reshard to 1 shard, epoch 3: rolled back; the shard count remains 2"}},
+		{"rolled back at once", founded, aborted, []string{"reshard to 1 shard, epoch 3: rolled back; the shard count remains 2"}},
+		{"another one", aborted, again, []string{"reshard to 2 shards, epoch 4: started; previous shard count 2, 0 slots to move"}},
+		{"another reshard, without seeing the first end", copying, again, []string{"reshard to 2 shards, epoch 4: started; previous shard count 2, 0 slots to move"}},
 		{"given up by a death", copying, after(copying, view.Enter{Address: "b", Life: 7, Instead: 2}), []string{
-			"b came back without its memory, as a new life", "reshard to 1 shard, epoch 3: rolled back, 2 serve as before",
+			"b lost its data and rejoined as a new incarnation", "reshard to 1 shard, epoch 3: rolled back; the shard count remains 2",
 		}},
-		{"a death after it", done, died, []string{"b came back without its memory, as a new life"}},
+		{"a death after it", done, died, []string{"b lost its data and rejoined as a new incarnation"}},
 		{"which is over", died, allReported(died), nil},
 	} {
 		if got := view.DescribeChanges(test.old, test.next); !slices.Equal(got, test.want) {

@@ -23,7 +23,7 @@ func (e *VersionError) Error() string {
 
 // ErrUnknownKind is returned for a message from a later release, which the receiver skips. The error that wraps it
 // also wraps codec.ErrMalformed.
-var ErrUnknownKind = errors.New("wire: a message of an unknown type")
+var ErrUnknownKind = errors.New("wire: unknown message type")
 
 // Message is one message between two nodes. It is shared freely and never modified.
 type Message struct {

@@ -226,7 +226,7 @@ var _ = expiryRules.define(rule{
 			return nil
 		}
 		why := s.machine.NotReadyReason()
-		if known.sure = why == ""; strings.HasPrefix(why, "This node compares its clock") && !r.clockWasSet(s) {
+		if known.sure = why == ""; strings.HasPrefix(why, "This node is comparing its clock") && !r.clockWasSet(s) {
 			return fmt.Errorf("%s is back for %s, and says: %s", r.names[s.index], seconds(since), why)
 		}
 		return nil

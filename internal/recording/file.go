@@ -133,9 +133,9 @@ func (f *File) Err() error {
 
 // Reasons why a recording ends while its node is running.
 var (
-	ErrFull = errors.New("the recording is as large as it may get")
-	ErrGone = errors.New("the file of the recording was deleted or moved")
-	errSlow = errors.New("the disk of the recording is too slow")
+	ErrFull = errors.New("the recording reached its size limit")
+	ErrGone = errors.New("the recording file was deleted or moved")
+	errSlow = errors.New("the disk is too slow to keep up with the recording")
 )
 
 func (f *File) fail(err error) { f.err.CompareAndSwap(nil, &err) }

@@ -57,7 +57,7 @@ func Play(r io.Reader) (*Player, error) {
 		r := codec.NewReader(bytes.Clone(payload))
 		record := core.Record{Key: r.Bytes(), Value: r.Bytes()}
 		if r.Close() != nil {
-			return nil, fmt.Errorf("%w: record %d", ErrDamaged, len(records)+1)
+			return nil, fmt.Errorf("%w: disk record %d is malformed", ErrDamaged, len(records)+1)
 		}
 		records = append(records, record)
 	}
@@ -70,7 +70,7 @@ func open(r io.Reader) (itemReader, Header, error) {
 	begin := make([]byte, len(magic))
 	if _, err := io.ReadFull(r, begin); err != nil || string(begin) != magic {
 		if len(bytes.Trim(begin, "\x00")) == 0 {
-			return itemReader{}, Header{}, fmt.Errorf("%w: nothing of it was on the disk when the machine lost its power, or the process ended", ErrDamaged)
+			return itemReader{}, Header{}, fmt.Errorf("%w: the file is empty or all zeros; the process ended or the host lost power before any data reached the disk", ErrDamaged)
 		}
 		return itemReader{}, Header{}, ErrForeign
 	}
@@ -79,7 +79,7 @@ func open(r io.Reader) (itemReader, Header, error) {
 	items := itemReader{reader: bufio.NewReaderSize(s2.NewReader(source), 64<<10), source: source}
 	kind, payload, err := items.next()
 	if err != nil || kind != headerItem || json.Unmarshal(payload, &header) != nil {
-		return items, header, fmt.Errorf("%w: there is no header", ErrDamaged)
+		return items, header, fmt.Errorf("%w: the header is missing", ErrDamaged)
 	}
 	return items, header, nil
 }
@@ -90,7 +90,7 @@ type Panic struct {
 	Stack []byte
 }
 
-func (p *Panic) Error() string { return fmt.Sprintf("the machine panics: %v", p.Value) }
+func (p *Panic) Error() string { return fmt.Sprintf("the state machine panicked: %v", p.Value) }
 
 // Next reads the next input into p.Input. It returns io.EOF at the end, or an error that wraps ErrDamaged or
 // ErrDiffers.
@@ -99,10 +99,10 @@ func (p *Player) Next() (err error) {
 		kind, payload, err := p.items.next()
 		switch {
 		case err != nil && p.items.source.endsInZeros():
-			p.End = "the rest of the file is zeros: the machine lost its power before more was on the disk"
+			p.End = "the rest of the file is zeros: the host lost power before more data reached the disk"
 			return io.EOF
 		case err != nil && p.items.source.ended:
-			p.End = "the process was killed, or is running still"
+			p.End = "the process was killed, or is still running"
 			return io.EOF
 		case err != nil:
 			return fmt.Errorf("%w: after input %d: %w", ErrDamaged, p.Number, err)
@@ -119,7 +119,7 @@ func (p *Player) Next() (err error) {
 			p.Digests++
 		case inputItem:
 			if err := p.read(payload); err != nil {
-				return fmt.Errorf("%w: input %d", ErrDamaged, p.Number+1)
+				return fmt.Errorf("%w: input %d is malformed", ErrDamaged, p.Number+1)
 			}
 			p.Number++
 			return nil
@@ -243,7 +243,7 @@ func (i *itemReader) next() (kind byte, payload []byte, err error) {
 		return 0, nil, err
 	}
 	if size > maxItem {
-		return 0, nil, fmt.Errorf("an item of %d bytes", size)
+		return 0, nil, fmt.Errorf("item of %d bytes exceeds the size limit", size)
 	}
 	if kind, err = i.reader.ReadByte(); err != nil {
 		return 0, nil, err

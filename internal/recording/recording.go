@@ -45,7 +45,7 @@ var (
 	ErrForeign = errors.New("recording: not a recording of a node")
 	ErrDamaged = errors.New("recording: damaged")
 	// ErrDiffers means that the replayed machine behaves differently from the recorded one.
-	ErrDiffers = errors.New("recording: the machine does something else now")
+	ErrDiffers = errors.New("recording: the replay diverges from the recording")
 )
 
 // Header describes the initial state of a recording.

@@ -230,7 +230,7 @@ func TestTruncation(t *testing.T) {
 		}
 	}
 	for _, data := range [][]byte{nil, make([]byte, 5000)} {
-		if _, err := replay(t, data); !errors.Is(err, recording.ErrDamaged) || !strings.Contains(err.Error(), "lost its power") {
+		if _, err := replay(t, data); !errors.Is(err, recording.ErrDamaged) || !strings.Contains(err.Error(), "lost power") {
 			t.Error(err)
 		}
 	}
@@ -252,10 +252,10 @@ func TestRoom(t *testing.T) {
 		for id := core.RequestID(1); n.file.Err() == nil; id++ {
 			n.putNoise(id)
 		}
-		if err := n.file.Close(); err == nil || !strings.Contains(err.Error(), "as large as it may get") {
+		if err := n.file.Close(); err == nil || !strings.Contains(err.Error(), "reached its size limit") {
 			t.Fatal(err)
 		}
-		if p, err := replay(t, read(t, n.file.Path())); !errors.Is(err, io.EOF) || !strings.Contains(p.End, "as large as it may get") {
+		if p, err := replay(t, read(t, n.file.Path())); !errors.Is(err, io.EOF) || !strings.Contains(p.End, "reached its size limit") {
 			t.Errorf("%v: %s", err, p.End)
 		}
 	}
