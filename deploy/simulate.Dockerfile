@@ -1,4 +1,4 @@
-# The simulator for a fleet: "make simulate-image" builds it.
+# The simulator's image, for distributed sweeps. Build it with "make simulate-image".
 FROM scratch
 COPY simulate /simulate
 USER 65532:65532

@@ -1,10 +1,10 @@
 # A million seeds on Kubernetes, in a hundred parts:
-#   make simulate-image        # then push it to a registry that the cluster reads, and name it below
+#   make simulate-image        # then push it to a registry that Kubernetes can pull from, and set its name below
 #   kubectl apply -f simulate.yaml
 #   kubectl wait --for=condition=complete --timeout=24h job/sequitur-seeds
 #   kubectl logs -l job-name=sequitur-seeds --tail=-1 --max-log-requests=100 | simulate merge -
-# A part that finds a violation has done its work, and its pod has not failed: merge
-# tells the verdict. Any seed runs again on any machine with "simulate run".
+# A pod that finds a violation still succeeds; "simulate merge" reports the verdict.
+# "simulate run" reproduces any seed on any machine.
 apiVersion: batch/v1
 kind: Job
 metadata:

@@ -13,7 +13,7 @@ import (
 var pageFiles embed.FS
 
 // pageScripts lists the page's scripts in execution order.
-const pageScripts = "ask.js keys.js follow.js node.js"
+const pageScripts = "api.js keys.js follow.js node.js"
 
 // frontPage is the web page served to browsers at the node's root URL. It contains no data: its script fetches that
 // like any other client, with a secret that the user enters. Stored data is rendered only as text, and the

@@ -2,7 +2,7 @@
 
 const keyPath = (key) => `/key-value-store/${encodeURIComponent(key)}`;
 
-// asJSON is what was typed, if it is JSON, else that text as a string.
+// asJSON returns text unchanged if it is valid JSON, and otherwise as a JSON string.
 function asJSON(text) {
 	try {
 		JSON.parse(text);
@@ -13,23 +13,23 @@ function asJSON(text) {
 }
 
 async function send(method, key) {
-	if (key === "." || key === "..") { // browsers take them for directories, however they are written
-		$("answer").replaceChildren(make("p", `No browser can ask for the key ${key}. Use curl --path-as-is.`, { className: "bad" }));
+	if (key === "." || key === "..") { // browsers resolve these as path segments, even if they are escaped
+		$("response").replaceChildren(make("p", `Browsers cannot request the key ${key}. Use curl --path-as-is.`, { className: "bad" }));
 		return;
 	}
 	let path = keyPath(key);
 	const options = { token: sessionToken() };
 	if (method === "PUT") options.body = `{"value":${asJSON($("value").value)}}`;
 	if (method !== "GET" && $("copies").value) path += `?w=${$("copies").value}`;
-	const shown = [make("label", "The same by hand"), make("pre", asCurl(method, path, options))];
+	const shown = [make("label", "Equivalent command"), make("pre", asCurl(method, path, options))];
 	try {
-		const answer = await ask(method, path, options);
-		see(answer);
-		shown.unshift(make("p", `Status ${answer.status}`, { className: answer.status < 500 ? "" : "bad" }), make("pre", answer.text));
+		const response = await callAPI(method, path, options);
+		saveToken(response);
+		shown.unshift(make("p", `Status ${response.status}`, { className: response.status < 500 ? "" : "bad" }), make("pre", response.text));
 	} catch (error) {
-		shown.unshift(make("p", `No answer: ${error.message}`, { className: "bad" }));
+		shown.unshift(make("p", `No response: ${error.message}`, { className: "bad" }));
 	}
-	$("answer").replaceChildren(...shown);
+	$("response").replaceChildren(...shown);
 }
 
 $("request").addEventListener("submit", (event) => {
@@ -44,9 +44,9 @@ async function list(path) {
 	const options = { token: sessionToken() };
 	$("listed").hidden = false;
 	$("listed").textContent = asCurl("GET", path, options);
-	const answer = await ask("GET", path, options).catch((error) => ({ text: JSON.stringify({ error: `No answer: ${error.message}` }) }));
-	see(answer);
-	const page = JSON.parse(answer.text);
+	const response = await callAPI("GET", path, options).catch((error) => ({ text: JSON.stringify({ error: `No response: ${error.message}` }) }));
+	saveToken(response);
+	const page = JSON.parse(response.text);
 	if (!page.keys) {
 		$("keys").append(make("li", page.error, { className: "bad" }));
 		return;
@@ -61,11 +61,11 @@ async function list(path) {
 			});
 			line.append(button);
 		} else {
-			line.textContent = key.url; // no text, so no form can hold it
+			line.textContent = key.url; // not valid UTF-8, so it cannot be put into the form
 		}
 		$("keys").append(line);
 	}
-	if (!$("keys").children.length && !page.next) $("keys").append(make("li", "There are none."));
+	if (!$("keys").children.length && !page.next) $("keys").append(make("li", "No keys found."));
 	nextPage = page.next || "";
 	$("more").hidden = !nextPage;
 }

@@ -1,4 +1,4 @@
-// What the node says of itself and of the store.
+// Shows the status of the node and the cluster.
 
 const number = (n) => n.toLocaleString("en");
 
@@ -16,15 +16,15 @@ function duration(seconds) {
 	return `${Math.floor(seconds)} s`;
 }
 
-// pairs fills a list of terms with what they are.
+// pairs fills a description list with [name, value] rows.
 function pairs(list, rows) {
 	list.replaceChildren(...rows.flatMap(([name, value]) => [make("dt", name), make("dd", value)]));
 }
 
-// condition is what there is to say of a member.
-function condition(m) {
+// memberState describes the state of a member.
+function memberState(m) {
 	if (!m.up) return `down for ${duration(m["silent-seconds"])}`;
-	if (m["disk-full"]) return "its disk is full";
+	if (m["disk-full"]) return "disk full";
 	if (m.unconfirmed) return `${m.state}, ${number(m.unconfirmed)} writes behind`;
 	return m.state;
 }
@@ -36,7 +36,7 @@ function showMembers(members) {
 	for (const m of members.toSorted((a, b) => Number(a["shard-id"]) - Number(b["shard-id"]))) {
 		const line = make("tr"), address = make("td");
 		address.append(make("a", m.address, { href: `${location.protocol}//${m.address}/` }));
-		line.append(make("td", m["shard-id"] || "none"), address, make("td", condition(m), { className: m.up ? "" : "bad" }));
+		line.append(make("td", m["shard-id"] || "none"), address, make("td", memberState(m), { className: m.up ? "" : "bad" }));
 		table.append(line);
 	}
 	$("members").replaceChildren(table);
@@ -45,40 +45,40 @@ function showMembers(members) {
 function showNode(s) {
 	document.title = `${s.address} – Sequitur`;
 	$("address").textContent = s.address;
-	const trouble = s.obstacle || s.unready;
-	$("health").textContent = trouble || (s["shard-id"] ? `serves shard ${s["shard-id"]} of ${s["shard-count"]}` : "ready; it has no shard, and forwards requests");
-	$("health").className = trouble ? "bad" : "";
+	const problem = s.obstacle || s.unready;
+	$("health").textContent = problem || (s["shard-id"] ? `serves shard ${s["shard-id"]} of ${s["shard-count"]}` : "ready; it has no shard, and forwards requests");
+	$("health").className = problem ? "bad" : "";
 	const rows = [
-		["Runs for", duration(s["uptime-seconds"])], ["Keys", number(s.keys)], ["Remembered deletions", number(s.tombstones)],
-		["Requests that wait", number(s.waiting)], ["Reshard", s.reshard.phase], ["Leader of the members", s.leader || "nobody known"],
+		["Uptime", duration(s["uptime-seconds"])], ["Keys", number(s.keys)], ["Tombstones", number(s.tombstones)],
+		["Waiting requests", number(s.waiting)], ["Reshard", s.reshard.phase], ["Leader", s.leader || "unknown"],
 	];
-	if (s["in-memory"]) rows.push(["Disk", "none, all is in memory"]);
-	else rows.push([s["disk-full"] ? "Disk, full" : "Disk, free", bytes(s["disk-free-bytes"])]);
+	if (s["in-memory"]) rows.push(["Disk", "none (in-memory node)"]);
+	else rows.push([s["disk-full"] ? "Free space (disk full)" : "Free disk space", bytes(s["disk-free-bytes"])]);
 	if (s["memory-most-bytes"]) rows.push(["Memory in use", `${bytes(s["memory-live-bytes"])} of ${bytes(s["memory-most-bytes"])}`]);
 	pairs($("node"), rows);
 	showMembers(s.members);
 	noteChanges({
-		reshard: s.reshard.phase, leader: s.leader || "nobody known",
-		...Object.fromEntries(s.members.map((m) => [m.address, m.up ? (m["disk-full"] ? "its disk is full" : m.state) : "down"])),
+		reshard: s.reshard.phase, leader: s.leader || "unknown",
+		...Object.fromEntries(s.members.map((m) => [m.address, m.up ? (m["disk-full"] ? "disk full" : m.state) : "down"])),
 	});
 }
 
-let known = null; // what noteChanges was told last
+let known = null; // the argument of the last call of noteChanges
 
-// noteChanges lists what is another one than before, the latest first.
+// noteChanges lists the values that differ from the last call, newest first.
 function noteChanges(now) {
 	for (const name of known ? new Set([...Object.keys(known), ...Object.keys(now)]) : []) {
 		if (known[name] === now[name]) continue;
-		$("changes").prepend(make("li", `${new Date().toLocaleTimeString()} ${name}: ${now[name] ?? "no member any more"}`));
+		$("changes").prepend(make("li", `${new Date().toLocaleTimeString()} ${name}: ${now[name] ?? "no longer a member"}`));
 		if ($("changes").children.length > 20) $("changes").lastChild.remove();
 	}
 	known = now;
 	$("h-changes").parentElement.hidden = !$("changes").children.length;
 }
 
-let counted = null; // requests so far, by what they asked for, and when that was
+let counted = null; // the previous sample: request counts by operation, and its time
 
-// showRates shows how many requests there are a second.
+// showRates shows the request rate of each operation.
 function showRates(text) {
 	const now = { at: performance.now(), count: {} };
 	for (const [, operation, n] of text.matchAll(/^\w*_requests_total\{[^}]*?operation="([^"]+)"[^}]*\} (\S+)/gm)) {
@@ -86,37 +86,37 @@ function showRates(text) {
 	}
 	if (counted) {
 		const rates = Object.entries(now.count).map(([name, n]) => [name, (n - (counted.count[name] || 0)) / (now.at - counted.at) * 1000]).filter(([, n]) => n > 0);
-		pairs($("rates"), rates.length ? rates.map(([name, n]) => [`${name} requests a second`, n.toLocaleString("en", { maximumSignificantDigits: 2 })]) : [["Requests a second", "none"]]);
+		pairs($("rates"), rates.length ? rates.map(([name, n]) => [`${name} requests per second`, n.toLocaleString("en", { maximumSignificantDigits: 2 })]) : [["Requests per second", "none"]]);
 	}
 	counted = now;
 }
 
-// showMet reads the counters of rare situations out of the metrics.
-function showMet(text) {
+// showProbes shows the counters of rare events (coverage probes) from the metrics.
+function showProbes(text) {
 	const found = [...text.matchAll(/^\w*situations_total\{[^}]*?name="([^"]+)"[^}]*\} (\d+)/gm)].filter((m) => m[2] !== "0");
-	pairs($("met"), found.map((m) => [m[1], number(Number(m[2]))]));
-	if (!found.length) $("met").append(make("dt", "Nothing yet."));
+	pairs($("probes"), found.map((m) => [m[1], number(Number(m[2]))]));
+	if (!found.length) $("probes").append(make("dt", "None yet."));
 }
 
 let timer = 0;
 
-// refresh shows the present state, and again after a while, as long as somebody can see it.
+// refresh shows the current status, and repeats periodically while the page is visible.
 async function refresh() {
 	clearTimeout(timer);
 	try {
-		const status = await ask("GET", "/sequitur/status");
+		const status = await callAPI("GET", "/sequitur/status");
 		if (status.status === 200) {
 			showNode(JSON.parse(status.text));
-			const metrics = (await ask("GET", "/metrics")).text;
+			const metrics = (await callAPI("GET", "/metrics")).text;
 			showRates(metrics);
-			showMet(metrics);
+			showProbes(metrics);
 		} else {
 			$("health").textContent = JSON.parse(status.text).error;
 			$("health").className = "bad";
-			if (status.status === 401) return; // until there is another secret
+			if (status.status === 401) return; // until the user enters another secret
 		}
 	} catch {
-		$("health").textContent = "The node does not answer.";
+		$("health").textContent = "The node is not responding.";
 		$("health").className = "bad";
 	}
 	if (!document.hidden) refreshLater();

@@ -34,7 +34,7 @@ func TestNodePage(t *testing.T) {
 	b.fill("#key", evil)
 	b.fill("#value", evil)
 	b.click(b.center("button[value=PUT]"))
-	b.until("document.querySelector('#answer').textContent.includes('Status 201')")
+	b.until("document.querySelector('#response').textContent.includes('Status 201')")
 	b.click(b.center("#listing button"))
 	b.until("document.querySelectorAll('#keys button').length === 1")
 	if eval[bool](b, "!!document.querySelector('img')") {
@@ -54,7 +54,7 @@ func TestNodePage(t *testing.T) {
 	if told := eval[int](b, "document.querySelectorAll('#followed li').length"); told != 3 {
 		t.Errorf("%d lines tell of two changes: %s", told, b.text("#followed"))
 	}
-	b.until("document.querySelector('#rates').textContent.includes('put requests a second')")
+	b.until("document.querySelector('#rates').textContent.includes('put requests per second')")
 	b.settled()
 	b.screenshot("node")
 	token := eval[string](b, "document.querySelector('#token').value")
@@ -63,8 +63,8 @@ func TestNodePage(t *testing.T) {
 	b.fill("#token", token)
 	b.fill("#key", evil)
 	b.click(b.center("button[value=GET]"))
-	b.until("document.querySelector('#answer').textContent.includes('Status 200')")
-	if command := eval[string](b, "document.querySelector('#answer pre:last-child').textContent"); !strings.HasPrefix(command, "curl -H 'X-Causal-Metadata: "+token+"' 'http://"+nodes[5].Address) {
+	b.until("document.querySelector('#response').textContent.includes('Status 200')")
+	if command := eval[string](b, "document.querySelector('#response pre:last-child').textContent"); !strings.HasPrefix(command, "curl -H 'X-Causal-Metadata: "+token+"' 'http://"+nodes[5].Address) {
 		t.Errorf("the command is %s", command)
 	}
 

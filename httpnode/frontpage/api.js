@@ -1,16 +1,16 @@
-// Requests to the node, with the session and the secret of this page.
+// Sends requests to the node, with this page's session token and client secret.
 
 /** @type {(id: string) => any} */
 const $ = (id) => document.getElementById(id);
 
-// make makes an element. Whatever users stored comes in as text.
+// make creates an element. Stored data is only ever inserted as text, never as HTML.
 function make(name, text = "", properties = {}) {
 	return Object.assign(document.createElement(name), { textContent: text }, properties);
 }
 
-let secret = ""; // of a client; it stays in this page
+let secret = ""; // the client secret; kept only in memory
 
-// headersWith are those of a request with a token.
+// headersWith returns the request headers for the client secret and the given token.
 function headersWith(token = "") {
 	const headers = /** @type {Record<string, string>} */ ({});
 	if (secret) headers.Authorization = `Bearer ${secret}`;
@@ -18,28 +18,29 @@ function headersWith(token = "") {
 	return headers;
 }
 
-// ask sends a request, and returns the status, the text and the headers of its answer.
+// callAPI sends a request, and returns the status, body and token of the response.
 /** @type {(method: string, path: string, options?: { body?: string, token?: string }) => Promise<any>} */
-async function ask(method, path, { body, token } = {}) {
-	const answer = await fetch(path, { method, headers: headersWith(token), body, cache: "no-store", credentials: "omit" });
-	const text = await answer.text();
-	if (answer.status === 401) {
-		$("door").hidden = false;
-		$("refusal").textContent = secret ? "The store does not know this secret." : "";
+async function callAPI(method, path, { body, token } = {}) {
+	const response = await fetch(path, { method, headers: headersWith(token), body, cache: "no-store", credentials: "omit" });
+	const text = await response.text();
+	if (response.status === 401) {
+		$("login").hidden = false;
+		$("login-error").textContent = secret ? "Unknown client secret." : "";
 	}
-	return { status: answer.status, text, token: answer.headers.get("X-Causal-Metadata") };
+	return { status: response.status, text, token: response.headers.get("X-Causal-Metadata") };
 }
 
 const sessionToken = () => ($("with").checked ? $("token").value.trim() : "");
 
-// see notes what an answer stands for. What was read without the token does not replace it: it may be older.
-function see(answer) {
-	if (answer.token && ($("with").checked || !$("token").value)) $("token").value = answer.token;
+// saveToken stores the token of a response. If the request omitted the session token, the result may be older, so it
+// does not replace an existing token.
+function saveToken(response) {
+	if (response.token && ($("with").checked || !$("token").value)) $("token").value = response.token;
 }
 
 const quoted = (text) => `'${text.replaceAll("'", `'\\''`)}'`;
 
-// asCurl is a request as a command. The secret is left out.
+// asCurl formats a request as a curl command, without the secret.
 /** @type {(method: string, path: string, options: { body?: string, token?: string }) => string} */
 function asCurl(method, path, { body, token }) {
 	const parts = ["curl"];
@@ -51,9 +52,9 @@ function asCurl(method, path, { body, token }) {
 	return [...parts, quoted(location.origin + path)].join(" ");
 }
 
-$("door").addEventListener("submit", (event) => {
+$("login").addEventListener("submit", (event) => {
 	event.preventDefault();
 	secret = $("secret").value.trim();
-	$("door").hidden = true;
+	$("login").hidden = true;
 	refresh();
 });
