@@ -1,11 +1,11 @@
-# The image of a node: one static program and two empty directories, nothing
-# else. Understood by BuildKit and by the legacy builder.
+# The node's image contains only a static binary and two empty directories.
+# This file works with both BuildKit and the legacy builder.
 FROM golang:1.26 AS build
 WORKDIR /src
 COPY . .
-# No step of its own for the modules: the build fetches the few that kvnode
-# needs, "go mod download" would fetch those of tests and tools as well. Nothing
-# is inlined where speed does not matter, which keeps the image below 21 MB.
+# There is no "go mod download" step, because it would also fetch the modules of
+# tests and tools. Inlining is disabled in packages whose speed does not matter,
+# which keeps the image below 21 MB.
 RUN CGO_ENABLED=0 go build -trimpath -ldflags="-s -w" \
 	-gcflags='google.golang.org/protobuf/...=-l' -gcflags='github.com/gogo/protobuf/...=-l' \
 	-gcflags='github.com/spf13/...=-l' -o /image/kvnode ./cmd/kvnode \
@@ -16,16 +16,16 @@ LABEL org.opencontainers.image.title="Sequitur" \
 	org.opencontainers.image.description="A sharded, causally consistent key-value store" \
 	org.opencontainers.image.licenses="MIT"
 COPY --from=build /image/kvnode /kvnode
-# Durable state goes here; the number is that of the user below.
+# The data directory, owned by the user set below.
 COPY --from=build --chown=65532:65532 /image/data /data
-# What closes the store, if DOORS names it.
+# A mount point for certificates and secrets; CERTS_DIR=/doors enables them.
 COPY --from=build --chown=65532:65532 /image/doors /doors
-# Every interface, at the port of the node's address: what a container calls localhost is reached from outside, too.
+# Listen on all interfaces, so that published ports work even if the node's address is localhost.
 ENV DATA_DIR=/data LISTEN_ADDRESS=0.0.0.0
 USER 65532:65532
 EXPOSE 8085
-# Healthy means that the node has been ready, and answers. It may take long until it is: it copies its
-# data, or waits for others to form the store.
+# Healthy means that the node responds and has been ready at least once. The start period is long,
+# because a node may have to copy its data or wait for the cluster to bootstrap.
 HEALTHCHECK --interval=5s --timeout=3s --start-period=1h --retries=3 CMD ["/kvnode", "healthcheck"]
-# The program is process 1: it gets SIGTERM itself and has no children to reap.
+# kvnode needs no init process: it handles SIGTERM and has no children to reap.
 ENTRYPOINT ["/kvnode"]

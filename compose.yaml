@@ -1,13 +1,13 @@
 # Six nodes in two shards, on ports 8081 to 8086 of this machine:
 #   docker compose up -d        (or docker-compose, from version 1.29)
-# Each node has a volume of its own: "down" and "up" keep the data, "down --volumes"
+# Each node has its own volume: "down" and "up" keep the data, "down --volumes"
 # deletes it.
-# Whoever reaches the ports reads and changes the store. This closes it from the beginning:
-#   docker compose build && docker compose run --rm --no-deps node1 doors /doors \
+# Anyone who can reach the ports has full access. To start with TLS and authentication:
+#   docker compose build && docker compose run --rm --no-deps node1 certs /doors \
 #     node1 node2 node3 node4 node5 node6 localhost 127.0.0.1
-#   DOORS=/doors docker compose up -d
-# The first service builds the image, the others use it: builds of one name at the
-# same time get in each other's way.
+#   CERTS_DIR=/doors docker compose up -d
+# Only the first service builds the image, because concurrent builds of the same
+# image name conflict.
 x-node: &node
   image: ${KV_IMAGE:-kv-img}
   pull_policy: never
@@ -15,7 +15,8 @@ x-node: &node
 x-store: &store
   VIEW: node1:8085,node2:8085,node3:8085,node4:8085,node5:8085,node6:8085
   SHARD_COUNT: "2"
-  DOORS: ${DOORS:-}
+  CERTS_DIR: ${CERTS_DIR:-}
+  DOORS: ${DOORS:-} # the older name of CERTS_DIR
 
 services:
   node1:

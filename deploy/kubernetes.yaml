@@ -1,17 +1,17 @@
 # Six nodes in two shards on Kubernetes:
 #   kubectl apply -f kubernetes.yaml
-# Push the image to a registry that the cluster reads, and name it below. Clients
-# in the cluster use http://sequitur:8085. docs/store/operations.md says why it is made so,
-# and how to grow.
+# Push the image to a registry that Kubernetes can pull from, and set its name below.
+# Clients inside Kubernetes use http://sequitur:8085. docs/store/operations.md explains
+# this manifest and how to add nodes.
 #
-# Whoever reaches the ports reads and changes the store. This closes it from the beginning:
-#   kvnode doors doors sequitur '*.sequitur-nodes' '*.sequitur-nodes.default.svc'
-#   mv doors/ca.key .          # only a renewal needs it
-#   kubectl create secret generic sequitur-doors --from-file=doors --from-literal=directory=/doors
-# Clients that are no Go programs reach a single node by the longer name, with your namespace in it.
+# Anyone who can reach the ports has full access. To start with TLS and authentication:
+#   kvnode certs certs sequitur '*.sequitur-nodes' '*.sequitur-nodes.default.svc'
+#   mv certs/ca.key .          # needed only for renewal
+#   kubectl create secret generic sequitur-doors --from-file=certs --from-literal=directory=/doors
+# Replace "default" with your namespace. Clients not written in Go need that longer name to reach a specific node.
 
-# Where nodes find each other. A store serves when all its nodes have met, so their
-# names must be known before they are ready.
+# Peer discovery. The cluster bootstraps only when all initial members have reached
+# each other, so their names must resolve before they are ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -35,7 +35,7 @@ spec:
   ports:
     - {name: http, port: 8085, targetPort: http}
 ---
-# Whoever drains machines takes one node at a time, and the next one when that is ready.
+# A drain evicts one pod at a time, and waits until it is ready again.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -54,7 +54,7 @@ metadata:
 spec:
   serviceName: sequitur-nodes
   replicas: 6
-  # Not one after the other: the first would wait for the others before it is ready.
+  # An ordered start would deadlock: the first pod is not ready until the others run.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {app.kubernetes.io/name: sequitur}
@@ -64,7 +64,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # For others to get what only this pod has.
+      # Time to hand over unreplicated writes.
       terminationGracePeriodSeconds: 30
       securityContext:
         runAsNonRoot: true
@@ -88,24 +88,25 @@ spec:
                 fieldRef: {fieldPath: metadata.name}
             - name: SOCKET_ADDRESS
               value: $(POD_NAME).sequitur-nodes:8085
-            # The first nodes. More of them need not be named here: they join.
+            # The initial members. Additional pods join without being listed.
             - name: VIEW
               value: "sequitur-0.sequitur-nodes:8085,sequitur-1.sequitur-nodes:8085,sequitur-2.sequitur-nodes:8085,\
                 sequitur-3.sequitur-nodes:8085,sequitur-4.sequitur-nodes:8085,sequitur-5.sequitur-nodes:8085"
             - name: SHARD_COUNT
               value: "2"
-            # The store is closed if there is the secret of the first lines.
+            # Enables TLS and authentication if the secret described at the top exists. DOORS is the older
+            # name of CERTS_DIR. Every image understands it, so a rollback cannot turn security off.
             - name: DOORS
               valueFrom:
                 secretKeyRef: {name: sequitur-doors, key: directory, optional: true}
-            # Clients are still sent here for a moment when the pod ends.
+            # A terminating pod still receives requests for a moment.
             - name: STOP_AFTER
               value: 3s
             - name: STOP_WITHIN
               value: 25s
           ports:
             - {name: http, containerPort: 8085}
-          # Reading back a large store takes a while, during which the node answers already.
+          # /healthz already responds while the node loads its data, which can take a while.
           livenessProbe:
             httpGet: {path: /healthz, port: http}
             periodSeconds: 10

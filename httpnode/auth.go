@@ -23,7 +23,7 @@ func checkOpenPaths(paths []string) error {
 		switch path {
 		case healthPath, readyPath, startupPath, metricsPath:
 		default:
-			return fmt.Errorf("httpnode: %q cannot be open to clients without a secret; /healthz, /readyz, /startupz and /metrics can", path)
+			return fmt.Errorf("httpnode: %q cannot be exempt from authentication; only /healthz, /readyz, /startupz and /metrics can", path)
 		}
 	}
 	return nil
@@ -82,13 +82,13 @@ func (n *Node) checkConnection(next http.Handler) http.Handler {
 			if conn == nil || r.ProtoMajor != 1 || !conn.IsPeer() {
 				n.denied[deniedPeer].Add(1)
 				w.Header().Set("Connection", "close") // the body may be endless
-				fail(w, r, http.StatusForbidden, "Peers have to prove that they belong to this store")
+				fail(w, r, http.StatusForbidden, "Peer authentication required")
 				return
 			}
 		case !n.guard.AllowsPlaintext(r.URL.Path) && r.TLS == nil:
 			n.denied[deniedPlain].Add(1)
 			w.Header().Set("Connection", "close")
-			fail(w, r, http.StatusBadRequest, "This node speaks TLS: its URL begins with https://")
+			fail(w, r, http.StatusBadRequest, "This node speaks TLS: use an https:// URL")
 			return
 		}
 		next.ServeHTTP(w, r)
@@ -130,7 +130,7 @@ func (n *Node) authorized(t *route) httprouter.Handle {
 // requireRead returns a denial unless the client may read key. It applies to writes whose response reveals the value.
 func (n *Node) requireRead(r *http.Request, key string) *auth.Denial {
 	if _, denied := n.guard.Authorize(r, auth.Read, key); denied != nil {
-		return &auth.Denial{Status: http.StatusForbidden, Reason: "A write that depends on the value of its key takes the right to read it. Nothing was written"}
+		return &auth.Denial{Status: http.StatusForbidden, Reason: "A write that depends on the key's current value also requires the read permission. Nothing was written"}
 	}
 	return nil
 }

@@ -198,16 +198,16 @@ func TestPeerAuthentication(t *testing.T) {
 	}{
 		{"the secret", Security{Secret: secret}, Security{Secret: secret}, true, ""},
 		{"one of two secrets", Security{Secret: auth.NewSecret() + " " + secret}, Security{Secret: secret + " " + auth.NewSecret()}, true, ""},
-		{"another secret", Security{Secret: secret}, Security{Secret: auth.NewSecret()}, false, "does not accept the proof of this node"},
-		{"no secret", Security{Secret: secret}, Security{}, false, "Peers have to prove that they belong to this store"},
-		{"both ways", Security{Secret: secret}, Security{Secret: "open " + auth.NewSecret()}, false, "Peers have to prove"},
-		{"a secret for an open node", Security{}, Security{Secret: secret}, false, "its peer protocol is open"},
+		{"another secret", Security{Secret: secret}, Security{Secret: auth.NewSecret()}, false, "the peer rejected this node's credentials"},
+		{"no secret", Security{Secret: secret}, Security{}, false, "Peer authentication required"},
+		{"both ways", Security{Secret: secret}, Security{Secret: "open " + auth.NewSecret()}, false, "Peer authentication required"},
+		{"a secret for an open node", Security{}, Security{Secret: secret}, false, "the peer has none configured"},
 		{"an open node for a time", Security{}, Security{Secret: "open " + secret}, true, ""},
 		{"open for a time", Security{Secret: "open " + secret}, Security{}, true, ""},
 		{"a certificate", certificate, certificate, true, ""},
-		{"a certificate of another authority", certificate, other, false, "does not accept the proof of this node"},
-		{"a node with a certificate of another authority", other, certificate, false, "this node does not accept its proof"},
-		{"a secret in place of a certificate", certificate, Security{Secret: secret}, false, "does not accept the proof of this node"},
+		{"a certificate of another authority", certificate, other, false, "the peer rejected this node's credentials"},
+		{"a node with a certificate of another authority", other, certificate, false, "this node rejected the peer's credentials"},
+		{"a secret in place of a certificate", certificate, Security{Secret: secret}, false, "the peer rejected this node's credentials"},
 		{"an open node with TLS for clients", Security{CertFile: certificate.CertFile, KeyFile: certificate.KeyFile}, Security{}, true, ""},
 	} {
 		t.Run(test.name, func(t *testing.T) {

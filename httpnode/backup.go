@@ -36,7 +36,7 @@ type backupHandler struct {
 func (b *backupHandler) get(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
 	log, ok := b.node.config.Log.(snapshotter)
 	if !ok {
-		fail(w, r, http.StatusConflict, "This node keeps nothing on disk: ask one that does for a backup")
+		fail(w, r, http.StatusConflict, "This node runs in memory; take the backup from a node with a data directory")
 		return
 	}
 	if err := b.node.engine.err(); err != nil {
@@ -47,7 +47,7 @@ func (b *backupHandler) get(w http.ResponseWriter, r *http.Request, _ httprouter
 	case b.busy <- struct{}{}:
 		defer func() { <-b.busy }()
 	default:
-		unavailable(w, r, "Another backup of this node is being read; try again later")
+		unavailable(w, r, "Another backup of this node is in progress; try again later")
 		return
 	}
 	ctx, done := b.node.guard.WhileAuthorized(r, auth.Read, "")
@@ -75,7 +75,7 @@ func (b *backupHandler) get(w http.ResponseWriter, r *http.Request, _ httprouter
 		unavailable(w, r, clientMessage(err))
 	default:
 		if !errors.Is(err, context.Canceled) {
-			b.node.logger.Warn("a backup was broken off", "error", err, "remote", r.RemoteAddr)
+			b.node.logger.Warn("backup aborted", "error", err, "remote", r.RemoteAddr)
 		}
 		panic(http.ErrAbortHandler) // the only way to signal failure after the header
 	}

@@ -50,7 +50,7 @@ func TestBackup(t *testing.T) {
 			return err
 		}
 		status, _, text, _ := get()
-		if busy <- status; !bytes.Contains(text, []byte("Another backup of this node is being read")) {
+		if busy <- status; !bytes.Contains(text, []byte("Another backup of this node is in progress")) {
 			t.Errorf("the second one: %s", text)
 		}
 		return errors.Join(record(core.ImportRecord(1, &saved)), record(core.ImportsEnd(1)[0]), record(core.ImportsEnd(1)[1]))
@@ -89,7 +89,7 @@ func TestBackup(t *testing.T) {
 
 func TestNoBackup(t *testing.T) {
 	n := monitoredNode(t, Config{}, nil)
-	if w := do(n.Handler(), http.MethodGet, backupPath, ""); w.Code != 409 || !strings.Contains(w.Body.String(), "This node keeps nothing on disk") {
+	if w := do(n.Handler(), http.MethodGet, backupPath, ""); w.Code != 409 || !strings.Contains(w.Body.String(), "This node runs in memory") {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}
 	unstarted, err := New(Config{Machine: core.Config{Address: testAddress}, Log: &readableLog{}})

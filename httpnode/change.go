@@ -16,8 +16,8 @@ import (
 // rejected here, so that a misspelled bound or condition cannot let a write through.
 
 const (
-	reservedKey = "Key begins with bytes that the store keeps for itself"
-	keyActions  = `{"add":1} counts, {"insert":[…],"remove":[…]} changes a set, {"lease":"holder","ttl":10} takes a lease, and PUT writes a value`
+	reservedKey = "Key begins with a prefix that is reserved for system keys"
+	keyActions  = `use {"add":1} for a counter, {"insert":[…],"remove":[…]} for a set, {"lease":"holder","ttl":10} for a lease, or PUT to write a value`
 )
 
 // leaseOverhead is the size in bytes of a lease value, excluding the holder.
@@ -78,7 +78,7 @@ func (d *changeDraft) listedMember(name []byte, value span) {
 		if text := string(value.text); text == "true" {
 			d.setAction("delete", wire.Delete)
 		} else if text != "false" && !value.isNull() {
-			d.opts.reject("delete is %.100s; true is expected", text)
+			d.opts.reject("delete must be true, got %.100s", text)
 		}
 	case "ttl":
 		if !value.isNull() {
@@ -94,7 +94,7 @@ func (d *changeDraft) listedMember(name []byte, value span) {
 		d.Lease = uint64(d.number("if-lease", value, 1))
 	default:
 		if !d.member(string(name), value) {
-			d.opts.reject("%.100q is no member of a change: there are key, value, ttl, delete, add, min, max, insert, remove, lease, "+
+			d.opts.reject("%.100q is not a field of a change; the fields are key, value, ttl, delete, add, min, max, insert, remove, lease, "+
 				"if-match, if-none-match, if-value and if-lease", name)
 		}
 	}
@@ -106,21 +106,21 @@ func (d *changeDraft) setKey(value span) {
 	case errors.Is(err, errNoKey):
 		d.opts.reject("key is empty")
 	case err != nil:
-		d.opts.reject(`key is %.100s; a string of whole characters is expected, or {"url":"%%FF"} for other bytes`, value.text)
+		d.opts.reject(`key is %.100s; it must be a valid Unicode string, or {"url":"%%FF"} for arbitrary bytes`, value.text)
 	}
 	d.Key = e.Key
 }
 
 func (d *changeDraft) setAction(name string, action wire.Action) {
 	if d.Action != 0 && d.Action != action {
-		d.opts.reject("%s and %s are both given; a change does one thing to its key", d.action, name)
+		d.opts.reject("%s and %s cannot be combined; a change has at most one action", d.action, name)
 	}
 	d.Action, d.action = action, name
 }
 
 func (d *changeDraft) setCondition(name string, c wire.Condition) {
 	if d.If.Asked {
-		d.opts.reject("%s and %s are both given; one of them is expected", d.condition, name)
+		d.opts.reject("%s and %s cannot be combined; use one condition", d.condition, name)
 	}
 	d.If, d.condition = c, name
 }
@@ -135,7 +135,7 @@ func (d *changeDraft) bounds() *wire.Bounds {
 func (d *changeDraft) number(name string, value span, least int64) int64 {
 	n, err := strconv.ParseInt(string(value.text), 10, 64)
 	if err != nil || n < least || n > wire.MaxCount {
-		d.opts.reject("%s is %.100s; a whole number from %d to %d is expected, without quotes, point or exponent", name, value.text, least, int64(wire.MaxCount))
+		d.opts.reject("%s is %.100s; it must be an integer from %d to %d, without quotes, decimal point or exponent", name, value.text, least, int64(wire.MaxCount))
 	}
 	return n
 }
@@ -146,7 +146,7 @@ func (d *changeDraft) list(name string, value span) span {
 		return span{}
 	}
 	if d.setAction(name, wire.Amend); !value.isArray() {
-		d.opts.reject("%s is %.100s; an array of elements is expected", name, value.text)
+		d.opts.reject("%s is %.100s; it must be an array of elements", name, value.text)
 		return span{}
 	}
 	return value
@@ -160,7 +160,7 @@ func (d *changeDraft) tags(name string, value span, not bool) wire.Condition {
 	if value.isArray() {
 		list := value.array()
 		if n := list.count(); n == 0 || n > wire.MaxTags {
-			d.opts.reject("%s has %d tags; 1 to %d are expected", name, n, wire.MaxTags)
+			d.opts.reject("%s has %d tags; it must have 1 to %d", name, n, wire.MaxTags)
 			return c
 		}
 		texts = list.elements()
@@ -177,7 +177,7 @@ func (d *changeDraft) tags(name string, value span, not bool) wire.Condition {
 		}
 		tag, ok := readTag(quoted)
 		if !ok || not && tag == foreignTag {
-			d.opts.reject(`%s has %.100s; "*" or tags are expected, as this store gave them`, name, text)
+			d.opts.reject(`%s contains %.100s; it must be the string "*", or tags from the ETag header of a response`, name, text)
 		}
 		c.Tags = append(c.Tags, tag)
 	}
@@ -197,30 +197,30 @@ func (d *changeDraft) finish(ttl uint32, maxKeyLength int) {
 	case shard.IsHidden(d.Key):
 		d.opts.reject(reservedKey)
 	case d.Bounds != nil && d.Action != wire.Add:
-		d.opts.reject("min and max bound a sum; add is missing")
+		d.opts.reject("min and max require add")
 	case d.Bounds != nil && d.Bounds.Min > d.Bounds.Max:
-		d.opts.reject("min is %d and max is %d; no sum lies between them", d.Bounds.Min, d.Bounds.Max)
+		d.opts.reject("min (%d) must not exceed max (%d)", d.Bounds.Min, d.Bounds.Max)
 	case d.Action == wire.Acquire && ttl == 0:
-		d.opts.reject("ttl is missing: it says after how many seconds the lease ends")
+		d.opts.reject("ttl is missing: a lease requires a time to live in seconds")
 	case d.Action == wire.Acquire && (d.Lease != 0 || d.If.Asked && !d.If.Not):
-		d.opts.reject("A lease is taken only if its key does not exist, so its condition can never hold; a write of its value renews it")
+		d.opts.reject("The condition can never hold, because a lease is acquired only if its key does not exist; to renew a lease, write its value")
 	case ttl != 0 && d.Action != wire.Put && d.Action != wire.Acquire:
-		d.opts.reject("ttl goes with a value or a lease only; counters and sets do not expire")
+		d.opts.reject("ttl applies only to a value or a lease; counters and sets do not expire")
 	case d.Action == wire.Check && !d.If.Asked && d.Lease == 0:
-		d.opts.reject("Neither an action nor a condition is given")
+		d.opts.reject("A change requires an action or a condition")
 	}
 }
 
 // readChanges parses the changes of a transaction. It reports an error to t, prefixed with the index of the change.
 func readChanges(t *requestOptions, list span, maxKeyLength int) (drafts []changeDraft) {
 	if !list.isArray() {
-		t.reject(`changes is missing, or no array; {"changes":[{"key":"a","value":1},{"key":"b","delete":true}]} writes two keys`)
+		t.reject(`changes is missing or not an array; for example, {"changes":[{"key":"a","value":1},{"key":"b","delete":true}]} writes two keys`)
 		return nil
 	}
 	texts := list.array()
 	n := texts.count()
 	if n == 0 || n > wire.MaxChanges {
-		t.reject("changes has %d elements; 1 to %d are expected", n, wire.MaxChanges)
+		t.reject("changes has %d elements; it must have 1 to %d", n, wire.MaxChanges)
 		return nil
 	}
 	drafts = make([]changeDraft, 0, n)
@@ -234,7 +234,7 @@ func readChanges(t *requestOptions, list span, maxKeyLength int) (drafts []chang
 		}
 		d.finish(d.opts.ttl, maxKeyLength)
 		if first := slices.IndexFunc(drafts, func(other changeDraft) bool { return other.Key == d.Key }); first >= 0 {
-			d.opts.reject("key %.100q is that of changes[%d] too; a write has each key once", d.Key, first)
+			d.opts.reject("key %.100q is also in changes[%d]; a transaction may contain each key only once", d.Key, first)
 		}
 		if d.opts.problem != "" {
 			t.reject("changes[%d]: %s", i, d.opts.problem)

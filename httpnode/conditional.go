@@ -59,7 +59,7 @@ func readTag(text string) (tag wire.Tag, ok bool) {
 // value.
 var foreignTag wire.Tag
 
-const noTag = " is neither * nor a tag with its quotes, as this store gave it in ETag"
+const noTag = " must be * or a quoted tag from the ETag header of a response"
 
 // readCondition parses the header name, which is If-Match or If-None-Match. problem is an error message for the
 // client, or "".
@@ -89,7 +89,7 @@ func readCondition(header http.Header, name string) (c core.Condition, problem s
 		return c, name + " is empty; * or a tag is expected"
 	}
 	if count > wire.MaxTags {
-		return c, fmt.Sprintf("%s has %d tags; %d are the most", name, count, wire.MaxTags)
+		return c, fmt.Sprintf("%s has %d tags; at most %d are allowed", name, count, wire.MaxTags)
 	}
 	return c, ""
 }
@@ -100,7 +100,7 @@ func conditionOf(header http.Header) (c core.Condition, problem string) {
 	case len(header[ifNoneMatch]) == 0:
 		return readCondition(header, ifMatch)
 	case len(header[ifMatch]) > 0:
-		return c, ifMatch + " and " + ifNoneMatch + " are both given; one of them is expected"
+		return c, ifMatch + " and " + ifNoneMatch + " cannot be combined; use one condition"
 	}
 	c, problem = readCondition(header, ifNoneMatch)
 	if slices.Contains(c.Tags, foreignTag) { // the write would overwrite the value that it is meant to protect
@@ -148,7 +148,7 @@ func unmetText(c *core.Condition, value []byte) string {
 	case len(value) == 0:
 		return "Condition does not hold: the key does not exist"
 	case len(c.Tags) == 1 && c.Tags[0] == foreignTag:
-		return "Condition does not hold: the tag is not one that this store gave in ETag"
+		return "Condition does not hold: the tag is not an ETag of this store"
 	case !c.Not:
 		return "Condition does not hold: the key has another value"
 	case len(c.Tags) == 0:

@@ -34,8 +34,8 @@ func TestConditionOf(t *testing.T) {
 	}
 }
 
-// TestConditionalAnswers checks the status, tag and body for each result of a conditional request.
-func TestConditionalAnswers(t *testing.T) {
+// TestConditionalResponses checks the status, tag and body for each result of a conditional request.
+func TestConditionalResponses(t *testing.T) {
 	five, other := entityTag([]byte("5")), entityTag([]byte("6"))
 	found := core.Response{Status: wire.StatusFound, Value: []byte("5"), Shard: 1, Token: []byte("T")}
 	unmet := found
@@ -52,7 +52,7 @@ func TestConditionalAnswers(t *testing.T) {
 		{"among foreign tags", "GET", []string{ifNoneMatch, `"x", ` + five}, found, 304, five, ``},
 		{"both headers", "GET", []string{ifMatch, five, ifNoneMatch, five}, found, 304, five, ``},
 		{"a foreign tag", "GET", []string{ifMatch, `"x"`}, found, 412, five,
-			`{"error":"Condition does not hold: the tag is not one that this store gave in ETag","code":"not-met","message":"Error in GET","causal-metadata":"T"}`},
+			`{"error":"Condition does not hold: the tag is not an ETag of this store","code":"not-met","message":"Error in GET","causal-metadata":"T"}`},
 		{"something new", "GET", []string{ifNoneMatch, other}, found, 200, five, `{"message":"Retrieved successfully","doesExist":true,"value":5,"shard-id":"1","causal-metadata":"T"}`},
 		{"another one", "GET", []string{ifMatch, other}, found, 412, five,
 			`{"error":"Condition does not hold: the key has another value","code":"not-met","message":"Error in GET","causal-metadata":"T"}`},

@@ -97,15 +97,15 @@ func (c Config) Check() error {
 	shards := c.Machine.ShardCount
 	switch {
 	case c.MaxValueSize < 0 || c.MaxValueSize > LargestMaxValueSize:
-		return fmt.Errorf("httpnode: the largest size of a value is %d bytes; at most %d fit into a message between nodes", c.MaxValueSize, LargestMaxValueSize)
+		return fmt.Errorf("httpnode: the maximum value size is %d bytes; it must be between 0 and %d to fit into a peer message", c.MaxValueSize, LargestMaxValueSize)
 	case c.MaxKeyLength < 0 || c.MaxKeyLength > LargestMaxKeyLength:
-		return fmt.Errorf("httpnode: the greatest length of a key is %d bytes; at most %d fit into a request", c.MaxKeyLength, LargestMaxKeyLength)
+		return fmt.Errorf("httpnode: the maximum key length is %d bytes; it must be between 0 and %d to fit into a request", c.MaxKeyLength, LargestMaxKeyLength)
 	case c.Machine.RepeatWindow != 0 && c.Machine.RepeatWindow < minRepeatWindow:
-		return fmt.Errorf("httpnode: the ids of writes are to be remembered for %v; give a minute or more", c.Machine.RepeatWindow)
+		return fmt.Errorf("httpnode: the idempotency window must be at least one minute, got %v", c.Machine.RepeatWindow)
 	case shards < 0:
-		return fmt.Errorf("httpnode: the number of shards is %d; give 1 or more", shards)
+		return fmt.Errorf("httpnode: the shard count must be at least 1, got %d", shards)
 	case shards > 1 && len(nodes) < 2*shards:
-		return fmt.Errorf("httpnode: %d shards need at least %d nodes, two for each shard; the view (%s) has %d; start fewer shards or more nodes. A node that joins a store needs no number of shards",
+		return fmt.Errorf("httpnode: %d shards need at least %d nodes, two for each shard; the view (%s) has %d; use fewer shards or more nodes. To join an existing cluster, omit the shard count",
 			shards, 2*shards, strings.Join(nodes, ", "), len(nodes))
 	}
 	return nil

@@ -46,7 +46,7 @@ func (n *Node) newLimitListener(listener net.Listener) *limitListener {
 	most := maxOpenFiles()
 	g := &limitListener{Listener: listener, limit: connectionLimit(n.config.MaxConnections, most), guard: n.guard, logger: n.logger}
 	if g.limit < int64(n.config.MaxConnections) {
-		n.logger.Warn("the limit of open files leaves room for fewer connections; raise it (ulimit -n) if more clients come",
+		n.logger.Warn("the open file limit reduces the connection limit; raise it (ulimit -n) to serve more clients",
 			"connections", g.limit, "wanted", n.config.MaxConnections, "open_files", most)
 	}
 	return g
@@ -56,7 +56,7 @@ func (n *Node) newLimitListener(listener net.Listener) *limitListener {
 func (g *limitListener) logAcceptError(err error) {
 	if now := time.Now(); !errors.Is(err, net.ErrClosed) && now.Sub(g.warned) >= time.Minute {
 		g.warned = now
-		g.logger.Warn("connections cannot be accepted", "error", err, "open", g.open.Load())
+		g.logger.Warn("cannot accept connections", "error", err, "open", g.open.Load())
 	}
 }
 
@@ -185,10 +185,10 @@ func pathProblem(request []byte) string {
 	}
 	path, _, _ := bytes.Cut(rest[:end], []byte("?"))
 	if bytes.IndexByte(path, ' ') >= 0 {
-		return "a space ends the path; write %20 for a space in it"
+		return "the path contains a space; encode it as %20"
 	}
 	if _, err := url.PathUnescape(string(path)); err != nil {
-		return "a percent sign in the path begins two hexadecimal digits; write %25 for the percent sign itself"
+		return "a percent sign in the path must be followed by two hexadecimal digits; encode a literal one as %25"
 	}
 	return ""
 }

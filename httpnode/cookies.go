@@ -21,14 +21,14 @@ type cookieSession struct {
 	active bool     // the client already has session cookies
 }
 
-// read reads the session cookies of a request. If the body has causal-metadata (said is true), that overrides the
+// read reads the session cookies of a request. If the body has causal-metadata (inBody is true), that overrides the
 // cookies: they are ignored, but the response still sets a new one.
-func (c *cookieSession) read(e *engine, r *http.Request, said bool) {
+func (c *cookieSession) read(e *engine, r *http.Request, inBody bool) {
 	if !cookie.Wants(r) {
 		return
 	}
 	c.active = true
-	if !said {
+	if !inBody {
 		c.sent = e.knownTokens(cookie.Sent(r))
 	}
 }

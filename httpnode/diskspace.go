@@ -43,7 +43,7 @@ func (e *engine) checkSpace() {
 	r := &e.space
 	if err != nil {
 		if !r.unknown {
-			e.logger.Warn("the free space of the data directory is unknown", "error", err)
+			e.logger.Warn("cannot determine the free space of the data directory", "error", err)
 		}
 		r.unknown, r.left = true, math.MaxInt64
 		return
@@ -65,9 +65,9 @@ func (e *engine) setFull(full bool) {
 	}
 	r.full = full
 	if full {
-		e.logger.Warn("the disk is full: the node goes on with reading alone until there is room", "free", r.free, "least", r.minFree)
+		e.logger.Warn("the disk is full: the node is read-only until space is freed", "free", r.free, "least", r.minFree)
 	} else {
-		e.logger.Info("there is room on the disk again: the node writes again", "free", r.free, "least", r.minFree)
+		e.logger.Info("disk space is available again: the node accepts writes", "free", r.free, "least", r.minFree)
 	}
 	e.step(core.Input{Kind: core.InputWake})
 }

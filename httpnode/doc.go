@@ -18,7 +18,7 @@
 //	log.go                   the Log interface (implemented by package disk), and the log for --in-memory
 //	diskspace.go, memory.go  detecting a full disk; detecting full memory (--max-memory)
 //	peers.go                 the route for peer messages; the transport is package httpnode/internal/peers
-//	recorder.go              starting and ending recordings (--record, --record-again)
+//	recorder.go              starting and ending recordings (--record, --record-rotate)
 //	deprecated.go            older names
 //
 // A request:
@@ -57,5 +57,5 @@
 //	stats.go, snapshot.go     request counters and histograms; a consistent snapshot of all stats
 //	metrics.go, status.go     /metrics; /sequitur/status and the node list for clients
 //	frontpage.go              serves the node's web page (--no-page). The page is in frontpage/: page.html, node.js
-//	                          (status, members), keys.js (keys), follow.js (watch events), ask.js (requests)
+//	                          (status, members), keys.js (keys), follow.js (watch events), api.js (requests)
 package httpnode

@@ -264,7 +264,7 @@ func (e *engine) feed(input core.Input) {
 	// After a panic the machine's state cannot be trusted. Halt it, but keep the process alive to report the failure.
 	defer func() {
 		if p := recover(); p != nil {
-			e.logger.Error("the machine panicked", "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
+			e.logger.Error("the state machine panicked", "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
 			e.halt(fmt.Errorf("%w: %v", ErrPanic, p))
 		}
 	}()

@@ -195,7 +195,7 @@ func TestLateReplyOfCancelled(t *testing.T) {
 	})
 }
 
-func TestAnswerOnCancel(t *testing.T) {
+func TestResponseOnCancel(t *testing.T) {
 	m := &fakeMachine{}
 	m.onStep = func(input core.Input, out *core.Output) {
 		if input.Kind == core.InputCancel {

@@ -61,13 +61,13 @@ func appendKey(buf, key []byte) []byte {
 
 // Errors of ReadEntry, in addition to JSON syntax errors.
 var (
-	errNoKey    = errors.New("httpnode: it has no key")
-	errNoValue  = errors.New("httpnode: it has no value")
-	errKeyType  = errors.New(`httpnode: its key is no string; one that is no UTF-8 text is {"url":"%FF"}`)
-	errHalfRune = errors.New("httpnode: it has half of a surrogate pair in its key")
+	errNoKey    = errors.New("httpnode: the key is missing")
+	errNoValue  = errors.New("httpnode: the value is missing")
+	errKeyType  = errors.New(`httpnode: the key is not a string; write a key that is not UTF-8 as {"url":"%FF"}`)
+	errHalfRune = errors.New("httpnode: the key contains an unpaired surrogate")
 )
 
-const expiryHint = `"ttl":60 says in how many seconds the key ends, and "expires":"2026-01-31T12:00:00Z" when`
+const expiryHint = `use "ttl":60 for a time to live in seconds, or "expires":"2026-01-31T12:00:00Z" for an expiry time`
 
 // ReadEntry parses an entry by the rules for a PUT body: unknown members are ignored, and insignificant white space
 // is removed from the value. The expiry may be given in the formats of other stores. An expiry that cannot be parsed
@@ -83,7 +83,7 @@ func ReadEntry(text []byte) (e Entry, err error) {
 			value = member
 		default:
 			if m := optionKindOf(name); (m == optTTL || m == optForeignTTL) && !member.isNull() && !e.readExpiry(name, member) && wrong == nil {
-				wrong = fmt.Errorf("httpnode: its %s is %.50s; "+expiryHint, name, member.text)
+				wrong = fmt.Errorf("httpnode: invalid %s %.50s; "+expiryHint, name, member.text)
 			}
 		}
 	})

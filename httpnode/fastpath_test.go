@@ -19,8 +19,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// TestKeysTakeShortcut checks that key requests take the fast path, whatever preceded them on the connection.
-func TestKeysTakeShortcut(t *testing.T) {
+// TestKeysUseFastPath checks that key requests take the fast path, whatever preceded them on the connection.
+func TestKeysUseFastPath(t *testing.T) {
 	n := newCluster(t, 1, Config{})[0]
 	var short atomic.Int64
 	handler := n.handler

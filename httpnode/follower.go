@@ -119,12 +119,12 @@ func (f *follower) fetch(ctx context.Context, p *page.Page) followResult {
 	var fetching sync.WaitGroup
 	outcomes, tokens := make([]followResult, len(p.Sources)), make([]string, len(p.Sources))
 	for i := range p.Sources {
-		switch ask := func() { outcomes[i], tokens[i] = f.ask(ctx, p, &p.Sources[i]) }; {
+		switch run := func() { outcomes[i], tokens[i] = f.fetchPart(ctx, p, &p.Sources[i]) }; {
 		case !p.Sources[i].Lacks():
 		case i == len(p.Sources)-1: // a goroutine would cost two wake-ups
-			ask()
+			run()
 		default:
-			fetching.Go(ask)
+			fetching.Go(run)
 		}
 	}
 	fetching.Wait()
@@ -136,8 +136,8 @@ func (f *follower) fetch(ctx context.Context, p *page.Page) followResult {
 	return worst
 }
 
-// ask fetches one part from a shard and returns the response's token.
-func (f *follower) ask(ctx context.Context, p *page.Page, s *page.Source) (followResult, string) {
+// fetchPart fetches one part from a shard and returns the response's token.
+func (f *follower) fetchPart(ctx context.Context, p *page.Page, s *page.Source) (followResult, string) {
 	question := p.Question(s)
 	began := time.Now()
 	callCtx, cancel := context.WithTimeout(ctx, hubShardTimeout)

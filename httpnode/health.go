@@ -57,7 +57,7 @@ func (n *Node) ready(w http.ResponseWriter, r *http.Request, _ httprouter.Params
 	case unready != "":
 		unavailable(w, r, unready)
 	case n.engine.isMemoryFull():
-		write(w, http.StatusOK, []byte(`{"message":"OK, but the memory is full: the node reads and deletes, and takes no values"}`))
+		write(w, http.StatusOK, []byte(`{"message":"OK, but memory is full: the node serves reads and deletes, and rejects new values"}`))
 	default:
 		write(w, http.StatusOK, []byte(`{"message":"OK"}`))
 	}

@@ -74,9 +74,9 @@ func TestRefusedByServer(t *testing.T) {
 	}{
 		{"no HTTP", "GARBAGE\r\n\r\n", 400, "not valid HTTP"},
 		{"TLS", "\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03\r\n\r\n", 400, "not valid HTTP"},
-		{"escape", "GET /key-value-store/%zz HTTP/1.1\r\nHost: n\r\n\r\n", 400, "write %25 for the percent sign itself"},
-		{"percent sign", "GET /key-value-store/100% HTTP/1.1\r\nHost: n\r\n\r\n", 400, "write %25 for the percent sign itself"},
-		{"space", "GET /key-value-store/a b HTTP/1.1\r\nHost: n\r\n\r\n", 400, "write %20 for a space"},
+		{"escape", "GET /key-value-store/%zz HTTP/1.1\r\nHost: n\r\n\r\n", 400, "encode a literal one as %25"},
+		{"percent sign", "GET /key-value-store/100% HTTP/1.1\r\nHost: n\r\n\r\n", 400, "encode a literal one as %25"},
+		{"space", "GET /key-value-store/a b HTTP/1.1\r\nHost: n\r\n\r\n", 400, "encode it as %20"},
 		{"percent sign elsewhere", "GET /%25 HTTP/1.1\r\nHost: n\r\na b: 100%\r\n\r\n", 400, "not valid HTTP: 400 Bad Request"},
 		{"no host", "GET / HTTP/1.1\r\n\r\n", 400, "missing required Host header"},
 		{"header name", "GET / HTTP/1.1\r\nHost: n\r\na b: c\r\n\r\n", 400, "not valid HTTP"},

@@ -157,7 +157,7 @@ func TestBadInput(t *testing.T) {
 		{"body too large", "PUT", key, `{"value":1,"x":"` + strings.Repeat("a", bodySlack+200) + `"}`, 413, `{"error":"Body is too large","message":"Error in PUT"}`},
 		{"w number", "PUT", key + "?w=2", `{"value":1}`, 400, `{"error":"Write concern w is not 1, majority or all","message":"Error in PUT"}`},
 		{"w empty", "DELETE", key + "?w=", ``, 400, `{"error":"Write concern w is not 1, majority or all","message":"Error in DELETE"}`},
-		{"w in a malformed query", "PUT", key + "?w=all;", `{"value":1}`, 400, `{"error":"Query cannot be read: it may ask for a write concern","message":"Error in PUT"}`},
+		{"w in a malformed query", "PUT", key + "?w=all;", `{"value":1}`, 400, `{"error":"The query is malformed, and may contain a write concern","message":"Error in PUT"}`},
 		{"w twice", "DELETE", key + "?w=1&w=all", ``, 400, `{"error":"Write concern w is given twice","message":"Error in DELETE"}`},
 		{"empty key", "GET", "/key-value-store/", ``, 404, `{"error":"Key is missing: name one after /key-value-store/","message":"Error in GET"}`},
 		{"empty key, put", "PUT", "/key-value-store/", `{"value":1}`, 404, `{"error":"Key is missing: name one after /key-value-store/","message":"Error in PUT"}`},

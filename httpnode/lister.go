@@ -63,7 +63,7 @@ func (l *lister) list(ctx context.Context) (problem string, c *call) {
 		case status != wire.StatusMoved && status != wire.StatusNoShard:
 			return "", c
 		case time.Now().After(l.deadline):
-			return "The nodes do not agree on who owns what yet; try again later", c
+			return "The nodes do not yet agree on the assignment of keys to shards; try again later", c
 		}
 		select {
 		case <-ctx.Done(): // the next attempt reports the cancellation

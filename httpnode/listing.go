@@ -65,7 +65,7 @@ type pageQuery struct {
 	cookie bool // session=cookie was given
 }
 
-const malformedQuery = "The query is malformed: %v; a percent sign is %%25, a semicolon %%3B"
+const malformedQuery = "The query is malformed: %v; encode a percent sign as %%25 and a semicolon as %%3B"
 
 func parsePageQuery(raw string) (q pageQuery, problem string) {
 	q.Limit, q.Bytes = defaultPage, maxPageBytes
@@ -103,12 +103,12 @@ func parsePageQuery(raw string) (q pageQuery, problem string) {
 		case name == sessionParameter:
 			return q, fmt.Sprintf("session is %.100q; cookie is expected", text)
 		default:
-			return q, fmt.Sprintf("%.100q is no parameter: there are prefix, after, after-prefix, limit, values, key and session; an ampersand inside a value is %%26", name)
+			return q, fmt.Sprintf("%.100q is not a parameter of a listing; the parameters are prefix, after, after-prefix, limit, values, key and session. Encode an ampersand in a value as %%26", name)
 		}
 	}
 	if q.Keys != nil {
 		if others {
-			return q, "key is given with a parameter that is about a range of keys"
+			return q, "key cannot be combined with any parameter other than session"
 		}
 		if slices.ContainsFunc(q.Keys, shard.IsHidden[string]) {
 			return q, reservedKey
@@ -119,7 +119,7 @@ func parsePageQuery(raw string) (q pageQuery, problem string) {
 	}
 	if rest != nil {
 		if q.After != "" {
-			return q, "after and after-prefix are both given"
+			return q, "after and after-prefix cannot be combined"
 		}
 		q.After = q.Prefix + rest[0]
 	}
@@ -167,7 +167,7 @@ func (p *listHandler) get(w http.ResponseWriter, r *http.Request, _ httprouter.P
 		case p.busy <- struct{}{}:
 			defer func() { <-p.busy }()
 		default:
-			unavailable(w, r, "Too many listings are under way; try again later")
+			unavailable(w, r, "Too many listings are in progress; try again later")
 			return
 		}
 	}
@@ -184,9 +184,9 @@ func (p *listHandler) get(w http.ResponseWriter, r *http.Request, _ httprouter.P
 	case c.response.Status != wire.StatusAnswered:
 		p.writeRejection(w, r, wire.OpList, c)
 	case q.Keys != nil && l.more:
-		fail(w, r, http.StatusRequestEntityTooLarge, "The values are too large together: ask for fewer keys at a time")
+		fail(w, r, http.StatusRequestEntityTooLarge, "The values are too large in total; request fewer keys at a time")
 	case q.Keys != nil && l.torn:
-		unavailable(w, r, "These keys cannot be read as one now: a node lacks what others have, or runs an earlier release; try again later")
+		unavailable(w, r, "A consistent snapshot of these keys is not available: a node is behind the others, or runs an earlier release; try again later")
 	default:
 		session.store(w, r, l.token)
 		p.respond(w, l)

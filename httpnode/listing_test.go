@@ -195,7 +195,7 @@ func TestEntryExpiry(t *testing.T) {
 		`"expiry":60`, `"pxat":1900000000000`,
 	} {
 		name, value, _ := strings.Cut(member, ":")
-		want := "Its " + strings.Trim(name, `"`) + " is " + value + "; " + expiryHint
+		want := "Invalid " + strings.Trim(name, `"`) + " " + value + "; " + expiryHint
 		if e, err := ReadEntry([]byte(`{"key":"a",` + member + `,"value":1}`)); err == nil || clientMessage(err) != want {
 			t.Errorf("%s is read as %+v, %v", member, e, err)
 		}
@@ -209,15 +209,15 @@ func TestEntries(t *testing.T) {
 		{`{"key":{"url":"%FF%20%2F"},"value":null}`, "\xff /", "null", ""},
 		{`{"key":"a","value":1,"expires":"2026-01-31T13:00:00.5+01:00"}`, "a", "1", ""},
 		{`{"key":"a","value":1,"expires":null}`, "a", "1", ""},
-		{`{"key":"a","value":1,"expires":60}`, "", "", "Its expires is 60; " + expiryHint},
-		{`{"key":"a","value":1,"expires":"tomorrow"}`, "", "", `Its expires is "tomorrow"; ` + expiryHint},
-		{`{"key":"a"}`, "", "", "It has no value"},
-		{`{"value":1}`, "", "", "It has no key"},
-		{`{"key":"","value":1}`, "", "", "It has no key"},
-		{`{"Key":"a","value":1}`, "", "", "It has no key"},
-		{`{"key":"\ud83d","value":1}`, "", "", "It has half of a surrogate pair in its key"},
-		{`{"key":7,"value":1}`, "", "", `Its key is no string; one that is no UTF-8 text is {"url":"%FF"}`},
-		{`{"key":{"url":"%F"},"value":1}`, "", "", `Its key is no string; one that is no UTF-8 text is {"url":"%FF"}`},
+		{`{"key":"a","value":1,"expires":60}`, "", "", "Invalid expires 60; " + expiryHint},
+		{`{"key":"a","value":1,"expires":"tomorrow"}`, "", "", `Invalid expires "tomorrow"; ` + expiryHint},
+		{`{"key":"a"}`, "", "", "The value is missing"},
+		{`{"value":1}`, "", "", "The key is missing"},
+		{`{"key":"","value":1}`, "", "", "The key is missing"},
+		{`{"Key":"a","value":1}`, "", "", "The key is missing"},
+		{`{"key":"\ud83d","value":1}`, "", "", "The key contains an unpaired surrogate"},
+		{`{"key":7,"value":1}`, "", "", `The key is not a string; write a key that is not UTF-8 as {"url":"%FF"}`},
+		{`{"key":{"url":"%F"},"value":1}`, "", "", `The key is not a string; write a key that is not UTF-8 as {"url":"%FF"}`},
 		{`{"key":"a","key":"b","value":1}`, "", "", "Duplicate member at byte 11"},
 		{`[]`, "", "", "An object is expected"},
 		{`{"key":"a","value":1`, "", "", "It ends too early"},

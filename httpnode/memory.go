@@ -147,10 +147,10 @@ func (e *engine) checkMemory() {
 func (e *engine) logMemory() {
 	switch m := &e.memory; m.state {
 	case core.MemoryFree:
-		e.logger.Info("there is memory again: the node takes values again", "live", m.live, "most", m.softLimit)
+		e.logger.Info("memory is available again: the node accepts new values", "live", m.live, "most", m.softLimit)
 	case core.MemoryShort:
-		e.logger.Warn("the memory is full: the node takes no values until keys are deleted, or it has more", "live", m.live, "most", m.softLimit)
+		e.logger.Warn("memory is full: the node rejects new values until keys are deleted or the limit is raised", "live", m.live, "most", m.softLimit)
 	case core.MemoryFull:
-		e.logger.Error("the memory is full: the node takes no values, and misses those that others write, until it has more", "live", m.live, "most", m.hardLimit)
+		e.logger.Error("memory is full: the node rejects new values, including replicated ones, until it has more memory", "live", m.live, "most", m.hardLimit)
 	}
 }

@@ -111,7 +111,7 @@ func TestMemoryShort(t *testing.T) {
 		status             int
 		want               string
 	}{
-		{"GET", readyPath, "", 200, "the memory is full"},
+		{"GET", readyPath, "", 200, "but memory is full"},
 		{"PUT", "/key-value-store/k", `{"value":1}`, 503, "The memory of " + n.Address() + " is full; nothing was written"},
 		{"GET", "/key-value-store/k", "", 404, "Key does not exist"},
 		{"GET", metricsPath, "", 200, "\nsequitur_memory_full 1\n"},

@@ -26,7 +26,7 @@ func (metrics) Describe(chan<- *prometheus.Desc) {}
 // Collect sends all metrics.
 func (m metrics) Collect(out chan<- prometheus.Metric) {
 	s := m.node.engine.snapshot()
-	counter(out, "log_lines_lost_total", logbuf.Lost(m.node.logger), "Lines of the log that could not be written.")
+	counter(out, "log_lines_lost_total", logbuf.Lost(m.node.logger), "Log lines that were dropped because they could not be written.")
 	m.requests(out)
 	m.machine(out, &s)
 	m.members(out, &s)
@@ -125,15 +125,15 @@ func (m metrics) requests(out sink) {
 				}
 			}
 			if name := outcomeName(as, o); name != "" {
-				counter(out, "requests_total", count, "Requests of clients, by what they asked for and how they ended.", "operation", operationName(as), "outcome", name)
+				counter(out, "requests_total", count, "Completed client requests, by operation and outcome.", "operation", operationName(as), "outcome", name)
 			}
 		}
 		refused += ended[wire.StatusBadToken].Load()
 		out <- f.duration[as].metric(operationName(as))
 	}
-	counter(out, "indeterminate_total", indeterminate, "Writes whose outcome their client could not be told.")
-	counter(out, "tokens_refused_total", refused, "Requests whose causal-metadata is not from this store.")
-	gauge(out, "requests_in_flight", m.node.inFlight.Load(), "Requests of clients under way.")
+	counter(out, "indeterminate_total", indeterminate, "Writes whose outcome is unknown to the client.")
+	counter(out, "tokens_refused_total", refused, "Requests rejected because their token is not from this cluster.")
+	gauge(out, "requests_in_flight", m.node.inFlight.Load(), "Client requests in progress.")
 }
 
 // metric returns the current state of the histogram. The count is computed from the buckets, so the two always agree.
@@ -146,38 +146,38 @@ func (h *histogram) metric(operation string) prometheus.Metric {
 	}
 	count += h.buckets[len(durationBounds)].Load()
 	sum := float64(h.total.Load()) / 1e9
-	desc := prometheus.NewDesc("sequitur_request_duration_seconds", "Time from a valid request to its answer.", []string{"operation"}, nil)
+	desc := prometheus.NewDesc("sequitur_request_duration_seconds", "Latency of valid client requests, excluding network transfer.", []string{"operation"}, nil)
 	return prometheus.MustNewConstHistogram(desc, count, sum, buckets, operation)
 }
 
 func (m metrics) machine(out sink, s *snapshot) {
 	gauge(out, "serving", boolToInt(s.notServing == ""), "1 while the node serves clients, else 0.")
-	gauge(out, "waiting_requests", s.Waiting, "Requests that wait for dependencies or other nodes.")
-	gauge(out, "waiting_bytes", s.WaitingBytes, "Keys and values of the requests that wait.")
-	gauge(out, "parked_requests", s.Parked, "Requests that wait for dependencies.")
-	counter(out, "parked_total", s.probes[core.ProbeParked], "Requests that began to wait for dependencies.")
-	counter(out, "proxied_total", s.proxied, "Reads that a sibling was asked to answer while they waited here.")
-	counter(out, "forwarded_total", s.forwarded, "Requests handed to an owner of their key, second tries included.")
-	gauge(out, "epoch", s.epoch, "Epoch of the configuration; 0 until the store has formed.")
-	gauge(out, "keys", s.Keys, "Keys held here that are not deleted.")
-	gauge(out, "tombstones", s.Tombstones, "Deleted keys whose deletion is kept here.")
-	gauge(out, "held_writes", s.Held, "Writes of siblings that wait for what they follow.")
-	gauge(out, "copying", boolToInt(s.Copying), "1 while a copy of a sibling's state is under way, else 0.")
-	gauge(out, "restore_keys_restored", s.Restored, "Keys from a backup that are in the store, while a restore goes on.")
-	gauge(out, "restore_keys_to_restore", s.ToRestore, "Keys that this node is to bring from a backup into the store; 0 when all are.")
+	gauge(out, "waiting_requests", s.Waiting, "Requests waiting for causal dependencies or other nodes.")
+	gauge(out, "waiting_bytes", s.WaitingBytes, "Size of the keys and values of waiting requests.")
+	gauge(out, "parked_requests", s.Parked, "Requests waiting for causal dependencies.")
+	counter(out, "parked_total", s.probes[core.ProbeParked], "Requests that had to wait for causal dependencies.")
+	counter(out, "proxied_total", s.proxied, "Waiting reads that were proxied to another replica.")
+	counter(out, "forwarded_total", s.forwarded, "Requests forwarded to a replica of their key, including retries.")
+	gauge(out, "epoch", s.epoch, "Version of the cluster configuration; 0 until the cluster has bootstrapped.")
+	gauge(out, "keys", s.Keys, "Keys on this node, excluding deleted ones.")
+	gauge(out, "tombstones", s.Tombstones, "Tombstones of deleted keys on this node.")
+	gauge(out, "held_writes", s.Held, "Replicated writes waiting for their causal dependencies.")
+	gauge(out, "copying", boolToInt(s.Copying), "1 while a state transfer from another replica is in progress, else 0.")
+	gauge(out, "restore_keys_restored", s.Restored, "Keys that the running restore has imported into the cluster.")
+	gauge(out, "restore_keys_to_restore", s.ToRestore, "Total keys that the running restore must import; 0 if none is running.")
 	gauge(out, "log_position", uint64(s.position), "Log position of the node's state.")
 	gauge(out, "log_durable", uint64(s.durable), "Log position up to which the log is durable.")
-	gauge(out, "log_held_outputs", s.held, "Answers and messages that wait for the log.")
-	gauge(out, "disk_full", boolToInt(s.space.full), "1 while the node goes on with reading alone since its disk is full, else 0.")
-	gauge(out, "disk_free_bytes", s.space.free, "Free space of the data directory's file system; 0 in memory.")
-	gauge(out, "disk_least_bytes", s.space.minFree, "Free space below which the node does not write; 0 in memory.")
-	gauge(out, "recording", boolToInt(s.recorded), "1 while everything that happens to the node is recorded, else 0.")
-	gauge(out, "memory_full", boolToInt(s.memory.state != core.MemoryFree), "1 while the node reads and deletes, but takes no values since its memory is full, else 0.")
-	gauge(out, "memory_live_bytes", s.memory.live, "Memory of the process without garbage, as of the last collection; 0 without a limit.")
-	gauge(out, "memory_most_bytes", s.memory.softLimit, "Memory without garbage above which the node takes no values; 0 without a limit.")
-	gauge(out, "clock_lead_seconds", uint64(s.ClockLead/time.Second), "By how much the newest write known here is ahead of the clock of this node.")
+	gauge(out, "log_held_outputs", s.held, "Responses and messages waiting for the log to be synced.")
+	gauge(out, "disk_full", boolToInt(s.space.full), "1 while the node is read-only because its disk is full, else 0.")
+	gauge(out, "disk_free_bytes", s.space.free, "Free space on the data directory's file system; 0 for an in-memory node.")
+	gauge(out, "disk_least_bytes", s.space.minFree, "Free space below which the node is read-only; 0 for an in-memory node.")
+	gauge(out, "recording", boolToInt(s.recorded), "1 while the node records its inputs, else 0.")
+	gauge(out, "memory_full", boolToInt(s.memory.state != core.MemoryFree), "1 while the node rejects new values because its memory is full, else 0.")
+	gauge(out, "memory_live_bytes", s.memory.live, "Live memory of the process as of the last garbage collection; 0 without a memory limit.")
+	gauge(out, "memory_most_bytes", s.memory.softLimit, "Live memory above which the node rejects new values; 0 without a memory limit.")
+	gauge(out, "clock_lead_seconds", uint64(s.ClockLead/time.Second), "How far the timestamp of the newest known write is ahead of this node's clock.")
 	for probe, count := range s.probes {
-		counter(out, "situations_total", count, "Rare situations that the machine met, by name.", "name", string(probe))
+		counter(out, "situations_total", count, "Rare events in the state machine (coverage probes), by name.", "name", string(probe))
 	}
 }
 
@@ -187,29 +187,29 @@ func (m metrics) members(out sink, s *snapshot) {
 		up += boolToInt(member.up)
 		states[member.state]++
 		if runs := m.node.releaseOf(member.Address); runs != "" {
-			gauge(out, "member_release", 1, "1 for the release of each member that was heard: a number, or earlier before 0.4.0.", "member", member.Address, "release", runs)
+			gauge(out, "member_release", 1, "1 for each member whose release is known; the release is a version number, or earlier if it precedes 0.4.0.", "member", member.Address, "release", runs)
 		}
 		if member.Address == m.node.Address() {
 			continue
 		}
-		gauge(out, "peer_up", boolToInt(member.up), "1 while this node presumes the peer up, else 0.", "peer", member.Address)
-		gauge(out, "tombstones_kept_for", boolToInt(member.Address == s.KeptFor), "1 while tombstones are kept for the sake of the peer, else 0; of several, one is named.", "peer", member.Address)
+		gauge(out, "peer_up", boolToInt(member.up), "1 while this node considers the peer up, else 0.", "peer", member.Address)
+		gauge(out, "tombstones_kept_for", boolToInt(member.Address == s.KeptFor), "1 if the peer delays the removal of tombstones, else 0; at most one peer is reported.", "peer", member.Address)
 		if member.Shard != 0 && member.Shard == s.shard {
-			gauge(out, "replication_lag", member.unconfirmed, "Own writes that a sibling has not told it holds durably.", "peer", member.Address)
+			gauge(out, "replication_lag", member.unconfirmed, "Writes of this node that the peer has not acknowledged as durable.", "peer", member.Address)
 		}
 	}
 	for _, state := range memberStates {
-		gauge(out, "members", states[state], "Members of the store, by what they are in the configuration.", "state", string(state))
+		gauge(out, "members", states[state], "Cluster members, by state.", "state", string(state))
 	}
-	gauge(out, "members_up", up, "Members that this node presumes up, itself included.")
+	gauge(out, "members_up", up, "Members that this node considers up, including itself.")
 	gauge(out, "voters", s.Voters, "Members that vote on the configuration.")
-	gauge(out, "voters_up", s.VotersUp, "Members that vote and that this node presumes up, itself included.")
-	gauge(out, "leader", boolToInt(s.Leader == m.node.Address()), "1 while the node leads those that vote, else 0.")
+	gauge(out, "voters_up", s.VotersUp, "Voters that this node considers up, including itself.")
+	gauge(out, "leader", boolToInt(s.Leader == m.node.Address()), "1 while this node is the leader of the voters, else 0.")
 	for _, phase := range []core.Phase{core.PhaseIdle, core.PhaseCopying, core.PhaseSwitched} {
 		gauge(out, "reshard_phase", boolToInt(s.Progress.Phase == phase), "1 for the phase of the last reshard, else 0.", "phase", phase.String())
 	}
 	gauge(out, "reshard_keys_moved", s.Progress.Moved, "Keys that the members have copied for the last reshard.")
-	gauge(out, "reshard_keys_to_move", s.Progress.ToMove, "Keys that the members are to copy for it, as far as they know.")
+	gauge(out, "reshard_keys_to_move", s.Progress.ToMove, "Estimated number of keys that the members must copy for the last reshard.")
 }
 
 func (m metrics) transport(out sink) {
@@ -220,26 +220,26 @@ func (m metrics) transport(out sink) {
 		gauge(out, "peer_queue_bytes", p.QueuedBytes, "Estimated memory of the messages queued for a peer.", "peer", p.Address)
 		gauge(out, "peer_queue_messages", p.Queued, "Messages queued for a peer.", "peer", p.Address)
 		counter(out, "peer_messages_total", p.Sent, "Messages delivered to a peer.", "peer", p.Address)
-		counter(out, "peer_bodies_total", p.Bodies, "Chunks of HTTP requests that delivered them.", "peer", p.Address)
-		counter(out, "peer_messages_dropped_total", p.Dropped, "Messages to a peer that were given up.", "peer", p.Address)
+		counter(out, "peer_bodies_total", p.Bodies, "HTTP chunks in which messages were delivered to a peer.", "peer", p.Address)
+		counter(out, "peer_messages_dropped_total", p.Dropped, "Messages to a peer that were dropped.", "peer", p.Address)
 	}
-	counter(out, "peer_messages_unknown_total", m.node.receiver.Unknown.Load(), "Messages of a later release that were passed over.")
+	counter(out, "peer_messages_unknown_total", m.node.receiver.Unknown.Load(), "Peer messages that were ignored because they are from a later release.")
 	if g := m.node.listener.Load(); g != nil {
 		gauge(out, "connections", g.open.Load(), "Open connections of clients and peers.")
-		counter(out, "connections_refused_total", g.refused.Load(), "Connections turned away because too many were open.")
+		counter(out, "connections_refused_total", g.refused.Load(), "Connections rejected because too many were open.")
 	}
 	for why := range denialsEnd {
 		count := m.node.denied[why].Load()
 		if why == deniedPeer {
 			count += m.node.guard.FailedHandshakes()
 		}
-		counter(out, "denied_total", count, "Requests that were not let in, by why.", "reason", why.String())
+		counter(out, "denied_total", count, "Requests denied by TLS, authentication or permission checks, by reason.", "reason", why.String())
 	}
 	end := int64(0)
 	if at := m.node.guard.Expires(); !at.IsZero() {
 		end = at.Unix()
 	}
-	gauge(out, "certificate_end_timestamp_seconds", end, "When the certificate for clients ends, in seconds since 1970; 0 without one.")
+	gauge(out, "certificate_end_timestamp_seconds", end, "Expiry of the node's TLS certificate as a Unix time; 0 without a certificate.")
 }
 
 // maxScrapes limits concurrent scrapes, since each one reads all stats.

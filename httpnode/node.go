@@ -71,7 +71,7 @@ func (n *Node) Handler() http.Handler { return n.handler }
 // both.
 func (n *Node) Start() error {
 	if n.started.Swap(true) {
-		return errors.New("httpnode: the node was started before; make a new one")
+		return errors.New("httpnode: the node has already been started; create a new one")
 	}
 	n.guard.Watch()
 	return n.start()
@@ -81,7 +81,7 @@ func (n *Node) boot() error {
 	begin := time.Now()
 	records, position, err := n.config.Log.Restore()
 	if err != nil {
-		return fmt.Errorf("httpnode: cannot read back what the node had stored: %w", err)
+		return fmt.Errorf("httpnode: cannot load the stored data: %w", err)
 	}
 	if err = n.startRecording(records, position); err != nil {
 		return err
@@ -98,11 +98,11 @@ func (n *Node) boot() error {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("httpnode: cannot start the machine: %w", err)
+		return fmt.Errorf("httpnode: cannot start the state machine: %w", err)
 	}
 	n.engine.start(machine, position)
 	if position > 0 {
-		n.logger.Info("read back what was stored", "records", len(records), "position", position, "seconds", time.Since(begin).Seconds())
+		n.logger.Info("loaded stored data", "records", len(records), "position", position, "seconds", time.Since(begin).Seconds())
 	}
 	return nil
 }
@@ -181,7 +181,7 @@ func (n *Node) await(ctx context.Context, served <-chan error) error {
 			leave = time.After(minRecordingUptime - time.Since(n.created))
 		case <-leave:
 			if n.mayRestart(time.Now()) {
-				n.logger.Info("node starts again, for a new recording")
+				n.logger.Info("node is restarting to begin a new recording")
 				return ErrRecordingEnded
 			}
 			leave = time.After(time.Second)

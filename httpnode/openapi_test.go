@@ -116,8 +116,8 @@ func queryReaders() map[string]func(query string) bool {
 		return func(query string) bool {
 			asked := requestOptions{op: op}
 			asked.query(query)
-			return !reflect.DeepEqual(asked, requestOptions{op: op}) && !strings.Contains(asked.problem, "has no meaning here") &&
-				!strings.Contains(asked.problem, "is no parameter")
+			return !reflect.DeepEqual(asked, requestOptions{op: op}) && !strings.Contains(asked.problem, "is not supported") &&
+				!strings.Contains(asked.problem, "is not a parameter")
 		}
 	}
 	return map[string]func(string) bool{
@@ -129,11 +129,11 @@ func queryReaders() map[string]func(query string) bool {
 		},
 		"listKeys page": func(query string) bool {
 			_, problem := parsePageQuery(query)
-			return !strings.Contains(problem, "is no parameter")
+			return !strings.Contains(problem, "is not a parameter")
 		},
 		"listKeys stream": func(query string) bool {
 			_, problem := parseStreamQuery(httptest.NewRequest(http.MethodGet, "/?"+query, http.NoBody))
-			return !strings.Contains(problem, "is no parameter")
+			return !strings.Contains(problem, "is not a parameter")
 		},
 	}
 }

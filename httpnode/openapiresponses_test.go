@@ -151,8 +151,8 @@ func (c *conformance) askEverything(h http.Handler, wanted func(*specOperation) 
 	}
 }
 
-// TestDescribedAnswers runs the rows of package internal/test/api against a cluster, plus requests that those do not cover.
-func TestDescribedAnswers(t *testing.T) {
+// TestDescribedResponses runs the rows of package internal/test/api against a cluster, plus requests that those do not cover.
+func TestDescribedResponses(t *testing.T) {
 	limits := apitest.Limits{KeyLength: 50, ValueSize: 10_000}
 	listeners, config := newListeners(t, 6)
 	config.Machine.ShardCount, config.MaxKeyLength, config.MaxValueSize = 2, limits.KeyLength, limits.ValueSize
@@ -223,9 +223,9 @@ func TestDescribedAnswers(t *testing.T) {
 	}
 }
 
-// TestDescribedRefusals sends every operation to nodes that reject it: a secured node, one that has not started, and
+// TestDescribedRejections sends every operation to nodes that reject it: a secured node, one that has not started, and
 // machines that fail in each way.
-func TestDescribedRefusals(t *testing.T) {
+func TestDescribedRejections(t *testing.T) {
 	c := newConformance(t)
 	all := func(*specOperation) bool { return true }
 	file, secrets := writeClientsFile(t)

@@ -131,13 +131,13 @@ func (t *requestOptions) member(name []byte, value span) {
 func (t *requestOptions) query(raw string) {
 	parameters, err := url.ParseQuery(raw)
 	if err != nil && t.op.Writes() {
-		t.reject("Query cannot be read: it may ask for a write concern")
+		t.reject("The query is malformed, and may contain a write concern")
 	}
 	t.cookie = parameters.Get(sessionParameter) == sessionAsCookie
 	for name, texts := range parameters {
 		m := optionKindOf(name)
 		if m == optUnknown && t.op == wire.OpChange && name != sessionParameter { // it may be a bound that belongs in the body
-			t.reject("%.100q is no parameter of a POST: there are w, until, ttl, causal-metadata and session", name)
+			t.reject("%.100q is not a parameter of a POST; the parameters are w, until, ttl, causal-metadata and session", name)
 		}
 		for _, text := range texts {
 			if m == optMetadata {
@@ -194,7 +194,7 @@ func (t *requestOptions) apply(write *wire.Write) {
 		return
 	}
 	if write.Alone = !write.NeedsQuorum(); !write.Alone && t.id != "" {
-		t.reject("w=1 goes with an Idempotency-Key only in a PUT or DELETE without a condition; this write needs a quorum, so leave w out")
+		t.reject("w=1 can be combined with an Idempotency-Key only in an unconditional PUT or DELETE; this write needs a quorum, so omit w")
 	}
 }
 
@@ -204,7 +204,7 @@ func (t *requestOptions) check(w http.ResponseWriter, r *http.Request) bool {
 	case t.problem != "":
 		fail(w, r, http.StatusBadRequest, t.problem)
 	case t.late:
-		unavailable(w, r, "It is later than until, by the clock of this node; nothing was written")
+		unavailable(w, r, "The until deadline has passed on this node's clock; nothing was written")
 	default:
 		return true
 	}
@@ -223,7 +223,7 @@ func (t *requestOptions) setID(ids []string) {
 	}
 	switch {
 	case len(ids) > 1:
-		t.reject("Idempotency-Key is given %d times; a write has one id", len(ids))
+		t.reject("Idempotency-Key is given %d times; send it once", len(ids))
 	case strings.ContainsFunc(id, func(c rune) bool { return c < ' ' || c > '~' }):
 		t.reject("Idempotency-Key is %.100q; printable ASCII characters are expected", id)
 	case id == "" || len(id) > maxIDLength:
@@ -242,14 +242,14 @@ func (t *requestOptions) set(m optionKind, name, text string) {
 	case m == optUntil:
 		t.setUntil(text)
 	case m == optCondition:
-		t.reject("%.100s has no meaning here; the headers If-Match and If-None-Match make a write depend on the value of its key. Nothing was written", name)
+		t.reject("%.100s is not supported; use the header If-Match or If-None-Match for a conditional write. Nothing was written", name)
 	case m == optForeignW:
-		t.reject("%.100s has no meaning here; w=majority or w=all waits for more replicas. Nothing was written", name)
+		t.reject("%.100s is not supported; use w=majority or w=all to wait for more replicas. Nothing was written", name)
 	case t.op == wire.OpDelete:
 	case m == optTTL:
 		t.setTTL(text)
 	case m == optForeignTTL:
-		t.reject("%.100s has no meaning here; ttl says after how many seconds the key is deleted. Nothing was written", name)
+		t.reject("%.100s is not supported; use ttl to set a time to live in seconds. Nothing was written", name)
 	}
 }
 

@@ -9,13 +9,13 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// TestTerms checks that each option of a request either reaches the machine, in any spelling, or is rejected.
-func TestTerms(t *testing.T) {
+// TestRequestOptions checks that each option of a request either reaches the machine, in any spelling, or is rejected.
+func TestRequestOptions(t *testing.T) {
 	const (
 		one, half, all = core.CopiesOne, core.CopiesMajority, core.CopiesAll
-		noCondition    = " has no meaning here; the headers If-Match and If-None-Match make a write depend on the value of its key. Nothing was written"
-		useW           = " has no meaning here; w=majority or w=all waits for more replicas. Nothing was written"
-		useTTL         = " has no meaning here; ttl says after how many seconds the key is deleted. Nothing was written"
+		noCondition    = " is not supported; use the header If-Match or If-None-Match for a conditional write. Nothing was written"
+		useW           = " is not supported; use w=majority or w=all to wait for more replicas. Nothing was written"
+		useTTL         = " is not supported; use ttl to set a time to live in seconds. Nothing was written"
 	)
 	for _, test := range []struct {
 		method, query, body string
@@ -49,11 +49,11 @@ func TestTerms(t *testing.T) {
 		{"PUT", "ttl=60s", `{"value":1}`, nil, 0, 0, "", "ttl is 60s; a whole number of seconds from 1 to 4294967295 is expected"},
 		{"PUT", "ttl=", `{"value":1}`, nil, 0, 0, "", "ttl is empty; a whole number of seconds from 1 to 4294967295 is expected"},
 		{"PUT", "", `{"value":1,"causal-metadata":"A","Causal-Metadata":"A"}`, nil, 0, 0, "", "causal-metadata is given twice"},
-		{"PUT", "", `{"value":1}`, []string{"If-None-Match", "*", "If-Match", "*"}, 0, 0, "", "If-Match and If-None-Match are both given; one of them is expected"},
-		{"PUT", "", `{"value":1}`, []string{"If-None-Match", "none"}, 0, 0, "", "If-None-Match is neither * nor a tag with its quotes, as this store gave it in ETag"},
+		{"PUT", "", `{"value":1}`, []string{"If-None-Match", "*", "If-Match", "*"}, 0, 0, "", "If-Match and If-None-Match cannot be combined; use one condition"},
+		{"PUT", "", `{"value":1}`, []string{"If-None-Match", "none"}, 0, 0, "", "If-None-Match must be * or a quoted tag from the ETag header of a response"},
 		{"PUT", "", `{"value":1}`, []string{"if-unmodified-since", "x"}, 0, 0, "", "If-Unmodified-Since" + noCondition},
-		{"PUT", "", `{"value":1}`, []string{"If-None-Match", `"*"`}, 0, 0, "", "If-None-Match is neither * nor a tag with its quotes, as this store gave it in ETag"},
-		{"DELETE", "", ``, []string{"If-Match", `"x", *`}, 0, 0, "", "If-Match is neither * nor a tag with its quotes, as this store gave it in ETag"},
+		{"PUT", "", `{"value":1}`, []string{"If-None-Match", `"*"`}, 0, 0, "", "If-None-Match must be * or a quoted tag from the ETag header of a response"},
+		{"DELETE", "", ``, []string{"If-Match", `"x", *`}, 0, 0, "", "If-Match must be * or a quoted tag from the ETag header of a response"},
 		{"PUT", "", `{"value":1}`, []string{"If", `(<urn:x>)`}, 0, 0, "", "If" + noCondition},
 		{"PUT", "nx", `{"value":1}`, nil, 0, 0, "", "nx" + noCondition},
 		{"PUT", "prevExist=false", `{"value":1}`, nil, 0, 0, "", "prevExist" + noCondition},
@@ -95,7 +95,7 @@ func TestUntil(t *testing.T) {
 	var asked []core.Request
 	n := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusCreated}, &asked), Config{})
 	w := do(n.Handler(), "PUT", "/key-value-store/x?until=2026-01-31T12:00:00Z", `{"value":1}`)
-	wantJSON(t, w, http.StatusServiceUnavailable, `{"error":"It is later than until, by the clock of this node; nothing was written","message":"Error in PUT"}`)
+	wantJSON(t, w, http.StatusServiceUnavailable, `{"error":"The until deadline has passed on this node's clock; nothing was written","message":"Error in PUT"}`)
 	if len(asked) != 0 {
 		t.Errorf("the machine was asked %+v", asked)
 	}

@@ -201,7 +201,7 @@ func whyUnmet(change *wire.Change, value []byte) string {
 	case change.Action == wire.Acquire:
 		return "Condition does not hold: the key exists"
 	case exists:
-		return "Condition does not hold: the key is not the lease with this number"
+		return "Condition does not hold: the key is not a lease with this fencing token"
 	default:
 		return "Condition does not hold: the lease has ended"
 	}

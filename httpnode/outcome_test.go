@@ -143,7 +143,7 @@ func TestPermissionsOfChanges(t *testing.T) {
 
 // TestSettingsOfChanges checks that the repeat window and the set size limit reach the machine and the clients.
 func TestSettingsOfChanges(t *testing.T) {
-	if _, err := New(Config{Machine: core.Config{Address: testAddress, RepeatWindow: 59 * time.Second}}); err == nil || !strings.Contains(err.Error(), "a minute or more") {
+	if _, err := New(Config{Machine: core.Config{Address: testAddress, RepeatWindow: 59 * time.Second}}); err == nil || !strings.Contains(err.Error(), "at least one minute") {
 		t.Errorf("a window of 59 s: %v", err)
 	}
 	for window, want := range map[time.Duration]string{0: "300", time.Minute: "60"} {

@@ -59,7 +59,7 @@ func (k *keyHandler) readPost(w http.ResponseWriter, r *http.Request, o *keyRequ
 		case optionKindOf(name) != optUnknown:
 			t.member(name, value)
 		default:
-			t.reject("%.100q has no meaning in a POST: "+keyActions, name)
+			t.reject("%.100q is not a field of a POST: "+keyActions, name)
 		}
 	})
 	if err != nil {
@@ -89,7 +89,7 @@ func (k *keyHandler) readTransaction(w http.ResponseWriter, r *http.Request, o *
 		case string(name) == "changes":
 			list = value
 		case m == optUnknown || m == optCondition:
-			t.reject("%.100q has no meaning here: the body has changes, and perhaps causal-metadata, w and until", name)
+			t.reject("%.100q is not a field of a transaction; the fields are changes, causal-metadata, w and until", name)
 		default:
 			t.member(name, value)
 		}
@@ -99,10 +99,10 @@ func (k *keyHandler) readTransaction(w http.ResponseWriter, r *http.Request, o *
 		return false
 	}
 	if isConditional(r.Header) {
-		t.reject("The headers If-Match and If-None-Match name no key here; give a change if-match or if-none-match")
+		t.reject("The headers If-Match and If-None-Match do not apply to a transaction; set if-match or if-none-match on a change")
 	}
 	if t.complete(k.engine, r, &o.request, &o.session); t.ttl != 0 {
-		t.reject("ttl names no key here; give it to a change")
+		t.reject("ttl does not apply to a whole transaction; set it on a change")
 	}
 	return k.finishPost(w, r, &t, o, readChanges(&t, list, k.maxKeyLength))
 }
@@ -133,7 +133,7 @@ func (k *keyHandler) finishPost(w http.ResponseWriter, r *http.Request, t *reque
 	case len(o.Changes) == 1:
 		fail(w, r, http.StatusRequestEntityTooLarge, "Value is too large")
 	default:
-		fail(w, r, http.StatusRequestEntityTooLarge, "Values are too large: together they may be as large as one value")
+		fail(w, r, http.StatusRequestEntityTooLarge, "Values are too large: their total size must not exceed the limit for one value")
 	}
 	return false
 }
@@ -150,6 +150,6 @@ func checkOrigin(w http.ResponseWriter, r *http.Request) bool {
 	if kind, _, _ := mime.ParseMediaType(strings.Join(r.Header["Content-Type"], ",")); kind == jsonType[0] {
 		return true
 	}
-	fail(w, r, http.StatusForbidden, "A POST from a page of another site needs Content-Type: application/json. Nothing was written")
+	fail(w, r, http.StatusForbidden, "A cross-site POST requires Content-Type: application/json. Nothing was written")
 	return false
 }

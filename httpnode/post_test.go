@@ -82,7 +82,7 @@ func TestWritesSentToMachine(t *testing.T) {
 	}
 }
 
-func TestWritesKeepTerms(t *testing.T) {
+func TestWritesKeepOptions(t *testing.T) {
 	for _, request := range [][3]string{
 		{"PUT", keyX + "?w=all", `{"value":1,"causal-metadata":"T"}`},
 		{"POST", keyX, `{"add":1,"w":"all","causal-metadata":"T"}`},
@@ -113,21 +113,21 @@ func TestBadWrites(t *testing.T) {
 	for members, want := range map[string]string{ // invalid both in a POST on a key and in a transaction
 		`"add":1,"add":2`:                 "duplicate member",
 		`"add":1,"mni":0`:                 `"mni"`,
-		`"add":1,"insert":[1]`:            "add and insert are both given",
-		`"remove":[],"lease":1,"ttl":1`:   "remove and lease are both given",
-		`"add":1.5`:                       "add is 1.5; a whole number",
+		`"add":1,"insert":[1]`:            "add and insert cannot be combined",
+		`"remove":[],"lease":1,"ttl":1`:   "remove and lease cannot be combined",
+		`"add":1.5`:                       "add is 1.5; it must be an integer",
 		`"add":1e3`:                       "add is 1e3",
 		`"add":"1"`:                       `add is "1"`,
 		`"add":null`:                      "add is null",
 		`"add":9007199254740992`:          "to 9007199254740991",
 		`"add":1,"min":-9007199254740992`: "min is -9007199254740992",
 		`"add":1,"max":1e400`:             "max is 1e400",
-		`"add":1,"min":2,"max":1`:         "min is 2 and max is 1",
-		`"min":2`:                         "add is missing",
-		`"insert":[1],"max":2`:            "add is missing",
+		`"add":1,"min":2,"max":1`:         "min (2) must not exceed max (1)",
+		`"min":2`:                         "min and max require add",
+		`"insert":[1],"max":2`:            "min and max require add",
 		`"add":1,"ttl":5`:                 "counters and sets do not expire",
 		`"insert":[1],"ttl":5`:            "counters and sets do not expire",
-		`"insert":"tea"`:                  `insert is "tea"; an array`,
+		`"insert":"tea"`:                  `insert is "tea"; it must be an array`,
 		`"lease":"ada"`:                   "ttl is missing",
 		`"lease":"ada","ttl":0.5`:         "ttl is 0.5",
 	} {
@@ -140,21 +140,21 @@ func TestBadWrites(t *testing.T) {
 		`{"value":1}`:                       "key is missing",
 		`{"key":"","value":1}`:              "key is empty",
 		`{"key":7,"value":1}`:               "key is 7",
-		`{"key":"\ud800","value":1}`:        "whole characters",
-		`{"key":{"url":"%61"},"value":1}`:   `changes[1]: key "a" is that of changes[0] too`,
-		`{"key":"x"}`:                       "Neither an action nor a condition",
-		`{"key":"x","delete":1}`:            "delete is 1",
-		`{"key":"x","delete":true,"ttl":1}`: "ttl goes with a value or a lease",
-		`{"key":"x","value":1,"w":1}`:       `"w" is no member of a change`,
+		`{"key":"\ud800","value":1}`:        "valid Unicode string",
+		`{"key":{"url":"%61"},"value":1}`:   `changes[1]: key "a" is also in changes[0]`,
+		`{"key":"x"}`:                       "requires an action or a condition",
+		`{"key":"x","delete":1}`:            "delete must be true, got 1",
+		`{"key":"x","delete":true,"ttl":1}`: "ttl applies only to a value or a lease",
+		`{"key":"x","value":1,"w":1}`:       `"w" is not a field of a change`,
 		`{"key":"x","if-lease":0}`:          "if-lease is 0",
-		`{"key":"x","if-match":null}`:       "if-match has null",
-		`{"key":"x","if-match":""}`:         `if-match has ""`,
+		`{"key":"x","if-match":null}`:       "if-match contains null",
+		`{"key":"x","if-match":""}`:         `if-match contains ""`,
 		`{"key":"x","if-match":[]}`:         "if-match has 0 tags",
-		`{"key":"x","if-match":["*"]}`:      `if-match has "*"`,
-		`{"key":"x","if-none-match":"7"}`:   `if-none-match has "7"`,
+		`{"key":"x","if-match":["*"]}`:      `if-match contains "*"`,
+		`{"key":"x","if-none-match":"7"}`:   `if-none-match contains "7"`,
 
-		`{"key":"x","value":1,"delete":true}`:               "value and delete are both given",
-		`{"key":"x","if-match":"*","if-value":1}`:           "if-match and if-value are both given",
+		`{"key":"x","value":1,"delete":true}`:               "value and delete cannot be combined",
+		`{"key":"x","if-match":"*","if-value":1}`:           "if-match and if-value cannot be combined",
 		`{"key":"x","lease":1,"ttl":1,"if-lease":1}`:        "can never hold",
 		`{"key":"` + strings.Repeat("k", 21) + `","add":1}`: "Key is too long",
 		`{"key":{"url":"` + hidden + `"},"delete":true}`:    reservedKey,
@@ -163,25 +163,25 @@ func TestBadWrites(t *testing.T) {
 	}
 	one := `{"key":"a","value":1}`
 	for body, want := range map[string]string{
-		``: "changes is missing", `{"changes":{}}`: "no array", list(): "changes has 0 elements", one: `"key" has no meaning here`,
+		``: "changes is missing", `{"changes":{}}`: "not an array", list(): "changes has 0 elements", one: `"key" is not a field of a transaction`,
 		list(strings.Repeat(one+",", 128) + one):        "changes has 129 elements",
-		`{"ttl":1,"changes":[` + one + `]}`:             "give it to a change",
-		`{"if-match":"*","changes":[` + one + `]}`:      `"if-match" has no meaning here`,
+		`{"ttl":1,"changes":[` + one + `]}`:             "set it on a change",
+		`{"if-match":"*","changes":[` + one + `]}`:      `"if-match" is not a field of a transaction`,
 		`{"causal-metadata":1,"changes":[` + one + `]}`: wrongMetadata,
 	} {
 		refused(400, want, "POST", listingPath, body)
 	}
-	refused(400, "name no key here", "POST", listingPath, list(one), ifNoneMatch, "*")
+	refused(400, "do not apply to a transaction", "POST", listingPath, list(one), ifNoneMatch, "*")
 	refused(400, "Action is missing", "POST", keyX, ``)
-	refused(400, "PUT writes a value", "POST", keyX, `{"value":1}`)
-	refused(400, "the headers If-Match", "POST", keyX, `{"add":1,"if-match":"*"}`)
-	refused(400, "the headers If-Match", "PUT", keyX, `{"value":1,"if-lease":7}`)
-	refused(400, `"min" is no parameter`, "POST", keyX+"?min=0", `{"add":-1}`)
+	refused(400, "PUT to write a value", "POST", keyX, `{"value":1}`)
+	refused(400, "use the header If-Match", "POST", keyX, `{"add":1,"if-match":"*"}`)
+	refused(400, "use the header If-Match", "PUT", keyX, `{"value":1,"if-lease":7}`)
+	refused(400, `"min" is not a parameter`, "POST", keyX+"?min=0", `{"add":-1}`)
 	refused(400, "can never hold", "POST", keyX, `{"lease":1,"ttl":1}`, ifMatch, "*")
 	refused(400, "Key is too long", "POST", keyX+strings.Repeat("k", 20), `{"add":1}`)
 	refused(404, "Key is missing", "POST", keyPrefix, `{"add":1}`)
-	refused(503, "later than until", "POST", keyX+"?until=2000-01-01T00:00:00Z", `{"add":1}`)
-	refused(503, "later than until", "POST", listingPath+"?until=2000-01-01T00:00:00Z", list(one))
+	refused(503, "until deadline has passed", "POST", keyX+"?until=2000-01-01T00:00:00Z", `{"add":1}`)
+	refused(503, "until deadline has passed", "POST", listingPath+"?until=2000-01-01T00:00:00Z", list(one))
 
 	sixty := `"` + strings.Repeat("v", 58) + `"`
 	refused(413, "Values are too large", "POST", listingPath, list(`{"key":"a","value":`+sixty+`}`, `{"key":"b","insert":[`+sixty+`]}`))
@@ -196,9 +196,9 @@ func TestBadWrites(t *testing.T) {
 		refused(400, "has 256 characters", method, target, body, idempotencyKey, strings.Repeat("i", 256))
 		refused(400, "printable ASCII", method, target, body, idempotencyKey, "é")
 	}
-	refused(400, "leave w out", "POST", keyX+"?w=1", `{"add":1}`, idempotencyKey, "1")
-	refused(400, "leave w out", "PUT", keyX, `{"value":1,"w":1}`, idempotencyKey, "1", ifMatch, "*")
-	refused(400, "leave w out", "POST", listingPath+"?w=1", list(one, `{"key":"b","value":1}`), idempotencyKey, "1")
+	refused(400, "so omit w", "POST", keyX+"?w=1", `{"add":1}`, idempotencyKey, "1")
+	refused(400, "so omit w", "PUT", keyX, `{"value":1,"w":1}`, idempotencyKey, "1", ifMatch, "*")
+	refused(400, "so omit w", "POST", listingPath+"?w=1", list(one, `{"key":"b","value":1}`), idempotencyKey, "1")
 
 	for _, method := range []string{"GET", "PUT", "DELETE", "POST"} {
 		refused(400, reservedKey, method, keyPrefix+hidden, `{"value":1}`)
@@ -206,8 +206,8 @@ func TestBadWrites(t *testing.T) {
 	refused(400, reservedKey, "GET", listingPath+"?key=a&key="+hidden, ``)
 }
 
-// TestPostOfOtherSites checks that cross-site POSTs that need no preflight are rejected.
-func TestPostOfOtherSites(t *testing.T) {
+// TestCrossSitePost checks that cross-site POSTs that need no preflight are rejected.
+func TestCrossSitePost(t *testing.T) {
 	n := realNode(t, Config{})
 	for _, test := range []struct {
 		header  []string

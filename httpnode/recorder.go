@@ -59,12 +59,12 @@ func (n *Node) startRecording(records []core.Record, position core.Position) err
 	file, err := recording.Create(r.Dir, r.MaxBytes, header, records)
 	if err != nil {
 		if r.Again {
-			n.logger.Error("nothing is recorded", "error", err)
+			n.logger.Error("cannot start recording", "error", err)
 			return nil
 		}
 		return err
 	}
-	n.logger.Info("everything that happens to the node is recorded", "file", file.Path())
+	n.logger.Info("recording the node's inputs", "file", file.Path())
 	n.engine.mu.Lock() // handlers are already running, and read the field
 	defer n.engine.mu.Unlock()
 	n.engine.recording = file
@@ -82,11 +82,11 @@ func (e *engine) recordOutput() {
 			close(e.recordingEnded)
 		case !errors.Is(err, recording.ErrFull):
 		case soon:
-			err = fmt.Errorf("%w, and was so at once: it needs more room", err)
+			err = fmt.Errorf("%w right after it began; raise the size limit", err)
 		default:
 			close(e.recordingEnded)
 		}
-		e.logger.Warn("the recording has ended; a start of the node begins a new one", "file", file.Path(), "error", err)
+		e.logger.Warn("the recording has ended; restart the node to begin a new one", "file", file.Path(), "error", err)
 		go func() { _ = file.Close() }() // Close waits for the disk
 	}
 }

@@ -78,7 +78,7 @@ func finder(wanted string, found *span) func(name []byte, value span) {
 // some members have been visited.
 func scanObject(text []byte, visit func(name []byte, value span)) error {
 	if isUTF16(text) {
-		return errors.New("it is in UTF-16; send UTF-8")
+		return errors.New("it is encoded as UTF-16; send UTF-8")
 	}
 	s := scannerPool.Get().(*scanner)
 	defer s.release()

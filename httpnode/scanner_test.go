@@ -75,10 +75,10 @@ func TestScanMembers(t *testing.T) {
 		{"byte order mark", "\ufeff {\"value\":1}", `1`, ""},
 		{"byte order mark inside", "{\ufeff}", "", "unexpected character at byte 1"},
 		{"two byte order marks", "\ufeff\ufeff{}", "", "unexpected character at byte 3"},
-		{"UTF-16", "\xff\xfe{\x00}\x00", "", "it is in UTF-16; send UTF-8"},
-		{"UTF-16, the other order", "\xfe\xff\x00{\x00}", "", "it is in UTF-16; send UTF-8"},
-		{"UTF-16 without a mark", "{\x00}\x00", "", "it is in UTF-16; send UTF-8"},
-		{"UTF-16 without a mark, the other order", "\x00{\x00}", "", "it is in UTF-16; send UTF-8"},
+		{"UTF-16", "\xff\xfe{\x00}\x00", "", "it is encoded as UTF-16; send UTF-8"},
+		{"UTF-16, the other order", "\xfe\xff\x00{\x00}", "", "it is encoded as UTF-16; send UTF-8"},
+		{"UTF-16 without a mark", "{\x00}\x00", "", "it is encoded as UTF-16; send UTF-8"},
+		{"UTF-16 without a mark, the other order", "\x00{\x00}", "", "it is encoded as UTF-16; send UTF-8"},
 		{"not JSON", `value=1`, "", "unexpected character at byte 0"},
 	}
 	for _, test := range tests {

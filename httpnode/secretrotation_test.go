@@ -39,14 +39,16 @@ func TestRollingSecretRotation(t *testing.T) {
 	for turn, words := range []string{"open " + first, first, first + " " + second, second} {
 		for i := range nodes {
 			writeTestFile(t, dir, file(i), []byte(words))
-			waitFor(t, "the file to be read", func() bool { return strings.Count(logged.String(), "was read again") == turn*len(nodes)+i+1 })
+			waitFor(t, "the file to be read", func() bool {
+				return strings.Count(logged.String(), "security configuration reloaded") == turn*len(nodes)+i+1
+			})
 			load.waitForMore(t)
 		}
 	}
 	time.Sleep(auth.ConnLifetime + time.Second) // every connection is re-established
 	load.waitForMore(t)
 	load.stop()
-	if text := logged.String(); strings.Contains(text, "refuses") || strings.Contains(text, "do not accept") || strings.Contains(text, "is down") {
+	if text := logged.String(); strings.Contains(text, "rejects") || strings.Contains(text, "peer authentication failed") || strings.Contains(text, "is down") {
 		t.Errorf("the log says\n%s", text)
 	}
 }

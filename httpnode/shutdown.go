@@ -43,12 +43,12 @@ func (n *Node) stopGracefully() {
 			alone = m.UnreplicatedWarning()
 		}
 		if alone != "" && n.config.Machine.Volatile {
-			n.logger.Error("the node keeps nothing on disk, so that some of its keys are lost", "reason", alone)
+			n.logger.Error("stopping an in-memory node with unreplicated data, which is lost", "reason", alone)
 		} else if alone != "" {
-			n.logger.Warn("some of what the node has is on its disk alone", "reason", alone)
+			n.logger.Warn("stopping with unreplicated data, which exists only on this node's disk", "reason", alone)
 		}
 		if needed := m.RejoinWarning(); needed != "" {
-			n.logger.Warn("the store cannot take this node back without its disk", "reason", needed)
+			n.logger.Warn("this node cannot rejoin the cluster without its disk", "reason", needed)
 		}
 	})
 }

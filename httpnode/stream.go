@@ -70,7 +70,7 @@ func parseStreamQuery(r *http.Request) (q streamQuery, problem string) {
 				return q, fmt.Sprintf("pulse is %.100q; a whole number of seconds from 1 to %d is expected", text, watchHeartbeat/time.Second)
 			}
 		default:
-			return q, fmt.Sprintf("%.100q is no parameter of a stream of changes: there are prefix, values, pulse, causal-metadata and last-event-id", name)
+			return q, fmt.Sprintf("%.100q is not a parameter of a watch stream; the parameters are prefix, values, pulse, causal-metadata and last-event-id", name)
 		}
 	}
 	q.lastEventID = cmp.Or(r.Header.Get("Last-Event-ID"), q.lastEventID) // a reconnecting browser reuses its URL, so the header wins

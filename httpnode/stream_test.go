@@ -83,7 +83,7 @@ func TestStreamAtStop(t *testing.T) {
 	readUntil(t, r, "late")
 	n.startDraining()
 	readUntil(t, r, "")
-	wantRefusal(t, "http://"+address+listingPath, "stops")
+	wantRefusal(t, "http://"+address+listingPath, "is shutting down; watch")
 }
 
 func TestStreamBegins(t *testing.T) {

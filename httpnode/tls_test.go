@@ -102,7 +102,7 @@ func TestCertificateReloads(t *testing.T) {
 	waitFor(t, "the first certificate", func() bool { return reached(old) && served.Load() > 100 })
 
 	writeTestFile(t, dir, "cert", []byte("-----BEGIN CERTIFICATE-----\nbroken"))
-	waitFor(t, "a complaint", func() bool { return strings.Contains(logged.String(), "what was read before stays in force") })
+	waitFor(t, "a complaint", func() bool { return strings.Contains(logged.String(), "keeping the previous one") })
 	if !reached(old) {
 		t.Error("an invalid file made the node reject clients")
 	}

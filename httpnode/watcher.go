@@ -75,14 +75,14 @@ func (p *listHandler) watch(w http.ResponseWriter, r *http.Request) {
 	case obstacle != "":
 		t.reject(r, obstacle)
 	case !ok:
-		t.reject(r, "Too many clients watch at this node; try again later")
+		t.reject(r, "Too many watch streams are open on this node; try again later")
 	case r.Method == http.MethodHead:
 		t.begin()
 	default:
 		t.resume(tokens)
 		for t.catchUp(ctx) && t.live(ctx) {
 		}
-		reason := "The shards cannot tell all of their keys now; try again later"
+		reason := "Not all shards can list their keys at the moment; try again later"
 		if t.lacking > 0 {
 			reason = clientMessage(errBodyBusy)
 		}
@@ -93,7 +93,7 @@ func (p *listHandler) watch(w http.ResponseWriter, r *http.Request) {
 // notServingReason returns the reason why the node cannot serve watches, or "" if it can.
 func (p *listHandler) notServingReason() string {
 	if p.hub.open.Err() != nil {
-		return "This node stops; watch at another one"
+		return "This node is shutting down; watch at another node"
 	}
 	return p.engine.notServingReason()
 }

@@ -50,7 +50,7 @@ func TestKill(t *testing.T) {
 	has(ctx, t, store.Nodes[2], true)
 }
 
-func TestCut(t *testing.T) {
+func TestPartition(t *testing.T) {
 	t.Parallel()
 	store, ctx := storetest.New(t), client.WithSession(t.Context())
 	store.Partition(store.Nodes[0])

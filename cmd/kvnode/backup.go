@@ -95,8 +95,8 @@ func (r *fileReport) summaryLine() string {
 	if r.Cluster != "" {
 		origin += " of cluster " + r.Cluster
 	}
-	return fmt.Sprintf("%s: %s keys and %s deletions of %s at %s, %.1f MiB",
-		r.File, words.Grouped(r.Keys), words.Grouped(r.Deletions), origin, r.Time.Format(time.RFC3339), float64(r.Bytes)/(1<<20))
+	return fmt.Sprintf("%s: %s and %s of %s at %s, %.1f MiB",
+		r.File, words.Counted(r.Keys, "key"), words.Counted(r.Deletions, "deletion"), origin, r.Time.Format(time.RFC3339), float64(r.Bytes)/(1<<20))
 }
 
 // reserve locks path against other backups until release is called.

@@ -37,7 +37,7 @@ func fakeBackupServer(t *testing.T, begin func()) (address string) {
 // testCheckedBackup checks that restore --check validates a backup and creates no data directory.
 func testCheckedBackup(t *testing.T, path string) {
 	t.Chdir(t.TempDir())
-	if out, _ := command(t, exitOK, "restore", path, "--check"); !strings.HasPrefix(out, path+": 1 keys and 0 deletions of a:1 at 1970-01-01T00:00:00Z, 0.0 MiB\n") ||
+	if out, _ := command(t, exitOK, "restore", path, "--check"); !strings.HasPrefix(out, path+": 1 key and 0 deletions of a:1 at 1970-01-01T00:00:00Z, 0.0 MiB\n") ||
 		!strings.HasSuffix(out, "; nothing was written\n") {
 		t.Error(out)
 	}
@@ -49,7 +49,7 @@ func testCheckedBackup(t *testing.T, path string) {
 	if err := os.WriteFile(path+partSuffix, text, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if out, say := command(t, exitFailed, "restore", path, path+partSuffix, "--check"); !strings.Contains(say, path+partSuffix+": damaged") || out != "" {
+	if out, say := command(t, exitFailed, "restore", path, path+partSuffix, "--check"); !strings.Contains(say, path+partSuffix+": corrupt or truncated") || out != "" {
 		t.Error(out, say)
 	}
 	if err := os.Remove(path + partSuffix); err != nil {
@@ -84,7 +84,7 @@ func TestBackupsOverlap(t *testing.T) {
 		}
 		command(t, exitOK, "backup", second, path+"-of-another-shard")
 	})
-	if out, _ := command(t, exitOK, "backup", first, path, "--overwrite"); !strings.HasPrefix(out, path+": 1 keys") {
+	if out, _ := command(t, exitOK, "backup", first, path, "--overwrite"); !strings.HasPrefix(out, path+": 1 key and") {
 		t.Error(out)
 	}
 	command(t, exitOK, "backup", second, path, "--overwrite")

@@ -220,7 +220,7 @@ func testBadBackups(t *testing.T, c *cluster, good string) {
 		}
 	}
 	command(t, exitFailed, "restore", "--data-dir", target, filepath.Join(dir, "missing"))
-	if _, say := command(t, exitUsage, "restore", "--data-dir", dir, good); !strings.Contains(say, "is not empty") {
+	if _, say := command(t, exitUsage, "restore", "--data-dir", dir, good); !strings.Contains(say, "directory not empty") {
 		t.Error(say)
 	}
 	command(t, exitUsage, "restore", "--data-dir", target)
@@ -260,7 +260,7 @@ func testBadBackups(t *testing.T, c *cluster, good string) {
 	alone := loopbackAddresses(t, 1)[0]
 	start(t, alone, "SOCKET_ADDRESS="+alone)
 	c.client.Until(t, 20*time.Second, "http://"+alone, "/readyz", func(a api.Answer) bool { return a.Status == 200 })
-	if _, say := command(t, exitFailed, "backup", alone, filepath.Join(dir, "new")); !strings.Contains(say, "This node keeps nothing on disk") {
+	if _, say := command(t, exitFailed, "backup", alone, filepath.Join(dir, "new")); !strings.Contains(say, "This node runs in memory") {
 		t.Error(say)
 	}
 	if _, err := os.Stat(filepath.Join(dir, "new"+partSuffix)); !errors.Is(err, os.ErrNotExist) {
@@ -279,13 +279,13 @@ func testHalfRestore(t *testing.T, good string) {
 		t.Fatal(err)
 	}
 	for _, args := range [][]string{{"--data-dir", dir}, {"--data-dir", dir, "--replace-corrupt"}} {
-		if _, say := command(t, exitUsage, args...); !strings.HasPrefix(say, "kvnode: half a restore: ") || !strings.Contains(say, dir) ||
+		if _, say := command(t, exitUsage, args...); !strings.HasPrefix(say, "kvnode: incomplete restore: ") || !strings.Contains(say, dir) ||
 			!strings.Contains(say, "run kvnode restore again") {
 			t.Errorf("%v: %s", args, say)
 		}
 	}
 	command(t, exitOK, "restore", "--data-dir", dir, good)
-	if _, say := command(t, exitUsage, "restore", "--data-dir", dir, good); !strings.Contains(say, "is not empty") {
+	if _, say := command(t, exitUsage, "restore", "--data-dir", dir, good); !strings.Contains(say, "directory not empty") {
 		t.Error(say)
 	}
 	log, err := disk.Open(dir, disk.Options{})

@@ -17,7 +17,7 @@ import (
 // security directory reach it at once. Other clients reach it after a renewal, with their existing CA certificate.
 func TestCertificateOfOtherName(t *testing.T) {
 	t.Parallel()
-	dir, other, address := filepath.Join(t.TempDir(), "doors"), filepath.Join(t.TempDir(), "doors"), loopbackAddresses(t, 1)[0]
+	dir, other, address := filepath.Join(t.TempDir(), "certs"), filepath.Join(t.TempDir(), "certs"), loopbackAddresses(t, 1)[0]
 	host, _, _ := strings.Cut(address, ":")
 	want := func(code int, text string, args ...string) {
 		t.Helper()
@@ -26,25 +26,25 @@ func TestCertificateOfOtherName(t *testing.T) {
 			t.Fatalf("%q: exit code %d, want %d and %q\n%s%s", args, got, code, text, out, said)
 		}
 	}
-	want(exitOK, "two labels", "doors", dir, "*.nodes")
-	want(exitUsage, "not a host name", "doors", "--renew", dir, "a b")
-	want(exitOK, "ca.key", "doors", other, host)
-	start(t, address, "SOCKET_ADDRESS="+address, "DOORS="+dir)
+	want(exitOK, "two labels", "certs", dir, "*.nodes")
+	want(exitUsage, "not a host name", "certs", "--renew", dir, "a b")
+	want(exitOK, "ca.key", "certs", other, host)
+	start(t, address, "SOCKET_ADDRESS="+address, "CERTS_DIR="+dir)
 	ready := func(a api.Answer) bool { return a.Status == 200 }
 	newClient(t).Until(t, 20*time.Second, "http://"+address, "/readyz", ready)
-	want(exitOK, "", "healthcheck", "--doors", dir)
-	want(exitOK, "certificate-end", "status", "--json", "--doors", dir)
+	want(exitOK, "", "healthcheck", "--certs-dir", dir)
+	want(exitOK, "certificate-end", "status", "--json", "--certs-dir", dir)
 	want(exitFailed, "certificate", "healthcheck", "--tls-ca", filepath.Join(dir, caName))
 
 	client, _ := operatorTLSClient(t, dir)
-	want(exitOK, "*.nodes "+host, "doors", "--renew", dir, host)
+	want(exitOK, "*.nodes "+host, "certs", "--renew", dir, host)
 	client.Until(t, 20*time.Second, "https://"+address, "/readyz", ready)
-	want(exitFailed, "unknown CA", "healthcheck", "--doors", other)
+	want(exitFailed, "unknown CA", "healthcheck", "--certs-dir", other)
 	if err := os.Rename(filepath.Join(other, caKeyName), filepath.Join(dir, caKeyName)); err != nil {
 		t.Fatal(err)
 	}
-	want(exitUsage, "not a CA certificate and its key", "doors", "--renew", dir)
-	want(exitUsage, "no such file", "doors", "--renew", other)
+	want(exitUsage, "not a CA certificate and its key", "certs", "--renew", dir)
+	want(exitUsage, "no such file", "certs", "--renew", other)
 }
 
 // TestRefusedIsNotReady starts one of two nodes with a wrong secret. The other one stays ready.
@@ -58,7 +58,7 @@ func TestRefusedIsNotReady(t *testing.T) {
 	c.untilView(t, 1, c.viewWithout(0))
 	c.untilView(t, 0, c.viewWithout(1))
 	for _, path := range []string{"/readyz", "/startupz"} {
-		if a := c.request(t, 1, "GET", path, ""); a.Status != 503 || !strings.Contains(a.Text, "refused by "+c.addresses[0]) {
+		if a := c.request(t, 1, "GET", path, ""); a.Status != 503 || !strings.Contains(a.Text, "rejected by "+c.addresses[0]) {
 			t.Errorf("%s: %v", path, a)
 		}
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 	"os"
@@ -12,19 +13,20 @@ import (
 )
 
 func newClientCommand(env environment) *cobra.Command {
-	var may, under []string
+	var permissions, prefixes []string
+	var may, under []string // from the older names of the flags
 	var file string
 	command := &cobra.Command{
-		Use:   "client NAME --may read,write",
+		Use:   "client NAME --permissions read,write",
 		Short: "Generate a client secret and its line for the clients file",
 		Long: `client generates a random secret, and prints a line for the clients file (--clients). The line contains only a hash of
 the secret, so keep the secret itself. Nodes reload the file when it changes:
 
-  kvnode client board --may read,write --under board/ --secret-file board.secret >> clients
+  kvnode client board --permissions read,write --prefix board/ --secret-file board.secret >> clients
 
 The client sends "Authorization: Bearer SECRET" with each request. The permissions are:
 
-  read        read and list keys; without --under, also take backups
+  read        read and list keys; without --prefix, also take backups
   write       write and delete keys; conditions, counters, sets and leases also need read
   administer  add and remove members, and change the shards
   observe     read the status, metrics, members and shards`,
@@ -34,9 +36,12 @@ The client sends "Authorization: Bearer SECRET" with each request. The permissio
 			}
 			return nil
 		},
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := cmp.Or(applyAlias(cmd, "permissions", "may", &permissions, may), applyAlias(cmd, "prefix", "under", &prefixes, under)); err != nil {
+				return err
+			}
 			secret := auth.NewSecret()
-			line := clientLine(args[0], secret, may, under)
+			line := clientLine(args[0], secret, permissions, prefixes)
 			if _, err := auth.ReadClients([]byte(line)); err != nil {
 				return usageError{err}
 			}
@@ -49,16 +54,20 @@ The client sends "Authorization: Bearer SECRET" with each request. The permissio
 			return err
 		},
 	}
-	command.Flags().StringSliceVar(&may, "may", []string{"read"}, "permissions of the client: read, write, administer, observe")
-	command.Flags().StringArrayVar(&under, "under", nil, "restrict the client to keys that begin with `PREFIX`; may be repeated")
+	command.Flags().StringSliceVar(&permissions, "permissions", []string{"read"}, "comma-separated `LIST` of the client's permissions: read, write, administer, observe")
+	command.Flags().StringArrayVar(&prefixes, "prefix", nil, "restrict the client to keys that begin with `PREFIX`; may be repeated")
 	command.Flags().StringVar(&file, "secret-file", "", "write the secret to a new `FILE` instead of standard error")
+	command.Flags().StringSliceVar(&may, "may", nil, "")
+	command.Flags().StringArrayVar(&under, "under", nil, "")
+	command.Flags().Lookup("may").Hidden = true
+	command.Flags().Lookup("under").Hidden = true
 	return command
 }
 
 // clientLine formats one line of the clients file.
-func clientLine(name, secret string, may, under []string) string {
-	line := name + " " + auth.Hash(secret) + " " + strings.Join(may, ",")
-	for _, prefix := range under {
+func clientLine(name, secret string, permissions, prefixes []string) string {
+	line := name + " " + auth.Hash(secret) + " " + strings.Join(permissions, ",")
+	for _, prefix := range prefixes {
 		line += " " + strings.ReplaceAll(url.PathEscape(prefix), "%2F", "/")
 	}
 	return line + "\n"

@@ -5,12 +5,13 @@
 //	main.go, root.go          exit codes; the root command; help.go groups its flags; version.go is kvnode version
 //	settings.go               every flag and variable of a node, one row each
 //	settings_parse.go         looking up and parsing flags and variables; size.go parses units such as MiB
+//	aliases.go                the older names of flags, variables and commands, which still work
 //	node.go                   running a single node until SIGTERM or SIGINT
 //	storage.go, memory.go     the data directory; the memory limits of the container (cgroup) and the garbage collector
 //	logging.go, debug.go      --log-format and --log-level, ignoring SIGHUP and SIGPIPE; pprof at --debug-address
-//	security.go               TLS and authentication settings, and the files in the security directory (--doors)
-//	security_generate.go      kvnode doors, which generates certificates and secrets; client_secret.go is kvnode client
-//	local.go                  --local: a cluster in one process; security_local.go handles --local with --doors
+//	security.go               TLS and authentication settings, and the files in the security directory (--certs-dir)
+//	security_generate.go      kvnode certs, which generates certificates and secrets; client_secret.go is kvnode client
+//	local.go                  --local: a cluster in one process; security_local.go handles --local with --certs-dir
 //	local_processes.go        --local with --data-dir: one process per node (resume_unix.go, resume_other.go)
 //	demo.go                   kvnode demo; demo_steps.go has its steps, and demo_client.go sends and prints requests
 //	node_client.go            how the commands below connect to a node: TLS, the secret, hints after a denial

@@ -150,7 +150,7 @@ func TestBadDirectories(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	c.wantStartFailure(t, victim, exitFailed, "start with --replace-corrupt to set it aside and return without memory")
+	c.wantStartFailure(t, victim, exitFailed, "start with --replace-corrupt to move its data aside, rejoin as an empty node")
 	for _, i := range []int{0, 1} {
 		c.wantKeys(t, i, token)
 	}
@@ -197,7 +197,7 @@ func TestWrongRecords(t *testing.T) {
 
 	c.append(t, victim, core.Record{Key: []byte("vkey"), Value: []byte("no version")})
 	c.wantStartFailure(t, victim, exitFailed, "malformed record of kind 'v'")
-	c.wantStartFailure(t, victim, exitFailed, "start with --replace-corrupt to set it aside and return without memory")
+	c.wantStartFailure(t, victim, exitFailed, "start with --replace-corrupt to move its data aside, rejoin as an empty node")
 	c.start(t, victim, "REPLACE_CORRUPT=true")
 	c.waitServing(t)
 	c.wantKeys(t, victim, token)

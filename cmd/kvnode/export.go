@@ -68,7 +68,7 @@ func exportTo(ctx context.Context, env environment, store *endpoint, w io.Writer
 			if ctx.Err() != nil {
 				err = errors.New("interrupted")
 			}
-			return fmt.Errorf("the export is incomplete after %s keys: %w", words.Grouped(keys), err)
+			return fmt.Errorf("the export is incomplete after %s: %w", words.Counted(keys, "key"), err)
 		}
 		var entries [][]byte
 		if entries, next, err = splitPage(text); err != nil {
@@ -80,7 +80,7 @@ func exportTo(ctx context.Context, env environment, store *endpoint, w io.Writer
 		}
 		keys += uint64(len(entries))
 	}
-	_, err := fmt.Fprintf(env.stderr, "%s keys exported\n", words.Grouped(keys))
+	_, err := fmt.Fprintf(env.stderr, "%s exported\n", words.Counted(keys, "key"))
 	return err
 }
 

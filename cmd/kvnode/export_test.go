@@ -211,10 +211,10 @@ func testBadLines(t *testing.T, c *cluster) {
 		{"too late", good + `{"key":"k","value":1,"expires":"2999-01-01T00:00:00Z"}`, "line 2: the key expires more than 136 years from now\nkvnode: skipped 1 line of FILE; see above\n"},
 		{"an array of others", `["good", 1]`, "line 1: an object is expected\nkvnode: no line of FILE could be imported; " + inputFormatHint + "\n"},
 		{"half an array", "[" + good, "line 1: the file ends inside an array; it may be truncated\nkvnode: skipped 1 line of FILE; see above\n"},
-		{"no end that is known", good + `{"key":"k","value":1,"ttl":0}`, `line 2: its ttl is 0; "ttl":60 says in how many seconds the key ends, and ` +
-			`"expires":"2026-01-31T12:00:00Z" when` + "\nkvnode: skipped 1 line of FILE; see above\n"},
-		{"packed", "\x1f\x8b\x08" + good, "kvnode: FILE cannot be imported: it is packed by gzip; unpack it\n"},
-		{"UTF-32", "\xff\xfe\x00\x00{\x00\x00\x00", "kvnode: FILE cannot be imported: it is in UTF-32; save it as UTF-8\n"},
+		{"no end that is known", good + `{"key":"k","value":1,"ttl":0}`, `line 2: invalid ttl 0; use "ttl":60 for a time to live in seconds, or ` +
+			`"expires":"2026-01-31T12:00:00Z" for an expiry time` + "\nkvnode: skipped 1 line of FILE; see above\n"},
+		{"packed", "\x1f\x8b\x08" + good, "kvnode: FILE cannot be imported: it is compressed with gzip; decompress it first\n"},
+		{"UTF-32", "\xff\xfe\x00\x00{\x00\x00\x00", "kvnode: FILE cannot be imported: it is encoded as UTF-32; convert it to UTF-8\n"},
 	} {
 		path := file(t, "lines", test.text)
 		code, _, stderr := execute(context.Background(), nil, "import", c.url(0), path)

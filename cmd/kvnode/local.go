@@ -31,8 +31,8 @@ func runLocal(cmd *cobra.Command, env environment, local localOptions) error {
 			return usagef("--%s cannot be used with --local, which derives addresses from --port", flag)
 		}
 	}
-	if cmd.Flags().Changed(recordAgain) {
-		return usagef("--record-again cannot be used with --local, whose nodes do not restart themselves")
+	if givenFlag(cmd, recordRotate) != "" {
+		return usagef("--record-rotate cannot be used with --local, whose nodes do not restart themselves")
 	}
 	if local.nodes < 1 || local.nodes > maxLocal {
 		return usagef("--local must be between 1 and %d, got %d", maxLocal, local.nodes)

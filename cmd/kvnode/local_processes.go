@@ -93,7 +93,7 @@ func runProcesses(ctx context.Context, settings settingSource, env environment, 
 func (s settingSource) childArgs(root storage, addresses []string, i int) (args []string) {
 	own := map[string]string{
 		socketAddress: addresses[i], listenAddress: addresses[i], viewFlag: strings.Join(addresses, ","),
-		dataDir: root.forNode(addresses[i]).dir, recordAgain: "",
+		dataDir: root.forNode(addresses[i]).dir, recordRotate: "",
 	}
 	if i > 0 {
 		own[debugAddress] = ""
@@ -106,7 +106,7 @@ func (s settingSource) childArgs(root storage, addresses []string, i int) (args 
 		if !ok {
 			text, _ = s.text(one.flag)
 		}
-		if text != "" || s.getenv(variableOf(one.flag)) != "" { // an empty flag overrides the variable
+		if inherited, _ := s.variable(one.flag); text != "" || inherited != "" { // an empty flag overrides the variable
 			args = append(args, "--"+one.flag+"="+text)
 		}
 	}

@@ -28,7 +28,7 @@ func runNode(cmd *cobra.Command, env environment) error {
 		return err
 	}
 	if o.Recording.Again && o.storage.dir == "" {
-		return usagef("--record-again cannot be used with --in-memory: the node would lose its data at each restart")
+		return usagef("--record-rotate cannot be used with --in-memory: the node would lose its data at each restart")
 	}
 	if o.Logger, err = settings.newLogger(o, env.stderr, slog.LevelInfo); err != nil {
 		return err

@@ -99,7 +99,7 @@ func replayFile(path string) (requests int, digests uint64, err error) {
 func TestRecord(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	c := newClusterIn(t, t.TempDir(), 4, "SHARD_COUNT=2", "RECORD="+dir, "RECORD_HIDDEN=true")
+	c := newClusterIn(t, t.TempDir(), 4, "SHARD_COUNT=2", "RECORD="+dir, "RECORD_REDACT=true")
 	write := func(round int) {
 		for i := range 40 {
 			path := fmt.Sprintf("%s%d", keysPath, i)
@@ -137,13 +137,13 @@ func random() string {
 	return string(text)
 }
 
-// TestRecordAgain runs two nodes with a small --record-size. Each must restart for a new recording while the other is
+// TestRecordRotate runs two nodes with a small --record-size. Each must restart for a new recording while the other is
 // up.
-func TestRecordAgain(t *testing.T) {
+func TestRecordRotate(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
 	dir := t.TempDir()
-	c := newClusterIn(t, t.TempDir(), 2, "RECORD="+dir, "RECORD_SIZE=1000000", "RECORD_AGAIN=true")
+	c := newClusterIn(t, t.TempDir(), 2, "RECORD="+dir, "RECORD_SIZE=1000000", "RECORD_ROTATE=true")
 	first := c.recordings(t, dir)
 	defer func() {
 		for _, path := range first {
@@ -190,7 +190,7 @@ func TestRecordingWithoutRoom(t *testing.T) {
 		c.request(t, 0, "PUT", fmt.Sprint(keysPath, i), fmt.Sprintf(`{"value":%q}`, random()))
 	}
 	c.processes[0].terminate(t)
-	c.start(t, 0, "RECORD="+t.TempDir(), "RECORD_SIZE=100000", "RECORD_AGAIN=true")
+	c.start(t, 0, "RECORD="+t.TempDir(), "RECORD_SIZE=100000", "RECORD_ROTATE=true")
 	c.waitServing(t)
 	for deadline := time.Now().Add(10 * time.Second); c.metrics(t, 0)["sequitur_recording"] != 0; time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(deadline) {
@@ -201,7 +201,7 @@ func TestRecordingWithoutRoom(t *testing.T) {
 		t.Errorf("the node does not go on: %v", got)
 	}
 	c.processes[0].terminate(t)
-	if log := c.processes[0].stderr.String(); !strings.Contains(log, "it needs more room") {
+	if log := c.processes[0].stderr.String(); !strings.Contains(log, "raise the size limit") {
 		t.Errorf("nothing says that the recording is too small:\n%s", log)
 	}
 }

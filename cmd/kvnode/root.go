@@ -26,6 +26,9 @@ separate process with its own data directory, which you can kill and restart.`,
 		Args:          noArguments,
 		SilenceUsage:  true,
 		SilenceErrors: true,
+		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
+			return settingSource{cmd, env.getenv}.checkAliases()
+		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if version { // cobra's own version flag links its templates, which add 4 MB
 				_, err := io.WriteString(env.stdout, versionText())
@@ -47,7 +50,7 @@ separate process with its own data directory, which you can kill and restart.`,
 	flags.IntVar(&local.nodes, "local", 0, "run a cluster of `N` nodes on 127.0.0.1: in this process, or one process each with --data-dir")
 	flags.IntVar(&local.port, "port", 8081, "`PORT` of the first node; the others use the following ports")
 	root.AddCommand(newVersionCommand(env), newHealthcheckCommand(env), newStatusCommand(env), newDemoCommand(env), newBackupCommand(env), newRestoreCommand(env),
-		newExportCommand(env), newImportCommand(env), newClientCommand(env), newDoorsCommand(env))
+		newExportCommand(env), newImportCommand(env), newClientCommand(env), newCertsCommand(env), hiddenAlias(newCertsCommand(env), "doors"))
 	groupFlagsInHelp(root)
 	return root
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Names of the files in the security directory (--doors).
+// Names of the files in the security directory (--certs-dir).
 const (
 	clusterSecretName = "cluster-secret"
 	certName          = "tls.crt"
@@ -27,7 +27,7 @@ func (s settingSource) securityFile(flag, name string) (string, error) {
 }
 
 func (s settingSource) inSecurityDir(file, name string) (string, error) {
-	dir, _ := s.text(doorsFlag)
+	dir, _ := s.text(certsDir)
 	if file != "" || dir == "" {
 		return file, nil
 	}
@@ -54,8 +54,8 @@ func (s settingSource) completeSecurity(o *options) (err error) {
 			return err
 		}
 	}
-	if _, name := s.text(doorsFlag); o.securityDir != "" && d.IsOpen() {
-		return usagef("%s is %s, which contains no certificates or secrets; generate them with kvnode doors %[2]s HOST...", name, o.securityDir)
+	if _, name := s.text(certsDir); o.securityDir != "" && d.IsOpen() {
+		return usagef("%s is %s, which contains no certificates or secrets; generate them with kvnode certs %[2]s HOST...", name, o.securityDir)
 	}
 	switch o.openPaths {
 	case "":

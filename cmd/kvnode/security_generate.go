@@ -12,14 +12,14 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/auth"
 )
 
-func newDoorsCommand(env environment) *cobra.Command {
+func newCertsCommand(env environment) *cobra.Command {
 	var renew bool
 	command := &cobra.Command{
-		Use:   "doors DIR HOST...",
+		Use:   "certs DIR HOST...",
 		Short: "Generate TLS certificates and secrets for a cluster",
-		Long: `doors generates the files for TLS and authentication in the directory DIR. Each HOST is a name or IP address at which
+		Long: `certs generates the files for TLS and authentication in the directory DIR. Each HOST is a name or IP address at which
 clients and kvnode commands reach a node; wildcards such as *.example.org are allowed. Copy the directory to each node,
-and start the node with --doors DIR.
+and start the node with --certs-dir DIR.
 
   cluster-secret   the secret with which nodes authenticate each other
   tls.crt tls.key  the certificate for all nodes, valid for 824 days, and its key
@@ -27,13 +27,13 @@ and start the node with --doors DIR.
   ca.key           the CA's key; only --renew needs it, so keep it away from nodes and clients
   clients          the clients and their permissions; kvnode client generates more lines
   client-secret    the secret of the client "operator", which has all permissions; kvnode status, backup, export and
-                   import read it with --doors DIR
+                   import read it with --certs-dir DIR
 
-doors --renew DIR [HOST...] replaces tls.crt with a new certificate for its current hosts and any given ones. Nodes
+certs --renew DIR [HOST...] replaces tls.crt with a new certificate for its current hosts and any given ones. Nodes
 load it without a restart, and clients keep their ca.crt.`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 || len(args) == 1 && !renew {
-				return usagef("doors requires a new directory and the host names or IP addresses of the nodes")
+				return usagef("certs requires a new directory and the host names or IP addresses of the nodes")
 			}
 			return nil
 		},
@@ -52,8 +52,8 @@ load it without a restart, and clients keep their ca.crt.`,
 			if err := generateSecurityDir(args[0], args[1:]); err != nil {
 				return err
 			}
-			_, err := fmt.Fprintf(env.stdout, "Wrote certificates and secrets to %s. Start each node with --doors %s or DOORS=%s\n"+
-				"The certificate is valid for 824 days. Keep %s in a safe place for kvnode doors --renew; nodes do not need it\n",
+			_, err := fmt.Fprintf(env.stdout, "Wrote certificates and secrets to %s. Start each node with --certs-dir %s or CERTS_DIR=%s\n"+
+				"The certificate is valid for 824 days. Keep %s in a safe place for kvnode certs --renew; nodes do not need it\n",
 				args[0], args[0], args[0], filepath.Join(args[0], caKeyName))
 			return err
 		},

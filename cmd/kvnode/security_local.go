@@ -9,10 +9,10 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
-// ensureSecurityDir generates the security directory (--doors) for a local cluster if the directory is missing or
+// ensureSecurityDir generates the security directory (--certs-dir) for a local cluster if the directory is missing or
 // empty.
 func (s settingSource) ensureSecurityDir() error {
-	dir, _ := s.text(doorsFlag)
+	dir, _ := s.text(certsDir)
 	if dir == "" {
 		return nil
 	}

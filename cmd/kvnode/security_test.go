@@ -52,12 +52,12 @@ func TestSecureWithRollingRestart(t *testing.T) {
 	t.Parallel()
 	skipIfShort(t)
 	c := newClusterIn(t, t.TempDir(), 6, "SHARD_COUNT=2")
-	dir := filepath.Join(t.TempDir(), "doors")
+	dir := filepath.Join(t.TempDir(), "certs")
 	hosts := []string{}
 	for _, address := range c.addresses {
 		hosts = append(hosts, address[:strings.LastIndex(address, ":")])
 	}
-	if code, _, said := runWithEnv(t, nil, append([]string{"doors", dir}, hosts...)...); code != exitOK {
+	if code, _, said := runWithEnv(t, nil, append([]string{"certs", dir}, hosts...)...); code != exitOK {
 		t.Fatal(said)
 	}
 	secret, err := os.ReadFile(filepath.Join(dir, clusterSecretName))
@@ -103,10 +103,10 @@ func TestSecureWithRollingRestart(t *testing.T) {
 		clients.Wait()
 	}
 	for i := range c.addresses {
-		turn(i, plain, plain, "DOORS="+dir, "TLS_OPTIONAL=true", "CLUSTER_SECRET=open "+string(secret))
+		turn(i, plain, plain, "CERTS_DIR="+dir, "TLS_OPTIONAL=true", "CLUSTER_SECRET=open "+string(secret))
 	}
 	for i := range c.addresses {
-		turn(i, secure, secure, "DOORS="+dir)
+		turn(i, secure, secure, "CERTS_DIR="+dir)
 	}
 	for i := range c.addresses {
 		if a, err := plain(i, "GET", keysPath+"turn-a"); err != nil || a.Status != 400 {
@@ -124,7 +124,7 @@ func testSecuredCommands(t *testing.T, c *cluster, dir string) {
 	if err := os.WriteFile(lines, []byte(`{"key":"imported","value":1}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	environment := map[string]string{"SOCKET_ADDRESS": address, "DOORS": dir}
+	environment := map[string]string{"SOCKET_ADDRESS": address, "CERTS_DIR": dir}
 	for _, args := range [][]string{
 		{"status", address}, {"backup", address, filepath.Join(out, "backup")}, {"import", address, lines}, {"export", address}, {"healthcheck", address},
 	} {
@@ -132,11 +132,11 @@ func testSecuredCommands(t *testing.T, c *cluster, dir string) {
 			if code, _, said := runWithEnv(t, nil, args...); code == exitOK {
 				t.Errorf("%v gets in without anything: %s", args, said)
 			}
-			if code, _, said := runWithEnv(t, map[string]string{"TLS_CA": filepath.Join(dir, caName)}, args...); code == exitOK || !strings.Contains(said, "say who they are") {
+			if code, _, said := runWithEnv(t, map[string]string{"TLS_CA": filepath.Join(dir, caName)}, args...); code == exitOK || !strings.Contains(said, "Authentication required") {
 				t.Errorf("%v without a secret: %d %s", args, code, said)
 			}
 		}
-		if code, _, said := runWithEnv(t, nil, append(args, "--doors", dir)...); code != exitOK {
+		if code, _, said := runWithEnv(t, nil, append(args, "--certs-dir", dir)...); code != exitOK {
 			t.Errorf("%v: %s", args, said)
 		}
 	}
@@ -158,11 +158,11 @@ func TestCommandsWithBadCredentials(t *testing.T) {
 		t.Fatal(err)
 	}
 	address, parent := addresses[0], t.TempDir()
-	dir, keys, secret := filepath.Join(parent, "doors"), filepath.Join(parent, "keys"), filepath.Join(parent, "secret")
-	if code, _, said := runWithEnv(t, nil, "doors", dir, "127.0.0.1"); code != exitOK {
+	dir, keys, secret := filepath.Join(parent, "certs"), filepath.Join(parent, "keys"), filepath.Join(parent, "secret")
+	if code, _, said := runWithEnv(t, nil, "certs", dir, "127.0.0.1"); code != exitOK {
 		t.Fatal(said)
 	}
-	code, line, said := runWithEnv(t, nil, "client", "board", "--may", "write", "--under", "board/", "--secret-file", secret)
+	code, line, said := runWithEnv(t, nil, "client", "board", "--permissions", "write", "--prefix", "board/", "--secret-file", secret)
 	if code != exitOK {
 		t.Fatal(said)
 	}
@@ -180,7 +180,7 @@ func TestCommandsWithBadCredentials(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan int, 1)
 	go func() {
-		ended <- run(ctx, []string{"--socket-address", address, "--in-memory", "--doors", dir}, environment{func(string) string { return "" }, io.Discard, io.Discard})
+		ended <- run(ctx, []string{"--socket-address", address, "--in-memory", "--certs-dir", dir}, environment{func(string) string { return "" }, io.Discard, io.Discard})
 	}()
 	defer func() {
 		stop()
@@ -198,15 +198,15 @@ func TestCommandsWithBadCredentials(t *testing.T) {
 		code int
 		says string
 	}{
-		{[]string{"status", address}, exitFailed, "speaks TLS: specify its CA certificate with --doors"},
-		{[]string{"status", "https://" + address}, exitFailed, "signed by an unknown CA; specify the CA with --doors"},
-		{[]string{"status", address, "--doors", dir + "x"}, exitUsage, "--doors cannot be used"},
-		{[]string{"export", address, "--tls-ca", filepath.Join(dir, caName)}, exitFailed, "with --doors DIR or --client-secret-file"},
-		{[]string{"export", "http://" + address, "--doors", dir}, exitUsage, "use https://" + address},
-		{[]string{"import", address, keys}, exitFailed, "with --doors DIR or --tls-ca FILE; nothing was imported from"},
-		{[]string{"import", address, keys, "--doors", dir, "--client-secret-file", filepath.Join(dir, clusterSecretName)}, exitFailed, "secret of the client is not known here; nothing was imported from"},
-		{[]string{"import", address, keys, "--doors", dir, "--client-secret-file", secret}, exitFailed, "the cluster rejected them"},
-		{[]string{"import", address, keys, "--doors", dir}, exitOK, ""},
+		{[]string{"status", address}, exitFailed, "speaks TLS: specify its CA certificate with --certs-dir"},
+		{[]string{"status", "https://" + address}, exitFailed, "signed by an unknown CA; specify the CA with --certs-dir"},
+		{[]string{"status", address, "--certs-dir", dir + "x"}, exitUsage, "--certs-dir cannot be used"},
+		{[]string{"export", address, "--tls-ca", filepath.Join(dir, caName)}, exitFailed, "with --certs-dir DIR or --client-secret-file"},
+		{[]string{"export", "http://" + address, "--certs-dir", dir}, exitUsage, "use https://" + address},
+		{[]string{"import", address, keys}, exitFailed, "with --certs-dir DIR or --tls-ca FILE; nothing was imported from"},
+		{[]string{"import", address, keys, "--certs-dir", dir, "--client-secret-file", filepath.Join(dir, clusterSecretName)}, exitFailed, "Unknown client secret; nothing was imported from"},
+		{[]string{"import", address, keys, "--certs-dir", dir, "--client-secret-file", secret}, exitFailed, "the cluster rejected them"},
+		{[]string{"import", address, keys, "--certs-dir", dir}, exitOK, ""},
 	} {
 		code, _, said := runWithEnv(t, nil, test.args...)
 		if code != test.code || !strings.Contains(said, test.says) || strings.Contains(said, "expected objects") {
@@ -224,12 +224,12 @@ func TestLocalSecured(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir := filepath.Join(t.TempDir(), "the doors")
+	dir := filepath.Join(t.TempDir(), "the certs")
 	ctx, stop := context.WithCancel(t.Context())
 	out := lineWriter{make(chan string, 100)}
 	ended := make(chan int, 1)
 	go func() {
-		ended <- run(ctx, []string{"--local", "2", "--port", addresses[0][strings.LastIndex(addresses[0], ":")+1:], "--doors", dir},
+		ended <- run(ctx, []string{"--local", "2", "--port", addresses[0][strings.LastIndex(addresses[0], ":")+1:], "--certs-dir", dir},
 			environment{func(string) string { return "" }, out, io.Discard})
 	}()
 	defer func() {
@@ -268,17 +268,17 @@ func TestInvalidSecuritySettings(t *testing.T) {
 		args      []string
 		says      string
 	}{
-		{map[string]string{"DOORS": dir}, nil, "contains no certificates or secrets"},
-		{map[string]string{"CLUSTER_SECRET": "short"}, nil, "at least 24 are needed"},
-		{map[string]string{"CLUSTER_SECRET": "certificates"}, nil, "needs a certificate"},
-		{map[string]string{"TLS_CERT": "x"}, nil, "a certificate and its key are given together"},
+		{map[string]string{"CERTS_DIR": dir}, nil, "contains no certificates or secrets"},
+		{map[string]string{"CLUSTER_SECRET": "short"}, nil, "must have at least 24"},
+		{map[string]string{"CLUSTER_SECRET": "certificates"}, nil, "requires a certificate"},
+		{map[string]string{"TLS_CERT": "x"}, nil, "a TLS certificate and its key must be set together"},
 		{map[string]string{"CLIENTS": filepath.Join(dir, "none")}, nil, "no such file"},
 		{map[string]string{"TLS_OPTIONAL": "yes"}, nil, "true or false is expected"},
-		{map[string]string{"OPEN_PATHS": "/key-value-store-view"}, nil, "cannot be open to clients without a secret"},
+		{map[string]string{"OPEN_PATHS": "/key-value-store-view"}, nil, "cannot be exempt from authentication"},
 		{nil, []string{"client", "a b"}, "one word"},
-		{nil, []string{"client", "a", "--may", "fly"}, "is no permission"},
-		{nil, []string{"client", "a", "--may", "observe", "--under", "x"}, "only read and write"},
-		{nil, []string{"doors", dir}, "names or IP addresses"},
+		{nil, []string{"client", "a", "--permissions", "fly"}, "unknown permission"},
+		{nil, []string{"client", "a", "--permissions", "observe", "--prefix", "x"}, "only read and write"},
+		{nil, []string{"certs", dir}, "names or IP addresses"},
 	} {
 		if test.variables != nil {
 			test.variables["IN_MEMORY"] = "true"

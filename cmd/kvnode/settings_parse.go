@@ -28,6 +28,10 @@ func addFlags(command *cobra.Command, settings []setting) {
 		} else {
 			command.Flags().String(s.flag, "", usage)
 		}
+		if older := olderSettings[s.flag]; older != "" {
+			addFlags(command, []setting{{flag: older, field: s.field}})
+			command.Flags().Lookup(older).Hidden = true
+		}
 	}
 }
 
@@ -58,10 +62,24 @@ type settingSource struct {
 // text returns the value of a setting, or "" if it is not set, and the name of the flag or variable that it came
 // from.
 func (s settingSource) text(flag string) (value, name string) {
-	if f := s.cmd.Flags().Lookup(flag); f != nil && f.Changed {
-		return unquote(f.Value.String()), "--" + flag
+	if given := givenFlag(s.cmd, flag); given != "" {
+		return s.flagText(given), "--" + given
 	}
-	return unquote(s.getenv(variableOf(flag))), variableOf(flag)
+	return s.variable(flag)
+}
+
+func (s settingSource) flagText(flag string) string {
+	return unquote(s.cmd.Flags().Lookup(flag).Value.String())
+}
+
+// variable is like text, but ignores the flag.
+func (s settingSource) variable(flag string) (value, name string) {
+	for _, name := range namesOf(flag) {
+		if value := unquote(s.getenv(variableOf(name))); value != "" {
+			return value, variableOf(name)
+		}
+	}
+	return "", variableOf(flag)
 }
 
 // invalidValue returns the error for an invalid value of flag.

@@ -112,7 +112,7 @@ func fetchClusterStatus(ctx context.Context, v *nodeClient, address string) (*cl
 		Shards: first.Shards, Volatile: first.Volatile, Leader: first.Leader, Voters: first.Voters, Reshard: first.Reshard,
 		Nodes: make([]nodeStatus, len(first.Members)),
 	}
-	var asking sync.WaitGroup
+	var fetching sync.WaitGroup
 	for i, member := range first.Members {
 		node := &report.Nodes[i]
 		*node = nodeStatus{Address: member.Address, Shard: member.Shard, State: member.State, Up: member.Up, Silent: member.Silent, Release: member.Release}
@@ -120,14 +120,14 @@ func fetchClusterStatus(ctx context.Context, v *nodeClient, address string) (*cl
 			node.Status = first
 			continue
 		}
-		asking.Go(func() {
+		fetching.Go(func() {
 			var err error
 			if node.Status, err = fetchNodeStatus(ctx, v, node.Address); err != nil {
 				node.Error = userMessage(err)
 			}
 		})
 	}
-	asking.Wait()
+	fetching.Wait()
 	report.complete()
 	return report, nil
 }
@@ -185,7 +185,7 @@ func networkReason(err error, elapsed time.Duration) string {
 	var unknownCA x509.UnknownAuthorityError
 	switch {
 	case errors.As(err, &unknownCA):
-		return "its certificate is signed by an unknown CA; specify the CA with --doors DIR or --tls-ca FILE"
+		return "its certificate is signed by an unknown CA; specify the CA with --certs-dir DIR or --tls-ca FILE"
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "connection refused; check that the node is running"
 	case errors.Is(err, context.DeadlineExceeded), errors.As(err, &timeout) && timeout.Timeout():

@@ -120,11 +120,11 @@ func (n *nodeStatus) note(leader string) string {
 	}
 	switch {
 	case n.State == "invited":
-		notes = append(notes, "was never seen")
+		notes = append(notes, "never seen")
 	case !n.Up:
 		notes = append(notes, "down "+formatSeconds(n.Silent))
 		if n.Missing > 0 {
-			notes = append(notes, unconfirmedNote(n.Missing))
+			notes = append(notes, "at least "+words.Counted(n.Missing, "write")+" behind")
 		}
 	case n.Status == nil:
 		notes = append(notes, n.Error)
@@ -137,7 +137,7 @@ func (n *nodeStatus) note(leader string) string {
 			notes = append(notes, fmt.Sprintf("restoring, %s of %s keys", words.Grouped(n.Status.Restored), words.Grouped(n.Status.ToRestore)))
 		}
 		if n.Status.Full {
-			notes = append(notes, "disk full: reads only")
+			notes = append(notes, "disk full: read-only")
 		}
 		if n.Status.Short {
 			notes = append(notes, "memory full: no new values")
@@ -146,7 +146,7 @@ func (n *nodeStatus) note(leader string) string {
 			notes = append(notes, "clock "+formatSeconds(lead)+" behind the newest write")
 		}
 		if n.Status.KeptFor != "" {
-			notes = append(notes, "remembers "+words.Counted(n.Status.Tombstones, "deleted key")+": "+n.Status.KeptFor+" "+n.Status.KeptWhy)
+			notes = append(notes, "keeping "+words.Counted(n.Status.Tombstones, "tombstone")+": "+n.Status.KeptFor+" "+n.Status.KeptWhy)
 		}
 		if end := n.Status.CertificateEnd; !end.IsZero() && time.Until(end) < auth.ExpiryWarningPeriod {
 			notes = append(notes, "certificate expiry: "+end.UTC().Format("2006-01-02 15:04 UTC"))
@@ -156,14 +156,6 @@ func (n *nodeStatus) note(leader string) string {
 		}
 	}
 	return strings.Join(notes, "; ")
-}
-
-// unconfirmedNote returns the note for writes that a node has not confirmed.
-func unconfirmedNote(writes uint64) string {
-	if writes == 1 {
-		return "1 write of one sibling waits for it"
-	}
-	return words.Grouped(writes) + " writes of one sibling wait for it"
 }
 
 // formatSeconds formats a duration in seconds, minutes, hours or days.

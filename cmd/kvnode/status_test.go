@@ -124,9 +124,6 @@ func TestNetworkReasons(t *testing.T) {
 			t.Errorf("%v\n is %q\nwant %q", test.err, got, test.want)
 		}
 	}
-	if one, more := unconfirmedNote(1), unconfirmedNote(1204); one != "1 write of one sibling waits for it" || more != "1,204 writes of one sibling wait for it" {
-		t.Errorf("%q, %q", one, more)
-	}
 }
 
 // TestTable prints a constructed status with states that are hard to produce together in a real cluster.
@@ -150,11 +147,11 @@ func TestTable(t *testing.T) {
 	want := `cluster 7f3a000000000000 epoch 4, 6 nodes, 2 shards, leader 10.10.0.2:8085        reshard: copying, 1,204 of 9,000 keys
   shard  node            up   keys     replicas behind  waiting  release  note
   1      10.10.0.2:8085  yes  301,204  1                2        earlier  leader; catching up
-  2      10.10.0.5:8085  no   –        –                –        –        down 2 h; 1,204 writes of one sibling wait for it
+  2      10.10.0.5:8085  no   –        –                –        –        down 2 h; at least 1,204 writes behind
   2      i:1             yes  –        –                –        –        leaving; no answer
   10     k:1             yes  0        1                0        earlier  learning; clock 2 d behind the newest write
-  –      j:1             no   –        –                –        –        was never seen
-  –      h:1             yes  0        0                0        earlier  it lost its memory; remembers 1,500 deleted keys: 10.10.0.5:8085 is down
+  –      j:1             no   –        –                –        –        never seen
+  –      h:1             yes  0        0                0        earlier  it lost its memory; keeping 1,500 tombstones: 10.10.0.5:8085 is down
 `
 	var plain, coloured bytes.Buffer
 	if err := printStatus(&plain, s, false); err != nil || plain.String() != want {

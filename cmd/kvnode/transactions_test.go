@@ -13,7 +13,7 @@ import (
 // lease are restored from a backup.
 func TestChangesAfterRestartAndRestore(t *testing.T) {
 	skipIfShort(t)
-	c := newClusterIn(t, t.TempDir(), 2, "SHARD_COUNT=1", "REPEAT_WINDOW=10m")
+	c := newClusterIn(t, t.TempDir(), 2, "SHARD_COUNT=1", "IDEMPOTENCY_WINDOW=10m")
 	if a := c.request(t, 0, "GET", "/sequitur/nodes", ""); a.Members["repeat-window-seconds"] != 600.0 {
 		t.Errorf("the window is not 10 min: %v", a)
 	}

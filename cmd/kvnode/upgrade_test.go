@@ -64,7 +64,7 @@ func (m *mixedCluster) run(t *testing.T, i int, old bool) {
 func (m *mixedCluster) stop(t *testing.T, i int) {
 	t.Helper()
 	m.processes[i].terminate(t)
-	if log := m.processes[i].stderr.String(); strings.Contains(log, "refuses the messages") {
+	if log := m.processes[i].stderr.String(); strings.Contains(log, "refuses the messages") || strings.Contains(log, "rejects this node's messages") {
 		t.Errorf("node %d:\n%s", i+1, log)
 	}
 }

@@ -162,8 +162,8 @@ func TestPods(t *testing.T) {
 	}
 }
 
-// TestDoors checks that the Kubernetes secret is optional, and secures the cluster if it exists.
-func TestDoors(t *testing.T) {
+// TestSecurity checks that the Kubernetes secret is optional, and secures the cluster if it exists.
+func TestSecurity(t *testing.T) {
 	pod := read(t).set.Spec.Template.Spec
 	container := pod.Containers[0]
 	var name string

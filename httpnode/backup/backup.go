@@ -37,9 +37,9 @@ const (
 
 // Errors returned by a Reader. They are wrapped with details.
 var (
-	ErrForeign = errors.New("backup: not a backup of a node")
+	ErrForeign = errors.New("backup: not a Sequitur backup file")
 	ErrNewer   = errors.New("backup: written by a newer release")
-	ErrDamaged = errors.New("backup: damaged or cut short")
+	ErrDamaged = errors.New("backup: corrupt or truncated")
 )
 
 // Header describes the origin of a backup.

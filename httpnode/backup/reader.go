@@ -52,7 +52,7 @@ func NewReader(from io.Reader) (*Reader, error) {
 	}
 	kind, payload, err := r.next()
 	if err == nil && (kind != headerBlock || json.Unmarshal(payload, &r.Header) != nil) {
-		err = damaged("it has no header")
+		err = damaged("the header is missing")
 	}
 	r.Header.Expiring = format > firstFormat
 	return r, err
@@ -71,12 +71,12 @@ func (r *Reader) Next() (core.Saved, error) {
 		case kind == summaryBlock:
 			return core.Saved{}, r.checkSummary(payload)
 		default:
-			return core.Saved{}, damaged("it has a block of kind %q in its middle", kind)
+			return core.Saved{}, damaged("unexpected block of kind %q", kind)
 		}
 	}
 	s := core.ReadSaved(&r.rest)
 	if r.rest.Err() != nil {
-		return core.Saved{}, damaged("an entry cannot be read")
+		return core.Saved{}, damaged("an entry cannot be decoded")
 	}
 	if s.Deleted {
 		r.Summary.Deletions++
@@ -91,11 +91,11 @@ func (r *Reader) Next() (core.Saved, error) {
 func (r *Reader) checkSummary(payload []byte) error {
 	var want Summary
 	if json.Unmarshal(payload, &want) != nil || want != r.Summary {
-		return damaged("it says that it has %s, and has %+v", payload, r.Summary)
+		return damaged("the summary is %s, but the contents are %+v", payload, r.Summary)
 	}
 	_, err := r.from.ReadByte()
 	if err == nil {
-		return damaged("something follows its end")
+		return damaged("unexpected data after the last block")
 	}
 	return err
 }
@@ -108,7 +108,7 @@ func (r *Reader) next() (kind byte, payload []byte, err error) {
 	}
 	size := binary.BigEndian.Uint32(length[:])
 	if size == 0 || size > maxBlockSize {
-		return 0, nil, damaged("a block has %d bytes", size)
+		return 0, nil, damaged("invalid block size of %d bytes", size)
 	}
 	r.block.Reset()
 	if _, err := io.CopyN(&r.block, r.from, int64(size)+8); err != nil {
@@ -118,7 +118,7 @@ func (r *Reader) next() (kind byte, payload []byte, err error) {
 	_, _ = r.sum.Write(length[:])
 	_, _ = r.sum.Write(text[:size])
 	if r.sum.Sum64() != binary.BigEndian.Uint64(text[size:]) {
-		return 0, nil, damaged("a checksum is wrong")
+		return 0, nil, damaged("checksum mismatch")
 	}
 	_, _ = r.sum.Write(text[size:])
 	return text[0], text[1:size], nil

@@ -62,7 +62,7 @@ func (s *store) onBackgroundError(err error) {
 		return
 	}
 	if c.logLimit.allow() {
-		s.logger.Warn("the data directory cannot be tidied; that is tried again and again", "error", err)
+		s.logger.Warn("background maintenance of the data directory failed; retrying", "error", err)
 	}
 }
 

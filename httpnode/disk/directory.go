@@ -39,15 +39,15 @@ var (
 	ErrForeign  = errors.New("disk: not the data directory of a node")
 	ErrNewer    = errors.New("disk: written by a newer release")
 	ErrInUse    = errors.New("disk: in use by another process")
-	ErrPartial  = errors.New("disk: half a restore")
-	ErrOccupied = errors.New("disk: occupied")
-	ErrCorrupt  = errors.New("disk: damaged")
+	ErrPartial  = errors.New("disk: incomplete restore")
+	ErrOccupied = errors.New("disk: directory not empty")
+	ErrCorrupt  = errors.New("disk: corrupt data")
 )
 
 // claim creates the directory if necessary, locks it, and checks that it is a data directory or empty.
 func (l *Log) claim() (err error) {
 	if err := l.fs.MkdirAll(l.dir, 0o700); err != nil {
-		return l.dirError("cannot be made", err)
+		return l.dirError("cannot be created", err)
 	}
 	names, err := l.fs.List(l.dir)
 	if err != nil {
@@ -60,7 +60,7 @@ func (l *Log) claim() (err error) {
 		}
 	} else if !begun {
 		if other := foreignFile(names); other != "" {
-			return fmt.Errorf("%w: %s holds %s; name a new or empty directory", ErrForeign, l.dir, other)
+			return fmt.Errorf("%w: %s contains %s; specify a new or empty directory", ErrForeign, l.dir, other)
 		}
 	}
 	if l.lock, err = l.fs.Lock(l.path(lockName)); err != nil {
@@ -120,7 +120,7 @@ func (l *Log) path(name string) string { return l.fs.PathJoin(l.dir, name) }
 
 func (l *Log) dirError(what string, err error) error {
 	if errors.Is(err, os.ErrPermission) {
-		return fmt.Errorf("disk: the data directory %s %s by user %d: give it to that user, or name another one (%w)", l.dir, what, os.Getuid(), err)
+		return fmt.Errorf("disk: the data directory %s %s by user %d: change its owner, or specify another directory (%w)", l.dir, what, os.Getuid(), err)
 	}
 	return fmt.Errorf("disk: the data directory %s %s: %w", l.dir, what, err)
 }
@@ -169,13 +169,13 @@ func (l *Log) checkMarker() error {
 		return l.dirError("cannot be read", err)
 	}
 	if string(text) == partialMarker {
-		return fmt.Errorf("%w: that into %s is not done or was interrupted; run kvnode restore again, which begins anew there, or name an empty directory", ErrPartial, l.dir)
+		return fmt.Errorf("%w: the restore into %s is still running or was interrupted; run kvnode restore again to start over, or specify an empty directory", ErrPartial, l.dir)
 	}
 	number, found := bytes.CutPrefix(text, []byte(markerText))
 	version, err := strconv.Atoi(strings.TrimSpace(string(number)))
 	switch {
 	case !found || err != nil || version < 1:
-		return fmt.Errorf("%w: %s says %q where it should name its format; if it is no data directory, name another one", ErrForeign, l.path(markerName), clip(text))
+		return fmt.Errorf("%w: %s contains %q instead of a format marker; if this is not a data directory, specify another one", ErrForeign, l.path(markerName), clip(text))
 	case version > format:
 		return fmt.Errorf("%w: %s has format %d, this release reads format %d; start the newer release again", ErrNewer, l.dir, version, format)
 	}
@@ -197,10 +197,10 @@ func clip(text []byte) []byte { return text[:min(len(text), 64)] }
 func (l *Log) setAside() (path string, err error) {
 	path = l.path(asidePrefix + time.Now().UTC().Format("20060102T150405.000"))
 	if err := l.fs.Rename(l.path(storeName), path); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return "", l.dirError("cannot be tidied", err)
+		return "", l.dirError("cannot be cleaned up", err)
 	}
 	if err := syncDirectory(l.fs, l.dir); err != nil {
-		return "", l.dirError("cannot be tidied", err)
+		return "", l.dirError("cannot be cleaned up", err)
 	}
 	return path, nil
 }

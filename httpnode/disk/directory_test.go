@@ -233,8 +233,8 @@ func TestRefused(t *testing.T) {
 		{"foreign", func(fs vfs.FS) {
 			must(t, errors.Join(fs.RemoveAll(dir), fs.MkdirAll(dir, 0o700)))
 			write(t, fs, dir+"/thesis", nil)
-		}, ErrForeign, `/data holds "thesis"; name a new or empty directory`},
-		{"marker", func(fs vfs.FS) { write(t, fs, dir+"/"+markerName, []byte("hello")) }, ErrForeign, `says "hello"`},
+		}, ErrForeign, `/data contains "thesis"; specify a new or empty directory`},
+		{"marker", func(fs vfs.FS) { write(t, fs, dir+"/"+markerName, []byte("hello")) }, ErrForeign, `contains "hello"`},
 		{"newer", func(fs vfs.FS) { write(t, fs, dir+"/"+markerName, []byte(markerText+"2\n")) }, ErrNewer, "has format 2, this release reads format 1"},
 		{"missing table", func(fs vfs.FS) {
 			for _, name := range files(t, fs, dir+"/"+storeName) {
@@ -246,7 +246,7 @@ func TestRefused(t *testing.T) {
 		{"a file", func(fs vfs.FS) {
 			must(t, fs.RemoveAll(dir))
 			write(t, fs, dir, nil)
-		}, nil, "cannot be made"},
+		}, nil, "cannot be created"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			fs := cloneFS(original)

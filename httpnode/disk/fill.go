@@ -50,7 +50,7 @@ func Vacant(fs vfs.FS, dir string) error {
 		})
 	}
 	if other := foreignFile(names); other != "" {
-		return fmt.Errorf("%w: %s is not empty (it holds %s); restore into a new or empty directory", ErrOccupied, dir, other)
+		return fmt.Errorf("%w: %s contains %s; restore into a new or empty directory", ErrOccupied, dir, other)
 	}
 	return nil
 }

@@ -160,9 +160,9 @@ func TestVacant(t *testing.T) {
 		fs      *vfs.MemFS
 		explain string
 	}{
-		{"foreign", foreign, `/data is not empty (it holds "thesis"); restore into a new or empty directory`},
-		{"used", used, `/data is not empty (it holds "`},
-		{"half and something else", other, `/data is not empty (it holds "thesis")`},
+		{"foreign", foreign, `directory not empty: /data contains "thesis"; restore into a new or empty directory`},
+		{"used", used, `directory not empty: /data contains "`},
+		{"half and something else", other, `directory not empty: /data contains "thesis"`},
 		{"half", half, ""},
 		{"none", vfs.NewMem(), ""},
 	} {

@@ -156,10 +156,10 @@ func (l *Log) read() ([]core.Record, core.Position, error) {
 	case err != nil:
 		return nil, 0, l.explain(err)
 	case !info.IsDir():
-		return nil, 0, l.explain(fmt.Errorf("%s is no directory", l.path(storeName)))
+		return nil, 0, l.explain(fmt.Errorf("%s is not a directory", l.path(storeName)))
 	}
 	if whole, err := l.known.manifestIntact(l.fs, l.path(storeName)); err != nil || !whole {
-		return nil, 0, l.explain(cmp.Or(err, fmt.Errorf("%s is not as it was", l.known.manifest)))
+		return nil, 0, l.explain(cmp.Or(err, fmt.Errorf("the manifest %s does not match its recorded length or checksum", l.known.manifest)))
 	}
 	s, err := l.openStore(forReading)
 	switch {
@@ -170,7 +170,7 @@ func (l *Log) read() ([]core.Record, core.Position, error) {
 	}
 	records, position, err := s.read(l.countRestored)
 	if err == nil && position < l.known.position {
-		err = fmt.Errorf("it ends at position %d, and was durable up to %d", position, l.known.position)
+		err = fmt.Errorf("the data ends at position %d, but was synced up to %d", position, l.known.position)
 	}
 	return records, position, l.explain(errors.Join(err, s.close()))
 }
@@ -191,7 +191,7 @@ func (l *Log) checkUninitialized() error {
 			return l.explain(err)
 		}
 		if info.Size() > 0 { // Pebble creates its first log before the manifest is valid, but writes to it only afterwards
-			return l.explain(fmt.Errorf("it has %s and no manifest", name))
+			return l.explain(fmt.Errorf("the database has the file %s but no manifest", name))
 		}
 	}
 	return nil
@@ -209,7 +209,7 @@ func (l *Log) countRestored() {
 		l.lastProgress = now
 	case now.Sub(l.lastProgress) >= interval:
 		l.lastProgress = now
-		l.logger.Info("reading back what was stored", "records", n)
+		l.logger.Info("loading stored data", "records", n)
 	}
 }
 
@@ -222,7 +222,7 @@ func (l *Log) replace(damage error) error {
 	if err != nil {
 		return errors.Join(damage, err)
 	}
-	l.logger.Warn("damaged data is set aside; the node starts without memory", "directory", aside, "damage", damage)
+	l.logger.Warn("corrupt data moved aside; the node starts empty", "directory", aside, "damage", damage)
 	return l.explain(l.watermark.clear())
 }
 
@@ -263,7 +263,7 @@ func (l *Log) Space() (free, least uint64, err error) {
 		return 0, 0, fmt.Errorf("disk: the file system of %s: %w", l.dir, err)
 	}
 	if usage.TotalBytes == 0 { // for example ramfs and some network file systems
-		return 0, 0, fmt.Errorf("disk: the file system of %s does not tell its size", l.dir)
+		return 0, 0, fmt.Errorf("disk: the file system of %s does not report its size", l.dir)
 	}
 	if free, least = usage.AvailBytes, l.minFree; least == 0 {
 		least = min(DefaultMinFree, usage.TotalBytes/20)

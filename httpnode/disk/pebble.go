@@ -126,7 +126,7 @@ func (s *store) read(found func()) (records []core.Record, position core.Positio
 			case len(key) == 1 && len(value) == 8:
 				position = core.Position(binary.BigEndian.Uint64(value))
 			default:
-				err = fmt.Errorf("no node writes a record with the key %x", key)
+				err = fmt.Errorf("record has the invalid key %x", key)
 			}
 		}
 		return errors.Join(err, iterator.Close())
@@ -219,14 +219,14 @@ func (l *Log) explain(err error) error {
 	case err == nil, errors.Is(err, ErrCorrupt):
 		return err
 	case errors.Is(err, syscall.ENOSPC) && l.filling:
-		return fmt.Errorf("disk: no space left for the data directory %s: make room (%w)", l.dir, err)
+		return fmt.Errorf("disk: no space left for the data directory %s: free some space (%w)", l.dir, err)
 	case errors.Is(err, syscall.ENOSPC):
-		return fmt.Errorf("disk: no space left for the data directory %s: make room and start the node again, nothing that was acknowledged is lost (%w)", l.dir, err)
+		return fmt.Errorf("disk: no space left for the data directory %s: free some space and restart the node; no acknowledged write is lost (%w)", l.dir, err)
 	case errors.Is(err, os.ErrPermission):
 		return l.dirError("cannot be written", err)
 	case l.filling, errors.As(err, new(syscall.Errno)) && !errors.Is(err, syscall.ENOENT):
 		return fmt.Errorf("disk: the data directory %s: %w", l.dir, err)
 	default: // any error that is not from the operating system indicates corrupt data
-		return fmt.Errorf("%w: the data in %s cannot be trusted any more; the other nodes have copies: start with --replace-corrupt to set it aside and return without memory (%w)", ErrCorrupt, l.dir, err)
+		return fmt.Errorf("%w: %s cannot be used; start with --replace-corrupt to move its data aside, rejoin as an empty node and copy the data from other replicas (%w)", ErrCorrupt, l.dir, err)
 	}
 }

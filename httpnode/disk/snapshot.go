@@ -73,7 +73,7 @@ func positionOf(snapshot *pebble.Snapshot) (position core.Position, err error) {
 	case err != nil:
 		return 0, err
 	case len(value) != 8:
-		err = fmt.Errorf("the position has %d bytes", len(value))
+		err = fmt.Errorf("the stored log position has an invalid length of %d bytes", len(value))
 	default:
 		position = core.Position(binary.BigEndian.Uint64(value))
 	}

@@ -73,11 +73,11 @@ func (g *Guard) Audit(logger *slog.Logger, node string, e *Entry) {
 		rotated, err := g.audit.write(record)
 		if err == nil {
 			if rotated { // so that deleting the file leaves a trace
-				logger.LogAttrs(context.Background(), slog.LevelInfo, "the audit log goes on in a new file, with this entry", attributes...)
+				logger.LogAttrs(context.Background(), slog.LevelInfo, "audit log rotated; this is the first entry of the new file", attributes...)
 			}
 			return
 		}
-		logger.Error("the audit log cannot be written", "error", err)
+		logger.Error("cannot write the audit log", "error", err)
 	}
 	logger.LogAttrs(context.Background(), slog.LevelInfo, "audit", attributes...)
 }

@@ -35,10 +35,10 @@ func (g *Guard) Authorize(r *http.Request, permission Permission, prefix string)
 	if sent := r.Header["Authorization"]; len(sent) > 0 {
 		secret, ok := bearer(sent[0])
 		if !ok || len(sent) > 1 {
-			return nil, &Denial{http.StatusUnauthorized, "Authorization is not understood: send it once, as Bearer and the secret of a client"}
+			return nil, &Denial{http.StatusUnauthorized, "Malformed Authorization header: send it once, in the form Bearer SECRET"}
 		}
 		if client = clients.Find(secret); client == nil {
-			return nil, &Denial{http.StatusUnauthorized, "The secret of the client is not known here"}
+			return nil, &Denial{http.StatusUnauthorized, "Unknown client secret"}
 		}
 	}
 	switch {
@@ -47,9 +47,9 @@ func (g *Guard) Authorize(r *http.Request, permission Permission, prefix string)
 	case clients.anonymous != nil && permission != ListNodes && clients.anonymous.Can(permission, prefix):
 		return cmp.Or(client, clients.anonymous), nil
 	case client == nil:
-		return nil, &Denial{http.StatusUnauthorized, "Clients have to say who they are: send the header Authorization: Bearer and the secret of a client"}
+		return nil, &Denial{http.StatusUnauthorized, "Authentication required: send the header Authorization: Bearer SECRET"}
 	case client.Has(permission):
-		return client, &Denial{http.StatusForbidden, fmt.Sprintf("%s may not %s these keys, only such with another prefix", client.Name, permission)}
+		return client, &Denial{http.StatusForbidden, fmt.Sprintf("%s has no permission to %s these keys: they are outside its allowed prefixes", client.Name, permission)}
 	default:
 		return client, &Denial{http.StatusForbidden, fmt.Sprintf("%s has no permission to %s", client.Name, permission)}
 	}

@@ -25,7 +25,7 @@ const (
 	permissionsEnd
 )
 
-var permissionNames = [permissionsEnd]string{"", "read", "write", "administer", "observe", "learn the nodes"}
+var permissionNames = [permissionsEnd]string{"", "read", "write", "administer", "observe", "list the nodes"}
 
 func (p Permission) String() string { return permissionNames[p] }
 
@@ -77,7 +77,7 @@ func ReadClients(text []byte) (*Clients, error) {
 
 func (c *Clients) add(fields []string) error {
 	if len(fields) < 3 {
-		return errors.New("a name, the hash of a secret and permissions are expected; kvnode client makes such a line")
+		return errors.New("expected a name, a secret hash and permissions; generate the line with kvnode client")
 	}
 	client, err := c.client(fields[0], fields[1])
 	if err != nil {
@@ -87,19 +87,19 @@ func (c *Clients) add(fields []string) error {
 	for name := range strings.SplitSeq(fields[2], ",") {
 		permission := slices.Index(permissionNames[1:ListNodes], name) + 1
 		if permission == 0 {
-			return fmt.Errorf("%q is no permission; there are read, write, administer and observe", name)
+			return fmt.Errorf("unknown permission %q (known: read, write, administer, observe)", name)
 		}
 		g.permissions[permission] = true
 	}
 	for _, prefix := range fields[3:] {
 		key, err := url.PathUnescape(prefix)
 		if err != nil {
-			return fmt.Errorf("the prefix %q is not written as in a URL: %w", prefix, err)
+			return fmt.Errorf("the prefix %q is not correctly URL-encoded: %w", prefix, err)
 		}
 		g.prefixes = append(g.prefixes, key)
 	}
 	if len(g.prefixes) > 0 && (g.permissions[Administer] || g.permissions[Observe]) {
-		return errors.New("only read and write can be limited to prefixes; give the other permissions on a line of their own")
+		return errors.New("only read and write can be limited to prefixes; grant other permissions on a separate line")
 	}
 	client.grants = append(client.grants, g)
 	return nil
@@ -115,7 +115,7 @@ func (c *Clients) client(name, hash string) (*Client, error) {
 	}
 	sum, err := base64.RawURLEncoding.DecodeString(hash)
 	if err != nil || len(sum) != sha256.Size {
-		return nil, errors.New("the second word is no hash of a secret; kvnode client makes such a line")
+		return nil, errors.New("the second field is not a secret hash; generate the line with kvnode client")
 	}
 	index := [hashIndexLen]byte(sum)
 	client := c.byHash[index]

@@ -47,13 +47,13 @@ func (c *Config) IsOpen() bool {
 func (c *Config) validate() error {
 	switch {
 	case c.Secret != "" && c.SecretFile != "":
-		return errors.New("the secret of the cluster is given twice, as text and as a file; leave one out")
+		return errors.New("the cluster secret is set both directly and as a file; remove one of them")
 	case (c.CertFile == "") != (c.KeyFile == ""):
-		return errors.New("a certificate and its key are given together, or neither of them")
+		return errors.New("a TLS certificate and its key must be set together")
 	case c.AuditFile != "" && c.ClientsFile == "":
-		return errors.New("an audit log tells which client did what, and there is no list of clients")
+		return errors.New("an audit log requires a clients file, which identifies the clients")
 	case c.PlainToo && c.CertFile == "":
-		return errors.New("TLS is optional, and there is no certificate for it")
+		return errors.New("optional TLS requires a certificate")
 	}
 	return nil
 }

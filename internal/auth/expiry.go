@@ -39,5 +39,5 @@ func (g *Guard) warnExpiry(now time.Time) {
 	if left <= expiryErrorThreshold {
 		level = slog.LevelError
 	}
-	g.logger.Log(context.Background(), level, "the certificate of this node ends; put a new one in its place", "end", end.Format(time.RFC3339))
+	g.logger.Log(context.Background(), level, "this node's certificate expires soon or has expired; renew it", "end", end.Format(time.RFC3339))
 }

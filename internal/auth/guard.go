@@ -130,7 +130,7 @@ func (g *Guard) reload() {
 	case s != nil:
 		g.loaded, g.nextExpiryWarning = text, time.Time{}
 		close(g.current.Swap(s).replaced)
-		s.log(&g.config, g.logger, "who gets in was read again", false)
+		s.log(&g.config, g.logger, "security configuration reloaded", false)
 	}
 	g.lastErr, g.loggedErr = "", ""
 }
@@ -149,7 +149,7 @@ func (g *Guard) loadIfChanged() (*fileContents, *state, error) {
 func (g *Guard) logReloadError(message string) {
 	if message == g.lastErr && message != g.loggedErr {
 		g.loggedErr = message
-		g.logger.Error("who gets in cannot be read again; what was read before stays in force", "error", message)
+		g.logger.Error("cannot reload the security configuration; keeping the previous one", "error", message)
 	}
 	g.lastErr = message
 }
@@ -158,16 +158,16 @@ func (g *Guard) logReloadError(message string) {
 // meaning that only this machine can reach the node.
 func (g *Guard) LogConfig(logger *slog.Logger, local bool) {
 	if g == nil {
-		new(state).log(new(Config), logger, "the store is open to whoever reaches the port, for peers and for clients; kvnode doors makes what closes it", local)
+		new(state).log(new(Config), logger, "TLS and authentication are off, so anyone who can reach the port has full access; see kvnode certs --help", local)
 		return
 	}
-	g.current.Load().log(&g.config, logger, "who gets in", local)
+	g.current.Load().log(&g.config, logger, "security configuration", local)
 }
 
 // log logs how peers and clients are authenticated.
 func (s *state) log(config *Config, logger *slog.Logger, message string, local bool) {
 	if s.clients != nil && s.peers.open && config.Secret == "" && config.SecretFile == "" {
-		logger.Error("clients need a secret, and peers do not: whoever speaks as a peer reads and changes all keys; give the nodes a cluster-secret")
+		logger.Error("clients are authenticated but peers are not, so anyone can read and write all keys through the peer protocol; give the nodes a cluster-secret")
 	}
 	level := slog.LevelInfo
 	if open := len(s.peers.credentials) == 0 || s.peers.open || s.server == nil || config.PlainToo || s.clients == nil; open && !local {
@@ -177,15 +177,15 @@ func (s *state) log(config *Config, logger *slog.Logger, message string, local b
 }
 
 func (s *state) describeClients(c *Config) string {
-	text := "all, in the clear"
+	transport := "without TLS"
 	switch {
 	case s.server != nil && c.PlainToo:
-		text = "all, with TLS or in the clear"
+		transport = "with optional TLS"
 	case s.server != nil:
-		text = "all, with TLS"
+		transport = "with TLS"
 	}
-	if s.clients != nil {
-		text = fmt.Sprintf("%d of the list%s", s.clients.Len(), text[len("all"):])
+	if s.clients == nil {
+		return "not authenticated, " + transport
 	}
-	return text
+	return fmt.Sprintf("authenticated (%d known), %s", s.clients.Len(), transport)
 }

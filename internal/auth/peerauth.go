@@ -65,7 +65,7 @@ func newPeerAuth(config *Config, text *fileContents, s *serverTLS) (p peerAuth, 
 // not checked, because all nodes have the same privileges.
 func certificateCredential(config *Config, text *fileContents, s *serverTLS) (credential, error) {
 	if s == nil || config.CAFile == "" {
-		return credential{}, errors.New("peers are to prove themselves by certificates: that needs a certificate, its key, and the authority of all nodes")
+		return credential{}, errors.New("authenticating peers by certificate requires a certificate, its key and the cluster's CA certificate")
 	}
 	roots, err := readRoots(config.CAFile, text.ca)
 	if err != nil {
@@ -93,15 +93,15 @@ func (p *peerAuth) admits(c *tls.ConnectionState, at time.Time) bool {
 }
 
 func (p *peerAuth) String() string {
-	text := fmt.Sprintf("those with one of %d proofs", len(p.credentials))
+	text := fmt.Sprintf("authenticated by one of %d credentials", len(p.credentials))
 	switch {
 	case len(p.credentials) == 0:
-		return "all, without a proof"
+		return "not authenticated"
 	case len(p.credentials) == 1:
-		text = "those with a proof"
+		text = "authenticated"
 	}
 	if p.open {
-		text += ", and for the time being all others"
+		text += ", but unauthenticated peers are also accepted"
 	}
 	return text
 }
@@ -128,7 +128,7 @@ func (one *credential) config() *tls.Config {
 		DynamicRecordSizingDisabled: true,
 		VerifyConnection: func(c tls.ConnectionState) error {
 			if len(c.PeerCertificates) == 0 {
-				return errors.New("it shows no proof")
+				return errors.New("the peer presented no certificate")
 			}
 			return one.check(c.PeerCertificates, time.Now())
 		},
@@ -156,14 +156,14 @@ func (p *peerAuth) clientConfig() *tls.Config {
 	var agreed *credential
 	config.VerifyConnection = func(c tls.ConnectionState) error {
 		if agreed = chosen(c.NegotiatedProtocol); agreed == nil {
-			return errors.New("it asks for no proof")
+			return errors.New("the peer did not negotiate peer authentication")
 		}
 		return agreed.check(c.PeerCertificates, time.Now())
 	}
 	// This runs after VerifyConnection, so an unauthenticated server never sees our certificate.
 	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		if agreed == nil {
-			return nil, errors.New("it has not proved itself")
+			return nil, errors.New("the peer is not authenticated")
 		}
 		return &agreed.certificate, nil
 	}
@@ -220,11 +220,11 @@ func handshakeRejection(err error) string {
 	var wrong *tls.CertificateVerificationError
 	switch {
 	case errors.As(err, &plain):
-		return "it knows no proof of peers: its peer protocol is open, and that of this node is closed"
+		return "this node requires peer authentication, but the peer has none configured"
 	case errors.As(err, &opErr) && opErr.Op == "remote error":
-		return "it does not accept the proof of this node (" + opErr.Err.Error() + "); compare CLUSTER_SECRET, or the certificates, of both"
+		return "the peer rejected this node's credentials (" + opErr.Err.Error() + "); compare CLUSTER_SECRET or the certificates on both nodes"
 	case errors.As(err, &wrong), err != nil && !isNetwork(err):
-		return "this node does not accept its proof: " + err.Error()
+		return "this node rejected the peer's credentials: " + err.Error()
 	}
 	return ""
 }

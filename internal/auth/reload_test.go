@@ -58,7 +58,7 @@ func TestBrokenFiles(t *testing.T) {
 			if g.current.Load() != before {
 				t.Errorf("%s: what is %s is in force", path, name)
 			}
-			if said := logged.String(); strings.Count(said, "\n") != 1 || !strings.Contains(said, "stays in force") || strings.Contains(said, secret) {
+			if said := logged.String(); strings.Count(said, "\n") != 1 || !strings.Contains(said, "keeping the previous one") || strings.Contains(said, secret) {
 				t.Errorf("%s is %s, and the log says\n%s", path, name, said)
 			}
 			write(path, append(whole, '\n')) // different bytes, same meaning
@@ -106,7 +106,7 @@ func TestPartialUpdate(t *testing.T) {
 			}
 		}
 	}
-	if said := logged.String(); strings.Contains(said, "stays in force") || !strings.Contains(said, "was read again") {
+	if said := logged.String(); strings.Contains(said, "keeping the previous one") || !strings.Contains(said, "security configuration reloaded") {
 		t.Errorf("the log says\n%s", said)
 	}
 }

@@ -51,7 +51,7 @@ func TestWarnsDailyBeforeExpiry(t *testing.T) {
 	}
 }
 
-func TestAuthorityIsReplaced(t *testing.T) {
+func TestCAIsReplaced(t *testing.T) {
 	dir := t.TempDir()
 	g, _ := newLoggedDoor(t, writeCertFiles(t, dir))
 	conn := connectPeers(t, g, g)
@@ -83,7 +83,7 @@ func TestAuditIsRotated(t *testing.T) {
 		}
 	}
 	g.LogConfig(g.logger, true)
-	if text := logged.String(); strings.Count(text, "new file") != 1 || !strings.Contains(text, "and peers do not") {
+	if text := logged.String(); strings.Count(text, "new file") != 1 || !strings.Contains(text, "but peers are not") {
 		t.Errorf("want log lines for one rotation and for unauthenticated peers:\n%s", text)
 	}
 }

@@ -30,7 +30,7 @@ func NewSecret() string {
 // in the TLS handshake.
 func secretCredential(secret string) (credential, error) {
 	if len(secret) < minSecretLength {
-		return credential{}, fmt.Errorf("a secret of the cluster has %d characters; at least %d are needed, drawn at random: openssl rand -hex 32 makes one", len(secret), minSecretLength)
+		return credential{}, fmt.Errorf("the cluster secret has %d characters, but must have at least %d and be random; generate one with openssl rand -hex 32", len(secret), minSecretLength)
 	}
 	seed, err := hkdf.Key(sha256.New, []byte(secret), nil, "sequitur peer", ed25519.SeedSize)
 	if err != nil {
@@ -49,7 +49,7 @@ func secretCredential(secret string) (credential, error) {
 		certificate: tls.Certificate{Certificate: [][]byte{certificate}, PrivateKey: private},
 		check: func(chain []*x509.Certificate, _ time.Time) error {
 			if shown, ok := chain[0].PublicKey.(ed25519.PublicKey); !ok || !shown.Equal(public) {
-				return errors.New("it has not the secret of the cluster")
+				return errors.New("the peer does not have the cluster secret")
 			}
 			return nil
 		},

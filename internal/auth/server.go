@@ -22,7 +22,7 @@ func newServerTLS(config *Config, text *fileContents) (*serverTLS, error) {
 	}
 	certificate, err := tls.X509KeyPair(text.cert, text.key)
 	if err != nil {
-		return nil, fmt.Errorf("%s and %s are no certificate with its key: %w", config.CertFile, config.KeyFile, err)
+		return nil, fmt.Errorf("%s and %s are not a certificate and its key: %w", config.CertFile, config.KeyFile, err)
 	}
 	return &serverTLS{certificate, &tls.Config{
 		MinVersion:   tls.VersionTLS12,
@@ -43,13 +43,13 @@ func (g *Guard) FailedHandshakes() uint64 {
 func readRoots(name string, text []byte) (*x509.CertPool, error) {
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM(text) {
-		return nil, fmt.Errorf("%s has no certificate in PEM", name)
+		return nil, fmt.Errorf("%s contains no PEM certificate", name)
 	}
 	return roots, nil
 }
 
 var (
-	errNoCredential = errors.New("auth: the peer has no proof that is accepted here")
+	errNoCredential = errors.New("auth: the peer offers no credential that this node accepts")
 	errNoTLS        = errors.New("auth: this node has no certificate for clients")
 )
 

@@ -90,7 +90,7 @@ func waiting(d time.Duration, ended chan<- time.Duration) http.HandlerFunc {
 	}
 }
 
-func TestClientGoes(t *testing.T) {
+func TestClientDisconnects(t *testing.T) {
 	for _, goes := range []time.Duration{0, time.Second, 2 * idleTimeout} {
 		for _, before := range []time.Duration{0, watchDelay / 2, time.Second} {
 			synctest.Test(t, func(t *testing.T) {
@@ -117,9 +117,9 @@ func TestClientGoes(t *testing.T) {
 	}
 }
 
-// TestClientGoesAtOnce checks that after WatchClient a disconnect is detected immediately, even if extra bytes follow
+// TestClientDisconnectsAtOnce checks that after WatchClient a disconnect is detected immediately, even if extra bytes follow
 // the request.
-func TestClientGoesAtOnce(t *testing.T) {
+func TestClientDisconnectsAtOnce(t *testing.T) {
 	for _, text := range []string{plainGet, plainGet + "\r\n", "GET /other HTTP/1.1\r\nHost: h\r\n\r\n\r\n"} {
 		synctest.Test(t, func(t *testing.T) {
 			ended := make(chan time.Duration, 1)

@@ -190,7 +190,7 @@ var requests = map[string]int{
 	"PUT /k/a HTTP/1.1\r\nHost: h\r\nContent-Length: 3\r\nTransfer-Encoding: chunked\r\n\r\n1\r\n{\r\n0\r\n\r\n": 1,
 }
 
-func TestWhoAnswers(t *testing.T) {
+func TestWhichServerResponds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for request, want := range requests {
 			if short := wantSame(t, []string{plainGet, plainGet, request, plainGet, plainGet}); short != want {

@@ -61,12 +61,12 @@ type rejection struct {
 	temporary bool
 }
 
-func (r *rejection) Error() string { return "peers: the peer answers: " + r.reason }
+func (r *rejection) Error() string { return "peers: rejected by the peer: " + r.reason }
 
 var (
-	errNoResponse  = errors.New("peers: the peer does not answer")
-	errUnsolicited = errors.New("peers: the peer answers what was not asked")
-	errOverdue     = errors.New("peers: the peer is back, and has not answered")
+	errNoResponse  = errors.New("peers: no response from the peer")
+	errUnsolicited = errors.New("peers: unsolicited response from the peer")
+	errOverdue     = errors.New("peers: the peer is reachable again, but has not responded on this connection")
 )
 
 const endOfRequest = "0\r\n\r\n"
@@ -112,8 +112,8 @@ func (l *peerConn) write(timeout time.Duration, part []byte) error {
 	}
 	// A peer that rejects a request closes the connection during the write. Prefer its response, which has the
 	// reason.
-	if said := l.awaitResponses(0, rejectionWait, false); said != nil && !errors.Is(said, errNoResponse) {
-		return said
+	if rejected := l.awaitResponses(0, rejectionWait, false); rejected != nil && !errors.Is(rejected, errNoResponse) {
+		return rejected
 	}
 	return err
 }
@@ -207,14 +207,14 @@ func (l *peerConn) close() {
 
 // parseRejection extracts the reason from a response whose status is not 204.
 func parseRejection(response *http.Response) *rejection {
-	var said struct {
+	var body struct {
 		Error string `json:"error"`
 	}
 	text, _ := io.ReadAll(io.LimitReader(response.Body, 4<<10)) // a partial body may be enough
-	if json.Unmarshal(bytes.TrimSpace(text), &said) != nil || said.Error == "" {
-		said.Error = fmt.Sprintf("it answers with HTTP status %d, so it is no node of a store", response.StatusCode)
+	if json.Unmarshal(bytes.TrimSpace(text), &body) != nil || body.Error == "" {
+		body.Error = fmt.Sprintf("unexpected HTTP status %d; the server is not a Sequitur node", response.StatusCode)
 	}
-	return &rejection{reason: said.Error, temporary: response.StatusCode == http.StatusServiceUnavailable}
+	return &rejection{reason: body.Error, temporary: response.StatusCode == http.StatusServiceUnavailable}
 }
 
 // Limits on a peer's responses.

@@ -83,7 +83,7 @@ func TestTransportUnreachable(t *testing.T) {
 				for range 3 {
 					tr.logFailure(p, test.err)
 				}
-				if got := lines.count("cannot be reached from here"); got != want {
+				if got := lines.count("peer is unreachable"); got != want {
 					t.Errorf("%v: logged %d times, want %d: %s", test.err, got, want, lines.text.String())
 				}
 			}

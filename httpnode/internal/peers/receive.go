@@ -123,7 +123,7 @@ func (v *Receiver) feedAndFlush(messages []*wire.Message) error {
 func (v *Receiver) log(r *http.Request, err error) {
 	from, logger := r.Header.Get(FromHeader), v.transport.logger
 	if version := (*wire.VersionError)(nil); !errors.As(err, &version) {
-		logger.Debug("messages of a peer are refused", "peer", from, "remote", r.RemoteAddr, "error", err)
+		logger.Debug("rejected messages from a peer", "peer", from, "remote", r.RemoteAddr, "error", err)
 	} else if v.shouldWarn(from) {
 		logger.Warn(strings.TrimPrefix(err.Error(), "wire: "), "peer", from, "remote", r.RemoteAddr)
 	}

@@ -16,9 +16,9 @@ import (
 
 // recordRejection records the reason if err is a rejection, and logs it at most once per reportInterval.
 func (t *Transport) recordRejection(p *peer, err error) {
-	message, reason := "a peer and this node do not accept each other", auth.RejectionReason(err)
+	message, reason := "peer authentication failed", auth.RejectionReason(err)
 	if refused := (*rejection)(nil); errors.As(err, &refused) && !refused.temporary {
-		message, reason = "a peer refuses the messages of this node", refused.reason
+		message, reason = "a peer rejects this node's messages", refused.reason
 	}
 	if dial := (*net.OpError)(nil); reason != "" || errors.As(err, &dial) && dial.Op == "dial" { // other errors keep the reason: a reset may hide a rejection
 		p.setRejectReason(reason)
@@ -66,5 +66,5 @@ func (t *Transport) ShutOut(c *view.Configuration, up func(member int) bool) str
 	if len(against) < max(1, with) || len(against) == with && reached {
 		return ""
 	}
-	return fmt.Sprintf("This node is refused by %s, and lacks what is written there: %s", strings.Join(against, ", "), reason)
+	return fmt.Sprintf("This node is rejected by %s, and misses the writes made there: %s", strings.Join(against, ", "), reason)
 }

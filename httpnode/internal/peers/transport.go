@@ -285,10 +285,10 @@ func (t *Transport) logFailure(p *peer, err error) {
 	}
 	if isLocalDialError(err) && !p.unreachableLogged && time.Since(p.failingSince) >= localErrorGrace {
 		p.unreachableLogged = true
-		t.logger.Warn("a peer cannot be reached from here", "peer", p.address, "reason", err)
+		t.logger.Warn("peer is unreachable", "peer", p.address, "reason", err)
 	}
 	t.recordRejection(p, err)
-	t.logger.Debug("peer not reached", "peer", p.address, "error", err)
+	t.logger.Debug("cannot send to a peer", "peer", p.address, "error", err)
 }
 
 // isLocalDialError reports whether dialing failed for a local reason, such as a name that does not resolve or an

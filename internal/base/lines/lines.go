@@ -35,9 +35,9 @@ func Decode(in *bufio.Reader) (io.Reader, error) {
 	}
 	switch first, second := utf16Order(start); {
 	case compression(start) != "":
-		return nil, errors.New("it is packed by " + compression(start) + "; unpack it")
+		return nil, errors.New("it is compressed with " + compression(start) + "; decompress it first")
 	case bytes.HasPrefix(start, []byte("\xff\xfe\x00\x00")), bytes.HasPrefix(start, []byte("\x00\x00")):
-		return nil, errors.New("it is in UTF-32; save it as UTF-8")
+		return nil, errors.New("it is encoded as UTF-32; convert it to UTF-8")
 	case first || second:
 		return &utf16Reader{in: in, bigEndian: second}, nil
 	}

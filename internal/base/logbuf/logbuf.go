@@ -141,7 +141,7 @@ func (s *queue) next() (l line, more bool) {
 }
 
 func (s *queue) report() error {
-	record := slog.NewRecord(time.Now(), slog.LevelError, "lines are missing here: the log could not be written", 0)
+	record := slog.NewRecord(time.Now(), slog.LevelError, "log lines were dropped because the log could not be written", 0)
 	record.AddAttrs(slog.Uint64("lines", s.unreported))
 	return s.handler.Handle(context.Background(), record)
 }

@@ -42,7 +42,7 @@ func newLogger() (*slog.Logger, *reader) {
 	return Logger(slog.New(slog.NewTextHandler(r, nil))), r
 }
 
-const missing = `"lines are missing here: the log could not be written" lines=`
+const missing = `"log lines were dropped because the log could not be written" lines=`
 
 func want(t *testing.T, logger *slog.Logger, lost uint64, got []string, lines ...string) {
 	t.Helper()
@@ -103,8 +103,8 @@ func TestBrokenReader(t *testing.T) {
 	})
 }
 
-// TestOneSpool checks that Logger does not wrap a spooled logger again.
-func TestOneSpool(t *testing.T) {
+// TestOneBuffer checks that Logger does not wrap a spooled logger again.
+func TestOneBuffer(t *testing.T) {
 	logger, _ := newLogger()
 	if child := logger.With("node", "a"); Logger(child) != child || queueOf(child) != queueOf(logger) {
 		t.Error("a second queue")

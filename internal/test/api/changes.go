@@ -86,7 +86,7 @@ func lease() []Row {
 	return append(withRetry("take", post(key, take, 201, `"value":"{}","expires":"*",`)),
 		post(key, take, 412, `"error":"Condition does not hold: the key exists","value":"{}","expires":"*",`),
 		Row{Method: "POST", Path: transactionPath, Body: `{"changes":[{"key":"lease-{node}","if-lease":1},{"key":"fenced-{node}","value":1}]}`, Status: 412,
-			Want: `{"error":"Condition does not hold: the key is not the lease with this number","message":"Error in POST",` +
+			Want: `{"error":"Condition does not hold: the key is not a lease with this fencing token","message":"Error in POST",` +
 				`"key":"lease-{node}","doesExist":true,"value":"{}","expires":"*","causal-metadata":"*"}`},
 		Row{Method: "GET", Path: KeysPath + "fenced-{node}", Status: 404, Want: Gone("GET", "*")},
 		deletes(key),

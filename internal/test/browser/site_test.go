@@ -46,8 +46,8 @@ func newSite(t *testing.T, kvnode string, secured bool) *site {
 	for s.first == 0 || slices.ContainsFunc([]int{-1, 0, 1, 2}, s.listens) {
 		s.first = 9000 + 4*((os.Getpid()+int(sites.Add(1)))%250) // below the ephemeral port range
 	}
-	s.command("doors", "doors", "127.0.0.1")
-	s.write("site.pem", s.read("doors/tls.crt")+s.read("doors/tls.key"))
+	s.command("certs", "certs", "127.0.0.1")
+	s.write("site.pem", s.read("certs/tls.crt")+s.read("certs/tls.key"))
 	return s
 }
 
@@ -84,7 +84,7 @@ func (s *site) listens(node int) bool {
 func (s *site) prepare(program string, args ...string) *exec.Cmd {
 	command := exec.Command(program, args...)
 	if command.Dir = s.dir; s.secured {
-		command.Env = []string{"DOORS=doors"}
+		command.Env = []string{"CERTS_DIR=certs"}
 	}
 	return command
 }
@@ -125,7 +125,7 @@ func (s *site) until(what string, is func() bool) {
 // tlsConfig returns a client configuration that trusts the site's CA.
 func (s *site) tlsConfig() *tls.Config {
 	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM([]byte(s.read("doors/ca.crt")))
+	roots.AppendCertsFromPEM([]byte(s.read("certs/ca.crt")))
 	return &tls.Config{RootCAs: roots}
 }
 

@@ -32,7 +32,7 @@ func TestTabs(t *testing.T) {
 	t.Run("closed", func(t *testing.T) {
 		s := newSite(t, kvnode, true)
 		s.start(0, 1, 2)
-		useTabs(s, "https://"+s.address(0), strings.TrimSpace(s.read("doors/client-secret")))
+		useTabs(s, "https://"+s.address(0), strings.TrimSpace(s.read("certs/client-secret")))
 	})
 	behindProxies(t, kvnode, func(s *site) {
 		s.start(0, 1, 2)

@@ -13,14 +13,16 @@ import (
 
 var write = flag.Bool("write", false, "build each release that has no file in testdata yet, and list its commands and flags there")
 
-// TestFlags checks that every command, flag and environment variable in a release's help text still exists. The
-// releases' lists are stored in testdata, because they never change and take minutes to build.
+// TestFlags checks that every command, flag and environment variable in a release's help text still exists:
+// either the help lists it, or it lists the current name and the released one works as a hidden alias. The releases'
+// lists are stored in testdata, because they never change and take minutes to build.
 func TestFlags(t *testing.T) {
-	now := understood(t, today)
+	bin := t.TempDir()
+	now := understood(t, today, bin)
 	for name, commit := range releases() {
 		file := filepath.Join("testdata", name+".txt")
 		if _, err := os.Stat(file); *write && err != nil {
-			if err := os.WriteFile(file, []byte(strings.Join(understood(t, tree(t, commit)), "\n")+"\n"), 0o644); err != nil {
+			if err := os.WriteFile(file, []byte(strings.Join(understood(t, tree(t, commit), t.TempDir()), "\n")+"\n"), 0o644); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -29,17 +31,23 @@ func TestFlags(t *testing.T) {
 			t.Fatal(err)
 		}
 		for line := range strings.Lines(string(then)) {
-			if line = strings.TrimSpace(line); !slices.Contains(now, line) {
+			switch line = strings.TrimSpace(line); {
+			case slices.Contains(now, line):
+			case !slices.Contains(now, currentName(line)):
 				t.Errorf("since %s: %s is gone", name, line)
+			default:
+				if err := checkAlias(t, bin, line); err != nil {
+					t.Errorf("since %s: %s no longer works: %v", name, line, err)
+				}
 			}
 		}
 	}
 }
 
-// understood lists the commands, flags and variables of a tree's programs, in the form "kvnode status --json".
-func understood(t *testing.T, dir string) (all []string) {
+// understood builds the programs of a tree into bin, and lists their commands, flags and variables, in the form
+// "kvnode status --json".
+func understood(t *testing.T, dir, bin string) (all []string) {
 	t.Helper()
-	bin := t.TempDir()
 	programs, err := os.ReadDir(filepath.Join(dir, "cmd"))
 	if err != nil {
 		t.Fatal(err)

@@ -115,9 +115,9 @@ func TestOneNode(t *testing.T) {
 // lacks its host name.
 func TestSecuredNode(t *testing.T) {
 	port := strconv.Itoa(freePort(t))
-	rig.run(t, t, "doors", "-v", "/doors", rig.image, "doors", "/doors", "127.0.0.1")
+	rig.run(t, t, "doors", "-v", "/doors", rig.image, "certs", "/doors", "127.0.0.1")
 	rig.docker(t, "wait", rig.name("doors"))
-	rig.run(t, t, "closed", "-p", port+":8085", "--volumes-from", rig.name("doors"), "-e", "DOORS=/doors", rig.image)
+	rig.run(t, t, "closed", "-p", port+":8085", "--volumes-from", rig.name("doors"), "-e", "CERTS_DIR=/doors", rig.image)
 	file := filepath.Join(t.TempDir(), "ca.crt")
 	rig.docker(t, "cp", rig.name("doors")+":/doors/ca.crt", file)
 	roots := x509.NewCertPool()

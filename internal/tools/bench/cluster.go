@@ -107,7 +107,7 @@ func (s *cluster) startNode(i int, args ...string) (*exec.Cmd, error) {
 		args = append(args, "--data-dir", filepath.Join(s.data, fmt.Sprint(i)))
 	}
 	if s.security.dir != "" {
-		args = append(args, "--doors", s.security.dir)
+		args = append(args, "--doors", s.security.dir) // the older name of --certs-dir, which earlier releases also accept
 	}
 	if s.record != "" {
 		args = append(args, "--record", filepath.Join(s.record, fmt.Sprint(i)))
