@@ -37,6 +37,6 @@ func (w *World[M]) branch() {
 		}
 	}
 	if w.tracing {
-		w.traceText(fmt.Sprintf("from here on all is drawn from seed %d", b.Seed))
+		w.traceText(fmt.Sprintf("branch: random choices now come from seed %d", b.Seed))
 	}
 }

@@ -11,7 +11,7 @@ func traced(t *testing.T, branches ...Branch) (lines []string, digest uint64) {
 	r := stormRig(t)
 	r.config.Branches = branches
 	r.config.Trace = func(line string) {
-		if !strings.Contains(line, "from here on") {
+		if !strings.Contains(line, "branch: ") {
 			lines = append(lines, line)
 		}
 	}
@@ -19,7 +19,7 @@ func traced(t *testing.T, branches ...Branch) (lines []string, digest uint64) {
 	return lines, digest
 }
 
-func TestBranchKeepsThePastOnly(t *testing.T) {
+func TestBranchChangesOnlyTheFuture(t *testing.T) {
 	plain, digest := traced(t)
 	at := Time(400 * Millisecond)
 	past := slices.IndexFunc(plain, func(line string) bool { return strings.Contains(line, "begins: ") && strings.Contains(line, "skew") })
@@ -64,7 +64,7 @@ type redrawNode struct {
 
 func (d *redrawNode) Redraw(random uint64) { d.redrawn = append(d.redrawn, random) }
 
-func TestNodesDrawAnewAtABranch(t *testing.T) {
+func TestNodesAreReseededAtABranch(t *testing.T) {
 	r := newRig(t, 2, "at 100ms for 50ms crash n1")
 	boot, all := r.config.Boot, map[NodeID]*redrawNode{}
 	r.config.Boot = func(b Boot[uint64]) Node[uint64] {

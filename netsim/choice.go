@@ -119,7 +119,7 @@ func (w *World[M]) choice(e entry) (Choice, bool) {
 func (w *World[M]) Take(c Choice) bool {
 	at := slices.IndexFunc(w.queue.all(), func(e entry) bool { return e.slot == c.slot && e.sequence == c.Sequence })
 	if at < 0 || w.over {
-		panic("netsim: Take of what cannot happen any more; ask for the Choices anew after each")
+		panic("netsim: Take of a choice that is no longer available; call Choices again after each Take")
 	}
 	w.queue.remove(at)
 	if c.Kind == Wakes && c.Due > w.now {
@@ -140,7 +140,7 @@ func (w *World[M]) Disturb(f Fault) error {
 		return fmt.Errorf("netsim: Disturb: %w", err)
 	}
 	if f.triggered() || w.over || w.now >= w.chaosEnd {
-		return errors.New("netsim: Disturb begins faults at once, before the end of chaos: neither later nor when a situation is met")
+		return errors.New("netsim: cannot inject a fault that has a trigger, or after the chaos phase has ended")
 	}
 	f.At = w.now
 	index := len(w.faults)

@@ -143,7 +143,7 @@ func TestDisturb(t *testing.T) {
 	}
 }
 
-func TestTakeOfThePast(t *testing.T) {
+func TestTakeStaleChoice(t *testing.T) {
 	w := newRig(t, 2, "").stepUntil(10 * Millisecond)
 	c := w.Choices(nil)[0]
 	w.Take(c)

@@ -93,11 +93,11 @@ type Link struct {
 func (l *Link) validate(n int, encodes bool) error {
 	switch world := FirstNodes(n); {
 	case l.From == 0 || l.To == 0 || (l.From|l.To)&^world != 0:
-		return errors.New("netsim: Config.Links needs From and To, which are nodes of the world")
+		return errors.New("netsim: Config.Links needs From and To, which must name existing nodes")
 	case !l.Latency.valid():
 		return errors.New("netsim: Config.Links needs 0 <= Latency.Min <= Latency.Max")
 	case l.Bandwidth > 0 && !encodes:
-		return errors.New("netsim: a bandwidth of Config.Links needs Config.Encode, which tells how long a message is")
+		return errors.New("netsim: a bandwidth in Config.Links needs Config.Encode, to determine the size of messages")
 	}
 	return nil
 }
@@ -118,7 +118,7 @@ func (c *Config[M]) validate() error {
 	}
 	switch {
 	case c.Boot == nil:
-		return errors.New("netsim: Config.Boot is nil; it makes the nodes")
+		return errors.New("netsim: Config.Boot is nil; set it to a function that creates a node")
 	case c.End <= 0:
 		return errors.New("netsim: Config.End must be positive; the run would stop before it starts")
 	case c.End > 1<<60:
@@ -136,10 +136,10 @@ func (c *Config[M]) validate() error {
 	case !c.Network.Loss.valid() || !c.Network.Duplicate.valid():
 		return errors.New("netsim: Config.Network has a probability above one")
 	case !c.Disk.Sync.valid() || !c.Disk.Write.valid():
-		return errors.New("netsim: Config.Disk needs 0 <= Sync.Min <= Sync.Max, and the same of Write")
+		return errors.New("netsim: Config.Disk needs 0 <= Sync.Min <= Sync.Max, and likewise for Write")
 	}
 	if !slices.IsSortedFunc(c.Branches, func(a, b Branch) int { return cmp.Compare(a.At, b.At) }) {
-		return errors.New("netsim: Config.Branches are to be in the order of their times")
+		return errors.New("netsim: Config.Branches must be sorted by time")
 	}
 	for i := range c.Links {
 		if err := c.Links[i].validate(len(c.Names), c.Encode != nil); err != nil {

@@ -9,7 +9,7 @@ import (
 
 // ErrMessageChanged is the violation reported when a node modifies a message after sending it. Setting Config.Clone
 // prevents it.
-var ErrMessageChanged = errors.New("netsim: the message changed between send and delivery; set Config.Clone, or do not touch what was sent")
+var ErrMessageChanged = errors.New("netsim: the message changed between send and delivery; set Config.Clone, or do not modify a message after sending it")
 
 // The digest is the hash of one byte stream with fixed-width fields. The bytes are buffered in w.scratch and hashed
 // in batches.

@@ -232,7 +232,7 @@ func (w *World[M]) sync(slot int32) outcome {
 func (w *World[M]) failDisk(p *process[M], fault *runningFault) {
 	w.hashEvent(eventSync, p.id)
 	if w.tracing {
-		w.traceText(w.config.Names[p.id] + " cannot write and ends")
+		w.traceText(w.config.Names[p.id] + " exits after a write error")
 	}
 	fault.crashed |= Nodes(p.id)
 	w.crash(p, FailDisk)
@@ -318,6 +318,6 @@ func (w *World[M]) reachDiskPoint(point string, id NodeID) bool {
 // traceTail traces how many unsynced records survived a torn crash.
 func (w *World[M]) traceTail(id NodeID, left, kept, written Position) {
 	if w.tracing && written > kept {
-		w.traceText(fmt.Sprintf("%s keeps %d of %d records whose sync was not over", w.config.Names[id], left-kept, written-kept))
+		w.traceText(fmt.Sprintf("%s keeps %d of %d unsynced records", w.config.Names[id], left-kept, written-kept))
 	}
 }

@@ -92,9 +92,9 @@ func (w *writers) run(t *testing.T) *writers {
 	return w
 }
 
-// TestTearLeavesADrawnPart checks that every prefix of the records in a sync survives for some seed, sometimes with a
+// TestTearKeepsARandomPrefix checks that every prefix of the records in a sync survives for some seed, sometimes with a
 // partial record, and that durable records always survive.
-func TestTearLeavesADrawnPart(t *testing.T) {
+func TestTearKeepsARandomPrefix(t *testing.T) {
 	var left [4]int
 	torn := 0
 	for seed := range Seed(200) {
@@ -123,9 +123,9 @@ func TestTearLeavesADrawnPart(t *testing.T) {
 	}
 }
 
-// TestTearLeavesNothingOfTheMemory checks that a Tear loses records that have not reached the disk, and loses nothing
+// TestTearLosesUnwrittenRecords checks that a Tear loses records that have not reached the disk, and loses nothing
 // from an idle disk.
-func TestTearLeavesNothingOfTheMemory(t *testing.T) {
+func TestTearLosesUnwrittenRecords(t *testing.T) {
 	for seed := range Seed(20) {
 		w := newWriters(t, "at 11ms for 1ms tear n1")
 		w.config.Seed, w.config.Disk.Write = seed, Range{5 * Millisecond, 5 * Millisecond}
@@ -140,7 +140,7 @@ func TestTearLeavesNothingOfTheMemory(t *testing.T) {
 	}
 }
 
-func TestWriteLatencyGathers(t *testing.T) {
+func TestWriteLatencyBatchesRecords(t *testing.T) {
 	w := newWriters(t, "")
 	w.config.Disk.Write = Range{12 * Millisecond, 12 * Millisecond}
 	w.run(t)
@@ -189,7 +189,7 @@ func TestFailingDiskLosesTheTail(t *testing.T) {
 	}
 }
 
-func TestFullDiskSaysSo(t *testing.T) {
+func TestFullDiskIsReported(t *testing.T) {
 	w := newWriters(t, "at 15ms for 20ms fill-disk n1").run(t)
 	if !slices.Equal(w.full, []Time{20 * Millisecond, 30 * Millisecond}) || w.world.Faults()[0].Touched != 2 {
 		t.Errorf("full at %v", w.full)
@@ -253,9 +253,9 @@ func TestDiskPoints(t *testing.T) {
 	}
 }
 
-// TestDiskKeepsItsWord checks under random faults that every record reported durable, or covered by a received
+// TestDiskGuarantees checks under random faults that every record reported durable, or covered by a received
 // message, survives a restart, and that records keep their order.
-func TestDiskKeepsItsWord(t *testing.T) {
+func TestDiskGuarantees(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		swarm := Swarm{
 			Targets: 1, End: 90 * Millisecond, Count: rapid.IntRange(1, 12).Draw(rt, "count"), Longest: 20 * Millisecond,

@@ -16,7 +16,7 @@ func (m *endCounter) Receive(Clock, NodeID, int, *Outbox[int]) {}
 func (m *endCounter) Wake(Clock, *Outbox[int])                 {}
 func (m *endCounter) End()                                     { m.ends++ }
 
-func TestEveryProcessHearsOfItsEnd(t *testing.T) {
+func TestEveryProcessIsNotifiedOfItsEnd(t *testing.T) {
 	names := []string{"n1", "n2"}
 	schedule, err := ParseSchedule("at 1s for 1s crash n1\nat 3s for 1s wipe n1", names)
 	if err != nil {

@@ -102,7 +102,7 @@ func (w *World[M]) dispatch(slot int32) outcome {
 		w.healed = true
 		w.hashEvent(eventHeal, NoNode)
 		if w.tracing {
-			w.traceText("the world heals")
+			w.traceText("all faults end")
 		}
 	default: // outputs are never queued
 	}

@@ -71,6 +71,6 @@ func Example() {
 	// 0.610s left -> right deliver ping
 	// 0.625s right -> left deliver pong
 	// 1.000s left wake
-	// 2.000s the world heals
+	// 2.000s all faults end
 	// <nil>
 }

@@ -171,25 +171,25 @@ func (f *Fault) validate(n int) error {
 	case f.Kind == 0 || f.Kind > lastKind:
 		return fmt.Errorf("fault kind %d is unknown", f.Kind)
 	case f.At < 0 || f.For < 0 || f.For == 0 && f.Kind != Kill:
-		return errors.New("a fault begins at zero or later and lasts longer than zero")
+		return errors.New("a fault needs a non-negative start time and a positive duration")
 	case f.For != 0 && f.Kind == Kill:
-		return errors.New("kill is for good and takes no length of time")
+		return errors.New("kill is permanent and takes no duration")
 	case (f.Nodes|f.Peers)&^relative&^world != 0:
-		return fmt.Errorf("it names a node beyond the %d of the world", n)
+		return fmt.Errorf("the fault names a node that does not exist; there are %d nodes", n)
 	case !f.Nodes.valid(world, f.triggered()) || !f.Peers.valid(world, f.triggered()):
 		return errMet
 	case f.triggered() && f.At != 0:
-		return errors.New("a fault waits for a situation or for a time, not for both")
+		return errors.New("a fault cannot have both a trigger and a start time")
 	case f.Kind.info().chance && (f.Chance.Num == 0 || !f.Chance.valid()):
 		return fmt.Errorf("%v needs a probability above 0 and at most 1", f.Kind)
 	case !f.Kind.info().chance && f.Chance != Ratio{}:
 		return fmt.Errorf("%v takes no probability", f.Kind)
 	case (f.Kind == Interrupt) != (f.Points > 0):
-		return errors.New("an interrupt counts points from 1, and no other fault does")
+		return errors.New("interrupt needs a positive number of points, and other faults take none")
 	case f.Kind.hasAmount() && (f.Amount == 0 || f.Amount < 0 && !f.Kind.info().signed):
-		return fmt.Errorf("%v needs a length", f.Kind)
+		return fmt.Errorf("%v needs an amount of time", f.Kind)
 	case !f.Kind.hasAmount() && f.Amount != 0:
-		return fmt.Errorf("%v takes no length", f.Kind)
+		return fmt.Errorf("%v takes no amount of time", f.Kind)
 	}
 	if f.triggered() {
 		if err := f.When.validate(world); err != nil {
@@ -199,7 +199,7 @@ func (f *Fault) validate(n int) error {
 	return f.validateTarget(world)
 }
 
-var errMet = errors.New("met is a node where a fault waits for a situation, once in a set of nodes and beside others to be left out of")
+var errMet = errors.New("met is valid only in a triggered fault, at most once per node set, and \"but met\" needs other nodes before it")
 
 func (f *Fault) validateTarget(world NodeSet) error {
 	if f.Kind.info().target == onGroups {
@@ -229,7 +229,7 @@ func (f *Fault) validateGroups(world NodeSet) error {
 	var named NodeSet
 	for _, group := range f.Groups {
 		if group == 0 || group&^relative&^world != 0 || group&named != 0 {
-			return fmt.Errorf("the groups of %v are empty, overlap or leave the world", f.Kind)
+			return fmt.Errorf("the groups of %v must be non-empty, disjoint sets of existing nodes", f.Kind)
 		}
 		if !group.valid(world, f.triggered()) {
 			return errMet
@@ -237,7 +237,7 @@ func (f *Fault) validateGroups(world NodeSet) error {
 		named |= group &^ ButMet
 	}
 	if f.Kind == Partition && f.Via != 0 {
-		return errors.New("only a bridge has a node in the middle")
+		return errors.New("only a bridge takes a via node")
 	}
 	if f.Kind == Bridge && f.Via == MetNode && f.triggered() {
 		if named&Met != 0 {
@@ -251,7 +251,7 @@ func (f *Fault) validateGroups(world NodeSet) error {
 	return nil
 }
 
-var errBridgeVia = errors.New("the node in the middle of a bridge stands in neither group")
+var errBridgeVia = errors.New("the via node of a bridge must exist and must not be in either group")
 
 // format writes the fault in the form that ParseSchedule reads.
 func (f *Fault) format(names []string) string {

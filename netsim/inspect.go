@@ -8,7 +8,7 @@ func (w *World[M]) Upcoming() (all []string) {
 	for _, c := range w.appendChoices(nil) {
 		text := w.describeSafely(c.slot)
 		if c.Kind == Delivers {
-			text = fmt.Sprintf("%s gets %s from %s", w.config.Names[w.events[c.slot].node], w.describe(w.events[c.slot].message), w.config.Names[c.From])
+			text = fmt.Sprintf("%s receives %s from %s", w.config.Names[w.events[c.slot].node], w.describe(w.events[c.slot].message), w.config.Names[c.From])
 		}
 		all = append(all, fmt.Sprintf("%d.%06d s  %s", c.Due/Second, c.Due%Second/Microsecond, text))
 	}

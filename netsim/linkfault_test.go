@@ -77,7 +77,7 @@ func TestLossDropsItsShare(t *testing.T) {
 	}
 }
 
-func TestLossReachesMessagesUnderWay(t *testing.T) {
+func TestLossAffectsMessagesInFlight(t *testing.T) {
 	// Sent at 100 ms, arrives at 105 ms; the fault is not there when it is sent.
 	r := newRig(t, 2, "at 104ms for 2ms loss 1/1 all").run()
 	if between(r.got(1, 0), at(100), at(106)) != 0 {
@@ -196,8 +196,8 @@ func TestBaseNetworkLosesDuplicatesAndReordersUntilChaosEnds(t *testing.T) {
 	}
 }
 
-// TestFatesAreKeyed checks that removing a fault affects only the links that it covered.
-func TestFatesAreKeyed(t *testing.T) {
+// TestMessageRandomnessIsKeyed checks that removing a fault affects only the links that it covered.
+func TestMessageRandomnessIsKeyed(t *testing.T) {
 	network := Network{Latency: Range{at(1), at(9)}, Jitter: at(30), Loss: Ratio{1, 9}, Duplicate: Ratio{1, 9}}
 	run := func(schedule string) *rig {
 		r := newRig(t, 4, schedule)
@@ -217,7 +217,7 @@ func TestFatesAreKeyed(t *testing.T) {
 	}
 }
 
-func TestLinksHaveFatesOfTheirOwn(t *testing.T) {
+func TestLinksAreIndependent(t *testing.T) {
 	r := newRig(t, 3, "at 0s for 2s loss 1/2 all")
 	r.config.Network.Latency = Range{at(1), Second}
 	r.run()

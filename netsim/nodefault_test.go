@@ -214,7 +214,7 @@ func TestSlownessEndsWithItsFault(t *testing.T) {
 	}
 }
 
-func TestStoredIsThereAtFirst(t *testing.T) {
+func TestInitialDiskContents(t *testing.T) {
 	r := newRig(t, 2, "at 201ms for 100ms crash n1\nat 401ms for 100ms wipe n1").logging()
 	r.config.Stored = [][][]byte{{{1}, {2}, {3}}}
 	r.run()

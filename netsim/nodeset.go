@@ -136,7 +136,7 @@ func parseNodeSet(text string, names []string) (NodeSet, error) {
 		}
 		from, until := indexOf(names, low), indexOf(names, high)
 		if from < 0 || until < 0 || from > until {
-			return 0, fmt.Errorf("%q names no node; known are %s", part, strings.Join(names, ", "))
+			return 0, fmt.Errorf("unknown node %q (known: %s)", part, strings.Join(names, ", "))
 		}
 		for ; from <= until; from++ {
 			set |= 1 << uint(from)
@@ -161,7 +161,7 @@ func checkNames(names []string) error {
 	}
 	for i, name := range names {
 		if !validName(name) {
-			return fmt.Errorf("netsim: node name %q; use letters, digits, '-', '_', ':' and single dots inside, not one of the words all, but, from, met, others and via, and no empty name", name)
+			return fmt.Errorf("netsim: invalid node name %q: use letters, digits, '-', '_', ':' and single inner dots; all, but, from, met, others and via are reserved", name)
 		}
 		if indexOf(names, name) != i {
 			return fmt.Errorf("netsim: node name %q is given twice", name)

@@ -28,9 +28,9 @@ func TestObservingChangesNothing(t *testing.T) {
 	}
 }
 
-// TestObservationsSayWhatLedToThem checks under many faults that every cause matches the documentation of
+// TestObservationCauses checks under many faults that every cause matches the documentation of
 // Observation.Cause.
-func TestObservationsSayWhatLedToThem(t *testing.T) {
+func TestObservationCauses(t *testing.T) {
 	r := stormRig(t)
 	all, texts := observed(r)
 	met := make(map[ObservationKind]int)
@@ -82,9 +82,9 @@ func TestObservationsSayWhatLedToThem(t *testing.T) {
 	}
 }
 
-// TestLossesNameWhoIsToBlame checks that a loss is attributed to the network, to a link fault, or to the fault that
+// TestLossesNameTheirCause checks that a loss is attributed to the network, to a link fault, or to the fault that
 // keeps the receiver down.
-func TestLossesNameWhoIsToBlame(t *testing.T) {
+func TestLossesNameTheirCause(t *testing.T) {
 	r := newRig(t, 2, `
 		at 100ms for 100ms block n1 -> n2
 		at 300ms for 100ms crash n2
@@ -97,21 +97,21 @@ func TestLossesNameWhoIsToBlame(t *testing.T) {
 			reasons[fmt.Sprint(o.Why, " ", o.Fault)]++
 		}
 	}
-	for _, want := range []string{"by the network -1", "by a fault 0", "its process is gone 1"} {
+	for _, want := range []string{"by the network -1", "by a fault 0", "the receiver is down 1"} {
 		if reasons[want] == 0 {
 			t.Errorf("no loss %q in %v", want, reasons)
 		}
 	}
 }
 
-// TestFaultThatWaitedComesOfWhatMetIt checks that a triggered fault is caused by an event of the node that triggered
+// TestCauseOfTriggeredFault checks that a triggered fault is caused by an event of the node that triggered
 // it.
-func TestFaultThatWaitedComesOfWhatMetIt(t *testing.T) {
+func TestCauseOfTriggeredFault(t *testing.T) {
 	r := newRig(t, 2, "when 3rd disk.durable at n2 then crash met for 50ms").logging()
 	all, texts := observed(r)
 	for i, o := range all {
 		if o.Kind == FaultBegan {
-			if cause := all[o.Cause-1]; cause.Node != 1 || !strings.HasSuffix(texts[i], "(n2 met disk.durable)") {
+			if cause := all[o.Cause-1]; cause.Node != 1 || !strings.HasSuffix(texts[i], "(n2 reached disk.durable)") {
 				t.Errorf("%q comes of %+v", texts[i], cause)
 			}
 			return
@@ -129,9 +129,9 @@ type stringerNode struct {
 func (s *stringerNode) Receive(_ Clock, _ NodeID, count uint64, _ *Outbox[uint64]) { s.heard = count }
 func (s *stringerNode) String() string                                             { return fmt.Sprint("heard ", s.heard/10) }
 
-// TestBecameTellsChanges checks that each change of a node's String result is observed once, caused by the event that
+// TestBecameReportsStateChanges checks that each change of a node's String result is observed once, caused by the event that
 // it handled.
-func TestBecameTellsChanges(t *testing.T) {
+func TestBecameReportsStateChanges(t *testing.T) {
 	r := newRig(t, 2, "")
 	boot := r.config.Boot
 	r.config.Boot = func(b Boot[uint64]) Node[uint64] {

@@ -133,7 +133,7 @@ func (o *Outbox[M]) WakeAt(t Time) {
 func (o *Outbox[M]) Exit() {
 	_, p := o.check("Exit")
 	if !p.stopRequested {
-		panic("netsim: Exit of a process that nobody has asked to end")
+		panic("netsim: Exit called without a shutdown request")
 	}
 	p.exiting = true
 }

@@ -194,7 +194,7 @@ func shared() (c Config[[]byte], got *[]string) {
 	return c, got
 }
 
-func TestMessageThatChangesUnderWayIsAViolation(t *testing.T) {
+func TestModifyingASentMessageIsAViolation(t *testing.T) {
 	c, got := shared()
 	w, err := New(c)
 	if err != nil {
@@ -303,7 +303,7 @@ func TestProbesAreSorted(t *testing.T) {
 	}
 }
 
-func TestMessagesToOneselfMeetNoFault(t *testing.T) {
+func TestFaultsSpareMessagesToSelf(t *testing.T) {
 	count := 0
 	c := scripted(&script{
 		start:   func(_ Clock, out *Outbox[[]byte]) { out.Send(0, nil, 0) },
@@ -346,7 +346,7 @@ func TestTrace(t *testing.T) {
 		"1.750s n1 -> n2 lost hello (at 1.74s for 20ms block n1 -> n2)",
 		"1.750s n1 -> n2 lost again (at 1.74s for 20ms block n1 -> n2)",
 		"1.760s ends: at 1.74s for 20ms block n1 -> n2",
-		"2.000s the world heals",
+		"2.000s all faults end",
 	}
 	if !slices.Equal(lines, want) {
 		t.Errorf("trace:\n%s", strings.Join(lines, "\n"))
@@ -354,7 +354,7 @@ func TestTrace(t *testing.T) {
 	lines, c.Schedule[1].At = nil, at(1800)
 	c.Schedule[0].For = at(200)
 	mustRun(t, c)
-	if !slices.Contains(lines, "1.750s n1 -> n2 lost hello (its process is gone)") {
+	if !slices.Contains(lines, "1.750s n1 -> n2 lost hello (the receiver is down)") {
 		t.Errorf("trace:\n%s", strings.Join(lines, "\n"))
 	}
 	lines, c.Schedule = nil, nil

@@ -130,14 +130,14 @@ type lineParser struct {
 
 func (p *lineParser) fault() (Fault, error) {
 	var f Fault
-	situation := p.accept("when")
-	if situation {
+	triggered := p.accept("when")
+	if triggered {
 		f.When = p.trigger()
 	} else {
 		p.expect("at")
 		f.At = p.time()
 		if len(p.words) == 0 || p.words[0] != Kill.String() {
-			p.length(&f, "behind the time at which it begins")
+			p.length(&f, "after the start time")
 		}
 	}
 	f.Kind = p.kind()
@@ -158,11 +158,11 @@ func (p *lineParser) fault() (Fault, error) {
 	} else {
 		p.nodes(&f)
 	}
-	if situation && f.Kind != Kill {
+	if triggered && f.Kind != Kill {
 		p.length(&f, "at the end of the line")
 	}
 	if p.err == nil && len(p.words) > 0 {
-		p.fail(fmt.Errorf("%q is too much", strings.Join(p.words, " ")))
+		p.fail(fmt.Errorf("unexpected %q at the end of the line", strings.Join(p.words, " ")))
 	}
 	return f, p.err
 }
@@ -170,7 +170,7 @@ func (p *lineParser) fault() (Fault, error) {
 // length parses the duration of a fault.
 func (p *lineParser) length(f *Fault, where string) {
 	if len(p.words) == 0 || p.words[0] != "for" {
-		p.fail(fmt.Errorf("how long does it last? write a length like \"for 3s\" %s", where))
+		p.fail(fmt.Errorf("missing duration; add one such as \"for 3s\" %s", where))
 		return
 	}
 	p.words = p.words[1:]
@@ -192,7 +192,7 @@ func (p *lineParser) groups(f *Fault) {
 	case via.Len() == 1 && via&relative == 0:
 		f.Via = via.first()
 	default:
-		p.fail(errors.New("a bridge goes via exactly one node"))
+		p.fail(errors.New("a bridge needs exactly one via node"))
 	}
 }
 
@@ -214,7 +214,7 @@ func (p *lineParser) nodes(f *Fault) {
 
 func (p *lineParser) next() string {
 	if len(p.words) == 0 {
-		p.fail(errors.New("it ends too early"))
+		p.fail(errors.New("unexpected end of line"))
 		return ""
 	}
 	word := p.words[0]
@@ -254,7 +254,7 @@ func (p *lineParser) count() uint32 {
 	word := p.next()
 	n, err := strconv.ParseUint(word, 10, 32)
 	if err != nil {
-		p.fail(fmt.Errorf("%q is not a number of points; write it like 12", word))
+		p.fail(fmt.Errorf("invalid number of points %q: expected a number such as 12", word))
 	}
 	return uint32(n)
 }
@@ -263,7 +263,7 @@ func (p *lineParser) ratio() Ratio {
 	word := p.next()
 	ratio, ok := parseRatio(word)
 	if !ok {
-		p.fail(fmt.Errorf("%q is not a probability; write it like 1/5", word))
+		p.fail(fmt.Errorf("invalid probability %q: expected a fraction such as 1/5", word))
 	}
 	return ratio
 }
@@ -277,7 +277,7 @@ func (p *lineParser) kind() FaultKind {
 		}
 		known = append(known, kind.String())
 	}
-	p.fail(fmt.Errorf("%q is not a fault; known are %s", word, strings.Join(known, ", ")))
+	p.fail(fmt.Errorf("unknown fault %q (known: %s)", word, strings.Join(known, ", ")))
 	return 0
 }
 
@@ -293,7 +293,7 @@ func (p *lineParser) set() NodeSet {
 			p.fail(errMet)
 		}
 		if p.err == nil && set&^ButMet == 0 {
-			p.fail(errors.New("no node is left"))
+			p.fail(errors.New("the set of nodes is empty"))
 		}
 	}
 	return set

@@ -106,55 +106,55 @@ func TestParseScheduleIsLenientAboutForm(t *testing.T) {
 
 func TestParseScheduleExplainsErrors(t *testing.T) {
 	tests := []struct{ line, want string }{
-		{"at 1s for 2s", "ends too early"},
+		{"at 1s for 2s", "unexpected end of line"},
 		{"in 1s for 2s pause n1", `expected "at"`},
-		{"at 1 for 2s pause n1", "is not a time"},
-		{"at -1s for 2s pause n1", "zero or later"},
-		{"at 1s for 0s pause n1", "longer than zero"},
-		{"at 1s for 2s sleep n1", `"sleep" is not a fault; known are partition, block`},
-		{"at 1s for 2s pause n9", `"n9" names no node; known are n1, n2`},
-		{"at 1s for 2s pause n3..n1", "names no node"},
-		{"at 1s for 2s pause n1 -> n2", "is too much"},
-		{"at 1s for 2s pause n1 n2", "is too much"},
-		{"at 1s for 2s pause", "ends too early"},
-		{"at 1s for 2s interrupt n1", "not a number of points"},
-		{"at 1s for 2s interrupt 0 n1", "counts points from 1"},
-		{"at 1s for 2s loss n1", "not a probability"},
-		{"at 1s for 2s loss 6/5 n1", "not a probability"},
+		{"at 1 for 2s pause n1", "invalid time"},
+		{"at -1s for 2s pause n1", "non-negative start time"},
+		{"at 1s for 0s pause n1", "positive duration"},
+		{"at 1s for 2s sleep n1", `unknown fault "sleep" (known: partition, block`},
+		{"at 1s for 2s pause n9", `unknown node "n9" (known: n1, n2`},
+		{"at 1s for 2s pause n3..n1", "unknown node"},
+		{"at 1s for 2s pause n1 -> n2", "at the end of the line"},
+		{"at 1s for 2s pause n1 n2", "at the end of the line"},
+		{"at 1s for 2s pause", "unexpected end of line"},
+		{"at 1s for 2s interrupt n1", "invalid number of points"},
+		{"at 1s for 2s interrupt 0 n1", "positive number of points"},
+		{"at 1s for 2s loss n1", "invalid probability"},
+		{"at 1s for 2s loss 6/5 n1", "invalid probability"},
 		{"at 1s for 2s loss 0/5 n1", "above 0"},
-		{"at 1s for 2s delay -1s n1", "needs a length"},
+		{"at 1s for 2s delay -1s n1", "needs an amount of time"},
 		{"at 1s for 2s block n1", "needs a direction"},
 		{"at 1s for 2s block all", "needs a direction"},
 		{"at 1s for 2s partition n1,n2", "needs groups"},
-		{"at 1s for 2s partition n1,n2 | n2", "overlap"},
+		{"at 1s for 2s partition n1,n2 | n2", "disjoint"},
 		{"at 1s for 2s bridge n1 | n2 | n3 via n4", "needs groups"},
-		{"at 1s for 2s bridge n1 | n2 via n2", "neither group"},
+		{"at 1s for 2s bridge n1 | n2 via n2", "not be in either group"},
 		{"at 1s for 2s bridge n1 | n2 via n3,n4", "exactly one"},
-		{"at 1s for 2s bridge n1 | n2", "ends too early"},
-		{"at 1s for 2s kill n1", "for good"},
-		{"at 1s pause n1", "how long does it last?"},
-		{"at 1s for 2s pause met", "where a fault waits for a situation"},
-		{"at 1s for 2s pause others", "where a fault waits for a situation"},
-		{"at 1s for 2s isolate n1 from met", "where a fault waits for a situation"},
-		{"at 1s for 2s partition met | n1", "where a fault waits for a situation"},
-		{"at 1s for 2s bridge n1 | n2 via met", "neither group"},
-		{"at 1s for 2s pause n1 but n1", "no node is left"},
-		{"at 1s for 2s loss 1/5 n1 but n1", "no node is left"},
+		{"at 1s for 2s bridge n1 | n2", "unexpected end of line"},
+		{"at 1s for 2s kill n1", "permanent"},
+		{"at 1s pause n1", "missing duration"},
+		{"at 1s for 2s pause met", "only in a triggered fault"},
+		{"at 1s for 2s pause others", "only in a triggered fault"},
+		{"at 1s for 2s isolate n1 from met", "only in a triggered fault"},
+		{"at 1s for 2s partition met | n1", "only in a triggered fault"},
+		{"at 1s for 2s bridge n1 | n2 via met", "not be in either group"},
+		{"at 1s for 2s pause n1 but n1", "the set of nodes is empty"},
+		{"at 1s for 2s loss 1/5 n1 but n1", "the set of nodes is empty"},
 		{"when a pause n1 for 1s", `expected "then", found "pause"`},
-		{"when a then pause n1", "how long does it last?"},
-		{"when a then pause n1 for 0s", "longer than zero"},
-		{"when a then kill n1 for 1s", "is too much"},
-		{"when 3th a then pause n1 for 1s", "write it like 3rd"},
-		{"when 0th a then pause n1 for 1s", "write it like 3rd"},
-		{"when 3 a then pause n1 for 1s", "write it like 3rd"},
+		{"when a then pause n1", "missing duration"},
+		{"when a then pause n1 for 0s", "positive duration"},
+		{"when a then kill n1 for 1s", "at the end of the line"},
+		{"when 3th a then pause n1 for 1s", "such as 3rd"},
+		{"when 0th a then pause n1 for 1s", "such as 3rd"},
+		{"when 3 a then pause n1 for 1s", "such as 3rd"},
 		{"when a,b then pause n1 for 1s", "use a letter, then letters"},
-		{"when a at met then pause n1 for 1s", "nodes of the world"},
-		{"when a then after -1s pause n1 for 1s", "or later"},
-		{"when a then pause n1,met but met for 1s", "once in a set"},
-		{"when a then pause met but n1 for 1s but", "is too much"},
-		{"when a then pause n1 but others for 1s", "once in a set"},
-		{"when a then partition met | n1,met for 1s", "overlap"},
-		{"when a then bridge n1,met | n2 via met for 1s", "neither group"},
+		{"when a at met then pause n1 for 1s", "node that does not exist"},
+		{"when a then after -1s pause n1 for 1s", "must not be negative"},
+		{"when a then pause n1,met but met for 1s", "once per node set"},
+		{"when a then pause met but n1 for 1s but", "at the end of the line"},
+		{"when a then pause n1 but others for 1s", "once per node set"},
+		{"when a then partition met | n1,met for 1s", "disjoint"},
+		{"when a then bridge n1,met | n2 via met for 1s", "not be in either group"},
 		{"when a then bridge n1 | n2 via n3,met for 1s", "exactly one"},
 	}
 	for _, test := range tests {
@@ -165,7 +165,7 @@ func TestParseScheduleExplainsErrors(t *testing.T) {
 	}
 }
 
-func TestNamesThatTheTextCannotHold(t *testing.T) {
+func TestInvalidNodeNames(t *testing.T) {
 	for _, bad := range [][]string{
 		nil, {""}, {"a b"}, {"a,b"}, {"a|b"}, {"a>b"}, {"all"}, {"via"}, {"from"}, {"met"}, {"others"}, {"but"}, {"a..b"}, {".a"}, {"a."}, {"a", "a"}, names(65),
 	} {
@@ -283,7 +283,7 @@ func TestScheduleRoundTrip(t *testing.T) {
 	})
 }
 
-func TestValidateRefusesWhatTextCannotSay(t *testing.T) {
+func TestValidateRejectsInexpressibleFaults(t *testing.T) {
 	good := Fault{Kind: Pause, At: 1, For: 1, Nodes: 1}
 	if err := (Schedule{good}).Validate(2); err != nil {
 		t.Fatal(err)

@@ -44,7 +44,7 @@ func (w *World[M]) handleStop(slot int32) outcome {
 func (w *World[M]) exitProcess(p *process[M]) {
 	w.hashEvent(outputExit, p.id)
 	if w.tracing {
-		w.traceText(w.config.Names[p.id] + " ends in order")
+		w.traceText(w.config.Names[p.id] + " shuts down gracefully")
 	}
 	w.endProcess(p, Stop)
 	p.ended = true

@@ -56,9 +56,9 @@ func (r *rig) lastMessageAt() Time {
 	return 0
 }
 
-// TestEndInOrder tests graceful shutdown. Beat 20 is appended at 200 ms and durable at 203 ms, when a node with no
+// TestGracefulShutdown tests graceful shutdown. Beat 20 is appended at 200 ms and durable at 203 ms, when a node with no
 // shutdown work exits.
-func TestEndInOrder(t *testing.T) {
+func TestGracefulShutdown(t *testing.T) {
 	tests := []struct {
 		name, faults string
 		after        Time
@@ -106,8 +106,8 @@ func TestEndInOrder(t *testing.T) {
 	}
 }
 
-// TestNothingReachesWhoHasEnded checks that a process receives no messages after Exit, even during its last sync.
-func TestNothingReachesWhoHasEnded(t *testing.T) {
+// TestNoDeliveryAfterExit checks that a process receives no messages after Exit, even during its last sync.
+func TestNoDeliveryAfterExit(t *testing.T) {
 	r := newRig(t, 2, "at 201ms for 100ms stop n1").logging().withStopDelay(0)
 	r.config.Disk.Sync = Range{at(50), at(50)}
 	r.run()
@@ -119,7 +119,7 @@ func TestNothingReachesWhoHasEnded(t *testing.T) {
 	}
 }
 
-func TestExitThatNobodyAskedFor(t *testing.T) {
+func TestExitWithoutShutdownRequest(t *testing.T) {
 	r := newRig(t, 2, "")
 	r.config.Boot = func(boot Boot[uint64]) Node[uint64] { return &earlyExiter{} }
 	w, err := New(r.config)
@@ -127,7 +127,7 @@ func TestExitThatNobodyAskedFor(t *testing.T) {
 		t.Fatal(err)
 	}
 	var violation *Violation
-	if err := w.Run(); !errors.As(err, &violation) || !violation.Panic || !strings.Contains(err.Error(), "nobody has asked") {
+	if err := w.Run(); !errors.As(err, &violation) || !violation.Panic || !strings.Contains(err.Error(), "without a shutdown request") {
 		t.Errorf("the run ends with %v", err)
 	}
 }

@@ -149,7 +149,7 @@ func TestCrashesAtSyncs(t *testing.T) {
 	}
 }
 
-func TestSwarmOfNothing(t *testing.T) {
+func TestEmptySwarm(t *testing.T) {
 	for _, s := range []Swarm{
 		{}, {Targets: 1}, {End: Second}, {Targets: 1, End: Second, Kinds: []FaultKind{Partition}}, {Targets: 3, End: Second, Kinds: []FaultKind{Bridge}},
 	} {
@@ -163,9 +163,9 @@ func TestSwarmOfNothing(t *testing.T) {
 	}
 }
 
-// TestSwarmOfSituations checks that the Triggered fraction of faults gets a trigger, and that neither triggers nor an
+// TestSwarmWithTriggers checks that the Triggered fraction of faults gets a trigger, and that neither triggers nor an
 // additional probe change the other faults.
-func TestSwarmOfSituations(t *testing.T) {
+func TestSwarmWithTriggers(t *testing.T) {
 	plain := Swarm{Targets: FirstNodes(6), End: 30 * Second}
 	some, more, zero := plain, plain, plain
 	some.Situations, some.Triggered = []string{"a", "b"}, Ratio{1, 4}

@@ -57,7 +57,7 @@ func decimal(size, unit uint64) string {
 // rounds: precision finer than a nanosecond is an error, as is overflow.
 func ParseTime(text string) (Time, error) {
 	bad := func(why string) (Time, error) {
-		return 0, fmt.Errorf("netsim: %q is not a time (%s); write it like 3.2s, 50ms or 10us", text, why)
+		return 0, fmt.Errorf("netsim: invalid time %q (%s): expected a value such as 3.2s, 50ms or 10us", text, why)
 	}
 	rest, negative := strings.CutPrefix(text, "-")
 	if !negative {
@@ -66,7 +66,7 @@ func ParseTime(text string) (Time, error) {
 	number, unit := splitUnit(rest)
 	if unit == 0 {
 		if strings.TrimLeft(number, "0123456789.") != "" {
-			return bad("its unit is not known")
+			return bad("unknown unit")
 		}
 		return bad("no unit")
 	}
@@ -79,7 +79,7 @@ func ParseTime(text string) (Time, error) {
 	}
 	high, err := strconv.ParseUint(whole, 10, 63)
 	if err != nil || high > math.MaxInt64/unit-1 {
-		return bad("not a number that fits")
+		return bad("out of range")
 	}
 	low, err := strconv.ParseUint("0"+fraction, 10, 63)
 	if err != nil {

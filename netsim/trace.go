@@ -43,13 +43,13 @@ func (w *World[M]) describeEvent(slot int32) string {
 	case eventSync, eventSynced:
 		return fmt.Sprintf("%s synced %d", names[e.node], e.index)
 	case eventStop:
-		return names[e.node] + " is asked to end"
+		return names[e.node] + " receives a shutdown request"
 	case eventBegin:
 		return "begins: " + w.faultText(&w.faults[e.index])
 	case eventEnd:
 		return "ends: " + w.faultText(&w.faults[e.index])
 	default:
-		return "the world heals"
+		return "all faults end"
 	}
 }
 
@@ -57,7 +57,7 @@ func (w *World[M]) describeEvent(slot int32) string {
 func (w *World[M]) faultText(f *runningFault) string {
 	text := f.format(w.config.Names)
 	if f.met != NoNode {
-		text += " (" + w.config.Names[f.met] + " met " + f.probe + ")"
+		text += " (" + w.config.Names[f.met] + " reached " + f.probe + ")"
 	}
 	return text
 }
@@ -96,9 +96,9 @@ func (w *World[M]) traceLostToCrash(slot int32) {
 	}
 	e := &w.events[slot]
 	if w.observer != nil {
-		w.observeLost(e.from, e.node, e.message, w.downBy(e.node), "its process is gone")
+		w.observeLost(e.from, e.node, e.message, w.downBy(e.node), "the receiver is down")
 	}
 	if w.config.Trace != nil {
-		w.traceText(w.config.Names[e.from] + " -> " + w.config.Names[e.node] + " lost " + w.describe(e.message) + " (its process is gone)")
+		w.traceText(w.config.Names[e.from] + " -> " + w.config.Names[e.node] + " lost " + w.describe(e.message) + " (the receiver is down)")
 	}
 }

@@ -29,11 +29,11 @@ func (f *Fault) triggered() bool { return f.When != Trigger{} }
 func (t *Trigger) validate(world NodeSet) error {
 	switch {
 	case !validProbe(t.Probe):
-		return fmt.Errorf("situation %q; use a letter, then letters, digits, '-', '_', ':' and '.'", t.Probe)
+		return fmt.Errorf("invalid probe name %q: use a letter, then letters, digits, '-', '_', ':' and '.'", t.Probe)
 	case !t.By.valid(world, false):
-		return errors.New("the nodes that may meet the situation are nodes of the world")
+		return errors.New("the trigger names a node that does not exist")
 	case t.After < 0:
-		return errors.New("a fault begins when its situation is met, or later")
+		return errors.New("the delay after a trigger must not be negative")
 	}
 	return nil
 }
@@ -90,7 +90,7 @@ func (p *lineParser) trigger() (t Trigger) {
 	if digits := strings.TrimRight(word, "stndrh"); digits != "" && '0' <= word[0] && word[0] <= '9' {
 		n, err := strconv.ParseUint(digits, 10, 32)
 		if err != nil || n == 0 || word != ordinal(n) {
-			p.fail(fmt.Errorf("%q does not say how often; write it like 3rd", word))
+			p.fail(fmt.Errorf("invalid ordinal %q: expected one such as 3rd", word))
 			return t
 		}
 		t.Skip = uint32(n - 1)

@@ -125,9 +125,9 @@ func TestTriggeredFaultIsTheTimedOne(t *testing.T) {
 	}
 }
 
-// TestWhichMeetingCounts checks which probe hit fires a trigger. At 50, 100, 150, … ms, n1 and then n2 report the
+// TestTriggerCountsProbeHits checks which probe hit fires a trigger. At 50, 100, 150, … ms, n1 and then n2 report the
 // probe.
-func TestWhichMeetingCounts(t *testing.T) {
+func TestTriggerCountsProbeHits(t *testing.T) {
 	often := func(id NodeID, beat uint64) string {
 		if id < 2 && beat%5 == 0 {
 			return "often"
@@ -207,23 +207,23 @@ func TestTriggersAtOneMoment(t *testing.T) {
 	want := []string{
 		"0.200s begins: at 200ms for 10ms slow 1ms n3",
 		"0.200s n1 probe odd",
-		"0.200s begins: at 200ms for 100ms crash n1 (n1 met odd)",
-		"0.200s begins: at 200ms for 50ms skew +1s n2,n3 (n1 met odd)",
-		"0.200s begins: at 200ms for 80ms partition n1 | n2,n3 (n1 met odd)",
+		"0.200s begins: at 200ms for 100ms crash n1 (n1 reached odd)",
+		"0.200s begins: at 200ms for 50ms skew +1s n2,n3 (n1 reached odd)",
+		"0.200s begins: at 200ms for 80ms partition n1 | n2,n3 (n1 reached odd)",
 		"0.200s n2 wake",
 		"0.210s ends: at 200ms for 10ms slow 1ms n3",
-		"0.250s ends: at 200ms for 50ms skew +1s n2,n3 (n1 met odd)",
-		"0.280s ends: at 200ms for 80ms partition n1 | n2,n3 (n1 met odd)",
-		"0.300s ends: at 200ms for 100ms crash n1 (n1 met odd)",
+		"0.250s ends: at 200ms for 50ms skew +1s n2,n3 (n1 reached odd)",
+		"0.280s ends: at 200ms for 80ms partition n1 | n2,n3 (n1 reached odd)",
+		"0.300s ends: at 200ms for 100ms crash n1 (n1 reached odd)",
 	}
 	if !slices.Equal(lines, want) {
 		t.Errorf("it went like this:\n%s", strings.Join(lines, "\n"))
 	}
 }
 
-// TestOneTriggerLessChangesNoOther checks that removing a fault does not change the start times or nodes of the
+// TestRemovingATriggerKeepsOthers checks that removing a fault does not change the start times or nodes of the
 // others.
-func TestOneTriggerLessChangesNoOther(t *testing.T) {
+func TestRemovingATriggerKeepsOthers(t *testing.T) {
 	all, err := ParseSchedule(`when often then delay 3ms others -> met for 50ms
 		at 120ms for 100ms loss 1/2 n1
 		when 3rd often then isolate met for 100ms
@@ -275,7 +275,7 @@ func TestEffectsAreValidTimedFaults(t *testing.T) {
 	})
 }
 
-func TestKillIsForGood(t *testing.T) {
+func TestKillIsPermanent(t *testing.T) {
 	r := newRig(t, 3, `at 200ms kill n2
 		at 150ms for 100ms crash n2
 		at 300ms for 100ms wipe n2
@@ -351,7 +351,7 @@ func TestLateNodes(t *testing.T) {
 	}
 }
 
-func TestBootTellsOfALostDisk(t *testing.T) {
+func TestBootReportsLostDisk(t *testing.T) {
 	r := newRig(t, 2, "at 100ms for 50ms crash n1\nat 200ms for 50ms wipe n1\nat 300ms for 50ms crash n1").logging().run()
 	var wiped []bool
 	for _, b := range r.all[0] {

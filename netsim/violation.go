@@ -8,7 +8,7 @@ import (
 
 // ErrSpinning is the violation reported when virtual time stops advancing, for example because a node keeps waking
 // itself immediately.
-var ErrSpinning = errors.New("netsim: a million events in one instant; does a node wake itself at once, or is the latency zero?")
+var ErrSpinning = errors.New("netsim: livelock: a million events without time advancing; does a node keep setting its timer to now, or is the latency zero?")
 
 // spinLimit is the number of events in one instant that is taken for a livelock.
 const spinLimit = 1 << 20

@@ -23,7 +23,7 @@ func capsuleOf(t *testing.T, program program) string {
 	if line == nil {
 		t.Fatalf("no capsule is named:\n%s", stdout)
 	}
-	expect(t, stdout, `shrink +simulate shrink \S+seed-\d+\.capsule +\(\d+ faults, 300 operations now\)$`, `^stopped after \d of 60 seeds: 1 violated`)
+	expect(t, stdout, `shrink +simulate shrink \S+seed-\d+\.capsule +\(currently \d+ faults, 300 operations\)$`, `^stopped after \d of 60 seeds: 1 failed`)
 	return line[1]
 }
 
@@ -63,7 +63,7 @@ func TestFailureIsReplayedAndShrunk(t *testing.T) {
 	if code != command.ExitViolated {
 		t.Errorf("exit code %d where the bug is gone", code)
 	}
-	expect(t, stdout, `: holds$`, `^  not as expected: it expects violated .*, the run is holds$`)
+	expect(t, stdout, `: holds$`, `^  not as expected: expected "violated .*", got "holds"$`)
 	_, stderr, code = start(t, binary, "shrink", small)
 	if code != command.ExitUsage || !strings.Contains(stderr, "nothing to shrink") {
 		t.Errorf("exit code %d, %q for a capsule that holds", code, stderr)
@@ -101,8 +101,8 @@ func TestReplayComparesDigests(t *testing.T) {
 	expect(t, string(events), `^\d+\.\d{3}s n1 start, boot 0$`, `^\d+\.\d{3}s n1 -> n2 deliver `)
 }
 
-// TestCapsulesOfPeopleStay checks that a capsule that may have been edited by hand is never overwritten.
-func TestCapsulesOfPeopleStay(t *testing.T) {
+// TestEditedCapsulesAreKept checks that a capsule that may have been edited by hand is never overwritten.
+func TestEditedCapsulesAreKept(t *testing.T) {
 	dir := t.TempDir()
 	read := func(name string) string {
 		t.Helper()
@@ -150,8 +150,8 @@ func TestShrinkKeepsTheRule(t *testing.T) {
 		t.Fatal(err)
 	}
 	for line, want := range map[string]string{
-		"expect violated monotonic reads": `the capsule expects violated monotonic reads, but its run is violated linearizability; to shrink that, change its line to "expect violated linearizability"`,
-		"expect holds":                    "the capsule expects holds, but its run is violated linearizability",
+		"expect violated monotonic reads": `the capsule expects "violated monotonic reads", but the result is "violated linearizability"; to shrink that failure, change the line to "expect violated linearizability"`,
+		"expect holds":                    `the capsule expects "holds", but the result is "violated linearizability"`,
 	} {
 		other := strings.Replace(string(text), "expect violated linearizability", line, 1)
 		if err := os.WriteFile(file, []byte(other), 0o600); err != nil {
@@ -164,8 +164,8 @@ func TestShrinkKeepsTheRule(t *testing.T) {
 	}
 }
 
-// TestRuinIsTold checks that a run reports when it passes only because the cluster was unrecoverable.
-func TestRuinIsTold(t *testing.T) {
+// TestUnrecoverableIsReported checks that a run reports when it passes only because the cluster was unrecoverable.
+func TestUnrecoverableIsReported(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "gone.capsule")
 	text := "capsule 1\nscenario standard\nseed 2\nexpect holds\nfaults\nat 10s kill n1..n6\noperations\nat 5s A-0 n1 put k0 1 within 3s\n"
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
@@ -175,7 +175,7 @@ func TestRuinIsTold(t *testing.T) {
 	if code != command.ExitHolds {
 		t.Errorf("exit code %d", code)
 	}
-	expect(t, stdout, `: holds$`, `^  beyond +everybody who knew of the store was dead or had lost its memory at 10 s`)
+	expect(t, stdout, `: holds$`, `^  unrecoverable, so some checks were skipped: everybody who knew of the store was dead or had lost its memory at 10 s`)
 	stdout, _, _ = start(t, binary, "replay", "--json", file)
 	expect(t, stdout, `"ruin": "everybody who knew`)
 }
@@ -188,7 +188,7 @@ func TestPanicShrinks(t *testing.T) {
 	if code != command.ExitHolds {
 		t.Errorf("exit code %d", code)
 	}
-	expect(t, stdout, `panic: planted   ← must not happen$`)
+	expect(t, stdout, `panic: planted   ← unexpected panic$`)
 	stdout, _, _ = start(t, crashing, "shrink", strings.TrimSuffix(file, ".capsule")+".min.capsule", "--json")
 	var shrunk struct{ Faults, Operations, FromOperations int }
 	if err := json.Unmarshal([]byte(stdout), &shrunk); err != nil || shrunk.Faults+shrunk.Operations > 6 {
@@ -206,15 +206,15 @@ func TestBadCapsules(t *testing.T) {
 		args []string
 		want string
 	}{
-		{[]string{"replay", bad}, `bad.capsule: line 3 of the capsule: "speed" is unknown; known are `},
-		{[]string{"shrink", bad}, `bad.capsule: line 3 of the capsule: "speed" is unknown; known are `},
-		{[]string{"replay", filepath.Join(dir, "none")}, "the capsule cannot be read"},
-		{[]string{"replay"}, "which capsule? name its file, like: simulate replay seed-7.capsule"},
-		{[]string{"shrink"}, "which capsule? name its file, like: simulate shrink seed-7.capsule"},
-		{[]string{"replay", "--trace", filepath.Join(dir, "trace"), bad, bad}, "--trace is for one capsule, and there are 2"},
+		{[]string{"replay", bad}, `bad.capsule: line 3 of the capsule: unknown keyword "speed" (known: `},
+		{[]string{"shrink", bad}, `bad.capsule: line 3 of the capsule: unknown keyword "speed" (known: `},
+		{[]string{"replay", filepath.Join(dir, "none")}, "cannot read the capsule"},
+		{[]string{"replay"}, "missing capsule file, for example: simulate replay seed-7.capsule"},
+		{[]string{"shrink"}, "missing capsule file, for example: simulate shrink seed-7.capsule"},
+		{[]string{"replay", "--trace", filepath.Join(dir, "trace"), bad, bad}, "--trace requires a single capsule, got 2"},
 		{[]string{"shrink", bad, "--workers", "0"}, "line 3"},
-		{[]string{"shrink", bad, "more"}, `"more" is too much; simulate shrink takes one capsule at a time`},
-		{[]string{"run", "--seed", "1", "--html", filepath.Join(dir, "no", "folder")}, "the picture cannot be written"},
+		{[]string{"shrink", bad, "more"}, `unexpected argument "more"; simulate shrink takes one capsule`},
+		{[]string{"run", "--seed", "1", "--html", filepath.Join(dir, "no", "folder")}, "cannot write the diagram"},
 	} {
 		stdout, stderr, code := start(t, binary, test.args...)
 		if code != command.ExitUsage || stdout != "" || !strings.Contains(stderr, test.want) {
@@ -228,7 +228,7 @@ func TestCapsuleDirectory(t *testing.T) {
 	skipIfShort(t)
 	dir := t.TempDir()
 	_, stderr, code := start(t, broken, "sweep", "--capsules", filepath.Join(os.DevNull, "none"))
-	if code != command.ExitUsage || !strings.Contains(stderr, `the capsule cannot be written`) || !strings.Contains(stderr, `--capsules ""`) {
+	if code != command.ExitUsage || !strings.Contains(stderr, `cannot write the capsule`) || !strings.Contains(stderr, `--capsules ""`) {
 		t.Errorf("exit code %d, %q for a folder that cannot be made", code, stderr)
 	}
 	place := filepath.Join(dir, "new", "place")
@@ -249,7 +249,7 @@ func TestLinearizability(t *testing.T) {
 	if code != command.ExitViolated {
 		t.Errorf("exit code %d", code)
 	}
-	expect(t, stdout, `^seed 3: the history of k\d is not linearizable`, `<- this one`, `reproduce +simulate run --seed 3 --linearizability$`)
+	expect(t, stdout, `^seed 3: the history of k\d is not linearizable`, `<- first impossible result`, `reproduce +simulate run --seed 3 --linearizability$`)
 	if text, err := os.ReadFile(page); err != nil || !strings.Contains(string(text), "fault: ") {
 		t.Errorf("no picture, or no faults on it: %v", err)
 	}
@@ -257,7 +257,7 @@ func TestLinearizability(t *testing.T) {
 	if code != command.ExitViolated {
 		t.Errorf("exit code %d", code)
 	}
-	expect(t, stdout, `^5 seeds: [1-5] violated`)
+	expect(t, stdout, `^5 seeds: [1-5] failed`)
 	if stdout, _, code = start(t, binary, "sweep", "--scenario", "single", "--seeds", "1..50"); code != command.ExitHolds {
 		t.Errorf("exit code %d for a single node:\n%s", code, stdout)
 	}

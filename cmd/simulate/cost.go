@@ -34,11 +34,11 @@ func listCosts(c *cobra.Command, wanted []kvsim.Rule, scenario, seeds string) er
 // printCosts prints the table, and how many of the wanted rules are not in it.
 func printCosts(w io.Writer, costs *kvsim.Costs, wanted int) {
 	seeds := float64(costs.Seeds)
-	fmt.Fprintf(w, "%s, %s: a seed takes %.1f ms\n", costs.Scenario, words.Counted(costs.Seeds, "seed"), costs.Time.Seconds()*1e3/seeds)
+	fmt.Fprintf(w, "%s, %s: %.1f ms per seed\n", costs.Scenario, words.Counted(costs.Seeds, "seed"), costs.Time.Seconds()*1e3/seeds)
 	if costs.Failed > 0 {
-		fmt.Fprintf(w, "%s did not hold, and may have ended early; \"simulate sweep\" says why\n", words.Counted(costs.Failed, "seed"))
+		fmt.Fprintf(w, "%s did not pass and may have ended early; run \"simulate sweep\" for details\n", words.Counted(costs.Failed, "seed"))
 	}
-	fmt.Fprintf(w, "\n%7s %10s %13s %10s  rule\n", "share", "µs a seed", "calls a seed", "ns a call")
+	fmt.Fprintf(w, "\n%7s %10s %13s %10s  rule\n", "share", "µs/seed", "calls/seed", "ns/call")
 	line := func(c kvsim.Cost) {
 		ns := float64(c.Time)
 		fmt.Fprintf(w, "%5.1f %% %10.1f %13.1f %10.0f  %s\n",

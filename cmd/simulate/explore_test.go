@@ -16,10 +16,10 @@ func TestExploreHolds(t *testing.T) {
 	if code != command.ExitHolds || stderr != "" {
 		t.Errorf("exit code %d, standard error %q", code, stderr)
 	}
-	expect(t, stdout, `^merge of 4 nodes, one session, paths of 12 choices with up to 0 departures, from reshard.started on, with one crash or loss of memory$`,
-		`^\d+ orders: no violation$`, `states +\d+ distinct, in \d+ paths; \d+ of them`, `speed +[\d,]+ paths/s`, `^ +\d+ +reshard.switched$`)
+	expect(t, stdout, `^merge of 4 nodes, one session, paths of 12 choices with up to 0 reorderings, starting at reshard.started, with one crash or loss of memory$`,
+		`^\d+ orders: no violation$`, `states +\d+ distinct, in \d+ paths; \d+ paths ended early`, `speed +[\d,]+ paths/s`, `^ +\d+ +reshard.switched$`)
 
-	stdout, _, code = start(t, binary, "explore", "--depth", "12", "--departures", "1", "--budget", "5", "--json")
+	stdout, _, code = start(t, binary, "explore", "--depth", "12", "--reorderings", "1", "--budget", "5", "--json")
 	if code != command.ExitUndecided {
 		t.Errorf("exit code %d after the budget, want %d", code, command.ExitUndecided)
 	}
@@ -29,15 +29,24 @@ func TestExploreHolds(t *testing.T) {
 	}
 }
 
+// TestFormerExploreFlag checks that --departures is a hidden alias of --reorderings.
+func TestFormerExploreFlag(t *testing.T) {
+	stdout, _, _ := start(t, binary, "explore", "--depth", "2", "--departures", "1", "--budget", "1")
+	expect(t, stdout, `with up to 1 reordering,`)
+	if help, _, _ := start(t, binary, "explore", "--help"); strings.Contains(help, "departures") {
+		t.Errorf("the help shows the former name:\n%s", help)
+	}
+}
+
 // TestExploreFinds checks that a failure is reported with a command that reproduces it.
 func TestExploreFinds(t *testing.T) {
 	skipIfShort(t)
-	args := []string{"explore", "--depth", "40", "--departures", "1", "--faults=false", "--first-failure"}
+	args := []string{"explore", "--depth", "40", "--reorderings", "1", "--faults=false", "--first-failure"}
 	stdout, _, code := start(t, broken, args...)
 	if code != command.ExitViolated {
 		t.Fatalf("exit code %d\n%s", code, stdout)
 	}
-	expect(t, stdout, `^  again: simulate explore --reshard merge --from reshard.started --depth 40 --faults=false --path [-\d.]+$`, `^\d+ of \d+ orders? violated$`)
+	expect(t, stdout, `^  reproduce +simulate explore --reshard merge --from reshard.started --depth 40 --faults=false --path [-\d.]+$`, `^\d+ of \d+ orders? failed$`)
 	var explored struct{ Failures []struct{ Reproduce string } }
 	stdout, _, _ = start(t, broken, append(args, "--json")...)
 	if err := json.Unmarshal([]byte(stdout), &explored); err != nil || len(explored.Failures) == 0 {
@@ -60,7 +69,7 @@ func TestExploreFinds(t *testing.T) {
 
 func TestExploreRefuses(t *testing.T) {
 	for _, args := range [][]string{
-		{"--reshard", "nonsense"}, {"--from", "nonsense"}, {"--depth", "-1"}, {"--departures", "-1"}, {"--workers", "0"}, {"--path", "x"}, {"--path", "0.999"},
+		{"--reshard", "nonsense"}, {"--from", "nonsense"}, {"--depth", "-1"}, {"--reorderings", "-1"}, {"--workers", "0"}, {"--path", "x"}, {"--path", "0.999"},
 		{"--trace", "t"}, {"argument"},
 	} {
 		if _, stderr, code := start(t, binary, append([]string{"explore"}, args...)...); code != command.ExitUsage || stderr == "" {

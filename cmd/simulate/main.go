@@ -31,16 +31,18 @@ func main() {
 	}
 	os.Exit(command.Main(command.Program{
 		Name:  "simulate",
-		Short: "Run the store in a simulated world and judge it",
-		Long: `simulate runs the code of the store, unchanged, in a simulated world of crashes,
-partitions, lost messages and wrong clocks, and checks what its clients saw.
+		Short: "Test the store under simulated faults",
+		Long: `simulate runs the store's unmodified code under simulated crashes, partitions, message loss and
+clock skew, and checks its invariants and the responses that clients received.
 
-Alone it sweeps 1,000 fresh seeds. The same seed is the same run, everywhere. A seed that
-fails is written as a capsule: a text file that replay runs again and shrink makes small.`,
-		Systems: append(kvsim.Systems(), kvsim.Swarm()), Find: kvsim.Find, FindHelp: `; or a mix, see "simulate scenarios"`,
+A seed determines every random choice in a run, so it gives the same run on every computer. Without
+a command, simulate runs 1,000 random seeds. It saves a failing run as a capsule, a text file that
+"simulate replay" reruns and "simulate shrink" minimizes.`,
+		Systems: append(kvsim.Systems(), kvsim.Swarm()), Find: kvsim.Find, FindHelp: ` (see "simulate scenarios")`,
 		Explorable: kvsim.Reshards(), ExploreFlag: "reshard",
-		Judge: kvsim.Linearizability, JudgeHelp: "judge linearizability too, which the store does not promise",
-		Figures: func() command.Figures { return &sweepStats{} },
+		Judge: kvsim.Linearizability, JudgeHelp: "also check linearizability, which plain reads and writes do not guarantee",
+		TableAliases: map[string]string{"excuses": "exemptions"},
+		Figures:      func() command.Figures { return &sweepStats{} },
 		Draw: func(w io.Writer, system lab.System, seed uint64) error {
 			return kvsim.Visualize(w, system, seed)
 		},
@@ -61,18 +63,19 @@ func (f *sweepStats) Add(r *lab.Result) { f.Stats.Add(kvsim.StatsOf(r)) }
 func (f *sweepStats) Lines() string {
 	s, b := &f.Stats, &strings.Builder{}
 	share := func(n uint64) string { return percent(n, s.Operations) }
-	fmt.Fprintf(b, "  operations   %s   at once %s   waited %s   proxied %s   refused %s   unknown %s   unanswered %s   (forwarded %s)\n",
-		words.Grouped(s.Operations), share(s.AtOnce), share(s.Waited), share(s.Proxied), share(s.Refused),
-		share(s.Unknown), share(s.Unanswered), share(s.Forwarded))
+	fmt.Fprintf(b, "  operations   %s: %s succeeded, %s rejected, %s with unknown outcome, %s timed out\n",
+		words.Grouped(s.Operations), share(s.AtOnce+s.Waited+s.Proxied), share(s.Refused), share(s.Unknown), share(s.Unanswered))
+	fmt.Fprintf(b, "               %s waited for an earlier write, %s read from another replica, %s were forwarded to another node\n",
+		share(s.Waited), share(s.Proxied), share(s.Forwarded))
 	if s.Admin > 0 {
 		share := func(n uint64) string { return percent(n, s.Admin) }
-		fmt.Fprintf(b, "  requests     %s of those who run the store   done %s   declined %s   refused %s   unknown or unfinished %s   (%s withheld)\n",
+		fmt.Fprintf(b, "  admin        %s requests: %s succeeded, %s declined, %s rejected, %s unknown or unfinished (%s more were skipped)\n",
 			words.Grouped(s.Admin), share(s.AdminDone), share(s.AdminDeclined), share(s.AdminRefused), share(s.AdminUnknown), words.Grouped(s.AdminWithheld))
 	}
 	if s.Lost > 0 {
-		fmt.Fprintf(b, "  writes       %s   %s lost with every copy: of those nothing is asked any more\n", words.Grouped(s.Writes), words.Grouped(s.Lost))
+		fmt.Fprintf(b, "  writes       %s, of which %s lost every copy to a fault and were excluded from the checks\n", words.Grouped(s.Writes), words.Grouped(s.Lost))
 	}
-	fmt.Fprintf(b, "  faults       %s   %s of the operations overlapped one   (%s touched nothing)\n",
+	fmt.Fprintf(b, "  faults       %s injected, overlapping %s of the operations (%s more had no effect)\n",
 		words.Grouped(s.Faults), share(s.Overlapping), words.Grouped(s.Idle))
 	return b.String()
 }

@@ -113,7 +113,7 @@ func TestRunHolds(t *testing.T) {
 		t.Errorf("exit code %d, standard error %q", code, stderr)
 	}
 	expect(t, stdout, `^standard: 6 nodes, 2 shards, 6 sessions, 300 operations, 90 s of virtual time$`,
-		`^seed 5: no violation$`, `operations +300 +at once \d+ %`, `faults +\d+ +\d+ %`, `digest +[0-9a-f]{16}$`)
+		`^seed 5: no violation$`, `operations +300: \d+ % succeeded`, `faults +\d+ injected, overlapping \d+ %`, `digest +[0-9a-f]{16}$`)
 }
 
 func TestSweepHolds(t *testing.T) {
@@ -125,7 +125,7 @@ func TestSweepHolds(t *testing.T) {
 		t.Errorf("the seeds are not printed first:\n%s", stdout)
 	}
 	expect(t, stdout, `^[\d,]+ seeds/s +[\d. kM]+ events/s +[\d,]+ × real time`, `^20 seeds: no violation$`,
-		`operations +6,000 +at once \d+ %`, `situations +\d+ of \d+ promised reached`)
+		`operations +6,000: \d+ % succeeded`, `coverage +\d+ of \d+ required probes`)
 	if strings.Contains(stdout, "\x1b") {
 		t.Error("escape codes on what is no terminal")
 	}
@@ -179,7 +179,7 @@ func TestViolation(t *testing.T) {
 	if code != command.ExitViolated {
 		t.Errorf("exit code %d, want %d", code, command.ExitViolated)
 	}
-	expect(t, stdout, `^seed \d+: .*(causal consistency is violated|read.follows_its_token|answer.has_what_it_depends_on)`, `^60 seeds: \d+ violated, \d+ held$`)
+	expect(t, stdout, `^seed \d+: .*(causal consistency is violated|read.follows_its_token|answer.has_what_it_depends_on)`, `^60 seeds: \d+ failed, \d+ passed$`)
 	line := regexp.MustCompile(`reproduce +simulate (run --seed \d+)\n`).FindStringSubmatch(stdout)
 	if line == nil {
 		t.Fatalf("no command reproduces it:\n%s", stdout)
@@ -221,7 +221,7 @@ func TestTrace(t *testing.T) {
 		t.Fatal(err)
 	}
 	expect(t, string(text), `^\d+\.\d{3}s n\d -> n\d deliver heartbeat, has `, `^\d+\.\d{3}s c\d -> n\d deliver request \d+: PUT k\d "[A-F]-\d+"`,
-		`the world heals$`)
+		`all faults end$`)
 }
 
 func TestBadUsage(t *testing.T) {
@@ -239,17 +239,17 @@ func TestBadUsage(t *testing.T) {
 	}
 }
 
-// TestUsageErrorsSayWhatToDo checks that each usage error suggests a correction and points to the command's help.
-func TestUsageErrorsSayWhatToDo(t *testing.T) {
+// TestUsageErrorsSuggestAFix checks that each usage error suggests a correction and points to the command's help.
+func TestUsageErrorsSuggestAFix(t *testing.T) {
 	for _, test := range []struct {
 		args       []string
 		want, help string
 	}{
-		{[]string{"foo"}, `there is no command "foo"; known are convert, explain, explore, hunt, inspect, judge, merge, replay, replay-node, rules, run, scenarios, shrink, sweep, version`, "simulate --help"},
-		{[]string{"sweep", "1..5"}, `"1..5" is too much; name the range like: simulate sweep --seeds 1..1000`, "simulate sweep --help"},
-		{[]string{"run", "7"}, `"7" is too much; name the seed like: simulate run --seed 7`, "simulate run --help"},
-		{[]string{"run", "--seed", "x"}, `invalid argument "x" for "--seed" flag; write a whole number`, "simulate run --help"},
-		{[]string{"--workers", "many"}, `invalid argument "many" for "--workers" flag; write a whole number`, "simulate --help"},
+		{[]string{"foo"}, `unknown command "foo" (known: convert, explain, explore, hunt, inspect, judge, merge, replay, replay-node, rules, run, scenarios, shrink, sweep, version`, "simulate --help"},
+		{[]string{"sweep", "1..5"}, `unexpected argument "1..5"; use a flag, for example: simulate sweep --seeds 1..1000`, "simulate sweep --help"},
+		{[]string{"run", "7"}, `unexpected argument "7"; use a flag, for example: simulate run --seed 7`, "simulate run --help"},
+		{[]string{"run", "--seed", "x"}, `invalid argument "x" for "--seed" flag: expected a whole number`, "simulate run --help"},
+		{[]string{"--workers", "many"}, `invalid argument "many" for "--workers" flag: expected a whole number`, "simulate --help"},
 		{[]string{"--scenario", "none"}, `simulate: no scenario is named "none"; known are: standard`, "simulate --help"},
 		{[]string{"sweep", "--scenario", "none"}, `simulate: no scenario is named "none"`, "simulate sweep --help"},
 	} {
@@ -260,7 +260,7 @@ func TestUsageErrorsSayWhatToDo(t *testing.T) {
 	}
 }
 
-func TestOneIsOne(t *testing.T) {
+func TestSingularCounts(t *testing.T) {
 	stdout, _, _ := start(t, binary, "sweep", "--seeds", "5..5")
 	expect(t, stdout, `^1 seed: no violation$`)
 	if line := regexp.MustCompile(`(?m)(^|[^.,\d])1 [a-z]+s( |:|$).*`).FindString(stdout); line != "" {
@@ -275,6 +275,11 @@ func TestHelp(t *testing.T) {
 			t.Errorf("%v: exit code %d", args, code)
 		}
 		expect(t, stdout, `Usage:`, `--json`)
+		for line := range strings.Lines(stdout) {
+			if len(line) > 130 {
+				t.Errorf("%v: line is too long: %s", args, line)
+			}
+		}
 	}
 }
 
@@ -287,7 +292,7 @@ func TestInterrupt(t *testing.T) {
 		verdict string
 	}{
 		{binary, command.ExitUndecided, `^interrupted after [\d,]+ of 100,000,000 seeds: no violation so far, undecided$`},
-		{crashing, command.ExitViolated, `^interrupted after [\d,]+ of 100,000,000 seeds: [\d,]+ violated`},
+		{crashing, command.ExitViolated, `^interrupted after [\d,]+ of 100,000,000 seeds: [\d,]+ failed`},
 	} {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()

@@ -25,20 +25,24 @@ func newReplayNode() *cobra.Command {
 	var request, key, until string
 	c := &cobra.Command{
 		Use:   "replay-node FILE|DIR",
-		Short: "Replay a node that recorded itself, and explain its answers",
-		Long: `replay-node runs a node again from what kvnode --record has written, and compares what it does.
-Of a directory it takes the newest recording, or the newest one that knows the NAME.
+		Short: "Replay the recording of a real node and explain its responses",
+		Long: `replay-node reruns a node from a recording made by "kvnode --record", and checks that it behaves
+identically. Given a directory, it uses the newest recording, or the newest one that contains the
+request given by --request.
 
-  simulate replay-node DIR                  what there was to do, and who waited longest
-  simulate replay-node DIR --key cart-7     every request on a key
-  simulate replay-node DIR --request NAME   why a request was answered so: what it waited for, and who
-                                            had that. NAME is its X-Request-Id, or its number
-  simulate replay-node DIR --until 90s      the state of the node, so long after its start or at a time
+  simulate replay-node DIR                  print a summary and the slowest requests
+  simulate replay-node DIR --key cart-7     list every request for a key
+  simulate replay-node DIR --request ID     explain one response, including any waits; ID is the
+                                            request's X-Request-Id or its number
+  simulate replay-node DIR --until 90s      print the node's state at a given time
 
-Exit codes: 0 the node does the same again; 1 it does not, or panics; 2 bad usage or input.`,
+Exit codes:
+  0  the replay matches the recording
+  1  the replay differs or panics
+  2  bad usage or input`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 {
-				return errors.New("which recording? name its file, or the directory of kvnode --record")
+				return errors.New("expected one recording file, or the directory given to kvnode --record")
 			}
 			return nil
 		},
@@ -57,7 +61,7 @@ Exit codes: 0 the node does the same again; 1 it does not, or panics; 2 bad usag
 			}
 			asJSON, _ := c.Flags().GetBool("json")
 			if err := r.print(c.OutOrStdout(), asJSON); err != nil {
-				return fmt.Errorf("the result cannot be written: %w", err)
+				return fmt.Errorf("cannot write the result: %w", err)
 			}
 			if errors.Is(failed, recording.ErrDamaged) {
 				return fmt.Errorf("%s: %w", path, plainError(failed))
@@ -68,9 +72,9 @@ Exit codes: 0 the node does the same again; 1 it does not, or panics; 2 bad usag
 			return nil
 		},
 	}
-	c.Flags().StringVar(&request, "request", "", "explain the answer to the request of this `NAME` or number")
-	c.Flags().StringVar(&key, "key", "", "tell of every request on this `KEY`")
-	c.Flags().StringVar(&until, "until", "", "stop at this `TIME`, like 90s or 15:04:05.250 (UTC), and show the state")
+	c.Flags().StringVar(&request, "request", "", "explain the response to the request with this X-Request-Id or number (`ID`)")
+	c.Flags().StringVar(&key, "key", "", "list every request for `KEY`")
+	c.Flags().StringVar(&until, "until", "", "stop at `TIME` and print the state; a duration since the start (90s) or a UTC time (15:04:05.250)")
 	return c
 }
 
@@ -87,7 +91,7 @@ func newestRecording(path, request string) (string, error) {
 	}
 	files, err := filepath.Glob(filepath.Join(path, "*"+recording.Extension))
 	if err != nil || len(files) == 0 {
-		return "", fmt.Errorf("%s holds no recording (*%s); kvnode --record %s writes one", path, recording.Extension, path)
+		return "", fmt.Errorf("%s contains no recording (*%s); create one with kvnode --record %s", path, recording.Extension, path)
 	}
 	split := func(file string) (node, begun string) {
 		node, begun, _ = strings.Cut(filepath.Base(file), "_")
@@ -118,14 +122,14 @@ func newestRecording(path, request string) (string, error) {
 	}
 	if len(names) > 1 {
 		slices.Sort(names)
-		return "", fmt.Errorf("%s holds recordings of %d nodes; name one:%s", path, len(names), strings.Join(names, ""))
+		return "", fmt.Errorf("%s contains recordings of %d nodes; choose one:%s", path, len(names), strings.Join(names, ""))
 	}
 	return files[0], nil
 }
 
 func noSuchRequest(request string) error {
-	return fmt.Errorf("no request is named %q: give what its answer had as X-Request-Id, or a number that --key shows. It may have come before or "+
-		"after what is recorded, in the last second, which is not on disk yet, or ask for something else than keys", request)
+	return fmt.Errorf("request %q not found; use the X-Request-Id of its response, or a number listed by --key. A request is missing "+
+		"if it arrived outside the recorded period, or in the last second (not yet on disk), or was not a key operation", request)
 }
 
 // hasRequest reports whether a recording contains a request with this name.
@@ -220,7 +224,7 @@ func (r *replay) parseUntil(text string) (time.Duration, error) {
 	}
 	at, err := time.Parse("15:04:05", text) // fractions are read, too
 	if err != nil {
-		return 0, fmt.Errorf("--until is %q; write a length of time like 90s, or a time like 15:04:05.250, after %s", text, clockTime(r.Began))
+		return 0, fmt.Errorf("invalid --until %q: expected a duration such as 90s, or a time such as 15:04:05.250 that is after %s", text, clockTime(r.Began))
 	}
 	day := r.Began.Truncate(24 * time.Hour)
 	at = day.Add(at.Sub(at.Truncate(24 * time.Hour)))
@@ -259,7 +263,7 @@ func (r *replay) run() error {
 		r.End = r.player.End
 		return nil
 	case errors.Is(err, recording.ErrDamaged):
-		r.End = "the rest is damaged"
+		r.End = "the rest of the file is corrupt"
 	case errors.As(err, &panicked):
 		r.Differs = fmt.Sprintf("%v, at input %d\n%s", panicked, r.player.Number, panicked.Stack)
 	default:

@@ -52,7 +52,7 @@ func (r *replay) observeStep() {
 		r.trackRequest(&in.Request)
 	case core.InputCancel:
 		if a := r.pending[in.Request.ID]; a != nil {
-			a.addEvent(in.Mono, "its client goes away")
+			a.addEvent(in.Mono, "the client cancels the request")
 			delete(r.pending, in.Request.ID)
 		}
 	case core.InputMessage:
@@ -76,15 +76,15 @@ func (r *replay) observeStep() {
 		if in.Durable < a.after {
 			return true
 		}
-		a.addEvent(in.Mono, "its client gets the answer: all that it shows is on disk")
+		a.addEvent(in.Mono, "the response is sent, now that its data is durable")
 		return false
 	})
 }
 
 // filter keeps the traces for which of returns true, in place.
-func filter(answers []*requestTrace, of func(*requestTrace) bool) []*requestTrace {
-	kept := answers[:0]
-	for _, a := range answers {
+func filter(traces []*requestTrace, of func(*requestTrace) bool) []*requestTrace {
+	kept := traces[:0]
+	for _, a := range traces {
 		if of(a) {
 			kept = append(kept, a)
 		}
@@ -95,13 +95,13 @@ func filter(answers []*requestTrace, of func(*requestTrace) bool) []*requestTrac
 // trackRequest starts tracking a request, unless it was handled immediately and is not selected for tracing.
 func (r *replay) trackRequest(q *core.Request) {
 	in := &r.player.Input
-	told := r.wanted[q.ID] || r.key != "" && q.Key == r.key && q.Op.OnKey()
-	if replies := r.player.Output.Replies; !told && len(replies) > 0 && replies[0].ID == q.ID {
+	traced := r.wanted[q.ID] || r.key != "" && q.Key == r.key && q.Op.OnKey()
+	if replies := r.player.Output.Replies; !traced && len(replies) > 0 && replies[0].ID == q.ID {
 		return
 	}
-	a := &requestTrace{Number: q.ID, At: time.UnixMilli(in.Wall).UTC(), Op: q.Op.String(), Key: q.Key, traced: told, begin: in.Mono}
+	a := &requestTrace{Number: q.ID, At: time.UnixMilli(in.Wall).UTC(), Op: q.Op.String(), Key: q.Key, traced: traced, begin: in.Mono}
 	r.pending[q.ID] = a
-	if !told {
+	if !traced {
 		return
 	}
 	r.Told = append(r.Told, a)
@@ -130,21 +130,21 @@ func (r *replay) traceMessage(message *wire.Message) {
 	if configuration == nil {
 		return
 	}
-	from := "a node that is no member"
+	from := "a non-member node"
 	if i := configuration.MemberOf(message.From); i >= 0 {
 		from = configuration.Members[i].Address
 	}
 	for _, a := range r.tracing {
 		for i := range writes {
 			if v := &writes[i]; v.Dot == a.wait.Write {
-				a.addEvent(r.player.Input.Mono, "%s sends write %v, of %q", from, v.Dot, v.Key)
+				a.addEvent(r.player.Input.Mono, "%s sends write %v for key %q", from, v.Dot, v.Key)
 			}
 		}
 	}
 	if reply, ok := message.Body.(*wire.Reply); ok {
 		for i := range r.player.Output.Replies {
 			if a := r.pending[r.player.Output.Replies[i].ID]; a != nil {
-				a.addEvent(r.player.Input.Mono, "%s answers: %v", from, reply.Status)
+				a.addEvent(r.player.Input.Mono, "%s responds: %v", from, reply.Status)
 			}
 		}
 	}
@@ -186,7 +186,7 @@ func (r *replay) reply(response *core.Response) {
 	case a.Version != "":
 		text += ", write " + a.Version + a.Gone
 	}
-	a.addEvent(in.Mono, "the answer is: %s", text)
+	a.addEvent(in.Mono, "response: %s", text)
 	if a.traced && response.After > in.Durable {
 		a.after = response.After
 		r.awaitingSync = append(r.awaitingSync, a)

@@ -58,16 +58,16 @@ func (r *replay) state() *state {
 // text formats the result for the terminal.
 func (r *replay) text() string {
 	b := &strings.Builder{}
-	fmt.Fprintf(b, "%s\nnode %s from %s on, with %s from before, recorded by %s\n\n",
+	fmt.Fprintf(b, "%s\nnode %s, started %s with %s on disk, recorded by %s\n\n",
 		r.File, r.Address, r.Began.Format("2006-01-02 15:04:05.000 MST"), words.Counted(r.Records, "record"), r.Program)
 	for _, a := range r.Told {
 		r.describe(b, a)
 	}
 	if len(r.Told) == 0 && (r.key != "" || len(r.wanted) > 0) {
-		b.WriteString("no such request came\n")
+		b.WriteString("no matching request\n")
 	}
 	if len(r.Longest) > 0 && len(r.Told) == 0 {
-		b.WriteString("waited longest\n")
+		b.WriteString("slowest requests\n")
 		for _, a := range r.Longest {
 			fmt.Fprintf(b, "  %s  %s\n", clockTime(a.At), a.line())
 		}
@@ -75,15 +75,15 @@ func (r *replay) text() string {
 	if r.State != nil {
 		r.State.describe(b, r.key)
 	}
-	fmt.Fprintf(b, "\n%s, %s and %s (%s waited) of %.1f s, replayed in %.1f s\n", words.Counted(r.Inputs, "input"),
+	fmt.Fprintf(b, "\n%s, %s and %s (%s waited) over %.1f s, replayed in %.1f s\n", words.Counted(r.Inputs, "input"),
 		words.Counted(r.Messages, "message"), words.Counted(r.Requests, "request"), words.Grouped(r.Waited), r.Recorded, r.Replayed)
 	switch {
 	case r.Differs != "":
-		fmt.Fprintf(b, "NOT THE SAME: %s\n", r.Differs)
+		fmt.Fprintf(b, "REPLAY DIFFERS: %s\n", r.Differs)
 	case r.End == "--until":
-		fmt.Fprintf(b, "the same so far: %s agree\n", words.Counted(r.Digests, "digest"))
+		fmt.Fprintf(b, "replay matches so far (%s compared)\n", words.Counted(r.Digests, "digest"))
 	default:
-		fmt.Fprintf(b, "the same again: %s agree. It ends there as %s\n", words.Counted(r.Digests, "digest"), r.End)
+		fmt.Fprintf(b, "replay matches (%s compared); end of recording: %s\n", words.Counted(r.Digests, "digest"), r.End)
 	}
 	return b.String()
 }
@@ -92,7 +92,7 @@ func (r *replay) text() string {
 func (a *requestTrace) line() string {
 	text := fmt.Sprintf("request %d  %s %s  ", a.Number, a.Op, quoted(a.Key))
 	if a.Answer == "" {
-		return text + fmt.Sprintf("waits for %.1f ms: %s", a.Waited, a.wait.Why)
+		return text + fmt.Sprintf("waiting for %.1f ms: %s", a.Waited, a.wait.Why)
 	}
 	text += a.Answer
 	if a.Version != "" {
@@ -115,9 +115,9 @@ func (r *replay) describe(b *strings.Builder, a *requestTrace) {
 		return
 	}
 	if a.Follows != "" {
-		fmt.Fprintf(b, "  its client has seen writes up to %s\n", a.Follows)
+		fmt.Fprintf(b, "  the client has seen writes up to %s\n", a.Follows)
 	} else {
-		b.WriteString("  its client has seen nothing\n")
+		b.WriteString("  the client has seen no writes\n")
 	}
 	for _, m := range a.Story {
 		fmt.Fprintf(b, "  %+10.1f ms  %s\n", m.After, m.What)
@@ -128,22 +128,22 @@ func (s *state) describe(b *strings.Builder, key string) {
 	fmt.Fprintf(b, "\nat %s\n", clockTime(s.At))
 	switch {
 	case s.Obstacle != "":
-		fmt.Fprintf(b, "  does not serve: %s\n", s.Obstacle)
+		fmt.Fprintf(b, "  not serving: %s\n", s.Obstacle)
 	case s.Shard == "":
 		b.WriteString("  serves no shard\n")
 	default:
 		fmt.Fprintf(b, "  serves shard %s as replica %d, in configuration %d\n", s.Shard, s.Replica, s.Epoch)
 	}
-	fmt.Fprintf(b, "  holds %s and %s; writes up to %s\n", words.Counted(s.Keys, "key"), words.Counted(s.Deleted, "tombstone"), s.Have)
+	fmt.Fprintf(b, "  holds %s and %s; has applied writes up to %s\n", words.Counted(s.Keys, "key"), words.Counted(s.Deleted, "tombstone"), s.Have)
 	if key != "" && s.Version != "" {
 		fmt.Fprintf(b, "  %q is %s, write %s\n", key, orDeleted(s.Value), s.Version)
 	}
 	if len(s.Silent) > 0 {
-		fmt.Fprintf(b, "  takes %s for down\n", words.List(s.Silent))
+		fmt.Fprintf(b, "  considers %s down\n", words.List(s.Silent))
 	}
 	for i, a := range s.Waiting {
 		if i == maxWaiting {
-			fmt.Fprintf(b, "  and %d more wait\n", len(s.Waiting)-i)
+			fmt.Fprintf(b, "  and %d more waiting\n", len(s.Waiting)-i)
 			break
 		}
 		fmt.Fprintf(b, "  %s\n", a.line())

@@ -134,18 +134,18 @@ func TestReplayNode(t *testing.T) {
 		want []string // patterns
 	}{
 		{nil, []string{
-			`node a:1 from 2023-11-14 22:13:20.000 UTC on, with 0 records from before, recorded by v1.2.3`,
-			`request 7  GET "cart"  found \d.1 after 50.0 ms`, `6 requests \(\d waited\)`, `the same again: \d+ digests agree. It ends there as the node was stopped`,
+			`node a:1, started 2023-11-14 22:13:20.000 UTC with 0 records on disk, recorded by v1.2.3`,
+			`request 7  GET "cart"  found \d.1 after 50.0 ms`, `6 requests \(\d waited\)`, `replay matches \(\d+ digests compared\); end of recording: the node was stopped`,
 		}},
 		{[]string{"--request", "why"}, []string{
-			`its client has seen writes up to (\d).1`, `\+0.0 ms  write \d.1 of b:1 has not arrived; the request was also forwarded to b:1`,
-			`\+50.0 ms  b:1 sends write \d.1, of "cart"`, `\+50.0 ms  the answer is: found, write \d.1`,
+			`the client has seen writes up to (\d).1`, `\+0.0 ms  write \d.1 of b:1 has not arrived; the request was also forwarded to b:1`,
+			`\+50.0 ms  b:1 sends write \d.1 for key "cart"`, `\+50.0 ms  response: found, write \d.1`,
 		}},
 		{[]string{"--key", "cart"}, []string{`request 7  GET`, `request 8  GET "cart"  found \d.1 after 0.0 ms`,
 			`request 10  GET "cart"  not found \d.1, which deleted it after`, `request 12  GET "cart"  not found \d.2, which expired at 22:13:28.\d+ after`,
 		}},
 		{[]string{"--until", "22:13:25.010"}, []string{
-			`at 22:13:25.0`, `serves shard 1 as replica`, `request 7  GET "cart"  waits for \d+.0 ms: write \d.1 of b:1 has not arrived`, `the same so far`,
+			`at 22:13:25.0`, `serves shard 1 as replica`, `request 7  GET "cart"  waiting for \d+.0 ms: write \d.1 of b:1 has not arrived`, `replay matches so far`,
 		}},
 		{[]string{"--until", "1s"}, []string{`0 keys`}},
 	} {
@@ -168,7 +168,7 @@ func TestReplayNode(t *testing.T) {
 		text string
 	}{
 		strings.Repeat("\x00", 4000): {0, "the rest of the file is zeros"},
-		strings.Repeat("\x01", 4000): {2, "the rest is damaged"},
+		strings.Repeat("\x01", 4000): {2, "the rest of the file is corrupt"},
 	} {
 		path := filepath.Join(t.TempDir(), "cut"+recording.Extension)
 		if err := os.WriteFile(path, append(whole[:len(whole)-20:len(whole)-20], end...), 0o600); err != nil {
@@ -185,8 +185,8 @@ func TestReplayNode(t *testing.T) {
 	}
 }
 
-// TestReplayNodeWrongly checks the error messages for bad usage.
-func TestReplayNodeWrongly(t *testing.T) {
+// TestReplayNodeUsage checks the error messages for bad usage.
+func TestReplayNodeUsage(t *testing.T) {
 	empty, two := t.TempDir(), t.TempDir()
 	one := newPair(t, two)
 	one.step("a:1", core.Input{Kind: core.InputRequest, Request: core.Request{ID: 7, Op: wire.OpGet, Key: "cart"}})
@@ -206,13 +206,13 @@ func TestReplayNodeWrongly(t *testing.T) {
 		args string
 		want string
 	}{
-		{two, "holds recordings of 2 nodes; name one:"},
-		{"", "which recording?"},
-		{empty, "holds no recording"},
+		{two, "contains recordings of 2 nodes; choose one:"},
+		{"", "expected one recording file"},
+		{empty, "contains no recording"},
 		{"replaynode_test.go", "not a recording of a node"},
 		{"nothing.recording", "no such file"},
-		{single + " --until soon", `--until is "soon"; write a length of time like 90s`},
-		{single + " --request nobody", `no request is named "nobody"`},
+		{single + " --until soon", `invalid --until "soon": expected a duration such as 90s`},
+		{single + " --request nobody", `request "nobody" not found`},
 		{single + " --request 99", `request 99 is not among the 0 requests that were replayed`},
 	} {
 		text, code := simulate(t, append([]string{"replay-node"}, strings.Fields(test.args)...)...)

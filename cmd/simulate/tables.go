@@ -18,26 +18,28 @@ import (
 )
 
 func newRules() *cobra.Command {
-	var excuses, cost bool
+	var exemptions, cost bool
 	var scenario, seeds string
 	command := &cobra.Command{
 		Use:   "rules [WORD…]",
-		Short: "List what must hold in every run",
-		Long: `rules lists the rules by promise: each with its section of SPEC.md, the scenario that aims at it,
-and what must hold. Every scenario judges all rules that it can meet. With words, only rules are
-listed that have all of them; a number is a section. The rules of a promise stand in
-internal/kvsim/rules_PROMISE.go.
---excuses lists what rules let pass instead, and which fault of the run each excuse needs.
---cost runs some seeds on one core, and lists the share of their time that each rule takes.`,
-		Example: "  simulate rules have.never_falls\n  simulate rules tombstone\n  simulate rules §34\n  simulate rules --excuses wipe\n" +
+		Short: "List the rules that are checked in every run",
+		Long: `rules lists the properties that the simulator checks, by group. Each entry shows the rule's section
+of SPEC.md, its description, and the scenario that targets it. A scenario checks every rule that
+applies to it. A group's rules are defined in internal/kvsim/rules_GROUP.go.
+
+Arguments filter the list: a rule must contain every WORD, and a number selects a section of SPEC.md.
+
+--exemptions lists the exemptions from rules instead, with the faults that justify each.
+--cost runs some seeds on one core and lists the share of the time spent in each rule.`,
+		Example: "  simulate rules have.never_falls\n  simulate rules tombstone\n  simulate rules §34\n  simulate rules --exemptions wipe\n" +
 			"  simulate rules --cost --scenario membership",
 		RunE: func(c *cobra.Command, wanted []string) error {
 			switch {
-			case cost && excuses:
-				return errors.New("--cost is about rules, not about --excuses; choose one of them")
+			case cost && exemptions:
+				return errors.New("--cost and --exemptions cannot be used together")
 			case !cost && (c.Flags().Changed("scenario") || c.Flags().Changed("seeds")):
-				return errors.New("--scenario and --seeds say what --cost runs; without it, name a scenario as a word")
-			case excuses:
+				return errors.New("--scenario and --seeds require --cost; to filter the rules by scenario, pass its name as an argument")
+			case exemptions:
 				return listExemptions(c, wanted)
 			}
 			found := slices.DeleteFunc(kvsim.Rules(), func(r kvsim.Rule) bool {
@@ -50,7 +52,7 @@ internal/kvsim/rules_PROMISE.go.
 				})
 			})
 			if len(found) == 0 {
-				return fmt.Errorf("no rule has %q in its name or its sentence", strings.Join(wanted, " "))
+				return fmt.Errorf("no rule matches %q", strings.Join(wanted, " "))
 			}
 			if cost {
 				return listCosts(c, found, scenario, seeds)
@@ -65,10 +67,12 @@ internal/kvsim/rules_PROMISE.go.
 			})
 		},
 	}
-	command.Flags().BoolVar(&excuses, "excuses", false, "list what rules let pass, and what that rests on")
-	command.Flags().BoolVar(&cost, "cost", false, "measure what each rule costs, the most expensive first")
-	command.Flags().StringVar(&scenario, "scenario", "standard", "the scenario or mix that --cost runs")
-	command.Flags().StringVar(&seeds, "seeds", "1..20", "the range `A..B` that --cost runs")
+	command.Flags().BoolVar(&exemptions, "exemptions", false, "list the exemptions from rules and their causes")
+	command.Flags().BoolVar(&exemptions, "excuses", false, "former name of --exemptions")
+	command.Flags().Lookup("excuses").Hidden = true
+	command.Flags().BoolVar(&cost, "cost", false, "measure the time spent in each rule, most expensive first")
+	command.Flags().StringVar(&scenario, "scenario", "standard", "with --cost, the `NAME` of the scenario to run")
+	command.Flags().StringVar(&seeds, "seeds", "1..20", "with --cost, the range `A..B` of seeds to run")
 	return command
 }
 
@@ -79,15 +83,15 @@ func listExemptions(c *cobra.Command, wanted []string) error {
 		return slices.ContainsFunc(wanted, func(word string) bool { return !strings.Contains(text, strings.ToLower(word)) })
 	})
 	if len(found) == 0 {
-		return fmt.Errorf("no excuse has %q in its name, its sentence or its causes", strings.Join(wanted, " "))
+		return fmt.Errorf("no exemption matches %q", strings.Join(wanted, " "))
 	}
 	return show(c, found, func(w io.Writer) {
 		for i := range found {
 			printHanging(w, fmt.Sprintf("%-25s", found[i].Name), found[i].Says)
-			printHanging(w, fmt.Sprintf("%25s", "rests on:"), exemptionCauses(&found[i]))
+			printHanging(w, fmt.Sprintf("%25s", "requires:"), exemptionCauses(&found[i]))
 		}
 		fmt.Fprintln(w)
-		printHanging(w, "Accidents:", strings.Join(kvsim.Accidents(), ", ")+". Slight slowness is none, nor a fault of links, disks or clocks that touches nothing.")
+		printHanging(w, "Disruptions:", strings.Join(kvsim.Accidents(), ", ")+". Slight slowness does not count, nor does a link, disk or clock fault that had no effect.")
 	})
 }
 
@@ -98,11 +102,11 @@ func exemptionCauses(e *kvsim.Excuse) string {
 		if e.ForGood {
 			when = "an earlier"
 		}
-		kinds, accidents := e.Faults, kvsim.Accidents()
-		if rest := slices.DeleteFunc(slices.Clone(kinds), func(k string) bool { return slices.Contains(accidents, k) }); len(kinds)-len(rest) == len(accidents) {
-			kinds = append([]string{"any accident"}, rest...)
+		kinds, disruptions := e.Faults, kvsim.Accidents()
+		if rest := slices.DeleteFunc(slices.Clone(kinds), func(k string) bool { return slices.Contains(disruptions, k) }); len(kinds)-len(rest) == len(disruptions) {
+			kinds = append([]string{"any disruption"}, rest...)
 		}
-		causes = append([]string{when + " fault of this run (" + strings.Join(kinds, ", ") + ")"}, causes...)
+		causes = append([]string{when + " fault in the run (" + strings.Join(kinds, ", ") + ")"}, causes...)
 	}
 	return strings.Join(causes, "; or ")
 }
@@ -111,10 +115,10 @@ func exemptionCauses(e *kvsim.Excuse) string {
 func remarks(r kvsim.Rule) string {
 	text := r.Scenario
 	if r.Lesser {
-		text += "; named only if nothing worse follows"
+		text += "; reported only if no worse violation follows"
 	}
 	if r.Trusting {
-		text += "; not judged after a disk has lied"
+		text += "; not checked after a false sync"
 	}
 	return text
 }
@@ -123,18 +127,21 @@ func newScenarios() *cobra.Command {
 	var seeds bool
 	command := &cobra.Command{
 		Use:   "scenarios [NAME]",
-		Short: "List the scenarios and the additions, or describe one scenario",
-		Long: `scenarios lists each scenario with the seeds that "make seeds" runs, its purpose, and its base and
-additions. A mix is a scenario too: a name, and additions joined by "+". With a name or a mix, the
-command prints the phases, the kinds of faults, and the situations that sweeps have to reach.`,
+		Short: "List the scenarios and modifiers, or describe one scenario",
+		Long: `scenarios lists each scenario with the number of seeds that "make seeds" runs, its purpose, and the
+base scenario and modifiers that it is built from. It then lists the modifiers. To add modifiers to
+any scenario, join the names with "+".
+
+Given a NAME, it prints that scenario's phases, its fault kinds, and the coverage probes that a
+sweep must reach.`,
 		Example: "  simulate scenarios contended\n  simulate sweep --scenario membership+conditions+lying-disk",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) == 1 {
 				return describe(c, args[0])
 			}
-			rows, additions := kvsim.Rows(), kvsim.Additions()
-			return show(c, map[string]any{"scenarios": rows, "additions": additions}, func(w io.Writer) {
+			rows, modifiers := kvsim.Rows(), kvsim.Additions()
+			return show(c, map[string]any{"scenarios": rows, "additions": modifiers}, func(w io.Writer) {
 				if seeds {
 					fmt.Fprintln(w, kvsim.SwarmName, kvsim.SwarmSeeds)
 					for _, row := range slices.DeleteFunc(rows, func(row kvsim.Row) bool { return row.Seeds == 0 }) {
@@ -142,20 +149,20 @@ command prints the phases, the kinds of faults, and the situations that sweeps h
 					}
 					return
 				}
-				fmt.Fprintf(w, "%-23s %5s  purpose (base and additions)\n", "scenario", "seeds")
+				fmt.Fprintf(w, "%-23s %5s  purpose (base and modifiers)\n", "scenario", "seeds")
 				for _, row := range rows {
-					count := cmp.Or(strings.TrimLeft(strconv.Itoa(row.Seeds), "0"), "hunts")
+					count := cmp.Or(strings.TrimLeft(strconv.Itoa(row.Seeds), "0"), "-")
 					printHanging(w, fmt.Sprintf("%-23s %5s ", row.Name, count), row.Purpose+" ("+cmp.Or(row.Of, "the base")+")")
 				}
-				printHanging(w, fmt.Sprintf("%-23s %5d ", kvsim.SwarmName, kvsim.SwarmSeeds), "features meet: each seed draws one of these scenarios, and additions")
-				fmt.Fprintf(w, "\n%-15s what it adds\n", "addition")
-				for _, a := range additions {
+				printHanging(w, fmt.Sprintf("%-23s %5d ", kvsim.SwarmName, kvsim.SwarmSeeds), "feature interactions: each seed picks a random scenario and random modifiers")
+				fmt.Fprintf(w, "\n%-15s effect\n", "modifier")
+				for _, a := range modifiers {
 					printHanging(w, fmt.Sprintf("%-15s", a.Name), a.Says)
 				}
 			})
 		},
 	}
-	command.Flags().BoolVar(&seeds, "seeds", false, `print only the names and the seeds that "make seeds" runs`)
+	command.Flags().BoolVar(&seeds, "seeds", false, `print only the scenarios that "make seeds" runs, with their numbers of seeds`)
 	return command
 }
 
@@ -183,9 +190,9 @@ func describe(c *cobra.Command, name string) error {
 			drawn[kind]++
 		}
 	}
-	p, situations := system.Draw(0).Phases, system.Cast().Sometimes
+	p, probes := system.Draw(0).Phases, system.Cast().Sometimes
 	heals, settles, ends := words.Seconds(p.ChaosEnd.Duration()), words.Seconds(p.Settled.Duration()), words.Seconds(p.End.Duration())
-	about := map[string]any{"name": name, "heals": heals, "settles": settles, "ends": ends, "sampled": sampledSeeds, "faults": drawn, "situations": situations}
+	about := map[string]any{"name": name, "heals": heals, "settles": settles, "ends": ends, "sampled": sampledSeeds, "faults": drawn, "situations": probes}
 	return show(c, about, func(w io.Writer) {
 		var kinds []string
 		for kind, seeds := range drawn {
@@ -193,9 +200,9 @@ func describe(c *cobra.Command, name string) error {
 		}
 		slices.Sort(kinds)
 		fmt.Fprintln(w, system)
-		printHanging(w, "  phases    ", fmt.Sprintf("heals at %s, is settled at %s, ends at %s", heals, settles, ends))
-		printHanging(w, "  faults    ", fmt.Sprintf("about %d in a run; share of the runs with each kind: %s", faults/sampledSeeds, strings.Join(kinds, ", ")))
-		printHanging(w, "  situations", strings.Join(situations, ", "))
+		printHanging(w, "  phases    ", fmt.Sprintf("faults end at %s, the cluster must have settled by %s, the run ends at %s", heals, settles, ends))
+		printHanging(w, "  faults    ", fmt.Sprintf("about %d per run; share of runs with each kind: %s", faults/sampledSeeds, strings.Join(kinds, ", ")))
+		printHanging(w, "  probes    ", strings.Join(probes, ", "))
 	})
 }
 
@@ -203,8 +210,8 @@ func describe(c *cobra.Command, name string) error {
 func describeSwarm(c *cobra.Command, system lab.System) error {
 	features := kvsim.Features()
 	return show(c, map[string]any{"name": system.Name(), "features": features}, func(w io.Writer) {
-		fmt.Fprintf(w, "%s\nEach feature is to meet each other one, and each kind of faults: sweep --show pairs says which have.\n", system)
-		fmt.Fprintf(w, "\n%-11s %-15s is at work while\n", "feature", "addition")
+		fmt.Fprintf(w, "%s\nEach feature must overlap with every other feature and every fault kind; \"sweep --show pairs\" shows the coverage.\n", system)
+		fmt.Fprintf(w, "\n%-11s %-15s active while\n", "feature", "modifier")
 		for _, f := range features {
 			printHanging(w, fmt.Sprintf("%-11s %-15s", f.Name, cmp.Or(f.Addition, "(always)")), f.Says)
 		}
@@ -213,7 +220,7 @@ func describeSwarm(c *cobra.Command, system lab.System) error {
 
 // show prints data as JSON if --json is set, and otherwise calls text.
 func show(c *cobra.Command, data any, text func(w io.Writer)) error {
-	if asked, _ := c.Flags().GetBool("json"); asked {
+	if asJSON, _ := c.Flags().GetBool("json"); asJSON {
 		return json.NewEncoder(c.OutOrStdout()).Encode(data)
 	}
 	var b strings.Builder

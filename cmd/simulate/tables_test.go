@@ -24,14 +24,14 @@ func TestRules(t *testing.T) {
 			t.Errorf("%v finds more than one rule:\n%s", words, stdout)
 		}
 	}
-	if _, stderr, code := start(t, binary, "rules", "nonsense"); code != command.ExitUsage || !strings.Contains(stderr, `no rule has "nonsense"`) {
+	if _, stderr, code := start(t, binary, "rules", "nonsense"); code != command.ExitUsage || !strings.Contains(stderr, `no rule matches "nonsense"`) {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }
 
 func TestCostOfRules(t *testing.T) {
 	stdout, _, _ := start(t, binary, "rules", "--cost", "--seeds", "1", "crash.keeps_its_life")
-	expect(t, stdout, `^standard, 1 seed: a seed takes \d+\.\d ms$`, `^ +\d+\.\d % +\d+\.\d +\d+\.0 +\d+  crash.keeps_its_life$`)
+	expect(t, stdout, `^standard, 1 seed: \d+\.\d ms per seed$`, `^ +\d+\.\d % +\d+\.\d +\d+\.0 +\d+  crash.keeps_its_life$`)
 	if strings.Count(stdout, "%") != 1 {
 		t.Errorf("more than one rule is listed:\n%s", stdout)
 	}
@@ -40,29 +40,44 @@ func TestCostOfRules(t *testing.T) {
 	if err := json.Unmarshal([]byte(stdout), &costs); err != nil || costs.Scenario != "swarm" || costs.Seeds != 1 || len(costs.Rules) < 50 {
 		t.Errorf("%+v: %v", costs, err)
 	}
-	for _, args := range [][]string{{"--cost", "--seeds=2..1"}, {"--cost", "--scenario=nonsense"}, {"--cost", "--excuses"}, {"--seeds=1"}} {
+	for _, args := range [][]string{{"--cost", "--seeds=2..1"}, {"--cost", "--scenario=nonsense"}, {"--cost", "--exemptions"}, {"--seeds=1"}} {
 		if _, stderr, code := start(t, binary, append([]string{"rules"}, args...)...); code != command.ExitUsage {
 			t.Errorf("%v: exit code %d: %s", args, code, stderr)
 		}
 	}
 }
 
-func TestExcuses(t *testing.T) {
-	stdout, _, _ := start(t, binary, "rules", "--excuses")
-	expect(t, stdout, `^lost-for-good +A write`, `^ +rests on: an earlier fault of this run \(wipe, kill,`, `\(any accident, stop`, `^Accidents: partition,`)
-	if n := strings.Count(stdout, "rests on: "); n != len(kvsim.Excuses()) {
-		t.Errorf("%d excuses rest on something", n)
+func TestExemptions(t *testing.T) {
+	stdout, _, _ := start(t, binary, "rules", "--exemptions")
+	expect(t, stdout, `^lost-for-good +A write`, `^ +requires: an earlier fault in the run \(wipe, kill,`, `\(any disruption, stop`, `^Disruptions: partition,`)
+	if n := strings.Count(stdout, "requires: "); n != len(kvsim.Excuses()) {
+		t.Errorf("%d exemptions list a cause", n)
 	}
-	if _, stderr, code := start(t, binary, "rules", "--excuses", "nonsense"); code != command.ExitUsage {
+	if _, stderr, code := start(t, binary, "rules", "--exemptions", "nonsense"); code != command.ExitUsage {
 		t.Errorf("exit code %d: %s", code, stderr)
+	}
+}
+
+// TestFormerExemptionNames checks that "excuses" is a hidden alias of "exemptions", as a flag and as a table.
+func TestFormerExemptionNames(t *testing.T) {
+	want, _, _ := start(t, binary, "rules", "--exemptions")
+	if got, _, code := start(t, binary, "rules", "--excuses"); code != command.ExitHolds || got != want {
+		t.Errorf("rules --excuses: exit code %d:\n%s", code, got)
+	}
+	stdout, _, _ := start(t, binary, "sweep", "--seeds", "1", "--show", "excuses")
+	expect(t, stdout, `^  exemptions +\d+ of`, `^ +\d+  looks-down`)
+	for _, name := range []string{"rules", "sweep"} {
+		if help, _, _ := start(t, binary, name, "--help"); strings.Contains(help, "excuses") {
+			t.Errorf("the help shows the former name:\n%s", help)
+		}
 	}
 }
 
 // TestReviewOfParts checks that a swarm's tables are the same for one sweep as for two merged parts.
 func TestReviewOfParts(t *testing.T) {
-	dir, sweep, show := t.TempDir(), []string{"sweep", "--scenario", "swarm", "--seeds", "1..6"}, "--show=pairs,excuses,effort"
+	dir, sweep, show := t.TempDir(), []string{"sweep", "--scenario", "swarm", "--seeds", "1..6"}, "--show=pairs,exemptions,effort"
 	whole, _, _ := start(t, binary, append(sweep, show)...)
-	expect(t, whole, `^  pairs +\d+ of \d+ promised have met`, `collection × restore: cannot meet, since`, `^ +\d+  looks-down: `, ` messages per operation: Batch`)
+	expect(t, whole, `^  pairs +\d+ of \d+ required feature combinations`, `collection × restore: cannot overlap, because`, `^ +\d+  looks-down: `, ` messages per operation: Batch`)
 	for i := range 2 {
 		part, _, _ := start(t, binary, append(sweep, "--json", fmt.Sprintf("--part=%d/2", i))...)
 		if err := os.WriteFile(filepath.Join(dir, fmt.Sprint(i)), []byte(part), 0o600); err != nil {
@@ -73,22 +88,22 @@ func TestReviewOfParts(t *testing.T) {
 	if _, review, _ := strings.Cut(whole, "  pairs "); !strings.HasSuffix(merged, review) {
 		t.Errorf("merged:\n%s\nin one sweep:\n%s", merged, whole)
 	}
-	if _, stderr, code := start(t, binary, "sweep", "--show", "pears"); code != command.ExitUsage || !strings.Contains(stderr, "known are pairs, excuses, effort") {
+	if _, stderr, code := start(t, binary, "sweep", "--show", "pears"); code != command.ExitUsage || !strings.Contains(stderr, "known: pairs, exemptions, effort") {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }
 
 func TestScenarios(t *testing.T) {
 	stdout, _, _ := start(t, binary, "scenarios")
-	expect(t, stdout, `^standard +300  every change`, `^collecting-restoring +hunts  `, `^lying-disk +the disk of one node`)
+	expect(t, stdout, `^standard +300  every change`, `^collecting-restoring +-  `, `^lying-disk +the disk of one node`)
 	stdout, _, _ = start(t, binary, "scenarios", "--seeds")
 	if expect(t, stdout, `^standard 300$`); strings.Contains(stdout, " 0\n") {
 		t.Errorf("a row without seeds is among them:\n%s", stdout)
 	}
 	stdout, _, _ = start(t, binary, "scenarios", "swarm")
-	expect(t, stdout, `^swarm: each seed draws`, `^turn +turns +a node has its turn`)
+	expect(t, stdout, `^swarm: each seed draws`, `^turn +turns +a node is restarted`)
 	stdout, _, _ = start(t, binary, "scenarios", "forgetting+lying-disk")
-	expect(t, stdout, `^forgetting\+lying-disk: 9 nodes`, `heals at 50 s, is settled at 95 s`, `false-sync`, `crash.betrayed`)
+	expect(t, stdout, `^forgetting\+lying-disk: 9 nodes`, `faults end at 50 s, the cluster must have settled by 95 s`, `false-sync`, `crash.betrayed`)
 }
 
 // TestMixIsAScenario checks that the name of a mix works in a sweep and in the capsule of a failure.

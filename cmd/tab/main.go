@@ -40,15 +40,15 @@ func main() {
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) (err error) {
 	flags := flag.NewFlagSet("tab", flag.ContinueOnError)
 	flags.SetOutput(stderr)
-	out := flags.String("o", "", "write the page into this `folder`, and end: any web server can show it, or a browser as a file")
+	out := flags.String("o", "", "write the page to this `directory` as static files and exit; they also work without a server")
 	address := flags.String("listen", "127.0.0.1:8090", "serve the page at this `address`")
 	flags.Usage = func() {
-		fmt.Fprint(stderr, `tab compiles a package for the browser, and shows it there. Its main function calls tab.Run of
-github.com/sequitur-kv/sequitur/netsim/lab/tab with a system to simulate. Without a package it shows
-the store of this project.
+		fmt.Fprint(stderr, `tab compiles PACKAGE to WebAssembly and serves it as an interactive simulation. The package's main
+function must call Run of github.com/sequitur-kv/sequitur/netsim/lab/tab. Without a package, tab
+simulates the Sequitur store.
 
 Usage:
-  tab [-o FOLDER | -listen ADDRESS] [PACKAGE]
+  tab [-o DIR | -listen ADDRESS] [PACKAGE]
 
 `)
 		flags.PrintDefaults()
@@ -57,7 +57,7 @@ Usage:
 		return err
 	}
 	if flags.NArg() > 1 {
-		return fmt.Errorf("one package is expected, not %s", strings.Join(flags.Args(), " "))
+		return fmt.Errorf("expected at most one package, got %s", strings.Join(flags.Args(), " "))
 	}
 	siteDir := *out
 	if siteDir == "" {
@@ -115,11 +115,11 @@ func writeSite(ctx context.Context, siteDir, target string, stderr io.Writer) er
 func compile(ctx context.Context, target string, stderr io.Writer) (script []byte, err error) {
 	root, err := exec.CommandContext(ctx, "go", "env", "GOROOT").Output()
 	if err != nil {
-		return nil, fmt.Errorf("go does not run: %w", err)
+		return nil, fmt.Errorf("cannot run go env: %w", err)
 	}
 	glue, err := os.ReadFile(filepath.Join(strings.TrimSpace(string(root)), "lib", "wasm", "wasm_exec.js"))
 	if err != nil {
-		return nil, fmt.Errorf("this Go has no glue for browsers: %w", err)
+		return nil, fmt.Errorf("cannot read wasm_exec.js from the Go installation: %w", err)
 	}
 	dir, err := os.MkdirTemp("", "tab-")
 	if err != nil {
@@ -138,7 +138,7 @@ func compile(ctx context.Context, target string, stderr io.Writer) (script []byt
 		return nil, err
 	}
 	if !bytes.HasPrefix(program, []byte("\x00asm")) {
-		return nil, fmt.Errorf("%s is no program: its package has to be main", target)
+		return nil, fmt.Errorf("%s is not a main package", target)
 	}
 	var packed bytes.Buffer
 	w, err := gzip.NewWriterLevel(&packed, gzip.BestCompression)
@@ -158,11 +158,11 @@ func compile(ctx context.Context, target string, stderr io.Writer) (script []byt
 func serve(ctx context.Context, siteDir, address string, stdout io.Writer) error {
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
 	if err != nil {
-		return fmt.Errorf("%w; choose another address by -listen", err)
+		return fmt.Errorf("%w; choose another address with -listen", err)
 	}
 	server := &http.Server{Handler: gzipModule(http.FileServer(http.Dir(siteDir))), ReadHeaderTimeout: 10 * time.Second}
 	defer context.AfterFunc(ctx, func() { _ = server.Close() })()
-	fmt.Fprintf(stdout, "open http://%s/ in a browser; Ctrl-C ends it\n", listener.Addr())
+	fmt.Fprintf(stdout, "open http://%s/ in a browser; press Ctrl-C to stop\n", listener.Addr())
 	if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
 		return err
 	}

@@ -19,7 +19,7 @@ func TestUsage(t *testing.T) {
 		args []string
 		want string
 	}{
-		{[]string{"a", "b"}, "one package is expected"},
+		{[]string{"a", "b"}, "expected at most one package"},
 		{[]string{"-o", t.TempDir(), "./no-such-package"}, "does not compile for the browser"},
 	} {
 		if err := run(t.Context(), test.args, io.Discard, io.Discard); err == nil || !strings.Contains(err.Error(), test.want) {
@@ -33,7 +33,7 @@ func TestNotMain(t *testing.T) {
 		t.Skip("it compiles for the browser")
 	}
 	err := run(t.Context(), []string{"-o", t.TempDir(), "../../core/heap"}, io.Discard, io.Discard)
-	if want := "its package has to be main"; err == nil || !strings.Contains(err.Error(), want) {
+	if want := "is not a main package"; err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("got %v, want %q", err, want)
 	}
 }

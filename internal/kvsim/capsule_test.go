@@ -92,7 +92,7 @@ func TestCapsuleIsEasyToWrite(t *testing.T) {
 	if result.Verdict != lab.Holds || result.Operations != 3 {
 		t.Errorf("%+v", result)
 	}
-	if differs := c.Differs(&result, false); differs != "it expects violated monotonic reads, the run is holds" {
+	if differs := c.Differs(&result, false); differs != "expected \"violated monotonic reads\", got \"holds\"" {
 		t.Error(differs)
 	}
 }
@@ -117,43 +117,43 @@ func TestCapsuleEncodings(t *testing.T) {
 
 func TestCapsuleErrorsNameTheLine(t *testing.T) {
 	for _, test := range []struct{ old, text, want string }{
-		{"capsule 1", "capsule 2", "line 1 of the capsule: this release reads capsules of version 1"},
-		{"capsule 1\n", "", `line 1 of the capsule: "scenario" comes before the line "capsule 1"`},
+		{"capsule 1", "capsule 2", "line 1 of the capsule: unsupported capsule version \"2\" (supported: 1)"},
+		{"capsule 1\n", "", `line 1 of the capsule: expected "capsule 1" as the first line, found "scenario"`},
 		{"standard", "nonsense", "line 2 of the capsule: no scenario is named \"nonsense\"; known are: standard, restarts, single"},
-		{"seed 7", "seed -7", `line 3 of the capsule: "-7" is not a seed`},
-		{"seed 7", "seed 7 8", `line 3 of the capsule: "seed" needs one word`},
-		{"seed 7", "seed 7\nseed 7", `line 4 of the capsule: "seed" is there twice`},
-		{"seed 7", "speed 7", `line 3 of the capsule: "speed" is unknown; known are scenario`},
-		{"expect violated monotonic reads", "expect", "line 4 of the capsule: expect what?"},
-		{"violated monotonic reads", "violated", "line 4 of the capsule: which rule"},
-		{"violated monotonic reads", "holds monotonic reads", "line 4 of the capsule: what holds breaks no rule"},
-		{"violated", "maybe", `line 4 of the capsule: "maybe" is no verdict`},
-		{"expect violated monotonic reads", "", `the capsule: the line "expect" is missing`},
-		{"at 4s", "when 4s", "line 7 of the capsule: this is no operation; write it like"},
-		{"at 4s", "at 4", "line 7 of the capsule: \"4\" is not a time"},
-		{"B-0", "Z-0", `line 7 of the capsule: "Z-0" names no operation; write A-0 to F-`},
-		{"B-1", "B-0", "line 9 of the capsule: B-0 is there twice"},
-		{"n2 get", "n7 get", `line 7 of the capsule: "n7" is no node; known are n1, n2`},
+		{"seed 7", "seed -7", `line 3 of the capsule: invalid seed "-7"`},
+		{"seed 7", "seed 7 8", `line 3 of the capsule: "seed" takes exactly one value`},
+		{"seed 7", "seed 7\nseed 7", `line 4 of the capsule: duplicate line "seed"`},
+		{"seed 7", "speed 7", `line 3 of the capsule: unknown keyword "speed" (known: scenario`},
+		{"expect violated monotonic reads", "expect", "line 4 of the capsule: missing verdict"},
+		{"violated monotonic reads", "violated", "line 4 of the capsule: missing rule"},
+		{"violated monotonic reads", "holds monotonic reads", "line 4 of the capsule: \"expect holds\" takes no rule"},
+		{"violated", "maybe", `line 4 of the capsule: unknown verdict "maybe"`},
+		{"expect violated monotonic reads", "", `invalid capsule: the line "expect" is missing`},
+		{"at 4s", "when 4s", "line 7 of the capsule: invalid operation; expected a line such as"},
+		{"at 4s", "at 4", "line 7 of the capsule: invalid time \"4\""},
+		{"B-0", "Z-0", `line 7 of the capsule: invalid operation name "Z-0": expected A-0 to F-`},
+		{"B-1", "B-0", "line 9 of the capsule: duplicate operation B-0"},
+		{"n2 get", "n7 get", `line 7 of the capsule: unknown node "n7" (known: n1, n2`},
 		{"n2 get", "n2 fetch", `line 7 of the capsule: "fetch" is unknown; known are get`},
 		{"get k0", "get k10", `line 7 of the capsule: "k10" is no key`},
 		{`{"a":[1,2]}`, "word", "line 8 of the capsule: word is not a JSON value"},
-		{"within 3s fresh", "for 3s fresh", "line 7 of the capsule: how long does the client wait?"},
-		{"within 2.5s", "within 0s", "line 8 of the capsule: an operation begins and waits"},
+		{"within 3s fresh", "for 3s fresh", "line 7 of the capsule: missing timeout"},
+		{"within 2.5s", "within 0s", "line 8 of the capsule: the start time and timeout of an operation must be"},
 		{"fresh both", "fresh bath", `line 7 of the capsule: "bath" is too much`},
-		{"isolate n3", "isolate n9", `line 11 of the capsule: "n9" names no node`},
-		{"isolate n3 from n1,n2", "crash c1", "line 11 of the capsule: faults hit nodes of the system only"},
-		{"at 1s for 2s isolate n3 from n1,n2", "when stream.gap then pause others for 2s", "line 11 of the capsule: faults hit nodes of the system only"},
-		{"at 1s for 2s isolate n3 from n1,n2", "when stream.gap then after 601s pause met for 2s", "line 11 of the capsule: a fault begins before 600s"},
-		{"at 1s for 2s isolate n3 from n1,n2", "when stream.gap at c1 then pause met for 2s", "line 11 of the capsule: faults hit nodes of the system only"},
+		{"isolate n3", "isolate n9", `line 11 of the capsule: unknown node "n9"`},
+		{"isolate n3 from n1,n2", "crash c1", "line 11 of the capsule: faults cannot target clients"},
+		{"at 1s for 2s isolate n3 from n1,n2", "when stream.gap then pause others for 2s", "line 11 of the capsule: faults cannot target clients"},
+		{"at 1s for 2s isolate n3 from n1,n2", "when stream.gap then after 601s pause met for 2s", "line 11 of the capsule: the start time and duration of a fault must not exceed 600s"},
+		{"at 1s for 2s isolate n3 from n1,n2", "when stream.gap at c1 then pause met for 2s", "line 11 of the capsule: faults cannot target clients"},
 		{"at 1s for 2s isolate n3 from n1,n2", "when stream.gap pause met for 2s", `line 11 of the capsule: expected "then", found "pause"`},
-		{"isolate", "explode", `line 11 of the capsule: "explode" is not a fault; known are`},
-		{"seed 7", "seed 7\nheals 90s", "the capsule: it heals at 90s, settles at 80s"},
-		{"at 4s", "at 81s", "the capsule: B-0 is due at 81s, after all has to be settled"},
-		{"seed 7", "seed 7\nbranch 3s", "line 4 of the capsule: a branch has a time and a seed; write it like"},
-		{"seed 7", "seed 7\nbranch 3 s", `line 4 of the capsule: "3" is not a time`},
-		{"seed 7", "seed 7\nbranch 3s x", `line 4 of the capsule: "x" is not a seed`},
-		{"seed 7", "seed 7\nbranch 3s 1\nbranch 2s 1", "line 5 of the capsule: the branch at 2s is after a later one"},
-		{"seed 7", "seed 7\ndigest xyz", `line 4 of the capsule: "xyz" is not a digest`},
+		{"isolate", "explode", `line 11 of the capsule: unknown fault "explode" (known:`},
+		{"seed 7", "seed 7\nheals 90s", "invalid capsule: heals (90s), settles (80s)"},
+		{"at 4s", "at 81s", "invalid capsule: operation B-0 starts at 81s, which is after settles"},
+		{"seed 7", "seed 7\nbranch 3s", "line 4 of the capsule: branch takes a time and a seed, for example"},
+		{"seed 7", "seed 7\nbranch 3 s", `line 4 of the capsule: invalid time "3"`},
+		{"seed 7", "seed 7\nbranch 3s x", `line 4 of the capsule: invalid seed "x"`},
+		{"seed 7", "seed 7\nbranch 3s 1\nbranch 2s 1", "line 5 of the capsule: the branch at 2s is out of order"},
+		{"seed 7", "seed 7\ndigest xyz", `line 4 of the capsule: invalid digest "xyz"`},
 		{"seed 7", "seed 7\njudge beauty", `line 4 of the capsule: "beauty" is no judge`},
 	} {
 		text := strings.Replace(smallCapsule, test.old, test.text, 1)
@@ -174,8 +174,8 @@ func TestCapsuleOfAdministration(t *testing.T) {
 		{"at 5s G-0 n3 reshard 0 within 10s", `"0" is no number of shards`},
 		{"at 5s G-0 n3 invite n9 within 10s", `"n9" is no node`},
 		{"at 5s G-0 n3 add-member n7 within 10s", "into which shard?"},
-		{"at 5s G-0 n3 remove n7 for 10s", "how long does the client wait?"},
-		{"at 5s I-0 n3 reshard 3 within 10s", `"I-0" names no operation; write A-0 to H-`},
+		{"at 5s G-0 n3 remove n7 for 10s", "missing timeout"},
+		{"at 5s I-0 n3 reshard 3 within 10s", `invalid operation name "I-0": expected A-0 to H-`},
 	} {
 		c, err := ParseCapsule(text + test.line + "\n")
 		if test.want != "" {

@@ -19,13 +19,13 @@ func (r *run) describeMember(m *view.Member) string {
 	why := ""
 	switch {
 	case r.dead(server):
-		why = "though it never comes back"
+		why = "although it is permanently down"
 	case m.Life == 0:
-		why = "of which the store has heard nothing yet, though it was added to the view"
+		why = "although it has not contacted the cluster since it was added to the view"
 	case r.servers[server].machine.Incarnation() != m.Life:
-		why = "with the life that ended when it lost its memory, and not with the one that it has begun since"
+		why = "under the incarnation that lost its data instead of its new one"
 	default:
-		why = "though it was deleted"
+		why = "although it was removed"
 	}
 	return fmt.Sprintf("%s is still a member, %s", m.Address, why)
 }
@@ -35,15 +35,15 @@ func (r *run) describeAssignment(a *view.Assignment) string {
 	what := ""
 	switch {
 	case a.Target:
-		what = "still takes part in a reshard"
+		what = "is still part of a reshard"
 	case a.Stage == view.Learning:
-		what = "still copies what it is to serve"
+		what = "has not finished its state transfer"
 	case a.Stage == view.Prepared:
-		what = "has copied everything and still does not serve"
+		what = "has finished its state transfer but is not serving"
 	case !a.Fixed:
-		what = "does not write any more, and nobody has settled yet which of its writes count"
+		what = "has stopped writing, but its last sequence number is not decided"
 	default:
-		what = "does not write any more, and has not retired yet, though everybody knows which of its writes count"
+		what = "has stopped writing and its last sequence number is decided, but it has not retired"
 	}
 	return fmt.Sprintf("%s, as replica %d of shard %s, %s", r.names[r.oracle.serverOf(a.Life)], a.Replica, a.Shard, what)
 }
@@ -56,7 +56,7 @@ func describeQuery(o *Operation) string {
 	case wire.OpView:
 		return "its view"
 	case wire.OpShardIDs:
-		return "the ids of the shards"
+		return "the shard ids"
 	case wire.OpNodeShard:
 		return "its shard"
 	case wire.OpShardMembers:
@@ -66,12 +66,12 @@ func describeQuery(o *Operation) string {
 	case wire.OpList:
 		switch o.Kind {
 		case listKeys:
-			return o.Key + " as one"
+			return o.Key + " in one snapshot"
 		case listChanges:
 			if o.Key != "k" {
-				return "what has changed of " + o.formatKeys()
+				return "the changes to " + o.formatKeys()
 			}
-			return "what has changed"
+			return "the changes"
 		case listRange:
 		}
 		return words.Counted(o.Count, "key") + " that begin with " + o.formatKeys()
@@ -130,9 +130,9 @@ func formatCoverage(c causal.Coverage) string {
 // saying describes a node's reason for not serving.
 func saying(obstacle string) string {
 	if obstacle == "" {
-		return "says that nothing keeps it from serving"
+		return "reports no reason for not serving"
 	}
-	return "says: " + obstacle
+	return "reports: " + obstacle
 }
 
 // because formats a reason for the end of a sentence. It returns "" if there is none.

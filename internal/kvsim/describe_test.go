@@ -36,21 +36,21 @@ func TestDescribeUnsettledState(t *testing.T) {
 		fixed  bool
 		want   string
 	}{
-		{view.Serving, true, false, "still takes part in a reshard"},
-		{view.Learning, false, false, "still copies what it is to serve"},
-		{view.Prepared, false, false, "has copied everything and still does not serve"},
-		{view.Closed, false, false, "does not write any more, and nobody has settled yet which of its writes count"},
-		{view.Closed, false, true, "does not write any more, and has not retired yet, though everybody knows which of its writes count"},
+		{view.Serving, true, false, "is still part of a reshard"},
+		{view.Learning, false, false, "has not finished its state transfer"},
+		{view.Prepared, false, false, "has finished its state transfer but is not serving"},
+		{view.Closed, false, false, "has stopped writing, but its last sequence number is not decided"},
+		{view.Closed, false, true, "has stopped writing and its last sequence number is decided, but it has not retired"},
 	} {
 		a.Stage, a.Target, a.Fixed = test.stage, test.target, test.fixed
 		says("assignment", r.describeAssignment(&a), "n1, as replica 1 of shard 1, "+test.want)
 	}
 	m.Leaving = true
-	says("leaving", r.describeMember(&m), "n1 is still a member, though it was deleted")
+	says("leaving", r.describeMember(&m), "n1 is still a member, although it was removed")
 	m.Life++
-	says("amnesiac", r.describeMember(&m), "n1 is still a member, with the life that ended when it lost its memory, and not with the one that it has begun since")
+	says("amnesiac", r.describeMember(&m), "n1 is still a member, under the incarnation that lost its data instead of its new one")
 	m.Life = 0
-	says("invited", r.describeMember(&m), "n1 is still a member, of which the store has heard nothing yet, though it was added to the view")
+	says("invited", r.describeMember(&m), "n1 is still a member, although it has not contacted the cluster since it was added to the view")
 
 	coverage := causal.Coverage{{Vector: causal.Vector{{Replica: 1, Seq: 4}, {Replica: 2, Seq: 1}}}}
 	says("coverage", formatCoverage(coverage), "1.4 and 2.1")
@@ -63,6 +63,6 @@ func TestDescribeUnsettledState(t *testing.T) {
 
 	killed := NewRunner(Standard())
 	runWithFaults(t, killed, 1, "at 40s kill n1..n3")
-	says("dead", killed.run.describeMember(&killed.run.oracle.newest.Members[0]), "n1 is still a member, though it never comes back")
+	says("dead", killed.run.describeMember(&killed.run.oracle.newest.Members[0]), "n1 is still a member, although it is permanently down")
 	says("quiet", seconds(1500*netsim.Millisecond), "1.5 s")
 }

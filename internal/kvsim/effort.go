@@ -99,14 +99,14 @@ func (r *run) tallyEffort(result *lab.Result) {
 		return // transactions take many steps and would dominate the swarm's metrics
 	}
 	e, t := &r.effort, &result.Tally
-	var asked, failed, forwarded uint64
+	var requests, failed, forwarded uint64
 	var slow lab.Tally
 	for number := range r.opStates[:r.repairs] {
 		f := &r.opStates[number]
 		if !f.delivered {
 			continue
 		}
-		asked++
+		requests++
 		if f.outcome != succeeded {
 			failed++
 		} else if what := timedAs(&r.plan[number], f); what != "" {
@@ -134,7 +134,7 @@ func (r *run) tallyEffort(result *lab.Result) {
 			t.Count(effortPrefix+"tries per forwarded operation", s.count, forwarded)
 		}
 	}
-	t.Count(effortPrefix+steps, e.steps, asked)
+	t.Count(effortPrefix+steps, e.steps, requests)
 	t.Count(effortPrefix+"bytes per operation", e.bytes)
 	t.Count(effortPrefix+"records per operation", e.syncs)
 	t.Count(effortPrefix+"elections per operation", e.elections)
@@ -184,24 +184,24 @@ func timedAs(o *Operation, f *opState) string {
 
 // metricsOf computes the metrics of a tally, by name. Times are in milliseconds.
 func metricsOf(t lab.Tally) map[string]float64 {
-	figures := make(map[string]float64)
+	metrics := make(map[string]float64)
 	for name := range t {
-		if figure, ok := strings.CutPrefix(name, effortPrefix); ok && samplesOf(t, figure) > 0 {
-			figures[figure] = float64(t.At(name, 0)) / float64(samplesOf(t, figure))
-			if strings.HasPrefix(figure, timePrefix) {
-				figures[figure] = math.Exp2(figures[figure] / logUnit)
+		if metric, ok := strings.CutPrefix(name, effortPrefix); ok && samplesOf(t, metric) > 0 {
+			metrics[metric] = float64(t.At(name, 0)) / float64(samplesOf(t, metric))
+			if strings.HasPrefix(metric, timePrefix) {
+				metrics[metric] = math.Exp2(metrics[metric] / logUnit)
 			}
 		}
 	}
-	return figures
+	return metrics
 }
 
 // samplesOf returns the divisor of a metric. All per-operation metrics use the operation count of the steps row.
-func samplesOf(t lab.Tally, figure string) uint64 {
-	if strings.Contains(figure, perOperation) {
-		figure = steps
+func samplesOf(t lab.Tally, metric string) uint64 {
+	if strings.Contains(metric, perOperation) {
+		metric = steps
 	}
-	return t.At(effortPrefix+figure, 1)
+	return t.At(effortPrefix+metric, 1)
 }
 
 //go:embed effort.txt
@@ -224,8 +224,8 @@ func boundsOf(scenario string) (release string, all []bound) {
 		case word == "scenario":
 			ours = rest == scenario
 		case ours && word != "":
-			seeds, figure, _ := strings.Cut(strings.TrimSpace(rest), " ")
-			b := bound{metric: figure}
+			seeds, metric, _ := strings.Cut(strings.TrimSpace(rest), " ")
+			b := bound{metric: metric}
 			b.value, _ = strconv.ParseFloat(word, 64) // a test validates the file
 			b.seeds, _ = strconv.ParseUint(seeds, 10, 64)
 			all = append(all, b)
@@ -236,44 +236,44 @@ func boundsOf(scenario string) (release string, all []bound) {
 
 // reviewEffort compares the metrics of a sweep with those of the last release.
 func reviewEffort(scenario string, seeds uint64, t lab.Tally) lab.Chapter {
-	chapter, figures := lab.Chapter{Name: "effort", Unsteered: true}, metricsOf(t)
+	chapter, metrics := lab.Chapter{Name: "effort", Unsteered: true}, metricsOf(t)
 	release, bounds := boundsOf(scenario)
 	var table strings.Builder
 	w := tabwriter.NewWriter(&table, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintf(w, "now\t%s\tratio\t  figure (times in ms, geometric means)\n", release)
-	judged, highest, worst := 0, 0.0, ""
-	for _, name := range slices.Sorted(maps.Keys(figures)) {
+	fmt.Fprintf(w, "now\t%s\tratio\t  metric (times in ms, geometric means)\n", release)
+	checked, highest, worst := 0, 0.0, ""
+	for _, name := range slices.Sorted(maps.Keys(metrics)) {
 		at := slices.IndexFunc(bounds, func(b bound) bool { return b.metric == name })
 		if at < 0 {
-			if len(bounds) > 0 && seeds >= minSeeds && strings.Contains(name, perOperation) && figures[name] >= 1 {
-				chapter.Broken = append(chapter.Broken, fmt.Sprintf("%s is %s, and was rare in %s", name, digits(figures[name]), release))
+			if len(bounds) > 0 && seeds >= minSeeds && strings.Contains(name, perOperation) && metrics[name] >= 1 {
+				chapter.Broken = append(chapter.Broken, fmt.Sprintf("%s is %s, but was rare in %s", name, digits(metrics[name]), release))
 			}
-			fmt.Fprintf(w, "%s\t\t\t  %s\n", digits(figures[name]), name)
+			fmt.Fprintf(w, "%s\t\t\t  %s\n", digits(metrics[name]), name)
 			continue
 		}
 		b, remark := bounds[at], ""
-		ratio := figures[name] / b.value
+		ratio := metrics[name] / b.value
 		if seeds < b.seeds {
-			remark = fmt.Sprintf(" (judged from %s on)", words.Counted(b.seeds, "seed"))
+			remark = fmt.Sprintf(" (checked only with %s or more)", words.Counted(b.seeds, "seed"))
 		} else {
-			if judged++; ratio > highest {
+			if checked++; ratio > highest {
 				highest, worst = ratio, name
 			}
 			if ratio >= 2 {
-				chapter.Broken = append(chapter.Broken, fmt.Sprintf("%s is %s, %.1f × that of %s", name, digits(figures[name]), ratio, release))
+				chapter.Broken = append(chapter.Broken, fmt.Sprintf("%s is %s, %.1f × its value in %s", name, digits(metrics[name]), ratio, release))
 			}
 		}
-		fmt.Fprintf(w, "%s\t%s\t%.2f\t  %s%s\n", digits(figures[name]), digits(b.value), ratio, name, remark)
+		fmt.Fprintf(w, "%s\t%s\t%.2f\t  %s%s\n", digits(metrics[name]), digits(b.value), ratio, name, remark)
 	}
 	_ = w.Flush()
 	chapter.Table = table.String()
 	switch {
-	case judged > 0:
-		chapter.Summary = fmt.Sprintf("%d of %d figures judged beside %s; highest: %.2f × (%s)", judged, len(figures), release, highest, worst)
+	case checked > 0:
+		chapter.Summary = fmt.Sprintf("%d of %d cost metrics compared with release %s; highest ratio: %.2f × (%s)", checked, len(metrics), release, highest, worst)
 	case len(bounds) > 0:
-		chapter.Summary = "not judged: too few seeds"
+		chapter.Summary = "too few seeds to compare message counts and latencies with the last release"
 	default:
-		chapter.Summary = "not judged: " + release + " has no figures of this scenario"
+		chapter.Summary = "not compared: release " + release + " has no baseline for this scenario"
 	}
 	return chapter
 }

@@ -33,38 +33,38 @@ type factor struct {
 }
 
 var features = []factor{
-	{name: "forwarding", says: "a node has sent a request on to an owner", operation: func(_ *Operation, f *opState) bool { return f.forwarded }},
+	{name: "forwarding", says: "a node has forwarded a request to an owner", operation: func(_ *Operation, f *opState) bool { return f.forwarded }},
 	{name: "waiting", says: "a request waits for a write that it depends on", operation: func(_ *Operation, f *opState) bool { return f.waited }},
-	{name: "copy", says: "a node gets a part of a copy", moment: atReceiveState},
-	{name: "condition", modifier: "conditions", says: "a conditional write is under way", operation: func(o *Operation, _ *opState) bool { return o.If != always && !o.isTxn() }},
+	{name: "copy", says: "a node receives part of a state transfer", moment: atReceiveState},
+	{name: "condition", modifier: "conditions", says: "a conditional write is in flight", operation: func(o *Operation, _ *opState) bool { return o.If != always && !o.isTxn() }},
 	{name: "quorum", modifier: "quorums", says: "a write waits for replicas", operation: func(o *Operation, _ *opState) bool { return o.Copies != core.CopiesOne }},
-	{name: "listing", modifier: "listings", says: "a page is made, or several keys are read as one", operation: func(o *Operation, _ *opState) bool {
+	{name: "listing", modifier: "listings", says: "a listing or a multi-key read is in flight", operation: func(o *Operation, _ *opState) bool {
 		return o.Op == wire.OpList && o.Kind != listChanges
 	}},
-	{name: "watch", modifier: "watches", says: "a subscriber asks for changes", operation: func(o *Operation, _ *opState) bool { return o.Kind == listChanges }},
-	{name: "oddity", modifier: "variety", says: "a request has unusual tokens or tags, or asks about the store", operation: func(o *Operation, _ *opState) bool {
+	{name: "watch", modifier: "watches", says: "a watch request is in flight", operation: func(o *Operation, _ *opState) bool { return o.Kind == listChanges }},
+	{name: "oddity", modifier: "variety", says: "a request with unusual tokens or tags, or a cluster query, is in flight", operation: func(o *Operation, _ *opState) bool {
 		return o.Sends != 0 || o.Tags != tagList{} || !o.Op.Follows()
 	}},
-	{name: "change", modifier: "changes", says: "a write with an id, of several keys, or of a counter or set is under way", operation: func(o *Operation, _ *opState) bool {
+	{name: "change", modifier: "changes", says: "a transaction, an idempotent write, or a counter or set update is in flight", operation: func(o *Operation, _ *opState) bool {
 		return o.Op == wire.OpChange
 	}},
 	{name: "expiry", modifier: "expiry", says: "a node removes expired values", probes: []core.Probe{core.ProbeExpired}},
 	{name: "collection", modifier: "deletions", says: "a node drops tombstones", probes: []core.Probe{core.ProbeCollected}},
-	{name: "limit", modifier: "limits", says: "a queue, a buffer, a window of counters or a copy is full", probes: []core.Probe{
+	{name: "limit", modifier: "limits", says: "a queue, a buffer, a deduplication window or a state transfer part is full", probes: []core.Probe{
 		core.ProbeOverloaded, core.ProbeStreamOverflow, core.ProbeForwardTooOld, core.ProbeCopySplit,
 	}},
 	{name: "restore", modifier: "backups", says: "a member has keys of a backup left to import", importing: (*server).restores},
-	{name: "reshard", modifier: "administration", says: "new owners copy", configuration: func(c *view.Configuration) bool { return c.Reshard.Phase == view.Copying }},
-	{name: "joining", modifier: "administration", says: "an added member, or a new life, copies its shard", configuration: func(c *view.Configuration) bool {
+	{name: "reshard", modifier: "administration", says: "the new owners receive their state transfers", configuration: func(c *view.Configuration) bool { return c.Reshard.Phase == view.Copying }},
+	{name: "joining", modifier: "administration", says: "an added member or a new incarnation receives the state of its shard", configuration: func(c *view.Configuration) bool {
 		return slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool { return a.Stage == view.Learning && !a.Target })
 	}},
-	{name: "leaving", modifier: "administration", says: "a deleted member hands over", configuration: func(c *view.Configuration) bool {
+	{name: "leaving", modifier: "administration", says: "a removed member hands over its writes", configuration: func(c *view.Configuration) bool {
 		return slices.ContainsFunc(c.Members, func(m view.Member) bool { return m.Leaving })
 	}},
-	{name: "death", modifier: "losses", says: "the store finds out what is left of a life that has ended", configuration: func(c *view.Configuration) bool {
+	{name: "death", modifier: "losses", says: "the cluster determines which writes of a dead incarnation survive", configuration: func(c *view.Configuration) bool {
 		return slices.ContainsFunc(c.Assignments, func(a view.Assignment) bool { return a.Dead })
 	}},
-	{name: "turn", modifier: "turns", says: "a node has its turn in a rolling restart", fault: func(r *run, kind netsim.FaultKind) bool {
+	{name: "turn", modifier: "turns", says: "a node is restarted in a rolling restart", fault: func(r *run, kind netsim.FaultKind) bool {
 		return r.rolling.awaitsReady && (kind == netsim.Stop || kind == netsim.Replace)
 	}},
 }
@@ -94,7 +94,7 @@ var factors = func() []factor {
 
 // impossiblePairs gives the reason why a pair cannot meet. All other pairs are required.
 var impossiblePairs = map[string]string{
-	"collection × restore": "since no tombstone goes while a founder imports, unless a disk lies; late nodes get no backup where tombstones go",
+	"collection × restore": "because no tombstone is collected during an import, except after a false sync, and late nodes get no backup if tombstones are collected",
 }
 
 // pair is a feature combined with another feature or with a fault kind.
@@ -266,20 +266,20 @@ func reviewPairs(t lab.Tally, promised []*pair, due bool) lab.Chapter {
 	chapter, met := lab.Chapter{Name: "pairs"}, 0
 	var table strings.Builder
 	w := tabwriter.NewWriter(&table, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(w, "met in runs\tviolated\tmeanwhile: succeeded\trefused\tin doubt\t  pair")
+	fmt.Fprintln(w, "runs\tfailed runs\toperations: succeeded\trejected\tunknown\t  pair")
 	for _, p := range pairs {
 		remark := ""
 		switch {
 		case t.At(p.row, inRuns) > 0:
 			met++
 		case impossiblePairs[p.name] != "":
-			remark = ": cannot meet, " + impossiblePairs[p.name]
+			remark = ": cannot overlap, " + impossiblePairs[p.name]
 		case slices.Contains(promised, p):
-			if remark = ": promised, and never met"; due {
-				chapter.Missed = append(chapter.Missed, p.name+" never met")
+			if remark = ": required, but never overlapped"; due {
+				chapter.Missed = append(chapter.Missed, p.name+" never overlapped")
 			}
 		default:
-			remark = ": never met"
+			remark = ": never overlapped"
 		}
 		for column := range ofDoubtful + 1 {
 			fmt.Fprintf(w, "%s\t", words.Grouped(t.At(p.row, column)))
@@ -288,10 +288,10 @@ func reviewPairs(t lab.Tally, promised []*pair, due bool) lab.Chapter {
 	}
 	_ = w.Flush()
 	chapter.Table = table.String()
-	chapter.Summary = fmt.Sprintf("%d of %d have met: a feature with another one, or with a kind of faults", met, len(pairs))
+	chapter.Summary = fmt.Sprintf("%d of %d combinations of a feature with another feature or a fault kind were tested", met, len(pairs))
 	if kept := slices.DeleteFunc(slices.Clone(promised), func(p *pair) bool { return t.At(p.row, inRuns) == 0 }); len(kept) > 0 {
 		rarest := slices.MinFunc(kept, func(a, b *pair) int { return int(t.At(a.row, inRuns)) - int(t.At(b.row, inRuns)) })
-		chapter.Summary = fmt.Sprintf("%d of %d promised have met; rarest: %s (%s)", len(kept), len(promised), rarest.name,
+		chapter.Summary = fmt.Sprintf("%d of %d required feature combinations were tested; rarest: %s (%s)", len(kept), len(promised), rarest.name,
 			words.Counted(t.At(rarest.row, inRuns), "seed"))
 	}
 	return chapter

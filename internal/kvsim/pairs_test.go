@@ -58,7 +58,7 @@ func TestPairsAreRequired(t *testing.T) {
 			t.Errorf("%s: %v", name, early[0].Missed)
 		}
 		review := lab.ReviewOf(system, due, all)
-		if review.Verdict() != lab.Undecided || !slices.Equal(review[0].Missed, []string{"condition × turn never met"}) {
+		if review.Verdict() != lab.Undecided || !slices.Equal(review[0].Missed, []string{"condition × turn never overlapped"}) {
 			t.Errorf("%s: %v", name, review[0].Missed)
 		}
 	}

@@ -172,7 +172,7 @@ func TestShrinkTriggeredFault(t *testing.T) {
 		t.Errorf("left is\n%s", small.Format())
 	}
 	told := slices.IndexFunc(shrunk.Result.Story, func(s lab.Sentence) bool {
-		return strings.Contains(s.Text, " meets lww.concurrent_loser_dropped, n") && strings.HasSuffix(s.Text, "crashed and never came back")
+		return strings.Contains(s.Text, " reaches lww.concurrent_loser_dropped, n") && strings.HasSuffix(s.Text, "crashed and never came back")
 	})
 	if began := shrunk.Result.Faults[0].Began; told < 0 || began == 0 || shrunk.Result.Story[told].At != began {
 		t.Errorf("the fault began at %v, its story is %+v", began, shrunk.Result.Story)
@@ -199,10 +199,10 @@ func TestNothingToShrink(t *testing.T) {
 		rule    string
 		want    string
 	}{
-		{holds, lab.Violated, "monotonic reads", "expects violated monotonic reads, but nothing is violated here"},
-		{holds, lab.Holds, "", "expects that nothing is violated, and so it is"},
-		{fails, lab.Holds, "", `expects holds, but its run is violated linearizability; to shrink that, change its line to "expect violated linearizability"`},
-		{fails, lab.Violated, "monotonic reads", "expects violated monotonic reads, but its run is violated linearizability; to shrink that"},
+		{holds, lab.Violated, "monotonic reads", `expects "violated monotonic reads", but the run passes`},
+		{holds, lab.Holds, "", "expects no violation, and the run has none"},
+		{fails, lab.Holds, "", `expects "holds", but the result is "violated linearizability"; to shrink that failure, change the line to "expect violated linearizability"`},
+		{fails, lab.Violated, "monotonic reads", `expects "violated monotonic reads", but the result is "violated linearizability"; to shrink that`},
 	} {
 		c := test.capsule
 		c.Verdict, c.Rule = test.verdict, test.rule

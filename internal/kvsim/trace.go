@@ -35,10 +35,10 @@ type arrival struct {
 
 // failureTrace describes the operations, the faults and the violation of a run, in time order.
 func (r *run) failureTrace(result *lab.Result) []lab.Sentence {
-	var told []lab.Sentence
+	var entries []lab.Sentence
 	for i := range result.Faults {
 		if f := &result.Faults[i]; f.Effect.Kind != 0 {
-			told = append(told, lab.Sentence{At: f.Effect.At, Text: lab.FaultInWords(f, r.names)})
+			entries = append(entries, lab.Sentence{At: f.Effect.At, Text: lab.FaultInWords(f, r.names)})
 		}
 	}
 	culprit := int32(-1)
@@ -59,24 +59,24 @@ func (r *run) failureTrace(result *lab.Result) []lab.Sentence {
 		if int32(number) == culprit {
 			s.At, s.Mark = f.returned, "violates "+result.Failure.Rule()
 		}
-		told = append(told, s)
+		entries = append(entries, s)
 	}
-	slices.SortStableFunc(told, func(a, b lab.Sentence) int {
+	slices.SortStableFunc(entries, func(a, b lab.Sentence) int {
 		if (a.Mark != "") != (b.Mark != "") && a.At == b.At {
 			return len(a.Mark) - len(b.Mark)
 		}
 		return cmp.Compare(a.At, b.At)
 	})
 	if culprit < 0 && result.Failure != nil {
-		told = append(told, r.lastSentence(result.Failure))
+		entries = append(entries, r.lastSentence(result.Failure))
 	}
-	makePrintable(told)
-	return told
+	makePrintable(entries)
+	return entries
 }
 
 // makePrintable escapes the keys in sentences and in their explanations.
-func makePrintable(told []lab.Sentence) {
-	for s := range each(told) {
+func makePrintable(entries []lab.Sentence) {
+	for s := range each(entries) {
 		if s.Text = printable(s.Text); s.Why != nil {
 			makePrintable(*s.Why)
 		}
@@ -91,10 +91,10 @@ func (r *run) lastSentence(f *lab.Failure) lab.Sentence {
 		s.At = r.world.Now()
 	}
 	if f.Kind == lab.KindPanic {
-		s.Text, s.Mark = "panic: "+first, "must not happen"
+		s.Text, s.Mark = "panic: "+first, "unexpected panic"
 	}
 	if f.Kind == lab.KindPromise {
-		s.Text += ", long after the world has healed"
+		s.Text += ", long after all faults ended"
 	}
 	return s
 }
@@ -112,7 +112,7 @@ func (r *run) describeOperation(number int32) string {
 		node += " (tokens: " + tokenModeNames[plan.Sends] + ")"
 	}
 	if plan.If != always && r.scenario.Workload.Variety {
-		node += " in place of " + f.expects.String()
+		node += " if it holds " + f.expects.String()
 	}
 	switch plan.Op {
 	case wire.OpGet:
@@ -134,9 +134,9 @@ func (r *run) describeOperation(number int32) string {
 	case wire.OpList:
 		return fmt.Sprintf("%s lists %s at %s: %s", who, describeQuery(plan), node, describePage(f))
 	case wire.OpInvite, wire.OpRemove, wire.OpAddMember, wire.OpReshard:
-		return fmt.Sprintf("%s asks %s to %s: %s", who, node, r.describeAdminRequest(number), describeAdminResponse(f))
+		return fmt.Sprintf("%s sends %s a request to %s: %s", who, node, r.describeAdminRequest(number), describeAdminResponse(f))
 	default: // a cluster query
-		return fmt.Sprintf("%s asks %s for %s", who, node, describeQuery(plan))
+		return fmt.Sprintf("%s queries %s for %s", who, node, describeQuery(plan))
 	}
 }
 
@@ -159,13 +159,13 @@ func (r *run) describeAdminRequest(number int32) string {
 func describeAdminResponse(f *opState) string {
 	switch {
 	case f.outcome == succeeded && f.result == view.Already:
-		return "it is there already"
+		return "already in effect"
 	case f.outcome == succeeded:
 		return "done"
 	case f.status == wire.StatusDeclined:
 		return "declined (" + f.result.String() + ")"
 	case f.status == wire.StatusUnfinished:
-		return "it goes on"
+		return "still in progress"
 	}
 	return describeOutcome(f)
 }
@@ -176,12 +176,12 @@ func (r *run) describeRead(f *opState) string {
 		if w := r.oracle.lookup(f.dot); w != nil {
 			return r.plan[w.operation].Value
 		}
-		return "what nobody wrote"
+		return "a value that was never written"
 	case wire.StatusNotFound:
 		if w := r.oracle.lookup(f.dot); w != nil && r.expires(w) != 0 {
 			return r.plan[w.operation].Value + " has expired"
 		}
-		return "nothing there"
+		return "not found"
 	default:
 		return describeOutcome(f)
 	}
@@ -194,9 +194,9 @@ func (r *run) describeWrite(number int32) string {
 	if f.outcome != succeeded {
 		text = ": " + describeOutcome(f)
 	} else if f.status == wire.StatusNotFound {
-		return ": nothing there"
+		return ": not found"
 	} else if f.status == wire.StatusUnmet && r.scenario.Workload.Variety {
-		return ": not met by " + cmp.Or(f.observed, "nothing")
+		return ": condition failed, found " + cmp.Or(f.observed, "nothing")
 	}
 	dot := r.oracle.dotOf[number]
 	if dot == (causal.Dot{}) {
@@ -216,27 +216,27 @@ func (r *run) describeWrite(number int32) string {
 		}
 	}
 	slices.Sort(elsewhere)
-	reaches := "no other"
+	reaches := "no other node"
 	if len(elsewhere) > 0 {
 		reaches = words.List(elsewhere)
 	}
 	if len(at) > 0 && at[0] != r.names[f.target] {
-		return fmt.Sprintf("%s; %s takes it, it reaches %s", text, at[0], reaches)
+		return fmt.Sprintf("%s; accepted by %s, replicated to %s", text, at[0], reaches)
 	}
-	return text + "; it reaches " + reaches
+	return text + "; replicated to " + reaches
 }
 
 func describeOutcome(f *opState) string {
 	switch f.outcome {
 	case refused:
-		return "refused (" + f.status.String() + ")"
+		return "rejected (" + f.status.String() + ")"
 	case unknown:
 		return "outcome unknown"
 	case timedOut:
-		return "no answer within " + seconds(f.returned-f.invoked)
+		return "no response within " + seconds(f.returned-f.invoked)
 	case pending, succeeded, skipped:
 	}
-	return "no answer yet"
+	return "no response yet"
 }
 
 // noteArrivals records the writes that a step newly covers.

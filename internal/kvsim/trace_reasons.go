@@ -68,11 +68,11 @@ func (r *run) explainToken(number int32) {
 	switch {
 	case plan.Op.Writes():
 	case len(need) == 0:
-		r.explain(number, "%s sends no token: any version of %s will do", who, plan.Key)
+		r.explain(number, "%s sends no token, so any version of %s is allowed", who, plan.Key)
 	case seen == nil:
-		r.explain(number, "%s has seen nothing of %s, says its token: any version will do", who, plan.Key)
+		r.explain(number, "%s has seen no version of %s according to its token, so any version is allowed", who, plan.Key)
 	default:
-		r.explain(number, "%s has seen %s, says its token: nothing older will do", who, r.describeEffect(seen))
+		r.explain(number, "%s has seen %s according to its token, so no older version is allowed", who, r.describeEffect(seen))
 	}
 }
 
@@ -88,7 +88,7 @@ func (r *run) describeEffect(w *write) string {
 func (s *server) describeKey(key string) string {
 	switch v := s.machine.Lookup(key); {
 	case v == nil:
-		return "nothing at " + key
+		return "no value for " + key
 	case v.Deleted:
 		return key + " deleted"
 	default:
@@ -106,11 +106,11 @@ func (s *server) explainWait(number int32) {
 	f.waitExplained = true
 	switch seen := r.oracle.latest(r.keyIndex(plan.Key), f.need.Vector); {
 	case plan.Op.Writes():
-		r.explain(number, "%s lets the write wait: %s", name, s.machine.WaitsFor(core.RequestID(number+1)).Why)
+		r.explain(number, "%s delays the write: %s", name, s.machine.WaitsFor(core.RequestID(number+1)).Why)
 	case seen == nil || r.hasAtLeast(s, seen):
-		r.explain(number, "%s has %s, and %s has seen something else that is not here: it waits for that", name, s.describeKey(plan.Key), clientName(plan.Client))
+		r.explain(number, "%s has %s, but %s has seen another write that has not arrived, so the read waits for it", name, s.describeKey(plan.Key), clientName(plan.Client))
 	default:
-		r.explain(number, "%s has %s, and %s has seen more: it waits for %s", name, s.describeKey(plan.Key), clientName(plan.Client), r.describeEffect(seen))
+		r.explain(number, "%s has %s, but %s has seen a newer version, so the read waits for %s", name, s.describeKey(plan.Key), clientName(plan.Client), r.describeEffect(seen))
 	}
 }
 
@@ -124,9 +124,9 @@ func (s *server) explainSend(to string, m *wire.Message) {
 		case !r.explains(number):
 		case b.Final:
 			s.explainWait(number)
-			r.explain(number, "%s asks %s meanwhile, which may have it", name, to)
+			r.explain(number, "%s also forwards the request to %s, which may have that write", name, to)
 		default:
-			r.explain(number, "%s does not serve %s: it asks %s", name, b.Key, to)
+			r.explain(number, "%s does not own %s, so it forwards the request to %s", name, b.Key, to)
 		}
 	case *wire.Reply:
 		number := int32(r.forwards[forward{m.To, b.Counter}].request) - 1
@@ -149,15 +149,15 @@ func (s *server) explainAnswer(number int32, status wire.Status, why string) {
 	_, passed := received[*wire.Reply](r)
 	switch {
 	case passed:
-		r.explain(number, "%s passes the answer on", name)
+		r.explain(number, "%s relays the response", name)
 	case !status.Succeeded():
-		r.explain(number, "%s answers: %s", name, cmp.Or(why, status.String()))
+		r.explain(number, "%s responds: %s", name, cmp.Or(why, status.String()))
 	case !plan.Op.Writes():
-		r.explain(number, "%s has %s, and answers with that", name, s.describeKey(plan.Key))
+		r.explain(number, "%s has %s and returns it", name, s.describeKey(plan.Key))
 	case plan.Copies != core.CopiesOne:
-		r.explain(number, "%s has heard from enough others that they have the write, and answers", name)
+		r.explain(number, "%s responds, because enough replicas have acknowledged the write", name)
 	default:
-		r.explain(number, "%s answers as soon as its disk has the write; the others of its shard get it meanwhile", name)
+		r.explain(number, "%s responds once the write is on its disk, and replicates it in the background", name)
 	}
 }
 
@@ -196,12 +196,12 @@ func (s *server) Inside() []string {
 	m := s.machine
 	serves := "serves no shard"
 	if why := m.NotServingReason(); why != "" {
-		serves = "does not serve: " + why
+		serves = "not serving: " + why
 	} else if m.Shard() != 0 {
 		serves = fmt.Sprintf("serves shard %s as replica %d", m.Shard(), m.Replica())
 	}
 	figures := m.Stats()
-	all := []string{fmt.Sprintf("%s; holds %s and %s, writes up to %s", serves,
+	all := []string{fmt.Sprintf("%s; holds %s and %s; has applied writes up to %s", serves,
 		words.Counted(figures.Keys, "key"), words.Counted(figures.Tombstones, "tombstone"), m.Applied())}
 	for _, key := range s.run.keys {
 		if v := m.Lookup(key); v != nil {
@@ -221,5 +221,5 @@ func (c *client) Inside() []string {
 		return nil
 	}
 	number := c.operations[c.next]
-	return []string{fmt.Sprintf("waits since %.6f s: %s", c.run.opStates[number].invoked.Duration().Seconds(), c.run.describeOperation(number))}
+	return []string{fmt.Sprintf("waiting since %.6f s: %s", c.run.opStates[number].invoked.Duration().Seconds(), c.run.describeOperation(number))}
 }

@@ -273,7 +273,7 @@ func TestTraceWithoutRepeats(t *testing.T) {
 	}
 	story = nil
 	for i := range 9 { // any of these can be the one that is lost
-		story = append(story, traceEvent{Text: fmt.Sprintf("c1 asks s1: PUT /value v%d; answer: 200", i)})
+		story = append(story, traceEvent{Text: fmt.Sprintf("c1 sends to s1: PUT /value v%d; response: 200", i)})
 	}
 	if short := withoutRepeats(story); len(short) != len(story) {
 		t.Errorf("%v", short)
@@ -294,9 +294,9 @@ func TestTraceOfOneValue(t *testing.T) {
 	f := failure{Rule: "carried out twice", Text: "GET / has 2 items of POST / v30002"}
 	var want []string
 	for i, text := range []string{
-		"db1: INSERT migration → committed", "connections to db1 break", "c1 asks s1: POST / v30001; answer: 201", "db1: INSERT → committed",
-		"+c1 asks s1: POST / v30002; answer: 201", "+db1: INSERT → committed → the connection broke", "+db1: INSERT → committed",
-		"c1 asks s1: POST / v30003; answer: 201", "db1: INSERT → committed", "+s1 crashed", "+c2 asks s1: GET /; answer: 200 v30002 v30002",
+		"db1: INSERT migration → committed", "connections to db1 break", "c1 sends to s1: POST / v30001; response: 201", "db1: INSERT → committed",
+		"+c1 sends to s1: POST / v30002; response: 201", "+db1: INSERT → committed → the connection broke", "+db1: INSERT → committed",
+		"c1 sends to s1: POST / v30003; response: 201", "db1: INSERT → committed", "+s1 crashed", "+c2 sends to s1: GET /; response: 200 v30002 v30002",
 	} {
 		text, stays := strings.CutPrefix(text, "+")
 		if f.Story = append(f.Story, traceEvent{Seconds: float64(i) / 100, Text: text, Wrong: i == 10}); stays {

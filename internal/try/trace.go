@@ -25,8 +25,8 @@ func (t *trial) describe(m program.Message) string {
 
 var (
 	writtenValue   = regexp.MustCompile(`\bv\d{5}\b`)
-	uneventfulRead = regexp.MustCompile(`^c\d+ asks \S+: GET .*; answer: (200|404)`)
-	clientRequest  = regexp.MustCompile(`^c\d+ asks `)
+	uneventfulRead = regexp.MustCompile(`^c\d+ sends to \S+: GET .*; response: (200|404)`)
+	clientRequest  = regexp.MustCompile(`^c\d+ sends to `)
 	machineEvent   = regexp.MustCompile(`^\S+: `) // of a machine
 	lastingEvent   = regexp.MustCompile(`^\S+: (recovered its|exited with|interrupted|.*had no space)`)
 	breaks         = regexp.MustCompile(`^connections to `)

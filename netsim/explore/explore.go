@@ -75,7 +75,7 @@ func ParsePath(text string) (Path, error) {
 	for word := range strings.SplitSeq(text, ".") {
 		n, err := strconv.ParseUint(word, 10, 16)
 		if err != nil {
-			return nil, fmt.Errorf("explore: %q is not a path; write it like 0.0.3, or - for the order of time", text)
+			return nil, fmt.Errorf("explore: invalid path %q: expected numbers such as 0.0.3, or - for the default order", text)
 		}
 		p = append(p, uint16(n))
 	}

@@ -10,7 +10,7 @@ import (
 
 // ErrPath is the value with which Walk panics if a path contains a choice that the world does not offer, because it
 // belongs to another world or other bounds.
-var ErrPath = errors.New("explore: the path makes a choice that this world does not have")
+var ErrPath = errors.New("explore: the path contains a choice that does not exist in this run")
 
 // branch is an alternative choice and the state that it would lead to.
 type branch struct {

@@ -29,8 +29,8 @@ func (d *activityLog) observe(o *netsim.Observation, nodes int) {
 			delete(d.last, o.Node)
 		}
 	case netsim.Told:
-		i, goesOn := d.last[o.Node]
-		if !goesOn {
+		i, open := d.last[o.Node]
+		if !open {
 			if d.last == nil {
 				d.last = map[netsim.NodeID]int{}
 			}
@@ -47,14 +47,14 @@ func (d *activityLog) observe(o *netsim.Observation, nodes int) {
 }
 
 // sentences formats the last latest activities.
-func (d *activityLog) sentences(names []string, latest int) (told []Sentence) {
+func (d *activityLog) sentences(names []string, latest int) (entries []Sentence) {
 	const first, last = 3, 6 // steps kept of a long activity
 	for _, one := range d.all[max(0, len(d.all)-latest):] {
 		steps := one.steps
 		if len(steps) > first+last {
 			steps = append(append(append([]string(nil), steps[:first]...), "…"), steps[len(steps)-last:]...)
 		}
-		told = append(told, Sentence{At: one.at, Text: names[one.node] + ": " + strings.Join(steps, " → ")})
+		entries = append(entries, Sentence{At: one.at, Text: names[one.node] + ": " + strings.Join(steps, " → ")})
 	}
-	return told
+	return entries
 }

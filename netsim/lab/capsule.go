@@ -40,9 +40,9 @@ func (c *Capsule) Differs(r *Result, verdictOnly bool) string {
 	rule := r.Failure.Rule()
 	switch {
 	case r.Verdict != c.Verdict || rule != c.Rule:
-		return fmt.Sprintf("it expects %s, the run is %s", verdictText(c.Verdict, c.Rule), verdictText(r.Verdict, rule))
+		return fmt.Sprintf("expected %q, got %q", verdictText(c.Verdict, c.Rule), verdictText(r.Verdict, rule))
 	case c.Digest != 0 && r.Digest != c.Digest && !verdictOnly:
-		return fmt.Sprintf("same verdict, but the digest is %016x instead of %016x: the code or the file has changed since", r.Digest, c.Digest)
+		return fmt.Sprintf("same verdict, but the digest is %016x instead of %016x: the code or the capsule has changed", r.Digest, c.Digest)
 	}
 	return ""
 }
@@ -58,7 +58,7 @@ func verdictText(v Verdict, rule string) string {
 func (c *Capsule) Format() string {
 	cast := c.System.Cast()
 	var b strings.Builder
-	fmt.Fprintf(&b, "# A simulated run. %s; edit it freely.\n", cast.Again)
+	fmt.Fprintf(&b, "# A simulated run, which you can edit. %s.\n", cast.Again)
 	fmt.Fprintf(&b, "capsule 1\nscenario %s\nseed %d\n", c.System.Name(), c.Seed)
 	if judge := judgeOf(c.System); judge != "" {
 		fmt.Fprintf(&b, "judge %s\n", judge)

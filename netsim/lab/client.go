@@ -43,7 +43,7 @@ func (c *client[M]) Inside() []string {
 	if !c.waiting {
 		return nil
 	}
-	return []string{fmt.Sprintf("waits since %.6f s for an answer of %s to %s", c.invoked.Duration().Seconds(), c.sim.cast.Names[c.node], c.sim.Describe(c.request()))}
+	return []string{fmt.Sprintf("waiting since %.6f s for a response from %s to %s", c.invoked.Duration().Seconds(), c.sim.cast.Names[c.node], c.sim.Describe(c.request()))}
 }
 
 // operation returns the index of the current operation in the case.

@@ -43,11 +43,11 @@ func FirstDifference(system System, c *Case) string {
 	at, difference := 0, ""
 	other := system.Runner().Replay(c, Options{Trace: func(line string) {
 		if difference == "" && (at >= len(first) || first[at] != line) {
-			was := "nothing more"
+			was := "(no more events)"
 			if at < len(first) {
 				was = first[at]
 			}
-			difference = fmt.Sprintf("event %d is\n    %s\n  and then\n    %s", at+1, was, line)
+			difference = fmt.Sprintf("event %d of the first run is\n    %s\n  but in the second run it is\n    %s", at+1, was, line)
 		}
 		at++
 	}})
@@ -57,7 +57,7 @@ func FirstDifference(system System, c *Case) string {
 	case difference != "":
 		return difference
 	case at < len(first):
-		return fmt.Sprintf("event %d is\n    %s\n  and then nothing more", at+1, first[at])
+		return fmt.Sprintf("event %d of the first run is\n    %s\n  but the second run ends before it", at+1, first[at])
 	}
-	return "all events look alike, but what messages, records or states hold differs"
+	return "the traces are equal, but the contents of messages, records or states differ"
 }

@@ -30,14 +30,14 @@ func Decided(c *Capsule, workers int) []Sentence {
 		return nil
 	}
 	at := d.firstDoomed()
-	told := []Sentence{d.describe("decided", at)}
+	entries := []Sentence{d.describe("inevitable", at)}
 	if at > 0 && 2*d.count(at-1) > numFutures {
-		told = append(told, d.describe("likely", sort.Search(at-1, func(i int) bool { return 2*d.count(i) > numFutures })))
+		entries = append(entries, d.describe("likely", sort.Search(at-1, func(i int) bool { return 2*d.count(i) > numFutures })))
 	}
 	if later := (at + len(d.moments)) / 2; !d.doomed(later) {
-		told = append(told, d.describe("open again", later))
+		entries = append(entries, d.describe("avoidable again", later))
 	}
-	return told
+	return entries
 }
 
 // firstDoomed finds the first doomed moment by bisection, assuming that all later moments are doomed too. A fault is
@@ -63,10 +63,10 @@ func (d *decider) firstDoomed() int {
 // describe returns a sentence that compares the futures of a moment with those of the previous moment.
 func (d *decider) describe(is string, at int) Sentence {
 	if at == 0 {
-		return Sentence{Text: fmt.Sprintf("%s from the start: %d of %d futures without any fault fail", is, d.count(0), numFutures)}
+		return Sentence{Text: fmt.Sprintf("failure %s from the start: %d of %d reruns without faults fail", is, d.count(0), numFutures)}
 	}
 	m := &d.moments[at]
-	return Sentence{At: m.at, Text: fmt.Sprintf("%s%s: %d of %d futures fail from here on, %d from right before", is, m.text, d.count(at), numFutures, d.count(at-1))}
+	return Sentence{At: m.at, Text: fmt.Sprintf("failure %s%s: %d of %d reruns from here fail (%d from just before)", is, m.text, d.count(at), numFutures, d.count(at-1))}
 }
 
 // WithDecided merges the result of Decided into a failure trace, in time order.
@@ -89,7 +89,7 @@ type decider struct {
 // futureCounts holds the results of the futures tried so far for a moment.
 type futureCounts struct{ runs, failed int }
 
-// moment is a time with a description of its event, such as " as n2 gets …".
+// moment is a time with a description of its event, such as " once n2 receives …".
 type moment struct {
 	at   netsim.Time
 	text string
@@ -125,13 +125,13 @@ func describeObservation(o *netsim.Observation, names []string) string {
 	}
 	switch o.Kind {
 	case netsim.Arrived:
-		return fmt.Sprintf(" as %s gets %s from %s", names[o.Node], text, names[o.Peer])
+		return fmt.Sprintf(" once %s receives %s from %s", names[o.Node], text, names[o.Peer])
 	case netsim.Synced:
-		return fmt.Sprintf(" as the disk of %s has %s", names[o.Node], text)
+		return fmt.Sprintf(" once %s has synced %s", names[o.Node], text)
 	case netsim.Woke:
-		return fmt.Sprintf(" as a timer of %s is due", names[o.Node])
+		return fmt.Sprintf(" once a timer of %s fires", names[o.Node])
 	case netsim.Started:
-		return fmt.Sprintf(" as %s starts", names[o.Node])
+		return fmt.Sprintf(" once %s starts", names[o.Node])
 	default:
 		return ""
 	}

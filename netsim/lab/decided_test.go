@@ -20,15 +20,15 @@ func TestDecidedByACrash(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := &shrunk.Capsule
-	told := Decided(c, 1)
-	if len(told) != 1 || told[0].At != c.Faults[0].At || told[0].Text != "decided: 20 of 20 futures fail from here on, 0 from right before" {
-		t.Errorf("%+v of\n%s", told, c.Format())
+	entries := Decided(c, 1)
+	if len(entries) != 1 || entries[0].At != c.Faults[0].At || entries[0].Text != "failure inevitable: 20 of 20 reruns from here fail (0 from just before)" {
+		t.Errorf("%+v of\n%s", entries, c.Format())
 	}
-	if again := Decided(c, 3); !cmp.Equal(told, again) {
+	if again := Decided(c, 3); !cmp.Equal(entries, again) {
 		t.Errorf("with three workers: %+v", again)
 	}
-	story := WithDecided(shrunk.Result.Story, told)
-	at := slices.Index(story, told[0])
+	story := WithDecided(shrunk.Result.Story, entries)
+	at := slices.Index(story, entries[0])
 	if len(story) != len(shrunk.Result.Story)+1 || !strings.Contains(story[at-1].Text, "crash") || story[len(story)-1].Mark == "" {
 		t.Errorf("%+v", story)
 	}
@@ -39,12 +39,12 @@ func TestDecidedFromTheStart(t *testing.T) {
 	p.Eventually = func(*netsim.World[note]) error { return fmt.Errorf("never right") }
 	s := system(t, p)
 	c := Capsule{System: s, Case: s.Draw(1)}
-	if told := Decided(&c, 2); len(told) != 1 || told[0].Text != "decided from the start: 20 of 20 futures without any fault fail" {
-		t.Errorf("%+v", told)
+	if entries := Decided(&c, 2); len(entries) != 1 || entries[0].Text != "failure inevitable from the start: 20 of 20 reruns without faults fail" {
+		t.Errorf("%+v", entries)
 	}
 	c.System = system(t, sums(false))
-	if told := Decided(&c, 2); told != nil {
-		t.Errorf("of a run that holds: %+v", told)
+	if entries := Decided(&c, 2); entries != nil {
+		t.Errorf("of a run that holds: %+v", entries)
 	}
 }
 
@@ -70,9 +70,9 @@ func TestDecidedByChance(t *testing.T) {
 		if r := c.Run(nil); r.Failure == nil {
 			continue
 		}
-		told := Decided(&c, 2)
-		if len(told) != 2 || told[0].At != netsim.Second || !strings.HasPrefix(told[0].Text, "decided: 20 of 20 futures") || !strings.HasPrefix(told[1].Text, "likely from the start: 1") {
-			t.Errorf("%+v", told)
+		entries := Decided(&c, 2)
+		if len(entries) != 2 || entries[0].At != netsim.Second || !strings.HasPrefix(entries[0].Text, "failure inevitable: 20 of 20 reruns") || !strings.HasPrefix(entries[1].Text, "failure likely from the start: 1") {
+			t.Errorf("%+v", entries)
 		}
 		return
 	}

@@ -19,7 +19,7 @@ const maxDepth = 100
 
 func encodeValue(buf []byte, v reflect.Value, depth int) []byte {
 	if depth > maxDepth {
-		panic(fmt.Errorf("lab: a message of type %v has no end; give the plan an Encode", v.Type()))
+		panic(fmt.Errorf("lab: a message of type %v is cyclic or nested too deeply; set Plan.Encode", v.Type()))
 	}
 	switch v.Kind() {
 	case reflect.Bool:

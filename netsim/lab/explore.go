@@ -32,7 +32,7 @@ type Exploration struct {
 
 // String describes the exploration in a line.
 func (x *Exploration) String() string {
-	text := fmt.Sprintf("%s, paths of %d choices with up to %s, from %s on", x.Text, x.Bounds.Depth, words.Counted(x.Bounds.Departures, "departure"), x.From)
+	text := fmt.Sprintf("%s, paths of %d choices with up to %s, starting at %s", x.Text, x.Bounds.Depth, words.Counted(x.Bounds.Departures, "reordering"), x.From)
 	if len(x.Bounds.Faults) > 0 {
 		text += ", with " + x.Strikes
 	}

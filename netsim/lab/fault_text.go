@@ -8,7 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// FaultInWords describes a fault that began, with its trigger, as in "as n2 meets stream.gap, n3 is paused for 2 s".
+// FaultInWords describes a fault that began, with its trigger, as in "when n2 reaches stream.gap, n3 is paused for 2 s".
 // It takes the node names from names.
 func FaultInWords(f *netsim.FaultReport, names []string) string {
 	text := faultInWords(&f.Effect, names)
@@ -16,14 +16,14 @@ func FaultInWords(f *netsim.FaultReport, names []string) string {
 		return text
 	}
 	when := &f.Fault.When
-	situation := fmt.Sprintf("%s meets %s", names[f.Met], when.Probe)
+	trigger := fmt.Sprintf("%s reaches %s", names[f.Met], when.Probe)
 	if when.Skip > 0 {
-		situation += fmt.Sprintf(", which had been met %s before", words.Counted(int(when.Skip), "time"))
+		trigger += fmt.Sprintf(" (reached %s before)", words.Counted(int(when.Skip), "time"))
 	}
 	if when.After > 0 {
-		return fmt.Sprintf("%s after %s, %s", seconds(when.After), situation, text)
+		return fmt.Sprintf("%s after %s, %s", seconds(when.After), trigger, text)
 	}
-	return fmt.Sprintf("as %s, %s", situation, text)
+	return fmt.Sprintf("when %s, %s", trigger, text)
 }
 
 func seconds(t netsim.Time) string { return words.Seconds(t.Duration()) }
@@ -38,7 +38,7 @@ func faultInWords(f *netsim.Fault, names []string) string {
 
 // faultEffect fills in the prose of the kind.
 func faultEffect(f *netsim.Fault, names []string) string {
-	is, peers := "is", "everybody"
+	is, peers := "is", "all other nodes"
 	if f.Nodes.Len() > 1 {
 		is = "are"
 	}
@@ -59,7 +59,7 @@ func faultEffect(f *netsim.Fault, names []string) string {
 	).Replace(f.Kind.Prose())
 }
 
-// linksInWords is "from n1 to n2", "to and from n1" or "everywhere".
+// linksInWords is "from n1 to n2", "to and from n1" or "on all links".
 func linksInWords(f *netsim.Fault, names []string) string {
 	switch {
 	case f.Peers != 0:
@@ -67,7 +67,7 @@ func linksInWords(f *netsim.Fault, names []string) string {
 	case f.Nodes != 0:
 		return "to and from " + nodesInWords(f.Nodes, names)
 	}
-	return "everywhere"
+	return "on all links"
 }
 
 // nodesInWords is "n1", "n1 and n2" or "n1, n2 and n3".

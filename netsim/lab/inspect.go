@@ -21,7 +21,7 @@ func ParseLook(text string) (l Look, err error) {
 	moment, steps, more := strings.Cut(text, "+")
 	if more {
 		if l.Steps, err = strconv.Atoi(steps); err != nil || l.Steps < 0 {
-			return l, fmt.Errorf("lab: %q is no number of events; write the moment like 9.6s+3", steps)
+			return l, fmt.Errorf("lab: invalid number of events %q; expected a moment such as 9.6s+3", steps)
 		}
 	}
 	if moment == "" || !strings.ContainsRune("0123456789.", rune(moment[0])) {
@@ -48,7 +48,7 @@ func look[M any](w *netsim.World[M], l *Look, trace *func(line string)) string {
 	}
 	for l.Situation != "" && w.Met(l.Situation) == 0 {
 		if !w.Step() {
-			return fmt.Sprintf("no node reports %s in this run\n", l.Situation)
+			return fmt.Sprintf("no node reaches the probe %s in this run\n", l.Situation)
 		}
 	}
 	var b strings.Builder
@@ -61,7 +61,7 @@ func look[M any](w *netsim.World[M], l *Look, trace *func(line string)) string {
 	for id := range netsim.NodeID(w.Len()) {
 		describeInside(&b, w, id)
 	}
-	b.WriteString("\nto come\n")
+	b.WriteString("\nnext events\n")
 	const most = 40
 	upcoming := w.Upcoming()
 	for _, line := range upcoming[:min(most, len(upcoming))] {

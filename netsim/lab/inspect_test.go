@@ -20,7 +20,7 @@ func TestLook(t *testing.T) {
 		return s.Runner().Replay(&scene, Options{Look: &l}).Inside
 	}
 	tenth := at("add.tenth")
-	for _, want := range []string{"\ns1, 10 records in its log, ", "{hasty:false sum:10 ", "once record 10 is durable: sum 10\n", "waits since ", "\nto come\n", " wake\n"} {
+	for _, want := range []string{"\ns1, 10 records in its log, ", "{hasty:false sum:10 ", "once record 10 is durable: sum 10\n", "waiting since ", "\nnext events\n", " wake\n"} {
 		if !strings.Contains(tenth, want) {
 			t.Errorf("%q is missing in\n%s", want, tenth)
 		}
@@ -32,7 +32,7 @@ func TestLook(t *testing.T) {
 	if text := at("1s"); !strings.HasPrefix(text, "after 5 events, the last one at 0.") {
 		t.Errorf("at one second:\n%s", text)
 	}
-	if text := at("add.eleventh"); text != "no node reports add.eleventh in this run\n" {
+	if text := at("add.eleventh"); text != "no node reaches the probe add.eleventh in this run\n" {
 		t.Error(text)
 	}
 	for _, moment := range []string{"3", "3s+", "3s+x", "3s+-1"} {

@@ -14,8 +14,8 @@ import (
 // The other half get many, to hit code that runs only once.
 func (s *planSystem[M]) interruptions(seed netsim.Seed) netsim.Schedule {
 	var m M
-	asks, known := any(m).(interface{ Interrupted() netsim.Ratio })
-	if !known || s.Faults.Kinds != nil || !asks.Interrupted().Hits(seed.Draw("interrupts")) {
+	source, known := any(m).(interface{ Interrupted() netsim.Ratio })
+	if !known || s.Faults.Kinds != nil || !source.Interrupted().Hits(seed.Draw("interrupts")) {
 		return nil
 	}
 	swarm := netsim.Swarm{Targets: s.cast.nodes(), Kinds: []netsim.FaultKind{netsim.Interrupt}, Count: 36, End: s.Heals}

@@ -131,8 +131,8 @@ func TestSweepHolds(t *testing.T) {
 	}
 }
 
-// TestFailureBecomesSmall checks that a premature response shrinks to one crash and a few requests.
-func TestFailureBecomesSmall(t *testing.T) {
+// TestFailureShrinks checks that a premature response shrinks to one crash and a few requests.
+func TestFailureShrinks(t *testing.T) {
 	s, found := hasty(t)
 	if found.Failure.Kind != KindHistory || found.Failure.Rule() != "history" {
 		t.Errorf("%+v", found.Failure)
@@ -150,7 +150,7 @@ func TestFailureBecomesSmall(t *testing.T) {
 		t.Errorf("left is\n%s", small.Format())
 	}
 	story := one.Result.Story
-	if last := len(story) - 1; last < 2 || story[last].Mark != "violates history" || !strings.Contains(story[0].Text+story[1].Text, "asks s1: add ") {
+	if last := len(story) - 1; last < 2 || story[last].Mark != "violates history" || !strings.Contains(story[0].Text+story[1].Text, "sends to s1: add ") {
 		t.Errorf("%+v", story)
 	}
 	again, err := ParseCapsule(small.Format(), func(string) (System, error) { return s, nil })
@@ -261,11 +261,11 @@ func TestRules(t *testing.T) {
 		}, KindPromise, "eventually", "only 60"},
 		{"no answer", func(p *Plan[note]) {
 			p.Clients.Answers = func(request, n note) bool { return n.Done && n.Number == request.Number && n.Number != 3 }
-		}, KindPromise, "answered", "c1 waits since"},
+		}, KindPromise, "answered", "c1 has been waiting since"},
 		{"a panic", func(p *Plan[note]) {
 			p.Always = func(*netsim.World[note]) error { panic("oh 17") }
 		}, KindPanic, "panic oh", "panic: oh 17"},
-		{"too much", func(p *Plan[note]) { p.MaxEvents = 100 }, KindInvariant, "always", "101 events by "},
+		{"too many events", func(p *Plan[note]) { p.MaxEvents = 100 }, KindInvariant, "always", "message storm: 101 events by "},
 	} {
 		p := sums(false)
 		test.change(&p)
@@ -276,19 +276,19 @@ func TestRules(t *testing.T) {
 	}
 }
 
-func TestPlansThatAreNone(t *testing.T) {
+func TestInvalidPlans(t *testing.T) {
 	for _, test := range []struct {
 		change func(p *Plan[note])
 		want   string
 	}{
 		{func(p *Plan[note]) { p.Nodes = nil }, "Plan.Nodes is empty"},
-		{func(p *Plan[note]) { p.Name = "two words" }, "one word"},
+		{func(p *Plan[note]) { p.Name = "two words" }, "must not contain white space"},
 		{func(p *Plan[note]) { p.Clients.Next = nil }, "needs Next"},
 		{func(p *Plan[note]) { p.Heals, p.Ends = 3, 2 }, "is not after"},
-		{func(p *Plan[note]) { p.Script = "at 1s pause s1" }, `how long does it last?`},
-		{func(p *Plan[note]) { p.Nodes[0].Prefix = "c" }, "makes no world"},
-		{func(p *Plan[note]) { p.Links = []netsim.Link{{}} }, "makes no world"},
-		{func(p *Plan[note]) { p.Sometimes = []string{"two words"} }, `situation "two words"`},
+		{func(p *Plan[note]) { p.Script = "at 1s pause s1" }, `missing duration`},
+		{func(p *Plan[note]) { p.Nodes[0].Prefix = "c" }, "invalid plan"},
+		{func(p *Plan[note]) { p.Links = []netsim.Link{{}} }, "invalid plan"},
+		{func(p *Plan[note]) { p.Sometimes = []string{"two words"} }, `invalid probe name "two words"`},
 		{func(p *Plan[note]) { p.Clients.Ask = 2 }, "Plan.Clients.Ask is 2"},
 	} {
 		p := sums(false)
@@ -352,11 +352,11 @@ func TestRequestsLast(t *testing.T) {
 	}
 }
 
-// TestBreeding checks that a message storm ends the run before it exhausts memory.
-func TestBreeding(t *testing.T) {
+// TestMessageStorm checks that a message storm ends the run before it exhausts memory.
+func TestMessageStorm(t *testing.T) {
 	p := sums(false)
 	p.Nodes = Nodes("s", 3, func(netsim.Boot[note]) breeder { return breeder{} })
-	if r := system(t, p).Runner().Run(1); r.Failure == nil || !strings.Contains(r.Failure.Headline(), "messages breed messages") {
+	if r := system(t, p).Runner().Run(1); r.Failure == nil || !strings.Contains(r.Failure.Headline(), "message storm") {
 		t.Error(r.Failure)
 	}
 }
@@ -458,7 +458,7 @@ func TestFirstDifference(t *testing.T) {
 	}
 	s = system(t, p)
 	c = s.Draw(1)
-	if difference := FirstDifference(s, &c); !strings.Contains(difference, "s1 -> c") || !strings.Contains(difference, "and then") {
+	if difference := FirstDifference(s, &c); !strings.Contains(difference, "s1 -> c") || !strings.Contains(difference, "but in the second run") {
 		t.Errorf("%q", difference)
 	}
 }

@@ -42,7 +42,7 @@ func (s *linearHistory) check() (f *Failure, culprit *porcupine.Operation) {
 		return nil, nil
 	case Undecided:
 		return &Failure{Kind: KindUndecided, Name: "linearizability", Explanation: fmt.Sprintf(
-			"linearizability is undecided: %s takes more than %d steps; try another seed, or shorter operations", s.what, linearBudget)}, nil
+			"linearizability is undecided: checking %s takes more than %d steps; try another seed, or shorter operations", s.what, linearBudget)}, nil
 	case Violated:
 	}
 	f = &Failure{Kind: KindLinearizability, Name: "linearizability"}
@@ -59,13 +59,13 @@ func (s *linearHistory) check() (f *Failure, culprit *porcupine.Operation) {
 		return f, nil
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s is not linearizable: no order of the operations explains\n", s.what)
+	fmt.Fprintf(&b, "%s is not linearizable: no order of the operations explains these results\n", s.what)
 	for i := range answered[max(0, first-5) : first+1] {
 		o := &answered[max(0, first-5)+i]
 		fmt.Fprintf(&b, "\n    %.3f to %.3f s   %s   %s", float64(o.Call)/1e9, float64(o.Return)/1e9,
 			s.clients[o.ClientId], s.describe(o))
 	}
-	b.WriteString("   <- this one")
+	b.WriteString("   <- first impossible result")
 	f.Explanation = b.String()
 	return f, &answered[first]
 }

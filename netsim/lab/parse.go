@@ -50,7 +50,7 @@ func ParseCapsule(text string, find func(name string) (System, error)) (Capsule,
 	for line := range strings.SplitSeq(text, "\n") {
 		number++
 		if number > maxCapsuleLines {
-			return Capsule{}, fmt.Errorf("lab: a capsule has at most %d lines", maxCapsuleLines)
+			return Capsule{}, fmt.Errorf("lab: the capsule exceeds the limit of %d lines", maxCapsuleLines)
 		}
 		words := splitWords(line)
 		if len(words) == 0 {
@@ -61,7 +61,7 @@ func ParseCapsule(text string, find func(name string) (System, error)) (Capsule,
 		}
 	}
 	if err := p.finish(); err != nil {
-		return Capsule{}, fmt.Errorf("lab: the capsule: %w", err)
+		return Capsule{}, fmt.Errorf("lab: invalid capsule: %w", err)
 	}
 	return p.capsule, nil
 }
@@ -108,7 +108,7 @@ type capsuleParser struct {
 func (p *capsuleParser) line(words []string) error {
 	if len(words) == 1 && (words[0] == "faults" || words[0] == "operations") {
 		if p.capsule.System == nil {
-			return errors.New("the scenario has to be named before; begin with the lines capsule, scenario and seed")
+			return errors.New("missing scenario; a capsule must begin with the lines capsule, scenario and seed")
 		}
 		p.section = words[0]
 		return p.once(words[0])
@@ -124,7 +124,7 @@ func (p *capsuleParser) line(words []string) error {
 
 func (p *capsuleParser) once(word string) error {
 	if p.seen[word] {
-		return fmt.Errorf("%q is there twice; remove one", word)
+		return fmt.Errorf("duplicate line %q", word)
 	}
 	p.seen[word] = true
 	return nil
@@ -139,7 +139,7 @@ func (p *capsuleParser) header(word string, rest []string) (err error) {
 		}
 	}
 	if !p.seen["capsule"] {
-		return fmt.Errorf("%q comes before the line \"capsule 1\"; is this a capsule?", word)
+		return fmt.Errorf("expected \"capsule 1\" as the first line, found %q; is this a capsule?", word)
 	}
 	switch word {
 	case "expect":
@@ -148,12 +148,12 @@ func (p *capsuleParser) header(word string, rest []string) (err error) {
 		return p.branch(rest)
 	}
 	if len(rest) != 1 {
-		return fmt.Errorf("%q needs one word after it", word)
+		return fmt.Errorf("%q takes exactly one value", word)
 	}
 	switch value := rest[0]; word {
 	case "capsule":
 		if value != "1" {
-			return fmt.Errorf("this release reads capsules of version 1, not %q; use the release that wrote it", value)
+			return fmt.Errorf("unsupported capsule version %q (supported: 1); use the release that wrote it", value)
 		}
 	case "scenario":
 		if c.System, err = p.find(value); err == nil {
@@ -162,7 +162,7 @@ func (p *capsuleParser) header(word string, rest []string) (err error) {
 		}
 	case "seed":
 		if c.Seed, err = strconv.ParseUint(value, 10, 64); err != nil {
-			return fmt.Errorf("%q is not a seed; write a number", value)
+			return fmt.Errorf("invalid seed %q: expected a whole number", value)
 		}
 	case "judge":
 		p.judge = value
@@ -175,10 +175,10 @@ func (p *capsuleParser) header(word string, rest []string) (err error) {
 		p.phases.End, err = netsim.ParseTime(value)
 	case "digest":
 		if c.Digest, err = strconv.ParseUint(value, 16, 64); err != nil {
-			return fmt.Errorf("%q is not a digest; write 16 hexadecimal digits, or remove the line", value)
+			return fmt.Errorf("invalid digest %q: expected 16 hexadecimal digits; the line is optional", value)
 		}
 	default:
-		return fmt.Errorf("%q is unknown; known are scenario, seed, judge, heals, settles, ends, branch, expect, digest, faults, operations", word)
+		return fmt.Errorf("unknown keyword %q (known: scenario, seed, judge, heals, settles, ends, branch, expect, digest, faults, operations)", word)
 	}
 	return trimPackagePrefix(err)
 }
@@ -186,7 +186,7 @@ func (p *capsuleParser) header(word string, rest []string) (err error) {
 // branch parses the arguments of a branch line.
 func (p *capsuleParser) branch(words []string) error {
 	if len(words) != 2 {
-		return errors.New("a branch has a time and a seed; write it like: branch 3.5s 17")
+		return errors.New("branch takes a time and a seed, for example: branch 3.5s 17")
 	}
 	at, err := netsim.ParseTime(words[0])
 	if err != nil {
@@ -194,11 +194,11 @@ func (p *capsuleParser) branch(words []string) error {
 	}
 	seed, err := strconv.ParseUint(words[1], 10, 64)
 	if err != nil {
-		return fmt.Errorf("%q is not a seed; write a number", words[1])
+		return fmt.Errorf("invalid seed %q: expected a whole number", words[1])
 	}
 	branches := p.capsule.Branches
 	if len(branches) > 0 && at < branches[len(branches)-1].At {
-		return fmt.Errorf("the branch at %v is after a later one; put them in the order of their times", at)
+		return fmt.Errorf("the branch at %v is out of order; sort the branches by time", at)
 	}
 	p.capsule.Branches = append(branches, netsim.Branch{At: at, Seed: netsim.Seed(seed)})
 	return nil
@@ -207,7 +207,7 @@ func (p *capsuleParser) branch(words []string) error {
 func (p *capsuleParser) expect(words []string) error {
 	c := &p.capsule
 	if len(words) == 0 {
-		return errors.New("expect what? write holds, violated or undecided, and the rule that is broken")
+		return errors.New("missing verdict; use \"expect holds\", \"expect violated RULE\" or \"expect undecided RULE\"")
 	}
 	c.Rule = strings.Join(words[1:], " ")
 	switch words[0] {
@@ -216,16 +216,16 @@ func (p *capsuleParser) expect(words []string) error {
 		if c.Rule == "" {
 			return nil
 		}
-		return fmt.Errorf("what holds breaks no rule; remove %q", c.Rule)
+		return fmt.Errorf("\"expect holds\" takes no rule; remove %q", c.Rule)
 	case Violated.String():
 		c.Verdict = Violated
 	case Undecided.String():
 		c.Verdict = Undecided
 	default:
-		return fmt.Errorf("%q is no verdict; write holds, violated or undecided", words[0])
+		return fmt.Errorf("unknown verdict %q (known: holds, violated, undecided)", words[0])
 	}
 	if c.Rule == "" {
-		return fmt.Errorf("which rule is %s? write its name, as a report names it", words[0])
+		return fmt.Errorf("missing rule after \"expect %s\"; use the name from the failure report", words[0])
 	}
 	return nil
 }
@@ -238,10 +238,10 @@ func (p *capsuleParser) fault(line string) error {
 	for i := range schedule {
 		f := &schedule[i]
 		if f.At > maxCapsuleEnd || f.For > maxCapsuleEnd || f.When.After > maxCapsuleEnd {
-			return fmt.Errorf("a fault begins before %v and lasts no longer", maxCapsuleEnd)
+			return fmt.Errorf("the start time and duration of a fault must not exceed %v", maxCapsuleEnd)
 		}
 		if faultNodes(f)&^p.cast.nodes() != 0 {
-			return fmt.Errorf("faults hit nodes of the system only: %s", strings.Join(p.cast.Names[:p.cast.Nodes], ", "))
+			return fmt.Errorf("faults cannot target clients, only these nodes: %s", strings.Join(p.cast.Names[:p.cast.Nodes], ", "))
 		}
 	}
 	p.capsule.Faults = append(p.capsule.Faults, schedule...)
@@ -260,17 +260,17 @@ func faultNodes(f *netsim.Fault) netsim.NodeSet {
 	return set &^ (netsim.Met | netsim.ButMet)
 }
 
-const operationForm = "write it like: at 2.5s %s-0 %s WHAT within 3s"
+const operationForm = "expected a line such as: at 2.5s %s-0 %s REQUEST within 3s"
 
 func (p *capsuleParser) operation(words []string) error {
 	if len(p.cast.Clients) == 0 {
-		return fmt.Errorf("nobody asks anything of %s", p.capsule.System.Name())
+		return fmt.Errorf("scenario %s has no clients, so it cannot have operations", p.capsule.System.Name())
 	}
 	form := fmt.Sprintf(operationForm, p.cast.Clients[0], p.cast.Names[0])
 	o := Operation{}
 	var err error
 	if len(words) < 5 || words[0] != "at" {
-		return errors.New("this is no operation; " + form)
+		return errors.New("invalid operation; " + form)
 	}
 	if o.At, err = netsim.ParseTime(words[1]); err != nil {
 		return trimPackagePrefix(err)
@@ -279,20 +279,20 @@ func (p *capsuleParser) operation(words []string) error {
 		return err
 	}
 	if o.Node = slices.Index(p.cast.Names[:p.cast.Nodes], words[3]); o.Node < 0 {
-		return fmt.Errorf("%q is no node; known are %s", words[3], strings.Join(p.cast.Names[:p.cast.Nodes], ", "))
+		return fmt.Errorf("unknown node %q (known: %s)", words[3], strings.Join(p.cast.Names[:p.cast.Nodes], ", "))
 	}
 	within := len(words) - 1
 	for within > 3 && words[within] != "within" {
 		within--
 	}
 	if within == 3 || within+1 == len(words) {
-		return errors.New("how long does the client wait? " + form)
+		return errors.New("missing timeout; " + form)
 	}
 	if o.Timeout, err = netsim.ParseTime(words[within+1]); err != nil {
 		return trimPackagePrefix(err)
 	}
 	if o.At < 0 || o.Timeout <= 0 || o.At > maxCapsuleEnd || o.Timeout > maxCapsuleEnd {
-		return fmt.Errorf("an operation begins and waits between zero and %v", maxCapsuleEnd)
+		return fmt.Errorf("the start time and timeout of an operation must be between zero and %v", maxCapsuleEnd)
 	}
 	if o.Request, err = p.capsule.System.ParseRequest(&o, words[4:within], words[within+2:]); err != nil {
 		return err
@@ -307,11 +307,11 @@ func (p *capsuleParser) operationName(o *Operation, word string) error {
 	n, err := strconv.ParseUint(word[at+1:], 10, 31)
 	o.Client = slices.Index(p.cast.Clients, word[:max(at, 0)])
 	if o.Client < 0 || err != nil {
-		return fmt.Errorf("%q names no operation; write %s-0 to %s-%d", word, p.cast.Clients[0], p.cast.Clients[len(p.cast.Clients)-1], maxCapsuleLines)
+		return fmt.Errorf("invalid operation name %q: expected %s-0 to %s-%d", word, p.cast.Clients[0], p.cast.Clients[len(p.cast.Clients)-1], maxCapsuleLines)
 	}
 	o.Number = int(n)
 	if name := o.Name(&p.cast); p.numbers[name] {
-		return fmt.Errorf("%s is there twice; give it another number", name)
+		return fmt.Errorf("duplicate operation %s; give it another number", name)
 	}
 	p.numbers[o.Name(&p.cast)] = true
 	return nil
@@ -336,11 +336,11 @@ func (p *capsuleParser) finish() error {
 		c.End = p.phases.End
 	}
 	if c.ChaosEnd <= 0 || c.Settled < c.ChaosEnd || c.End <= c.Settled || c.End > maxCapsuleEnd {
-		return fmt.Errorf("it heals at %v, settles at %v and ends at %v; put them in this order, within %v", c.ChaosEnd, c.Settled, c.End, maxCapsuleEnd)
+		return fmt.Errorf("heals (%v), settles (%v) and ends (%v) must be positive, in this order, and at most %v", c.ChaosEnd, c.Settled, c.End, maxCapsuleEnd)
 	}
 	for i := range c.Operations {
 		if o := &c.Operations[i]; o.At > c.Settled {
-			return fmt.Errorf("%s is due at %v, after all has to be settled (%v); move one of them", o.Name(&p.cast), o.At, c.Settled)
+			return fmt.Errorf("operation %s starts at %v, which is after settles (%v)", o.Name(&p.cast), o.At, c.Settled)
 		}
 	}
 	// Group the operations by client, so that the run does not depend on how the file interleaves them.
@@ -355,7 +355,7 @@ func (p *capsuleParser) addJudge() (err error) {
 	}
 	judged, ok := p.capsule.System.(Judged)
 	if !ok {
-		return fmt.Errorf("%q is no judge of %s", p.judge, p.capsule.System.Name())
+		return fmt.Errorf("the check %q is not supported by scenario %s", p.judge, p.capsule.System.Name())
 	}
 	p.capsule.System, err = judged.With(p.judge)
 	return err

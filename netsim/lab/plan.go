@@ -113,7 +113,7 @@ func New[M any](p Plan[M]) (System, error) {
 		}
 	}
 	s.cast.Nodes, s.cast.Sometimes = len(s.cast.Names), p.Sometimes
-	s.cast.Again = "In testdata/netsim, go test runs it first"
+	s.cast.Again = "go test replays the capsules in testdata/netsim before it tries new seeds"
 	for i := range p.Clients.Count {
 		s.cast.Clients = append(s.cast.Clients, fmt.Sprintf("c%d", i+1))
 	}
@@ -122,13 +122,13 @@ func New[M any](p Plan[M]) (System, error) {
 	case s.cast.Nodes == 0:
 		return nil, errors.New("lab: Plan.Nodes is empty; there is nothing to run")
 	case strings.ContainsAny(p.Name, " \t\n#"):
-		return nil, fmt.Errorf("lab: Plan.Name %q is to be one word", p.Name)
+		return nil, fmt.Errorf("lab: Plan.Name must not contain white space or '#', got %q", p.Name)
 	case p.Clients.Count > 0 && (p.Clients.Next == nil || p.Clients.Answers == nil):
-		return nil, errors.New("lab: Plan.Clients needs Next, which draws a request, and Answers, which knows an answer")
+		return nil, errors.New("lab: Plan.Clients needs Next, which generates a request, and Answers, which matches a response to it")
 	case p.Clients.Ask < 0 || p.Clients.Ask > s.cast.Nodes:
-		return nil, fmt.Errorf("lab: Plan.Clients.Ask is %d, and there are %d nodes", p.Clients.Ask, s.cast.Nodes)
+		return nil, fmt.Errorf("lab: Plan.Clients.Ask is %d, but must be between 0 and the number of nodes, %d", p.Clients.Ask, s.cast.Nodes)
 	case p.Hit&^s.cast.nodes() != 0:
-		return nil, fmt.Errorf("lab: Plan.Hit names a node beyond the %d of the plan", s.cast.Nodes)
+		return nil, fmt.Errorf("lab: Plan.Hit names a node that does not exist; the plan has %d nodes", s.cast.Nodes)
 	case p.Begins < 0 || p.Begins > 0 && p.Begins >= s.Heals:
 		return nil, fmt.Errorf("lab: Plan.Begins %v is not between zero and Plan.Heals %v", p.Begins, s.Heals)
 	case p.Clients.Rest < 0 || p.Clients.Rest > max(0, (s.Ends-s.Heals)/2):
@@ -155,7 +155,7 @@ func New[M any](p Plan[M]) (System, error) {
 	}
 	probe := s.config(&Case{Phases: s.phases()}, nil)
 	if _, err := netsim.New(probe); err != nil {
-		return nil, fmt.Errorf("lab: the plan makes no world: %w", trimPackagePrefix(err))
+		return nil, fmt.Errorf("lab: invalid plan: %w", trimPackagePrefix(err))
 	}
 	return s, nil
 }
@@ -266,7 +266,7 @@ func (s *planSystem[M]) clientNode(client int) netsim.NodeID {
 // ParseRequest implements System.
 func (s *planSystem[M]) ParseRequest(_ *Operation, words, flags []string) (Request, error) {
 	if len(flags) > 0 {
-		return nil, fmt.Errorf("%q is too much; an operation ends with its time", flags[0])
+		return nil, fmt.Errorf("unexpected %q after the operation's timeout", flags[0])
 	}
 	return parseRequest[M](strings.Join(words, " "))
 }

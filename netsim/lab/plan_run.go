@@ -113,7 +113,7 @@ const answeredRule = "answered"
 func (p *planRun[M]) checkInvariant(w *netsim.World[M]) error {
 	const mostPending = 200_000
 	if w.Events() > p.MaxEvents || w.Pending() > mostPending {
-		return fmt.Errorf("%d events by %s, and %d to come: messages breed messages", w.Events(), seconds(w.Now()), w.Pending())
+		return fmt.Errorf("message storm: %d events by %s, and %d more pending", w.Events(), seconds(w.Now()), w.Pending())
 	}
 	if p.Always == nil {
 		return nil
@@ -145,7 +145,7 @@ func (p *planRun[M]) check(w *netsim.World[M], violation error) *Failure {
 	}
 	for _, c := range p.clients {
 		if c.waiting {
-			err := fmt.Errorf("%s waits since %.3f s for an answer to %s, long after the world has healed",
+			err := fmt.Errorf("%s has been waiting since %.3f s for a response to %s, long after all faults ended",
 				p.cast.Clients[c.index], c.invoked.Duration().Seconds(), p.Describe(c.request()))
 			f := newRuleFailure(KindPromise, answeredRule, err)
 			f.At, f.Operation = w.Now(), c.operation()+1
@@ -186,38 +186,38 @@ func (p *planRun[M]) history(w *netsim.World[M]) *History {
 }
 
 // failureTrace describes the faults, probes, node activity and client calls in time order.
-func (p *planRun[M]) failureTrace(w *netsim.World[M], r *Result) (told []Sentence) {
+func (p *planRun[M]) failureTrace(w *netsim.World[M], r *Result) (entries []Sentence) {
 	for i := range r.Faults {
 		if f := &r.Faults[i]; f.Touched > 0 && f.Effect.Kind != netsim.Interrupt { // the program reports interruptions itself, with their location
-			told = append(told, Sentence{At: f.Effect.At, Text: FaultInWords(f, p.cast.Names)})
+			entries = append(entries, Sentence{At: f.Effect.At, Text: FaultInWords(f, p.cast.Names)})
 		}
 	}
 	const latest = 20 // older probes and activities explain little
-	told = append(told, p.probes[max(0, len(p.probes)-latest):]...)
-	told = append(told, p.activities.sentences(p.cast.Names, latest)...)
+	entries = append(entries, p.probes[max(0, len(p.probes)-latest):]...)
+	entries = append(entries, p.activities.sentences(p.cast.Names, latest)...)
 	culprit, wrong := 0, ""
 	if r.Failure != nil {
 		culprit, wrong = r.Failure.Operation, "violates "+r.Failure.Rule()
 		if r.Failure.Kind == KindPanic {
-			wrong = "must not happen"
+			wrong = "unexpected panic"
 		}
 	}
 	for _, call := range p.history(w).Calls {
-		s := Sentence{At: call.Invoked, Text: fmt.Sprintf("%s asks %s: %s", p.cast.Clients[call.Client], call.Node, p.Describe(call.Request.(M)))}
+		s := Sentence{At: call.Invoked, Text: fmt.Sprintf("%s sends to %s: %s", p.cast.Clients[call.Client], call.Node, p.Describe(call.Request.(M)))}
 		if call.Answer != nil {
-			s.Text += "; answer: " + p.Describe(call.Answer.(M))
+			s.Text += "; response: " + p.Describe(call.Answer.(M))
 		} else {
-			s.Text += "; no answer"
+			s.Text += "; no response"
 		}
 		if call.Operation == culprit {
 			s.At, s.Mark = call.Returned, wrong
 		}
-		told = append(told, s)
+		entries = append(entries, s)
 	}
-	slices.SortStableFunc(told, func(a, b Sentence) int { return cmp.Compare(a.At, b.At) })
+	slices.SortStableFunc(entries, func(a, b Sentence) int { return cmp.Compare(a.At, b.At) })
 	if r.Failure != nil && culprit == 0 {
 		first, _, _ := strings.Cut(r.Failure.Explanation, "\n")
-		told = append(told, Sentence{At: cmp.Or(r.Failure.At, w.Now()), Text: first, Mark: wrong})
+		entries = append(entries, Sentence{At: cmp.Or(r.Failure.At, w.Now()), Text: first, Mark: wrong})
 	}
-	return told
+	return entries
 }

@@ -169,9 +169,9 @@ func condition(a *Access) string {
 		return ""
 	}
 	if a.Condition != nil {
-		return " in place of " + a.Condition.String()
+		return " if it holds " + a.Condition.String()
 	}
-	return " in place of " + orNothing(a.Expects)
+	return " if it holds " + orNothing(a.Expects)
 }
 
 func orNothing(value string) string {

@@ -50,10 +50,10 @@ func (r message[M]) checkRoundTrip() error {
 	text, _ := r.Text()
 	again, err := parseRequest[M](text)
 	if err == nil && !r.equals(again) {
-		err = fmt.Errorf("%s lacks a part of it", text)
+		err = fmt.Errorf("%s omits some of its content", text)
 	}
 	if err != nil {
-		return fmt.Errorf("lab: a request of type %T cannot be written into a capsule and read again (%w); export its fields, or give it MarshalText and UnmarshalText", r.M, trimPackagePrefix(err))
+		return fmt.Errorf("lab: a request of type %T cannot be saved in a capsule and parsed again (%w); export its fields, or give it MarshalText and UnmarshalText", r.M, trimPackagePrefix(err))
 	}
 	return nil
 }
@@ -74,7 +74,7 @@ func parseRequest[M any](text string) (Request, error) {
 	decoder := json.NewDecoder(strings.NewReader(text))
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(&m); err != nil {
-		return nil, fmt.Errorf("%s is no request: %s; write a message as JSON", text, strings.TrimPrefix(err.Error(), "json: "))
+		return nil, fmt.Errorf("invalid request %s: %s; expected a message in JSON", text, strings.TrimPrefix(err.Error(), "json: "))
 	}
 	return message[M]{m}, nil
 }

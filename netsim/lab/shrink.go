@@ -79,16 +79,16 @@ func (c *Capsule) shrinkable(r *Result) error {
 	why := ""
 	switch rule := r.Failure.Rule(); {
 	case r.Failure != nil && r.Failure.Slow:
-		why = "each run takes seconds, and there would be hundreds of them"
+		why = "each run takes seconds, and shrinking needs hundreds of runs"
 	case rule == c.Rule && rule != "":
 		return nil
 	case rule == "" && c.Rule == "":
-		why = "the capsule expects that nothing is violated, and so it is"
+		why = "the capsule expects no violation, and the run has none"
 	case rule == "":
-		why = fmt.Sprintf("the capsule expects %s, but nothing is violated here: the code or the file has changed since", verdictText(c.Verdict, c.Rule))
+		why = fmt.Sprintf("the capsule expects %q, but the run passes; the code or the capsule has changed", verdictText(c.Verdict, c.Rule))
 	default:
 		is := verdictText(r.Verdict, rule)
-		why = fmt.Sprintf("the capsule expects %s, but its run is %s; to shrink that, change its line to \"expect %s\"",
+		why = fmt.Sprintf("the capsule expects %q, but the result is %q; to shrink that failure, change the line to \"expect %s\"",
 			verdictText(c.Verdict, c.Rule), is, is)
 	}
 	return fmt.Errorf("%w: %s", ErrNothingToShrink, why)
@@ -194,7 +194,7 @@ func (s *shrinker) tryEach(derive func(index int) candidate) {
 
 // dropIrrelevant removes faults and operations that come after the failure, and faults that had no effect.
 func (s *shrinker) dropIrrelevant(first *Result) {
-	s.step = "cutting"
+	s.step = "dropping irrelevant events"
 	if at := first.Failure.At; at != 0 && first.Failure.Kind != KindPromise {
 		s.try(func(c *Case) bool {
 			c.Faults = slices.DeleteFunc(c.Faults, func(f netsim.Fault) bool { return f.At > at })
@@ -267,7 +267,7 @@ func (s *shrinker) resolveTriggers() bool {
 	if !waiting || s.size() <= fewEnough {
 		return false
 	}
-	s.step = "fixing times"
+	s.step = "replacing triggers with times"
 	was := s.best
 	result := s.runners[0].Replay(&s.best.Case, Options{})
 	s.tryFirst([]candidate{func(c *Case) bool {

@@ -163,7 +163,7 @@ func (s *shrinker) fewerNodes() {
 
 // compressTime shortens the idle gaps between faults and operations, and the chaos phase.
 func (s *shrinker) compressTime() {
-	s.step = "gathering"
+	s.step = "shortening idle time"
 	s.repeat(func(c *Case) bool { return c.Phases.move(-c.Phases.ChaosEnd/2, c.latest()) })
 	for i := 0; i < len(s.moments()); i++ {
 		for _, kept := range []netsim.Time{64, 8, 2} { // keep 1/64, 1/8 or 1/2 of the gap

@@ -35,7 +35,7 @@ func replayFile(t testing.TB, system lab.System, file string) {
 	switch {
 	case name != "" && name != system.Name():
 		if !inSource(name) {
-			t.Fatalf("netsim: %s is of %s, which is no test here any more; write its new name into the line \"scenario\", or remove the file", file, name)
+			t.Fatalf("netsim: %s belongs to %s, which no longer exists; put the test's new name in its \"scenario\" line, or delete the file", file, name)
 		}
 	case err != nil:
 		t.Fatalf("netsim: %s: %s", file, strings.TrimPrefix(err.Error(), "lab: "))
@@ -54,11 +54,11 @@ func replay(t testing.TB, file string, capsule *lab.Capsule) {
 		if flagValue(traceFlag) == "true" {
 			capsule.Run(func(line string) { t.Log(line) })
 		}
-		t.Fatalf("netsim: %s, which was found before: %s\n%s%s", file, headline(&result), formatTrace(&result)+details(&result), draw(capsule))
+		t.Fatalf("netsim: saved failure %s still fails: %s\n%s%s", file, headline(&result), formatTrace(&result)+details(&result), draw(capsule))
 	}
 	for i := range result.Faults {
 		if f := &result.Faults[i]; f.Touched == 0 {
-			t.Logf("netsim: %s: this fault touches nothing any more: %s", file, faultText(capsule.System, f.Fault))
+			t.Logf("netsim: %s: this fault no longer has an effect: %s", file, faultText(capsule.System, f.Fault))
 		}
 	}
 }
@@ -75,7 +75,7 @@ func inspect(t testing.TB, system lab.System, c *lab.Case) bool {
 		t.Fatalf("netsim: -%s: %s", inspectFlag, strings.TrimPrefix(err.Error(), "lab: "))
 	}
 	result := system.Runner().Replay(c, lab.Options{Look: &moment})
-	t.Fatalf("netsim: nothing is judged, for -%s only shows what is inside\n%s", inspectFlag, result.Inside)
+	t.Fatalf("netsim: -%s only prints the state, so the run was not checked\n%s", inspectFlag, result.Inside)
 	return true
 }
 

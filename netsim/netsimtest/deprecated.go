@@ -54,10 +54,10 @@ func Run[M any](t testing.TB, seeds int, build func(seed netsim.Seed) Case[M]) {
 			reached[probe.Name] = true
 		}
 	}
-	t.Logf("netsim: %d seeds, %d events, %d of %d faults touched something", last, events, effective, faults)
+	t.Logf("netsim: %d seeds, %d events, %d of %d faults had an effect", last, events, effective, faults)
 	slices.Sort(promised)
 	if missed := slices.DeleteFunc(slices.Compact(promised), func(name string) bool { return reached[name] }); len(missed) > 0 {
-		t.Fatalf("netsim: %d seeds never reached %s: sweep more of them, or make the faults bite", last, strings.Join(missed, ", "))
+		t.Fatalf("netsim: %d seeds never reached %s; run more seeds, or use stronger faults", last, strings.Join(missed, ", "))
 	}
 }
 
@@ -74,7 +74,7 @@ func (c Case[M]) run(t testing.TB, seed netsim.Seed) *netsim.World[M] {
 		if err == nil {
 			return w
 		}
-		more = "\ntrace:     the same with -v -" + traceFlag + "\nfaults that touched something:"
+		more = "\ntrace:     add -v -" + traceFlag + "\nfaults that had an effect:"
 		for line := range strings.Lines(effectiveFaults(w).Format(w.Names())) {
 			more += "\n  " + strings.TrimSpace(line)
 		}

@@ -101,7 +101,7 @@ func TestASweepThatPasses(t *testing.T) {
 	if r.fatal != "" || fmt.Sprint(seeds) != "[1 1 2 3 4]" { // the first runs twice
 		t.Errorf("seeds %v, failure %q", seeds, r.fatal)
 	}
-	// Loss and crash touched something in each run, the freeze nothing.
+	// Loss and crash had an effect in each run, the freeze nothing.
 	if len(r.logs) != 1 || !strings.Contains(r.logs[0], "4 seeds, ") || !strings.Contains(r.logs[0], "8 of 12 faults") {
 		t.Errorf("logs %q", r.logs)
 	}
@@ -127,7 +127,7 @@ func TestFlags(t *testing.T) {
 	}
 }
 
-func TestAFailureSaysHowToReproduceIt(t *testing.T) {
+func TestFailureShowsHowToReproduce(t *testing.T) {
 	build := func(seed netsim.Seed) Case[int] {
 		c := plain(seed)
 		c.Check = func(w *netsim.World[int]) error {
@@ -140,8 +140,8 @@ func TestAFailureSaysHowToReproduceIt(t *testing.T) {
 	}
 	want := `netsim: seed 3: unlucky
 reproduce: go test -run 'TestOf/a_case' -netsim.seed=3
-trace:     the same with -v -netsim.trace
-faults that touched something:
+trace:     add -v -netsim.trace
+faults that had an effect:
   at 0s for 2s loss 1/1 all
   at 3s for 1ns crash n1`
 	if got := record(t, 9, build).fatal; got != want {
@@ -176,7 +176,7 @@ func TestAMachineThatIsNotDeterministic(t *testing.T) {
 	}
 }
 
-func TestASituationThatIsNeverReached(t *testing.T) {
+func TestUnreachedProbe(t *testing.T) {
 	promise := func(names ...string) func(netsim.Seed) Case[int] {
 		return func(seed netsim.Seed) Case[int] {
 			c := plain(seed)
@@ -187,7 +187,7 @@ func TestASituationThatIsNeverReached(t *testing.T) {
 	if r := record(t, 20, promise("third")); r.fatal != "" {
 		t.Errorf("a situation that is reached: %s", r.fatal)
 	}
-	if got := record(t, 20, promise("third", "zebra", "ant")).fatal; !strings.Contains(got, "20 seeds never reached ant, zebra:") {
+	if got := record(t, 20, promise("third", "zebra", "ant")).fatal; !strings.Contains(got, "20 seeds never reached ant, zebra;") {
 		t.Errorf("the failure says\n%s", got)
 	}
 }

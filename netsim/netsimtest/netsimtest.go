@@ -34,13 +34,13 @@ const (
 )
 
 func init() {
-	flag.Uint64(seedFlag, 0, "run this `seed` only (0: sweep)")
-	flag.Uint64(seedsFlag, 0, "sweep this `number` of seeds (0: as many as the test asks for)")
-	flag.Duration(forFlag, 0, "let each sweep of a plan run fresh seeds for this `time` (0: the seeds that the test asks for)")
+	flag.Uint64(seedFlag, 0, "run only this `seed` (0: run all seeds)")
+	flag.Uint64(seedsFlag, 0, "`number` of seeds to run (0: the test's own number)")
+	flag.Duration(forFlag, 0, "run random seeds for this `duration` in each Sweep (0: the test's own seeds)")
 	flag.Bool(traceFlag, false, "log every event of the seed given by -"+seedFlag)
-	flag.String(drawFlag, "", "draw what a failing Sweep found to this `file`, an HTML page")
-	flag.String(capsuleFlag, "", "let a Sweep replay this `file` only")
-	flag.String(inspectFlag, "", "show what is inside at this `moment` of what -"+capsuleFlag+" or -"+seedFlag+" names: 35ms, 35ms+3 for three events later, or a situation")
+	flag.String(drawFlag, "", "write an HTML diagram of a failure to this `file`")
+	flag.String(capsuleFlag, "", "replay only this capsule `file`")
+	flag.String(inspectFlag, "", "print the state at this `moment` of the run selected by -"+capsuleFlag+" or -"+seedFlag+": a time (35ms), a time plus some events (35ms+3), or a coverage probe")
 	for _, name := range []string{seedFlag, seedsFlag, forFlag, traceFlag, drawFlag, capsuleFlag} { // flags are parsed later, so they take precedence
 		variable := strings.ToUpper(strings.ReplaceAll(name, ".", "_"))
 		if value := os.Getenv(variable); value != "" {

@@ -23,7 +23,7 @@ import (
 // capsuleDir holds the capsules of failures, relative to the test's directory.
 const capsuleDir = "testdata/netsim"
 
-const notDeterministic = "netsim: seed 1 gives two different runs; the machine draws on something that is not in its inputs (map order, time.Now, a random source, memory shared by two runs)"
+const notDeterministic = "netsim: seed 1 gives two different runs; the machine depends on something besides its inputs (map order, time.Now, a random source, memory shared between runs)"
 
 // Sweep searches for a failing seed on all processors. It first replays the saved failures, then runs the seeds from
 // 1 to seeds. At the first failure it shrinks the run, prints its trace, saves it as a capsule in testdata/netsim and
@@ -34,7 +34,7 @@ const notDeterministic = "netsim: seed 1 gives two different runs; the machine d
 func Sweep[M any](t testing.TB, seeds int, plan lab.Plan[M]) {
 	t.Helper()
 	if seeds < 1 {
-		t.Fatalf("netsim: a sweep of %d seeds tests nothing; name a number above zero", seeds)
+		t.Fatalf("netsim: the number of seeds must be positive, got %d", seeds)
 	}
 	system := newSystem(t, plan)
 	if file := flagValue(capsuleFlag); file != "" {
@@ -51,8 +51,8 @@ func Sweep[M any](t testing.TB, seeds int, plan lab.Plan[M]) {
 		t.Fatalf("%s:\n  %s", notDeterministic, difference)
 	}
 	options := lab.SweepOptions{First: 1, Last: uint64(seeds), Workers: runtime.GOMAXPROCS(0), FirstFailure: true}
-	if asked := number(seedsFlag); asked != 0 {
-		options.Last = asked
+	if count := number(seedsFlag); count != 0 {
+		options.Last = count
 	}
 	ctx := t.Context()
 	if long := duration(forFlag); long > 0 {
@@ -84,7 +84,7 @@ func Sweep[M any](t testing.TB, seeds int, plan lab.Plan[M]) {
 		fail(t, system, &swept.Failures[0])
 		return
 	}
-	t.Logf("netsim: %s, %s events, %s of %s faults touched something, %s of situations (new per 1,000 seeds: %v)",
+	t.Logf("netsim: %s, %s events, %s of %s faults had an effect, %s of coverage probes (new per 1,000 seeds: %v)",
 		words.Counted(swept.Seeds, "seed"), words.Grouped(swept.Events), words.Grouped(uint64(effective)), words.Grouped(uint64(faults)),
 		words.Counted(swept.Ground.Pairs(), "pair"), swept.Ground.Curve())
 	if swept.Operations > 0 {
@@ -92,27 +92,27 @@ func Sweep[M any](t testing.TB, seeds int, plan lab.Plan[M]) {
 	}
 	untested := missed(plan.Script, system, &swept, first.Faults, touched)
 	if swept.Operations > 0 && swept.Answered == 0 {
-		untested = append(untested, unanswered+conditionText(conditions))
+		untested = append(untested, noResponses+conditionText(conditions))
 	}
 	if len(untested) > 0 {
-		t.Fatalf("netsim: what the plan says was not tested by %s:\n  %s%s", words.Counted(swept.Seeds, "seed"), strings.Join(untested, "\n  "), reported(swept.Probes))
+		t.Fatalf("netsim: %s left parts of the plan untested:\n  %s%s", words.Counted(swept.Seeds, "seed"), strings.Join(untested, "\n  "), reported(swept.Probes))
 	}
 }
 
 // missed describes the required probes that were never hit and the scripted faults that never had an effect.
 func missed(script string, system lab.System, swept *lab.Swept, faults netsim.Schedule, touched []bool) (untested []string) {
 	if len(swept.Unreached) > 0 {
-		untested = append(untested, "no machine ever reported "+words.List(swept.Unreached))
+		untested = append(untested, "coverage probes never reached: "+words.List(swept.Unreached))
 	}
 	for i := range touched {
 		if script != "" && !touched[i] {
-			untested = append(untested, "a fault of the script never touched anything: "+faultText(system, faults[i]))
+			untested = append(untested, "a fault in Plan.Script never had an effect: "+faultText(system, faults[i]))
 		}
 	}
 	return untested
 }
 
-const unanswered = "no request ever got an answer that Plan.Clients.Answers knows; do the nodes listen where the clients ask?"
+const noResponses = "no request got a response that Plan.Clients.Answers accepts; do the nodes listen at the address that the clients use?"
 
 // outcomes summarizes the responses, as in "300 requests: 200 × 290, no answer × 10".
 func outcomes(s *lab.Swept) string {
@@ -128,7 +128,7 @@ func lowResponseWarning(s *lab.Swept) string {
 	if s.Answered*2 >= s.Operations {
 		return ""
 	}
-	return fmt.Sprintf("; WARNING: only %d %% were answered, so this has tested little", s.Answered*100/s.Operations)
+	return fmt.Sprintf("; WARNING: only %d %% got a response, so little was tested", s.Answered*100/s.Operations)
 }
 
 // conditionText formats lab.Result.Conditions as indented lines.
@@ -142,13 +142,13 @@ func conditionText(conditions []string) string {
 // reported lists the probes that were hit, to help spot a misspelled name.
 func reported(probes []lab.Reach) string {
 	if len(probes) == 0 {
-		return "\n  the machines report no situations"
+		return "\n  the machines reached no probes"
 	}
 	names := make([]string, len(probes))
 	for i := range probes {
 		names[i] = probes[i].Name
 	}
-	return "\n  the machines report " + words.List(names)
+	return "\n  the machines reached " + words.List(names)
 }
 
 func faultText(system lab.System, f netsim.Fault) string {
@@ -187,7 +187,7 @@ func sweepOne(t testing.TB, system lab.System, seed uint64) {
 		fail(t, system, &result)
 	}
 	if result.Operations > 0 && result.Answered == 0 {
-		t.Fatalf("netsim: seed %d tested nothing: %s", seed, unanswered+conditionText(result.Conditions))
+		t.Fatalf("netsim: seed %d tested nothing: %s", seed, noResponses+conditionText(result.Conditions))
 	}
 }
 
@@ -199,33 +199,33 @@ func fail(t testing.TB, system lab.System, r *lab.Result) {
 	}
 	capsule := lab.Record(system, r)
 	all := capsule.Case
-	told := *r
+	result := *r
 	end := time.Now().Add(2 * time.Minute) // runs of a program with a database are slow
 	late := func() bool { return time.Now().After(end) }
 	if shrunk, err := lab.Shrink(capsule, lab.ShrinkOptions{Workers: runtime.GOMAXPROCS(0), Enough: late}); err == nil {
-		capsule, told = shrunk.Capsule, shrunk.Result
+		capsule, result = shrunk.Capsule, shrunk.Result
 	}
 	if !late() {
-		told.Story = lab.WithDecided(told.Story, lab.Decided(&capsule, runtime.GOMAXPROCS(0)))
+		result.Story = lab.WithDecided(result.Story, lab.Decided(&capsule, runtime.GOMAXPROCS(0)))
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "netsim: seed %d: %s\n", r.Seed, headline(&told))
-	fmt.Fprintf(&b, "  %d of %s and %d of %s are enough:\n", len(capsule.Faults), words.Counted(len(all.Faults), "fault"),
+	fmt.Fprintf(&b, "netsim: seed %d: %s\n", r.Seed, headline(&result))
+	fmt.Fprintf(&b, "  shrunk to %d of %s and %d of %s:\n", len(capsule.Faults), words.Counted(len(all.Faults), "fault"),
 		len(capsule.Operations), words.Counted(len(all.Operations), "request"))
 	for _, f := range capsule.Faults {
 		fmt.Fprintf(&b, "    %s\n", faultText(system, f))
 	}
-	fmt.Fprintf(&b, "  what happened:\n%s", formatTrace(&told))
-	b.WriteString(details(&told))
+	fmt.Fprintf(&b, "  failure trace:\n%s", formatTrace(&result))
+	b.WriteString(details(&result))
 	again := fmt.Sprintf("-%s=%d", seedFlag, r.Seed)
 	if file, err := saveCapsule(&capsule, r.Seed); err != nil {
 		fmt.Fprintf(&b, "  not saved: %v\n", err)
 	} else {
-		fmt.Fprintf(&b, "  saved:     %s, which every later go test replays first\n", file)
+		fmt.Fprintf(&b, "  saved:     %s (go test replays it from now on)\n", file)
 		again = fmt.Sprintf("-%s=%s", capsuleFlag, file)
 	}
 	b.WriteString(draw(&capsule))
-	fmt.Fprintf(&b, "  reproduce: go test -run '%s' %s (-v -%s for every event, -%s=x.html for a picture)", regexp.QuoteMeta(t.Name()), again, traceFlag, drawFlag)
+	fmt.Fprintf(&b, "  reproduce: go test -run '%s' %s (-v -%s for every event, -%s=x.html for a diagram)", regexp.QuoteMeta(t.Name()), again, traceFlag, drawFlag)
 	t.Fatal(b.String())
 }
 
@@ -241,9 +241,9 @@ func draw(c *lab.Capsule) string {
 		err = errors.Join(drawn.WriteHTML(out, c.System.Name()+": "+headline(&result)), out.Close())
 	}
 	if err != nil {
-		return fmt.Sprintf("  picture:   none: %v\n", err)
+		return fmt.Sprintf("  diagram:   not written: %v\n", err)
 	}
-	return fmt.Sprintf("  picture:   %s\n", file)
+	return fmt.Sprintf("  diagram:   %s\n", file)
 }
 
 func headline(r *lab.Result) string { return r.Failure.Headline() }
@@ -262,7 +262,7 @@ func formatTrace(r *lab.Result) string {
 	var b strings.Builder
 	skipped := max(0, len(r.Story)-longest)
 	if skipped > 0 {
-		fmt.Fprintf(&b, "    (%s before)\n", words.Counted(skipped, "event"))
+		fmt.Fprintf(&b, "    (%s omitted)\n", words.Counted(skipped, "event"))
 	}
 	for _, s := range r.Story[skipped:] {
 		fmt.Fprintf(&b, "    %7.3f s  %s", s.At.Duration().Seconds(), s.Text)

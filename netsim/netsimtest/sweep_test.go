@@ -65,7 +65,7 @@ func ticketPlan(hasty bool) lab.Plan[ticket] {
 func TestSweepFindsShrinksAndKeeps(t *testing.T) {
 	t.Chdir(t.TempDir())
 	first := failureMessage(t, func(t testing.TB) { Sweep(t, 500, ticketPlan(true)) })
-	for _, want := range []string{": a ticket is sold twice\n", "1 of ", " faults and ", " of 100 requests are enough:\n", "crashed", "<- violates history", "asks b1: {Request:", "reproduce: go test -run"} {
+	for _, want := range []string{": a ticket is sold twice\n", "shrunk to 1 of ", " faults and ", " of 100 requests:\n", "crashed", "<- violates history", "sends to b1: {Request:", "reproduce: go test -run"} {
 		if !strings.Contains(first, want) {
 			t.Errorf("%q is missing in\n%s", want, first)
 		}
@@ -74,7 +74,7 @@ func TestSweepFindsShrinksAndKeeps(t *testing.T) {
 	if err != nil || len(files) != 1 || !strings.Contains(first, filepath.ToSlash(files[0])) {
 		t.Fatalf("kept are %v, %v", files, err)
 	}
-	if again := failureMessage(t, func(t testing.TB) { Sweep(t, 1, ticketPlan(true)) }); !strings.Contains(again, files[0]+", which was found before: a ticket is") {
+	if again := failureMessage(t, func(t testing.TB) { Sweep(t, 1, ticketPlan(true)) }); !strings.Contains(again, files[0]+" still fails: a ticket is") {
 		t.Errorf("the next test says\n%s", again)
 	}
 	if now := failureMessage(t, func(t testing.TB) { Sweep(t, 50, ticketPlan(false)) }); now != "" {
@@ -96,7 +96,7 @@ func TestSweepFindsShrinksAndKeeps(t *testing.T) {
 	_, printed, _ := strings.Cut(first, "-"+capsuleFlag+"=")
 	printed, _, _ = strings.Cut(printed, " ")
 	set(t, capsuleFlag, printed)
-	if again := failureMessage(t, func(t testing.TB) { Sweep(t, 1, ticketPlan(true)) }); !strings.Contains(again, printed+", which was found before: a ticket is") {
+	if again := failureMessage(t, func(t testing.TB) { Sweep(t, 1, ticketPlan(true)) }); !strings.Contains(again, printed+" still fails: a ticket is") {
 		t.Errorf("the printed command finds\n%s", again)
 	}
 	if now := failureMessage(t, func(t testing.TB) { Sweep(t, 1, ticketPlan(false)) }); now != "" {
@@ -116,35 +116,35 @@ func TestSweepFindsShrinksAndKeeps(t *testing.T) {
 	}
 }
 
-// TestSweepSaysWhatWasNotTested checks that Sweep reports missed probes and ineffective faults.
-func TestSweepSaysWhatWasNotTested(t *testing.T) {
+// TestSweepReportsUntestedParts checks that Sweep reports missed probes and ineffective faults.
+func TestSweepReportsUntestedParts(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for want, change := range map[string]func(p *lab.Plan[ticket]){
-		"no machine ever reported ticket.lost\n  the machines report ticket.sold": func(p *lab.Plan[ticket]) { p.Sometimes = []string{"ticket.lost"} },
-		"never touched anything: when ticket.sol then crash met for 1s\n": func(p *lab.Plan[ticket]) {
+		"coverage probes never reached: ticket.lost\n  the machines reached ticket.sold": func(p *lab.Plan[ticket]) { p.Sometimes = []string{"ticket.lost"} },
+		"never had an effect: when ticket.sol then crash met for 1s\n": func(p *lab.Plan[ticket]) {
 			p.Script = "at 3s for 1s crash b1\nwhen ticket.sol then crash met for 1s"
 		},
-		"no request ever got an answer": func(p *lab.Plan[ticket]) {
+		"no request got a response": func(p *lab.Plan[ticket]) {
 			p.Clients.Answers = func(ticket, ticket) bool { return false }
 		},
-		"the plan makes no world": func(p *lab.Plan[ticket]) { p.Nodes = append(p.Nodes, p.Nodes...) },
+		"invalid plan": func(p *lab.Plan[ticket]) { p.Nodes = append(p.Nodes, p.Nodes...) },
 	} {
 		p := ticketPlan(false)
 		change(&p)
-		if said := failureMessage(t, func(t testing.TB) { Sweep(t, 20, p) }); !strings.Contains(said, want) {
-			t.Errorf("%q is missing in\n%s", want, said)
+		if message := failureMessage(t, func(t testing.TB) { Sweep(t, 20, p) }); !strings.Contains(message, want) {
+			t.Errorf("%q is missing in\n%s", want, message)
 		}
 	}
 	p := ticketPlan(false)
 	p.Clients.Answers = func(ticket, ticket) bool { return false }
 	set(t, seedFlag, "1")
-	if said := failureMessage(t, func(t testing.TB) { Sweep(t, 20, p) }); !strings.Contains(said, "seed 1 tested nothing: no request ever got an answer") {
-		t.Errorf("of a seed alone: %s", said)
+	if message := failureMessage(t, func(t testing.TB) { Sweep(t, 20, p) }); !strings.Contains(message, "seed 1 tested nothing: no request got a response") {
+		t.Errorf("of a seed alone: %s", message)
 	}
 }
 
-// TestCapsulesThatNobodyReplays checks that orphaned or invalid capsules are errors, as is a sweep without seeds.
-func TestCapsulesThatNobodyReplays(t *testing.T) {
+// TestOrphanedCapsules checks that orphaned or invalid capsules are errors, as is a sweep without seeds.
+func TestOrphanedCapsules(t *testing.T) {
 	t.Chdir(t.TempDir())
 	write := func(file, text string) {
 		t.Helper()
@@ -158,18 +158,18 @@ func TestCapsulesThatNobodyReplays(t *testing.T) {
 	write("some_test.go", "package some\n\nfunc TestOther(t *testing.T) {}\n")
 	for _, test := range []struct{ text, want string }{
 		{"capsule 1\nscenario TestOther\nseed 1\nexpect holds\nfaults\noperations\n", ""},
-		{"capsule 1\nscenario TestRenamed\nseed 1\nexpect holds\nfaults\noperations\n", "is of TestRenamed, which is no test here any more"},
-		{"", "the capsule"},
+		{"capsule 1\nscenario TestRenamed\nseed 1\nexpect holds\nfaults\noperations\n", "belongs to TestRenamed, which no longer exists"},
+		{"", "invalid capsule"},
 		{"\xff\xfec\x00", "UTF-16"},
 	} {
 		write("testdata/netsim/x.capsule", test.text)
-		said := failureMessage(t, func(t testing.TB) { Sweep(t, 3, ticketPlan(false)) })
-		if (test.want == "") != (said == "") || !strings.Contains(said, test.want) {
-			t.Errorf("%q: %s", test.text, said)
+		message := failureMessage(t, func(t testing.TB) { Sweep(t, 3, ticketPlan(false)) })
+		if (test.want == "") != (message == "") || !strings.Contains(message, test.want) {
+			t.Errorf("%q: %s", test.text, message)
 		}
 	}
-	if said := failureMessage(t, func(t testing.TB) { Sweep(t, -5, ticketPlan(false)) }); !strings.Contains(said, "tests nothing") {
-		t.Errorf("of -5 seeds it says %q", said)
+	if message := failureMessage(t, func(t testing.TB) { Sweep(t, -5, ticketPlan(false)) }); !strings.Contains(message, "must be positive, got -5") {
+		t.Errorf("-5 seeds: got %q", message)
 	}
 }
 

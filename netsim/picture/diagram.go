@@ -61,12 +61,12 @@ type diagramData struct {
 func (d *Diagram) WriteHTML(w io.Writer, title string) error {
 	outside := func(i, n int) bool { return i < 0 || i >= n }
 	if slices.ContainsFunc(d.Points, func(p Point) bool { return outside(p.Line, len(d.Names)) }) {
-		return errors.New("picture: a point is on a line that has no name")
+		return errors.New("picture: Point.Line is not an index into Diagram.Names")
 	}
 	if slices.ContainsFunc(d.Arrows, func(a Arrow) bool {
 		return outside(a.From, len(d.Points)) || outside(a.To, len(d.Points))
 	}) {
-		return errors.New("picture: an arrow has no point at one of its ends")
+		return errors.New("picture: Arrow.From or Arrow.To is not an index into Diagram.Points")
 	}
 	encoded, err := json.Marshal(d.data())
 	if err != nil {

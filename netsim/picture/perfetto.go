@@ -172,7 +172,7 @@ func (t *trace) story() {
 	if len(p.marks) == 0 {
 		return
 	}
-	t.name(storyProcess, "what went wrong")
+	t.name(storyProcess, "failure")
 	for _, m := range p.marks {
 		t.add(traceEvent{Name: m.text, Category: "mark", Phase: "i", Scope: "g", Time: micros(m.at), Process: storyProcess, Thread: 1})
 	}
@@ -182,7 +182,7 @@ func (t *trace) story() {
 		if i+1 < len(chain) {
 			lasts = micros(p.events[chain[i+1]].at - e.at)
 		}
-		where := "the world: "
+		where := "simulator: "
 		if e.node != netsim.NoNode {
 			where = p.names[e.node] + ": "
 		}

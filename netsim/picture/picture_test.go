@@ -104,9 +104,9 @@ func TestMarkWithoutAnEvent(t *testing.T) {
 	}
 }
 
-// TestLongRunKeepsWhatMatters checks that thinning keeps the faults and the events near the mark, and that the gap
+// TestLongRunKeepsRelevantEvents checks that thinning keeps the faults and the events near the mark, and that the gap
 // counts add up.
-func TestLongRunKeepsWhatMatters(t *testing.T) {
+func TestLongRunKeepsRelevantEvents(t *testing.T) {
 	for _, marked := range []bool{false, true} {
 		p := New(names())
 		p.Limit = 200
@@ -141,8 +141,8 @@ func TestLongRunKeepsWhatMatters(t *testing.T) {
 	}
 }
 
-// TestTextsStayTexts checks that hostile texts cannot inject elements into the page.
-func TestTextsStayTexts(t *testing.T) {
+// TestTextsAreEscaped checks that hostile texts cannot inject elements into the page.
+func TestTextsAreEscaped(t *testing.T) {
 	hostile := "</script><script>alert(1)</script><!--<script>{{program}}{{title}}\u2028\x00\xff"
 	p := New([]string{hostile, "b", "c"})
 	play(t, p, "", 20*netsim.Millisecond)

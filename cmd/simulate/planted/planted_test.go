@@ -120,7 +120,7 @@ func TestExploration(t *testing.T) {
 				Failures []struct{ Name string }
 			}
 			bug := &bugs[slices.IndexFunc(bugs, func(b Bug) bool { return b.Name == name })]
-			code := builder.simulate(t, bug, &explored, "explore", "--reshard", "split", "--depth", "300", "--departures", "0", "--budget", "3000", "--first-failure")
+			code := builder.simulate(t, bug, &explored, "explore", "--reshard", "split", "--depth", "300", "--reorderings", "0", "--budget", "3000", "--first-failure")
 			if code != 1 || explored.Verdict != "violated" || len(explored.Failures) == 0 {
 				t.Fatalf("exit code %d, %+v", code, explored)
 			}

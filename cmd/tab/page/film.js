@@ -1,30 +1,30 @@
-// Playing a run. Time is slow while something happens that one wants to see, and stands still where there is something to read;
-// what is quiet is over at once.
+// Playback of a run. It slows down around relevant events, pauses while there is text to read, and skips idle
+// periods.
 
-const slow = 0.02; // of a second of the run in a second
-const quiet = 0.9; // seconds that a gap takes at most
-const reading = 1.8; // seconds for what a node says, in a run that is short enough for that
+const slow = 0.02; // simulated seconds per second of playback
+const quiet = 0.9; // maximum playback time between two events, in seconds
+const reading = 1.8; // pause for a node's explanation, in seconds; shorter in long runs
 
-// Film knows how many seconds into the film each moment of a run is.
+// Film maps between simulated time and playback position.
 class Film {
 	constructor(world) {
-		const says = new Set(world.told.map((t) => t.at));
-		const pause = says.size > 60 ? 0.2 : reading;
+		const explained = new Set(world.told.map((t) => t.at));
+		const pause = explained.size > 60 ? 0.2 : reading;
 		this.knots = [{ film: 0, at: 0 }];
 		const add = (seconds, at) => this.knots.push({ film: this.knots.at(-1).film + seconds, at });
 		for (const at of [...world.moments, world.end > 0 ? Math.min(world.end, world.until) : world.until]) {
 			add(Math.min((at - this.knots.at(-1).at) / 1e9 / slow, quiet), at);
-			if (says.has(at)) add(pause, at);
+			if (explained.has(at)) add(pause, at);
 		}
 		this.length = this.knots.at(-1).film;
 	}
 
-	// at is the moment of the run that a moment of the film shows.
+	// at returns the simulated time at a playback position.
 	at(film) {
 		return this.between(film, "film", "at");
 	}
 
-	// of is the first moment of the film that shows a moment of the run.
+	// of returns the first playback position that shows a simulated time.
 	of(at) {
 		const i = this.knots.findIndex((knot) => knot.at >= at);
 		return i > 0 && this.knots[i].at > at ? this.between(at, "at", "film") : this.knots[i]?.film ?? this.length;
@@ -36,7 +36,7 @@ class Film {
 	}
 }
 
-// Player moves through a film, and has each moment shown.
+// Player advances through a Film and calls show with each simulated time.
 class Player {
 	constructor(show) {
 		this.show = show;
@@ -51,7 +51,7 @@ class Player {
 		return this.film ? this.film.at(this.position) : 0;
 	}
 
-	// open takes another run, and shows a moment of it.
+	// open loads a run and seeks to a time.
 	open(world, at) {
 		this.world = world;
 		this.film = new Film(world);
@@ -68,7 +68,7 @@ class Player {
 		this.show(at);
 	}
 
-	// step goes to the next thing that happens, or to the one before.
+	// step seeks to the next or previous event.
 	step(direction) {
 		this.play(false);
 		const { moments } = this.world, i = before(moments, this.at, (moment) => moment);

@@ -1,20 +1,20 @@
 "use strict";
 /* global labModule */
-// The laboratory is a Go program. It runs in workers, so that the page answers meanwhile.
+// The simulator is a Go program. It runs in web workers, so that the page stays responsive.
 
 /** @type {(id: string) => any} */
 const $ = (id) => document.getElementById(id);
 
-// make makes an element. What a run says comes in as text.
+// make creates an element. Text from a run is never parsed as HTML.
 const make = (name, text = "", properties = {}) => Object.assign(document.createElement(name), { textContent: text }, properties);
 
-// compiled is the program of module.js.
+// compiled returns the WebAssembly module embedded in module.js.
 async function compiled() {
 	const packed = await (await fetch(`data:application/gzip;base64,${labModule.program}`)).blob();
 	return WebAssembly.compile(await new Response(packed.stream().pipeThrough(new DecompressionStream("gzip"))).arrayBuffer());
 }
 
-// The code of a worker comes from texts, since a page that was opened as a file may load none.
+// The worker's code is built from strings, because a page opened from a file cannot load worker scripts.
 const workerCode = URL.createObjectURL(new Blob([labModule.glue, `
 	let ask;
 	self.labIsReady = (f) => { ask = f; postMessage(""); };
@@ -25,11 +25,11 @@ const workerCode = URL.createObjectURL(new Blob([labModule.glue, `
 	};
 `], { type: "text/javascript" }));
 
-// Lab is one such program, which answers one question after the other.
+// Lab is one instance of the simulator. It handles one request at a time.
 class Lab {
 	constructor(program) {
 		this.worker = new Worker(workerCode);
-		this.turn = this.post(program);
+		this.pending = this.post(program);
 	}
 
 	post(data) {
@@ -40,12 +40,12 @@ class Lab {
 		});
 	}
 
-	// ask resolves to the answer; what cannot be done is an error.
-	ask(question) {
-		this.turn = this.turn.catch(() => {}).then(() => this.post(JSON.stringify(question)));
-		return this.turn.then((answer) => {
-			if (answer.error) throw new Error(answer.error);
-			return answer;
+	// ask sends a request and resolves to its response. It rejects if the response is an error.
+	ask(request) {
+		this.pending = this.pending.catch(() => {}).then(() => this.post(JSON.stringify(request)));
+		return this.pending.then((response) => {
+			if (response.error) throw new Error(response.error);
+			return response;
 		});
 	}
 

@@ -1,29 +1,29 @@
-// The page: lessons, runs, and what one does to them.
+// The page: lessons, the current run, and the controls that edit it.
 
 let program, lab, about, world;
-let story = []; // with the element of each sentence
-const past = []; // texts that were run
+let story = []; // the trace entries, with their elements
+const past = []; // undo history of capsule texts
 const stage = new Stage();
 const player = new Player((at) => {
 	stage.show(at);
-	showStory(at);
+	showTrace(at);
 	write($("caption"), captionAt(at));
 });
 
-function say(text, bad = false) {
+function setStatus(text, bad = false) {
 	$("headline").textContent = text;
 	$("headline").classList.toggle("bad", bad);
 }
 
-// captionAt is what nodes have said since the latest sentence began, or else that.
+// captionAt returns the nodes' explanations since the latest trace entry, or else that entry.
 function captionAt(at) {
 	const latest = story[before(story, at)], said = world.said(at);
 	if (said.length && !(latest?.at > said[0].at)) return said.slice(-3).map((t) => t.text).join(".\n");
 	return latest ? latest.text : "";
 }
 
-// listStory makes a line of each sentence: one goes to its time by it. The reasons belong to the answer.
-function listStory(sentences) {
+// listTrace renders the trace. Clicking an entry seeks to its response, and its explanations are nested below it.
+function listTrace(sentences) {
 	story = sentences.slice(0, 400).map((s) => {
 		const line = make("li"), button = make("button", "", { type: "button" }), why = make("ul");
 		button.append(make("time", (s.at / 1e9).toFixed(3)), make("span", s.mark ? `${s.text} ← ${s.mark}` : s.text, { className: s.mark ? "bad" : "" }));
@@ -37,17 +37,17 @@ function listStory(sentences) {
 	$("story").replaceChildren(...story.map((s) => s.line));
 }
 
-// mark sets a class of a line, if that changes anything: there may be a thousand of them in each frame.
+// mark toggles a class only if it changes, because there may be a thousand lines to update per frame.
 function mark(entry, name, on) {
 	if (entry[name] === on) return;
 	entry[name] = on;
 	entry.line.classList.toggle(name, on);
 }
 
-let shown = null; // the latest sentence that has begun
+let shown = null; // the latest trace entry that has begun
 
-// showStory opens the reasons of what is going on, and marks what is still to come.
-function showStory(at) {
+// showTrace expands the explanations of operations in flight, and dims future entries.
+function showTrace(at) {
 	const latest = story[before(story, at)];
 	for (const s of story) {
 		mark(s, "later", s.at > at);
@@ -61,7 +61,7 @@ function showStory(at) {
 	shown = latest;
 }
 
-// listTicks shows beside the time when faults are in effect, and when clients ask.
+// listTicks marks faults and client requests below the time slider.
 function listTicks() {
 	const { film } = player, part = (at) => 100 * film.of(at) / film.length;
 	$("ticks").replaceChildren(...world.faults.map((f) => {
@@ -75,33 +75,33 @@ function listTicks() {
 	}));
 }
 
-// show opens a run at a time: where it was changed, or else where clients begin.
-function show(answer, from) {
-	say(answer.holds ? "Every promise was kept." : answer.headline, !answer.holds);
-	if (!answer.capsule) return;
-	setText(answer.capsule);
+// show displays a run at the given time, or else just before its violation or its first request.
+function show(response, from) {
+	setStatus(response.holds ? "No violation." : response.headline, !response.holds);
+	if (!response.capsule) return;
+	setText(response.capsule);
 	if (past.at(-1) !== getText()) past.push(getText());
 	$("undo").disabled = past.length < 2;
-	const system = about.systems.find((s) => answer.capsule.includes(`\nscenario ${s.name}\n`));
+	const system = about.systems.find((s) => response.capsule.includes(`\nscenario ${s.name}\n`));
 	$("system").value = system.name;
 	offerNodes();
-	listStory(answer.story ?? []);
-	world = new World(answer.run, system, Math.max(...story.map((s) => s.until)) + 5e8);
+	listTrace(response.story ?? []);
+	world = new World(response.run, system, Math.max(...story.map((s) => s.until)) + 5e8);
 	stage.open(world, system.clients, choose);
-	const wrong = answer.story?.find((s) => s.mark);
+	const wrong = response.story?.find((s) => s.mark);
 	player.open(world, from ?? (wrong ? wrong.at - 5e7 : world.begins));
 	listTicks();
-	document.documentElement.dataset.digest = answer.digest;
+	document.documentElement.dataset.digest = response.digest;
 }
 
-// run runs the text, and goes on where it was changed.
+// run runs the edited capsule and seeks to the earliest change.
 async function run(from = Math.min(player.at, changed(past.at(-1) ?? "", getText()) - 1e6)) {
 	try {
 		show(await lab.ask({ Do: "run", Capsule: getText() }), from);
 		return true;
 	} catch (error) {
-		say(error.message, true);
-		$("undo").disabled = !past.length; // the mistake can be taken back
+		setStatus(error.message, true);
+		$("undo").disabled = !past.length; // allow undoing the invalid edit
 		return false;
 	}
 }
@@ -115,7 +115,7 @@ function offerNodes() {
 	$("client").replaceChildren(...system.clients.map((name) => new Option(name)));
 }
 
-// choose takes a node, or a link, for what is to be done next.
+// choose selects a node or a link as the target of the next request or fault.
 function choose(node, other) {
 	player.play(false);
 	for (const id of ["node", "asked"]) $(id).selectedIndex = node;
@@ -138,8 +138,8 @@ function offerFault() {
 function teach(index) {
 	const lesson = about.lessons[index];
 	$("lesson").value = index;
-	const [text, change] = lesson.text.split("Change this: ");
-	$("text").replaceChildren(text, ...(change ? [make("strong", "Change this: "), change] : []));
+	const [text, change] = lesson.text.split("Try this: ");
+	$("text").replaceChildren(text, ...(change ? [make("strong", "Try this: "), change] : []));
 	past.length = 0;
 	setText(lesson.capsule);
 	return run(null);
@@ -154,32 +154,32 @@ $("fault").addEventListener("submit", (event) => {
 	event.preventDefault();
 	const other = $("other").value, kind = other ? $("kind").value : $("kind").value.replace(/ (from|->) OTHER/, "");
 	addFault(player.at, $("for").value, kind.replace("NODE", $("node").value).replace("OTHER", other).replace("AMOUNT", `${$("amount").value}ms`));
-	goOn();
+	runAndPlay();
 });
 $("request").addEventListener("submit", (event) => {
 	event.preventDefault();
 	addRequest(player.at, $("client").value, $("asked").value, $("what").value);
-	goOn();
+	runAndPlay();
 });
 
-async function goOn() {
+async function runAndPlay() {
 	if (await run()) player.play(true);
 }
 
-$("run").addEventListener("click", goOn);
+$("run").addEventListener("click", runAndPlay);
 $("capsule").addEventListener("keydown", (event) => {
-	if (event.key === "Enter" && event.ctrlKey) goOn();
+	if (event.key === "Enter" && event.ctrlKey) runAndPlay();
 });
 $("undo").addEventListener("click", () => {
 	const undone = getText();
-	if (past.length > 1 && undone === past.at(-1)) past.pop(); // else it never ran
+	if (past.length > 1 && undone === past.at(-1)) past.pop(); // otherwise the edit never ran
 	setText(past.at(-1));
 	run(Math.min(player.at, changed(undone, past.at(-1)) - 1e6));
 });
 $("link").addEventListener("click", async () => {
 	location.hash = await packed(getText());
-	await navigator.clipboard?.writeText(location.href).catch(() => {}); // the address has it, too
-	say("The address of this page holds the run now.");
+	await navigator.clipboard?.writeText(location.href).catch(() => {}); // the address bar has the link too
+	setStatus("The URL of this page now contains the run.");
 });
 $("draw").addEventListener("click", async () => {
 	$("drawing").showModal();
@@ -199,7 +199,7 @@ $("capsule").addEventListener("paste", (event) => {
 	openText(text);
 });
 
-// openText shows a run that came from elsewhere.
+// openText shows a capsule that is not one of the lessons.
 function openText(text) {
 	$("text").textContent = "";
 	$("lesson").selectedIndex = -1;
@@ -208,7 +208,7 @@ function openText(text) {
 	return run(null);
 }
 
-// openLink opens the run that the address holds; false: there is none.
+// openLink opens the run encoded in the URL, and returns false if there is none.
 async function openLink() {
 	if (location.hash.length < 2) return false;
 	const text = await unpacked(location.hash.slice(1)).catch(() => "");
@@ -216,8 +216,8 @@ async function openLink() {
 	return text !== "";
 }
 
-const brokenLink = "This link holds no whole run: a part of it is missing.";
-addEventListener("hashchange", async () => await openLink() || location.hash.length < 2 || say(brokenLink, true));
+const brokenLink = "This link is incomplete, so its run cannot be loaded.";
+addEventListener("hashchange", async () => await openLink() || location.hash.length < 2 || setStatus(brokenLink, true));
 
 async function begin() {
 	program = await compiled();
@@ -233,9 +233,9 @@ async function begin() {
 	if (!await openLink()) {
 		if (about.lessons.length) await teach(0);
 		else await drawSeed();
-		if (location.hash.length > 1) say(brokenLink, true);
+		if (location.hash.length > 1) setStatus(brokenLink, true);
 	}
 	document.documentElement.dataset.ready = String(Math.round(performance.now()));
 }
 
-begin().catch((error) => say(`The laboratory does not start: ${error.message}`, true));
+begin().catch((error) => setStatus(`The simulator failed to start: ${error.message}`, true));

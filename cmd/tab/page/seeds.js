@@ -1,11 +1,11 @@
-// Runs that a seed draws, and the search for one that fails, on all processors.
+// Runs generated from a seed, and the parallel search for a failing seed.
 
-const atOnce = 10; // seeds that a worker runs before it says what came of them
+const batchSize = 10; // seeds per request to a worker
 
-// seedToUse is the one that is typed in.
+// seedToUse returns the seed in the input field.
 function seedToUse() {
 	const text = $("seed").value.trim();
-	if (!/^\d{1,15}$/.test(text)) throw new Error(`A seed is a whole number, like 7: ${text || "there is none"}`);
+	if (!/^\d{1,15}$/.test(text)) throw new Error(`The seed must be a whole number such as 7, got "${text}".`);
 	return Number(text);
 }
 
@@ -14,7 +14,7 @@ async function drawSeed() {
 	return openText(capsule);
 }
 
-let searching = null; // what ends the search
+let searching = null; // a function that stops the search
 
 async function search() {
 	const system = $("system").value, first = seedToUse(), begin = performance.now();
@@ -23,22 +23,22 @@ async function search() {
 	let found = /** @type {any} */ (null);
 	const stopped = new Promise((resolve) => { searching = resolve; });
 	$("sweep").textContent = "Stop";
-	say(`Looking from seed ${first} on …`);
+	setStatus(`Searching from seed ${first} …`);
 	const pending = new Set();
-	const keepLowest = (seed, answer) => {
-		if (!(found?.seed < seed)) found = { seed, answer };
+	const keepLowest = (seed, response) => {
+		if (!(found?.seed < seed)) found = { seed, response };
 	};
 	const look = async (worker) => {
 		while (searching && !found) {
 			const seed = next;
-			next += atOnce;
+			next += batchSize;
 			pending.add(seed);
-			const answer = await worker.ask({ Do: "sweep", System: system, Seed: String(seed), Seeds: atOnce });
+			const response = await worker.ask({ Do: "sweep", System: system, Seed: String(seed), Seeds: batchSize });
 			pending.delete(seed);
-			done += atOnce;
-			if (!answer.holds) keepLowest(seed, answer);
+			done += batchSize;
+			if (!response.holds) keepLowest(seed, response);
 			const rate = Math.round(done / (performance.now() - begin) * 1000);
-			say(`${done.toLocaleString("en")} seeds from ${first} on: no violation yet. ${rate} a second on ${workers.length} processors.`);
+			setStatus(`${done.toLocaleString("en")} seeds starting at ${first}: no violation yet. ${rate} seeds per second on ${workers.length} processors.`);
 		}
 	};
 	try {
@@ -46,25 +46,25 @@ async function search() {
 	} finally {
 		for (const worker of workers) worker.end();
 		searching = null;
-		$("sweep").textContent = "Look for a failure";
+		$("sweep").textContent = "Search for a failure";
 	}
 	$("seed").value = found ? next : Math.min(next, ...pending);
-	if (found) openText(found.answer.capsule);
+	if (found) openText(found.response.capsule);
 }
 
 $("choice").addEventListener("submit", (event) => {
 	event.preventDefault();
-	drawSeed().catch((error) => say(error.message, true));
+	drawSeed().catch((error) => setStatus(error.message, true));
 });
 $("sweep").addEventListener("click", () => {
 	if (searching) searching();
-	else search().catch((error) => say(error.message, true));
+	else search().catch((error) => setStatus(error.message, true));
 });
 $("shrink").addEventListener("click", async () => {
-	say("Leaving out what the failure does not need …");
+	setStatus("Shrinking the failure …");
 	try {
 		show(await lab.ask({ Do: "shrink", Capsule: getText() }));
 	} catch (error) {
-		say(error.message, true);
+		setStatus(error.message, true);
 	}
 });

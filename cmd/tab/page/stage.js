@@ -1,4 +1,4 @@
-// The picture of a moment: nodes and clients, the links between them, and the messages under way.
+// Renders one moment: the nodes and clients, their links, and the messages in flight.
 
 class Stage {
 	constructor() {
@@ -8,14 +8,14 @@ class Stage {
 		matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => this.resize());
 	}
 
-	// open makes the figures of a run. Clients that ask for nothing are left out.
+	// open creates the elements for a run. Clients that send no requests are omitted.
 	open(world, clients, choose) {
 		this.world = world;
 		this.choose = choose;
-		const asking = new Set(world.flights.filter((f) => f.sent <= world.end).map((f) => f.from));
+		const senders = new Set(world.flights.filter((f) => f.sent <= world.end).map((f) => f.from));
 		this.figures = world.names.map((name, node) => {
 			const client = node >= world.servers;
-			if (client && !asking.has(node)) return null;
+			if (client && !senders.has(node)) return null;
 			const figure = make(client ? "div" : "button", "", { className: client ? "client" : "node" });
 			if (!client) {
 				figure.type = "button";
@@ -29,7 +29,7 @@ class Stage {
 		this.resize();
 	}
 
-	// resize finds a place for each figure: nodes in a ring, clients below.
+	// resize lays out the nodes in a ring, with the clients below.
 	resize() {
 		if (!this.world) return;
 		const { clientWidth: width, clientHeight: height } = $("stage"), { servers } = this.world;
@@ -89,11 +89,11 @@ class Stage {
 		});
 	}
 
-	// drawMessages draws those that belong to a request larger and with their texts, as far as these have room.
+	// drawMessages draws the messages in flight. Those caused by a request are larger, and labeled if there is room.
 	drawMessages(at) {
 		const pen = this.messages, right = $("stage").clientWidth - 4, texts = [];
 		pen.clearRect(0, 0, right + 4, $("stage").clientHeight);
-		for (const flight of this.world.underWay(at)) {
+		for (const flight of this.world.inFlight(at)) {
 			const from = this.figures[flight.from], to = this.figures[flight.to];
 			if (!from || !to) continue;
 			const { x, y } = along(from, to, (at - flight.sent) / (flight.at - flight.sent) * (flight.lost ? 0.5 : 1));
@@ -113,7 +113,7 @@ class Stage {
 		}
 	}
 
-	// linkAt is the link at a point, with some tolerance.
+	// linkAt returns the link near a point.
 	linkAt(x, y) {
 		return this.world.links.find(([a, b]) => {
 			const p = this.figures[a], q = this.figures[b], length = Math.hypot(q.x - p.x, q.y - p.y);
@@ -123,7 +123,7 @@ class Stage {
 	}
 }
 
-// along is a point on the way from the edge of a figure to that of another one.
+// along interpolates between the edges of two figures.
 function along(from, to, part) {
 	const dx = to.x - from.x, dy = to.y - from.y;
 	const edge = (f) => Math.min(0.5, f.wide / Math.abs(dx || 1e-9), f.high / Math.abs(dy || 1e-9));
@@ -131,7 +131,7 @@ function along(from, to, part) {
 	return { x: from.x + dx * way, y: from.y + dy * way };
 }
 
-// write changes a text only if it is another one, which costs less, and lets screen readers rest.
+// write sets an element's text only if it differs, which is cheaper and avoids screen reader announcements.
 function write(element, text) {
 	if (element.textContent !== text) element.textContent = text;
 }

@@ -1,8 +1,8 @@
-// The run as text, a capsule: its settings, and what one changes, the faults and operations.
+// The capsule editor: one field for the header, and one for the faults and operations.
 
 const units = { ns: 1, us: 1e3, "µs": 1e3, ms: 1e6, s: 1e9, m: 6e10, h: 3.6e12 };
 
-// nanoseconds reads a time of a schedule: "5.5s".
+// nanoseconds parses a time such as "5.5s".
 function nanoseconds(text) {
 	const [, number, unit] = /^([\d.]+)(\D+)$/.exec(text) ?? [];
 	return Number(number) * units[unit];
@@ -16,14 +16,14 @@ function setText(text) {
 	$("capsule").value = begin < 0 ? text : text.slice(begin);
 }
 
-// changed is the time of the first line that only one of two texts has; Infinity if that is none.
+// changed returns the earliest time on a line that differs between two capsules, or Infinity.
 function changed(one, other) {
 	const [a, b] = [one, other].map((text) => text.split("\n"));
 	const lines = [...a.filter((line) => !b.includes(line)), ...b.filter((line) => !a.includes(line))];
 	return Math.min(...lines.map((line) => nanoseconds(/^at (\S+)/.exec(line)?.[1] ?? "")).filter((at) => at >= 0));
 }
 
-// addFault and addRequest write a line for a time.
+// addFault and addRequest add a line to the capsule.
 function addFault(at, long, what) {
 	$("capsule").value = $("capsule").value.replace(/^faults\n/m, `faults\nat ${seconds(at)} for ${long} ${what}\n`);
 }
@@ -36,7 +36,7 @@ function addRequest(at, client, node, what) {
 
 const seconds = (at) => `${(at / 1e9).toFixed(3)}s`;
 
-// packed is a text for an address, unpacked the way back.
+// packed compresses a capsule for use in a URL, and unpacked reverses that.
 async function packed(text) {
 	const bytes = new Uint8Array(await new Response(new Blob([text]).stream().pipeThrough(new CompressionStream("deflate-raw"))).arrayBuffer());
 	return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));

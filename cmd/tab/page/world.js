@@ -1,15 +1,15 @@
-// What happened in a run, so that any moment of it can be shown.
+// An index of a run's events, for displaying any moment of it.
 
 // The kinds of netsim.ObservationKind.
 const STARTED = 1, SENT = 2, ARRIVED = 3, LOST = 4, WOKE = 5, CRASHED = 8, TOLD = 11, BECAME = 12;
 
-// far is how many messages may lie between what a client asks and what still belongs to it.
+// far is the number of message hops up to which an event is attributed to a client's request.
 const far = 6;
 
-// blink is how long a message is seen at least, in nanoseconds: many are lost at once.
+// blink is the minimum time for which a message is shown, in nanoseconds. Many are dropped as soon as they are sent.
 const blink = 4e6;
 
-// before is the index of the last entry of a sorted list that is not after a time, -1 if there is none.
+// before returns the index of the last entry of a sorted list that is not after a time, or -1.
 function before(list, time, of = (entry) => entry.at) {
 	let low = 0, high = list.length;
 	while (low < high) {
@@ -20,10 +20,10 @@ function before(list, time, of = (entry) => entry.at) {
 	return low - 1;
 }
 
-// brief is what matters of the text of a message: "request 4: GET k0, …" is "GET k0".
+// brief shortens the text of a message: "request 4: GET k0, …" becomes "GET k0".
 const brief = (text) => text.replace(/^[a-z ]+\d+[a-z \d]*: /, "").split(", ")[0];
 
-// members are the nodes that a list in a schedule names: "n1,n3..n5".
+// members parses a node list such as "n1,n3..n5".
 function members(text, names) {
 	if (text === "all") return new Set(names.keys());
 	return new Set(text.split(",").flatMap((part) => {
@@ -35,7 +35,7 @@ function members(text, names) {
 const onLinks = { isolate: "cut", block: "cut", clog: "slow", delay: "slow", reorder: "slow", loss: "slow", duplicate: "slow" };
 const withAmount = ["delay", "reorder", "loss", "duplicate"];
 
-// harm is what a fault does to the link of two nodes: "cut", "slow" for less than that, "" for nothing.
+// harm returns a fault's effect on the link between two nodes: "cut", "slow" for any lesser effect, or "".
 function harm(text, a, b, names) {
 	const [kind, ...words] = text.split(" ");
 	if (kind === "partition") {
@@ -51,15 +51,15 @@ function harm(text, a, b, names) {
 }
 
 class World {
-	// The story ends at a time; what clients ask after that only checks the run.
+	// The trace ends at the time end. Later requests belong to the audit.
 	constructor(run, system, end) {
 		const servers = system.nodes.length, known = new Set([...run.names, ...system.clients]);
 		this.until = run.until;
 		Object.assign(this, { names: run.names, servers, end });
 		this.nodes = run.names.map((name) => ({ name, up: [], has: [] }));
 		this.flights = []; // messages, in the order in which they were sent
-		this.told = []; // what nodes say that they do
-		const moments = new Set(); // when something happens that is about a client, a fault or a process
+		this.told = []; // the nodes' explanations of their actions
+		const moments = new Set(); // times of events that concern a client, a fault or a process
 		const near = new Uint8Array(run.events.length); // how close to a client's request an event is
 		run.events.forEach(([kind, node, peer, at, sent, cause, text], i) => {
 			near[i] = kind === SENT && node >= servers ? far : cause >= 0 && kind !== WOKE ? near[cause] - Number(kind === SENT && near[cause] > 0) : 0;
@@ -96,18 +96,18 @@ class World {
 		return up[before(up, at)]?.up ?? false;
 	}
 
-	// state is why a node is not up.
+	// state returns why a node is not up.
 	state(node, at) {
 		return before(this.nodes[node].up, at) < 0 ? "not started" : "down";
 	}
 
-	// has is what a node says of itself.
+	// has returns a node's description of its own state.
 	has(node, at) {
 		const { has } = this.nodes[node];
 		return has[before(has, at)]?.text ?? "";
 	}
 
-	// said is what nodes said last, all at the same time; it may be long ago.
+	// said returns the most recent group of simultaneous explanations, however old.
 	said(at) {
 		const end = before(this.told, at) + 1;
 		let begin = end;
@@ -119,8 +119,8 @@ class World {
 		return this.faults.filter((f) => f.from <= at && at < f.until);
 	}
 
-	// underWay are the messages between their senders and their receivers.
-	underWay(at) {
+	// inFlight returns the messages in flight at a time.
+	inFlight(at) {
 		const found = [];
 		for (let i = before(this.flights, at, (f) => f.sent); i >= 0 && this.flights[i].sent >= at - this.longest; i--) {
 			if (this.flights[i].at > at) found.push(this.flights[i]);

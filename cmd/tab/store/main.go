@@ -14,7 +14,7 @@ var files embed.FS
 
 func main() {
 	tab.Run(tab.Lab{Systems: kvsim.Systems(), Find: kvsim.Find, Lessons: lessons(), Requests: []string{
-		"get k0", "get k0 fresh # get k0 without a token", `put k0 "one"`, `put k0 "two"`, `put k0 "three" majority # put k0 "three", on more than half of its nodes`, "delete k0",
+		"get k0", "get k0 fresh # get k0 without a token", `put k0 "one"`, `put k0 "two"`, `put k0 "three" majority # put k0 "three" on a majority of its replicas`, "delete k0",
 	}})
 }
 

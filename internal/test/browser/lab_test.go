@@ -37,13 +37,13 @@ func TestLab(t *testing.T) {
 	b.click(b.center("#story li:nth-child(5) button"))
 	b.until("document.querySelector('.speaks')")
 	for selector, want := range map[string]string{
-		"#text":                    "Change this: ",
-		"#story .open":             `n2 has k0 = "old", and A has seen more: it waits for k0 = "new"`,
+		"#text":                    "Try this: ",
+		"#story .open":             `n2 has k0 = "old", but A has seen a newer version, so the read waits for k0 = "new"`,
 		"#figures > :nth-child(1)": `k0 = "new"`,
 		"#figures .client":         `k0 = "new"`, // the value that A has seen
 		"#figures .speaks":         "n2",
-		"#headline[role=status]":   "Every promise was kept.",
-		"#caption[aria-live]":      `n2 has k0 = "new", and answers with that`,
+		"#headline[role=status]":   "No violation.",
+		"#caption[aria-live]":      `n2 has k0 = "new" and returns it`,
 		"#figures .node.speaks b":  "n2",
 	} {
 		if got := b.text(selector); !strings.Contains(got, want) {
@@ -89,7 +89,7 @@ func TestLab(t *testing.T) {
 	b.press("Tab") // the keyboard still works during playback
 	eval[bool](b, `(() => { const e = document.querySelector('#capsule'); e.value += 'nonsense'; return true })()`)
 	b.click(b.center("#run"))
-	b.until(`document.querySelector('#headline').textContent.includes('this is no operation')`)
+	b.until(`document.querySelector('#headline').textContent.includes('invalid operation')`)
 
 	b.measureLab()
 	if pageErrors := b.errorLog(); pageErrors != "" {

@@ -175,10 +175,10 @@ func TestPictureOfTenThousandEvents(t *testing.T) {
 	b.press("i")
 
 	b.press("/")
-	b.call("Input.insertText", map[string]any{"text": "n4 dies"}, nil)
+	b.call("Input.insertText", map[string]any{"text": "n4 goes down"}, nil)
 	b.press("Enter")
 	b.settled()
-	if got := eval[string](b, "found.textContent + ': ' + document.querySelector('#event h3').textContent"); got != "1 of 1: n4 dies" {
+	if got := eval[string](b, "found.textContent + ': ' + document.querySelector('#event h3').textContent"); got != "1 of 1: n4 goes down" {
 		t.Errorf("the search finds %q", got)
 	}
 	b.screenshot("found")

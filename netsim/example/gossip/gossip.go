@@ -128,7 +128,7 @@ func Invariant(w *netsim.World[Counts]) error {
 		own := w.Node(about).(*Counter).counts[about]
 		for by := range netsim.NodeID(w.Len()) {
 			if known := w.Node(by).(*Counter).counts[about]; known > own {
-				return fmt.Errorf("gossip: %s knows of %d steps of %s, which knows of %d itself",
+				return fmt.Errorf("gossip: %s has the count %d for %s, whose own count is only %d",
 					w.Name(by), known, w.Name(about), own)
 			}
 		}

@@ -38,7 +38,7 @@ func makeCapsuleDir(dir string) error {
 }
 
 func capsuleWriteError(err error) error {
-	return fmt.Errorf("the capsule cannot be written: %w; choose another place, or none with --capsules \"\"", err)
+	return fmt.Errorf("cannot write the capsule: %w; choose another directory with --capsules DIR, or disable capsules with --capsules \"\"", err)
 }
 
 // writeNewCapsule writes stem.capsule and returns the file name. An existing file with different contents may have
@@ -66,7 +66,7 @@ func writeCapsule(name string, capsule *lab.Capsule) error {
 func (c *common) readCapsule(name string) (lab.Capsule, error) {
 	text, err := os.ReadFile(name)
 	if err != nil {
-		return lab.Capsule{}, fmt.Errorf("the capsule cannot be read: %w", err)
+		return lab.Capsule{}, fmt.Errorf("cannot read the capsule: %w", err)
 	}
 	capsule, err := lab.ParseCapsule(string(text), c.find)
 	if err != nil {

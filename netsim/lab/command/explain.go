@@ -17,11 +17,12 @@ func newExplain(c *common) *cobra.Command {
 	var files struct{ html, shiviz, perfetto string }
 	command := &cobra.Command{
 		Use:   "explain FILE",
-		Short: "Tell what happens in a capsule, and draw it",
-		Long: `explain runs a capsule, tells its story, and draws it: nodes and clients as lines, messages as
-arrows, faults as bands, and in one colour the way that led to the violation. The page is one file
-that needs no network. ShiViz and Perfetto read the other two forms. Shrink the capsule first: what
-a few events explain is lost among thousands.`,
+		Short: "Print the failure trace of a capsule and render it as a diagram",
+		Long: `explain runs a capsule, prints its failure trace, and writes a timeline diagram as a self-contained
+HTML page. The diagram shows nodes, clients, messages and faults, and highlights the events that
+led to the violation. The events can also be exported for ShiViz and Perfetto.
+
+Shrink the capsule first: a full run has thousands of irrelevant events.`,
 		Args: capsuleArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			capsule, err := c.readCapsule(args[0])
@@ -50,9 +51,9 @@ a few events explain is lost among thousands.`,
 		},
 	}
 	flags := command.Flags()
-	flags.StringVar(&files.html, "html", "", "write the picture to this `FILE` (default: the name of the capsule with .html)")
-	flags.StringVar(&files.shiviz, "shiviz", "", "write the events for ShiViz to this `FILE`")
-	flags.StringVar(&files.perfetto, "perfetto", "", "write the events for Perfetto to this `FILE`")
+	flags.StringVar(&files.html, "html", "", "write the diagram to `FILE` (default: the capsule's name with .html)")
+	flags.StringVar(&files.shiviz, "shiviz", "", "export the events for ShiViz to `FILE`")
+	flags.StringVar(&files.perfetto, "perfetto", "", "export the events for Perfetto to `FILE`")
 	return command
 }
 
@@ -63,10 +64,10 @@ func writePicture(name string, write func(w io.Writer) error) error {
 	}
 	file, err := os.Create(name)
 	if err != nil {
-		return fmt.Errorf("the picture cannot be written: %w", err)
+		return fmt.Errorf("cannot write the diagram: %w", err)
 	}
 	if err := errors.Join(write(file), file.Close()); err != nil {
-		return fmt.Errorf("the picture cannot be written: %w", err)
+		return fmt.Errorf("cannot write the diagram: %w", err)
 	}
 	return nil
 }
@@ -83,11 +84,11 @@ func (c *common) reportExplained(r *lab.Result, files ...string) error {
 	}
 	for _, file := range files {
 		if file != "" {
-			fmt.Fprintf(&b, "  picture     %s\n", file)
+			fmt.Fprintf(&b, "  diagram     %s\n", file)
 		}
 	}
 	if _, err := io.WriteString(c.stdout, b.String()); err != nil {
-		return fmt.Errorf("the result cannot be written: %w", err)
+		return fmt.Errorf("cannot write the result: %w", err)
 	}
 	return nil
 }

@@ -39,7 +39,7 @@ type exploreCommand struct {
 
 func newExplore(c *common, all []lab.Explorable) *cobra.Command {
 	var what, from, path, trace string
-	var depth, departures int
+	var depth, reorderings int
 	options := lab.ExploreOptions{}
 	var faults bool
 	names := make([]string, len(all))
@@ -49,33 +49,36 @@ func newExplore(c *common, all []lab.Explorable) *cobra.Command {
 	situations := all[0].Situations()
 	command := &cobra.Command{
 		Use:   "explore",
-		Short: "Try every order of a few messages, and one fault, in a small world",
-		Long: `explore tries every order instead of drawing some. From a situation on, each choice of what
-happens next (the next message of a link, a timer, the end of a sync) is made in every way that
-the bounds allow, and a fault strikes at every place. Every path goes on until all has healed,
-and is judged like a seed.
+		Short: "Exhaustively test event orders and single faults in a small cluster",
+		Long: `explore tests event orders exhaustively instead of at random. It runs until the coverage probe
+given by --from is reached. From there it tries every choice of the next event (a message delivery,
+a timer or the end of a sync) within the bounds, and injects a fault before each choice. Each
+sequence of choices, called a path, is run to the end and checked like any other run.
 
---depth is the number of choices; --departures how many of them may take something else than
-what is due first, which makes late what they pass over. As many departures as choices are every
-order, of which there are soon very many. Alone: a fault at every place, and nothing else.
-Exit code 3: the budget ended before the paths did.`,
+--depth limits the number of choices in a path. --reorderings limits how many of them may pick an
+event other than the next one due, which delays the skipped events. With the default of 0, only the
+position of the fault varies. Set it equal to --depth to try every order; the number of paths grows
+exponentially.
+
+The exit code is 3 if --budget ran out before all paths were run.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if depth < 0 || departures < 0 || options.Workers < 1 {
-				return errors.New("--depth and --departures are 0 or more, --workers 1 or more")
+			if depth < 0 || reorderings < 0 || options.Workers < 1 {
+				return fmt.Errorf("--depth and --reorderings must not be negative and --workers must be at least 1, got %d, %d and %d",
+					depth, reorderings, options.Workers)
 			}
 			x := exploreCommand{common: c, name: what}
 			i := slices.Index(names, what)
 			if i < 0 {
-				return fmt.Errorf("%q cannot be explored; known are: %s", what, strings.Join(names, ", "))
+				return fmt.Errorf("invalid --%s %q (known: %s)", c.exploreFlag(), what, strings.Join(names, ", "))
 			}
 			if known := all[i].Situations(); !slices.Contains(known, from) {
-				return fmt.Errorf("no exploration begins with %q; known are: %s", from, strings.Join(known, ", "))
+				return fmt.Errorf("invalid --from %q (known: %s)", from, strings.Join(known, ", "))
 			}
 			if trace != "" && path == "" {
-				return errors.New("--trace writes the events of one path; name it with --path, - for the order of time")
+				return errors.New("--trace requires --path; use --path - for the default order")
 			}
-			x.Exploration = all[i].Explore(from, depth, departures)
+			x.Exploration = all[i].Explore(from, depth, reorderings)
 			if !faults {
 				x.Bounds.Faults = nil
 			}
@@ -94,16 +97,18 @@ Exit code 3: the budget ended before the paths did.`,
 		},
 	}
 	flags := command.Flags()
-	flags.StringVar(&what, c.exploreFlag(), names[0], "what happens: "+strings.Join(names, ", "))
-	flags.StringVar(&from, "from", situations[0], "the `SITUATION` from which on every order is tried: "+strings.Join(situations, ", "))
-	flags.IntVar(&depth, "depth", 300, "choices per path")
-	flags.IntVar(&departures, "departures", 0, "choices of a path that may differ from the order of time")
-	flags.Uint64Var(&options.Budget, "budget", 0, "the most paths to run (default: all within the bounds)")
-	flags.BoolVar(&faults, "faults", true, "at each place of a path, let a fault strike; once per path")
-	flags.BoolVar(&options.FirstFailure, "first-failure", false, "end where a path fails")
-	flags.IntVar(&options.Workers, "workers", runtime.GOMAXPROCS(0), "paths to run at the same time (default: one per CPU)")
-	flags.StringVar(&path, "path", "", "run this one `PATH` of the same --from, as a failure names it; - is the order of time")
-	flags.StringVar(&trace, "trace", "", "with --path: write every event to this `FILE`, a line each")
+	flags.StringVar(&what, c.exploreFlag(), names[0], "`NAME` of the scenario to explore: "+strings.Join(names, ", "))
+	flags.StringVar(&from, "from", situations[0], "start exploring at this coverage `PROBE`: "+strings.Join(situations, ", "))
+	flags.IntVar(&depth, "depth", 300, "maximum number of choices in a path")
+	flags.IntVar(&reorderings, "reorderings", 0, "maximum number of choices in a path that deviate from the default order")
+	flags.IntVar(&reorderings, "departures", 0, "former name of --reorderings")
+	flags.Lookup("departures").Hidden = true
+	flags.Uint64Var(&options.Budget, "budget", 0, "maximum number of paths to run (default: no limit)")
+	flags.BoolVar(&faults, "faults", true, "inject one fault per path, at every possible position")
+	flags.BoolVar(&options.FirstFailure, "first-failure", false, "stop at the first failing path")
+	flags.IntVar(&options.Workers, "workers", runtime.GOMAXPROCS(0), "number of paths to run in parallel")
+	flags.StringVar(&path, "path", "", "run only this `PATH`, as printed for a failure; - is the default order")
+	flags.StringVar(&trace, "trace", "", "with --path, write one line per event to `FILE`")
 	return command
 }
 
@@ -151,7 +156,7 @@ func (x *exploreCommand) report(e *lab.Explored, elapsed time.Duration) error {
 	fmt.Fprintf(&b, "%s\n\n", &x.Exploration)
 	for i := range e.Failures {
 		f := &e.Failures[i]
-		fmt.Fprintf(&b, "%s\n  again: %s\n", bad(f.Result.Failure.Headline()), x.reproduce(f.Path))
+		fmt.Fprintf(&b, "%s\n  reproduce   %s\n", bad(f.Result.Failure.Headline()), x.reproduce(f.Path))
 		if i+1 == maxDetailedFailures {
 			break
 		}
@@ -161,15 +166,15 @@ func (x *exploreCommand) report(e *lab.Explored, elapsed time.Duration) error {
 	case lab.Holds:
 		fmt.Fprintf(&b, "%s: %s\n", orders, good("no violation"))
 	case lab.Violated:
-		fmt.Fprintf(&b, "%s\n", bad(fmt.Sprintf("%s of %s violated", words.Grouped(e.Failed), orders)))
+		fmt.Fprintf(&b, "%s\n", bad(fmt.Sprintf("%s of %s failed", words.Grouped(e.Failed), orders)))
 	case lab.Undecided:
 		fmt.Fprintf(&b, "%s: no violation so far, %s left\n", orders, words.Grouped(e.Left))
 	}
 	seconds := max(elapsed.Seconds(), 1e-9)
-	fmt.Fprintf(&b, "  states       %s distinct, in %s paths; %s of them met a state that was known\n", words.Grouped(e.States), words.Grouped(e.Walked), words.Grouped(e.Joined))
+	fmt.Fprintf(&b, "  states       %s distinct, in %s paths; %s paths ended early at a state already visited\n", words.Grouped(e.States), words.Grouped(e.Walked), words.Grouped(e.Joined))
 	fmt.Fprintf(&b, "  speed        %s paths/s, %s states/s, %s events/s\n",
 		words.Grouped(uint64(float64(e.Walked)/seconds)), magnitude(float64(e.States)/seconds), magnitude(float64(e.Events)/seconds))
-	b.WriteString("  reached      in so many of the orders:\n")
+	b.WriteString("  probes       number of orders that reached each coverage probe:\n")
 	for _, p := range e.Probes {
 		fmt.Fprintf(&b, "    %8s   %s\n", words.Grouped(p.Seeds), p.Name)
 	}
@@ -179,11 +184,11 @@ func (x *exploreCommand) report(e *lab.Explored, elapsed time.Duration) error {
 
 // reproduce returns the command that reruns a path.
 func (x *exploreCommand) reproduce(path explore.Path) string {
-	calm := ""
+	noFaults := ""
 	if len(x.Bounds.Faults) == 0 {
-		calm = " --faults=false"
+		noFaults = " --faults=false"
 	}
-	return fmt.Sprintf("%s explore --%s %s --from %s --depth %d%s --path %s", x.Program.Name, x.exploreFlag(), x.name, x.From, x.Bounds.Depth, calm, path)
+	return fmt.Sprintf("%s explore --%s %s --from %s --depth %d%s --path %s", x.Program.Name, x.exploreFlag(), x.name, x.From, x.Bounds.Depth, noFaults, path)
 }
 
 // exploredJSON returns the JSON result. The key for the system's name is the name of its flag.

@@ -2,7 +2,6 @@ package command
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"runtime"
@@ -27,14 +26,14 @@ func newHunt(c *common) *cobra.Command {
 	var names []string
 	command := &cobra.Command{
 		Use:   "hunt [--for DURATION]",
-		Short: "Run fresh seeds of all scenarios in turns",
-		Long: `hunt runs seeds that probably nobody ran before, of all scenarios in turns, until its time is
-over, and keeps the capsules of what fails. A swarm gets as much time as all other scenarios
-together, and draws more often what it has not brought about for long. Exit codes are those of sweep.`,
-		Args: noArgs("name the time", "--for 10m"),
+		Short: "Run random seeds of all scenarios for a given time",
+		Long: `hunt runs random seeds, cycling through all scenarios until the time is up, and writes a capsule
+for each failure. A swarm, which mixes scenarios at random, gets half of the time and favors the
+combinations with the least recent coverage. The exit codes are the same as for sweep.`,
+		Args: noArgs("--for 10m"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if duration <= 0 || workers < 1 {
-				return errors.New("--for and --workers must be greater than zero, like: --for 10m")
+				return fmt.Errorf("--for and --workers must be positive, got %v and %d", duration, workers)
 			}
 			systems := c.Systems
 			if len(names) > 0 {
@@ -50,9 +49,9 @@ together, and draws more often what it has not brought about for long. Exit code
 			return hunt(cmd.Context(), c, systems, duration, workers)
 		},
 	}
-	command.Flags().DurationVar(&duration, "for", 10*time.Minute, "how long")
-	command.Flags().StringSliceVar(&names, "scenario", nil, "hunt in these `SCENARIOS` only")
-	command.Flags().IntVar(&workers, "workers", runtime.GOMAXPROCS(0), "seeds to run at the same time (default: one per CPU)")
+	command.Flags().DurationVar(&duration, "for", 10*time.Minute, "how long to run")
+	command.Flags().StringSliceVar(&names, "scenario", nil, "run only these `SCENARIOS`")
+	command.Flags().IntVar(&workers, "workers", runtime.GOMAXPROCS(0), "number of seeds to run in parallel")
 	c.addCapsulesFlag(command)
 	c.addShowFlag(command)
 	return command
@@ -70,10 +69,10 @@ type huntResult struct {
 
 	system lab.System
 	// own is the tally of the unsteered seeds, the only ones to which the system's bounds apply.
-	own      lab.Tally
-	ownSeeds uint64
-	recent   lab.Tally // tally of all seeds, with exponential decay
-	turns    int
+	own       lab.Tally
+	ownSeeds  uint64
+	recent    lab.Tally // tally of all seeds, with exponential decay
+	intervals int
 }
 
 func hunt(ctx context.Context, c *common, systems []lab.System, duration time.Duration, workers int) error {
@@ -99,9 +98,9 @@ func hunt(ctx context.Context, c *common, systems []lab.System, duration time.Du
 			round = append(round, swarms[i%len(swarms)])
 		}
 	}
-	turn := min(huntSlice, duration/time.Duration(len(round)))
+	slice := min(huntSlice, duration/time.Duration(len(round)))
 	for i := 0; i < len(round) || ctx.Err() == nil; i++ { // each gets at least one slice, however short
-		if err := round[i%len(round)].runSlice(ctx, c, turn, workers); err != nil {
+		if err := round[i%len(round)].runSlice(ctx, c, slice, workers); err != nil {
 			return err
 		}
 	}
@@ -138,8 +137,8 @@ func (c *common) concludeHunt(all []*huntResult, duration time.Duration) error {
 }
 
 // runSlice runs fresh seeds for one time slice. A swarm alternates between steered and unsteered intervals.
-func (x *huntResult) runSlice(ctx context.Context, c *common, turn time.Duration, workers int) error {
-	ctx, cancel := context.WithTimeout(ctx, turn)
+func (x *huntResult) runSlice(ctx context.Context, c *common, slice time.Duration, workers int) error {
+	ctx, cancel := context.WithTimeout(ctx, slice)
 	defer cancel()
 	swarm, ok := x.system.(lab.Swarm)
 	if !ok {
@@ -147,7 +146,7 @@ func (x *huntResult) runSlice(ctx context.Context, c *common, turn time.Duration
 	}
 	for {
 		system := x.system
-		if x.turns++; x.turns%2 == 0 {
+		if x.intervals++; x.intervals%2 == 0 {
 			system = swarm.Toward(x.recent)
 			for _, row := range x.recent {
 				for i := range row {
@@ -196,7 +195,7 @@ func (x *huntResult) run(ctx context.Context, c *common, system lab.System, work
 
 func reportHunt(out io.Writer, all []*huntResult, duration time.Duration) error {
 	table := tabwriter.NewWriter(out, 0, 0, 3, ' ', 0)
-	fmt.Fprintf(table, "scenario\tfresh seeds\tviolated\tundecided\tin %s\n", duration.Round(time.Second))
+	fmt.Fprintf(table, "scenario\tseeds\tfailed\tundecided\tin %s\n", duration.Round(time.Second))
 	for _, x := range all {
 		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", x.Scenario, words.Grouped(x.Seeds), words.Grouped(x.Failed), words.Grouped(x.Undecided), strings.Join(x.Capsules, " "))
 	}

@@ -12,15 +12,16 @@ import (
 func newInspect(c *common) *cobra.Command {
 	return &cobra.Command{
 		Use:   "inspect FILE MOMENT",
-		Short: "Show what is inside at a moment of a capsule",
-		Long: `inspect runs a capsule up to a moment, and shows what each node holds, which of it is durable, what
-waits, and what comes next. The moment is a time (9.6s), or a situation that a node reports
-(stream.gap). With 9.6s+3 the run takes three more steps, and shows them, too.
+		Short: "Show the state of all nodes at one moment of a capsule's run",
+		Long: `inspect runs a capsule up to MOMENT. It prints each node's state, which of its data is durable,
+which messages are waiting for a sync, and the next events. MOMENT is a time (9.6s) or a coverage
+probe (stream.gap). Append +N, as in 9.6s+3, to run and print N more events.
 
-To see another future of a moment, add the line "branch 9.6s 1" to the capsule, above "expect".`,
+To continue from a moment with different random choices, add a line such as "branch 9.6s 1" to the
+capsule, above "expect".`,
 		Args: func(command *cobra.Command, args []string) error {
 			if len(args) != 2 {
-				return fmt.Errorf("name a capsule and a moment, like: %s seed-7.capsule 9.6s", command.CommandPath())
+				return fmt.Errorf("expected a capsule file and a moment, for example: %s seed-7.capsule 9.6s", command.CommandPath())
 			}
 			return nil
 		},

@@ -89,11 +89,11 @@ func newSweepJSON(c *common, s *lab.Swept, whole *seedRange, elapsed time.Durati
 func newMerge(c *common) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "merge FILE…",
-		Short: "Add up what sweeps printed with --json",
-		Long: `merge reads the results of sweeps that ran parts of a range, one after the other in any number
-of files, - for standard input, and prints what they came to together. Lines that are no result,
-such as those of a log, are skipped. Exit codes are those of sweep; a part that is missing leaves
-the whole undecided.`,
+		Short: "Combine the JSON results of several sweeps",
+		Long: `merge combines the output of "sweep --part I/N --json" and prints the overall result. A file may
+contain several results, and - means standard input. Other lines, such as log output, are skipped.
+
+The exit codes are the same as for sweep. If a part is missing, the result is undecided.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, files []string) error {
 			var parts []sweepJSON
@@ -120,7 +120,7 @@ func readSweeps(name string, stdin io.Reader) (all []sweepJSON, err error) {
 	if name != "-" {
 		file, err := os.Open(name)
 		if err != nil {
-			return nil, fmt.Errorf("a result cannot be read: %w", err)
+			return nil, fmt.Errorf("cannot read the sweep result: %w", err)
 		}
 		defer func() { _ = file.Close() }()
 		stdin = file
@@ -143,13 +143,13 @@ func readSweeps(name string, stdin io.Reader) (all []sweepJSON, err error) {
 		decoder := json.NewDecoder(in)
 		var s sweepJSON
 		if err := decoder.Decode(&s); err != nil {
-			return nil, fmt.Errorf("%s: this is no result of a sweep: %w", name, err)
+			return nil, fmt.Errorf("%s: invalid sweep result: %w", name, err)
 		}
 		in = bufio.NewReader(io.MultiReader(decoder.Buffered(), in))
 		all = append(all, s)
 	}
 	if len(all) == 0 {
-		return nil, fmt.Errorf("%s has no result; it is what sweep prints with --json", name)
+		return nil, fmt.Errorf("%s contains no sweep result; expected the output of sweep --json", name)
 	}
 	return all, nil
 }
@@ -164,9 +164,9 @@ func (c *common) merge(parts []sweepJSON) (whole sweepJSON, err error) {
 	for i, p := range parts {
 		switch {
 		case p.Scenario != whole.Scenario:
-			return whole, fmt.Errorf("results of %s and of %s do not add up; merge them one by one", whole.Scenario, p.Scenario)
+			return whole, fmt.Errorf("cannot merge results of different scenarios, %s and %s; merge each scenario separately", whole.Scenario, p.Scenario)
 		case i > 0 && p.First <= whole.Last:
-			return whole, fmt.Errorf("seeds %d..%d are in two results; leave one of them out", p.First, min(p.Last, whole.Last))
+			return whole, fmt.Errorf("seeds %d..%d are in two results; remove one of them", p.First, min(p.Last, whole.Last))
 		case i > 0 && p.First > whole.Last+1:
 			whole.Missing = append(whole.Missing, fmt.Sprintf("%d..%d", whole.Last+1, p.First-1))
 		}
@@ -195,7 +195,7 @@ func (c *common) merge(parts []sweepJSON) (whole sweepJSON, err error) {
 	before, after := whole.missingEnds()
 	whole.Missing = append(slices.Insert(whole.Missing, 0, before...), after...)
 	if _, err := c.find(whole.Scenario); err != nil && whole.Tallied > 0 {
-		return whole, fmt.Errorf("the results cannot be judged: %w", err)
+		return whole, fmt.Errorf("cannot check the results: %w", err)
 	}
 	swept := whole.toSwept(c)
 	whole.Verdict, whole.Complaints = swept.Verdict().String(), complaints(swept.Review)
@@ -225,9 +225,9 @@ func (c *common) reportMerged(s *sweepJSON, parts int) error {
 		text += good("no violation")
 	case lab.Violated:
 		if s.Failed > 0 {
-			text += bad(words.Grouped(s.Failed) + " violated")
+			text += bad(words.Grouped(s.Failed) + " failed")
 		} else {
-			text += bad("violated: ") + "each run holds, but together they exceed a bound"
+			text += bad("failed: ") + "every run passed, but the sweep as a whole exceeds a limit"
 		}
 	case lab.Undecided:
 		text += bad("undecided")
@@ -238,7 +238,7 @@ func (c *common) reportMerged(s *sweepJSON, parts int) error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.Reached)) {
 		if s.Reached[name] == 0 {
-			text += "  never met    " + name + "\n"
+			text += "  not reached  " + name + "\n"
 		}
 	}
 	for i, f := range s.Failures {
@@ -253,7 +253,7 @@ func (c *common) reportMerged(s *sweepJSON, parts int) error {
 		c.describeReview(&review, swept.Review)
 	}
 	if s.Tallied < s.Seeds && review.Len() > 0 {
-		fmt.Fprintf(&review, "  not counted  %s of an earlier release\n", words.Counted(s.Seeds-s.Tallied, "seed"))
+		fmt.Fprintf(&review, "  not counted  %s from an earlier release, which did not record these statistics\n", words.Counted(s.Seeds-s.Tallied, "seed"))
 	}
 	_, err := io.WriteString(c.stdout, text+review.String())
 	return finish(verdict, err)

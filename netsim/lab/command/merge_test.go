@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -48,16 +49,36 @@ func run(t *testing.T, bad bool, args ...string) (stdout string, code int) {
 	return out.String() + errs.String(), code
 }
 
+// TestUnsupportedCheck checks that requesting an extra check from a system that has none is a usage error.
+func TestUnsupportedCheck(t *testing.T) {
+	system, err := lab.New(lab.Plan[int]{Name: "coin", Nodes: lab.Nodes("n", 1, func(netsim.Boot[int]) *coin { return &coin{} })})
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := Program{Name: "coins", Systems: []lab.System{system}, Judge: "fairness"}
+	var out bytes.Buffer
+	code := p.Run(t.Context(), []string{"run", "--seed", "1", "--fairness"}, &out, &out)
+	if want := `scenario "coin" does not support --fairness`; code != ExitUsage || !strings.Contains(out.String(), want) {
+		t.Errorf("exit code %d, want %d and %q\n%s", code, ExitUsage, want, &out)
+	}
+
+	// --html implies the extra check only if the program has one.
+	p.Judge, p.Draw = "", func(io.Writer, lab.System, uint64) error { return nil }
+	if code := p.Run(t.Context(), []string{"run", "--seed", "1", "--html", filepath.Join(t.TempDir(), "run.html")}, &out, &out); code != ExitHolds {
+		t.Errorf("--html: exit code %d\n%s", code, &out)
+	}
+}
+
 // parts sweeps a range in parts and returns the files of their results.
 func parts(t *testing.T, bad bool, count int) (files []string) {
 	t.Helper()
 	for i := range count {
-		said, code := run(t, bad, "sweep", "--seeds", "1..100", "--part", fmt.Sprintf("%d/%d", i, count), "--json", "--capsules", "", "--exit-code=false")
+		output, code := run(t, bad, "sweep", "--seeds", "1..100", "--part", fmt.Sprintf("%d/%d", i, count), "--json", "--capsules", "", "--exit-code=false")
 		if code != ExitHolds {
-			t.Fatalf("part %d: exit code %d\n%s", i, code, said)
+			t.Fatalf("part %d: exit code %d\n%s", i, code, output)
 		}
 		file := filepath.Join(t.TempDir(), "part")
-		if err := os.WriteFile(file, []byte("a line of a log\n"+said), 0o600); err != nil {
+		if err := os.WriteFile(file, []byte("a line of a log\n"+output), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		files = append(files, file)
@@ -70,20 +91,20 @@ func TestPartsAreTheWhole(t *testing.T) {
 	for _, bad := range []bool{false, true} {
 		whole, want := run(t, bad, "sweep", "--seeds", "1..100", "--capsules", "")
 		_, failed, _ := strings.Cut(whole, "100 seeds: ")
-		failed, _, _ = strings.Cut(failed, " violated")
+		failed, _, _ = strings.Cut(failed, " failed")
 		files := parts(t, bad, 3)
-		said, code := run(t, bad, append([]string{"merge"}, files...)...)
-		if code != want || !strings.HasPrefix(said, "100 seeds of coin, seeds 1..100, in 3 parts: ") || bad && !strings.Contains(said, failed+" violated") {
-			t.Errorf("exit code %d, want %d\n%s\n%s", code, want, said, whole)
+		output, code := run(t, bad, append([]string{"merge"}, files...)...)
+		if code != want || !strings.HasPrefix(output, "100 seeds of coin, seeds 1..100, in 3 parts: ") || bad && !strings.Contains(output, failed+" failed") {
+			t.Errorf("exit code %d, want %d\n%s\n%s", code, want, output, whole)
 		}
 		if bad {
 			continue
 		}
-		if said, code = run(t, bad, "merge", files[0], files[2]); code != ExitUndecided || !strings.Contains(said, "missing      35..67") {
-			t.Errorf("without the second part: exit code %d\n%s", code, said)
+		if output, code = run(t, bad, "merge", files[0], files[2]); code != ExitUndecided || !strings.Contains(output, "missing      35..67") {
+			t.Errorf("without the second part: exit code %d\n%s", code, output)
 		}
-		if said, code = run(t, bad, "merge", files[0], files[0]); code != ExitUsage || !strings.Contains(said, "in two results") {
-			t.Errorf("with a part twice: exit code %d\n%s", code, said)
+		if output, code = run(t, bad, "merge", files[0], files[0]); code != ExitUsage || !strings.Contains(output, "in two results") {
+			t.Errorf("with a part twice: exit code %d\n%s", code, output)
 		}
 	}
 }
@@ -103,7 +124,7 @@ func TestMissingEnds(t *testing.T) {
 	for _, c := range []struct {
 		files []string
 		code  int
-		says  string
+		want  string
 	}{
 		{files[:2], ExitUndecided, "missing      68..100\n"},
 		{files[1:], ExitUndecided, "missing      1..34\n"},
@@ -113,25 +134,25 @@ func TestMissingEnds(t *testing.T) {
 		{[]string{write(earlier), files[1]}, ExitUndecided, "missing      68..100\n"},
 		{[]string{write(earlier), files[1], files[2]}, 0, "no violation"},
 	} {
-		if said, code := run(t, false, append([]string{"merge"}, c.files...)...); code != c.code || !strings.Contains(said, c.says) {
-			t.Errorf("%v: exit code %d, want %d and %q\n%s", c.files, code, c.code, c.says, said)
+		if output, code := run(t, false, append([]string{"merge"}, c.files...)...); code != c.code || !strings.Contains(output, c.want) {
+			t.Errorf("%v: exit code %d, want %d and %q\n%s", c.files, code, c.code, c.want, output)
 		}
 	}
 }
 
-func TestPartsThatAreNone(t *testing.T) {
+func TestInvalidParts(t *testing.T) {
 	for _, args := range [][]string{
 		{"--part", "0/2"}, {"--seeds", "1..9", "--part", "2/2"}, {"--seeds", "1..9", "--part", "x"}, {"--seeds", "1..2", "--part", "0/3"},
 	} {
-		if said, code := run(t, false, append([]string{"sweep"}, args...)...); code != ExitUsage || !strings.Contains(said, "--part") {
-			t.Errorf("%v: exit code %d\n%s", args, code, said)
+		if output, code := run(t, false, append([]string{"sweep"}, args...)...); code != ExitUsage || !strings.Contains(output, "--part") {
+			t.Errorf("%v: exit code %d\n%s", args, code, output)
 		}
 	}
 	empty := filepath.Join(t.TempDir(), "empty")
 	if err := os.WriteFile(empty, []byte("nothing\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if said, code := run(t, false, "merge", empty); code != ExitUsage || !strings.Contains(said, "has no result") {
-		t.Errorf("exit code %d\n%s", code, said)
+	if output, code := run(t, false, "merge", empty); code != ExitUsage || !strings.Contains(output, "contains no sweep result") {
+		t.Errorf("exit code %d\n%s", code, output)
 	}
 }

@@ -51,7 +51,7 @@ type Program struct {
 	Systems []lab.System
 	// Find looks up a system by name. Set it if there are systems besides those in Systems.
 	Find     func(name string) (lab.System, error)
-	FindHelp string // follows the names in the help of --scenario
+	FindHelp string // appended to the help of --scenario, which lists only the first few names
 	// Explorable lists the systems for the explore command. Nil means those in Systems that support it.
 	Explorable []lab.Explorable
 	// ExploreFlag is the name of the flag that selects one of them. The default is "scenario".
@@ -63,6 +63,8 @@ type Program struct {
 	Figures func() Figures
 	// Draw, if not nil, renders an HTML page for the run of a seed.
 	Draw func(w io.Writer, system lab.System, seed uint64) error
+	// TableAliases maps former names of review tables to their current names. --show accepts both.
+	TableAliases map[string]string
 	// More holds additional commands. Their errors are reported as usage or input errors, unless they come from Exit.
 	More []*cobra.Command
 }
@@ -130,18 +132,18 @@ func (p *Program) find(name string) (lab.System, error) {
 			return s, nil
 		}
 	}
-	return nil, fmt.Errorf("no scenario is named %q; known are: %s", name, strings.Join(names, ", "))
+	return nil, fmt.Errorf("unknown scenario %q (known: %s)", name, strings.Join(names, ", "))
 }
 
-// figures returns a new statistics collector, which may be a no-op.
-func (p *Program) figures() Figures {
+// stats returns a new statistics collector, which may be a no-op.
+func (p *Program) stats() Figures {
 	if p.Figures == nil {
-		return noFigures{}
+		return noStats{}
 	}
 	return p.Figures()
 }
 
-type noFigures struct{}
+type noStats struct{}
 
-func (noFigures) Add(*lab.Result) {}
-func (noFigures) Lines() string   { return "" }
+func (noStats) Add(*lab.Result) {}
+func (noStats) Lines() string   { return "" }

@@ -16,15 +16,18 @@ func newReplay(c *common) *cobra.Command {
 	var trace string
 	command := &cobra.Command{
 		Use:   "replay FILE…",
-		Short: "Run capsules and compare",
-		Long: `replay runs capsules and says whether verdict and digest are what they expect.
+		Short: "Rerun capsules and check that they give the recorded result",
+		Long: `replay reruns each capsule and compares the verdict and the digest (a hash of all events) with
+those recorded in the file.
 
-Exit codes: 0 everything is as expected, also a violation; 1 something is not; 2 a file is
-no capsule: the error names the line.`,
+Exit codes:
+  0  every result matches its capsule, including any expected violation
+  1  a result differs
+  2  bad usage, or a file is not a valid capsule`,
 		Args: capsuleArgs(math.MaxInt),
 		RunE: func(_ *cobra.Command, files []string) error {
 			if trace != "" && len(files) > 1 {
-				return fmt.Errorf("--trace is for one capsule, and there are %d: replay them one by one", len(files))
+				return fmt.Errorf("--trace requires a single capsule, got %d", len(files))
 			}
 			capsules := make([]lab.Capsule, len(files))
 			for i, file := range files { // all are read before the first is run
@@ -51,8 +54,8 @@ no capsule: the error names the line.`,
 			return finishReplay(c, replays)
 		},
 	}
-	command.Flags().BoolVar(&verdictOnly, "verdict-only", false, "ignore digests: the code has changed since")
-	command.Flags().StringVar(&trace, "trace", "", "write every event of the one capsule to this `FILE`, a line each")
+	command.Flags().BoolVar(&verdictOnly, "verdict-only", false, "compare only the verdict, not the digest; use this after changing the code")
+	command.Flags().StringVar(&trace, "trace", "", "write one line per event to `FILE`; requires a single capsule")
 	return command
 }
 
@@ -86,7 +89,7 @@ func finishReplay(c *common, replays []replayJSON) error {
 	}
 	if c.json {
 		if err := writeJSON(c.stdout, replays); err != nil {
-			return fmt.Errorf("the result cannot be written: %w", err)
+			return fmt.Errorf("cannot write the result: %w", err)
 		}
 	} else if len(replays) > 1 {
 		_, _ = fmt.Fprintf(c.stdout, "\n%d capsules: %d as expected, %d not\n", len(replays), len(replays)-different, different)

@@ -53,21 +53,21 @@ func (c *common) reportRun(system lab.System, r *lab.Result) error {
 
 // describeRun prints the statistics of a run.
 func (c *common) describeRun(b *strings.Builder, r *lab.Result) {
-	figures := c.figures()
-	figures.Add(r)
-	b.WriteString(figures.Lines())
+	stats := c.stats()
+	stats.Add(r)
+	b.WriteString(stats.Lines())
 	names := make([]string, len(r.Probes))
 	for i, p := range r.Probes {
 		names[i] = fmt.Sprintf("%s %s", p.Name, words.Grouped(p.Count))
 	}
-	fmt.Fprintf(b, "  situations   %s\n", orNone(strings.Join(names, " · ")))
+	fmt.Fprintf(b, "  probes       %s\n", orNone(strings.Join(names, " · ")))
 	describeExemptions(b, r)
 	fmt.Fprintf(b, "  events       %s in %v of virtual time\n", words.Grouped(r.Events), r.Virtual.Duration().Round(time.Millisecond))
 	fmt.Fprintf(b, "  digest       %016x\n", r.Digest)
 }
 
 // reportSweep prints the result of a sweep. The error carries the exit code.
-func (c *common) reportSweep(system lab.System, s *lab.Swept, whole *seedRange, figures Figures, elapsed time.Duration) error {
+func (c *common) reportSweep(system lab.System, s *lab.Swept, whole *seedRange, stats Figures, elapsed time.Duration) error {
 	if err := c.writeFailureCapsules(system, s.Failures); err != nil {
 		return err
 	}
@@ -85,21 +85,29 @@ func (c *common) reportSweep(system lab.System, s *lab.Swept, whole *seedRange, 
 			for _, f := range s.Failures[maxDetailedFailures:min(len(s.Failures), maxDetailedFailures+20)] {
 				seeds = append(seeds, fmt.Sprint(f.Seed))
 			}
-			fmt.Fprintf(&b, "and %d more, seed %s\n\n", len(s.Failures)-maxDetailedFailures, strings.Join(seeds, ", "))
+			fmt.Fprintf(&b, "and %d more failures, including seeds %s\n\n", len(s.Failures)-maxDetailedFailures, strings.Join(seeds, ", "))
 			break
 		}
 		describeFailure(&b, c, &s.Failures[i])
 		b.WriteByte('\n')
 	}
 	b.WriteString(headline(s))
-	b.WriteString(figures.Lines())
+	b.WriteString(stats.Lines())
 	describeProbes(&b, system, s)
-	fmt.Fprintf(&b, "  new ground   %s of situations in one run; new per 1,000 seeds: %s\n", words.Counted(s.Ground.Pairs(), "pair"), curve(s.Ground.Curve()))
-	fmt.Fprintf(&b, "  recovery     99 %% of the runs answer within %s of the last fault, the slowest in %s (seed %d)\n",
-		formatSeconds(s.Recovery.Within(99)), formatSeconds(s.Recovery.Longest), s.Recovery.Seed)
+	fmt.Fprintf(&b, "  probe pairs  %s reached together in a run; new pairs per 1,000 seeds: %s\n", words.Grouped(uint64(s.Ground.Pairs())), curve(s.Ground.Curve()))
+	fmt.Fprintf(&b, "  recovery     time from the end of faults to the last delayed response: p99 %s, max %s%s\n",
+		formatSeconds(s.Recovery.Within(99)), formatSeconds(s.Recovery.Longest), slowestSeed(s))
 	c.describeReview(&b, s.Review)
 	_, err := io.WriteString(c.stdout, b.String())
 	return finish(s.Verdict(), err)
+}
+
+// slowestSeed names the seed with the longest recovery. It returns "" if no response was delayed.
+func slowestSeed(s *lab.Swept) string {
+	if s.Recovery.Longest == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" (seed %d)", s.Recovery.Seed)
 }
 
 // headline returns the verdict line of a sweep.
@@ -113,17 +121,17 @@ func headline(s *lab.Swept) string {
 	}
 	switch {
 	case s.Failed > 0:
-		return text + bad(fmt.Sprintf("%s violated", words.Grouped(s.Failed))) + fmt.Sprintf(", %s held\n", words.Grouped(s.Passed))
+		return text + bad(fmt.Sprintf("%s failed", words.Grouped(s.Failed))) + fmt.Sprintf(", %s passed\n", words.Grouped(s.Passed))
 	case s.Review.Verdict() == lab.Violated:
-		return text + bad("violated: ") + "each run holds, but together they exceed a bound\n"
+		return text + bad("failed: ") + "every run passed, but the sweep as a whole exceeds a limit\n"
 	case s.Undecided > 0:
-		return text + bad(fmt.Sprintf("%s undecided", words.Grouped(s.Undecided))) + fmt.Sprintf(", %s held\n", words.Grouped(s.Passed))
+		return text + bad(fmt.Sprintf("%s undecided", words.Grouped(s.Undecided))) + fmt.Sprintf(", %s passed\n", words.Grouped(s.Passed))
 	case s.Interrupted:
 		return text + "no violation so far, undecided\n"
 	case s.Review.Verdict() == lab.Undecided:
-		return text + bad("undecided: ") + "no violation, but the runs did not bring about all that the scenario promises\n"
+		return text + bad("undecided: ") + "no violation, but the runs missed a coverage goal of the scenario\n"
 	case s.Verdict() == lab.Undecided:
-		return text + bad("undecided: ") + "no violation, but situations that the scenario promises were never reached\n"
+		return text + bad("undecided: ") + "no violation, but required coverage probes were never reached\n"
 	}
 	return text + good("no violation") + "\n"
 }
@@ -131,13 +139,13 @@ func headline(s *lab.Swept) string {
 // describeUnrecoverable prints any damage that exceeds the system's fault tolerance.
 func describeUnrecoverable(b *strings.Builder, r *lab.Result) {
 	if r.Ruin != "" {
-		fmt.Fprintf(b, "  beyond       %s\n", r.Ruin)
+		fmt.Fprintf(b, "  unrecoverable, so some checks were skipped: %s\n", r.Ruin)
 	}
 }
 
 // describeExemptions prints the exemptions from rules that a run used.
 func describeExemptions(b *strings.Builder, r *lab.Result) {
-	head := "excused"
+	head := "exemptions"
 	for _, line := range r.Excused {
 		fmt.Fprintf(b, "  %-12s %s\n", head, line)
 		head = ""
@@ -152,7 +160,7 @@ func describeFailure(b *strings.Builder, c *common, r *lab.Result) {
 	}
 	fmt.Fprintf(b, "seed %d: %s\n", r.Seed, bad(first))
 	if r.Scenario != "" && c.scenario != "" && r.Scenario != c.scenario { // of a swarm
-		fmt.Fprintf(b, "  in %s\n", r.Scenario)
+		fmt.Fprintf(b, "  in scenario %s\n", r.Scenario)
 	}
 	if f.At != 0 {
 		line := fmt.Sprintf("  at %.3f s   %s", f.At.Duration().Seconds(), f.Event)
@@ -164,7 +172,7 @@ func describeFailure(b *strings.Builder, c *common, r *lab.Result) {
 	fmt.Fprintf(b, "\n  reproduce   %s\n", reproduce(c, r.Seed))
 	if file := c.written[r.Seed]; file != "" {
 		fmt.Fprintf(b, "  replay      %s replay %s\n", c.Name, file)
-		fmt.Fprintf(b, "  shrink      %s shrink %-30s (%s, %s now)\n", c.Name, file, words.Counted(len(r.Faults), "fault"), words.Counted(r.Operations, "operation"))
+		fmt.Fprintf(b, "  shrink      %s shrink %-30s (currently %s, %s)\n", c.Name, file, words.Counted(len(r.Faults), "fault"), words.Counted(r.Operations, "operation"))
 	}
 }
 
@@ -188,20 +196,20 @@ func curve(points []int) string {
 	if len(points) == 0 {
 		return "none"
 	}
-	var shape, figures strings.Builder
+	var shape, values strings.Builder
 	for _, n := range points[max(0, len(points)-most):] {
 		shape.WriteRune([]rune(bars)[n*7/max(1, slices.Max(points))])
 	}
 	for i, n := range points[max(0, len(points)-5):] {
 		if i > 0 {
-			figures.WriteString(", ")
+			values.WriteString(", ")
 		}
-		figures.WriteString(words.Grouped(uint64(n)))
+		values.WriteString(words.Grouped(uint64(n)))
 	}
 	if len(points) == 1 {
-		return figures.String()
+		return values.String()
 	}
-	return shape.String() + "  last: " + figures.String()
+	return shape.String() + "  last: " + values.String()
 }
 
 // describe returns a one-line description of a system.
@@ -213,15 +221,14 @@ func describe(system lab.System) string {
 }
 
 func describeProbes(b *strings.Builder, system lab.System, s *lab.Swept) {
-	promises := system.Cast().Sometimes
-	promised := len(promises)
-	fmt.Fprintf(b, "  situations   %d of %d promised reached", promised-len(s.Unreached), promised)
+	required := system.Cast().Sometimes
+	fmt.Fprintf(b, "  coverage     %d of %d required probes (rare events) reached", len(required)-len(s.Unreached), len(required))
 	if len(s.Unreached) > 0 {
-		fmt.Fprintf(b, "; never: %s\n", strings.Join(s.Unreached, ", "))
+		fmt.Fprintf(b, "; not reached: %s\n", strings.Join(s.Unreached, ", "))
 		return
 	}
 	var rarest lab.Reach
-	for _, name := range promises {
+	for _, name := range required {
 		if p := s.Reached(name); rarest.Name == "" || p.Seeds < rarest.Seeds {
 			rarest = p
 		}
@@ -235,7 +242,7 @@ func describeProbes(b *strings.Builder, system lab.System, s *lab.Swept) {
 // finish converts a verdict to an exit code. A failure to write the result takes precedence over the verdict.
 func finish(v lab.Verdict, err error) error {
 	if err != nil {
-		return fmt.Errorf("the result cannot be written: %w", err)
+		return fmt.Errorf("cannot write the result: %w", err)
 	}
 	switch v {
 	case lab.Holds:

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -22,11 +23,12 @@ func (c *common) addShowFlag(command *cobra.Command) {
 	if len(known) == 0 {
 		return
 	}
-	command.Flags().StringSliceVar(&c.chapters, "show", nil, "print these `TABLES` too: "+strings.Join(known, ", "))
+	command.Flags().StringSliceVar(&c.chapters, "show", nil, "also print these `TABLES`: "+strings.Join(known, ", "))
 	command.PreRunE = func(*cobra.Command, []string) error {
-		for _, name := range c.chapters {
-			if !slices.Contains(known, name) {
-				return fmt.Errorf("--show %q: there is no such table; known are %s", name, strings.Join(known, ", "))
+		for i, name := range c.chapters {
+			c.chapters[i] = cmp.Or(c.TableAliases[name], name)
+			if !slices.Contains(known, c.chapters[i]) {
+				return fmt.Errorf("unknown table %q for --show (known: %s)", name, strings.Join(known, ", "))
 			}
 		}
 		return nil
@@ -44,7 +46,7 @@ func (c *common) describeReview(b *strings.Builder, review lab.Review) {
 			fmt.Fprintf(b, "  %-12s %s\n", "", bad(line))
 		}
 		if more := len(all) - maxComplaints; more > 0 {
-			fmt.Fprintf(b, "  %-12s and %d more; --show %s has all\n", "", more, chapter.Name)
+			fmt.Fprintf(b, "  %-12s and %d more; use --show %s to list all\n", "", more, chapter.Name)
 		}
 	}
 	for _, chapter := range review {

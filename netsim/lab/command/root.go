@@ -25,22 +25,38 @@ type common struct {
 	written        map[uint64]string // capsule file names, by seed
 }
 
+// load returns the system selected by --scenario, with the extra check if it is enabled.
 func (c *common) load() (lab.System, error) {
 	s, err := c.find(c.scenario)
 	if err != nil || !c.judged {
 		return s, err
 	}
-	return s.(lab.Judged).With(c.Judge)
+	judged, ok := s.(lab.Judged)
+	if !ok {
+		return nil, fmt.Errorf("scenario %q does not support --%s", s.Name(), c.Judge)
+	}
+	return judged.With(c.Judge)
+}
+
+// maxListedScenarios is the number of scenario names in the help of --scenario.
+const maxListedScenarios = 3
+
+// scenarioHelp returns the help text of --scenario.
+func (c *common) scenarioHelp() string {
+	var names []string
+	for _, s := range c.Systems[:min(len(c.Systems), maxListedScenarios)] {
+		names = append(names, s.Name())
+	}
+	if len(c.Systems) > maxListedScenarios {
+		names = append(names, "…")
+	}
+	return "`NAME` of the scenario: " + strings.Join(names, ", ") + c.FindHelp
 }
 
 // addRunFlags adds the flags of commands that run seeds.
 func (c *common) addRunFlags(command *cobra.Command) {
 	flags := command.Flags()
-	names := make([]string, len(c.Systems))
-	for i, s := range c.Systems {
-		names[i] = s.Name()
-	}
-	flags.StringVar(&c.scenario, "scenario", names[0], "what happens in a run: "+strings.Join(names, ", ")+c.FindHelp)
+	flags.StringVar(&c.scenario, "scenario", c.Systems[0].Name(), c.scenarioHelp())
 	if c.Judge != "" {
 		flags.BoolVar(&c.judged, c.Judge, false, c.JudgeHelp)
 	}
@@ -49,7 +65,7 @@ func (c *common) addRunFlags(command *cobra.Command) {
 
 // addCapsulesFlag adds the flag of commands that write capsules.
 func (c *common) addCapsulesFlag(command *cobra.Command) {
-	command.Flags().StringVar(&c.capsules, "capsules", ".", "write the capsules of failures to this `DIR`; \"\" writes none")
+	command.Flags().StringVar(&c.capsules, "capsules", ".", "write a capsule (replay file) for each failure to `DIR`; \"\" disables this")
 }
 
 // noCommand rejects an unknown command.
@@ -63,16 +79,16 @@ func noCommand(command *cobra.Command, args []string) error {
 			names = append(names, c.Name())
 		}
 	}
-	return fmt.Errorf("there is no command %q; known are %s", args[0], strings.Join(names, ", "))
+	return fmt.Errorf("unknown command %q (known: %s)", args[0], strings.Join(names, ", "))
 }
 
-// noArgs rejects positional arguments with a hint at the correct usage.
-func noArgs(hint, instead string) cobra.PositionalArgs {
+// noArgs rejects positional arguments with an example of the correct usage.
+func noArgs(example string) cobra.PositionalArgs {
 	return func(command *cobra.Command, args []string) error {
 		if len(args) == 0 {
 			return nil
 		}
-		return fmt.Errorf("%q is too much; %s like: %s %s", args[0], hint, command.CommandPath(), instead)
+		return fmt.Errorf("unexpected argument %q; use a flag, for example: %s %s", args[0], command.CommandPath(), example)
 	}
 }
 
@@ -81,9 +97,9 @@ func capsuleArgs(most int) cobra.PositionalArgs {
 	return func(command *cobra.Command, args []string) error {
 		switch {
 		case len(args) == 0:
-			return fmt.Errorf("which capsule? name its file, like: %s seed-7.capsule", command.CommandPath())
+			return fmt.Errorf("missing capsule file, for example: %s seed-7.capsule", command.CommandPath())
 		case len(args) > most:
-			return fmt.Errorf("%q is too much; %s takes one capsule at a time", args[most], command.CommandPath())
+			return fmt.Errorf("unexpected argument %q; %s takes one capsule", args[most], command.CommandPath())
 		}
 		return nil
 	}
@@ -92,14 +108,16 @@ func capsuleArgs(most int) cobra.PositionalArgs {
 // flagError replaces a strconv error with a hint for the user.
 func flagError(_ *cobra.Command, err error) error {
 	if what, _, ok := strings.Cut(err.Error(), ": strconv."); ok {
-		return fmt.Errorf("%s; write a whole number", what)
+		return fmt.Errorf("%s: expected a whole number", what)
 	}
 	return err
 }
 
-const exitCodes = `Exit codes: 0 everything held (replay: all is as the capsule expects); 1 a violation, or a
-panic of the machine (replay: not as expected); 2 bad usage or input; 3 undecided:
-interrupted, or a promised situation was never reached.`
+const exitCodes = `Exit codes:
+  0  no violation (replay: the result matches the capsule)
+  1  a violation or a panic (replay: the result differs)
+  2  bad usage or input
+  3  undecided: interrupted, or a coverage goal was missed`
 
 func newRoot(p *Program, stdout, stderr io.Writer) *cobra.Command {
 	c := &common{Program: p, stdout: stdout, stderr: stderr}

@@ -17,10 +17,10 @@ func newRun(c *common) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "run --seed N",
 		Short: "Run one seed",
-		Long:  "run runs one seed and prints what happened, the verdict and the digest: equal digests are equal runs.",
-		Args:  noArgs("name the seed", "--seed 7"),
+		Long:  "run simulates one seed and prints the verdict, statistics and the digest, a hash of all events.\nRuns with the same digest are identical.",
+		Args:  noArgs("--seed 7"),
 		RunE: func(*cobra.Command, []string) error {
-			c.judged = c.judged || html != ""
+			c.judged = c.judged || html != "" && c.Judge != ""
 			system, err := c.load()
 			if err != nil {
 				return err
@@ -36,12 +36,16 @@ func newRun(c *common) *cobra.Command {
 			return c.reportRun(system, &result)
 		},
 	}
-	command.Flags().Uint64Var(&seed, "seed", 0, "the seed (required)")
+	command.Flags().Uint64Var(&seed, "seed", 0, "seed that determines every random choice of the run (required)")
 	c.addRunFlags(command)
 	if c.Draw != nil {
-		command.Flags().StringVar(&html, "html", "", "draw the history to this `FILE`, as porcupine sees it (implies --"+c.Judge+")")
+		help := "write Porcupine's visualization of the history to `FILE`"
+		if c.Judge != "" {
+			help += " (implies --" + c.Judge + ")"
+		}
+		command.Flags().StringVar(&html, "html", "", help)
 	}
-	command.Flags().StringVar(&trace, "trace", "", "write every event to this `FILE`, a line each")
+	command.Flags().StringVar(&trace, "trace", "", "write one line per event to `FILE`")
 	if err := command.MarkFlagRequired("seed"); err != nil {
 		panic(err) // the flag is defined above
 	}
@@ -65,7 +69,7 @@ func withTraceFile(name string, run func(trace func(line string)) error) error {
 	}
 	file, err := os.Create(name)
 	if err != nil {
-		return fmt.Errorf("the trace cannot be written: %w", err)
+		return fmt.Errorf("cannot write the trace: %w", err)
 	}
 	w := bufio.NewWriter(file)
 	failed := run(func(line string) {
@@ -73,7 +77,7 @@ func withTraceFile(name string, run func(trace func(line string)) error) error {
 		_ = w.WriteByte('\n')
 	})
 	if err := errors.Join(w.Flush(), file.Close()); err != nil {
-		return fmt.Errorf("the trace cannot be written: %w", err)
+		return fmt.Errorf("cannot write the trace: %w", err)
 	}
 	return failed
 }
@@ -82,10 +86,10 @@ func withTraceFile(name string, run func(trace func(line string)) error) error {
 func (c *common) draw(system lab.System, seed uint64, name string) error {
 	file, err := os.Create(name)
 	if err != nil {
-		return fmt.Errorf("the picture cannot be written: %w", err)
+		return fmt.Errorf("cannot write the diagram: %w", err)
 	}
 	if err := errors.Join(c.Draw(file, system, seed), file.Close()); err != nil {
-		return fmt.Errorf("the picture cannot be written: %w", err)
+		return fmt.Errorf("cannot write the diagram: %w", err)
 	}
 	return nil
 }

@@ -21,10 +21,10 @@ func newShrink(c *common) *cobra.Command {
 	var workers int
 	command := &cobra.Command{
 		Use:   "shrink FILE",
-		Short: "Make a capsule small",
-		Long: `shrink leaves out faults and operations of a capsule, weakens and gathers what is left, as
-long as the guarantee or invariant stays violated that the capsule expects to be, writes the
-small capsule and tells its story. The same capsule always shrinks to the same one.`,
+		Short: "Minimize a failing capsule",
+		Long: `shrink removes, weakens and shortens the faults and operations of a capsule for as long as the run
+still violates the rule in its "expect" line. It writes the minimized capsule and prints its
+failure trace. The result is deterministic.`,
 		Args: capsuleArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			capsule, err := c.readCapsule(args[0])
@@ -32,7 +32,7 @@ small capsule and tells its story. The same capsule always shrinks to the same o
 				return err
 			}
 			if workers < 1 {
-				return fmt.Errorf("--workers %d: at least one has to do the work", workers)
+				return fmt.Errorf("--workers must be at least 1, got %d", workers)
 			}
 			line := newStatusLine(c)
 			begin := time.Now()
@@ -54,8 +54,8 @@ small capsule and tells its story. The same capsule always shrinks to the same o
 			return reportShrunk(c, output, &capsule, &shrunk, time.Since(begin))
 		},
 	}
-	command.Flags().StringVarP(&output, "output", "o", "", "write the small capsule to this `FILE`, whatever it holds (default: FILE.min.capsule, or the next free name)")
-	command.Flags().IntVar(&workers, "workers", runtime.GOMAXPROCS(0), "runs at the same time (default: one per CPU)")
+	command.Flags().StringVarP(&output, "output", "o", "", "write the result to `FILE`, overwriting it (default: NAME.min.capsule, or the next unused name)")
+	command.Flags().IntVar(&workers, "workers", runtime.GOMAXPROCS(0), "number of runs to execute in parallel")
 	return command
 }
 
@@ -68,7 +68,7 @@ func reportShrunk(c *common, file string, from *lab.Capsule, s *lab.Shrunk, elap
 			Runs: s.Runs, Seconds: elapsed.Seconds(), Complete: s.Complete,
 		})
 		if err != nil {
-			return fmt.Errorf("the result cannot be written: %w", err)
+			return fmt.Errorf("cannot write the result: %w", err)
 		}
 		return nil
 	}
@@ -77,13 +77,13 @@ func reportShrunk(c *common, file string, from *lab.Capsule, s *lab.Shrunk, elap
 		words.Counted(len(to.Operations), "operation"), len(from.Faults), len(from.Operations))
 	writeTrace(&b, lab.WithDecided(s.Result.Story, lab.Decided(to, runtime.GOMAXPROCS(0))))
 	if !s.Complete {
-		b.WriteString("\nMore might be left out: the budget of work ran out. Shrink the result again.\n")
+		b.WriteString("\nThe search budget ran out. Shrink the result again to reduce it further.\n")
 	}
 	fmt.Fprintf(&b, "\n  replay      %s replay %s\n", c.Name, file)
-	fmt.Fprintf(&b, "  picture     %s explain %s\n", c.Name, file)
+	fmt.Fprintf(&b, "  diagram     %s explain %s\n", c.Name, file)
 	fmt.Fprintf(&b, "  took        %.1f s, %s\n", elapsed.Seconds(), words.Counted(s.Runs, "run"))
 	if _, err := io.WriteString(c.stdout, b.String()); err != nil {
-		return fmt.Errorf("the result cannot be written: %w", err)
+		return fmt.Errorf("cannot write the result: %w", err)
 	}
 	return nil
 }

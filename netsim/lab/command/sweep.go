@@ -21,12 +21,13 @@ func newSweep(c *common) *cobra.Command {
 	var stop, useExitCode bool
 	command := &cobra.Command{
 		Use:   "sweep [--seeds A..B]",
-		Short: "Run many seeds",
-		Long: `sweep runs a range of seeds, both ends included, or 1,000 fresh ones, and prints what was
-tried and whether it held. Ctrl-C ends it early with the verdict so far.
+		Short: "Run a range of seeds and summarize the results",
+		Long: `sweep runs an inclusive range of seeds, or 1,000 random ones, and prints any failures and a summary
+of the coverage. Ctrl-C stops it early and prints the result so far.
 
---part 0/10 to --part 9/10 run a range on ten machines; merge adds up what they printed with --json.`,
-		Args: noArgs("name the range", "--seeds 1..1000"),
+To split a range across ten computers, run it with --json and --part 0/10 to --part 9/10, and
+combine the outputs with merge.`,
+		Args: noArgs("--seeds 1..1000"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			system, err := c.load()
 			if err != nil {
@@ -41,7 +42,7 @@ tried and whether it held. Ctrl-C ends it early with the verdict so far.
 			var whole *seedRange
 			if part != "" {
 				if seeds == "" {
-					return errors.New("--part is a part of --seeds; name the whole range, the same for all parts")
+					return errors.New("--part requires --seeds; give every part the same full range")
 				}
 				whole = &seedRange{first, last}
 				if first, last, err = partOf(part, first, last); err != nil {
@@ -49,19 +50,19 @@ tried and whether it held. Ctrl-C ends it early with the verdict so far.
 				}
 			}
 			if workers < 1 {
-				return fmt.Errorf("--workers %d: at least one has to do the work", workers)
+				return fmt.Errorf("--workers must be at least 1, got %d", workers)
 			}
 			options := lab.SweepOptions{First: first, Last: last, Workers: workers, FirstFailure: stop}
 			announce(c, system, first, last)
 			bar := newProgress(c, first, last)
 			options.Progress = bar.update
-			figures := c.figures()
-			options.Each = figures.Add
+			stats := c.stats()
+			options.Each = stats.Add
 			begin := time.Now()
 			sweep := lab.Sweep(cmd.Context(), system, options)
 			elapsed := time.Since(begin)
 			bar.finish()
-			err = c.reportSweep(system, &sweep, whole, figures, elapsed)
+			err = c.reportSweep(system, &sweep, whole, stats, elapsed)
 			if verdict := (exit{}); !useExitCode && errors.As(err, &verdict) {
 				return nil
 			}
@@ -70,11 +71,11 @@ tried and whether it held. Ctrl-C ends it early with the verdict so far.
 	}
 	c.addRunFlags(command)
 	c.addShowFlag(command)
-	command.Flags().BoolVar(&stop, "first-failure", false, "end with the first seed that fails")
-	command.Flags().StringVar(&seeds, "seeds", "", "the range `A..B` to run (default: 1,000 fresh seeds)")
-	command.Flags().StringVar(&part, "part", "", "run the `I/N` of the range, from 0/N to N-1/N")
-	command.Flags().BoolVar(&useExitCode, "exit-code", true, "tell the verdict by the exit code; false: end with 0 when all seeds were run, for results that are merged")
-	command.Flags().IntVar(&workers, "workers", runtime.GOMAXPROCS(0), "seeds to run at the same time (default: one per CPU)")
+	command.Flags().BoolVar(&stop, "first-failure", false, "stop at the first failing seed")
+	command.Flags().StringVar(&seeds, "seeds", "", "inclusive range `A..B` of seeds (default: 1,000 random seeds)")
+	command.Flags().StringVar(&part, "part", "", "run only part `I/N` of the range, where I counts from 0")
+	command.Flags().BoolVar(&useExitCode, "exit-code", true, "report the verdict in the exit code; set to false for parts that will be merged")
+	command.Flags().IntVar(&workers, "workers", runtime.GOMAXPROCS(0), "number of seeds to run in parallel")
 	return command
 }
 
@@ -89,13 +90,13 @@ func ParseSeeds(text string) (first, last uint64, err error) {
 		last, err = strconv.ParseUint(high, 10, 64)
 	}
 	if err != nil {
-		return 0, 0, fmt.Errorf("--seeds %q is not a range; write it like 1..1000", text)
+		return 0, 0, fmt.Errorf("invalid --seeds %q: expected a range such as 1..1000", text)
 	}
 	if first > last {
-		return 0, 0, fmt.Errorf("--seeds %q is empty; the first number must not be above the last", text)
+		return 0, 0, fmt.Errorf("invalid --seeds %q: the first seed must not be greater than the last", text)
 	}
 	if last-first == math.MaxUint64 {
-		return 0, 0, fmt.Errorf("--seeds %q is everything; choose a part of it", text)
+		return 0, 0, fmt.Errorf("invalid --seeds %q: the range must not include every possible seed", text)
 	}
 	return first, last, nil
 }
@@ -113,7 +114,7 @@ func partOf(text string, first, last uint64) (from, to uint64, err error) {
 	}
 	size := last - first + 1
 	if size < count {
-		return 0, 0, fmt.Errorf("--part %s: there are only %d seeds", text, size)
+		return 0, 0, fmt.Errorf("invalid --part %s: the range has only %d seeds", text, size)
 	}
 	each, more := size/count, size%count // the first parts have one more
 	from = first + index*each + min(index, more)
@@ -125,7 +126,7 @@ func partOf(text string, first, last uint64) (from, to uint64, err error) {
 }
 
 func partError(text string) error {
-	return fmt.Errorf("--part %q is none; write 0/10 for the first of ten, 9/10 for the last", text)
+	return fmt.Errorf("invalid --part %q: expected I/N with I less than N, such as 0/10 for the first of ten parts", text)
 }
 
 // freshSeedRange returns a random range of seeds that has probably never been run.

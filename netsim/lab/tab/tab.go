@@ -21,10 +21,10 @@ import (
 
 // Lab holds the systems and lessons that the page offers.
 type Lab struct {
-	Systems []lab.System // lab.New makes one of a plan
+	Systems []lab.System // see lab.New
 	// Find looks up the system that a capsule names. Set it if there are systems besides those in Systems.
 	Find    func(name string) (lab.System, error)
-	Lessons []Lesson // small runs with a few words; may be empty
+	Lessons []Lesson // example runs with explanations; may be empty
 	// Requests optionally lists client requests, in capsule syntax, that the page offers to add. A comment, if
 	// present, is shown instead of the request: "get k0 fresh # get k0 without a token".
 	Requests []string
@@ -79,11 +79,11 @@ type sentence struct {
 
 func sentences(story []lab.Sentence) (all []sentence) {
 	for _, s := range story {
-		told := sentence{At: s.At, Text: s.Text, Mark: s.Mark}
+		entry := sentence{At: s.At, Text: s.Text, Mark: s.Mark}
 		if s.Why != nil {
-			told.Why = sentences(*s.Why)
+			entry.Why = sentences(*s.Why)
 		}
-		all = append(all, told)
+		all = append(all, entry)
 	}
 	return all
 }
@@ -161,7 +161,7 @@ func (l *Lab) find(name string) (lab.System, error) {
 			return s, nil
 		}
 	}
-	return nil, fmt.Errorf("%q is unknown here; known are %s", name, strings.Join(names, ", "))
+	return nil, fmt.Errorf("unknown scenario %q (known: %s)", name, strings.Join(names, ", "))
 }
 
 // show runs a capsule and returns its failure trace and picture.
@@ -191,5 +191,5 @@ func (l *Lab) sweep(q *request) (a response, err error) {
 			return l.show(&c)
 		}
 	}
-	return response{Holds: true, Headline: fmt.Sprintf("%d seeds from %d on: no violation", q.Seeds, q.Seed)}, nil
+	return response{Holds: true, Headline: fmt.Sprintf("%d seeds starting at %d: no violation", q.Seeds, q.Seed)}, nil
 }

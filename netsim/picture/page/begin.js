@@ -1,4 +1,4 @@
-// The beginning, and what begins anew: another theme, another size, a printer.
+// Startup, and redrawing after a change of theme or size, or for printing.
 
 function restyle() {
 	readInk();
@@ -9,11 +9,11 @@ function restyle() {
 function begin() {
 	if (diagram) beginDiagram();
 	restyle();
-	pen.font = font(13, 600); // that of the names
+	pen.font = font(13, 600); // the font of the node names
 	stage.left = Math.max(56, Math.min(150, 31 + Math.max(...rows.map((row) => pen.measureText(row.name).width))));
 	summarize();
-	tellStory();
-	Object.assign(view, wayThere());
+	listTrace();
+	Object.assign(view, failureRange());
 	show(view.from, view.until);
 	openEvent(steps.at(-1) ?? null);
 	$("story").scrollTop = 0;
@@ -27,7 +27,7 @@ matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => {
 	resize();
 });
 
-// On paper the picture has one size, four times the pixels, and ink on white.
+// For printing, the diagram has a fixed size, a higher resolution and a white background.
 const paper = { width: 1040, height: 500 };
 addEventListener("beforeprint", () => {
 	printing = true;

@@ -1,5 +1,5 @@
-// A diagram in the place of a run: its events are operations with labels, its arrows are
-// given, and its axis keeps the order of times but not their distances.
+// Rendering of a Diagram instead of a run. Its events are labeled operations, its arrows are given, and its axis
+// preserves the order of times but not their distances.
 
 const pointOf = (e) => diagram.points[e.index];
 const columnX = (column) => x(column * diagram.column);
@@ -16,7 +16,7 @@ function paintDiagram(g) {
 	const strong = links.filter((a) => a.Strong);
 	if (shown.arrows) for (const a of links) if (!a.Strong) paintLink(g, a);
 	for (const a of strong) paintLink(g, a);
-	const taken = steps.map((e) => around(...place(e), 2 * BADGE, 2 * BADGE)); // no text covers another
+	const taken = steps.map((e) => around(...place(e), 2 * BADGE, 2 * BADGE)); // occupied boxes, so that labels do not overlap
 	const trail = strong.map(curveOf).flatMap(({ point }) => Array.from({ length: 64 }, (_, i) => around(...point(i / 64), 4, 4)));
 	for (const e of steps) paintLabel(g, e, taken, trail);
 	for (const a of strong) paintReason(g, a, taken);
@@ -42,7 +42,8 @@ function paintTimes(g) {
 	}
 }
 
-// paintSession draws a line, dotted where operations are left out, with its frames and bars.
+// paintSession draws a session's line, dotted where operations are omitted, with its transaction frames and duration
+// bars.
 function paintSession(g, row) {
 	const y = Math.round(row.y) + 0.5, frames = new Map();
 	for (const e of row.hidden ? [] : row.events) {
@@ -68,7 +69,7 @@ function paintSession(g, row) {
 		g.stroke();
 		g.setLineDash([]);
 	};
-	const bars = new Map(); // the operations of a transaction may share theirs
+	const bars = new Map(); // the operations of a transaction may share one bar
 	let before = x(0);
 	for (const e of row.events) {
 		const p = pointOf(e), px = x(e.at);
@@ -86,8 +87,8 @@ function paintSession(g, row) {
 	g.fillRect(before, y - 0.5, x(run.until) - before, 1);
 }
 
-// curveOf gives the points of an arrow, for t from 0 to 1. One that leads back in time is
-// bent, so that a cycle shows as one; so is one along a line, unless it is only that line.
+// curveOf returns the points of an arrow, for t from 0 to 1. Arrows that go back in time are bent, so that cycles
+// are visible. So are arrows within one session, unless Along is set.
 function curveOf(a) {
 	const [x0, y0] = place(events[a.From]), [x1, y1] = place(events[a.To]);
 	const length = Math.hypot(x1 - x0, y1 - y0) || 1, level = y0 === y1;
@@ -118,7 +119,7 @@ function paintLink(g, a) {
 	g.globalAlpha = 1;
 }
 
-// paintReason says what a strong arrow means, as near its middle as there is room.
+// paintReason labels a strong arrow, as close to its middle as there is room.
 function paintReason(g, a, taken) {
 	const { point, level } = curveOf(a);
 	g.font = fonts.small;
@@ -132,7 +133,7 @@ function paintReason(g, a, taken) {
 	}
 }
 
-// paintLabel writes what an operation did above it or below, where fewer strong arrows pass.
+// paintLabel labels an operation above or below its point, wherever fewer strong arrows pass.
 function paintLabel(g, e, taken, trail) {
 	if (rows[e.node].hidden) return;
 	const p = pointOf(e), [px, py] = place(e), font = e.step ? fonts.bold : fonts.small;
@@ -146,7 +147,7 @@ function paintLabel(g, e, taken, trail) {
 	if (box) lines.forEach((line, i) => write(g, line, px - widthOf(g, line) / 2, box.y + 10 + i * 13, e.step ? ink.ink : ink.muted));
 }
 
-// paintSkipped says how many operations are left out, where there is room.
+// paintSkipped shows the number of omitted operations, if there is room.
 function paintSkipped(g, row, taken) {
 	g.font = fonts.small;
 	row.events.forEach((e, i) => {
@@ -176,7 +177,7 @@ function paintPoint(g, e) {
 
 const around = (px, py, width = 0, height = 0) => ({ x: px - width / 2, y: py - height / 2, width, height });
 
-// claim takes the room of a box, if none of it is taken.
+// claim reserves a box and returns true, unless it overlaps a reserved one.
 function claim(taken, box) {
 	return !taken.some((other) => meets(box, other)) && taken.push(box) > 0;
 }
@@ -195,27 +196,27 @@ function diagramLegend() {
 	const has = (field) => diagram.points.some((p) => p[field]);
 	return [
 		["arrows", "is read by", (g) => { g.moveTo(1, 7); g.lineTo(20, 7); head(g, 1, 7, 22, 7, 8); }],
-		has("Until") && [null, "request to answer", (g) => { g.globalAlpha = 0.3; g.rect(1, 4, 24, 6); }],
+		has("Until") && [null, "request to response", (g) => { g.globalAlpha = 0.3; g.rect(1, 4, 24, 6); }],
 		has("Group") && [null, "transaction", (g) => { g.fillStyle = ink.raised; g.roundRect(1, 1, 24, 12, 6); }],
 		has("Unsure") && [null, "outcome unknown", (g) => { g.fillStyle = ink.paper; g.arc(13, 7, 4, 0, 7); }],
-		has("Skipped") && [null, "left out", (g) => { g.setLineDash([1, 4]); g.moveTo(1, 7); g.lineTo(25, 7); }],
+		has("Skipped") && [null, "omitted", (g) => { g.setLineDash([1, 4]); g.moveTo(1, 7); g.lineTo(25, 7); }],
 		[null, "the witness", null],
 	].filter(Boolean);
 }
 
-// wayOfDiagram is all of it if its labels then have room, or else the steps with some room around.
-function wayOfDiagram() {
+// witnessRange returns the initial view: the whole diagram if its labels fit, or else the witness with a margin.
+function witnessRange() {
 	if (!steps.length || run.until <= 16 * diagram.column) return whole;
 	const times = steps.map((e) => e.at), from = Math.min(...times), until = Math.max(...times);
 	const room = Math.max(diagram.column, (14 * diagram.column - (until - from)) / 2);
 	return { from: from - room, until: until + room };
 }
 
-// beginDiagram gives the page the words of a diagram, and puts the story below the picture.
+// beginDiagram relabels the buttons for a diagram and adds the explanation below it.
 function beginDiagram() {
 	for (const [id, text, help] of [
-		["all", "All", "Show all that is drawn (0)"], ["way", "Witness", "Show the witness (F)"],
-		["involved", "Only its sessions", "Hide the sessions that have no part in the witness (I)"],
+		["all", "All", "Show the whole diagram (0)"], ["way", "Witness", "Show the witness (F)"],
+		["involved", "Involved sessions", "Hide the sessions that are not part of the witness (I)"],
 	]) Object.assign($(id), { textContent: text, title: help });
 	for (const e of steps) rows[e.node].weight = 1.8;
 	if (diagram.story) $("plot").append(make("pre", { id: "words", tabIndex: 0 }, diagram.story));

@@ -1,14 +1,13 @@
-// Painting, from the quiet to the loud: what is missing, faults, lines, messages,
-// events, the causes of the open event, the story. Only what is in view is drawn,
-// and of what falls onto one pixel only one.
+// Painting, from back to front: gaps, faults, node lines, messages, events, the causes of the selected event, and
+// the causes of the failure. Only the visible range is drawn, with at most one item per pixel.
 
 let opened = null; // the event in the panel
 let hovered = null;
-let matches = []; // what the search found
+let matches = []; // the search results
 let printing = false;
 
-// density is the number of events per pixel of the width, as if they were spread
-// evenly: it depends on the zoom only, so that nothing flickers while one scrolls.
+// density returns the average number of events per pixel of width. It depends only on the zoom, so that nothing
+// flickers while scrolling.
 const density = () => events.length / (run.until || 1) / scale();
 
 function paint(g, ratio) {
@@ -68,7 +67,7 @@ function paintGaps(g, ratio) {
 
 function paintFaults(g) {
 	for (const row of rows) {
-		for (const t of row.troubles) {
+		for (const t of row.faulty) {
 			if (t.until < view.from || t.from > view.until) continue;
 			const x0 = Math.max(x(t.from), stage.left - 2), x1 = Math.min(x(t.until), stage.width + 2);
 			const top = row.y - row.height * 0.5, tall = row.height;
@@ -99,12 +98,12 @@ function paintFaults(g) {
 			}
 		}
 		if (tall < 13) continue;
-		g.fillStyle = ink.ink; // the text may go on where the lane is free
+		g.fillStyle = ink.ink; // the label may extend into the free part of the lane
 		g.fillText(fit(g, f.text, Math.min(x(f.next), stage.width) - x0 - 12), x0 + 7, y + tall / 2 + 4);
 	}
 }
 
-// paintLines draws a solid line where a node has a process, dots where it has none.
+// paintLines draws a solid line while a node is up, and a dotted one while it is down.
 function paintLines(g) {
 	for (const row of rows) {
 		const y = Math.round(row.y) + 0.5;
@@ -118,10 +117,10 @@ function paintLines(g) {
 		g.setLineDash([]);
 		g.lineWidth = row.hidden ? 1 : 1.5;
 		g.beginPath();
-		for (const life of row.lives) {
-			if (life.until < view.from || life.from > view.until) continue;
-			g.moveTo(Math.max(stage.left, x(life.from)), y);
-			g.lineTo(Math.min(stage.width, x(life.until)), y);
+		for (const up of row.uptimes) {
+			if (up.until < view.from || up.from > view.until) continue;
+			g.moveTo(Math.max(stage.left, x(up.from)), y);
+			g.lineTo(Math.min(stage.width, x(up.until)), y);
 		}
 		g.stroke();
 	}
@@ -145,7 +144,7 @@ function paintArrows(g) {
 			if (a.lost) cross(ends, l.x1, l.y1, 3);
 			continue;
 		}
-		if (crowd > 1 && l.x1 - l.x0 < 2) { // as good as upright, and much faster to fill than to stroke
+		if (crowd > 1 && l.x1 - l.x0 < 2) { // nearly vertical, and filling is much faster than stroking
 			const pair = a.from * rows.length + a.to, column = Math.round(l.x1);
 			if (column !== last[pair]) g.fillRect(column, Math.min(l.y0, l.y1), 1, Math.abs(l.y1 - l.y0));
 			last[pair] = column;
@@ -222,7 +221,7 @@ function paintEvents(g) {
 	g.stroke();
 }
 
-// firstAfter is the index of the first event at a time or later.
+// firstAfter returns the index of the first event at or after a time.
 function firstAfter(list, time) {
 	let low = 0, high = list.length;
 	while (low < high) {
@@ -232,15 +231,15 @@ function firstAfter(list, time) {
 	return low;
 }
 
-// paintTexts writes what messages say, where there is room until the next. That
-// depends on the zoom only: texts neither overlap nor come and go while one scrolls.
-// Those of the story come later than the others, above its lines.
+// paintTexts labels the events that have room before the next one. The choice depends only on the zoom, so labels
+// neither overlap nor flicker while scrolling. Labels on the failure's causal chain are painted in a later pass, on
+// top of its lines.
 function paintTexts(g, story) {
 	for (const row of rows) {
 		if (row.hidden || row.height < 34) continue;
 		for (let i = firstAfter(row.events, view.from - 300 / scale()); i < row.events.length && row.events[i].at <= view.until; i++) {
 			const e = row.events[i], room = Math.min(e.room * scale() - 18, 320);
-			if (room < 34 || !speaks(e) || !visible(e) || e.step > 0 !== story) continue; // most have no room
+			if (room < 34 || !hasLabel(e) || !visible(e) || e.step > 0 !== story) continue; // most have no room
 			g.font = story ? fonts.bold : fonts.small;
 			const text = fit(g, e.text, room);
 			if (text) write(g, text, x(e.at) + (story ? 12 : 7), row.y - 7, story ? ink.ink : ink.muted);

@@ -1,4 +1,4 @@
-// Size, input and the order in which all begins.
+// Resizing, and mouse and keyboard input.
 
 const canvas = $("picture"), pen = canvas.getContext("2d", { alpha: false });
 let waiting = 0;
@@ -22,7 +22,7 @@ function resize() {
 	arrange(width, height);
 	placeNames();
 	paintMap();
-	paint(pen, devicePixelRatio); // at once: a canvas of another size is black
+	paint(pen, devicePixelRatio); // paint now, because resizing clears the canvas
 	paintWindow();
 }
 
@@ -39,7 +39,7 @@ function hide(row, hidden) {
 	resize();
 }
 
-// onlyInvolved hides all nodes that had no part in the failure, or shows all again.
+// onlyInvolved toggles between all nodes and those involved in the failure.
 function onlyInvolved() {
 	const only = $("involved").getAttribute("aria-pressed") !== "true";
 	const involved = new Set(marks.flatMap((m) => [m.node, ...m.chain.flatMap((e) => [e.node, e.peer])]));
@@ -59,13 +59,13 @@ function placeNames() {
 	});
 }
 
-// at finds what is under the pointer: a fault, an event, else a message.
+// at returns the fault, event or message under the pointer, in that order of preference.
 function at(px, py) {
 	if (px < stage.left) return null;
 	const fault = faults.find((f) => py >= laneY(f) && py < laneY(f) + stage.lane && px >= x(f.from) - 2 && px <= x(f.until) + 2);
 	if (fault) return fault.event;
 	let best = null, least = 10;
-	const row = rows.find((row) => Math.abs(py - row.y) <= 10 && !row.hidden); // what was lost at once is a message only
+	const row = rows.find((row) => Math.abs(py - row.y) <= 10 && !row.hidden); // a message dropped when sent is found by its arrow only
 	if (row) {
 		for (let i = firstAfter(row.events, timeAt(px - 10)); i < row.events.length && x(row.events[i].at) < px + 10; i++) {
 			const e = row.events[i], away = Math.hypot(x(e.at) - px, row.y - py) - (e.step ? 4 : 0) + (isMessage(e) || e.kind === CRASHED ? 0 : 0.5);
@@ -132,7 +132,7 @@ canvas.addEventListener("wheel", (event) => {
 	point(null);
 }, { passive: false });
 
-// step opens the neighbour of the open event: on its line, or on the next line.
+// step selects the previous or next event of the same node; change selects the nearest event of an adjacent node.
 function step(direction) {
 	const list = rows[opened?.node]?.events ?? events;
 	const from = opened ? list.indexOf(opened) : firstAfter(events, view.from) - 1;
@@ -151,10 +151,10 @@ function change(direction) {
 
 const showAll = () => glide(whole.from, whole.until);
 
-// wayThere is the time of the last steps to the failure that can be read together:
-// up to twelve, and none before a wait that would squeeze all others.
-function wayThere() {
-	if (diagram) return wayOfDiagram();
+// failureRange returns the time range of the last steps before the failure: at most twelve, and none before a gap so
+// long that the others would be unreadable.
+function failureRange() {
+	if (diagram) return witnessRange();
 	const last = steps.at(-1);
 	if (!last) return whole;
 	const since = (e) => last.at - (isMessage(e) ? e.sent : e.at);
@@ -166,11 +166,11 @@ function wayThere() {
 	length = Math.max(length, run.until / 5000, 1000);
 	return { from: last.at - length * 1.15, until: last.at + length * 0.45 };
 }
-const showWay = () => { const way = wayThere(); glide(way.from, way.until); };
+const showFailure = () => { const way = failureRange(); glide(way.from, way.until); };
 
 const keys = {
 	"ArrowLeft": () => step(-1), "ArrowRight": () => step(1), "ArrowUp": () => change(-1), "ArrowDown": () => change(1),
-	"+": () => zoom(0.6), "=": () => zoom(0.6), "-": () => zoom(1 / 0.6), "0": showAll, "f": showWay, "i": onlyInvolved,
+	"+": () => zoom(0.6), "=": () => zoom(0.6), "-": () => zoom(1 / 0.6), "0": showAll, "f": showFailure, "i": onlyInvolved,
 	"PageUp": () => pan(-stage.width * 0.8), "PageDown": () => pan(stage.width * 0.8),
 	"Home": () => pan(-1e12), "End": () => pan(1e12),
 	"/": () => $("search").focus(), "n": () => seek(1), "N": () => seek(-1), "Escape": () => openEvent(null),
@@ -196,6 +196,6 @@ $("previous").addEventListener("click", () => seek(-1));
 $("in").addEventListener("click", () => zoom(0.6));
 $("out").addEventListener("click", () => zoom(1 / 0.6));
 $("all").addEventListener("click", showAll);
-$("way").addEventListener("click", showWay);
+$("way").addEventListener("click", showFailure);
 $("involved").addEventListener("click", onlyInvolved);
 $("way").hidden = $("involved").hidden = !steps.length;

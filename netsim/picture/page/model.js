@@ -1,7 +1,7 @@
-// The run, as the rest of the page uses it.
+// The data model of the page.
 
 const run = JSON.parse(document.getElementById("data").textContent);
-const diagram = run.diagram; // only if it is no run: see diagram.js
+const diagram = run.diagram; // set only for a Diagram; see diagram.js
 
 // The kinds of netsim.ObservationKind.
 const STARTED = 1, SENT = 2, ARRIVED = 3, LOST = 4, WOKE = 5, SYNCED = 6, PROBED = 7, CRASHED = 8, BEGAN = 9, ENDED = 10, TOLD = 11, BECAME = 12;
@@ -14,24 +14,24 @@ const events = run.events.map((row, index) => ({
 for (const e of events) if (e.cause >= 0) events[e.cause].effects.push(e);
 
 const isMessage = (e) => e.kind === ARRIVED || e.kind === LOST;
-const isStub = (e) => e.kind === LOST && e.at === e.sent; // it was lost at once, beside its sender
-const speaks = (e) => e.kind === ARRIVED || e.kind === PROBED || e.kind === TOLD || e.kind === BECAME; // its text is written beside it
+const isStub = (e) => e.kind === LOST && e.at === e.sent; // dropped when sent, so it is drawn next to its sender
+const hasLabel = (e) => e.kind === ARRIVED || e.kind === PROBED || e.kind === TOLD || e.kind === BECAME; // the event is labeled with its text
 const isFault = (e) => e.kind === BEGAN || e.kind === ENDED;
-const nameOf = (node) => run.names[node] ?? "the world";
+const nameOf = (node) => run.names[node] ?? "simulator";
 
-// A row is the line of a node: its events, when it had a process, and where it is.
-const rows = run.names.map((name, node) => ({ node, name, events: [], lives: [], troubles: [], hidden: false, weight: 1, y: 0, height: 0 }));
+// A row is a node's line: its events, the intervals in which it was up, and its position.
+const rows = run.names.map((name, node) => ({ node, name, events: [], uptimes: [], faulty: [], hidden: false, weight: 1, y: 0, height: 0 }));
 
 for (const e of events) {
 	const row = rows[isStub(e) ? e.peer : e.node];
 	if (!row) continue;
 	row.events.push(e);
-	if (e.kind === STARTED) row.lives.push({ from: e.at, until: run.until });
-	if (e.kind === CRASHED && row.lives.length) row.lives.at(-1).until = e.at;
+	if (e.kind === STARTED) row.uptimes.push({ from: e.at, until: run.until });
+	if (e.kind === CRASHED && row.uptimes.length) row.uptimes.at(-1).until = e.at;
 }
 
-// Faults that overlap lie in different lanes. A row knows when any fault was about
-// it, joined where they overlap, so that many faults are no darker than one.
+// Overlapping faults get different lanes. Each row also stores the merged intervals of its faults, so that several
+// faults are shaded no darker than one.
 const faults = run.faults.map((f) => ({ ...f, lane: 0, next: Infinity, event: events[f.event], text: run.texts[f.text].replace(/^at \S+ (for \S+ )?/, "") }));
 const lanes = []; // the latest fault of each
 for (const f of faults) {
@@ -40,41 +40,39 @@ for (const f of faults) {
 	else lanes[f.lane].next = f.from;
 	lanes[f.lane] = f;
 	for (const node of f.nodes) {
-		const last = rows[node].troubles.at(-1);
+		const last = rows[node].faulty.at(-1);
 		if (last && f.from <= last.until) last.until = Math.max(last.until, f.until);
-		else rows[node].troubles.push({ from: f.from, until: f.until });
+		else rows[node].faulty.push({ from: f.from, until: f.until });
 	}
 }
 
-// arrows are the messages: those that arrived or were lost, and those of which the
-// picture has the beginning only.
+// arrows holds the messages: those that arrived or were lost, and those whose outcome is not shown.
 const arrows = [];
 for (const e of events) {
 	if (isMessage(e)) arrows.push({ event: e, from: e.peer, to: e.node, sent: e.sent, at: e.at, lost: e.kind === LOST, open: false });
 	if (e.kind === SENT && !e.effects.some(isMessage)) arrows.push({ event: e, from: e.node, to: e.peer, sent: e.at, at: e.at, lost: false, open: true });
 }
 
-// The story: what led to the last mark, and the marks. A step is an event of the
-// chain; the sending of a message is part of its arrival.
+// The marks, and the causal chain of the last one. A step is an event of that chain; a send and its arrival count as
+// one step.
 const marks = run.marks.map((m) => ({ ...m, text: run.texts[m.text], event: events[m.event], chain: m.chain.map((i) => events[i]) }));
 const violation = marks.at(-1);
 const stepsOf = (chain) => chain.filter((e, i) => !(e.kind === SENT && chain[i + 1] && isMessage(chain[i + 1])));
 const steps = violation ? stepsOf(violation.chain) : [];
 steps.forEach((e, i) => { e.step = i + 1; });
 
-// Texts stand to the right of their events: room is the time until the next text, or
-// the next sign that a text would cover.
+// Labels are drawn to the right of their events. room is the time until the next label or symbol.
 for (const row of rows) {
 	let last = null;
 	for (const e of row.events) {
-		if (!e.step && !speaks(e) && e.kind !== CRASHED && e.kind !== STARTED) continue;
+		if (!e.step && !hasLabel(e) && e.kind !== CRASHED && e.kind !== STARTED) continue;
 		if (last) last.room = e.at - last.at;
 		last = e;
 	}
 	if (last) last.room = run.until * 1.02 - last.at;
 }
 
-// title says in a few words what an event is, without its text.
+// title returns a short description of an event, without its text.
 function title(e) {
 	if (diagram) return nameOf(e.node);
 	switch (e.kind) {
@@ -83,29 +81,29 @@ function title(e) {
 	case ARRIVED: return `${nameOf(e.peer)} → ${nameOf(e.node)}`;
 	case LOST: return `${nameOf(e.peer)} → ${nameOf(e.node)}, lost`;
 	case WOKE: return `${nameOf(e.node)}: timer`;
-	case SYNCED: return `${nameOf(e.node)}: disk is durable`;
-	case PROBED: return `${nameOf(e.node)} meets a situation`;
-	case TOLD: return `${nameOf(e.node)} works`;
-	case BECAME: return `${nameOf(e.node)} changes`;
-	case CRASHED: return `${nameOf(e.node)} dies`;
+	case SYNCED: return `${nameOf(e.node)}: sync completes`;
+	case PROBED: return `${nameOf(e.node)} reaches a coverage probe`;
+	case TOLD: return `${nameOf(e.node)}: activity`;
+	case BECAME: return `${nameOf(e.node)}: state changes`;
+	case CRASHED: return `${nameOf(e.node)} goes down`;
 	case BEGAN: return "A fault begins";
 	default: return "A fault ends";
 	}
 }
 
-// timeOf is when an event was, in short.
+// timeOf formats the time of an event briefly.
 const timeOf = (e) => diagram ? pointOf(e).Time : seconds(e.at, 1e5);
 
-// seconds writes a time exactly enough for a resolution in nanoseconds.
+// seconds formats a time with enough digits for a resolution in nanoseconds.
 function seconds(time, resolution = 1) {
 	const digits = Math.max(0, Math.min(9, 9 - Math.floor(Math.log10(Math.max(1, resolution)) + 1e-9)));
 	return (time / 1e9).toFixed(digits) + " s";
 }
 
-// exact writes a time with all its digits, at least three.
+// exact formats a time with all its digits, and at least three decimals.
 const exact = (time) => (time / 1e9).toFixed(9).replace(/0{1,6}$/, "") + " s";
 
-// span writes a length.
+// span formats a duration.
 function span(time) {
 	for (const [unit, size] of /** @type {[string, number][]} */ ([["s", 1e9], ["ms", 1e6], ["µs", 1e3]])) {
 		if (time >= size) return +(time / size).toPrecision(4) + " " + unit;

@@ -1,5 +1,5 @@
-// The strip below the picture: the whole run, the part that is in view, and the
-// legend, whose entries switch kinds of events off.
+// The overview strip, which shows the whole run and the visible range, and the legend, whose entries toggle kinds of
+// events.
 
 const mapX = (time, width) => (time - whole.from) / (whole.until - whole.from) * width;
 
@@ -57,11 +57,11 @@ const legend = /** @type {any[][]} */ (diagram ? diagramLegend() : [
 	["arrows", "message", (g) => { g.moveTo(1, 7); g.lineTo(20, 7); head(g, 1, 7, 22, 7, 8); }, 0],
 	[null, "lost", (g) => { g.moveTo(1, 7); g.lineTo(15, 7); cross(g, 19, 7, 3); }, 1],
 	["woke", "timer", (g) => shape(g, WOKE, 13, 7, 3)],
-	["synced", "disk is durable", (g) => shape(g, SYNCED, 13, 3, 3)],
-	["probed", "situation", (g) => shape(g, PROBED, 13, 7, 3)],
+	["synced", "sync", (g) => shape(g, SYNCED, 13, 3, 3)],
+	["probed", "coverage probe", (g) => shape(g, PROBED, 13, 7, 3)],
 	[null, "start", (g) => shape(g, STARTED, 12, 7, 3.5)],
 	[null, "crash", (g) => cross(g, 13, 7, 4)],
-	[null, run.holds ? "what led to it" : "what led to the failure", null],
+	[null, run.holds ? "causal chain" : "causal chain of the failure", null],
 ]);
 
 function paintLegend() {

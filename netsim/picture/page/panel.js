@@ -1,5 +1,4 @@
-// What can be read beside the picture: the open event, and the story in words.
-// Texts of the run only ever become text nodes.
+// The side panel: details of the selected event, and the failure trace. Text from the run is never parsed as HTML.
 
 /** @type {(id: string) => any} */
 const $ = (id) => document.getElementById(id);
@@ -12,7 +11,7 @@ function make(tag, props = {}, ...children) {
 	return element;
 }
 
-// entry is an event in a list, which opens it. Steps of the story have a number.
+// entry returns a list item that selects an event. Steps of the causal chain are numbered.
 function entry(e, headline = title(e), text = e.text, number = "") {
 	const button = make("button", { dataset: { event: e.index } },
 		make("span", { className: "headline" }, make("span", { className: "time" }, timeOf(e)), headline));
@@ -24,7 +23,7 @@ function entry(e, headline = title(e), text = e.text, number = "") {
 
 const list = (entries, kind = "") => make("ol", { className: "steps " + kind }, ...entries);
 
-// openEvent shows all about an event and brings it into view; null closes it.
+// openEvent selects an event, shows its details and scrolls to it. null clears the selection.
 function openEvent(e) {
 	opened = e;
 	$("event").replaceChildren(...(e ? about(e) : hint()));
@@ -38,23 +37,23 @@ function openEvent(e) {
 }
 
 function hint() {
-	if (diagram) return [make("h2", {}, "Operation"), make("p", { className: "quiet" }, "Click an operation to read all about it.")];
+	if (diagram) return [make("h2", {}, "Operation"), make("p", { className: "quiet" }, "Click an operation to see its details.")];
 	return [make("h2", {}, "Event"), make("p", { className: "quiet" },
-		"Click an event, a message or a fault to read it and to see what led to it. The arrow keys go from one to the next.")];
+		"Click an event, a message or a fault to see its details and causes. Use the arrow keys to move between events.")];
 }
 
 function about(e) {
 	if (diagram) return aboutPoint(e);
 	const facts = [["Time", exact(e.at)]];
-	if (isMessage(e)) facts.push(["Sent", exact(e.sent)], ["On its way", span(e.at - e.sent)]);
-	const asked = events[isMessage(e) ? e.cause : e.index], before = events[asked?.cause];
-	if (asked?.kind === SENT && before && asked.at > before.at) facts.push(["Waited", `${span(asked.at - before.at)} for the disk`]);
+	if (isMessage(e)) facts.push(["Sent", exact(e.sent)], ["In flight", span(e.at - e.sent)]);
+	const send = events[isMessage(e) ? e.cause : e.index], before = events[send?.cause];
+	if (send?.kind === SENT && before && send.at > before.at) facts.push(["Waited", `${span(send.at - before.at)} for the disk`]);
 	if (e.why) facts.push([e.kind === LOST ? "Lost" : "Reason", e.why]);
 	const parts = [make("h2", {}, "Event"), make("h3", {}, title(e))];
 	if (e.text) parts.push(make("p", { className: "said" }, e.text));
 	parts.push(make("dl", {}, ...facts.flatMap(([term, text]) => [make("dt", {}, term), make("dd", {}, text)])));
 	if (e.cause >= 0) parts.push(make("h2", {}, "Caused by"), list([entry(events[e.cause])]));
-	if (e.cause === MISSING) parts.push(make("p", { className: "quiet" }, "Its cause is not in this picture."));
+	if (e.cause === MISSING) parts.push(make("p", { className: "quiet" }, "Its cause is not shown."));
 	if (e.effects.length) {
 		const some = e.effects.slice(0, 20), rest = e.effects.length - some.length;
 		parts.push(make("h2", {}, "Led to"), list(some.map((effect) => entry(effect))));
@@ -63,20 +62,20 @@ function about(e) {
 	return parts;
 }
 
-function tellStory() {
+function listTrace() {
 	const parts = [];
 	if (violation) {
-		if (run.holds) $("way").textContent = "Story";
-		parts.push(make("h2", {}, run.holds ? "What happened" : "What went wrong"), make("p", { className: "verdict" }, violation.text));
+		if (run.holds) $("way").textContent = "Trace";
+		parts.push(make("h2", {}, run.holds ? "Trace" : "Failure"), make("p", { className: "verdict" }, violation.text));
 		for (const m of marks.slice(0, -1)) parts.push(make("p", { className: "quiet" }, `${seconds(m.at, 1e6)} ${nameOf(m.node)}: ${m.text}`));
 	}
 	if (steps.length) {
-		parts.push(make("h2", {}, diagram ? "The witness" : "What led to it"));
-		if (violation.chain[0].cause === MISSING) parts.push(make("p", { className: "quiet" }, "What came before is not in this picture."));
+		parts.push(make("h2", {}, diagram ? "The witness" : "Causal chain"));
+		if (violation.chain[0].cause === MISSING) parts.push(make("p", { className: "quiet" }, "Earlier causes are not shown."));
 		parts.push(list(steps.map((e) => entry(e, title(e), e.text, e.step)), "numbered"));
 	}
 	if (faults.length) parts.push(make("h2", {}, "Faults"), list(faults.map((f) => entry(f.event, f.text, `for ${span(f.until - f.from)}`))));
-	if (!parts.length) parts.push(make("h2", {}, "Run"), make("p", { className: "quiet" }, "Nothing went wrong, and there were no faults."));
+	if (!parts.length) parts.push(make("h2", {}, "Run"), make("p", { className: "quiet" }, "The run had no violation and no faults."));
 	$("story").replaceChildren(...parts);
 }
 
@@ -87,10 +86,10 @@ function summarize() {
 		count(rows.length, "node"), seconds(run.until, 1e8), count(run.seen, "event") + (missing > 0 ? `, ${events.length.toLocaleString("en")} of them shown` : ""),
 		...(faults.length ? [count(faults.length, "fault")] : []),
 	].join(" · ");
-	$("picture").setAttribute("aria-label", `Space-time picture: ${$("summary").textContent}. The steps that led to the failure are listed beside it.`);
+	$("picture").setAttribute("aria-label", `Space-time diagram: ${$("summary").textContent}. The steps that led to the failure are listed in the side panel.`);
 }
 
-// search finds what all words of the query are in, whatever their order.
+// search finds the events that contain every word of the query, in any order.
 let sought = "";
 function search(query) {
 	sought = query.trim().toLowerCase();
@@ -105,11 +104,11 @@ function search(query) {
 
 function count() {
 	const at = matches.indexOf(opened);
-	$("found").textContent = !sought ? "" : !matches.length ? "nothing" : at < 0 ? String(matches.length) : `${at + 1} of ${matches.length}`;
+	$("found").textContent = !sought ? "" : !matches.length ? "no match" : at < 0 ? String(matches.length) : `${at + 1} of ${matches.length}`;
 	$("previous").disabled = $("next").disabled = !matches.length;
 }
 
-// seek opens the next match, seen from the open event or the middle of the view.
+// seek selects the next or previous match, starting from the selected event or the middle of the view.
 function seek(direction) {
 	if (!matches.length) return;
 	const from = opened ? opened.index : firstAfter(events, (view.from + view.until) / 2) - (direction > 0 ? 1 : 0);

@@ -1,5 +1,5 @@
-// Time to the right, nodes from top to bottom: which time is in view, and where
-// things are on the stage. Times are nanoseconds, places CSS pixels.
+// The visible time range and the layout. Time runs to the right, and nodes from top to bottom. Times are in
+// nanoseconds and positions in CSS pixels.
 
 const whole = { from: -run.until * 0.01 - 1000, until: run.until * 1.02 + 1000 };
 const view = { ...whole };
@@ -10,7 +10,7 @@ const scale = () => (stage.width - stage.left - stage.right) / (view.until - vie
 const x = (time) => stage.left + (time - view.from) * scale();
 const timeAt = (px) => view.from + (px - stage.left) / scale();
 
-// show brings a time into view, within the run and no closer than 100 ns.
+// show sets the visible range, clamped to the run and to at least 100 ns.
 function show(from, until) {
 	const length = Math.min(Math.max(until - from, 100), whole.until - whole.from);
 	const middle = (from + until) / 2;
@@ -19,7 +19,7 @@ function show(from, until) {
 	repaint();
 }
 
-// zoom keeps the time at a place where it is.
+// zoom scales the view around the position px.
 function zoom(factor, px = (stage.left + stage.width - stage.right) / 2) {
 	const fixed = timeAt(px), length = view.until - view.from;
 	const next = Math.min(Math.max(length * factor, 100), whole.until - whole.from);
@@ -29,7 +29,7 @@ function zoom(factor, px = (stage.left + stage.width - stage.right) / 2) {
 
 const pan = (px) => show(view.from + px / scale(), view.until + px / scale());
 
-// glide is show with a short way there, so that one sees where it goes.
+// glide is show with a short animation.
 let gliding = 0;
 function glide(from, until) {
 	cancelAnimationFrame(gliding);
@@ -43,21 +43,21 @@ function glide(from, until) {
 	gliding = requestAnimationFrame(move);
 }
 
-// reveal brings an event into view, and moves nothing if it is there.
+// reveal scrolls to an event unless it is already visible.
 function reveal(e) {
 	const length = view.until - view.from, first = isMessage(e) ? Math.max(e.sent, e.at - length / 2) : e.at;
 	if (first >= view.from + length * 0.04 && e.at <= view.until - length * 0.04) return repaint();
 	glide(e.at - length / 2, e.at + length / 2);
 }
 
-// arrange gives the lanes of the faults and the rows their places. A row that is
-// hidden stays as a narrow one, so that it can be shown again.
+// arrange positions the fault lanes and the rows. A hidden row stays as a narrow strip, so that it can be shown
+// again.
 function arrange(width, height) {
 	stage.width = width;
 	stage.height = height;
 	stage.lane = lanes.length ? Math.min(19, LANES / lanes.length) : 0;
 	stage.top = AXIS + lanes.length * stage.lane + (lanes.length ? 8 : 0);
-	const hidden = rows.filter((row) => row.hidden).length, foot = run.gaps.length ? 20 : 6; // what is missing is written there
+	const hidden = rows.filter((row) => row.hidden).length, foot = run.gaps.length ? 20 : 6; // room for the labels of gaps
 	const each = (height - stage.top - foot - hidden * NARROW) / Math.max(1, rows.reduce((sum, row) => sum + (row.hidden ? 0 : row.weight), 0));
 	let y = stage.top;
 	for (const row of rows) {
@@ -69,8 +69,8 @@ function arrange(width, height) {
 
 const laneY = (f) => AXIS + f.lane * stage.lane;
 
-// place is where an event is drawn: on the line of its node, what was lost at once at
-// the end of its stub, the ends of a fault in its lane.
+// place returns an event's position: on its node's line, at the end of the stub of a dropped message, or in a
+// fault's lane.
 function place(e) {
 	if (isStub(e)) {
 		const { x1, y1 } = line({ from: e.peer, to: e.node, sent: e.sent, at: e.at, lost: true });
@@ -81,7 +81,7 @@ function place(e) {
 	return [x(e.at), f ? laneY(f) + stage.lane / 2 : AXIS];
 }
 
-// ticks are the times to write at the axis: one, two or five of a decimal unit.
+// ticks returns the times to label on the axis, in steps of 1, 2 or 5 times a power of ten.
 function ticks(least = 110) {
 	const wanted = least / scale(), unit = 10 ** Math.floor(Math.log10(wanted));
 	const step = unit * ([1, 2, 5].find((n) => n * unit >= wanted) ?? 10);

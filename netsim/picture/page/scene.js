@@ -1,10 +1,9 @@
-// Pens and small shapes. Every kind has a shape of its own, so that nothing
-// depends on telling colours apart.
+// Colors, fonts and symbols. Each kind of event has its own shape, so that no information depends on color alone.
 
 const ink = {};
 const shown = { arrows: true, woke: true, synced: true, probed: true };
 
-// readInk takes the colours from the style sheet, which knows about dark and light.
+// readInk reads the colors of the current theme from the style sheet.
 function readInk() {
 	const style = getComputedStyle(document.documentElement);
 	for (const key of ["paper", "raised", "rule", "ink", "muted", "line", "arrow", "fault", "strong", "onstrong"]) {
@@ -19,7 +18,7 @@ function readFonts() {
 	Object.assign(fonts, { small: font(11), text: font(12), bold: font(12, 600), number: font(10, 700) });
 }
 
-// hatch is a pattern of slanted lines in a colour.
+// hatch returns a pattern of diagonal lines.
 function hatch(g, colour, distance, ratio) {
 	const key = colour + distance + "@" + ratio;
 	if (ink.hatch[key]) return ink.hatch[key];
@@ -48,8 +47,7 @@ function widthOf(g, text) {
 	return width;
 }
 
-// fit shortens a text to a width; empty when so little would be left that it says
-// nothing.
+// fit truncates a text to a width. It returns "" if too little would be left to be useful.
 function fit(g, text, room) {
 	text = text.length > 200 ? text.slice(0, 200) : text;
 	const width = widthOf(g, text);
@@ -59,7 +57,7 @@ function fit(g, text, room) {
 	return length > 9 ? text.slice(0, length).trimEnd() + "…" : "";
 }
 
-// write puts a text onto whatever is behind it, readable.
+// write draws a text with an outline, so that it is readable on any background.
 function write(g, text, px, py, colour = ink.ink) {
 	g.strokeStyle = ink.paper;
 	g.lineWidth = 4;
@@ -69,7 +67,7 @@ function write(g, text, px, py, colour = ink.ink) {
 	g.fillText(text, px, py);
 }
 
-// shape adds the sign of a kind of event to the path.
+// shape adds the symbol for a kind of event to the path.
 function shape(g, kind, px, py, r) {
 	switch (kind) {
 	case STARTED: // the line begins: a triangle that points along it
@@ -97,7 +95,7 @@ function shape(g, kind, px, py, r) {
 	}
 }
 
-// cross adds the sign of an end: a lost message, a dead process.
+// cross adds the symbol for a lost message or a crash to the path.
 function cross(g, px, py, r) {
 	g.moveTo(px - r, py - r);
 	g.lineTo(px + r, py + r);
@@ -105,7 +103,7 @@ function cross(g, px, py, r) {
 	g.lineTo(px + r, py - r);
 }
 
-// head adds the head of an arrow that ends at a place.
+// head adds an arrowhead at (x1, y1) to the path.
 function head(g, x0, y0, x1, y1, size) {
 	const length = Math.hypot(x1 - x0, y1 - y0);
 	if (length < size) return;
@@ -116,8 +114,8 @@ function head(g, x0, y0, x1, y1, size) {
 	g.closePath();
 }
 
-// line is where an arrow is drawn. A message to the own node makes a small bow; one
-// whose end is not in the picture, or that was lost at once, is a stub.
+// line returns the end points of an arrow. A message that was dropped when sent, or whose outcome is not shown, is a
+// short stub.
 function line(a) {
 	const y0 = rows[a.from].y, y1 = rows[a.to].y;
 	const from = x(a.sent), until = x(a.at);

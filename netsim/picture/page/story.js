@@ -1,7 +1,7 @@
-// What led to an event: the causes of the open one in ink, those of the marks in
-// the one strong colour, numbered like the steps in the panel.
+// Causal chains. The selected event's chain is drawn in the text color. The chains of the marks are highlighted, and
+// numbered as in the side panel.
 
-// chainOf is how an event came about, like the picture's own chains.
+// chainOf returns the causal chain of an event, like Picture.chain in Go.
 function chainOf(e) {
 	const chain = [e];
 	while (e.cause >= 0 && !(e.kind === WOKE && events[e.cause].kind === WOKE)) chain.unshift((e = events[e.cause]));
@@ -23,7 +23,7 @@ function paintChain(g, chain, colour, width) {
 		if (isMessage(e) && e.node === e.peer) g.quadraticCurveTo((x0 + x1) / 2, y0 - 18, x1, y1);
 		else g.lineTo(x1, y1);
 		if (!isMessage(e) || e.node === e.peer) return;
-		const length = Math.hypot(x1 - x0, y1 - y0), size = 5 + 2 * width, clear = Math.max(0, (length - 10) / length); // of the number
+		const length = Math.hypot(x1 - x0, y1 - y0), size = 5 + 2 * width, clear = Math.max(0, (length - 10) / length); // leave room for the step number
 		if (length > 2 * size) head(heads, x0, y0, x0 + (x1 - x0) * clear, y0 + (y1 - y0) * clear, size);
 	});
 	g.stroke();
@@ -52,8 +52,8 @@ function paintStory(g) {
 	for (const m of marks.toReversed()) paintMark(g, m, boxes);
 }
 
-// paintSteps numbers the steps. Where they are too close for numbers, the later one
-// has it; the others are dots.
+// paintSteps numbers the steps. Of steps that are too close together, only the latest gets a number; the others are
+// dots.
 function paintSteps(g) {
 	const numbers = [];
 	const disc = (px, py, r) => {
@@ -82,8 +82,7 @@ function paintSteps(g) {
 
 const meets = (a, b) => a.x < b.x + b.width && b.x < a.x + a.width && a.y < b.y + b.height && b.y < a.y + a.height;
 
-// paintMark writes what went wrong beside its event, on a side where no other mark
-// is written.
+// paintMark draws the text of a mark next to its event, on a side that no other mark uses.
 function paintMark(g, m, boxes) {
 	const px = x(m.at), py = m.event ? place(m.event)[1] : rows[m.node]?.y ?? stage.top;
 	if (m.at < view.from || m.at > view.until) return;
@@ -108,7 +107,7 @@ function paintMark(g, m, boxes) {
 	lines.forEach((text, i) => g.fillText(text, box.x + 10, box.y + 18 + i * 16));
 }
 
-// wrap breaks a text into lines of a width, and cuts what needs more than most.
+// wrap breaks a text into lines of a width, and truncates it after most lines.
 function wrap(g, text, width, most) {
 	const lines = [""];
 	for (const word of text.split(/\s+/)) {
