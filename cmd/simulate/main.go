@@ -42,7 +42,7 @@ a command, simulate runs 1,000 random seeds. It saves a failing run as a capsule
 		Explorable: kvsim.Reshards(), ExploreFlag: "reshard",
 		Judge: kvsim.Linearizability, JudgeHelp: "also check linearizability, which plain reads and writes do not guarantee",
 		TableAliases: map[string]string{"excuses": "exemptions"},
-		Figures:      func() command.Figures { return &sweepStats{} },
+		Figures:      func() command.Stats { return &sweepStats{} },
 		Draw: func(w io.Writer, system lab.System, seed uint64) error {
 			return kvsim.Visualize(w, system, seed)
 		},
@@ -56,10 +56,10 @@ a command, simulate runs 1,000 random seeds. It saves a failing run as a capsule
 // sweepStats collects the store's statistics.
 type sweepStats struct{ kvsim.Stats }
 
-// Add implements command.Figures.
+// Add implements command.Stats.
 func (f *sweepStats) Add(r *lab.Result) { f.Stats.Add(kvsim.StatsOf(r)) }
 
-// Lines implements command.Figures.
+// Lines implements command.Stats.
 func (f *sweepStats) Lines() string {
 	s, b := &f.Stats, &strings.Builder{}
 	share := func(n uint64) string { return percent(n, s.Operations) }

@@ -235,8 +235,8 @@ func boundsOf(scenario string) (release string, all []bound) {
 }
 
 // reviewEffort compares the metrics of a sweep with those of the last release.
-func reviewEffort(scenario string, seeds uint64, t lab.Tally) lab.Chapter {
-	chapter, metrics := lab.Chapter{Name: "effort", Unsteered: true}, metricsOf(t)
+func reviewEffort(scenario string, seeds uint64, t lab.Tally) lab.ReviewSection {
+	chapter, metrics := lab.ReviewSection{Name: "effort", Unsteered: true}, metricsOf(t)
 	release, bounds := boundsOf(scenario)
 	var table strings.Builder
 	w := tabwriter.NewWriter(&table, 0, 0, 2, ' ', tabwriter.AlignRight)

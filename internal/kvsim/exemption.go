@@ -162,7 +162,7 @@ func (r *run) tallyExcuses(result *lab.Result) {
 }
 
 // reviewExcuses says how often each excuse was used, and on which causes.
-func reviewExcuses(seeds uint64, t lab.Tally) lab.Chapter {
+func reviewExcuses(seeds uint64, t lab.Tally) lab.ReviewSection {
 	var table strings.Builder
 	w := tabwriter.NewWriter(&table, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintln(w, "runs\t  excuse, and the runs in which it rests on each cause")
@@ -181,7 +181,7 @@ func reviewExcuses(seeds uint64, t lab.Tally) lab.Chapter {
 		fmt.Fprintf(w, "%s\t  %s\n", words.Grouped(t.At(excusePrefix+e.name, 0)), line)
 	}
 	_ = w.Flush()
-	return lab.Chapter{Name: "excuses", Table: table.String(), Summary: fmt.Sprintf("%d of %d were used, each on a cause in its run; %s needed none",
+	return lab.ReviewSection{Name: "excuses", Table: table.String(), Summary: fmt.Sprintf("%d of %d were used, each on a cause in its run; %s needed none",
 		used, len(allExcuses), words.Counted(seeds-min(seeds, t.At(excusePrefix, 0)), "run"))}
 }
 

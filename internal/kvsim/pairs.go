@@ -262,8 +262,8 @@ func (swarm) promised() []*pair {
 }
 
 // reviewPairs reports which pairs met. due is true if the sweep was long enough to demand the promised pairs.
-func reviewPairs(t lab.Tally, promised []*pair, due bool) lab.Chapter {
-	chapter, met := lab.Chapter{Name: "pairs"}, 0
+func reviewPairs(t lab.Tally, promised []*pair, due bool) lab.ReviewSection {
+	chapter, met := lab.ReviewSection{Name: "pairs"}, 0
 	var table strings.Builder
 	w := tabwriter.NewWriter(&table, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintln(w, "runs\tfailed runs\toperations: succeeded\trejected\tunknown\t  pair")

@@ -171,7 +171,7 @@ func TestShrinkTriggeredFault(t *testing.T) {
 	if f.When != when || when.After > 5*netsim.Second || f.Nodes&netsim.Met != 0 || f.Nodes.Len() != 1 {
 		t.Errorf("left is\n%s", small.Format())
 	}
-	told := slices.IndexFunc(shrunk.Result.Story, func(s lab.Sentence) bool {
+	told := slices.IndexFunc(shrunk.Result.Story, func(s lab.TraceEntry) bool {
 		return strings.Contains(s.Text, " reaches lww.concurrent_loser_dropped, n") && strings.HasSuffix(s.Text, "crashed and never came back")
 	})
 	if began := shrunk.Result.Faults[0].Began; told < 0 || began == 0 || shrunk.Result.Story[told].At != began {

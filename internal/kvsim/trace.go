@@ -34,11 +34,11 @@ type arrival struct {
 }
 
 // failureTrace describes the operations, the faults and the violation of a run, in time order.
-func (r *run) failureTrace(result *lab.Result) []lab.Sentence {
-	var entries []lab.Sentence
+func (r *run) failureTrace(result *lab.Result) []lab.TraceEntry {
+	var entries []lab.TraceEntry
 	for i := range result.Faults {
 		if f := &result.Faults[i]; f.Effect.Kind != 0 {
-			entries = append(entries, lab.Sentence{At: f.Effect.At, Text: lab.FaultInWords(f, r.names)})
+			entries = append(entries, lab.TraceEntry{At: f.Effect.At, Text: lab.DescribeFault(f, r.names)})
 		}
 	}
 	culprit := int32(-1)
@@ -55,13 +55,13 @@ func (r *run) failureTrace(result *lab.Result) []lab.Sentence {
 		if !f.sent || r.isAudit(int32(number)) && int32(number) != culprit {
 			continue
 		}
-		s := lab.Sentence{At: f.invoked, Text: r.describeOperation(int32(number)), Why: r.why(int32(number))}
+		s := lab.TraceEntry{At: f.invoked, Text: r.describeOperation(int32(number)), Why: r.why(int32(number))}
 		if int32(number) == culprit {
 			s.At, s.Mark = f.returned, "violates "+result.Failure.Rule()
 		}
 		entries = append(entries, s)
 	}
-	slices.SortStableFunc(entries, func(a, b lab.Sentence) int {
+	slices.SortStableFunc(entries, func(a, b lab.TraceEntry) int {
 		if (a.Mark != "") != (b.Mark != "") && a.At == b.At {
 			return len(a.Mark) - len(b.Mark)
 		}
@@ -75,7 +75,7 @@ func (r *run) failureTrace(result *lab.Result) []lab.Sentence {
 }
 
 // makePrintable escapes the keys in sentences and in their explanations.
-func makePrintable(entries []lab.Sentence) {
+func makePrintable(entries []lab.TraceEntry) {
 	for s := range each(entries) {
 		if s.Text = printable(s.Text); s.Why != nil {
 			makePrintable(*s.Why)
@@ -84,9 +84,9 @@ func makePrintable(entries []lab.Sentence) {
 }
 
 // lastSentence describes a violation that no client observed.
-func (r *run) lastSentence(f *lab.Failure) lab.Sentence {
+func (r *run) lastSentence(f *lab.Failure) lab.TraceEntry {
 	first, _, _ := strings.Cut(f.Explanation, "\n")
-	s := lab.Sentence{At: f.At, Text: first, Mark: "violates " + f.Rule()}
+	s := lab.TraceEntry{At: f.At, Text: first, Mark: "violates " + f.Rule()}
 	if f.At == 0 {
 		s.At = r.world.Now()
 	}

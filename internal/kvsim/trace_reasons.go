@@ -37,11 +37,11 @@ func (r *run) explain(number int32, format string, args ...any) {
 }
 
 // why returns the reasons recorded for an operation, in time order.
-func (r *run) why(number int32) *[]lab.Sentence {
-	var all []lab.Sentence
+func (r *run) why(number int32) *[]lab.TraceEntry {
+	var all []lab.TraceEntry
 	for i := range r.trace.reasons {
 		if r.trace.reasons[i].number == number {
-			all = append(all, lab.Sentence{At: r.trace.reasons[i].at, Text: r.trace.reasons[i].text})
+			all = append(all, lab.TraceEntry{At: r.trace.reasons[i].at, Text: r.trace.reasons[i].text})
 		}
 	}
 	if len(all) == 0 {
@@ -187,11 +187,11 @@ func (c *client) String() string {
 }
 
 var (
-	_ lab.Insider = (*server)(nil)
-	_ lab.Insider = (*client)(nil)
+	_ lab.Inspectable = (*server)(nil)
+	_ lab.Inspectable = (*client)(nil)
 )
 
-// Inside implements lab.Insider.
+// Inside implements lab.Inspectable.
 func (s *server) Inside() []string {
 	m := s.machine
 	serves := "serves no shard"
@@ -215,7 +215,7 @@ func (s *server) Inside() []string {
 	return all
 }
 
-// Inside implements lab.Insider.
+// Inside implements lab.Inspectable.
 func (c *client) Inside() []string {
 	if !c.waiting {
 		return nil

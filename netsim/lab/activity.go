@@ -47,14 +47,14 @@ func (d *activityLog) observe(o *netsim.Observation, nodes int) {
 }
 
 // sentences formats the last latest activities.
-func (d *activityLog) sentences(names []string, latest int) (entries []Sentence) {
+func (d *activityLog) sentences(names []string, latest int) (entries []TraceEntry) {
 	const first, last = 3, 6 // steps kept of a long activity
 	for _, one := range d.all[max(0, len(d.all)-latest):] {
 		steps := one.steps
 		if len(steps) > first+last {
 			steps = append(append(append([]string(nil), steps[:first]...), "…"), steps[len(steps)-last:]...)
 		}
-		entries = append(entries, Sentence{At: one.at, Text: names[one.node] + ": " + strings.Join(steps, " → ")})
+		entries = append(entries, TraceEntry{At: one.at, Text: names[one.node] + ": " + strings.Join(steps, " → ")})
 	}
 	return entries
 }

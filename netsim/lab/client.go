@@ -38,7 +38,7 @@ func (c *client[M]) Receive(now netsim.Clock, from netsim.NodeID, m M, out *nets
 	c.proceed(now, out)
 }
 
-// Inside implements Insider.
+// Inside implements Inspectable.
 func (c *client[M]) Inside() []string {
 	if !c.waiting {
 		return nil

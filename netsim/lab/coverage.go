@@ -9,20 +9,20 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Ground measures whether more seeds still add coverage. It records the pairs of probes that were hit in the same
+// PairCoverage measures whether more seeds still add coverage. It records the pairs of probes that were hit in the same
 // run, with hit counts bucketed by powers of two, and the first seed that showed each pair. The zero value is empty.
 //
 // It counts pairs because new pairs become rare, whereas nearly every run has a new set of probes.
-type Ground struct {
+type PairCoverage struct {
 	first map[uint64]uint64 // offset in the sweep of each pair's first seed
 	met   []uint64          // scratch space
 }
 
-// seedsPerPoint is the number of seeds per point of Ground.Curve.
+// seedsPerPoint is the number of seeds per point of PairCoverage.Curve.
 const seedsPerPoint = 1000
 
 // add records the probes of a run.
-func (g *Ground) add(offset uint64, probes []netsim.ProbeCount) {
+func (g *PairCoverage) add(offset uint64, probes []netsim.ProbeCount) {
 	if g.first == nil {
 		g.first = make(map[uint64]uint64)
 	}
@@ -41,11 +41,11 @@ func (g *Ground) add(offset uint64, probes []netsim.ProbeCount) {
 }
 
 // Pairs returns the number of distinct pairs.
-func (g *Ground) Pairs() int { return len(g.first) }
+func (g *PairCoverage) Pairs() int { return len(g.first) }
 
 // Curve returns the number of new pairs in each block of 1,000 seeds, up to the last block that had any. It does not
 // depend on the order in which the seeds ran.
-func (g *Ground) Curve() []int {
+func (g *PairCoverage) Curve() []int {
 	latest := uint64(0)
 	for _, offset := range g.first {
 		latest = max(latest, offset)

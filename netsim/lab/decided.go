@@ -21,7 +21,7 @@ const numFutures, maxPassing = 20, 1
 // It tries futures of selected moments. In a future, the past is unchanged, clients send the same requests, no
 // further faults begin, and random choices come from another seed. This takes about fifty runs, or a few hundred if
 // the failure depends on chance. The result does not depend on the number of workers.
-func Decided(c *Capsule, workers int) []Sentence {
+func Decided(c *Capsule, workers int) []TraceEntry {
 	d := decider{runCase: &c.Case, tried: make(map[int]*futureCounts)}
 	for range max(1, workers) {
 		d.runners = append(d.runners, c.System.Runner())
@@ -30,7 +30,7 @@ func Decided(c *Capsule, workers int) []Sentence {
 		return nil
 	}
 	at := d.firstDoomed()
-	entries := []Sentence{d.describe("inevitable", at)}
+	entries := []TraceEntry{d.describe("inevitable", at)}
 	if at > 0 && 2*d.count(at-1) > numFutures {
 		entries = append(entries, d.describe("likely", sort.Search(at-1, func(i int) bool { return 2*d.count(i) > numFutures })))
 	}
@@ -61,18 +61,18 @@ func (d *decider) firstDoomed() int {
 }
 
 // describe returns a sentence that compares the futures of a moment with those of the previous moment.
-func (d *decider) describe(is string, at int) Sentence {
+func (d *decider) describe(is string, at int) TraceEntry {
 	if at == 0 {
-		return Sentence{Text: fmt.Sprintf("failure %s from the start: %d of %d reruns without faults fail", is, d.count(0), numFutures)}
+		return TraceEntry{Text: fmt.Sprintf("failure %s from the start: %d of %d reruns without faults fail", is, d.count(0), numFutures)}
 	}
 	m := &d.moments[at]
-	return Sentence{At: m.at, Text: fmt.Sprintf("failure %s%s: %d of %d reruns from here fail (%d from just before)", is, m.text, d.count(at), numFutures, d.count(at-1))}
+	return TraceEntry{At: m.at, Text: fmt.Sprintf("failure %s%s: %d of %d reruns from here fail (%d from just before)", is, m.text, d.count(at), numFutures, d.count(at-1))}
 }
 
 // WithDecided merges the result of Decided into a failure trace, in time order.
-func WithDecided(story, decided []Sentence) []Sentence {
+func WithDecided(story, decided []TraceEntry) []TraceEntry {
 	story = append(slices.Clone(story), decided...)
-	slices.SortStableFunc(story, func(a, b Sentence) int { // at equal times, the violation comes last
+	slices.SortStableFunc(story, func(a, b TraceEntry) int { // at equal times, the violation comes last
 		return cmp.Or(cmp.Compare(a.At, b.At), min(1, len(a.Mark))-min(1, len(b.Mark)))
 	})
 	return story

@@ -32,6 +32,7 @@
 //	compose.go                  cases from fuzzer input; detecting nondeterminism
 //	registers.go, causal.go     history checks: linearizable registers; causal convergence
 //	linearizability.go          History, and the check for any model; search.go bounds the search
+//	deprecated.go               former names
 //
 // A system that needs more than a Plan offers can implement System directly.
 package lab

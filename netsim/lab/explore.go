@@ -66,7 +66,7 @@ type Explored struct {
 	Judged      uint64 // paths that were run to their end
 	Events      uint64
 	Failed      uint64
-	Probes      []Reach // counted over completed paths, sorted by name
+	Probes      []ProbeStats // counted over completed paths, sorted by name
 	Failures    []ExploredPath
 	Interrupted bool // stopped early by the context, the budget or FirstFailure
 }
@@ -92,7 +92,7 @@ func (x *Explored) Verdict() Verdict {
 }
 
 // Reached returns the counts for the named probe.
-func (x *Explored) Reached(name string) Reach { return reached(x.Probes, name) }
+func (x *Explored) Reached(name string) ProbeStats { return reached(x.Probes, name) }
 
 // explorationBatch is the number of paths walked before their trails are added. It is a constant so that the set of
 // walked paths does not depend on the number of workers.

@@ -8,10 +8,10 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// FaultInWords describes a fault that began, with its trigger, as in "when n2 reaches stream.gap, n3 is paused for 2 s".
+// DescribeFault describes a fault that began, with its trigger, as in "when n2 reaches stream.gap, n3 is paused for 2 s".
 // It takes the node names from names.
-func FaultInWords(f *netsim.FaultReport, names []string) string {
-	text := faultInWords(&f.Effect, names)
+func DescribeFault(f *netsim.FaultReport, names []string) string {
+	text := describeTimedFault(&f.Effect, names)
 	if f.Met == netsim.NoNode {
 		return text
 	}
@@ -28,8 +28,8 @@ func FaultInWords(f *netsim.FaultReport, names []string) string {
 
 func seconds(t netsim.Time) string { return words.Seconds(t.Duration()) }
 
-// faultInWords describes a timed fault, as in "n3 is cut off from n1 and n2 for 2 s".
-func faultInWords(f *netsim.Fault, names []string) string {
+// describeTimedFault describes a timed fault, as in "n3 is cut off from n1 and n2 for 2 s".
+func describeTimedFault(f *netsim.Fault, names []string) string {
 	if f.Kind == netsim.Kill {
 		return faultEffect(f, names)
 	}
@@ -43,35 +43,35 @@ func faultEffect(f *netsim.Fault, names []string) string {
 		is = "are"
 	}
 	if f.Peers != 0 {
-		peers = nodesInWords(f.Peers, names)
+		peers = describeNodes(f.Peers, names)
 	}
 	sides := make([]string, len(f.Groups))
 	for i, group := range f.Groups {
-		sides[i] = nodesInWords(group, names)
+		sides[i] = describeNodes(group, names)
 	}
 	via := ""
 	if f.Kind == netsim.Bridge {
 		via = names[f.Via]
 	}
 	return strings.NewReplacer(
-		"{nodes}", nodesInWords(f.Nodes, names), "{is}", is, "{peers}", peers, "{links}", linksInWords(f, names),
+		"{nodes}", describeNodes(f.Nodes, names), "{is}", is, "{peers}", peers, "{links}", describeLinks(f, names),
 		"{sides}", strings.Join(sides, " | "), "{via}", via, "{chance}", f.Chance.String(), "{amount}", seconds(f.Amount),
 	).Replace(f.Kind.Prose())
 }
 
-// linksInWords is "from n1 to n2", "to and from n1" or "on all links".
-func linksInWords(f *netsim.Fault, names []string) string {
+// describeLinks is "from n1 to n2", "to and from n1" or "on all links".
+func describeLinks(f *netsim.Fault, names []string) string {
 	switch {
 	case f.Peers != 0:
-		return "from " + nodesInWords(f.Nodes, names) + " to " + nodesInWords(f.Peers, names)
+		return "from " + describeNodes(f.Nodes, names) + " to " + describeNodes(f.Peers, names)
 	case f.Nodes != 0:
-		return "to and from " + nodesInWords(f.Nodes, names)
+		return "to and from " + describeNodes(f.Nodes, names)
 	}
 	return "on all links"
 }
 
-// nodesInWords is "n1", "n1 and n2" or "n1, n2 and n3".
-func nodesInWords(set netsim.NodeSet, names []string) string {
+// describeNodes is "n1", "n1 and n2" or "n1, n2 and n3".
+func describeNodes(set netsim.NodeSet, names []string) string {
 	var list []string
 	for id, name := range names {
 		if set.Has(netsim.NodeID(id)) {

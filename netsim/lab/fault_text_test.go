@@ -6,7 +6,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-func TestFaultsInWords(t *testing.T) {
+func TestFaultDescriptions(t *testing.T) {
 	names := []string{"n1", "n2", "n3", "n4"}
 	for text, want := range map[string]string{
 		"at 1s for 2s partition n1,n2 | n3..n4": "the network splits into n1 and n2 | n3 and n4 for 2 s",
@@ -41,13 +41,13 @@ func TestFaultsInWords(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := faultInWords(&schedule[0], names); got != want {
+		if got := describeTimedFault(&schedule[0], names); got != want {
 			t.Errorf("%s\n got        %s\n want      %s", text, got, want)
 		}
 	}
 }
 
-func TestTriggeredFaultsInWords(t *testing.T) {
+func TestTriggeredFaultDescriptions(t *testing.T) {
 	names := []string{"n1", "n2", "n3"}
 	effect := netsim.Fault{Kind: netsim.Pause, For: 2 * netsim.Second, Nodes: netsim.Nodes(0, 2)}
 	for text, want := range map[string]string{
@@ -60,7 +60,7 @@ func TestTriggeredFaultsInWords(t *testing.T) {
 			t.Fatal(err)
 		}
 		report := netsim.FaultReport{Fault: schedule[0], Effect: effect, Met: 1}
-		if got := FaultInWords(&report, names); got != want {
+		if got := DescribeFault(&report, names); got != want {
 			t.Errorf("%s\n got        %s\n want      %s", text, got, want)
 		}
 	}

@@ -9,15 +9,15 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Look is a moment at which a run stops to show its state; see Options.Look.
-type Look struct {
+// Breakpoint is a moment at which a run stops to show its state; see Options.Look.
+type Breakpoint struct {
 	At        netsim.Time // stop after all events up to this time
 	Situation string      // if set, stop after the first hit of this probe instead
 	Steps     int         // number of further events to run
 }
 
-// ParseLook reads a moment: "9.6s", "stream.gap", or "9.6s+3" for three events later.
-func ParseLook(text string) (l Look, err error) {
+// ParseBreakpoint reads a moment: "9.6s", "stream.gap", or "9.6s+3" for three events later.
+func ParseBreakpoint(text string) (l Breakpoint, err error) {
 	moment, steps, more := strings.Cut(text, "+")
 	if more {
 		if l.Steps, err = strconv.Atoi(steps); err != nil || l.Steps < 0 {
@@ -34,15 +34,15 @@ func ParseLook(text string) (l Look, err error) {
 	return l, nil
 }
 
-// Insider is implemented by nodes that can describe their state for inspection. For other nodes, the fields are
+// Inspectable is implemented by nodes that can describe their state for inspection. For other nodes, the fields are
 // printed.
-type Insider interface {
+type Inspectable interface {
 	// Inside returns the state as lines of text. It is the last call that the node receives.
 	Inside() []string
 }
 
 // look runs a world up to l and describes its state. It sets *trace to collect the events of the extra steps.
-func look[M any](w *netsim.World[M], l *Look, trace *func(line string)) string {
+func look[M any](w *netsim.World[M], l *Breakpoint, trace *func(line string)) string {
 	if l.Situation == "" {
 		w.RunUntil(l.At)
 	}
@@ -76,7 +76,7 @@ func look[M any](w *netsim.World[M], l *Look, trace *func(line string)) string {
 // describeInside describes the state of a node and its disk.
 func describeInside[M any](b *strings.Builder, w *netsim.World[M], id netsim.NodeID) {
 	var lines []string
-	if node, ok := w.Node(id).(Insider); ok {
+	if node, ok := w.Node(id).(Inspectable); ok {
 		if w.Up(id) {
 			lines = node.Inside()
 		}

@@ -7,13 +7,13 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-func TestLook(t *testing.T) {
+func TestBreakpoint(t *testing.T) {
 	s := system(t, sums(false))
 	scene := s.Draw(1)
 	scene.Faults = netsim.Schedule{{Kind: netsim.SlowSync, Nodes: 1, For: s.Draw(1).ChaosEnd, Amount: netsim.Second}}
 	at := func(moment string) string {
 		t.Helper()
-		l, err := ParseLook(moment)
+		l, err := ParseBreakpoint(moment)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -36,7 +36,7 @@ func TestLook(t *testing.T) {
 		t.Error(text)
 	}
 	for _, moment := range []string{"3", "3s+", "3s+x", "3s+-1"} {
-		if _, err := ParseLook(moment); err == nil || !strings.HasPrefix(err.Error(), "lab: ") {
+		if _, err := ParseBreakpoint(moment); err == nil || !strings.HasPrefix(err.Error(), "lab: ") {
 			t.Errorf("%s: %v", moment, err)
 		}
 	}

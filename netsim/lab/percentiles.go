@@ -6,15 +6,15 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Spread is a histogram of durations with a precision of two significant digits. The zero value is empty.
-type Spread struct {
+// Histogram is a histogram of durations with a precision of two significant digits. The zero value is empty.
+type Histogram struct {
 	counts  map[netsim.Time]uint64
 	total   uint64
 	Longest netsim.Time
 	Seed    uint64 // the lowest seed with the longest duration
 }
 
-func (s *Spread) add(t netsim.Time, seed uint64) {
+func (s *Histogram) add(t netsim.Time, seed uint64) {
 	if s.counts == nil {
 		s.counts = make(map[netsim.Time]uint64)
 	}
@@ -30,7 +30,7 @@ func (s *Spread) add(t netsim.Time, seed uint64) {
 }
 
 // Within returns the given percentile.
-func (s *Spread) Within(percent uint64) netsim.Time {
+func (s *Histogram) Within(percent uint64) netsim.Time {
 	lengths := make([]netsim.Time, 0, len(s.counts))
 	for t := range s.counts {
 		lengths = append(lengths, t)

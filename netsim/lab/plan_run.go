@@ -32,8 +32,8 @@ type planRun[M any] struct {
 	*planSystem[M]
 	runCase    *Case
 	clients    []*client[M]
-	probes     []Sentence  // probe hits, for the failure trace
-	activities activityLog // texts from Outbox.Tell, for the failure trace
+	probes     []TraceEntry // probe hits, for the failure trace
+	activities activityLog  // texts from Outbox.Tell, for the failure trace
 }
 
 func (p *planRun[M]) run(o Options, walk func(w *netsim.World[M]) bool) Result {
@@ -86,7 +86,7 @@ func (p *planRun[M]) observeForTrace(also func(names []string) func(netsim.Obser
 		return func(o netsim.Observation) {
 			if o.Kind == netsim.Probed {
 				if name := o.Text(); slices.Contains(p.Sometimes, name) {
-					p.probes = append(p.probes, Sentence{At: o.At, Text: names[o.Node] + " reports " + name})
+					p.probes = append(p.probes, TraceEntry{At: o.At, Text: names[o.Node] + " reports " + name})
 				}
 			}
 			p.activities.observe(&o, p.cast.Nodes)
@@ -186,10 +186,10 @@ func (p *planRun[M]) history(w *netsim.World[M]) *History {
 }
 
 // failureTrace describes the faults, probes, node activity and client calls in time order.
-func (p *planRun[M]) failureTrace(w *netsim.World[M], r *Result) (entries []Sentence) {
+func (p *planRun[M]) failureTrace(w *netsim.World[M], r *Result) (entries []TraceEntry) {
 	for i := range r.Faults {
 		if f := &r.Faults[i]; f.Touched > 0 && f.Effect.Kind != netsim.Interrupt { // the program reports interruptions itself, with their location
-			entries = append(entries, Sentence{At: f.Effect.At, Text: FaultInWords(f, p.cast.Names)})
+			entries = append(entries, TraceEntry{At: f.Effect.At, Text: DescribeFault(f, p.cast.Names)})
 		}
 	}
 	const latest = 20 // older probes and activities explain little
@@ -203,7 +203,7 @@ func (p *planRun[M]) failureTrace(w *netsim.World[M], r *Result) (entries []Sent
 		}
 	}
 	for _, call := range p.history(w).Calls {
-		s := Sentence{At: call.Invoked, Text: fmt.Sprintf("%s sends to %s: %s", p.cast.Clients[call.Client], call.Node, p.Describe(call.Request.(M)))}
+		s := TraceEntry{At: call.Invoked, Text: fmt.Sprintf("%s sends to %s: %s", p.cast.Clients[call.Client], call.Node, p.Describe(call.Request.(M)))}
 		if call.Answer != nil {
 			s.Text += "; response: " + p.Describe(call.Answer.(M))
 		} else {
@@ -214,10 +214,10 @@ func (p *planRun[M]) failureTrace(w *netsim.World[M], r *Result) (entries []Sent
 		}
 		entries = append(entries, s)
 	}
-	slices.SortStableFunc(entries, func(a, b Sentence) int { return cmp.Compare(a.At, b.At) })
+	slices.SortStableFunc(entries, func(a, b TraceEntry) int { return cmp.Compare(a.At, b.At) })
 	if r.Failure != nil && culprit == 0 {
 		first, _, _ := strings.Cut(r.Failure.Explanation, "\n")
-		entries = append(entries, Sentence{At: cmp.Or(r.Failure.At, w.Now()), Text: first, Mark: wrong})
+		entries = append(entries, TraceEntry{At: cmp.Or(r.Failure.At, w.Now()), Text: first, Mark: wrong})
 	}
 	return entries
 }

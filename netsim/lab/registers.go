@@ -209,7 +209,7 @@ func DrawRegisters(w io.Writer, history []Access, end netsim.Time, faults []nets
 		}
 		annotations = append(annotations, porcupine.Annotation{
 			Tag: "fault: " + f.Fault.Kind.String(), Start: int64(f.Began), End: int64(max(f.Ended, f.Began)),
-			Description: f.Fault.Kind.String(), Details: FaultInWords(f, names), BackgroundColor: "#f6d5c4",
+			Description: f.Fault.Kind.String(), Details: DescribeFault(f, names), BackgroundColor: "#f6d5c4",
 		})
 	}
 	info.AddAnnotations(annotations)

@@ -127,20 +127,20 @@ type Result struct {
 	// Ruin describes unrecoverable damage that exceeds the system's fault tolerance, for which checks were waived. It
 	// is "" if there was none.
 	Ruin    string
-	Story   []Sentence // the failure trace; only with Options.Tell
-	Inside  string     // the state where the run stopped; only with Options.Look
-	Details any        // system-specific data
-	Tally   Tally      // for the review of a sweep, see Reviewed
+	Story   []TraceEntry // the failure trace; only with Options.Tell
+	Inside  string       // the state where the run stopped; only with Options.Look
+	Details any          // system-specific data
+	Tally   Tally        // for the review of a sweep, see Reviewed
 	// Excused lists the exemptions from rules that the run used, one line each, with the fault that justifies them.
 	Excused []string
 }
 
-// Sentence is one entry of a failure trace.
-type Sentence struct {
+// TraceEntry is one entry of a failure trace.
+type TraceEntry struct {
 	At   netsim.Time
 	Text string
 	Mark string // the violation at this entry; usually ""
-	// Why lists the causes of the entry, or is nil if they are unknown. It is a pointer so that Sentence stays
+	// Why lists the causes of the entry, or is nil if they are unknown. It is a pointer so that TraceEntry stays
 	// comparable.
-	Why *[]Sentence
+	Why *[]TraceEntry
 }

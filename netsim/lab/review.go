@@ -37,15 +37,15 @@ func (t Tally) At(name string, column int) uint64 {
 // Reviewed is implemented by systems that also check whole sweeps. Some defects show in no single run, such as a
 // tenfold increase in messages.
 type Reviewed interface {
-	// Review checks the tally of the given number of seeds. It must return the same chapters for every tally.
+	// Review checks the tally of the given number of seeds. It must return the same sections for every tally.
 	Review(seeds uint64, t Tally) Review
 }
 
 // Review is the assessment of a sweep, by topic.
-type Review []Chapter
+type Review []ReviewSection
 
-// Chapter is one topic of a review.
-type Chapter struct {
+// ReviewSection is one topic of a review.
+type ReviewSection struct {
 	Name    string
 	Summary string   // one line; may be empty
 	Table   string   // full statistics, printed on request
@@ -55,7 +55,7 @@ type Chapter struct {
 	Unsteered bool
 }
 
-// Verdict returns the combined verdict of all chapters.
+// Verdict returns the combined verdict of all sections.
 func (r Review) Verdict() Verdict {
 	verdict := Holds
 	for i := range r {

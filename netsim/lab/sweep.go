@@ -31,8 +31,8 @@ type Progress struct {
 	Virtual               netsim.Time
 }
 
-// Reach counts the hits of a probe over many runs.
-type Reach struct {
+// ProbeStats counts the hits of a probe over many runs.
+type ProbeStats struct {
 	Name  string
 	Count uint64 // total hits
 	Seeds uint64 // runs with at least one hit
@@ -44,18 +44,18 @@ type Swept struct {
 	First, Last uint64
 	Progress
 	Passed, Undecided uint64
-	Operations        uint64   // of all cases
-	Answered          uint64   // operations that got a response
-	Outcomes          []Reach  // of operations, sorted by name: see Result
-	Probes            []Reach  // sorted by name
-	Unreached         []string // required probes that were never hit
-	Ground            Ground
-	Recovery          Spread   // Result.Recovery of all
-	Failures          []Result // violated and undecided runs, by seed
-	Tally             Tally    // of all runs
-	Review            Review   // of that tally
-	Interrupted       bool     // seeds are missing
-	Stopped           bool     // by the first failure
+	Operations        uint64       // of all cases
+	Answered          uint64       // operations that got a response
+	Outcomes          []ProbeStats // of operations, sorted by name: see Result
+	Probes            []ProbeStats // sorted by name
+	Unreached         []string     // required probes that were never hit
+	Ground            PairCoverage // pairs of probes reached in the same run
+	Recovery          Histogram    // Result.Recovery of all
+	Failures          []Result     // violated and undecided runs, by seed
+	Tally             Tally        // of all runs
+	Review            Review       // of that tally
+	Interrupted       bool         // seeds are missing
+	Stopped           bool         // by the first failure
 }
 
 // Verdict returns the overall verdict. Violated takes precedence over Undecided, and Undecided over Holds.
@@ -148,24 +148,24 @@ func (s *Swept) add(r *Result) {
 }
 
 // Reached returns the counts for the named probe.
-func (s *Swept) Reached(name string) Reach { return reached(s.Probes, name) }
+func (s *Swept) Reached(name string) ProbeStats { return reached(s.Probes, name) }
 
-func reached(probes []Reach, name string) Reach {
+func reached(probes []ProbeStats, name string) ProbeStats {
 	for _, p := range probes {
 		if p.Name == name {
 			return p
 		}
 	}
-	return Reach{Name: name}
+	return ProbeStats{Name: name}
 }
 
 // addReach adds one run's hits of a probe to a sorted list.
-func addReach(probes []Reach, name string, count uint64) []Reach {
-	i, found := slices.BinarySearchFunc(probes, name, func(a Reach, name string) int {
+func addReach(probes []ProbeStats, name string, count uint64) []ProbeStats {
+	i, found := slices.BinarySearchFunc(probes, name, func(a ProbeStats, name string) int {
 		return cmp.Compare(a.Name, name)
 	})
 	if !found {
-		probes = slices.Insert(probes, i, Reach{Name: name})
+		probes = slices.Insert(probes, i, ProbeStats{Name: name})
 	}
 	probes[i].Count += count
 	probes[i].Seeds++

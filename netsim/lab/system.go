@@ -64,7 +64,7 @@ type Runner interface {
 type Options struct {
 	Trace func(line string) // gets one line per event
 	Tell  bool              // fill in the failure trace, Result.Story
-	Look  *Look             // if not nil, stop there and fill in Result.Inside
+	Look  *Breakpoint       // if not nil, stop there and fill in Result.Inside
 	// Observe is called with the node names and returns the function that receives the run's observations, for
 	// example for a picture.
 	Observe func(names []string) func(netsim.Observation)

@@ -70,7 +70,7 @@ func inspect(t testing.TB, system lab.System, c *lab.Case) bool {
 	if text == "" {
 		return false
 	}
-	moment, err := lab.ParseLook(text)
+	moment, err := lab.ParseBreakpoint(text)
 	if err != nil {
 		t.Fatalf("netsim: -%s: %s", inspectFlag, strings.TrimPrefix(err.Error(), "lab: "))
 	}

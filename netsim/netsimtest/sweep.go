@@ -140,7 +140,7 @@ func conditionText(conditions []string) string {
 }
 
 // reported lists the probes that were hit, to help spot a misspelled name.
-func reported(probes []lab.Reach) string {
+func reported(probes []lab.ProbeStats) string {
 	if len(probes) == 0 {
 		return "\n  the machines reached no probes"
 	}

@@ -20,8 +20,8 @@ func traceOf(t *testing.T, text string) string {
 		t.Error(result.Failure)
 	}
 	var b strings.Builder
-	var write func(story []lab.Sentence)
-	write = func(story []lab.Sentence) {
+	var write func(story []lab.TraceEntry)
+	write = func(story []lab.TraceEntry) {
 		for _, s := range story {
 			b.WriteString(s.Text + "\n")
 			if s.Why != nil {

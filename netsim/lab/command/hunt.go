@@ -121,7 +121,7 @@ func (c *common) concludeHunt(all []*huntResult, duration time.Duration) error {
 		x.Complaints = complaints(review)
 		whole.Seeds, whole.Failed, whole.Undecided = whole.Seeds+x.Seeds, whole.Failed+x.Failed, whole.Undecided+x.Undecided
 		whole.Review = append(whole.Review, review...)
-		if _, swarm := x.system.(lab.Swarm); swarm || len(x.Complaints) > 0 || len(c.chapters) > 0 {
+		if _, swarm := x.system.(lab.Swarm); swarm || len(x.Complaints) > 0 || len(c.sections) > 0 {
 			fmt.Fprintf(&reviews, "\n%s:\n", x.Scenario)
 			c.describeReview(&reviews, review)
 		}

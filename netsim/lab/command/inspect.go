@@ -30,7 +30,7 @@ capsule, above "expect".`,
 			if err != nil {
 				return err
 			}
-			moment, err := lab.ParseLook(args[1])
+			moment, err := lab.ParseBreakpoint(args[1])
 			if err != nil {
 				return err
 			}

@@ -249,7 +249,7 @@ func (c *common) reportMerged(s *sweepJSON, parts int) error {
 		text += fmt.Sprintf("  seed %d: %s   %s\n", f.Seed, f.Name, f.Reproduce)
 	}
 	var review strings.Builder
-	if s.Tallied > 0 || len(c.chapters) > 0 {
+	if s.Tallied > 0 || len(c.sections) > 0 {
 		c.describeReview(&review, swept.Review)
 	}
 	if s.Tallied < s.Seeds && review.Len() > 0 {

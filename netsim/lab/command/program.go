@@ -17,6 +17,7 @@
 //	explore.go, capsule.go     exhaustive exploration; reading and writing capsule files
 //	report.go, progress.go     reports of runs and sweeps; the progress line
 //	review.go                  a system's review of a whole sweep, and its tables (--show)
+//	deprecated.go              former names
 package command
 
 import (
@@ -60,7 +61,7 @@ type Program struct {
 	// text.
 	Judge, JudgeHelp string
 	// Figures, if not nil, returns a collector of system-specific statistics.
-	Figures func() Figures
+	Figures func() Stats
 	// Draw, if not nil, renders an HTML page for the run of a seed.
 	Draw func(w io.Writer, system lab.System, seed uint64) error
 	// TableAliases maps former names of review tables to their current names. --show accepts both.
@@ -69,8 +70,8 @@ type Program struct {
 	More []*cobra.Command
 }
 
-// Figures collects statistics of a run or a sweep.
-type Figures interface {
+// Stats collects statistics of a run or a sweep.
+type Stats interface {
 	Add(r *lab.Result)
 	// Lines returns the statistics as newline-terminated lines of text.
 	Lines() string
@@ -136,7 +137,7 @@ func (p *Program) find(name string) (lab.System, error) {
 }
 
 // stats returns a new statistics collector, which may be a no-op.
-func (p *Program) stats() Figures {
+func (p *Program) stats() Stats {
 	if p.Figures == nil {
 		return noStats{}
 	}

@@ -227,7 +227,7 @@ func describeProbes(b *strings.Builder, system lab.System, s *lab.Swept) {
 		fmt.Fprintf(b, "; not reached: %s\n", strings.Join(s.Unreached, ", "))
 		return
 	}
-	var rarest lab.Reach
+	var rarest lab.ProbeStats
 	for _, name := range required {
 		if p := s.Reached(name); rarest.Name == "" || p.Seeds < rarest.Seeds {
 			rarest = p

@@ -11,23 +11,23 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// maxComplaints is the number of exceeded bounds and missed coverage goals printed per chapter.
+// maxComplaints is the number of exceeded bounds and missed coverage goals printed per section.
 const maxComplaints = 8
 
 // addShowFlag adds the --show flag if the systems review their sweeps.
 func (c *common) addShowFlag(command *cobra.Command) {
 	var known []string
-	for _, chapter := range lab.ReviewOf(c.Systems[0], 0, nil) {
-		known = append(known, chapter.Name)
+	for _, section := range lab.ReviewOf(c.Systems[0], 0, nil) {
+		known = append(known, section.Name)
 	}
 	if len(known) == 0 {
 		return
 	}
-	command.Flags().StringSliceVar(&c.chapters, "show", nil, "also print these `TABLES`: "+strings.Join(known, ", "))
+	command.Flags().StringSliceVar(&c.sections, "show", nil, "also print these `TABLES`: "+strings.Join(known, ", "))
 	command.PreRunE = func(*cobra.Command, []string) error {
-		for i, name := range c.chapters {
-			c.chapters[i] = cmp.Or(c.TableAliases[name], name)
-			if !slices.Contains(known, c.chapters[i]) {
+		for i, name := range c.sections {
+			c.sections[i] = cmp.Or(c.TableAliases[name], name)
+			if !slices.Contains(known, c.sections[i]) {
 				return fmt.Errorf("unknown table %q for --show (known: %s)", name, strings.Join(known, ", "))
 			}
 		}
@@ -35,31 +35,31 @@ func (c *common) addShowFlag(command *cobra.Command) {
 	}
 }
 
-// describeReview prints the summary and complaints of each chapter, then the tables selected by --show.
+// describeReview prints the summary and complaints of each section, then the tables selected by --show.
 func (c *common) describeReview(b *strings.Builder, review lab.Review) {
-	for _, chapter := range review {
-		if chapter.Summary != "" {
-			fmt.Fprintf(b, "  %-12s %s\n", chapter.Name, chapter.Summary)
+	for _, section := range review {
+		if section.Summary != "" {
+			fmt.Fprintf(b, "  %-12s %s\n", section.Name, section.Summary)
 		}
-		all := complaints(lab.Review{chapter})
+		all := complaints(lab.Review{section})
 		for _, line := range all[:min(len(all), maxComplaints)] {
 			fmt.Fprintf(b, "  %-12s %s\n", "", bad(line))
 		}
 		if more := len(all) - maxComplaints; more > 0 {
-			fmt.Fprintf(b, "  %-12s and %d more; use --show %s to list all\n", "", more, chapter.Name)
+			fmt.Fprintf(b, "  %-12s and %d more; use --show %s to list all\n", "", more, section.Name)
 		}
 	}
-	for _, chapter := range review {
-		if slices.Contains(c.chapters, chapter.Name) {
-			b.WriteString("\n" + chapter.Table)
+	for _, section := range review {
+		if slices.Contains(c.sections, section.Name) {
+			b.WriteString("\n" + section.Table)
 		}
 	}
 }
 
 // complaints returns the exceeded bounds and missed coverage goals of a review.
 func complaints(review lab.Review) (all []string) {
-	for _, chapter := range review {
-		all = slices.Concat(all, chapter.Broken, chapter.Missed)
+	for _, section := range review {
+		all = slices.Concat(all, section.Broken, section.Missed)
 	}
 	return all
 }

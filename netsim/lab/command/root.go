@@ -21,7 +21,7 @@ type common struct {
 	json           bool
 	judged         bool              // the extra check Program.Judge is enabled
 	capsules       string            // directory
-	chapters       []string          // review chapters selected by --show
+	sections       []string          // review sections selected by --show
 	written        map[uint64]string // capsule file names, by seed
 }
 

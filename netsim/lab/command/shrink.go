@@ -89,7 +89,7 @@ func reportShrunk(c *common, file string, from *lab.Capsule, s *lab.Shrunk, elap
 }
 
 // writeTrace writes a failure trace as a numbered list.
-func writeTrace(b *strings.Builder, story []lab.Sentence) {
+func writeTrace(b *strings.Builder, story []lab.TraceEntry) {
 	for i, s := range story {
 		fmt.Fprintf(b, "%3d.  %7.3f s  %s", i+1, s.At.Duration().Seconds(), s.Text)
 		if s.Mark != "" {

@@ -77,7 +77,7 @@ type sentence struct {
 	Why  []sentence  `json:"why,omitempty"`
 }
 
-func sentences(story []lab.Sentence) (all []sentence) {
+func sentences(story []lab.TraceEntry) (all []sentence) {
 	for _, s := range story {
 		entry := sentence{At: s.At, Text: s.Text, Mark: s.Mark}
 		if s.Why != nil {

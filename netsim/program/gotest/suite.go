@@ -97,7 +97,7 @@ type testNode struct {
 	stacks string
 }
 
-// Inside implements lab.Insider.
+// Inside implements lab.Inspectable.
 func (m *testNode) Inside() []string {
 	m.stacks = m.Stacks()
 	return nil
@@ -184,7 +184,7 @@ func (r *runner) stacksAt(run Run, at netsim.Time) string {
 	r.output, r.path = testOutput{}, program.Path{}
 	scene := r.labCase(&run)
 	r.deadline = r.now().Add(firstRunTimeout)
-	r.system.Replay(&scene, lab.Options{Look: &lab.Look{At: at}})
+	r.system.Replay(&scene, lab.Options{Look: &lab.Breakpoint{At: at}})
 	return r.node.stacks
 }
 
