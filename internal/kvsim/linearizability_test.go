@@ -26,7 +26,7 @@ func TestReplicasAreNotLinearizable(t *testing.T) {
 	for _, f := range swept.Failures {
 		if f.Failure.Kind == lab.KindLinearizability {
 			violated++
-			if !strings.Contains(f.Failure.Explanation, "<- this one") {
+			if !strings.Contains(f.Failure.Explanation, "<- first impossible result") {
 				t.Errorf("seed %d names no culprit: %s", f.Seed, f.Failure.Explanation)
 			}
 		}
