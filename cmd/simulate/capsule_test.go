@@ -175,9 +175,9 @@ func TestUnrecoverableIsReported(t *testing.T) {
 	if code != command.ExitHolds {
 		t.Errorf("exit code %d", code)
 	}
-	expect(t, stdout, `: holds$`, `^  unrecoverable, so some checks were skipped: everybody who knew of the store was dead or had lost its memory at 10 s`)
+	expect(t, stdout, `: holds$`, `^  unrecoverable, so some checks were skipped: every node that knew of the cluster was dead or had lost its data at 10 s`)
 	stdout, _, _ = start(t, binary, "replay", "--json", file)
-	expect(t, stdout, `"ruin": "everybody who knew`)
+	expect(t, stdout, `"ruin": "every node that knew`)
 }
 
 // TestPanicShrinks checks that a panic shrinks like any other violation.

@@ -16,7 +16,7 @@ func TestExploreHolds(t *testing.T) {
 	if code != command.ExitHolds || stderr != "" {
 		t.Errorf("exit code %d, standard error %q", code, stderr)
 	}
-	expect(t, stdout, `^merge of 4 nodes, one session, paths of 12 choices with up to 0 reorderings, starting at reshard.started, with one crash or loss of memory$`,
+	expect(t, stdout, `^merge of 4 nodes, one session, paths of 12 choices with up to 0 reorderings, starting at reshard.started, with one crash or disk loss$`,
 		`^\d+ orders: no violation$`, `states +\d+ distinct, in \d+ paths; \d+ paths ended early`, `speed +[\d,]+ paths/s`, `^ +\d+ +reshard.switched$`)
 
 	stdout, _, code = start(t, binary, "explore", "--depth", "12", "--reorderings", "1", "--budget", "5", "--json")

@@ -220,7 +220,7 @@ func TestTrace(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	expect(t, string(text), `^\d+\.\d{3}s n\d -> n\d deliver heartbeat, has `, `^\d+\.\d{3}s c\d -> n\d deliver request \d+: PUT k\d "[A-F]-\d+"`,
+	expect(t, string(text), `^\d+\.\d{3}s n\d -> n\d deliver heartbeat, applied `, `^\d+\.\d{3}s c\d -> n\d deliver request \d+: PUT k\d "[A-F]-\d+"`,
 		`all faults end$`)
 }
 
@@ -250,8 +250,8 @@ func TestUsageErrorsSuggestAFix(t *testing.T) {
 		{[]string{"run", "7"}, `unexpected argument "7"; use a flag, for example: simulate run --seed 7`, "simulate run --help"},
 		{[]string{"run", "--seed", "x"}, `invalid argument "x" for "--seed" flag: expected a whole number`, "simulate run --help"},
 		{[]string{"--workers", "many"}, `invalid argument "many" for "--workers" flag: expected a whole number`, "simulate --help"},
-		{[]string{"--scenario", "none"}, `simulate: no scenario is named "none"; known are: standard`, "simulate --help"},
-		{[]string{"sweep", "--scenario", "none"}, `simulate: no scenario is named "none"`, "simulate sweep --help"},
+		{[]string{"--scenario", "none"}, `simulate: unknown scenario "none" (known: standard`, "simulate --help"},
+		{[]string{"sweep", "--scenario", "none"}, `simulate: unknown scenario "none"`, "simulate sweep --help"},
 	} {
 		_, stderr, code := start(t, binary, test.args...)
 		if code != command.ExitUsage || !strings.Contains(stderr, test.want) || !strings.Contains(stderr, "'"+test.help+"'") {

@@ -95,13 +95,13 @@ func TestReviewOfParts(t *testing.T) {
 
 func TestScenarios(t *testing.T) {
 	stdout, _, _ := start(t, binary, "scenarios")
-	expect(t, stdout, `^standard +300  every change`, `^collecting-restoring +-  `, `^lying-disk +the disk of one node`)
+	expect(t, stdout, `^standard +300  the default test`, `^collecting-restoring +-  `, `^lying-disk +the disk of one node`)
 	stdout, _, _ = start(t, binary, "scenarios", "--seeds")
 	if expect(t, stdout, `^standard 300$`); strings.Contains(stdout, " 0\n") {
 		t.Errorf("a row without seeds is among them:\n%s", stdout)
 	}
 	stdout, _, _ = start(t, binary, "scenarios", "swarm")
-	expect(t, stdout, `^swarm: each seed draws`, `^turn +turns +a node is restarted`)
+	expect(t, stdout, `^swarm: each seed picks`, `^turn +turns +a node is restarted`)
 	stdout, _, _ = start(t, binary, "scenarios", "forgetting+lying-disk")
 	expect(t, stdout, `^forgetting\+lying-disk: 9 nodes`, `faults end at 50 s, the cluster must have settled by 95 s`, `false-sync`, `crash.betrayed`)
 }

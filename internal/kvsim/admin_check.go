@@ -121,9 +121,9 @@ func (r *run) checkAdministration() *lab.Failure {
 	for i, number := range order {
 		switch f := &r.opStates[number]; {
 		case f.index <= f.since:
-			return r.misplaced(number, "an entry of the log that was in force before it was asked")
+			return r.misplaced(number, "a log entry that was committed before the request was sent")
 		case i > 0 && f.index == r.opStates[order[i-1]].index:
-			return r.misplaced(number, "the entry of the log that another request was answered with")
+			return r.misplaced(number, "the same log entry as the response to another request")
 		}
 	}
 	until := endOfLog
@@ -135,7 +135,7 @@ func (r *run) checkAdministration() *lab.Failure {
 		return nil
 	case lab.Undecided:
 		return &lab.Failure{Kind: lab.KindUndecided, Name: "administration", Explanation: fmt.Sprintf(
-			"the administration is undecided: its history takes more than %d steps; try another seed", administrationBudget)}
+			"the check of the admin requests is undecided: it exceeded its budget of %d steps; try another seed", administrationBudget)}
 	case lab.Violated:
 	}
 	first, _ := slices.BinarySearchFunc(order, lab.Violated, func(number int32, _ lab.Verdict) int {
@@ -145,13 +145,13 @@ func (r *run) checkAdministration() *lab.Failure {
 		return -1
 	})
 	failure := &lab.Failure{Kind: lab.KindLinearizability, Name: "administration"}
-	const heading = "the administration of the store is not linearizable: no order of the requests explains "
+	const heading = "the admin requests are not linearizable: no order of the requests explains "
 	if first == len(order) {
-		failure.Explanation = heading + "the members and shards in the end: " + r.finalAdminState().describe(r.names) + r.administrationUntil(endOfLog)
+		failure.Explanation = heading + "the final members and shards: " + r.finalAdminState().describe(r.names) + r.administrationUntil(endOfLog)
 		return failure
 	}
 	failure.Operation = int(order[first]) + 1
-	failure.Explanation = heading + "the answer to the last of these:" + r.administrationUntil(r.opStates[order[first]].index)
+	failure.Explanation = heading + "the response to the last of these:" + r.administrationUntil(r.opStates[order[first]].index)
 	return failure
 }
 
@@ -170,7 +170,7 @@ func (r *run) decided() (order []int32) {
 func (r *run) misplaced(number int32, entry string) *lab.Failure {
 	return &lab.Failure{
 		Kind: lab.KindLinearizability, Name: "administration", Operation: int(number) + 1,
-		Explanation: fmt.Sprintf("the administration of the store is not linearizable: %s, and the answer names %s", r.describeOperation(number), entry),
+		Explanation: fmt.Sprintf("the admin requests are not linearizable: %s, and the response refers to %s", r.describeOperation(number), entry),
 	}
 }
 

@@ -141,7 +141,7 @@ func TestAdministrationIsLinearizable(t *testing.T) {
 			t.Errorf("%s: %s", test.name, f.Explanation)
 		case test.culprit != 0 && (f == nil || f.Kind != lab.KindLinearizability || f.Operation != int(max(0, test.culprit))):
 			t.Errorf("%s: %+v", test.name, f)
-		case test.culprit < 0 && !strings.Contains(f.Explanation, "in the end"):
+		case test.culprit < 0 && !strings.Contains(f.Explanation, "the final members"):
 			t.Errorf("%s: %s", test.name, f.Explanation)
 		}
 	}

@@ -119,7 +119,7 @@ func TestCapsuleErrorsNameTheLine(t *testing.T) {
 	for _, test := range []struct{ old, text, want string }{
 		{"capsule 1", "capsule 2", "line 1 of the capsule: unsupported capsule version \"2\" (supported: 1)"},
 		{"capsule 1\n", "", `line 1 of the capsule: expected "capsule 1" as the first line, found "scenario"`},
-		{"standard", "nonsense", "line 2 of the capsule: no scenario is named \"nonsense\"; known are: standard, restarts, single"},
+		{"standard", "nonsense", "line 2 of the capsule: unknown scenario \"nonsense\" (known: standard, restarts, single"},
 		{"seed 7", "seed -7", `line 3 of the capsule: invalid seed "-7"`},
 		{"seed 7", "seed 7 8", `line 3 of the capsule: "seed" takes exactly one value`},
 		{"seed 7", "seed 7\nseed 7", `line 4 of the capsule: duplicate line "seed"`},
@@ -134,12 +134,12 @@ func TestCapsuleErrorsNameTheLine(t *testing.T) {
 		{"B-0", "Z-0", `line 7 of the capsule: invalid operation name "Z-0": expected A-0 to F-`},
 		{"B-1", "B-0", "line 9 of the capsule: duplicate operation B-0"},
 		{"n2 get", "n7 get", `line 7 of the capsule: unknown node "n7" (known: n1, n2`},
-		{"n2 get", "n2 fetch", `line 7 of the capsule: "fetch" is unknown; known are get`},
-		{"get k0", "get k10", `line 7 of the capsule: "k10" is no key`},
+		{"n2 get", "n2 fetch", `line 7 of the capsule: unknown operation "fetch" (known: get`},
+		{"get k0", "get k10", `line 7 of the capsule: unknown key "k10"`},
 		{`{"a":[1,2]}`, "word", "line 8 of the capsule: word is not a JSON value"},
 		{"within 3s fresh", "for 3s fresh", "line 7 of the capsule: missing timeout"},
 		{"within 2.5s", "within 0s", "line 8 of the capsule: the start time and timeout of an operation must be"},
-		{"fresh both", "fresh bath", `line 7 of the capsule: "bath" is too much`},
+		{"fresh both", "fresh bath", `line 7 of the capsule: unexpected "bath"`},
 		{"isolate n3", "isolate n9", `line 11 of the capsule: unknown node "n9"`},
 		{"isolate n3 from n1,n2", "crash c1", "line 11 of the capsule: faults cannot target clients"},
 		{"at 1s for 2s isolate n3 from n1,n2", "when stream.gap then pause others for 2s", "line 11 of the capsule: faults cannot target clients"},
@@ -154,7 +154,7 @@ func TestCapsuleErrorsNameTheLine(t *testing.T) {
 		{"seed 7", "seed 7\nbranch 3s x", `line 4 of the capsule: invalid seed "x"`},
 		{"seed 7", "seed 7\nbranch 3s 1\nbranch 2s 1", "line 5 of the capsule: the branch at 2s is out of order"},
 		{"seed 7", "seed 7\ndigest xyz", `line 4 of the capsule: invalid digest "xyz"`},
-		{"seed 7", "seed 7\njudge beauty", `line 4 of the capsule: "beauty" is no judge`},
+		{"seed 7", "seed 7\njudge beauty", `line 4 of the capsule: unknown check "beauty"`},
 	} {
 		text := strings.Replace(smallCapsule, test.old, test.text, 1)
 		if _, err := ParseCapsule(text); err == nil || !strings.HasPrefix(err.Error(), "lab: "+test.want) {
@@ -170,10 +170,10 @@ func TestCapsuleOfAdministration(t *testing.T) {
 		{"at 5s H-0 n3 remove n2 within 10s", ""},
 		{"at 5s G-0 n3 add-member n7 2 within 10s", ""},
 		{"at 5s G-0 n3 reshard 3 within 10s", ""},
-		{"at 5s A-0 n3 reshard 3 within 10s", "client A does not administer the store; those who do come after F"},
-		{"at 5s G-0 n3 reshard 0 within 10s", `"0" is no number of shards`},
-		{"at 5s G-0 n3 invite n9 within 10s", `"n9" is no node`},
-		{"at 5s G-0 n3 add-member n7 within 10s", "into which shard?"},
+		{"at 5s A-0 n3 reshard 3 within 10s", "client A cannot send admin requests; only the clients after F can"},
+		{"at 5s G-0 n3 reshard 0 within 10s", `the number of shards must be a positive integer, got "0"`},
+		{"at 5s G-0 n3 invite n9 within 10s", `unknown node "n9"`},
+		{"at 5s G-0 n3 add-member n7 within 10s", "missing shard id"},
 		{"at 5s G-0 n3 remove n7 for 10s", "missing timeout"},
 		{"at 5s I-0 n3 reshard 3 within 10s", `invalid operation name "I-0": expected A-0 to H-`},
 	} {

@@ -200,7 +200,7 @@ func (r *run) located(violation error) *lab.Failure {
 		f = lab.Panicked(stopped.Err, stopped.Stack)
 		if _, place, in := strings.Cut(f.Explanation, "/kvsim/rules_"); in && !strings.Contains(f.Explanation, "/core.") {
 			place, _, _ = strings.Cut(place, " ")
-			f.Explanation = "the rule at rules_" + place + " has panicked; rule.go says which fields each moment has\n" + f.Explanation
+			f.Explanation = "the rule at rules_" + place + " panicked; rule.go lists the fields that are set at each moment\n" + f.Explanation
 		}
 	} else if f == nil {
 		f = &lab.Failure{Kind: lab.KindInvariant, Name: "world", Explanation: strings.TrimPrefix(stopped.Err.Error(), "netsim: ")}

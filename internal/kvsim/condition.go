@@ -47,7 +47,7 @@ func (e expectation) String() string {
 	case e.value == "" && e.not:
 		return "anything"
 	case e.value == "":
-		return "a value that nobody has written"
+		return "a value that was never written"
 	case e.not:
 		return "anything but " + folded(e.value)
 	default:

@@ -69,7 +69,7 @@ func stale(c *view.Configuration, entry view.Entry) string {
 	switch e := entry.(type) {
 	case view.Request:
 		if i := c.MemberOf(e.By); i < 0 || e.Number <= c.Members[i].LastRequest {
-			return "that request was decided before, or is that of no member"
+			return "the request was already decided, or does not come from a member"
 		}
 	case view.Enter:
 		instead := view.IncarnationID(0)
@@ -77,19 +77,19 @@ func stale(c *view.Configuration, entry view.Entry) string {
 			instead = c.Members[at].Life
 		}
 		if c.HasEnded(e.Life) || c.MemberOf(e.Life) >= 0 || e.Instead != instead {
-			return "that life is over or a member, or another one is in its place"
+			return "the incarnation has ended, is already a member, or names the wrong predecessor"
 		}
 	case view.Unseat:
 		if !leaving(e.Life) {
-			return "that life is not to leave"
+			return "the incarnation is not being removed"
 		}
 	case view.Expel:
 		if !leaving(e.Life) {
-			return "that life is not to leave"
+			return "the incarnation is not being removed"
 		}
 	case view.Report:
 		if last := reportOf(c, e.Life); c.MemberOf(e.Life) < 0 || e.Epoch > c.Epoch || last != nil && e.Epoch < last.Epoch {
-			return "that life is no member, or has reported in a later epoch"
+			return "the incarnation is not a member, or its report is from the wrong epoch"
 		}
 	}
 	return ""
@@ -114,7 +114,7 @@ func (all *versions) add(c *view.Configuration, scratch *[]byte) error {
 	})
 	if known {
 		if (*all)[at].content != v.content {
-			return fmt.Errorf("there are two configurations of index %d", v.index)
+			return fmt.Errorf("two different configurations have index %d", v.index)
 		}
 		return nil
 	}
@@ -129,7 +129,7 @@ func (all *versions) add(c *view.Configuration, scratch *[]byte) error {
 		case n.epoch == v.epoch && n.owners != v.owners:
 			return fmt.Errorf("the configurations of index %d and %d, both of epoch %d, have different owners", n.index, v.index, v.epoch)
 		case n.index < v.index && n.epoch > v.epoch, n.index > v.index && n.epoch < v.epoch:
-			return fmt.Errorf("the epoch of index %d is %d, that of index %d is %d", n.index, n.epoch, v.index, v.epoch)
+			return fmt.Errorf("epochs decrease: index %d has epoch %d, and index %d has epoch %d", n.index, n.epoch, v.index, v.epoch)
 		}
 	}
 	*all = slices.Insert(*all, at, v)
@@ -195,7 +195,7 @@ func (w *logFuzzer) step(entry view.Entry) bool {
 	ok := w.run.checkRules(atEntry, observation{before: w.c, after: after, entry: entry})
 	w.c = after
 	if !ok && w.run.findings.failure != nil {
-		w.run.findings.failure.Explanation += "\nThe entry is one that nobody has made, but could have"
+		w.run.findings.failure.Explanation += "\nThe entry is synthetic: no node proposed it, but one could have"
 	}
 	return ok
 }
@@ -248,7 +248,7 @@ func unsettled(c *view.Configuration) string {
 		}
 	}
 	if i := slices.IndexFunc(c.Members, func(m view.Member) bool { return m.Leaving }); i >= 0 {
-		return c.Members[i].Address + " does not leave"
+		return c.Members[i].Address + " never finishes leaving"
 	}
 	return ""
 }

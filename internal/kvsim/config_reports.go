@@ -68,11 +68,11 @@ func covers(have causal.Coverage, slots shard.Set, dot causal.Dot) bool {
 func checkLiveFinal(o *observation, a *view.Assignment) error {
 	e, ok := o.entry.(view.Report)
 	if !ok || e.Life != a.Life || e.Epoch < a.Round {
-		return errors.New("its life has not told that since it closed")
+		return errors.New("its incarnation has not reported that number since the id was closed")
 	}
 	at := slices.IndexFunc(e.Sealed, func(dot causal.Dot) bool { return dot.Replica == a.Replica })
 	if slot, _ := a.Slots.First(); at < 0 || a.Final(slot) != e.Sealed[at].Seq {
-		return errors.New("its life has told something else")
+		return errors.New("its incarnation reported a different number")
 	}
 	return nil
 }
@@ -90,7 +90,7 @@ func checkDeadFinal(o *observation, a *view.Assignment) error {
 		}
 		epoch, have := lastReported(o, holder.Life)
 		if epoch < a.Round {
-			return fmt.Errorf("%s may hold some of it, and has not said so since", holder.Life)
+			return fmt.Errorf("incarnation %s may hold some of its writes, and has not reported since the id was closed", holder.Life)
 		}
 		for slot := range shard.Slot(shard.Slots) {
 			if a.Slots.Has(slot) {
@@ -100,7 +100,7 @@ func checkDeadFinal(o *observation, a *view.Assignment) error {
 	}
 	for slot := range shard.Slot(shard.Slots) {
 		if !retired && a.Slots.Has(slot) && a.Final(slot) != most[slot] {
-			return fmt.Errorf("%d writes count in slot %d, and somebody has told of %d", a.Final(slot), slot, most[slot])
+			return fmt.Errorf("the last sequence number is %d in slot %d, but the highest reported one is %d", a.Final(slot), slot, most[slot])
 		}
 	}
 	return nil
@@ -118,9 +118,9 @@ func inherited(o *observation, a *view.Assignment) error {
 	epoch, left := lastReported(o, a.Life)
 	switch {
 	case !dead && a.Stage == view.Closed && epoch < a.Round:
-		return errors.New("its life has not said what it holds since that closed")
+		return errors.New("its incarnation has not reported its applied vector since the id was closed")
 	case a.Stage != view.Closed && a.Stage != view.Learning:
-		return errors.New("it was in force until then")
+		return errors.New("it was still active")
 	}
 	unserved := a.Slots
 	for heir := range each(o.after.Assignments) {
@@ -129,7 +129,7 @@ func inherited(o *observation, a *view.Assignment) error {
 			continue
 		}
 		if heir.Stage == view.Learning && heir.Since != o.after.Epoch {
-			return fmt.Errorf("the copy of %d, which began before, counts", heir.Replica)
+			return fmt.Errorf("the state transfer to replica %d, which began earlier, is still valid", heir.Replica)
 		}
 		if heir.Stage == view.Serving {
 			unserved = unserved.Minus(&heir.Slots)
@@ -139,7 +139,7 @@ func inherited(o *observation, a *view.Assignment) error {
 		}
 		_, have := lastReported(o, heir.Life)
 		if a.Fixed && !coversFinals(have, a, &common) {
-			return fmt.Errorf("%s has not said that it has all of it", heir.Life)
+			return fmt.Errorf("incarnation %s has not reported having all of its writes", heir.Life)
 		}
 		if !dead {
 			if err := handedOver(o, a, left, epoch, have, common); err != nil {
@@ -148,7 +148,7 @@ func inherited(o *observation, a *view.Assignment) error {
 		}
 	}
 	if !unserved.IsEmpty() {
-		return errors.New("nobody serves some of its slots")
+		return errors.New("some of its slots have no serving replica")
 	}
 	return nil
 }
@@ -169,7 +169,7 @@ func handedOver(o *observation, a *view.Assignment, left causal.Coverage, epoch 
 				continue
 			}
 			if !covers(have, slots.Intersect(&of.Slots), dot) {
-				return fmt.Errorf("has not said that it has %s, which that life holds", dot)
+				return fmt.Errorf("has not reported having %s, which the retiring incarnation holds", dot)
 			}
 		}
 	}
@@ -202,7 +202,7 @@ func withinFinals(have causal.Coverage, a *view.Assignment) error {
 			}
 		}
 		if slot, some := beyond.First(); some && has > 0 {
-			return fmt.Errorf("of the dead replica %d it covers %s at slot %d, but only %d count", a.Replica, words.Counted(int(has), "write"), slot, a.Final(slot))
+			return fmt.Errorf("for dead replica %d it covers %s in slot %d, but the last sequence number is %d", a.Replica, words.Counted(int(has), "write"), slot, a.Final(slot))
 		}
 	}
 	return nil

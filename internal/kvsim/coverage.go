@@ -19,7 +19,7 @@ func checkRetained(m *core.Machine, before, now causal.Coverage) error {
 	}
 	c := m.Configuration()
 	if c == nil {
-		return fmt.Errorf("it belongs to no store")
+		return fmt.Errorf("it belongs to no cluster")
 	}
 	for i := range before {
 		if err := checkPartRetained(m, &before[i], now); err != nil {
@@ -36,7 +36,7 @@ func checkPartRetained(m *core.Machine, before *causal.Part, now causal.Coverage
 		case !before.Slots.Has(slot):
 		case !held.Has(slot):
 			if holds(m, slot) {
-				return fmt.Errorf("it holds slot %d no more", slot)
+				return fmt.Errorf("it no longer holds slot %d", slot)
 			}
 		case !now.At(slot).CoversAll(before.Vector):
 			if missing, lacks := m.Configuration().Missing(slot, now.At(slot), before.Vector); lacks {
@@ -123,7 +123,7 @@ func (r *run) isApplied(s *server, slots *shard.Set, from uint64, dot causal.Dot
 		w := r.oracle.lookup(covered)
 		switch {
 		case w == nil:
-			return fmt.Errorf("%s covers %s, which nobody wrote", r.names[s.index], covered)
+			return fmt.Errorf("%s covers %s, which was never written", r.names[s.index], covered)
 		case !slots.Has(w.slot) || s.have.At(w.slot).Covers(covered):
 			continue
 		}

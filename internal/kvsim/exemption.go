@@ -154,7 +154,7 @@ func (r *run) tallyExcuses(result *lab.Result) {
 		if g.rule != nil {
 			where = " in " + g.rule.name
 		}
-		result.Excused = append(result.Excused, fmt.Sprintf("%s, first at %s%s: rests on %s", g.excuse.name, seconds(g.at), where, cause))
+		result.Excused = append(result.Excused, fmt.Sprintf("%s, first at %s%s: justified by %s", g.excuse.name, seconds(g.at), where, cause))
 	}
 	if len(r.impact.grants) > 0 {
 		result.Tally.Count(excusePrefix, 1)
@@ -165,7 +165,7 @@ func (r *run) tallyExcuses(result *lab.Result) {
 func reviewExcuses(seeds uint64, t lab.Tally) lab.ReviewSection {
 	var table strings.Builder
 	w := tabwriter.NewWriter(&table, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(w, "runs\t  excuse, and the runs in which it rests on each cause")
+	fmt.Fprintln(w, "runs\t  exemption: runs by cause")
 	rows, used := slices.Sorted(maps.Keys(t)), 0
 	for _, e := range allExcuses {
 		var causes []string
@@ -181,7 +181,7 @@ func reviewExcuses(seeds uint64, t lab.Tally) lab.ReviewSection {
 		fmt.Fprintf(w, "%s\t  %s\n", words.Grouped(t.At(excusePrefix+e.name, 0)), line)
 	}
 	_ = w.Flush()
-	return lab.ReviewSection{Name: "excuses", Table: table.String(), Summary: fmt.Sprintf("%d of %d were used, each on a cause in its run; %s needed none",
+	return lab.ReviewSection{Name: "exemptions", Table: table.String(), Summary: fmt.Sprintf("%d of %d were used, each justified by a cause in its run; %s needed none",
 		used, len(allExcuses), words.Counted(seeds-min(seeds, t.At(excusePrefix, 0)), "run"))}
 }
 

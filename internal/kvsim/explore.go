@@ -63,7 +63,7 @@ func (x resharding) Explore(from string, depth, departures int) lab.Exploration 
 	s.Phases = lab.Phases{ChaosEnd: 10 * netsim.Second, Settled: 24 * netsim.Second, End: 28 * netsim.Second}
 	x.Scenario, x.from = s, from
 	orders := lab.Exploration{
-		Text: fmt.Sprintf("%s of %s, one session", x.kind, words.Counted(s.Servers, "node")), Strikes: "one crash or loss of memory",
+		Text: fmt.Sprintf("%s of %s, one session", x.kind, words.Counted(s.Servers, "node")), Strikes: "one crash or disk loss",
 		From: from, Bounds: explore.Bounds{Depth: depth, Departures: departures},
 	}
 	for _, kind := range []netsim.FaultKind{netsim.Crash, netsim.Wipe} {

@@ -23,7 +23,7 @@ type Addition struct {
 
 // modifiers are applied in this order, regardless of the order in which they are named.
 var modifiers = []Addition{
-	{"administration", "two operators add and delete nodes, and reshard; a node joins late; nodes lose their disks or never come back", false, 3, func(s *Scenario) {
+	{"administration", "two operators add and remove nodes, and reshard; a node joins late; nodes lose their disks or fail permanently", false, 3, func(s *Scenario) {
 		s.Servers, s.Founders, s.Late = 7, 6, within(4*second, 30*second)
 		s.Core.MaxWaiting, s.Core.MaxBuffered, s.Core.ReshardPatience = 30, 8, 6*time.Second
 		s.Core.Limits.AdminRequests = 2 // low enough to be reached
@@ -46,7 +46,7 @@ var modifiers = []Addition{
 			core.ProbeReshardGivenUp,
 		}
 	}},
-	{"disk-faults", "torn writes, and disks that fail, fill up or are slow, mostly in the middle of their work", false, 2, func(s *Scenario) {
+	{"disk-faults", "torn writes, and disks that fail, fill up or are slow, mostly during a write or sync", false, 2, func(s *Scenario) {
 		s.setFaults(netsim.Swarm{
 			Count: 60, Longest: 4 * second, Strongest: 2 * second, Situations: netsim.DiskPoints(), Triggered: share(2, 3),
 			Kinds: kinds{
@@ -57,13 +57,13 @@ var modifiers = []Addition{
 		s.Disk.Write, s.SlowDisk.Write = within(0, 2*milli), within(0, 50*milli)
 		s.requireProbes(probeCrashUnsynced, probeTailKept)
 	}},
-	{"deletions", "clients delete more, and nodes drop tombstones; without it they keep them for ever", true, 4, func(s *Scenario) {
+	{"deletions", "clients delete more keys, and nodes collect tombstones, which they otherwise keep forever", true, 4, func(s *Scenario) {
 		s.Core.KeepTombstones = false
 		s.Core.ChunkBytes, s.Core.CopyBytes = 100, 500 // forces state transfers to be split
 		s.Workload.Puts = share(28, 100)
 		s.requireProbes(core.ProbeCollected)
 	}},
-	{"conditions", "half of the keys, the hottest among them, get conditional writes only; every other one of these is a lock that expires", true, 4, func(s *Scenario) {
+	{"conditions", "half of the keys, including the hottest, get only conditional writes; half of those are locks with a TTL", true, 4, func(s *Scenario) {
 		s.Workload.Conditional, s.Workload.Puts = s.Workload.Keys/2, share(40, 100)
 		s.MaxEvents *= 2
 		s.requireProbes(core.ProbeConditionUnmet, core.ProbeConditionUnknown, core.ProbeConditionHandedOn, core.ProbeConditionAnew, core.ProbeMandateLost)
@@ -72,30 +72,30 @@ var modifiers = []Addition{
 		s.Workload.Confirmed = share(1, 2)
 		s.requireProbes(core.ProbeConfirming, core.ProbeUnconfirmed)
 	}},
-	{"expiry", "most values are written for some seconds only", true, 4, func(s *Scenario) {
+	{"expiry", "most values have a TTL of a few seconds", true, 4, func(s *Scenario) {
 		s.Workload.Puts, s.Workload.Expiring = share(45, 100), share(3, 5)
 		s.requireProbes(core.ProbeExpired)
 	}},
-	{"listings", "half of the time clients list keys page by page, read several keys as one, or follow the changes", true, 3, func(s *Scenario) {
+	{"listings", "half of the time, clients list keys page by page, read a snapshot of several keys, or watch", true, 3, func(s *Scenario) {
 		s.Workload.Listing = share(1, 2)
 		s.MaxEvents *= 2
 		s.requireProbes(probeNextPage)
 	}},
-	{"watches", "half of the time clients follow the changes, or wait for the next one", true, 3, func(s *Scenario) {
+	{"watches", "half of the time, clients watch keys, and may block until the next event", true, 3, func(s *Scenario) {
 		s.Workload.Watches = s.Workload.Listing.Num == 0 // with listings, only a quarter are watches
 		s.Workload.Listing, s.Workload.Waiting = share(1, 2), share(1, 2)
 		s.MaxEvents *= 2
 		s.requireProbes(probePageCloses, probeWaitsForChange)
 	}},
-	{"backups", "a third of the nodes start with a backup to import, and faults wait for that", false, 3, func(s *Scenario) {
+	{"backups", "a third of the nodes start with a backup to import, and faults target the import", false, 3, func(s *Scenario) {
 		s.Restores, s.More = share(1, 3), append(s.More, interruptions)
 		s.requireProbes(probeRestores, core.ProbeImportSuperseded)
 	}},
-	{"limits", "each node has its own time-outs and very low limits, and a busy shell that reuses memory and joins messages", false, 2, func(s *Scenario) {
+	{"limits", "each node has its own timeouts and very low limits, and its shell reuses buffers and merges messages", false, 2, func(s *Scenario) {
 		s.Varies, s.MaxEvents = true, 2*s.MaxEvents
 		s.requireProbes(core.ProbeForwardTooOld, core.ProbeOverloaded, core.ProbeStreamOverflow)
 	}},
-	{"haste", "runs are less than half as long: 70 faults of less than a second, and nodes that miss each other after 300 ms", false, 2, func(s *Scenario) {
+	{"haste", "runs are less than half as long: 70 faults of less than a second, and a failure detection timeout of 300 ms", false, 2, func(s *Scenario) {
 		s.shortenPhases()
 		s.Workload.Operations, s.Workload.To, s.Workload.MaxTimeout = 500, 18*second, 3*second
 		s.Workload.MinTimeout = min(s.Workload.MinTimeout, second)
@@ -109,7 +109,7 @@ var modifiers = []Addition{
 			Kinds: kinds{netsim.Isolate, netsim.Block, netsim.Block, netsim.Clog, netsim.Pause, netsim.Pause, netsim.Crash, netsim.Delay},
 		})
 	}},
-	{"lying-disk", "the disk of one node reports syncs that it has not done, and the node crashes", false, 1, func(s *Scenario) {
+	{"lying-disk", "the disk of one node reports syncs that it has not performed, and the node crashes", false, 1, func(s *Scenario) {
 		s.Liar = netsim.Swarm{
 			Count: 14, Kinds: kinds{netsim.FalseSync, netsim.Tear}, Longest: 10 * second, Situations: netsim.DiskPoints(), Triggered: share(1, 4),
 		}
@@ -119,34 +119,34 @@ var modifiers = []Addition{
 		s.More = append(s.More, wrongClock)
 		s.requireProbes(core.ProbeClockFloor)
 	}},
-	{"echoes", "messages arrive once more, up to 8 s late", false, 2, func(s *Scenario) { s.More = append(s.More, echoes) }},
-	{"turns", "a quarter of the seeds restart all nodes in turns, with slowness in place of all other faults", false, 4, func(s *Scenario) {
+	{"echoes", "messages are delivered again, up to 8 s later", false, 2, func(s *Scenario) { s.More = append(s.More, echoes) }},
+	{"turns", "a quarter of the seeds perform a rolling restart, with slowdowns as the only other faults", false, 4, func(s *Scenario) {
 		s.Turns = share(1, 4)
 		s.requireProbes(probeLeft)
 	}},
-	{"variety", "clients ask in every shape that HTTP takes: any keys, values, tokens, conditions and listings, and about the store", true, 4, func(s *Scenario) {
+	{"variety", "clients send every form of request that the HTTP API accepts: unusual keys, values, tokens, conditions and listings, and cluster queries", true, 4, func(s *Scenario) {
 		s.Workload.Variety, s.Workload.Listing = true, cmp.Or(s.Workload.Listing, share(1, 6))
 		s.MaxEvents *= 2
 		s.requireProbes(core.ProbeBadMAC)
 	}},
-	{"stops", "nodes are asked to stop in order, at any moment and among all other faults; one may get a new disk", false, 3, func(s *Scenario) {
+	{"stops", "nodes shut down gracefully, at any time and during other faults; one may get an empty disk", false, 3, func(s *Scenario) {
 		s.More = append(s.More, stops)
 	}},
-	{"losses", "a node loses its disk, or never comes back", false, 2, func(s *Scenario) {
+	{"losses", "a node loses its disk, or fails permanently", false, 2, func(s *Scenario) {
 		s.Losses = Losses{Wipes: max(1, s.Losses.Wipes), Share: share(2, 3), Kills: share(1, 1), Alone: share(2, 3)}
 	}},
-	{"memory", "nodes are short of memory, or have none left", false, 2, func(s *Scenario) { s.More = append(s.More, memoryFaults) }},
-	{"stalls", "nodes are paused for longer than clients wait, or their disks hang", false, 1, func(s *Scenario) { s.More = append(s.More, stalls) }},
-	{"mishaps", "eight more faults of any kind that standard has, also where a row plans its own", false, 2, func(s *Scenario) {
+	{"memory", "nodes run low on memory, or out of it", false, 2, func(s *Scenario) { s.More = append(s.More, memoryFaults) }},
+	{"stalls", "nodes are paused for longer than the clients' timeout, or their disks hang", false, 1, func(s *Scenario) { s.More = append(s.More, stalls) }},
+	{"mishaps", "eight extra faults of the standard kinds, even in a scenario with its own fault schedule", false, 2, func(s *Scenario) {
 		s.More = append(s.More, func(s *Scenario, seed netsim.Seed) netsim.Schedule {
 			return s.drawFaults(netsim.Swarm{Count: 8, Kinds: standardFaultKinds()}, netsim.Seed(seed.Draw("mishaps")), netsim.FirstNodes(s.Servers))
 		})
 	}},
-	{"ambushes", "faults wait for the situations that the scenario promises, and hit the node that meets one", false, 4, func(s *Scenario) {
+	{"ambushes", "targeted faults: each waits for one of the scenario's required coverage probes, and hits the node that reaches it", false, 4, func(s *Scenario) {
 		s.More = append(s.More, targetedFaults)
 	}},
-	{"few-faults", "half of the seeds have no fault, the others two at most: little is excused", false, 3, func(s *Scenario) { s.FewFaults = true }},
-	{"changes", "clients also transfer, count, keep sets, take leases and write several keys as one, and repeat writes with ids", true, 4, func(s *Scenario) {
+	{"few-faults", "half of the seeds have no faults and the others at most two, so few exemptions apply", false, 3, func(s *Scenario) { s.FewFaults = true }},
+	{"changes", "clients also use transactions, counters, sets and leases, and retry writes with idempotency keys", true, 4, func(s *Scenario) {
 		s.Workload.Deeds, s.MaxEvents = 60, 3*s.MaxEvents
 		s.requireProbes(core.ProbeWriteReplayed, core.ProbeKeyLocked, core.ProbeJointAgain)
 	}},
@@ -207,11 +207,11 @@ func (s *Scenario) add(names []string) error {
 	for i, name := range names {
 		switch {
 		case !slices.Contains(known, name):
-			return fmt.Errorf("kvsim: no addition is named %q; known are: %s", name, strings.Join(known, ", "))
+			return fmt.Errorf("kvsim: unknown scenario modifier %q (known: %s)", name, strings.Join(known, ", "))
 		case slices.Contains(names[:i], name):
-			return fmt.Errorf("kvsim: %s is named twice", name)
+			return fmt.Errorf("kvsim: modifier %s is given twice", name)
 		case slices.Contains(s.Has, name):
-			return fmt.Errorf("kvsim: %s has %s already", s.Name, name)
+			return fmt.Errorf("kvsim: scenario %s already includes modifier %s", s.Name, name)
 		case s.checkModifier(name) != nil:
 			return s.checkModifier(name)
 		}
@@ -233,11 +233,11 @@ func (s *Scenario) add(names []string) error {
 func (s *Scenario) checkModifier(name string) error {
 	switch {
 	case s.Servers == 1 && slices.Contains([]string{"quorums", "turns", "lying-disk", "losses"}, name):
-		return fmt.Errorf("kvsim: %s has one node, and %s needs more", s.Name, name)
+		return fmt.Errorf("kvsim: scenario %s has one node, but modifier %s needs at least two", s.Name, name)
 	case name == "stalls" && s.ChaosEnd < 20*second:
-		return fmt.Errorf("kvsim: the faults of %s end too soon for %s", s.Name, name)
+		return fmt.Errorf("kvsim: the fault phase of scenario %s is too short for modifier %s, which needs 20 s", s.Name, name)
 	case s.Planned && slices.Contains([]string{"haste", "administration", "few-faults"}, name):
-		return fmt.Errorf("kvsim: %s plans what happens to its nodes, and %s would change that", s.Name, name)
+		return fmt.Errorf("kvsim: scenario %s has a fixed schedule of node failures, which modifier %s would change", s.Name, name)
 	}
 	return nil
 }

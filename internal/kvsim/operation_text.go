@@ -112,7 +112,7 @@ func (r request) Simpler() []lab.Request {
 func (s system) ParseRequest(o *lab.Operation, words, flags []string) (lab.Request, error) {
 	r := request{}
 	if len(words) < 2 {
-		return nil, fmt.Errorf("%q is too short; ask for something like: get k1", strings.Join(words, " "))
+		return nil, fmt.Errorf("incomplete operation %q; example: get k1", strings.Join(words, " "))
 	}
 	if kind := txnKindNamed(words[0]); kind != 0 {
 		return s.parseTxn(kind, words[1:], flags)
@@ -121,7 +121,7 @@ func (s system) ParseRequest(o *lab.Operation, words, flags []string) (lab.Reque
 	switch words[0] {
 	case "invite", "remove", "add-member", "reshard":
 		if o.Client < s.Workload.Clients {
-			return nil, fmt.Errorf("client %s does not administer the store; those who do come after %s",
+			return nil, fmt.Errorf("client %s cannot send admin requests; only the clients after %s can",
 				clientName(o.Client), clientName(s.Workload.Clients-1))
 		}
 		read = s.administration
@@ -132,10 +132,10 @@ func (s system) ParseRequest(o *lab.Operation, words, flags []string) (lab.Reque
 	}
 	for _, word := range slices.Concat(rest, flags) {
 		if word == "waiting" && r.Kind != listChanges {
-			return nil, errors.New("only who watches waits for a change; write it like: watch k waiting")
+			return nil, errors.New("the flag waiting applies only to a watch; example: watch k waiting")
 		}
 		if !r.parseWriteFlag(word) && !r.parseListFlag(word) && !r.parseTokenFlag(word) {
-			return nil, fmt.Errorf("%q is too much; an operation ends with fresh, both or its time", word)
+			return nil, fmt.Errorf("unexpected %q: not a valid flag for this operation", word)
 		}
 	}
 	return r, nil
@@ -212,17 +212,17 @@ func (s system) onKey(r *request, word string, words []string) (rest []string, e
 	case "put":
 		r.Op = wire.OpPut
 		if len(rest) == 0 {
-			return nil, fmt.Errorf("put which value? write it like: put %s \"text\"", words[0])
+			return nil, fmt.Errorf("put needs a value; example: put %s \"text\"", words[0])
 		}
 		r.Value, rest = unfolded(rest[0]), rest[1:]
 		if !json.Valid([]byte(r.Value)) {
-			return nil, fmt.Errorf("%s is not a JSON value; write a text in double quotes", r.Value)
+			return nil, fmt.Errorf("%s is not a JSON value; enclose a string in double quotes", r.Value)
 		}
 	default:
-		return nil, fmt.Errorf("%q is unknown; known are get, put, delete, list, read, watch, watch-keys, ask, invite, remove, add-member and reshard", word)
+		return nil, fmt.Errorf("unknown operation %q (known: get, put, delete, list, read, watch, watch-keys, ask, invite, remove, add-member, reshard)", word)
 	}
 	if r.Key = keyOf(words[0]); !slices.Contains(s.Workload.allKeys(), r.Key) {
-		return nil, fmt.Errorf("%q is no key of the scenario; known are %s", r.Key, printable(strings.Join(s.Workload.keys(), ", ")))
+		return nil, fmt.Errorf("unknown key %q (the scenario has: %s)", r.Key, printable(strings.Join(s.Workload.keys(), ", ")))
 	}
 	return rest, nil
 }
@@ -230,11 +230,11 @@ func (s system) onKey(r *request, word string, words []string) (rest []string, e
 // listing parses the prefix and page size of a range listing.
 func (s system) listing(r *request, words []string) (rest []string, err error) {
 	if len(words) < 2 {
-		return nil, errors.New("list how many keys? write it like: list k1 5")
+		return nil, errors.New("list needs a prefix and a page size; example: list k1 5")
 	}
 	r.Op, r.Key = wire.OpList, keyOf(words[0])
 	if r.Count, err = strconv.Atoi(words[1]); err != nil || r.Count < 1 {
-		return nil, fmt.Errorf("%q is no number of keys", words[1])
+		return nil, fmt.Errorf("the page size must be a positive integer, got %q", words[1])
 	}
 	return words[2:], nil
 }
@@ -245,7 +245,7 @@ func (s system) several(r *request, kind listKind, words []string) (rest []strin
 	r.Op, r.Kind, r.Named, r.Key, r.Count = wire.OpList, kind, kind == listChanges, keyList(keys), len(s.Workload.allKeys())
 	for _, key := range keys {
 		if !slices.Contains(s.Workload.allKeys(), key) && !slices.Contains(missingKeys, key) {
-			return nil, fmt.Errorf("%q is no key of the scenario; write several like: read k1,k2", key)
+			return nil, fmt.Errorf("unknown key %q; separate the scenario's keys with commas, as in: read k1,k2", key)
 		}
 	}
 	return words[1:], nil
@@ -255,10 +255,10 @@ func (s system) several(r *request, kind listKind, words []string) (rest []strin
 func (r *request) question(words []string) (rest []string, err error) {
 	at := slices.Index(queryNames, words[0])
 	if at < 0 {
-		return nil, fmt.Errorf("%q is no question; known are view, shards, shard, members, count and progress", words[0])
+		return nil, fmt.Errorf("unknown query %q (known: view, shards, shard, members, count, progress)", words[0])
 	}
 	if r.Op = core.Op(at); namesShard(r.Op) {
-		return r.shard(words[1:], "of which shard? write it like: ask "+words[0]+" 2")
+		return r.shard(words[1:], "missing shard id; example: ask "+words[0]+" 2")
 	}
 	return words[1:], nil
 }
@@ -270,7 +270,7 @@ func (r *request) shard(words []string, missing string) (rest []string, err erro
 	}
 	var ok bool
 	if r.Shard, ok = shard.ParseID(words[0]); !ok && words[0] != "0" {
-		return nil, fmt.Errorf("%q is no shard", words[0])
+		return nil, fmt.Errorf("invalid shard id %q", words[0])
 	}
 	return words[1:], nil
 }
@@ -282,12 +282,12 @@ func (s system) administration(r *request, word string, words []string) (rest []
 	if word == "reshard" {
 		r.Op = wire.OpReshard
 		if r.Count, err = strconv.Atoi(words[0]); err != nil || r.Count < 1 {
-			return nil, fmt.Errorf("%q is no number of shards", words[0])
+			return nil, fmt.Errorf("the number of shards must be a positive integer, got %q", words[0])
 		}
 		return rest, nil
 	}
 	if r.Member = slices.Index(servers, words[0]); r.Member < 0 {
-		return nil, fmt.Errorf("%q is no node; known are %s", words[0], strings.Join(servers, ", "))
+		return nil, fmt.Errorf("unknown node %q (known: %s)", words[0], strings.Join(servers, ", "))
 	}
 	switch word {
 	case "invite":
@@ -296,7 +296,7 @@ func (s system) administration(r *request, word string, words []string) (rest []
 		r.Op = wire.OpRemove
 	default:
 		r.Op = wire.OpAddMember
-		return r.shard(rest, "into which shard? write it like: add-member "+words[0]+" 2")
+		return r.shard(rest, "missing shard id; example: add-member "+words[0]+" 2")
 	}
 	return rest, nil
 }

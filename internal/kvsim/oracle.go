@@ -238,11 +238,11 @@ func (g *oracle) lookup(dot causal.Dot) *write {
 func (g *oracle) checkNextDot(dot causal.Dot) error {
 	switch made := g.made(dot.Replica); {
 	case dot.Replica == 0 || dot.Seq == 0:
-		return fmt.Errorf("a write is named %s, which is no name", dot)
+		return fmt.Errorf("a write has the invalid dot %s", dot)
 	case dot.Seq <= made:
-		return fmt.Errorf("the name %s is given to two writes", dot)
+		return fmt.Errorf("two writes have the dot %s", dot)
 	case dot.Seq != made+1:
-		return fmt.Errorf("a write is named %s, but only %s came before it", dot, words.Counted(int(made), "write"))
+		return fmt.Errorf("a write has the dot %s, but only %s came before it", dot, words.Counted(int(made), "write"))
 	}
 	return nil
 }

@@ -94,12 +94,12 @@ func describePacket(p Packet) string {
 	case p.response != nil:
 		r := &p.response.response
 		if r.Outcome != (view.Outcome{}) {
-			return fmt.Sprintf("answer %d: %s, %s %s", r.ID, r.Status, r.Outcome.Result, r.Reason)
+			return fmt.Sprintf("response %d: %s, %s %s", r.ID, r.Status, r.Outcome.Result, r.Reason)
 		}
-		return fmt.Sprintf("answer %d: %s %s, dot %s at %s %s", r.ID, r.Status, printable(folded(string(r.Value))), r.Dot, r.Clock, r.Reason)
+		return fmt.Sprintf("response %d: %s %s, dot %s at %s %s", r.ID, r.Status, printable(folded(string(r.Value))), r.Dot, r.Clock, r.Reason)
 	}
 	if p.cancelled != 0 {
-		return fmt.Sprintf("nobody waits for the answer to request %d", p.cancelled)
+		return fmt.Sprintf("request %d cancelled: the client disconnected", p.cancelled)
 	}
 	m, err := wire.Decode(p.frame)
 	if err != nil {
@@ -112,21 +112,21 @@ func describePacket(p Packet) string {
 func describeMessage(m *wire.Message) string {
 	switch b := m.Body.(type) {
 	case *wire.Heartbeat:
-		return "heartbeat, has " + b.Have.String()
+		return "heartbeat, applied " + b.Have.String()
 	case *wire.DurabilityReport:
-		return fmt.Sprintf("holdings, has %s, promise %s, ready %t, wanted %t, watermark %s in epoch %d over %s", b.Have, b.Promise, b.Ready, b.Wanted, b.Watermark.Clock, b.Watermark.Epoch, b.Watermark.Vector)
+		return fmt.Sprintf("durability report, applied %s, next write after %s, ready to collect %t, has tombstones %t, watermark %s in epoch %d over %s", b.Have, b.Promise, b.Ready, b.Wanted, b.Watermark.Clock, b.Watermark.Epoch, b.Watermark.Vector)
 	case *wire.LeaderLease:
 		if !b.Answer && b.Ballot.Replica == 0 {
-			return fmt.Sprintf("mandate, make way, question %d", b.Round)
+			return fmt.Sprintf("leader lease: request to yield, round %d", b.Round)
 		}
 		if b.Answer {
-			return fmt.Sprintf("mandate, lent to replica %d since %s until %s, after %s, has %s, answer %d", b.Ballot.Replica, b.Ballot.Time, b.Until, b.Before, b.Have, b.Round)
+			return fmt.Sprintf("leader lease: vote for replica %d from %s until %s, timestamps after %s, applied %s, round %d", b.Ballot.Replica, b.Ballot.Time, b.Until, b.Before, b.Have, b.Round)
 		}
-		return fmt.Sprintf("mandate, replica %d wants it since %s until %s, question %d", b.Ballot.Replica, b.Ballot.Time, b.Until, b.Round)
+		return fmt.Sprintf("leader lease: request by replica %d from %s until %s, round %d", b.Ballot.Replica, b.Ballot.Time, b.Until, b.Round)
 	case *wire.Batch:
 		return fmt.Sprintf("%sbatch of replica %d, (%d, %d], %d writes for %d slots", describeFirstWrite(b.Writes), b.Replica, b.From, b.To, len(b.Writes), b.Slots.Len())
 	case *wire.Pull:
-		return fmt.Sprintf("pull %d of %d slots from %d, full %t, has %s", b.Transfer, b.Slots.Len(), b.Cursor, b.Full, b.Have)
+		return fmt.Sprintf("pull %d of %d slots from %d, full %t, applied %s", b.Transfer, b.Slots.Len(), b.Cursor, b.Full, b.Have)
 	case *wire.State:
 		return fmt.Sprintf("state for pull %d, %d versions, up to %s, last %t", b.Transfer, len(b.Versions), b.To, b.Last)
 	case *wire.Forward:
@@ -139,9 +139,9 @@ func describeMessage(m *wire.Message) string {
 	case *wire.Hello:
 		return "hello"
 	case *wire.Welcome:
-		return fmt.Sprintf("welcome, formed %t", b.Formed)
+		return fmt.Sprintf("welcome, bootstrapped %t", b.Formed)
 	case *wire.Enter:
-		return fmt.Sprintf("enter %s instead of %s", b.Address, b.Instead)
+		return fmt.Sprintf("join request of %s, replacing incarnation %s", b.Address, b.Instead)
 	case *wire.Configuration:
 		return fmt.Sprintf("configuration, %d bytes", len(b.Encoded))
 	case *wire.Raft:
@@ -149,11 +149,11 @@ func describeMessage(m *wire.Message) string {
 	case *wire.Propose:
 		return fmt.Sprintf("proposal for the configuration log, %d bytes", len(b.Entry))
 	case *wire.Notice:
-		return fmt.Sprintf("notice, clock %d ms, asks %t, stopping %t, parted %t", b.Wall, b.Asked, b.Stopping, b.Parted)
+		return fmt.Sprintf("notice, clock %d ms, wants reply %t, stopping %t, acknowledges shutdown %t", b.Wall, b.Asked, b.Stopping, b.Parted)
 	case *wire.Release:
-		return fmt.Sprintf("release %d, asks %t", b.Number, b.Asked)
+		return fmt.Sprintf("release %d, wants reply %t", b.Number, b.Asked)
 	case *wire.BootstrapVote:
-		return fmt.Sprintf("pledge of %d founders", len(b.Founding.Founders))
+		return fmt.Sprintf("bootstrap vote for %d initial members", len(b.Founding.Founders))
 	}
 	return fmt.Sprintf("%T", m.Body)
 }
@@ -183,13 +183,13 @@ type messagePurpose struct {
 func purposeOf(m *wire.Message, c *view.Configuration) messagePurpose {
 	switch b := m.Body.(type) {
 	case *wire.Hello:
-		return messagePurpose{what: "who it is", most: 8}
+		return messagePurpose{what: "for its identity", most: 8}
 	case *wire.Enter:
-		return messagePurpose{what: "to be let in", most: 40} // every Welcome gets a reply, and many may have been delayed
+		return messagePurpose{what: "for admission", most: 40} // every Welcome gets a reply, and many may have been delayed
 	case *wire.BootstrapVote:
-		return messagePurpose{what: "to form the store", most: 40}
+		return messagePurpose{what: "to bootstrap the cluster", most: 40}
 	case *wire.Heartbeat:
-		return messagePurpose{what: "whether it is there", most: 20}
+		return messagePurpose{what: "for a heartbeat", most: 20}
 	case *wire.Propose:
 		return messagePurpose{what: "to propose an entry", most: 8}
 	case *wire.Forward:
@@ -197,22 +197,22 @@ func purposeOf(m *wire.Message, c *view.Configuration) messagePurpose {
 	case *wire.Pull:
 		switch {
 		case b.Boot == 0 && b.Full:
-			return messagePurpose{what: "for a copy", most: 16}
+			return messagePurpose{what: "for a full state transfer", most: 16}
 		case b.Boot == 0:
-			return messagePurpose{what: "for what is missing", most: 16}
+			return messagePurpose{what: "for missing writes", most: 16}
 		}
-		return messagePurpose{what: "for a part of a copy", of: b.Transfer<<32 ^ b.Cursor, most: 8}
+		return messagePurpose{what: "for a part of a state transfer", of: b.Transfer<<32 ^ b.Cursor, most: 8}
 	case *wire.DurabilityReport:
 		if b.Asked {
-			return messagePurpose{what: "what it holds", most: 20}
+			return messagePurpose{what: "for a durability report", most: 20}
 		}
 	case *wire.Notice:
 		if b.Asked {
-			return messagePurpose{what: "what time it is", most: 40}
+			return messagePurpose{what: "for its clock", most: 40}
 		}
 	case *wire.Configuration:
 		if c != nil && c.MemberOf(m.To) >= 0 {
-			return messagePurpose{what: "to take a configuration", most: 12}
+			return messagePurpose{what: "to adopt a configuration", most: 12}
 		}
 	default:
 	}

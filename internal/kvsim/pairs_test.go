@@ -99,7 +99,7 @@ func TestSwarmDrawsMixes(t *testing.T) {
 			t.Errorf("the swarm never draws %s", a.Name)
 		}
 	}
-	if _, err := Find("swarm+nonsense"); err == nil || !strings.Contains(err.Error(), "no addition is named") {
+	if _, err := Find("swarm+nonsense"); err == nil || !strings.Contains(err.Error(), "unknown scenario modifier") {
 		t.Error(err)
 	}
 }

@@ -11,16 +11,9 @@ func (r *run) tally(result *lab.Result) {
 	r.tallyEffort(result)
 }
 
-// exemptionsSection returns the review of exemptions, under the name that --show selects it by.
-func exemptionsSection(seeds uint64, t lab.Tally) lab.ReviewSection {
-	chapter := reviewExcuses(seeds, t)
-	chapter.Name = "exemptions"
-	return chapter
-}
-
 // Review implements lab.Reviewed.
 func (s system) Review(seeds uint64, t lab.Tally) lab.Review {
-	return lab.Review{reviewPairs(t, s.promised(), seeds >= scenarioPairSeeds), exemptionsSection(seeds, t), reviewEffort(s.Scenario.Name, seeds, t)}
+	return lab.Review{reviewPairs(t, s.promised(), seeds >= scenarioPairSeeds), reviewExcuses(seeds, t), reviewEffort(s.Scenario.Name, seeds, t)}
 }
 
 // Review implements lab.Reviewed. A swarm with fixed modifiers requires the same pairs as a scenario with those
@@ -30,5 +23,5 @@ func (w swarm) Review(seeds uint64, t lab.Tally) lab.Review {
 	if len(w.always) > 0 {
 		promised = (&Scenario{Has: w.always}).promised()
 	}
-	return lab.Review{reviewPairs(t, promised, seeds >= swarmPairSeeds), exemptionsSection(seeds, t), reviewEffort(w.Name(), seeds, t)}
+	return lab.Review{reviewPairs(t, promised, seeds >= swarmPairSeeds), reviewExcuses(seeds, t), reviewEffort(w.Name(), seeds, t)}
 }

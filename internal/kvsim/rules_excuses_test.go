@@ -74,7 +74,7 @@ func TestWhatAnExcuseRestsOn(t *testing.T) {
 func TestARunNamesItsExcuses(t *testing.T) {
 	_, result := stopsOf(t, "at 4s for 6s isolate n1")
 	if !slices.ContainsFunc(result.Excused, func(line string) bool {
-		return strings.HasPrefix(line, "looks-down, first at ") && strings.HasSuffix(line, `in suspicion.has_a_cause: rests on "at 4s for 6s isolate n1"`)
+		return strings.HasPrefix(line, "looks-down, first at ") && strings.HasSuffix(line, `in suspicion.has_a_cause: justified by "at 4s for 6s isolate n1"`)
 	}) || result.Tally.At("excuse looks-down: isolate", 0) != 1 {
 		t.Errorf("%q", result.Excused)
 	}

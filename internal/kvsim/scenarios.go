@@ -26,8 +26,8 @@ func Rows() []Row { return slices.Clone(rows) }
 // the only one with some kind of fault. Changing any value of a released row changes its digests and invalidates its
 // capsules.
 var rows = []Row{
-	{"standard", "", 300, "every change: all faults that nodes get over, but those of disks", nil},
-	{"restarts", "standard", 0, "what a restart must not forget: 60 short crashes, late messages and jumping clocks", func(s *Scenario) {
+	{"standard", "", 300, "the default test for any code change: all transient faults except disk faults", nil},
+	{"restarts", "standard", 0, "state that must survive a restart: 60 short faults, such as crashes, late messages and clock jumps", func(s *Scenario) {
 		s.Faults = netsim.Swarm{
 			Count: 60, Longest: 5 * second, Strongest: 3 * second,
 			Kinds: kinds{netsim.Crash, netsim.Duplicate, netsim.Reorder, netsim.Delay, netsim.Clog, netsim.Loss, netsim.Skew, netsim.Jump},
@@ -37,45 +37,45 @@ var rows = []Row{
 			probeCrashUnsynced, core.ProbeForwardDuplicate, core.ProbeReplyUnexpected, core.ProbePullRestarted, core.ProbeClockFloor, core.ProbePeerReturned,
 		}
 	}},
-	{"single", "standard", 0, "the control of the judge of linearizability: one node has it in every seed", func(s *Scenario) {
+	{"single", "standard", 0, "a control for the linearizability check: a single node must pass it in every seed", func(s *Scenario) {
 		s.Servers, s.Shards, s.Core.MaxWaiting = 1, 1, 0
 		s.Workload.Operations, s.Workload.MaxTimeout = 200, 4*second // no other node can respond while it is down
 		s.Faults.Kinds = kinds{netsim.Pause, netsim.Slow, netsim.Crash, netsim.Stop, netsim.Skew, netsim.Jump, netsim.Freeze, netsim.SlowSync}
 		s.Lags, s.Linearizable = netsim.Swarm{}, true
 		s.Reaches = []core.Probe{probeCrashUnsynced, core.ProbeClockFloor}
 	}},
-	{"situations", "standard", 0, "rare interleavings: half of the faults wait for a situation", func(s *Scenario) {
+	{"situations", "standard", 0, "rare interleavings: half of the faults are triggered by a coverage probe", func(s *Scenario) {
 		s.Faults.Kinds, s.Faults.Triggered = append(s.Faults.Kinds, netsim.Stop), share(1, 2)
 	}},
-	{"disks", "standard+disk-faults", 150, "what is on a disk when a process ends", func(s *Scenario) {
+	{"disks", "standard+disk-faults", 150, "recovery from the disk after a crash", func(s *Scenario) {
 		s.Lags, s.Core.ChunkBytes = netsim.Swarm{}, 100
 		s.Reaches = []core.Probe{probeCrashUnsynced, probeTailKept, core.ProbeForwardDuplicate, core.ProbePullRestarted, core.ProbePeerReturned}
 	}},
-	{"lying", "standard+lying-disk", 90, "what holds even after a disk has lied", func(s *Scenario) {
+	{"lying", "standard+lying-disk", 90, "the guarantees that remain after a disk reports a false sync", func(s *Scenario) {
 		s.Lags.Count, s.Reaches = 2, []core.Probe{probeDiskLied, core.ProbeRollback, core.ProbeStartedOver}
 	}},
-	{"membership", "standard+administration+turns", 150, "joins, deaths and reshards", nil},
-	{"disks-membership", "standard+administration+disk-faults", 0, "what the configuration log must not forget", func(s *Scenario) {
+	{"membership", "standard+administration+turns", 150, "joins, permanent node failures and reshards", nil},
+	{"disks-membership", "standard+administration+disk-faults", 0, "durability of the configuration log", func(s *Scenario) {
 		s.Faults.Count, s.Faults.Situations, s.Losses = 40, slices.Concat(netsim.DiskPoints(), configurationTriggers()), Losses{}
 		s.Reaches = []core.Probe{
 			probeCrashUnsynced, probeTailKept, probeReshardStarted, probeReshardSwitched, probeReshardAborted, probeMemberJoined,
 			probeMemberLeft, probeLearns, probeServes, probeRetired,
 		}
 	}},
-	{"replaced", "standard+administration", 60, "a founder returns when all members that it knew are deleted, wiped or dead", func(s *Scenario) {
+	{"replaced", "standard+administration", 60, "an initial member returns after all members that it knew were removed, wiped or killed", func(s *Scenario) {
 		s.Servers, s.Founders, s.Shards, s.Late, s.Replaces, s.Planned = 6, 3, 1, within(7*second, 26*second), true, true
 		s.Workload.Operations, s.Workload.To = 150, 38*second
 		s.Administration = Administration{Clients: 1, MostShards: 1, LeastMembers: 2}
 		s.Faults.Count, s.Lags.Count, s.Losses, s.Phases = 4, 0, Losses{}, phases(40, 80, 95)
 		s.Reaches = []core.Probe{probeMemberJoined, probeMemberLeft, probeLearns, probeServes, probeKilled}
 	}},
-	{"limited", "standard+administration+limits", 40, "limits that are reached, little memory, and memory that is used again", func(s *Scenario) {
+	{"limited", "standard+administration+limits", 40, "full queues and buffers, low memory, and reuse of buffers", func(s *Scenario) {
 		s.Workload.Keys, s.Workload.Confirmed, s.Workload.Expiring = 16, share(1, 4), share(1, 4)
 		s.Faults.Count, s.Faults.Strongest, s.Losses.Share.Num, s.MaxEvents = 16, 3*second, 1, 400_000
 		s.Faults.Kinds = append(standardFaultKinds(), netsim.FillDisk, netsim.ShortMemory, netsim.FillMemory)
 		s.Reaches = []core.Probe{core.ProbeForwardTooOld, core.ProbeOverloaded, core.ProbeStreamOverflow, probeCompacted, probeLongCopy}
 	}},
-	{"forgetting", "standard+administration", 0, "all founders of a shard lose their disks while others copy it; or all founders are deleted and die", func(s *Scenario) {
+	{"forgetting", "standard+administration", 0, "all initial members of a shard lose their disks during a state transfer, or all initial members are removed and killed", func(s *Scenario) {
 		s.Servers, s.Founders, s.Shards, s.Late, s.Forgets, s.Planned = 9, 4, 2, within(3*second, 7*second), true, true
 		s.Core.ChunkBytes, s.Workload.Operations, s.Workload.To = 60, 200, 48*second
 		s.Administration = Administration{Clients: 1, MostShards: 2, LeastMembers: 4}
@@ -84,16 +84,16 @@ var rows = []Row{
 			core.ProbeStartedEmpty, probeCopyingSource, probeShardForgot, probeViewGone, probeMemberJoined, probeMemberLeft, probeServes, core.ProbeExcluded,
 		}
 	}},
-	{"collecting", "standard+administration+deletions", 0, "what only a tombstone holds back", func(s *Scenario) { s.requireProbes(core.ProbeCopyWithheld) }},
-	{"collecting-disks", "disks-membership+deletions", 0, "tombstones, with crashes at any write", nil},
-	{"collecting-lying", "lying+deletions", 0, "a disk loses a tombstone that no other node keeps any more", nil},
-	{"collecting-forgetting", "forgetting+deletions", 0, "less is left of a shard than all had when tombstones were dropped", nil},
-	{"confirming", "standard+deletions+quorums", 0, "what a confirmed write survives when a node loses its disk", func(s *Scenario) {
+	{"collecting", "standard+administration+deletions", 0, "deleted keys must stay deleted after their tombstones are collected", func(s *Scenario) { s.requireProbes(core.ProbeCopyWithheld) }},
+	{"collecting-disks", "disks-membership+deletions", 0, "tombstone collection, with crashes at any disk write", nil},
+	{"collecting-lying", "lying+deletions", 0, "a disk loses a tombstone that all other nodes have collected", nil},
+	{"collecting-forgetting", "forgetting+deletions", 0, "a shard loses writes that all its replicas had when tombstones were collected", nil},
+	{"confirming", "standard+deletions+quorums", 0, "durability of quorum writes when a node loses its disk", func(s *Scenario) {
 		s.Losses, s.MaxEvents = Losses{Wipes: 1, Share: share(4, 5), Alone: share(2, 3)}, 100_000
 		s.Reaches = []core.Probe{core.ProbeConfirming, core.ProbeUnconfirmed, core.ProbeCollected, probeFinalBelow}
 	}},
-	{"expiring", "standard+administration+deletions+expiry", 0, "when a key is gone, and for which client, on nodes whose clocks differ", nil},
-	{"rolling", "standard", 0, "updates and new volumes: all nodes are stopped in turns, and may lose their disks", func(s *Scenario) {
+	{"expiring", "standard+administration+deletions+expiry", 0, "key expiry, as each client sees it, under clock skew", nil},
+	{"rolling", "standard", 0, "rolling restarts, in which nodes may also get an empty disk", func(s *Scenario) {
 		s.More, s.Faults, s.Lags, s.Planned = []faultGenerator{rollingRestartFaults}, s.slowdowns(), netsim.Swarm{}, true
 		s.Core.MaxWaiting, s.Core.MaxBuffered = 0, 0          // leave only one reason for a request to fail
 		s.Core.ChunkBytes, s.Core.CopyPause = 60, time.Second // make state transfers slow
@@ -101,30 +101,30 @@ var rows = []Row{
 		s.Phases, s.MaxEvents = phases(110, 140, 150), 150_000
 		s.Reaches = []core.Probe{probeReady, probeLeft, probeLearns, probeServes}
 	}},
-	{"rolling-three", "rolling", 0, "three nodes: each stop leaves just a quorum", func(s *Scenario) { s.Servers, s.Shards = 3, 1 }},
-	{"rolling-two", "rolling", 0, "two nodes: a lost disk takes half of the votes, and the other node decides alone", func(s *Scenario) {
+	{"rolling-three", "rolling", 0, "rolling restarts of three nodes: each shutdown leaves a bare quorum", func(s *Scenario) { s.Servers, s.Shards = 3, 1 }},
+	{"rolling-two", "rolling", 0, "rolling restarts of two nodes: a lost disk removes half of the votes, and the other node decides alone", func(s *Scenario) {
 		s.Servers, s.Shards, s.Workload.Confirmed = 2, 1, netsim.Ratio{}
 	}},
-	{"abandoned", "standard", 90, "writes that come too late: nodes are paused, clients hang up, others write the same keys", func(s *Scenario) {
+	{"abandoned", "standard", 90, "late writes: nodes are paused, clients disconnect, and other clients write the same keys", func(s *Scenario) {
 		s.GivenUp, s.More, s.Faults, s.Lags = 3*second, []faultGenerator{pauses}, netsim.Swarm{}, netsim.Swarm{} // no clock faults
 		s.Workload.Keys, s.Workload.Gets, s.Workload.Puts = 4, share(35, 100), share(60, 100)
 		s.Workload.MinTimeout, s.Workload.MaxTimeout = 300*milli, 3*second
 		s.Core.MaxWaiting, s.Core.MaxBuffered = 0, 0
 		s.Reaches = []core.Probe{core.ProbePeerDown, core.ProbePeerReturned, core.ProbeForwardUnknown}
 	}},
-	{"clocks", "standard+expiry+wrong-clock", 90, "when a key is gone if one clock is wrong and all others agree", clocks},
-	{"hanging", "standard", 60, "disks hang for 3 to 15 s, one at a time, and the other nodes do without them", func(s *Scenario) {
+	{"clocks", "standard+expiry+wrong-clock", 90, "key expiry when one clock is wrong and all others agree", clocks},
+	{"hanging", "standard", 60, "disks hang for 3 to 15 s, one at a time, and the other nodes must keep serving", func(s *Scenario) {
 		s.Hanging, s.More, s.Lags, s.SlowDisks = 5*second, []faultGenerator{hangs}, netsim.Swarm{}, netsim.Ratio{}
 		s.Workload.MinTimeout, s.Core.MaxWaiting, s.Core.MaxBuffered = 6*second, 0, 0
 		s.Faults = netsim.Swarm{Count: 6, Strongest: 200 * milli, Kinds: kinds{netsim.Delay, netsim.Reorder, netsim.Duplicate, netsim.Slow}}
 		s.Reaches = []core.Probe{core.ProbeForwardRetried}
 	}},
-	{"listing", "standard+administration+deletions+expiry+listings+watches+turns", 60, "order, completeness and tokens of pages while owners change", func(s *Scenario) {
+	{"listing", "standard+administration+deletions+expiry+listings+watches+turns", 60, "order, completeness and tokens of listing pages during ownership changes", func(s *Scenario) {
 		s.Workload.Keys, s.Workload.Puts, s.Workload.Hot = 24, share(40, 100), share(1, 10)
 		s.Workload.Expiring, s.Workload.Lasting, s.MaxEvents = share(1, 4), share(1, 2), 250_000
 		s.Reaches = []core.Probe{core.ProbeCollected, core.ProbeExpired, probeReshardSwitched, probeNextPage, probePageAnew, probeLeft}
 	}},
-	{"crowded", "standard+administration+deletions+quorums+expiry+listings", 0, "20 keys in two slots: copies and pages divide a slot, and times to live change", func(s *Scenario) {
+	{"crowded", "standard+administration+deletions+quorums+expiry+listings", 0, "20 keys in two slots: state transfers and pages split a slot, and TTLs change", func(s *Scenario) {
 		w := &s.Workload
 		w.Names = strings.Fields("k1 k0 k28 k585 k2167 k2222 k2283 k3053 k3318 k3356 k3360 k3766 k5310 k6995 k41 k3196 k3631 k4174 k4394 k8760")
 		w.Keys, w.Puts, w.Hot, w.Confirmed = len(w.Names), share(40, 100), share(1, 5), share(1, 3)
@@ -136,7 +136,7 @@ var rows = []Row{
 		s.Administration.Operations, s.Administration.LeastMembers = 40, 4
 		s.Reaches = []core.Probe{probeReshardStarted, probeReshardSwitched, probeMemberJoined, probeMemberLeft, probeInvitedInVain, probeTooFew}
 	}},
-	{"roomless", "standard+administration+listings", 0, "memory fills up while a node copies or catches up, and what it drops has to come later", func(s *Scenario) {
+	{"roomless", "standard+administration+listings", 0, "memory fills up during a state transfer or catch-up, and the dropped writes must be sent again", func(s *Scenario) {
 		s.Workload.Keys, s.Workload.Puts, s.Workload.Listing = 16, share(40, 100), share(1, 5)
 		s.Core.ChunkBytes, s.Losses.Kills, s.MaxEvents = 60, netsim.Ratio{}, 150_000
 		s.Faults = netsim.Swarm{
@@ -147,12 +147,12 @@ var rows = []Row{
 		}
 		s.Reaches = []core.Probe{probeReshardSwitched, probeLearns, probeServes, core.ProbeStreamGap}
 	}},
-	{"clocks-forgetting", "standard+expiry", 0, "a node loses its disk while its clock is slow: no record tells it the time", func(s *Scenario) {
+	{"clocks-forgetting", "standard+expiry", 0, "a node with a slow clock loses its disk, and with it every stored timestamp", func(s *Scenario) {
 		clocks(s)
 		s.More, s.Faults.Count, s.Core.KeepTombstones = []faultGenerator{slowClockAndWipe}, 3, false
 		s.Reaches = []core.Probe{core.ProbeExpired, probeKilled, probeServes}
 	}},
-	{"restoring", "standard+expiry+backups", 60, "what becomes of a backup, and of what clients write meanwhile, while nodes are deleted or wiped", func(s *Scenario) {
+	{"restoring", "standard+expiry+backups", 60, "backup imports and concurrent client writes, while nodes are removed or wiped", func(s *Scenario) {
 		s.Founders, s.Late, s.MaxEvents = 5, within(4*second, 30*second), 100_000
 		s.Core.MaxWaiting, s.Core.MaxBuffered, s.Core.RetryInterval, s.Core.ReshardPatience = 0, 0, 2*time.Second, 6*time.Second
 		s.Workload.Puts, s.Workload.Expiring = share(40, 100), share(1, 5)
@@ -162,10 +162,10 @@ var rows = []Row{
 		s.Losses = Losses{Wipes: 1, Share: share(1, 4), Alone: share(2, 3)}
 		s.Reaches = []core.Probe{probeRestores, core.ProbeImportSuperseded, core.ProbeImportFailed, core.ProbeExpired, probeCrashUnsynced}
 	}},
-	{"collecting-restoring", "restoring+deletions", 0, "tombstones stay while founders bring backups into the store", func(s *Scenario) {
+	{"collecting-restoring", "restoring+deletions", 0, "tombstones must be kept while initial members import backups", func(s *Scenario) {
 		s.Founders, s.Late = 0, netsim.Range{}
 	}},
-	{"conditional", "standard+deletions+conditions", 120, "two writes want to replace the same value, while faults wait for the leaseholder", func(s *Scenario) {
+	{"conditional", "standard+deletions+conditions", 120, "conditional writes race to replace the same value, while faults target the leaseholder", func(s *Scenario) {
 		s.Servers, s.MaxEvents = 5, 200_000 // shards of three and two nodes
 		w := &s.Workload
 		w.Conditional, w.Gets, w.Puts, w.Hot, w.InStep = 2, share(25, 100), share(70, 100), share(70, 100), share(3, 4)
@@ -178,9 +178,9 @@ var rows = []Row{
 		}
 		s.Reaches = slices.DeleteFunc(s.Reaches, func(p core.Probe) bool { return p == core.ProbeProxyUncovered })
 	}},
-	{"conditional-membership", "membership+deletions+conditions", 0, "conditional writes while owners change and lose their disks", nil},
-	{"conditional-disks", "disks-membership+deletions+conditions", 0, "conditional writes, with crashes at any write", nil},
-	{"contended", "standard+deletions+conditions+haste+turns", 300, "two of three nodes both take themselves for the leaseholder of two keys", func(s *Scenario) {
+	{"conditional-membership", "membership+deletions+conditions", 0, "conditional writes during ownership changes and disk losses", nil},
+	{"conditional-disks", "disks-membership+deletions+conditions", 0, "conditional writes, with crashes at any disk write", nil},
+	{"contended", "standard+deletions+conditions+haste+turns", 300, "two of three nodes compete for the leader lease, while clients contend for two keys", func(s *Scenario) {
 		s.Servers, s.Shards, s.Faults.Situations, s.Faults.Triggered = 3, 1, leaseTriggers(), share(1, 2)
 		w := &s.Workload
 		w.Clients, w.Keys, w.Conditional, s.Core.Limits.Contended = 5, 2, 2, 1
@@ -190,7 +190,7 @@ var rows = []Row{
 			core.ProbeConditionQueued, core.ProbeTurnMissed,
 		}
 	}},
-	{"watching", "standard+deletions+expiry+watches+haste+turns", 150, "what the copy of a subscriber lacks, or keeps", func(s *Scenario) {
+	{"watching", "standard+deletions+expiry+watches+haste+turns", 150, "a watcher's copy must have no missing or stale keys", func(s *Scenario) {
 		s.Servers, s.Workload.Keys, s.Core.Limits.Changes = 4, 12, 2
 		s.Workload.Gets, s.Workload.Puts, s.Workload.Expiring = share(10, 100), share(50, 100), share(1, 4)
 		s.Reaches = []core.Probe{core.ProbeCollected, core.ProbeExpired, probePageCloses, probeWaitsForChange, probeLeft}
@@ -203,7 +203,7 @@ var rows = []Row{
 		s.Core.ChunkBytes, s.Core.Limits.Changes = 1, 1
 		s.Reaches = []core.Probe{core.ProbeCollected, probeNextPage, probePageCloses}
 	}},
-	{"hurried", "standard+administration+deletions+haste+echoes", 40, "messages arrive for a node, a life or an owner of before", func(s *Scenario) {
+	{"hurried", "standard+administration+deletions+haste+echoes", 40, "late messages arrive for a former member, incarnation or owner", func(s *Scenario) {
 		s.Servers, s.Founders, s.Late = 6, 5, within(second, 8*second)
 		s.Workload.Clients, s.Workload.Operations = 5, 300
 		c, a := &s.Core, &s.Administration
@@ -215,12 +215,12 @@ var rows = []Row{
 		s.Faults.Kinds = kinds{netsim.Isolate, netsim.Block, netsim.Clog, netsim.Pause, netsim.Crash, netsim.Delay, netsim.Reorder}
 		s.Reaches = []core.Probe{core.ProbeCollected, core.ProbeForeignMessage, probeReshardSwitched, probeMemberJoined, probeMemberLeft, probeKilled}
 	}},
-	{"changes", "standard+deletions+changes", 60, "ids, counters, sets, leases and writes of several keys, with all faults of standard", func(s *Scenario) {
+	{"changes", "standard+deletions+changes", 60, "idempotency keys, counters, sets, leases and transactions, under the standard faults", func(s *Scenario) {
 		s.Workload.Operations, s.Workload.Deeds, s.Core.MaxWaiting = 30, 120, 30
 		s.Faults.Situations, s.Faults.Triggered = txnTriggers(), share(1, 3)
 		s.Reaches = slices.Concat(txnProbes, []core.Probe{core.ProbeJointAlone, core.ProbeCollected})
 	}},
-	{"transfers", "standard+administration+haste+changes", 100, "20 clients move money between shards, while nodes are killed, resharded and cut off", func(s *Scenario) {
+	{"transfers", "standard+administration+haste+changes", 100, "20 clients transfer money between shards, during crashes, reshards and partitions", func(s *Scenario) {
 		w, c, a := &s.Workload, &s.Core, &s.Administration
 		w.Clients, w.Operations, w.Deeds, w.OnlyTransfers, w.From, w.To, s.Audits = 20, 0, 60, true, 1500*milli, 8*second, 0
 		c.HeartbeatInterval, c.SuspectAfter = 400*time.Millisecond, 1200*time.Millisecond
@@ -236,11 +236,11 @@ var rows = []Row{
 		s.Phases = phases(9, 18, 23)
 		s.Reaches = slices.Concat(txnProbes, []core.Probe{probeReshardSwitched, probeCrashUnsynced})
 	}},
-	{"changes-membership", "changes+administration+turns", 0, "such writes while owners change, lose their disks, or are stopped in turns", nil},
-	{"changes-disks", "changes+disk-faults", 0, "such writes with crashes at any write, and full disks", nil},
-	{"changes-rolling", "rolling+deletions+changes", 0, "such writes while all nodes are stopped in turns", nil},
-	{"changes-clocks", "changes+wrong-clock", 0, "leases, fences and ids if one clock is wrong", nil},
-	{"changes-limited", "changes+limits", 0, "such writes where few requests may wait, and few intents are recovered at a time", nil},
+	{"changes-membership", "changes+administration+turns", 0, "transactions during ownership changes, disk losses and rolling restarts", nil},
+	{"changes-disks", "changes+disk-faults", 0, "transactions, with crashes at any disk write and full disks", nil},
+	{"changes-rolling", "rolling+deletions+changes", 0, "transactions during rolling restarts", nil},
+	{"changes-clocks", "changes+wrong-clock", 0, "leases, fencing tokens and idempotency keys when one clock is wrong", nil},
+	{"changes-limited", "changes+limits", 0, "transactions with low limits on waiting requests and on concurrent intent recovery", nil},
 }
 
 // clocks configures a scenario in which all clocks but one agree, so that each key's expiry time is known. The
@@ -264,14 +264,14 @@ func scenarioAmong(rows []Row, name string) (Scenario, error) {
 	at := slices.IndexFunc(rows, func(row Row) bool { return row.Name == parts[0] })
 	switch {
 	case at < 0 && slices.ContainsFunc(modifiers, func(a Addition) bool { return a.Name == parts[0] }):
-		return Scenario{}, fmt.Errorf("kvsim: %s is an addition; write it like: standard+%s", parts[0], name)
+		return Scenario{}, fmt.Errorf("kvsim: %s is a scenario modifier; append it to a scenario, as in standard+%s", parts[0], name)
 	case at < 0:
-		return Scenario{}, fmt.Errorf("kvsim: no scenario is named %q; known are: %s, %s", parts[0], strings.Join(ScenarioNames()[:len(rows)], ", "), SwarmName)
+		return Scenario{}, fmt.Errorf("kvsim: unknown scenario %q (known: %s, %s)", parts[0], strings.Join(ScenarioNames()[:len(rows)], ", "), SwarmName)
 	}
 	s, err := Standard(), error(nil)
 	if row := &rows[at]; at > 0 {
 		if s, err = scenarioAmong(rows[:at], row.Of); err != nil {
-			return Scenario{}, fmt.Errorf("kvsim: the base of the row %s: %w", row.Name, err)
+			return Scenario{}, fmt.Errorf("kvsim: base of scenario %s: %w", row.Name, err)
 		}
 		if s.Name = row.Name; row.tune != nil {
 			row.tune(&s)

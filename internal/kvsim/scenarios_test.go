@@ -19,7 +19,7 @@ func TestRowsAreComplete(t *testing.T) {
 		}
 	}
 	for _, base := range []string{"", "itself", "standart"} {
-		if _, err := scenarioAmong([]Row{rows[0], {Name: "itself", Of: base}}, "itself"); err == nil || !strings.Contains(err.Error(), "the row itself") {
+		if _, err := scenarioAmong([]Row{rows[0], {Name: "itself", Of: base}}, "itself"); err == nil || !strings.Contains(err.Error(), "base of scenario itself") {
 			t.Errorf("a row with the base %q: %v", base, err)
 		}
 	}
@@ -27,15 +27,15 @@ func TestRowsAreComplete(t *testing.T) {
 
 func TestNamesOfMixes(t *testing.T) {
 	for name, want := range map[string]string{
-		"nonsense+turns":       `no scenario is named "nonsense"; known are: standard, `,
-		"standard+nonsense":    `no addition is named "nonsense"; known are: administration, `,
-		"standard+":            `no addition is named ""`,
-		"membership+turns":     "membership has turns already",
-		"lying+expiry+expiry":  "expiry is named twice",
-		"conditions+turns":     "write it like: standard+conditions+turns",
+		"nonsense+turns":       `unknown scenario "nonsense" (known: standard, `,
+		"standard+nonsense":    `unknown scenario modifier "nonsense" (known: administration, `,
+		"standard+":            `unknown scenario modifier ""`,
+		"membership+turns":     "membership already includes modifier turns",
+		"lying+expiry+expiry":  "expiry is given twice",
+		"conditions+turns":     "as in standard+conditions+turns",
 		"single+quorums":       "single has one node",
-		"rolling+haste":        "rolling plans what happens",
-		"collecting+deletions": "collecting has deletions already",
+		"rolling+haste":        "rolling has a fixed schedule",
+		"collecting+deletions": "collecting already includes modifier deletions",
 	} {
 		if _, err := ScenarioNamed(name); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", name, err, want)

@@ -105,8 +105,8 @@ func (w swarm) Name() string { return strings.Join(append([]string{SwarmName}, w
 
 // String describes the swarm in one line.
 func (w swarm) String() string {
-	return fmt.Sprintf("%s: each seed draws one of %s, and some of %s", w.Name(),
-		words.Counted(len(w.bases), "scenario"), words.Counted(len(modifiers), "addition"))
+	return fmt.Sprintf("%s: each seed picks one of %s and some of %s", w.Name(),
+		words.Counted(len(w.bases), "scenario"), words.Counted(len(modifiers), "modifier"))
 }
 
 // Cast implements lab.System. Each mix has its own cast. The swarm requires pairs instead of coverage probes.
@@ -124,7 +124,7 @@ func (w swarm) Runner() lab.Runner { return swarmRunner{w} }
 
 // ParseRequest implements lab.System.
 func (swarm) ParseRequest(*lab.Operation, []string, []string) (lab.Request, error) {
-	return nil, errors.New(`a capsule names a mix, not the swarm; "simulate run --scenario swarm --seed N" prints the mix of a seed`)
+	return nil, errors.New(`a capsule must name a specific scenario, not swarm; "simulate run --scenario swarm --seed N" prints the scenario of a seed`)
 }
 
 // With implements lab.Judged.

@@ -52,7 +52,7 @@ func (s system) String() string {
 	text := fmt.Sprintf("%s: %s, %s, %s, %s, %d s of virtual time", s.Scenario.Name, words.Counted(s.Servers, "node"),
 		words.Counted(s.Shards, "shard"), words.Counted(s.Workload.Clients, "session"), words.Counted(s.Workload.Operations, "operation"), s.End/netsim.Second)
 	if names := s.Unjudged(); len(names) > 0 {
-		text += "; not judged in this mix: " + words.List(names)
+		text += "; not checked with these modifiers: " + words.List(names)
 	}
 	return text
 }
@@ -61,7 +61,7 @@ func (s system) String() string {
 func (s system) Cast() lab.Cast {
 	c := lab.Cast{
 		Names: s.names(), Nodes: s.Servers, Sometimes: probeNames(s.Reaches...),
-		Again: `"simulate replay FILE" runs it, "simulate shrink FILE" makes it small`,
+		Again: `run it with "simulate replay FILE", or minimize it with "simulate shrink FILE"`,
 	}
 	for i := range s.Workload.Clients + s.Administration.Clients {
 		c.Clients = append(c.Clients, clientName(i))
@@ -87,7 +87,7 @@ const Linearizability = "linearizability"
 // With implements lab.Judged.
 func (s system) With(judge string) (lab.System, error) {
 	if judge != Linearizability {
-		return nil, fmt.Errorf("%q is no judge; known is linearizability", judge)
+		return nil, fmt.Errorf("unknown check %q (known: linearizability)", judge)
 	}
 	s.Linearizable = true
 	return s, nil

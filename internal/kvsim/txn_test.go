@@ -55,13 +55,13 @@ func TestDeedsAreNotHollow(t *testing.T) {
 func TestInvalidTxnsInCapsules(t *testing.T) {
 	changes := system{scenarioNamed("changes")}
 	for line, want := range map[string]string{
-		"transfer xa0 1+0x1":      "are not the keys for transfer",
-		"transfer xa0,k1 1+0x1":   "are not the keys for transfer",
-		"add xc0":                 "add which amount?",
-		"add xc0 3":               "add which amount?",
-		"write xg0,xg1 text":      "write which value?",
-		"erase xg0,xg1 sometimes": `"sometimes" is too much`,
-		"repeat twice":            "repeat unanswered, or repeat anyway",
+		"transfer xa0 1+0x1":      `invalid keys "xa0" for transfer`,
+		"transfer xa0,k1 1+0x1":   `invalid keys "xa0,k1" for transfer`,
+		"add xc0":                 "add needs a valid amount",
+		"add xc0 3":               "add needs a valid amount",
+		"write xg0,xg1 text":      "write needs a JSON value",
+		"erase xg0,xg1 sometimes": `unknown flag "sometimes"`,
+		"repeat twice":            "must be followed by unanswered or anyway",
 	} {
 		if _, err := changes.ParseRequest(nil, strings.Fields(line), nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", line, err, want)

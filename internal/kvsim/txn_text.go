@@ -101,16 +101,16 @@ func (s system) parseTxn(kind txnKind, words, flags []string) (lab.Request, erro
 	unknownKey := func(key string) bool { return !slices.Contains(txnKeys, key) }
 	switch {
 	case !hasTxns(&s.Scenario):
-		return nil, fmt.Errorf("%q needs a scenario with the addition changes", form.word)
+		return nil, fmt.Errorf("%q needs a scenario with the modifier +changes", form.word)
 	case kind == txnRetry:
 		if r.Deed.Anyway, keys = words[0] == "anyway", nil; words[0] != retryModeName(r.Deed.Anyway) {
-			return nil, fmt.Errorf("%q is unknown; write it like: repeat unanswered, or repeat anyway", words[0])
+			return nil, fmt.Errorf("repeat must be followed by unanswered or anyway, got %q", words[0])
 		}
 	case slices.ContainsFunc(keys, unknownKey), form.keys != 0 && len(keys) != form.keys:
-		return nil, fmt.Errorf("%q are not the keys for %s; known are %s", words[0], form.word, strings.Join(txnKeys, ", "))
+		return nil, fmt.Errorf("invalid keys %q for %s: wrong number of keys, or an unknown key (known: %s)", words[0], form.word, strings.Join(txnKeys, ", "))
 	case form.value:
 		if len(rest) == 0 || !json.Valid([]byte(rest[0])) {
-			return nil, fmt.Errorf("%s which value? write it like: %[1]s %s \"text\"", form.word, words[0])
+			return nil, fmt.Errorf("%s needs a JSON value; example: %[1]s %s \"text\"", form.word, words[0])
 		}
 		r.Value, rest = rest[0], rest[1:]
 	case form.amount:
@@ -119,7 +119,7 @@ func (s system) parseTxn(kind txnKind, words, flags []string) (lab.Request, erro
 			r.Deed.Amount, ok = parseAmount(rest[0])
 		}
 		if !ok {
-			return nil, fmt.Errorf("%s which amount? write it like: %[1]s %s 3+0x10", form.word, words[0])
+			return nil, fmt.Errorf("%s needs a valid amount; example: %[1]s %s 3+0x10", form.word, words[0])
 		}
 		rest = rest[1:]
 	}
@@ -130,7 +130,7 @@ func (s system) parseTxn(kind txnKind, words, flags []string) (lab.Request, erro
 		} else if copies, ok := parseCopies(word); ok {
 			r.Copies = copies
 		} else {
-			return nil, fmt.Errorf("%q is too much; known are id, alone, bounded, if-seen, fresh, majority and all", word)
+			return nil, fmt.Errorf("unknown flag %q (known: id, alone, bounded, if-seen, fresh, majority, all)", word)
 		}
 	}
 	(*Operation)(&r).setTxn(r.Deed, keys...)
@@ -154,7 +154,7 @@ func (r *run) describeTxn(number int32) string {
 
 // String returns the status of the response and the values in it.
 func (t txnResponse) String() string {
-	text := t.status.String() + wordIf(t.Repeated, ", as before")
+	text := t.status.String() + wordIf(t.Repeated, ", replayed")
 	for _, e := range t.Effects {
 		text += wordIf(e.Value != nil, ", "+formatSum(string(e.Value)))
 	}
@@ -187,7 +187,7 @@ func describeTxnRequest(encoded []byte) string {
 	for change := range each(write.Changes) {
 		keys = append(keys, change.Key)
 	}
-	return "change " + strings.Join(keys, ",") + wordIf(write.ID != "", " with id "+write.ID) + wordIf(write.Alone, ", alone")
+	return "change " + strings.Join(keys, ",") + wordIf(write.ID != "", " with idempotency key "+write.ID) + wordIf(write.Alone, ", without a quorum")
 }
 
 // describePhase describes a forwarded transaction phase, for traces.
@@ -219,7 +219,7 @@ func describeSystemKey(key string) string {
 	case store.KindDecision:
 		return fmt.Sprintf("decision %.4x", name)
 	default:
-		return fmt.Sprintf("receipt %.4x", name)
+		return fmt.Sprintf("idempotency record %.4x", name)
 	}
 }
 
@@ -232,7 +232,7 @@ func describeDecision(d *hidden.Decision) string {
 func describeSystemVersion(v *store.Version) string {
 	switch name, kind := describeSystemKey(v.Key), store.KindOf(v.Key); {
 	case v.Deleted:
-		return "the end of " + name
+		return "the deletion of " + name
 	case kind == store.KindIntent:
 		intent := hidden.IntentOf(v)
 		return fmt.Sprintf("%s for attempt %x of %s", name, intent.Nonce, describeSystemKey(intent.Decision))

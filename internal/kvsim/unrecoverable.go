@@ -270,15 +270,15 @@ func (r *run) unrecoverable() string {
 	case r.world == nil:
 		return ""
 	case r.clusterLost():
-		return fmt.Sprintf("everybody who knew of the store was dead or had lost its memory at %s: the run ends there, what came before is judged",
+		return fmt.Sprintf("every node that knew of the cluster was dead or had lost its data at %s: the run is checked up to that time",
 			seconds(r.world.Now()))
 	case r.impact.revived:
-		return fmt.Sprintf("a deleted node was invited again, and its backup brought a deleted key back at %s: the run ends there, what came before is judged",
+		return fmt.Sprintf("a removed node was added again, and its backup restored a deleted key at %s: the run is checked up to that time",
 			seconds(r.world.Now()))
 	case !r.impact.destructive:
 		return ""
 	case r.cannotBootstrap():
-		return "a founder died before the store had formed, which takes all of them: nothing is asked of it"
+		return "an initial member died before bootstrap, which needs all of them: the cluster is not required to serve"
 	case c == nil:
 		return ""
 	}
@@ -286,14 +286,14 @@ func (r *run) unrecoverable() string {
 	switch count, voters, _, _ := r.voters(); {
 	case !r.lostQuorum():
 	case voters == 0:
-		lost = append(lost, "nobody is left who has the configuration log: members and owners stay as they are")
+		lost = append(lost, "no remaining node has the configuration log: membership and ownership cannot change")
 	default:
-		lost = append(lost, fmt.Sprintf("%d of %d voters are lost for good, too many to decide anything: members and owners stay as they are",
+		lost = append(lost, fmt.Sprintf("%d of %d voters are permanently lost, which leaves no quorum: membership and ownership cannot change",
 			count, voters))
 	}
 	for i := range c.Shards {
 		if id := c.Shards[i].ID; r.abandoned(id) {
-			lost = append(lost, fmt.Sprintf("nobody is left who serves shard %s: its keys are not asked for", id))
+			lost = append(lost, fmt.Sprintf("no remaining node serves shard %s: its keys are not required to be available", id))
 		}
 	}
 	return strings.Join(lost, "; ")

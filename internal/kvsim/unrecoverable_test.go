@@ -28,13 +28,13 @@ func TestUnrecoverableFaults(t *testing.T) {
 		{"at 40s kill n2,n5", ""},
 		{"at 40s for 2s wipe n4", ""},
 		{"at 40s for 2s wipe n4..n6", ""},
-		{"at 40s kill n1..n6", "everybody who knew of the store was dead or had lost its memory at 40 s: the run ends there"},
-		{"at 40s for 2s wipe n1..n6", "everybody who knew of the store"},
-		{"at 40s for 2s wipe n1..n5\nat 45s kill n6", "everybody who knew of the store"},
-		{"at 10ms kill n3", "a founder died before the store had formed"},
-		{"at 40s for 2s wipe n1..n4", "4 of 6 voters are lost for good"},
-		{"at 40s kill n2,n4,n6", "3 of 6 voters are lost for good"},
-		{"at 40s kill n1..n3", "nobody is left who serves shard 1"},
+		{"at 40s kill n1..n6", "every node that knew of the cluster was dead or had lost its data at 40 s: the run is checked up to that time"},
+		{"at 40s for 2s wipe n1..n6", "every node that knew of the cluster"},
+		{"at 40s for 2s wipe n1..n5\nat 45s kill n6", "every node that knew of the cluster"},
+		{"at 10ms kill n3", "an initial member died before bootstrap"},
+		{"at 40s for 2s wipe n1..n4", "4 of 6 voters are permanently lost"},
+		{"at 40s kill n2,n4,n6", "3 of 6 voters are permanently lost"},
+		{"at 40s kill n1..n3", "no remaining node serves shard 1"},
 	} {
 		r := NewRunner(Standard())
 		for seed := range seeds(5) {

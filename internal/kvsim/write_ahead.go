@@ -103,7 +103,7 @@ func (l *ledger) waits(after core.Position, what string, means func(p *unsynced)
 }
 
 func tooEarly(after core.Position, what string, at core.Position) error {
-	return fmt.Errorf("it waits for position %d and tells of %s, which is on record at %d", after, what, at)
+	return fmt.Errorf("it waits for log position %d but reveals %s, recorded at position %d", after, what, at)
 }
 
 func (p *unsynced) coverage() causal.Coverage {
@@ -139,19 +139,19 @@ func describeBody(b wire.Body) string {
 	case *wire.Heartbeat:
 		return "a heartbeat"
 	case *wire.DurabilityReport:
-		return "what it knows of tombstones"
+		return "a durability report"
 	case *wire.Pull:
 		return "a pull"
 	case *wire.Batch:
 		return "writes"
 	case *wire.State:
-		return "part of a copy"
+		return "part of a state transfer"
 	case *wire.BootstrapVote:
-		return "a pledge"
+		return "a bootstrap vote"
 	case *wire.Forward:
 		return "a forward"
 	case *wire.Reply:
-		return "the answer to a forward"
+		return "the reply to a forward"
 	case *wire.Raft, *wire.Propose:
 		return "a message of the configuration log"
 	case *wire.Configuration, *wire.Welcome:
@@ -159,7 +159,7 @@ func describeBody(b wire.Body) string {
 	case *wire.Notice:
 		return "a notice"
 	default:
-		return "a greeting"
+		return "a handshake message"
 	}
 }
 
@@ -168,7 +168,7 @@ func (s *server) messageWaits(r *run, after core.Position, m *wire.Message) erro
 		return nil // the sending incarnation ended within this step
 	}
 	l := &s.ledger
-	if err := l.waits(after, "its life", func(p *unsynced) bool { return p.key[0] == recordLife }); err != nil {
+	if err := l.waits(after, "its incarnation", func(p *unsynced) bool { return p.key[0] == recordLife }); err != nil {
 		return err
 	}
 	if _, outside := m.Body.(*wire.Enter); !outside && m.Cluster != 0 {
@@ -178,7 +178,7 @@ func (s *server) messageWaits(r *run, after core.Position, m *wire.Message) erro
 	}
 	switch b := m.Body.(type) {
 	case *wire.BootstrapVote:
-		return l.waits(after, "its pledge", func(p *unsynced) bool { return p.key[0] == recordPledge })
+		return l.waits(after, "its bootstrap vote", func(p *unsynced) bool { return p.key[0] == recordPledge })
 	case *wire.Heartbeat:
 		return s.coverageWaits(after, b.Have)
 	case *wire.DurabilityReport:
@@ -206,7 +206,7 @@ func (s *server) messageWaits(r *run, after core.Position, m *wire.Message) erro
 				return err
 			}
 		}
-		return s.everythingWaits(after, "what it holds")
+		return s.everythingWaits(after, "its stored state")
 	case *wire.Forward:
 		if b.Counter>>63 != 0 && !b.Op.Writes() {
 			return nil // a node with a full disk reserves no counters, and a read may run twice
@@ -215,10 +215,10 @@ func (s *server) messageWaits(r *run, after core.Position, m *wire.Message) erro
 	case *wire.Reply:
 		return s.replyWaits(r, after, m, b)
 	case *wire.Raft:
-		if err := l.waits(after, "what its log has", func(p *unsynced) bool { return p.key[0] == recordLog }); err != nil {
+		if err := l.waits(after, "the state of its configuration log", func(p *unsynced) bool { return p.key[0] == recordLog }); err != nil {
 			return err
 		}
-		return s.everythingWaits(after, "its log")
+		return s.everythingWaits(after, "its configuration log")
 	case *wire.Propose, *wire.Configuration, *wire.Welcome:
 		return s.everythingWaits(after, "its configuration")
 	default:
@@ -237,9 +237,9 @@ func (s *server) replyWaits(r *run, after core.Position, m *wire.Message, b *wir
 		taken := func(p *unsynced) bool { // its own marker, or one that makes it too old
 			return p.at > s.ledger.before && bytes.HasPrefix(p.key, from) && (p.counter() == b.Counter || p.counter() >= b.Counter+s.window())
 		}
-		err := s.ledger.waits(after, "a forward that was taken", taken)
+		err := s.ledger.waits(after, "the execution of a forward", taken)
 		if err == nil && !slices.ContainsFunc(s.ledger.pending, func(p unsynced) bool { return taken(&p) }) {
-			err = fmt.Errorf("it ends the forward %d of life %s, which is not on record as taken", b.Counter, m.To)
+			err = fmt.Errorf("it completes forward %d of incarnation %s, which is not recorded as executed", b.Counter, m.To)
 		}
 		if err != nil && !s.wasMarkedAtDecision(r, after, forward{m.To, b.Counter}) {
 			return err
@@ -314,7 +314,7 @@ func (s *server) coverageWaits(after core.Position, claim causal.Coverage) error
 		return nil
 	}
 	if have := s.ledger.coveredAt(after); !have.CoversAll(claim) {
-		return fmt.Errorf("it waits for position %d and claims %s, but durable is %s by then", after, formatCoverage(claim), formatCoverage(have))
+		return fmt.Errorf("it waits for log position %d and claims %s, but only %s is durable at that position", after, formatCoverage(claim), formatCoverage(have))
 	}
 	return nil
 }
@@ -322,7 +322,7 @@ func (s *server) coverageWaits(after core.Position, claim causal.Coverage) error
 // everythingWaits checks that an output waits for all records written before this step.
 func (s *server) everythingWaits(after core.Position, what string) error {
 	if after < s.ledger.before {
-		return fmt.Errorf("it waits for position %d and tells of %s, and the log ended at %d before this step", after, what, s.ledger.before)
+		return fmt.Errorf("it waits for log position %d and reveals %s, but the log already ended at %d before this step", after, what, s.ledger.before)
 	}
 	return nil
 }
@@ -345,7 +345,7 @@ func (l *ledger) reserves(after core.Position, counter uint64) error {
 		}
 	}
 	if counter > reserved {
-		return fmt.Errorf("it waits for position %d and uses the counter %d, but durably reserved are those up to %d by then", after, counter, reserved)
+		return fmt.Errorf("it waits for log position %d and uses counter %d, but only counters up to %d are durably reserved at that position", after, counter, reserved)
 	}
 	return nil
 }
@@ -354,7 +354,7 @@ func (l *ledger) reserves(after core.Position, counter uint64) error {
 // keys that it omits.
 func (s *server) listingWaits(after core.Position, question *wire.Listing, part []byte) error {
 	if question.Since != nil && !question.Decisions {
-		return s.everythingWaits(after, "what has changed")
+		return s.everythingWaits(after, "watch events")
 	}
 	told, err := wire.ReadPart(part)
 	if err != nil {
