@@ -9,6 +9,7 @@ import (
 	"go/types"
 	"maps"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -26,9 +27,9 @@ var accepted = map[string]string{
 func TestNames(t *testing.T) {
 	now, unused := load(t, today), maps.Clone(accepted)
 	for name, commit := range releases() {
-		for _, change := range apidiff.ModuleChanges(load(t, tree(t, commit)), now).Changes {
-			if delete(unused, change.Message); !change.Compatible && accepted[change.Message] == "" {
-				t.Errorf("since %s: %s", name, change.Message)
+		for _, message := range incompatibilities(load(t, tree(t, commit)), now) {
+			if delete(unused, message); accepted[message] == "" {
+				t.Errorf("since %s: %s", name, message)
 			}
 		}
 	}
@@ -36,6 +37,58 @@ func TestNames(t *testing.T) {
 		t.Errorf("listed as an accepted incompatibility, but not reported: %s", message)
 	}
 }
+
+// incompatibilities returns the changes that can break a program written for old. It relabels types in both modules.
+func incompatibilities(old, now *apidiff.Module) (messages []string) {
+	for _, p := range old.Packages {
+		if i := slices.IndexFunc(now.Packages, func(q *types.Package) bool { return q.Path() == p.Path() }); i >= 0 {
+			useReleasedNames(p, now.Packages[i])
+		}
+	}
+	for _, change := range apidiff.ModuleChanges(old, now).Changes {
+		if !change.Compatible {
+			messages = append(messages, change.Message)
+		}
+	}
+	return messages
+}
+
+// useReleasedNames relabels the types that old exports, in both versions of a package, as if the package declared them
+// under their released names.
+//
+// apidiff compares one package at a time, and identifies a type of any other package only by its declared path and
+// name. It would therefore report every use of a type that was renamed or moved behind an alias, and would never
+// compare the fields and methods of an internal type that is exported through an alias.
+func useReleasedNames(old, now *types.Package) {
+	for _, name := range old.Scope().Names() {
+		before, after := declaration(old, name), declaration(now, name)
+		if before == nil || after == nil {
+			continue
+		}
+		if before != old.Scope().Lookup(name) && before.Exported() && !isInternal(before.Pkg().Path()) {
+			continue // an alias of a type that is relabeled under its own name
+		}
+		// go/types has no setters. The objects are overwritten in place, because all uses of a type share them.
+		*before = *types.NewTypeName(before.Pos(), old, name, before.Type())
+		*after = *types.NewTypeName(after.Pos(), now, name, after.Type())
+	}
+}
+
+// declaration returns the declaration of the type that an exported name of p denotes, following aliases. It returns nil
+// unless that is a defined type of this module without type arguments.
+func declaration(p *types.Package, name string) *types.TypeName {
+	object, ok := p.Scope().Lookup(name).(*types.TypeName)
+	if !ok || !token.IsExported(name) {
+		return nil
+	}
+	named, ok := types.Unalias(object.Type()).(*types.Named)
+	if !ok || named.TypeArgs().Len() > 0 || named.Obj().Pkg() == nil || !strings.HasPrefix(named.Obj().Pkg().Path()+"/", module+"/") {
+		return nil
+	}
+	return named.Obj()
+}
+
+func isInternal(path string) bool { return strings.Contains(path+"/", "/internal/") }
 
 // checked maps import paths to type-checked packages.
 type checked map[string]*types.Package
@@ -73,7 +126,7 @@ func load(t *testing.T, dir string) *apidiff.Module {
 		if all[p.ImportPath], err = config.Check(p.ImportPath, positions, files, nil); err != nil {
 			t.Fatal(err)
 		}
-		if !p.DepOnly && !strings.Contains(p.ImportPath+"/", "/internal/") {
+		if !p.DepOnly && !isInternal(p.ImportPath) {
 			m.Packages = append(m.Packages, all[p.ImportPath])
 		}
 	}
