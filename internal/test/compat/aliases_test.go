@@ -22,6 +22,7 @@ var renamed = map[string]map[string]string{
 		"--record-hidden": "--record-redact", "RECORD_HIDDEN": "RECORD_REDACT",
 		"--record-again": "--record-rotate", "RECORD_AGAIN": "RECORD_ROTATE",
 	},
+	"simulate": {"--departures": "--reorderings", "--excuses": "--exemptions"},
 }
 
 // marker is the value given to a renamed flag or variable. A command that reads it repeats it in its output, usually
@@ -68,6 +69,8 @@ func invoke(t *testing.T, bin, line string) (code int, output string) {
 		"kvnode healthcheck": {address},
 		"kvnode import":      {address, "-"},
 		"kvnode status":      {address},
+		"simulate explore":   nil,
+		"simulate rules":     nil,
 	}
 
 	words, env := strings.Fields(line), []string{}
