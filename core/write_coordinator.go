@@ -123,14 +123,18 @@ func (ch *changer) findEarlier() (address string, waits bool) {
 			p.releaseAsked = 0
 			continue
 		}
-		if p.releaseAsked == 0 || ch.mono-p.releaseAsked > ch.config.DependencyWait { // it may have been updated meanwhile
+		// Silence counts only while this node keeps requesting the release. A conclusion stands for a while, after which
+		// the member may have been upgraded.
+		timeout, gap := ch.config.SuspectAfter+ch.config.HeartbeatInterval, ch.mono-p.releaseAsked
+		concluded := p.releaseAsked-p.releaseDoubted > timeout-ch.config.RetryInterval/4
+		if p.releaseAsked == 0 || gap > ch.config.DependencyWait || gap > ch.config.RetryInterval && !concluded {
 			p.releaseDoubted = ch.mono
 		}
 		if p.releaseAsked == 0 || ch.mono-p.releaseAsked >= ch.config.RetryInterval/4 {
 			p.releaseAsked = max(ch.mono, 1)
 			ch.send(i, 0, &wire.Release{Number: release.Current, Asked: true})
 		}
-		if waits = true; ch.mono-p.releaseDoubted > ch.config.SuspectAfter+ch.config.HeartbeatInterval {
+		if waits = true; ch.mono-p.releaseDoubted > timeout {
 			address = ch.addressOf(i)
 		}
 	}
