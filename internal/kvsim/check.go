@@ -167,7 +167,7 @@ func (r *run) afterEvent(w *netsim.World[Packet]) error {
 	if r.stopped() {
 		return r.findings.failure
 	}
-	if r.clusterLost() || r.impact.revived {
+	if r.clusterLost() || r.impact.revived || r.impact.forked {
 		w.Stop()
 	}
 	return nil

@@ -120,6 +120,9 @@ var _ = configurationRules.define(rule{
 		c := o.server.adopted
 		for i := range c.Assignments {
 			if a, of := &c.Assignments[i], r.oracle.replica(c.Assignments[i].Replica); c == r.oracle.newest && of.life != a.Life {
+				if r.impact.forked = r.impact.diskLied && r.excused(diskHasLied, 0); r.impact.forked {
+					return nil
+				}
 				return fmt.Errorf("replica id %d was that of life %s and is given to life %s", a.Replica, of.life, a.Life)
 			}
 		}

@@ -237,6 +237,8 @@ func (r *run) mayRefuse(number int32, status wire.Status) bool {
 	case wire.StatusUnsatisfied: // the wait for the lease has ended in a wait for new owners
 		return plan.If != always && ofRun[service](r).rearranged >= f.invoked && r.excused(unavailable, f.invoked) ||
 			plan.TTL != 0 && r.excused(releasesUnknown, f.invoked)
+	case wire.StatusBusy: // contention, which can outlast the lock wait with or without a stop
+		return r.excused(keyIsLocked, f.invoked)
 	case wire.StatusNoAnswer:
 		return plan.Op == wire.OpList && r.excused(slowVotes, f.invoked)
 	case wire.StatusNoMajority:

@@ -41,6 +41,7 @@ type faultImpact struct {
 	term     uint64               // that leader's term
 	explored bool                 // the run is a path of an exploration, whose faults are in no schedule
 	slowSync netsim.Time          // when a node's records were last seen waiting long for a sync
+	forked   bool                 // a false sync has made the log commit different entries at one index
 	revived  bool                 // see resurrectsKey
 	fullSaid netsim.Time          // when a node last received a heartbeat that reports a full disk
 	leaseEnd netsim.Time          // end of an earlier leader lease whose timestamp is ahead of a candidate's clock
@@ -274,6 +275,9 @@ func (r *run) unrecoverable() string {
 			seconds(r.world.Now()))
 	case r.impact.revived:
 		return fmt.Sprintf("a removed node was added again, and its backup restored a deleted key at %s: the run is checked up to that time",
+			seconds(r.world.Now()))
+	case r.impact.forked:
+		return fmt.Sprintf("a false sync made the configuration log lose committed entries, and a replica id was assigned twice at %s: the run ends there, and only the earlier part is checked",
 			seconds(r.world.Now()))
 	case !r.impact.destructive:
 		return ""
