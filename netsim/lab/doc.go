@@ -22,6 +22,7 @@
 //	encode.go                   the default encoding of messages for the digest
 //	sweep.go, coverage.go       running many seeds; whether more seeds still add coverage
 //	review.go                   per-run counters, and checks of a whole sweep
+//	known.go                    counting the failures that known defects cause
 //	capsule.go, parse.go        writing and comparing capsules; parsing them
 //	shrink.go, weaken.go        removing faults and requests from a failure; weakening the rest
 //	interrupts.go               generating and shrinking goroutine interruptions

@@ -44,18 +44,19 @@ type Swept struct {
 	First, Last uint64
 	Progress
 	Passed, Undecided uint64
-	Operations        uint64       // of all cases
-	Answered          uint64       // operations that got a response
-	Outcomes          []ProbeStats // of operations, sorted by name: see Result
-	Probes            []ProbeStats // sorted by name
-	Unreached         []string     // required probes that were never hit
-	Ground            PairCoverage // pairs of probes reached in the same run
-	Recovery          Histogram    // Result.Recovery of all
-	Failures          []Result     // violated and undecided runs, by seed
-	Tally             Tally        // of all runs
-	Review            Review       // of that tally
-	Interrupted       bool         // seeds are missing
-	Stopped           bool         // by the first failure
+	Operations        uint64        // of all cases
+	Answered          uint64        // operations that got a response
+	Outcomes          []ProbeStats  // of operations, sorted by name: see Result
+	Probes            []ProbeStats  // sorted by name
+	Unreached         []string      // required probes that were never hit
+	Ground            PairCoverage  // pairs of probes reached in the same run
+	Recovery          Histogram     // Result.Recovery of all
+	Failures          []Result      // violated and undecided runs, by seed
+	Known             KnownFailures // runs that failed because of a known defect; they count as neither passed nor failed
+	Tally             Tally         // of all runs
+	Review            Review        // of that tally
+	Interrupted       bool          // seeds are missing
+	Stopped           bool          // by the first failure
 }
 
 // Verdict returns the overall verdict. Violated takes precedence over Undecided, and Undecided over Holds.
@@ -90,7 +91,7 @@ func Sweep(ctx context.Context, system System, options SweepOptions) Swept {
 					return
 				}
 				result := runner.Run(options.First + offset)
-				if options.FirstFailure && result.Verdict != Holds {
+				if options.FirstFailure && result.Verdict != Holds && !result.isKnownFailure() {
 					found.Store(true)
 				}
 				mutex.Lock()
@@ -130,6 +131,10 @@ func (s *Swept) add(r *Result) {
 	case Holds:
 		s.Passed++
 	case Violated:
+		if r.isKnownFailure() {
+			s.Known.Add(KnownFailure{Name: r.Failure.Rule(), Seeds: 1, First: r.Seed})
+			break
+		}
 		s.Failed++
 		s.Failures = append(s.Failures, *r)
 	case Undecided:

@@ -59,13 +59,14 @@ combinations with the least recent coverage. The exit codes are the same as for 
 
 // huntResult accumulates the results of one scenario over all its time slices.
 type huntResult struct {
-	Scenario   string    `json:"scenario"`
-	Seeds      uint64    `json:"seeds"`
-	Failed     uint64    `json:"failed"`
-	Undecided  uint64    `json:"undecided"`
-	Capsules   []string  `json:"capsules"`
-	Complaints []string  `json:"complaints,omitempty"` // of the review
-	Tally      lab.Tally `json:"tally,omitempty"`
+	Scenario   string            `json:"scenario"`
+	Seeds      uint64            `json:"seeds"`
+	Failed     uint64            `json:"failed"`
+	Undecided  uint64            `json:"undecided"`
+	Known      lab.KnownFailures `json:"known,omitempty"`
+	Capsules   []string          `json:"capsules"`
+	Complaints []string          `json:"complaints,omitempty"` // of the review
+	Tally      lab.Tally         `json:"tally,omitempty"`
 
 	system lab.System
 	// own is the tally of the unsteered seeds, the only ones to which the system's bounds apply.
@@ -121,8 +122,9 @@ func (c *common) concludeHunt(all []*huntResult, duration time.Duration) error {
 		x.Complaints = complaints(review)
 		whole.Seeds, whole.Failed, whole.Undecided = whole.Seeds+x.Seeds, whole.Failed+x.Failed, whole.Undecided+x.Undecided
 		whole.Review = append(whole.Review, review...)
-		if _, swarm := x.system.(lab.Swarm); swarm || len(x.Complaints) > 0 || len(c.sections) > 0 {
+		if _, swarm := x.system.(lab.Swarm); swarm || len(x.Known) > 0 || len(x.Complaints) > 0 || len(c.sections) > 0 {
 			fmt.Fprintf(&reviews, "\n%s:\n", x.Scenario)
+			describeKnown(&reviews, x.Known)
 			c.describeReview(&reviews, review)
 		}
 	}
@@ -169,6 +171,7 @@ func (x *huntResult) run(ctx context.Context, c *common, system lab.System, work
 	swept := lab.Sweep(ctx, system, lab.SweepOptions{First: first, Last: first + 1e6, Workers: workers})
 	x.Seeds += swept.Seeds
 	x.Failed += swept.Failed
+	x.Known.Add(swept.Known...)
 	x.Undecided += swept.Undecided
 	x.Tally.Add(swept.Tally)
 	x.recent.Add(swept.Tally)

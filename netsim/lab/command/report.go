@@ -92,6 +92,7 @@ func (c *common) reportSweep(system lab.System, s *lab.Swept, whole *seedRange, 
 		b.WriteByte('\n')
 	}
 	b.WriteString(headline(s))
+	describeKnown(&b, s.Known)
 	b.WriteString(stats.Lines())
 	describeProbes(&b, system, s)
 	fmt.Fprintf(&b, "  probe pairs  %s reached together in a run; new pairs per 1,000 seeds: %s\n", words.Grouped(uint64(s.Ground.Pairs())), curve(s.Ground.Curve()))
@@ -133,7 +134,24 @@ func headline(s *lab.Swept) string {
 	case s.Verdict() == lab.Undecided:
 		return text + bad("undecided: ") + "no violation, but required coverage probes were never reached\n"
 	}
-	return text + good("no violation") + "\n"
+	return text + passed(s.Known) + "\n"
+}
+
+// passed returns the verdict of a sweep that has passed.
+func passed(known lab.KnownFailures) string {
+	if len(known) == 0 {
+		return good("no violation")
+	}
+	return good("no new violation") + ", " + words.Grouped(known.Seeds()) + " failed because of known defects"
+}
+
+// describeKnown prints the number of runs that each known defect has failed.
+func describeKnown(b *strings.Builder, known lab.KnownFailures) {
+	head := "known"
+	for _, k := range known {
+		fmt.Fprintf(b, "  %-12s %s: %s (first: %d)\n", head, k.Name, words.Counted(k.Seeds, "seed"), k.First)
+		head = ""
+	}
 }
 
 // describeUnrecoverable prints any damage that exceeds the system's fault tolerance.
@@ -159,6 +177,9 @@ func describeFailure(b *strings.Builder, c *common, r *lab.Result) {
 		first = f.Name + ": " + first
 	}
 	fmt.Fprintf(b, "seed %d: %s\n", r.Seed, bad(first))
+	if f.Known {
+		fmt.Fprintf(b, "  caused by the known defect %s\n", f.Rule())
+	}
 	if r.Scenario != "" && c.scenario != "" && r.Scenario != c.scenario { // of a swarm
 		fmt.Fprintf(b, "  in scenario %s\n", r.Scenario)
 	}

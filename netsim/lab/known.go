@@ -1,0 +1,38 @@
+package lab
+
+import (
+	"cmp"
+	"slices"
+)
+
+// KnownFailure counts the runs that failed because of one known defect. See Failure.Known.
+type KnownFailure struct {
+	Name  string `json:"name"`
+	Seeds uint64 `json:"seeds"`
+	First uint64 `json:"first"` // the lowest of these seeds
+}
+
+// KnownFailures is a list of counts, sorted by name.
+type KnownFailures []KnownFailure
+
+// Add adds counts to the list.
+func (k *KnownFailures) Add(counts ...KnownFailure) {
+	for _, c := range counts {
+		i, found := slices.BinarySearchFunc(*k, c.Name, func(f KnownFailure, name string) int { return cmp.Compare(f.Name, name) })
+		if found {
+			(*k)[i].Seeds, (*k)[i].First = (*k)[i].Seeds+c.Seeds, min((*k)[i].First, c.First)
+		} else {
+			*k = slices.Insert(*k, i, c)
+		}
+	}
+}
+
+// Seeds returns the total number of runs.
+func (k KnownFailures) Seeds() (total uint64) {
+	for _, f := range k {
+		total += f.Seeds
+	}
+	return total
+}
+
+func (r *Result) isKnownFailure() bool { return r.Failure != nil && r.Failure.Known }
