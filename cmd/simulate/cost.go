@@ -10,6 +10,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/kvsim"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/mixed"
 	"github.com/sequitur-kv/sequitur/netsim/lab/command"
 )
 
@@ -18,6 +19,9 @@ func listCosts(c *cobra.Command, wanted []kvsim.Rule, scenario, seeds string) er
 	system, err := kvsim.Find(scenario)
 	if err != nil {
 		return err
+	}
+	if _, ok := system.(mixed.Scenario); ok {
+		return fmt.Errorf("--cost does not apply to the scenario %s, which checks its history once, at the end of a run", scenario)
 	}
 	first, last, err := command.ParseSeeds(seeds)
 	if err != nil {

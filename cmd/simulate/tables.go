@@ -25,7 +25,8 @@ func newRules() *cobra.Command {
 		Short: "List the rules that are checked in every run",
 		Long: `rules lists the properties that the simulator checks, by group. Each entry shows the rule's section
 of SPEC.md, its description, and the scenario that targets it. A scenario checks every rule that
-applies to it. A group's rules are defined in internal/kvsim/rules_GROUP.go.
+applies to it. A group's rules are defined in internal/kvsim/rules_GROUP.go. The mixed scenarios
+check only the group oracle, which is in internal/kvsim/oracle.
 
 Arguments filter the list: a rule must contain every WORD, and a number selects a section of SPEC.md.
 
@@ -62,7 +63,11 @@ Arguments filter the list: a rule must contain every WORD, and a number selects 
 					if i == 0 || r.Promise != found[i-1].Promise {
 						fmt.Fprintf(w, "%s\n", r.Promise)
 					}
-					printHanging(w, fmt.Sprintf("  %-38s §%-3d", r.Name, r.Spec), r.Says+" ("+remarks(r)+")")
+					section := ""
+					if r.Spec != 0 {
+						section = "§" + strconv.Itoa(r.Spec)
+					}
+					printHanging(w, fmt.Sprintf("  %-38s %-4s", r.Name, section), r.Says+" ("+remarks(r)+")")
 				}
 			})
 		},
@@ -152,7 +157,7 @@ sweep must reach.`,
 				fmt.Fprintf(w, "%-23s %5s  purpose (base and modifiers)\n", "scenario", "seeds")
 				for _, row := range rows {
 					count := cmp.Or(strings.TrimLeft(strconv.Itoa(row.Seeds), "0"), "-")
-					printHanging(w, fmt.Sprintf("%-23s %5s ", row.Name, count), row.Purpose+" ("+cmp.Or(row.Of, "the base")+")")
+					printHanging(w, fmt.Sprintf("%-23s %5s ", row.Name, count), row.Purpose+" ("+cmp.Or(row.Of, "no base")+")")
 				}
 				printHanging(w, fmt.Sprintf("%-23s %5d ", kvsim.SwarmName, kvsim.SwarmSeeds), "feature interactions: each seed picks a random scenario and random modifiers")
 				fmt.Fprintf(w, "\n%-15s effect\n", "modifier")

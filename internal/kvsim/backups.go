@@ -9,6 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -144,7 +145,7 @@ func (r *run) disks() (disks [][][]byte) {
 	for server := range r.scenario.Servers {
 		var disk [][]byte
 		for _, step := range r.stored(server) {
-			disk = append(disk, appendRecords(nil, step))
+			disk = append(disk, shell.AppendRecords(nil, &core.Output{Records: step}))
 		}
 		disks = append(disks, disk)
 	}

@@ -12,6 +12,7 @@
 //
 //	scenarios.go, modifiers.go  the scenario table; each row is a base plus modifiers
 //	swarm.go                    the scenario that picks a random row and modifiers per seed
+//	mixed.go                    the black-box scenarios of package mixed, which use none of the files below
 //	scenario.go, system.go      the Scenario type, and its adapter for package lab
 //	operation.go                workload generation
 //	operation_text.go           operations as capsule lines

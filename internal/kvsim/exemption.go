@@ -214,5 +214,5 @@ func Excuses() (all []Excuse) {
 		}
 		all = append(all, described)
 	}
-	return all
+	return append(all, oracleExemptions()...)
 }

@@ -19,6 +19,7 @@ func (s system) Review(seeds uint64, t lab.Tally) lab.Review {
 // Review implements lab.Reviewed. A swarm with fixed modifiers requires the same pairs as a scenario with those
 // modifiers.
 func (w swarm) Review(seeds uint64, t lab.Tally) lab.Review {
+	seeds -= t.At(mixedRuns, 0) // they count nothing that is reviewed
 	promised := w.promised()
 	if len(w.always) > 0 {
 		promised = (&Scenario{Has: w.always}).promised()

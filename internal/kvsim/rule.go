@@ -208,6 +208,7 @@ func Rules() (all []Rule) {
 	for _, r := range rules {
 		all = append(all, Rule{r.name, string(r.promise), r.spec, r.says, cmp.Or(r.scenario, "standard"), r.severity == minor, r.needsHonestDisk})
 	}
+	all = append(all, oracleRules()...)
 	slices.SortStableFunc(all, func(a, b Rule) int { return strings.Compare(a.Promise, b.Promise) })
 	return all
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -365,7 +366,7 @@ var _ = durabilityRules.define(rule{
 		}
 		records := r.buffers.records[:0]
 		for _, step := range r.world.Log(s.id()) {
-			records = readRecords(step, records)
+			records = shell.ReadRecords(step, records)
 		}
 		r.buffers.records = records
 		next, err := core.New(s.settings, records, s.position)

@@ -20,7 +20,13 @@ type Row struct {
 }
 
 // Rows returns the scenario table.
-func Rows() []Row { return slices.Clone(rows) }
+func Rows() []Row {
+	all := slices.Clone(rows)
+	for _, row := range mixedRows {
+		all = append(all, Row{Name: row.name, Purpose: row.purpose})
+	}
+	return all
+}
 
 // A row has seeds if it finds a planted bug that no other row finds ("make scorecard ROWS=1") or, like "disks", is
 // the only one with some kind of fault. Changing any value of a released row changes its digests and invalidates its
@@ -263,6 +269,8 @@ func scenarioAmong(rows []Row, name string) (Scenario, error) {
 	parts := strings.Split(name, "+")
 	at := slices.IndexFunc(rows, func(row Row) bool { return row.Name == parts[0] })
 	switch {
+	case findMixed(parts[0]) != nil:
+		return Scenario{}, fmt.Errorf("kvsim: the scenario %s has its own workload and faults, and takes no modifiers", parts[0])
 	case at < 0 && slices.ContainsFunc(modifiers, func(a Addition) bool { return a.Name == parts[0] }):
 		return Scenario{}, fmt.Errorf("kvsim: %s is a scenario modifier; append it to a scenario, as in standard+%s", parts[0], name)
 	case at < 0:

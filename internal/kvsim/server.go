@@ -7,10 +7,10 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
-	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
@@ -21,7 +21,7 @@ type server struct {
 	index           int // node index, equal to its netsim.NodeID
 	settings        core.Config
 	machine         *core.Machine
-	shell           shell
+	shell           shellState
 	waits           waits
 	stopping        stopping
 	memory          memory
@@ -96,7 +96,7 @@ func (r *run) bootServer(boot netsim.Boot[Packet]) netsim.Node[Packet] {
 	}
 	var records []core.Record
 	for _, step := range boot.Records {
-		records = readRecords(step, records)
+		records = shell.ReadRecords(step, records)
 	}
 	machine, err := core.New(config, records, core.Position(boot.Position))
 	if err != nil {
@@ -212,7 +212,7 @@ func (s *server) receiveCancel(now netsim.Clock, id core.RequestID, out *netsim.
 func (s *server) step(now netsim.Clock, input core.Input, outbox *netsim.Outbox[Packet]) {
 	r, out := s.run, &s.run.output
 	input.Wall, input.Mono = floorDivide(now.Wall, int64(netsim.Millisecond)), now.Mono.Duration()
-	input.Durable, input.Full, input.Memory = s.durable, outbox.DiskFull(), memoryOf(outbox)
+	input.Durable, input.Full, input.Memory = s.durable, outbox.DiskFull(), shell.MemoryOf(outbox)
 	s.input, r.received = input, input.Message
 	r.dispatch(atInput, &s.selfObservation)
 	s.machine.Step(input, out)
@@ -224,32 +224,18 @@ func (s *server) step(now netsim.Clock, input core.Input, outbox *netsim.Outbox[
 	s.advanceRestart(now, outbox)
 }
 
-// memoryOf returns the memory pressure to report to a node.
-func memoryOf(outbox *netsim.Outbox[Packet]) core.Memory {
-	switch {
-	case outbox.MemoryFull():
-		return core.MemoryFull
-	case outbox.MemoryShort():
-		return core.MemoryShort
-	default:
-		return core.MemoryFree
-	}
-}
-
 // store appends the records of a step to the disk.
 func (s *server) store(out *core.Output, outbox *netsim.Outbox[Packet]) {
 	b := &s.run.buffers
 	if s.ledger.before = s.position; len(out.Records) == 0 {
 		return
 	}
-	b.scratch = b.scratch[:0]
 	if out.Forget {
-		b.scratch = appendRecords(b.scratch, []core.Record{{}})
 		s.ledger = ledger{before: s.position} // all earlier records are void, and no output refers to them
 	}
-	b.scratch = appendRecords(b.scratch, out.Records)
+	b.scratch = shell.AppendRecords(b.scratch[:0], out)
 	s.position = core.Position(outbox.Append(b.scratch))
-	b.records = readRecords(b.arena.keep(b.scratch), b.records[:0])
+	b.records = shell.ReadRecords(b.arena.keep(b.scratch), b.records[:0])
 	s.ledger.append(s.position, b.records)
 }
 
@@ -322,31 +308,6 @@ func (s *server) wiped() bool { return s.durable > 0 && s.run.world.Appended(s.i
 
 // AppendState implements netsim.Stater.
 func (s *server) AppendState(buf []byte) []byte { return s.machine.AppendState(buf) }
-
-func appendRecords(buf []byte, records []core.Record) []byte {
-	for r := range each(records) {
-		buf = codec.AppendBytes(buf, r.Key)
-		buf = codec.AppendBytes(buf, r.Value)
-	}
-	return buf
-}
-
-// readRecords decodes the records of one step, as encoded by appendRecords, and appends them to records. They alias
-// step.
-func readRecords(step []byte, records []core.Record) []core.Record {
-	for r := codec.NewReader(step); r.Remaining() > 0; {
-		record := core.Record{Key: r.Bytes(), Value: r.Bytes()}
-		if r.Err() != nil {
-			panic("the disk returned what was never written")
-		}
-		if len(record.Key) == 0 { // see Output.Forget
-			records = records[:0]
-			continue
-		}
-		records = append(records, record)
-	}
-	return records
-}
 
 func floorDivide(a, b int64) int64 {
 	q := a / b

@@ -22,8 +22,8 @@ const (
 	maxBatched = 4
 )
 
-// shell holds the pending work of one process's shell.
-type shell struct {
+// shellState holds the pending work of one process's shell.
+type shellState struct {
 	gathered []core.Send // held batches, at most one per peer
 	flushAt  netsim.Time // deadline for sending them
 	frames   []framed    // messages of the latest step

@@ -12,11 +12,12 @@ import (
 )
 
 // SwarmName is the name of the scenario in which each seed picks a random mix of a row and modifiers. Modifiers
-// appended to the name, as in "swarm+conditions+turns", are part of every mix.
+// appended to the name, as in "swarm+conditions+turns", are part of every mix. Without them, a third of the
+// seeds run a scenario of package mixed instead.
 const SwarmName = "swarm"
 
 // SwarmSeeds is the number of swarm seeds that "make seeds" runs.
-const SwarmSeeds = 600
+const SwarmSeeds = 900
 
 // swarm implements lab.System for that scenario.
 type swarm struct {
@@ -75,7 +76,12 @@ func (w swarm) mix(seed uint64) Scenario {
 }
 
 // Of implements lab.Swarm.
-func (w swarm) Of(seed uint64) lab.System { return w.mix(seed).System() }
+func (w swarm) Of(seed uint64) lab.System {
+	if system := pickMixed(seed); system != nil && len(w.always) == 0 && w.judge == "" {
+		return system
+	}
+	return w.mix(seed).System()
+}
 
 // Toward implements lab.Swarm. It returns a swarm whose mixes all have the modifiers of the rarest pair.
 func (w swarm) Toward(t lab.Tally) lab.System {
@@ -143,9 +149,15 @@ func (w swarm) Judge() string { return w.judge }
 type swarmRunner struct{ swarm }
 
 // Run implements lab.Runner.
-func (r swarmRunner) Run(seed uint64) lab.Result { return NewRunner(r.mix(seed)).Run(seed) }
+func (r swarmRunner) Run(seed uint64) lab.Result {
+	result := r.Of(seed).Runner().Run(seed)
+	if findMixed(result.Scenario) != nil {
+		result.Tally.Count(mixedRuns, 1)
+	}
+	return result
+}
 
 // Replay implements lab.Runner.
 func (r swarmRunner) Replay(c *lab.Case, o lab.Options) lab.Result {
-	return NewRunner(r.mix(c.Seed)).Replay(c, o)
+	return r.Of(c.Seed).Runner().Replay(c, o)
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/mixed"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -19,7 +20,7 @@ func (s Scenario) System() lab.System { return system{s} }
 
 // Systems returns the systems of all rows.
 func Systems() (all []lab.System) {
-	for _, row := range rows {
+	for _, row := range Rows() {
 		system, err := Find(row.Name)
 		if err != nil {
 			panic(err) // the row names an unknown base or modifier
@@ -33,6 +34,9 @@ func Systems() (all []lab.System) {
 func Find(name string) (lab.System, error) {
 	if parts := strings.Split(name, "+"); parts[0] == SwarmName {
 		return newSwarm(parts[1:])
+	}
+	if system := findMixed(name); system != nil {
+		return system, nil
 	}
 	s, err := ScenarioNamed(name)
 	if err != nil {
@@ -103,6 +107,9 @@ func (s system) Judge() string {
 
 // StatsOf returns the store's statistics for a run.
 func StatsOf(r *lab.Result) Stats {
+	if m, ok := r.Details.(mixed.Stats); ok {
+		return mixedStats(m)
+	}
 	s, _ := r.Details.(Stats) // absent if the harness panicked
 	return s
 }

@@ -242,6 +242,12 @@ var table = []row{
 		never:     portable,
 	},
 	{
+		// Knows nothing about the protocol, so it may not import the core.
+		packages: "./internal/kvsim/oracle",
+		allow:    []string{"./checker", "./internal/base/bounded", porcupine},
+		never:    append([]string{"./core/..."}, portable...),
+	},
+	{
 		packages:  "./internal/kvsim/...",
 		allow:     []string{"./core/...", "./netsim", "./netsim/explore", "./netsim/lab", "./checker", "./internal/kvsim/...", "./internal/base/words"},
 		testAllow: []string{"./netsim/netsimtest/..."},
@@ -249,7 +255,7 @@ var table = []row{
 	},
 	{
 		packages: "./cmd/simulate/...",
-		allow:    append([]string{"./checker", "./internal/tools/checkout", "./internal/tools/gosource", "./internal/judgecmd", "./internal/kvsim", "./internal/recording", "./internal/version", "./internal/base/words", "./core/...", "./netsim/lab", "./netsim/lab/command", "./cmd/simulate/..."}, terminal...),
+		allow:    append([]string{"./checker", "./internal/tools/checkout", "./internal/tools/gosource", "./internal/judgecmd", "./internal/kvsim/...", "./internal/recording", "./internal/version", "./internal/base/words", "./core/...", "./netsim/lab", "./netsim/lab/command", "./cmd/simulate/..."}, terminal...),
 		never:    portable,
 	},
 	{

@@ -1,0 +1,101 @@
+package mixed
+
+import (
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// disk summarizes the contents of a node's disk.
+type disk struct {
+	replicas []causal.ReplicaID // under which the node has written since the disk was empty
+	applied  causal.Coverage    // writes that are known to be on the disk
+	position netsim.Position    // a position that is known to be durable
+}
+
+// loss is the destruction of a disk.
+type loss struct {
+	at        netsim.Time
+	replicas  []causal.ReplicaID
+	survivors []causal.Coverage // the writes on each other disk at that time
+}
+
+func (d *disk) update(n *shell.Node) {
+	if id := n.Machine.Replica(); id != 0 && !slices.Contains(d.replicas, id) {
+		d.replicas = append(d.replicas, id)
+	}
+	if n.IsSynced() {
+		d.applied = n.Machine.Applied().CopyInto(d.applied)
+	}
+}
+
+// noteLosses records the disks that the last event has destroyed.
+func (r *run) noteLosses() {
+	first := len(r.losses)
+	for node := range r.disks {
+		d, position := &r.disks[node], r.world.Durable(netsim.NodeID(node))
+		if position < d.position {
+			r.losses, *d = append(r.losses, loss{at: r.world.Now(), replicas: d.replicas}), disk{}
+		}
+		d.position = position
+	}
+	for i := first; i < len(r.losses); i++ {
+		for _, d := range r.disks {
+			r.losses[i].survivors = append(r.losses[i].survivors, d.applied.Clone())
+		}
+	}
+}
+
+// lostAt returns when the last disk with the write of a call was destroyed, if the write concern allowed that.
+// Otherwise it returns zero.
+func (r *run) lostAt(i int) netsim.Time {
+	call := &r.log.Calls[i]
+	origin := call
+	if first := r.log.FirstAttempt(call); call.Replayed && first.NoQuorum {
+		origin = first
+	}
+	var destroyed []causal.ReplicaID
+	count := 0
+	for _, l := range r.losses {
+		if l.at < netsim.Time(origin.Invoked) || call.Changes == nil {
+			continue
+		}
+		destroyed, count = append(destroyed, l.replicas...), count+1
+		if count >= r.promisedDisks(origin) && (!call.Status.Definite() || !r.survives(i, destroyed, l.survivors)) {
+			return l.at
+		}
+	}
+	return 0
+}
+
+// promisedDisks returns the number of disks on which a write must be once it is acknowledged.
+func (r *run) promisedDisks(call *oracle.Call) int {
+	c := r.layoutAt(netsim.Time(call.Returned)).Configuration
+	if c == nil || !call.IsCommand() && (!call.Majority || call.Status != oracle.OK) {
+		return 1
+	}
+	owners := r.Nodes
+	for _, change := range call.Changes {
+		owners = min(owners, len(c.Shard(c.Layout.Owner(shard.SlotOf(change.Key))).Serving))
+	}
+	return owners/2 + 1
+}
+
+// survives reports whether surviving disks hold all that an acknowledged write has put on the destroyed ones. The token
+// in the response names what it has written.
+func (r *run) survives(i int, destroyed []causal.ReplicaID, survivors []causal.Coverage) bool {
+	attempt, tokens := &r.log.Attempts[i], r.layouts[0].Tokens
+	var before, after causal.Context
+	_, _, _ = tokens.Merge(&before, attempt.Request.Tokens, nil, nil) // the node has accepted it
+	_, _, _ = tokens.Merge(&after, string(attempt.Response.Token), nil, nil)
+	return !slices.ContainsFunc(after.Vector, func(dot causal.Dot) bool {
+		return slices.Contains(destroyed, dot.Replica) && !before.Vector.Covers(dot) &&
+			!slices.ContainsFunc(r.log.Calls[i].Changes, func(c oracle.Change) bool {
+				return slices.ContainsFunc(survivors, func(s causal.Coverage) bool { return s.At(shard.SlotOf(c.Key)).Covers(dot) })
+			})
+	})
+}

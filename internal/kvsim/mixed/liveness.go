@@ -1,0 +1,129 @@
+package mixed
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/faults"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+const (
+	// recovery is how long a quorum must have been up before operations are required to succeed. It is several times
+	// as long as any timeout of the nodes.
+	recovery = 5 * second
+	// takeover is how long a quorum must have been up to count as up for the oracle.
+	takeover = 3 * second
+)
+
+// liveness is the rule that an operation succeeds if the nodes that it needs are up.
+var liveness = oracle.Rule{
+	Name:        "liveness.quorum_suffices",
+	Description: "an operation succeeds if a quorum of each shard has been up for 5 s, unless it needs one of the other nodes",
+}
+
+// The known defects of the store that violate liveness.
+var (
+	blocksCommands = oracle.Rule{
+		Name:        "absent-owner-blocks-commands",
+		Description: "after the owners of a shard have changed, commands wait for a node that is down although a quorum is up",
+	}
+	blocksPages = oracle.Rule{
+		Name:        "absent-owner-blocks-pages",
+		Description: "after their disks were full, the owners of a shard reject listings while one of them is down",
+	}
+)
+
+// Rules returns the rules that each run checks.
+func Rules() []oracle.Rule { return append(oracle.Rules(), liveness) }
+
+// Exemptions returns the exceptions to those rules.
+func Exemptions() []oracle.Rule {
+	return append(oracle.Exemptions(), oracle.Rule{
+		Name:        "needs-a-broken-node",
+		Description: "while a node is down, a request with a token or with w=all need not succeed",
+	})
+}
+
+// Defects returns all known defects of the store. testdata/defects has a capsule for each.
+func Defects() []oracle.Rule { return append(oracle.Defects(), blocksCommands, blocksPages) }
+
+// livenessDefect returns the name of the known defect that explains why a call has failed while a node was down, or "".
+func (r *run) livenessDefect(call int) string {
+	a := &r.log.Attempts[call]
+	wasFull := slices.ContainsFunc(r.faults, func(f netsim.FaultReport) bool { return f.Effect.Kind == netsim.FillDisk && f.Touched > 0 })
+	switch {
+	case r.log.Calls[call].IsCommand() && r.layoutAt(a.At).Epoch != r.layouts[0].Epoch:
+		return blocksCommands.Name
+	case wasFull && a.Request.Op == wire.OpList && slices.ContainsFunc(r.log.Attempts, func(other workload.Attempt) bool {
+		return other.Operation == a.Operation && other.Response != nil && other.Response.Status == wire.StatusRefused
+	}):
+		return blocksPages.Name
+	}
+	return ""
+}
+
+// quorum reports whether a node and a majority of each shard were connected and undisturbed for the whole of a period.
+// It returns the other nodes.
+func (r *run) quorum(node int, from, to netsim.Time) (broken netsim.NodeSet, up bool) {
+	l := r.layoutAt(to)
+	broken, up = faults.Broken(r.faults, r.Nodes, from, to)
+	if !up || l.Configuration == nil || l.since > from || broken.Has(netsim.NodeID(node)) {
+		return broken, false
+	}
+	connected := func(members []int) bool {
+		count := 0
+		for _, m := range members {
+			member := &l.Members[m]
+			destroyed := slices.ContainsFunc(r.losses, func(x loss) bool { return x.at <= to && slices.Contains(x.replicas, member.Replica) })
+			if !destroyed && !broken.Has(netsim.NodeID(slices.Index(r.cast.Names, member.Address))) {
+				count++
+			}
+		}
+		return 2*count > len(members)
+	}
+	for i := range l.Shards {
+		up = up && connected(l.Shards[i].Serving)
+	}
+	return broken, up
+}
+
+// checkLiveness returns a violation if an operation failed although it needed only nodes that were up.
+func (r *run) checkLiveness() (known *oracle.Violation) {
+	first, last := make([]*workload.Attempt, len(r.plan)), make([]int, len(r.plan))
+	for i := range r.log.Attempts {
+		a := &r.log.Attempts[i]
+		if last[a.Operation] = i; first[a.Operation] == nil {
+			first[a.Operation] = a
+		}
+	}
+	for operation, a := range first {
+		if a == nil || r.plan[operation].Timeout < workload.Patient {
+			continue
+		}
+		call := &r.log.Calls[last[operation]]
+		if call.Status == oracle.OK || call.Status == oracle.Failed || call.Status == oracle.Reused {
+			continue
+		}
+		broken, up := r.quorum(a.Node, a.At-recovery, netsim.Time(call.Returned))
+		// A token may name a write that only a broken node has.
+		if !up || broken != 0 && (a.Request.Tokens != "" || a.Request.Copies == core.CopiesAll) {
+			continue
+		}
+		v := &oracle.Violation{Rule: liveness.Name, Call: last[operation], Explanation: fmt.Sprintf(
+			"%s did not succeed at %s, although a quorum of each shard had been up for %v", call.Name, r.cast.Names[a.Node], recovery)}
+		if broken != 0 {
+			v.Defect = r.livenessDefect(last[operation])
+		}
+		if v.Defect == "" {
+			return v
+		}
+		known = cmp.Or(known, v)
+	}
+	return known
+}

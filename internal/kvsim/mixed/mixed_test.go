@@ -1,0 +1,109 @@
+package mixed
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+)
+
+func find(name string) (lab.System, error) {
+	s := Scenario{ID: name, Nodes: 6, Shards: 2, Describe: func(m *wire.Message) string { return fmt.Sprintf("%T", m.Body) }}
+	if name == "mixed-three" {
+		s.Nodes, s.Shards = 3, 1
+	}
+	return s, nil
+}
+
+func parse(t *testing.T, text string) lab.Capsule {
+	t.Helper()
+	c, err := lab.ParseCapsule(text, find)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+// TestKnownDefects replays the capsules of the known defects. It fails when a defect is fixed, so that the fix also
+// removes the defect from the oracle.
+func TestKnownDefects(t *testing.T) {
+	files, err := filepath.Glob("testdata/defects/*.capsule")
+	if err != nil {
+		t.Fatal(err)
+	}
+	missing := Defects()
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c := parse(t, string(text))
+		if r := c.Run(nil); c.Differs(&r, true) != "" || r.Failure == nil || !r.Failure.Known {
+			t.Errorf("%s: got %v %q, want the known defect %q", file, r.Verdict, r.Failure.Rule(), c.Rule)
+		}
+		missing = slices.DeleteFunc(missing, func(d oracle.Rule) bool { return d.Name == c.Rule })
+	}
+	for _, d := range missing {
+		t.Errorf("the defect %s has no capsule", d.Name)
+	}
+}
+
+// TestCapsuleIsTheSeed checks that a recorded seed replays to the same digest, with a trace.
+func TestCapsuleIsTheSeed(t *testing.T) {
+	s, _ := find("mixed-three")
+	for seed := range uint64(5) {
+		first := s.Runner().Run(seed)
+		recorded := lab.Record(s, &first)
+		c := parse(t, recorded.Format())
+		if again := c.Run(func(string) {}); c.Differs(&again, false) != "" {
+			t.Errorf("seed %d: %s", seed, c.Differs(&again, false))
+		}
+		if stats := first.Details.(Stats); stats.Writes < 20 {
+			t.Errorf("seed %d: only %d writes were acknowledged", seed, stats.Writes)
+		}
+	}
+}
+
+func replay(t *testing.T, faults, operations string) lab.Result {
+	t.Helper()
+	c := parse(t, "capsule 1\nscenario mixed-three\nseed 1\nexpect holds\nfaults\n"+faults+"\noperations\n"+operations)
+	return c.Run(nil)
+}
+
+// TestLostWriteExemption checks that the loss of a disk exempts only the writes that no other disk had, and that the
+// write concern allowed to lose.
+func TestLostWriteExemption(t *testing.T) {
+	r := replay(t, "at 3s for 1001ms isolate n3 from n1,n2\nat 4s for 1s wipe n3", `
+		at 2s   A-0 n3 write n0 put 10000000000000 within 1s
+		at 2.9s A-1 n3 write n1 put 10000000000000 within 1s w=majority
+		at 3.5s B-0 n1 write n2 put 10000000000000 within 1s
+		at 3.5s C-0 n3 write s0 insert "only-here" within 1s`)
+	if r.Verdict != lab.Holds || len(r.Excused) != 1 || !strings.Contains(r.Excused[0], "C-0") {
+		t.Errorf("got %v %q with the exemptions %q, want a pass with one for C-0", r.Verdict, r.Failure.Rule(), r.Excused)
+	}
+}
+
+// TestLiveness checks that a rejected operation is a violation only if a quorum was up.
+func TestLiveness(t *testing.T) {
+	const operation = "at 10s A-0 n1 write n0 put 10000000000000 if-absent within 4s"
+	for faults, succeeds := range map[string]bool{"at 2s for 18s crash n3": true, "at 2s for 18s crash n2,n3": false} {
+		if r := replay(t, faults, operation); r.Verdict != lab.Holds || (r.Details.(Stats).Writes == 1) != succeeds {
+			t.Errorf("%s: got %v %q and %+v", faults, r.Verdict, r.Failure.Rule(), r.Details)
+		}
+	}
+	// The store rejects an idempotency key with w=1 and a condition, which no valid request has.
+	c := parse(t, "capsule 1\nscenario mixed-three\nseed 1\nexpect holds\nfaults\noperations\n"+operation)
+	request := c.Operations[0].Request.(workload.Request)
+	request.Concern, request.ID = "1", "x"
+	c.Operations[0].Request = request
+	if r := c.Run(nil); r.Failure.Rule() != liveness.Name {
+		t.Errorf("an operation that is always rejected gives %v %q, want %s", r.Verdict, r.Failure.Rule(), liveness.Name)
+	}
+}

@@ -1,0 +1,198 @@
+package mixed
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/faults"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+)
+
+// finalNumber is the number of a client's first final read, well above those of its planned operations.
+const finalNumber = 1000
+
+// run is the state of one run.
+type run struct {
+	Scenario
+	cast    lab.Cast
+	planned int             // number of operations of the case
+	plan    []lab.Operation // those, followed by the final reads
+	log     workload.Log
+	world   *netsim.World[shell.Packet]
+	faults  []netsim.FaultReport // set when the run is over
+
+	layouts []layout // in time order
+	disks   []disk   // by node
+	losses  []loss
+}
+
+// layout is a configuration of the cluster, with the time at which a node first adopted it.
+type layout struct {
+	*view.Configuration
+	since netsim.Time
+}
+
+// Replay implements lab.Runner.
+func (s Scenario) Replay(c *lab.Case, o lab.Options) lab.Result {
+	r := &run{Scenario: s, cast: s.Cast(), planned: len(c.Operations), plan: s.withFinalReads(c), disks: make([]disk, s.Nodes)}
+	result := lab.Play(lab.Setup[shell.Packet]{
+		Config: func() netsim.Config[shell.Packet] { return r.config(c) },
+		Begin:  func(w *netsim.World[shell.Packet]) { r.world = w },
+		Judge:  func(_ *netsim.World[shell.Packet], violation error) *lab.Failure { return r.check(violation) },
+		Tell: func(_ *netsim.World[shell.Packet], result *lab.Result) {
+			if result.Details = r.stats(result); o.Tell {
+				result.Story = r.failureTrace(result.Failure)
+			}
+		},
+	}, o)
+	result.Seed, result.Scenario, result.Operations = c.Seed, s.ID, len(c.Operations)
+	return result
+}
+
+// withFinalReads returns the operations of a case, followed by reads of the settled cluster: one in each client's
+// session, and one in a fresh session at each node.
+func (s Scenario) withFinalReads(c *lab.Case) []lab.Operation {
+	plan := slices.Clone(c.Operations)
+	for i := range workload.Clients + s.Nodes {
+		plan = append(plan, lab.Operation{
+			Client: i % workload.Clients, Number: finalNumber + i/workload.Clients, At: c.Settled, Node: i % s.Nodes, Timeout: workload.Patient,
+			Request: workload.Request{Kind: workload.List, Fresh: i >= workload.Clients},
+		})
+	}
+	return plan
+}
+
+func (r *run) config(c *lab.Case) netsim.Config[shell.Packet] {
+	const milli = netsim.Millisecond
+	seed := netsim.Seed(c.Seed)
+	config, draw := settings(seed), seed.Stream("hardware")
+	config.View, config.ShardCount = r.cast.Names[:r.Nodes], r.Shards
+	r.log = workload.Log{Nodes: r.Nodes, Window: netsim.Time(config.RepeatWindow), Phases: c.Phases}
+	return netsim.Config[shell.Packet]{
+		Seed: seed, Branches: c.Branches, Names: r.cast.Names, Schedule: c.Faults, StartWithin: started, ChaosEnd: c.ChaosEnd, End: c.End,
+		Network: netsim.Network{Latency: netsim.Range{Min: milli / 5, Max: milli << draw.Below(5)}, Jitter: 2 * milli, Reorder: true},
+		Disk:    netsim.DiskModel{Sync: netsim.Range{Min: milli / 5, Max: 2 * milli << draw.Below(5)}, Write: netsim.Range{Max: milli}},
+		Encode:  shell.Encode, Frozen: true, Describe: r.describePacket, Invariant: r.afterEvent,
+		Boot: func(b netsim.Boot[shell.Packet]) netsim.Node[shell.Packet] {
+			if int(b.ID) >= r.Nodes {
+				return workload.NewClient(&r.log, r.plan, int(b.ID)-r.Nodes)
+			}
+			return shell.Boot(b, config, func(n *shell.Node) { r.afterStep(int(b.ID), n) })
+		},
+	}
+}
+
+// afterStep records the facts that the exemptions and the liveness check are derived from.
+func (r *run) afterStep(node int, n *shell.Node) {
+	if c := n.Machine.Configuration(); c != nil && (len(r.layouts) == 0 || c.Index > r.layouts[len(r.layouts)-1].Index) {
+		r.layouts = append(r.layouts, layout{c, r.world.Now()})
+	}
+	r.disks[node].update(n)
+}
+
+func (r *run) afterEvent(w *netsim.World[shell.Packet]) error {
+	if w.Events() > maxEvents {
+		return fmt.Errorf("more than %d events: the nodes are in a message storm", maxEvents)
+	}
+	r.noteLosses()
+	return nil
+}
+
+// layoutAt returns the newest configuration at a time. Its Configuration is nil before the cluster has bootstrapped.
+func (r *run) layoutAt(t netsim.Time) (newest layout) {
+	for _, l := range r.layouts {
+		if l.since <= t {
+			newest = l
+		}
+	}
+	return newest
+}
+
+// check returns the failure of a finished run, or nil. It prefers a failure that no known defect explains.
+func (r *run) check(violation error) *lab.Failure {
+	r.faults = r.world.Faults()
+	if stopped := (*netsim.Violation)(nil); errors.As(violation, &stopped) {
+		f := &lab.Failure{Kind: lab.KindInvariant, Name: "world", Explanation: stopped.Err.Error()}
+		if stopped.Panic {
+			f = lab.Panicked(stopped.Err, stopped.Stack)
+		}
+		f.At, f.Event = stopped.At, stopped.Event
+		return f
+	}
+	for i := range r.log.Calls {
+		call := &r.log.Calls[i]
+		_, call.QuorumUp = r.quorum(r.log.Attempts[i].Node, netsim.Time(call.Invoked)-takeover, netsim.Time(call.Returned))
+		call.LostAt = r.lostAt(i).Duration()
+	}
+	r.log.ClockErrors = faults.ClockErrors(r.faults)
+	v := oracle.Check(&r.log.History)
+	if v == nil || v.Defect != "" {
+		if stuck := r.checkLiveness(); stuck != nil && (v == nil || stuck.Defect == "") {
+			v = stuck
+		}
+	}
+	if v == nil {
+		return nil
+	}
+	f := &lab.Failure{Kind: lab.KindHistory, Name: v.Rule, Guarantee: v.Defect, Known: v.Defect != "", Explanation: v.Explanation}
+	if v.Undecided {
+		f.Kind = lab.KindUndecided
+	}
+	if v.Call >= 0 {
+		operation := r.log.Attempts[v.Call].Operation
+		if f.At, f.Where = netsim.Time(r.log.Calls[v.Call].Returned), r.cast.Names[r.Nodes+r.plan[operation].Client]; operation < r.planned {
+			f.Operation = operation + 1
+		}
+	}
+	return f
+}
+
+// Stats counts the calls of a run by their outcome. Each retry is a call.
+type Stats struct {
+	Calls, Succeeded, Rejected, Unknown, Unanswered uint64
+	Writes, MayBeLost                               uint64 // acknowledged writes, and those that were on destroyed disks only
+	Faults, IdleFaults                              uint64 // those with and without an effect
+	Overlapping                                     uint64 // calls during a fault that had an effect
+}
+
+func (r *run) stats(result *lab.Result) (s Stats) {
+	for i := range r.faults {
+		if r.faults[i].Touched > 0 {
+			s.Faults++
+		}
+	}
+	s.IdleFaults = uint64(len(r.faults)) - s.Faults
+	for i := range r.log.Calls {
+		c := &r.log.Calls[i]
+		if c.Final {
+			continue
+		}
+		if broken, steady := faults.Broken(r.faults, r.Nodes, netsim.Time(c.Invoked), netsim.Time(c.Returned)); broken != 0 || !steady {
+			s.Overlapping++
+		}
+		switch s.Calls++; {
+		case r.log.Attempts[i].Response == nil:
+			s.Unanswered++
+		case c.Status == oracle.Unknown:
+			s.Unknown++
+		case !c.Status.Definite():
+			s.Rejected++
+		default:
+			s.Succeeded++
+			result.Answered++
+		}
+		if c.Changes != nil && (c.Status == oracle.OK || c.Status == oracle.Unconfirmed) {
+			if s.Writes++; c.LostAt != 0 {
+				s.MayBeLost++
+				result.Excused = append(result.Excused, fmt.Sprintf("%s: the write of %s, from %v on", oracle.Exemptions()[0].Name, c.Name, c.LostAt))
+			}
+		}
+	}
+	return s
+}

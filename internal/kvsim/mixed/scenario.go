@@ -1,0 +1,111 @@
+// Package mixed defines the scenarios that test the store as a black box. Clients mix every kind of write on a few
+// keys (package workload) while faults are injected (package faults), and the history is checked against the store's
+// guarantees (package oracle). No check depends on the protocol.
+//
+//	scenario.go  the scenarios, and the settings of the nodes
+//	run.go       running a case
+//	disks.go     which writes were on destroyed disks only
+//	liveness.go  which operations had to succeed
+//	trace.go     the failure trace
+package mixed
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/faults"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+)
+
+// Scenario is a cluster under the mixed workload. It implements lab.System and lab.Runner.
+type Scenario struct {
+	ID            string
+	Nodes, Shards int
+	// Describe describes a peer message, for traces.
+	Describe func(m *wire.Message) string
+}
+
+// The phases of a run.
+const (
+	second = netsim.Second
+
+	started   = second / 2     // all nodes have started
+	begins    = second         // the random operations and faults begin
+	narrows   = 11 * second    // they end, and a minority stays broken
+	round     = 5 * second / 7 // the time between two bursts of operations
+	probes    = narrows + recovery + second/2
+	heals     = probes + workload.Patient + second/2
+	settles   = heals + 8*second
+	ends      = settles + workload.Patient + second/2
+	maxEvents = 200_000 // about ten times as many as a run needs
+)
+
+// Name implements lab.System.
+func (s Scenario) Name() string { return s.ID }
+
+// String describes the scenario in one line.
+func (s Scenario) String() string {
+	return fmt.Sprintf("%s: %d nodes, %d per shard; %d clients mix all kinds of writes on %d keys", s.ID, s.Nodes, s.Nodes/s.Shards, workload.Clients, len(workload.Keys()))
+}
+
+// Cast implements lab.System.
+func (s Scenario) Cast() lab.Cast {
+	c := lab.Cast{Nodes: s.Nodes, Again: `Run it with "simulate replay FILE", minimize it with "simulate shrink FILE"`}
+	for i := range s.Nodes {
+		c.Names = append(c.Names, fmt.Sprintf("n%d", i+1))
+	}
+	for i := range workload.Clients + 1 {
+		c.Names, c.Clients = append(c.Names, fmt.Sprintf("c%d", i+1)), append(c.Clients, workload.ClientName(i))
+	}
+	return c
+}
+
+// Draw implements lab.System.
+func (s Scenario) Draw(seed uint64) lab.Case {
+	return lab.Case{
+		Seed: seed, Phases: lab.Phases{ChaosEnd: heals, Settled: settles, End: ends},
+		Faults:     faults.Generate(netsim.Seed(seed), faults.Shape{Nodes: s.Nodes, Shards: s.Shards, From: begins, To: narrows, Round: round, Heals: heals}),
+		Operations: workload.Generate(netsim.Seed(seed), workload.Shape{Nodes: s.Nodes, From: begins, To: narrows, Round: round, Probe: probes}),
+	}
+}
+
+// ParseRequest implements lab.System.
+func (Scenario) ParseRequest(_ *lab.Operation, words, flags []string) (lab.Request, error) {
+	return workload.Parse(words, flags)
+}
+
+// Runner implements lab.System.
+func (s Scenario) Runner() lab.Runner { return s }
+
+// Run implements lab.Runner.
+func (s Scenario) Run(seed uint64) lab.Result {
+	c := s.Draw(seed)
+	return s.Replay(&c, lab.Options{})
+}
+
+// settings returns the configuration of all nodes for a seed. Windows and limits are small, so that a short run
+// reaches them. They leave replication enough throughput to keep up with the workload.
+func settings(seed netsim.Seed) core.Config {
+	draw := seed.Stream("settings")
+	millis := func(least, most netsim.Time) time.Duration {
+		return draw.Between(least*netsim.Millisecond, most*netsim.Millisecond).Duration()
+	}
+	count := func(least, most uint64) int { return int(least + draw.Below(most-least+1)) }
+	c := core.Config{
+		HeartbeatInterval: millis(200, 400), DependencyWait: millis(1000, 2000), ForwardTimeout: millis(800, 1500), RetryInterval: millis(300, 1300),
+		AdministrationWait: 3 * time.Second, ReshardPatience: 3 * time.Second, CopyPause: millis(1, 50), RepeatWindow: millis(10_000, 20_000),
+		MaxWaiting: count(8, 30), MaxBuffered: count(4, 16), ChunkBytes: count(200, 1000), CopyBytes: count(400, 2000),
+	}
+	c.SuspectAfter = 3 * c.HeartbeatInterval
+	if draw.Below(2) == 0 {
+		c.Limits = core.Limits{
+			Growth: count(4, 40), Entries: count(4, 60), Counters: count(8, 64), Changes: count(1, 8), Recoveries: count(1, 4), Confirming: count(1, 2),
+			Contended: count(1, 2), Sorted: count(2, 12), Listed: count(1, 6), Lapses: count(1, 4), Expired: count(1, 2), Tombstones: count(1, 3),
+		}
+	}
+	return c
+}

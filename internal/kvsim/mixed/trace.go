@@ -1,0 +1,104 @@
+package mixed
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+)
+
+// failureTrace lists the faults and the calls in time order, up to the failure.
+func (r *run) failureTrace(f *lab.Failure) (trace []lab.TraceEntry) {
+	for i := range r.faults {
+		if fault := &r.faults[i]; fault.Touched > 0 {
+			trace = append(trace, lab.TraceEntry{At: fault.Began, Text: lab.DescribeFault(fault, r.cast.Names)})
+		}
+	}
+	for _, a := range r.log.Reshards {
+		trace = append(trace, lab.TraceEntry{At: a.At, Text: fmt.Sprintf("the operator requests %d shards at %s", a.Request.Count, r.cast.Names[a.Node])})
+	}
+	for i := range r.log.Calls {
+		call, a := &r.log.Calls[i], &r.log.Attempts[i]
+		s := lab.TraceEntry{At: a.At, Text: fmt.Sprintf("%s at %s: %s -> %s at %.3f s",
+			call.Name, r.cast.Names[a.Node], describeRequest(call, a), describeResponse(call, a), call.Returned.Seconds())}
+		if f != nil && f.At == netsim.Time(call.Returned) && f.Where == r.cast.Names[r.Nodes+r.plan[a.Operation].Client] {
+			s.Mark = "violates " + f.Name
+		}
+		trace = append(trace, s)
+	}
+	if f != nil && f.At != 0 {
+		trace = slices.DeleteFunc(trace, func(s lab.TraceEntry) bool { return s.At > f.At })
+	}
+	slices.SortStableFunc(trace, func(a, b lab.TraceEntry) int { return cmp.Compare(a.At, b.At) })
+	return trace
+}
+
+func describeRequest(call *oracle.Call, a *workload.Attempt) string {
+	text := "read " + strings.Join(call.Keys, " ")
+	if call.Changes != nil {
+		text = workload.FormatChanges(call.Changes)
+	}
+	if call.ID != "" {
+		text += ", id=" + call.ID
+	}
+	if call.NoQuorum {
+		text += ", w=1"
+	}
+	text += map[core.Copies]string{core.CopiesMajority: ", w=majority", core.CopiesAll: ", w=all"}[a.Request.Copies]
+	if a.Request.Tokens == "" {
+		text += ", no token"
+	}
+	return text
+}
+
+func describeResponse(call *oracle.Call, a *workload.Attempt) string {
+	switch {
+	case a.Response == nil:
+		return "timed out"
+	case call.Status == oracle.Rejected:
+		return fmt.Sprintf("rejected (%s)", cmp.Or(a.Response.Reason, a.Response.Status.String()))
+	}
+	words := []string{call.Status.String()}
+	if call.Replayed {
+		words = append(words, "replayed")
+	}
+	if call.Torn {
+		words = append(words, "torn")
+	}
+	for _, r := range call.Results {
+		switch {
+		case r.Value != "":
+			words = append(words, r.Key+" = "+oracle.Format(r.Value))
+		case r.Existed:
+		case call.Changes != nil:
+			words = append(words, r.Key+" was absent")
+		case len(call.Keys) < len(workload.Keys()):
+			words = append(words, r.Key+" is absent")
+		}
+	}
+	return strings.Join(words, ", ")
+}
+
+func (r *run) describePacket(p shell.Packet) string {
+	switch {
+	case p.Request != nil:
+		return fmt.Sprintf("request %d: %s %s", p.Request.ID, p.Request.Op, p.Request.Key)
+	case p.Response != nil:
+		return fmt.Sprintf("response %d: %s %s", p.Response.ID, p.Response.Status, p.Response.Reason)
+	case p.Cancel != 0:
+		return fmt.Sprintf("the client of request %d has disconnected", p.Cancel)
+	}
+	m, err := wire.Decode(p.Frame)
+	if err != nil {
+		return err.Error()
+	}
+	return r.Describe(m)
+}

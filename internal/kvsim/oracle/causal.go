@@ -1,0 +1,74 @@
+package oracle
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/checker"
+)
+
+// checkCausalOrder treats each key as a register that holds its base, and checks causal convergence. This finds
+// sessions that disagree about the order of concurrent resets, which no single value shows.
+func (a *analysis) checkCausalOrder() *Violation {
+	history := checker.History{Exact: true}
+	var calls []int // by operation of the history
+	for _, e := range a.events {
+		c := &a.Calls[e.result]
+		o := checker.Operation{Session: c.Session, Outcome: checker.Acknowledged, Transaction: e.index + 1, Invoked: int64(c.Invoked), Returned: int64(c.Returned)}
+		if !e.status.Definite() {
+			o.Outcome = checker.Indeterminate
+		}
+		if len(e.calls) > 0 && a.Calls[e.calls[0]].Name != c.Name { // a later operation resolved it, so it is in no one place of a session
+			o.Outcome, o.Session = checker.Indeterminate, a.Calls[e.calls[0]].Session
+		}
+		for _, v := range e.views {
+			if base := a.registerValue(&v); base != nil && c.Changes == nil && !c.Torn {
+				o.Kind, o.Key, o.Version = checker.Read, v.key, base.name
+				history.Operations, calls = append(history.Operations, o), append(calls, e.result)
+			}
+		}
+		for _, w := range e.writes {
+			if a.isRegisterWrite(w) {
+				o.Kind, o.Key, o.Version = checker.Write, w.Key, w.name
+				history.Operations, calls = append(history.Operations, o), append(calls, e.result)
+			}
+		}
+	}
+	verdict, err := checker.CheckCausal(history)
+	if err == nil && verdict.OK() {
+		return nil
+	}
+	var text strings.Builder
+	if err == nil {
+		err = verdict.Explain(&text, history)
+	}
+	if err != nil {
+		return &Violation{Rule: ruleCausal.Name, Call: -1, Undecided: true, Explanation: err.Error()}
+	}
+	v := &Violation{Rule: ruleCausal.Name, Call: -1, Undecided: verdict.Status == checker.Undecided, Explanation: strings.TrimSpace(text.String())}
+	if verdict.Read >= 0 {
+		v.Call = calls[verdict.Read]
+	}
+	return v
+}
+
+// isRegisterWrite reports whether a write is a reset with one place in the order of its key, and the only one with its
+// value.
+func (a *analysis) isRegisterWrite(w *write) bool {
+	return w.isReset() && w.label != "" && w.lostAt == never && !a.mayBeReordered(w) &&
+		!slices.ContainsFunc(a.writes[w.Key], func(other *write) bool { return other != w && other.isReset() && other.label == w.label })
+}
+
+// registerValue returns the reset that a view has read. It returns nil if that is ambiguous, or if an addition may have
+// overridden a later reset.
+func (a *analysis) registerValue(v *view) (base *write) {
+	for _, w := range a.writes[v.key] {
+		if w.Action == Add && w.command && slices.Contains(v.updates, w.label) {
+			return nil
+		}
+		if w.label == v.base && a.isRegisterWrite(w) {
+			base = w
+		}
+	}
+	return base
+}

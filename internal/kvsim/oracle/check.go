@@ -1,0 +1,118 @@
+package oracle
+
+import "fmt"
+
+// Rule is a property of histories. Its name must never change, since capsules refer to it.
+type Rule struct {
+	Name        string
+	Description string
+}
+
+// The rules.
+var (
+	ruleWritten      = Rule{"oracle.value_was_written", "every value results from writes that were sent before it was read"}
+	ruleRejected     = Rule{"oracle.rejected_has_no_effect", "a rejected request or a failed condition changes no key"}
+	ruleResponse     = Rule{"oracle.response_fits_request", "a condition or a bound fails exactly if the value in the response violates it"}
+	ruleOnce         = Rule{"oracle.exactly_once", "a write takes effect once, and every retry with its idempotency key gets the same response"}
+	ruleStale        = Rule{"oracle.no_stale_value", "no request sees a value that a write in its causal past, or an earlier command, has replaced"}
+	ruleUpdate       = Rule{"oracle.no_lost_update", "an addition or insertion stays until a later write removes it"}
+	ruleExpiry       = Rule{"oracle.values_expire", "no value is seen after its time to live, at a node that is connected to a quorum"}
+	ruleConverged    = Rule{"oracle.replicas_converge", "after the faults, all nodes return the same values"}
+	ruleSerializable = Rule{"oracle.strict_serializability", "commands take effect in one order that respects real time, and fencing tokens increase in that order"}
+	ruleCausal       = Rule{"oracle.causal_convergence", "all sessions see the PUTs and DELETEs of a key in one order"}
+)
+
+// Rules returns all rules.
+func Rules() []Rule {
+	return []Rule{ruleWritten, ruleRejected, ruleResponse, ruleOnce, ruleStale, ruleUpdate, ruleExpiry, ruleConverged, ruleSerializable, ruleCausal}
+}
+
+// Exemptions returns the exceptions to the guarantees. Each applies to single writes or responses, never to a run.
+func Exemptions() []Rule {
+	return []Rule{
+		{"write-on-destroyed-disks", "a write may be lost once every disk that held it is destroyed, if its write concern did not require more disks"},
+		{"unseen-plain-write", "a plain write and a command that did not see it may override each other, and a reset of a counter discards plain additions that did not see it"},
+		{"retried-plain-write", "each attempt of a write with w=1 may take effect, even with an idempotency key"},
+		{"torn-page", "a page that is marked torn may show part of a transaction, and its keys are checked one by one"},
+		{"wrong-clock", "while a clock is wrong, the order of concurrent writes and the time of an expiry may be wrong by as much"},
+	}
+}
+
+// Violation describes how a history breaks a rule.
+type Violation struct {
+	Rule        string
+	Call        int // index in History.Calls of the response that shows it, or -1
+	Explanation string
+	// Defect is the name of the known defect that explains the violation, or "". If it is set, known defects also
+	// explain all other violations in the history.
+	Defect string
+	// Undecided is true if a search ran out of budget. The history may then be correct.
+	Undecided bool
+}
+
+// Check returns a violation in the history, or nil if there is none. It prefers a violation that no known defect
+// explains.
+func Check(h *History) *Violation {
+	if check(h, 0) == nil {
+		return nil
+	}
+	if v := check(h, allDefects); v != nil {
+		return v
+	}
+	needed := neededDefects(h)
+	var first *Violation // of the defect that shows first
+	for i, known := range Defects() {
+		if d := defect(1) << i; needed&d != 0 {
+			if v := check(h, needed&^d); v != nil && (first == nil || v.Call < first.Call) {
+				first, v.Defect = v, known.Name
+			}
+		}
+	}
+	return first
+}
+
+// neededDefects returns a minimal set of defects that explains a history, of one defect if possible.
+func neededDefects(h *History) defect {
+	for d := allDefects/2 + 1; d != 0; d >>= 1 {
+		if check(h, d) == nil {
+			return d
+		}
+	}
+	needed := allDefects
+	for d := defect(1); d < allDefects; d <<= 1 {
+		if check(h, needed&^d) == nil {
+			needed &^= d
+		}
+	}
+	return needed
+}
+
+// analysis is the state of one check of a history.
+type analysis struct {
+	*History
+	tolerated defect
+
+	events  []*event
+	eventOf []*event            // by call
+	writes  map[string][]*write // by key
+	total   int                 // number of writes
+}
+
+// check returns the first violation that the tolerated defects do not explain.
+func check(h *History, tolerated defect) *Violation {
+	a := &analysis{History: h, tolerated: tolerated}
+	a.groupCalls()
+	for _, step := range []func() *Violation{
+		a.checkResponses, a.checkIdempotency, a.checkVisibility, a.checkConvergence, a.checkSerializability, a.checkCausalOrder,
+	} {
+		if v := step(); v != nil {
+			return v
+		}
+	}
+	return nil
+}
+
+// violation returns a violation that shows in the response to a call. The explanation starts with the call's name.
+func (a *analysis) violation(rule Rule, call int, format string, args ...any) *Violation {
+	return &Violation{Rule: rule.Name, Call: call, Explanation: a.Calls[call].Name + " " + fmt.Sprintf(format, args...)}
+}

@@ -1,0 +1,270 @@
+package oracle
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+)
+
+// Values of counters: two PUTs, and the amounts of three additions.
+const (
+	put1, put2       = counterUnit, 2 * counterUnit
+	add1, add2, add3 = 1, 3, 9
+)
+
+// call builds a Call. Unless at says otherwise, the calls of a history follow each other.
+type call struct{ Call }
+
+func read(session int, keysAndValues ...any) call {
+	c := call{Call{Session: session, Status: OK}}
+	for pair := range slices.Chunk(keysAndValues, 2) {
+		key, value := pair[0].(string), fmt.Sprint(pair[1])
+		c.Keys, c.Results = append(c.Keys, key), append(c.Results, Result{Key: key, Value: value, Existed: value != ""})
+	}
+	return c
+}
+
+// send returns a successful write of existing keys.
+func send(session int, changes ...Change) call {
+	c := call{Call{Session: session, Status: OK, Changes: changes}}
+	for _, change := range changes {
+		c.Results = append(c.Results, Result{Key: change.Key, Existed: change.If != IfAbsent && change.Action != Acquire})
+	}
+	return c
+}
+
+func put(key string, value any) Change {
+	return Change{Key: key, Action: Put, Value: fmt.Sprint(value)}
+}
+
+func swap(key string, from, to any) Change {
+	return Change{Key: key, Action: Put, Value: fmt.Sprint(to), If: IfValue, Expected: fmt.Sprint(from)}
+}
+
+func expect(key string, value any) Change {
+	return Change{Key: key, If: IfValue, Expected: fmt.Sprint(value)}
+}
+
+func add(key string, amount int) Change {
+	return Change{Key: key, Action: Add, Value: strconv.Itoa(amount)}
+}
+
+func insert(key, name string) Change {
+	return Change{Key: key, Action: Insert, Value: strconv.Quote(name)}
+}
+
+func acquire(session int, holder string, token int) call {
+	c := send(session, Change{Key: "l", Action: Acquire, Value: strconv.Quote(holder), TTL: 2 * time.Second})
+	c.Results[0].Value = fmt.Sprintf(`{"number":%d,"holder":%q}`, token, holder)
+	return c
+}
+
+// gives sets the sums after the additions.
+func (c call) gives(sums ...int64) call {
+	for i := range c.Results {
+		if change := c.Changes[i]; change.Action == Add {
+			c.Results[i].Value, sums = fmt.Sprint(sums[0]), sums[1:]
+			c.Results[i].Existed = c.Results[i].Value != change.Value
+		}
+	}
+	return c
+}
+
+func (c call) failsOn(value any) call {
+	c.Status, c.Results = Failed, read(0, c.Changes[0].Key, value).Results
+	return c
+}
+
+func (c call) ends(s Status) call { c.Status, c.Results = s, nil; return c }
+
+func (c call) id(id string) call { c.ID = id; return c }
+
+// at sets the interval of the call, in seconds.
+func (c call) at(from, to Time) call {
+	c.Invoked, c.Returned = from*time.Second, to*time.Second
+	return c
+}
+
+func (c call) with(options ...func(c *Call)) call {
+	for _, option := range options {
+		option(&c.Call)
+	}
+	return c
+}
+
+func final(c *Call)    { c.Final = true }
+func majority(c *Call) { c.Majority = true }
+func noQuorum(c *Call) { c.NoQuorum = true }
+func replayed(c *Call) { c.Replayed = true }
+func torn(c *Call)     { c.Torn = true }
+func quorumUp(c *Call) { c.QuorumUp = true }
+func lost(c *Call)     { c.LostAt = 1500 * time.Millisecond }
+
+func history(calls ...call) *History {
+	h, now := &History{}, Time(0)
+	for i, c := range calls {
+		if c.Returned == 0 {
+			c.Invoked, c.Returned = now+time.Second/2, now+time.Second
+		}
+		c.Name, now = fmt.Sprint("op", i+1), max(now, c.Returned)
+		h.Calls = append(h.Calls, c.Call)
+	}
+	return h
+}
+
+func withClockError(h *History) *History {
+	h.ClockErrors = []ClockError{{From: 0, To: 3 * time.Second, Amount: 2 * time.Second}}
+	return h
+}
+
+// testCase is a history with the rule that it violates, if any, and the defect that explains it, if any.
+type testCase struct {
+	name    string
+	history *History
+	rule    Rule
+	defect  string
+}
+
+func readCases() []testCase {
+	return []testCase{
+		{name: "another session may read an old value", history: history(send(0, put("k", put1)), read(1, "k", ""))},
+		{name: "read your writes", history: history(send(0, put("k", put1)), read(0, "k", "")), rule: ruleStale},
+		{name: "monotonic reads", history: history(send(0, put("k", put1)), send(0, put("k", put2)), read(1, "k", put2), read(1, "k", put1)), rule: ruleStale},
+		{name: "writes follow reads", rule: ruleStale,
+			history: history(send(0, put("a", put1)), read(1, "a", put1), send(1, put("b", put1)), read(2, "b", put1), read(2, "a", ""))},
+		{name: "a deletion explains an absent key", history: history(send(0, put("k", put1)), send(1, Change{Key: "k", Action: Delete}), read(0, "k", ""))},
+		{name: "an earlier deletion does not", history: history(send(1, Change{Key: "k", Action: Delete}), send(0, put("k", put1)), read(0, "k", "")), rule: ruleStale},
+		{name: "a value from the future", history: history(read(0, "k", put1), send(0, put("k", put1))), rule: ruleWritten},
+		{name: "a rejected write is visible", history: history(send(0, put("k", put1)).ends(Rejected), read(1, "k", put1)), rule: ruleRejected},
+		{name: "an unknown write may be visible", history: history(send(0, put("k", put1)).ends(Unknown), read(0, "k", ""), read(0, "k", put1))},
+		{name: "part of a transaction", history: history(send(0, put("a", put1), put("b", put1)), read(1, "a", put1, "b", "")), rule: ruleStale},
+		{name: "part of a transaction on a torn page", history: history(send(0, put("a", put1), put("b", put1)), read(1, "a", put1, "b", "").with(torn))},
+		{name: "a torn page misses a plain write of its session", history: history(send(0, put("a", put1)), read(0, "a", "", "b", "").with(torn)), rule: ruleStale},
+		{name: "two orders of concurrent writes", rule: ruleCausal, history: history(send(0, put("k", put1)).at(1, 2), send(1, put("k", put2)).at(1, 2),
+			read(2, "k", put1), read(2, "k", put2), read(3, "k", put2), read(3, "k", put1))},
+	}
+}
+
+func durabilityCases() []testCase {
+	expiring := Change{Key: "k", Action: Put, Value: fmt.Sprint(int64(put1)), TTL: 2 * time.Second}
+	return []testCase{
+		{name: "a lost write", history: history(send(0, put("k", put1)), read(1, "k", "").with(final)), rule: ruleStale},
+		{name: "a write on a destroyed disk", history: history(send(0, put("k", put1)).with(lost), read(0, "k", "").with(final))},
+		{name: "that does not excuse another write", rule: ruleStale,
+			history: history(send(0, put("a", put1)).with(lost), send(0, put("b", put1)), read(1, "a", "", "b", "").with(final))},
+		{name: "replicas differ", rule: ruleConverged,
+			history: history(send(0, put("k", put1)).at(1, 2), send(1, put("k", put2)).at(1, 2), read(2, "k", put1).with(final), read(3, "k", put2).with(final))},
+		{name: "the earlier write wins", history: history(send(0, put("k", put1)), send(1, put("k", put2)), read(2, "k", put1).with(final)), rule: ruleStale},
+		{name: "the earlier write wins by a wrong clock", history: withClockError(history(send(0, put("k", put1)), send(1, put("k", put2)), read(2, "k", put1).with(final)))},
+		{name: "a value expires", history: history(send(0, expiring), read(0, "k", "").at(3, 4))},
+		{name: "a value expires early", history: history(send(0, expiring), read(0, "k", "")), rule: ruleStale},
+		{name: "a value expires late", history: history(send(0, expiring), read(0, "k", put1).at(4, 5).with(quorumUp)), rule: ruleExpiry},
+	}
+}
+
+func updateCases() []testCase {
+	remove := Change{Key: "s", Action: Remove, Value: `"a"`}
+	return []testCase{
+		{name: "additions merge", history: history(send(0, add("k", add1)).gives(add1), send(1, add("k", add2)).gives(add2), read(2, "k", add1+add2).with(final))},
+		{name: "an addition is lost", rule: ruleUpdate,
+			history: history(send(0, add("k", add1)).gives(add1), send(1, add("k", add2)).gives(add2), read(2, "k", add2).with(final))},
+		{name: "an addition counts twice", history: history(send(0, add("k", add1)).gives(add1), read(0, "k", 2*add1)), rule: ruleOnce},
+		{name: "a reset discards a plain addition that did not see it",
+			history: history(send(0, put("k", put1)), send(1, add("k", add1)).gives(add1), read(2, "k", put1).with(final))},
+		{name: "but not one that saw it", rule: ruleUpdate,
+			history: history(send(0, put("k", put1)), send(0, add("k", add1)).gives(put1+add1), read(2, "k", put1).with(final))},
+		{name: "a command overrides a plain reset that it did not see",
+			history: history(send(0, put("k", put1)), send(1, add("k", add1)).id("x").gives(add1), read(0, "k", add1).with(final))},
+		{name: "a plain addition does not", rule: ruleStale,
+			history: history(send(0, put("k", put1)), send(1, add("k", add1)).gives(add1), read(0, "k", add1).with(final))},
+		{name: "a reset keeps later insertions", history: history(send(0, put("s", SetValue("p"))), send(1, insert("s", "a")), read(2, "s", `["=p","a"]`).with(final))},
+		{name: "a reset keeps an earlier insertion", rule: ruleStale,
+			history: history(send(1, insert("s", "a")), send(0, put("s", SetValue("p"))), read(2, "s", `["=p","a"]`).with(final))},
+		{name: "a removal", history: history(send(0, insert("s", "a")), send(0, remove), read(0, "s", "[]"))},
+		{name: "a removal without effect", history: history(send(0, insert("s", "a")), send(0, remove), read(0, "s", `["a"]`)), rule: ruleStale},
+	}
+}
+
+func commandCases() []testCase {
+	setup := send(0, put("a", put1), put("b", put1)).id("setup")
+	return []testCase{
+		{name: "one of two swaps succeeds", history: history(setup, send(1, swap("a", put1, put2)).at(2, 3), send(2, swap("a", put1, 3*put1)).at(2, 3).failsOn(put2))},
+		{name: "both succeed", history: history(setup, send(1, swap("a", put1, put2)).at(2, 3), send(2, swap("a", put1, 3*put1)).at(2, 3)), rule: ruleSerializable},
+		{name: "both succeed on a plain write", rule: ruleSerializable,
+			history: history(send(0, put("a", put1)), send(1, swap("a", put1, put2)).at(2, 3), send(2, swap("a", put1, 3*put1)).at(2, 3))},
+		{name: "write skew", rule: ruleSerializable,
+			history: history(setup, send(1, put("a", put2), expect("b", put1)).at(2, 3), send(2, put("b", put2), expect("a", put1)).at(2, 3))},
+		{name: "a command misses an earlier one", rule: ruleUpdate,
+			history: history(send(0, add("k", add1)).id("x").gives(add1), send(1, add("k", add2)).id("y").gives(add2))},
+		{name: "an unknown command explains an absent key",
+			history: history(setup, send(1, Change{Key: "a", Action: Delete, If: IfPresent}).ends(Unknown), send(2, swap("a", put1, put2)).failsOn(""))},
+		{name: "a condition fails although it holds", history: history(setup, send(1, swap("a", put1, put2)).failsOn(put1)), rule: ruleResponse},
+		{name: "a bound is exceeded", history: history(send(0, Change{Key: "k", Action: Add, Value: "9", Max: 3}).gives(add3)), rule: ruleResponse},
+		{name: "a lease after another has expired", history: history(acquire(0, "a", 1), acquire(1, "b", 2).at(4, 5))},
+		{name: "two holders of a lease", history: history(acquire(0, "a", 1), acquire(1, "b", 2)), rule: ruleStale},
+		{name: "a fencing token falls", history: history(acquire(0, "a", 2), acquire(1, "b", 1).at(4, 5)), rule: ruleSerializable},
+		{name: "a retry is replayed", history: history(send(0, add("k", add1)).id("x").gives(add1), send(1, add("k", add1)).id("x").gives(add1).with(replayed))},
+		{name: "a retry is executed again", rule: ruleOnce, history: history(send(0, put("k", put1)).id("x"), send(1, put("k", put1)).id("x"))},
+		{name: "an idempotency key is accepted for other changes", rule: ruleOnce, history: history(send(0, put("k", put1)).id("x"), send(0, put("k", put2)).id("x"))},
+		{name: "an unused idempotency key is rejected", rule: ruleOnce, history: history(send(0, put("k", put1)).id("x").ends(Reused))},
+		{name: "a write with w=1 and its retry both take effect", history: history(
+			send(0, put("k", put1)).id("x").with(noQuorum).ends(Unknown), read(1, "k", put1), send(1, put("k", put2)), send(0, put("k", put1)).id("x"), read(1, "k", put1))},
+	}
+}
+
+func defectCases() []testCase {
+	transfer, reversed := []Change{add("a", add1), add("b", add1)}, []Change{add("b", add1), add("a", add1)}
+	return []testCase{
+		{name: "a command misses a majority write", rule: ruleStale, defect: "majority-write-missed",
+			history: history(send(0, put("k", put1)).with(majority), send(1, Change{Key: "k", Action: Put, Value: fmt.Sprint(int64(put2)), If: IfAbsent}))},
+		{name: "a counter goes back", rule: ruleUpdate, defect: "uncommitted-command-visible",
+			history: history(send(0, add("k", add1)).id("x").ends(Unknown), read(1, "k", add1), send(2, add("k", add2)).id("y").gives(add2), read(1, "k", add2))},
+		{name: "a counter goes back although a quorum was up", rule: ruleUpdate,
+			history: history(send(0, add("k", add1)).id("x").ends(Unknown).with(quorumUp), read(1, "k", add1), read(1, "k", ""))},
+		{name: "a rejected request undoes a majority write", rule: ruleStale, defect: "old-value-rewritten",
+			history: history(send(0, put("k", put1)), send(0, put("k", put2)).with(majority), send(1, swap("k", 3*put1, 4*put1)).ends(Rejected), read(0, "k", put1))},
+		{name: "an earlier rejection does not explain that", rule: ruleStale,
+			history: history(send(0, put("k", put1)), send(1, swap("k", 3*put1, 4*put1)).ends(Rejected), send(0, put("k", put2)), read(0, "k", put1))},
+		{name: "an earlier deletion wipes a set", rule: ruleUpdate, defect: "set-wiped",
+			history: history(send(0, Change{Key: "s", Action: Delete}), send(1, insert("s", "a")).id("x").with(quorumUp), read(1, "s", ""))},
+		{name: "the reset of a busy counter is lost", rule: ruleStale, defect: "counter-reset-lost", history: history(send(0, add("k", add1)).id("x").gives(add1).with(quorumUp),
+			send(0, put("k", put1)).at(2, 3).with(quorumUp), send(1, add("k", add2)).id("y").gives(add1+add2).at(2, 3).with(quorumUp), read(0, "k", add1+add2))},
+		{name: "a reordered transaction is applied twice", rule: ruleOnce, defect: "change-order-matters",
+			history: history(send(0, transfer...).id("x").gives(add1, add1), send(0, reversed...).id("x").gives(2*add1, 2*add1))},
+		{name: "a known defect does not hide another bug", rule: ruleStale, history: history(
+			send(0, transfer...).id("x").gives(add1, add1), send(0, reversed...).id("x").gives(2*add1, 2*add1), send(1, put("c", put1)), read(1, "c", ""))},
+	}
+}
+
+// TestCheck runs small histories that differ from a correct one in one respect. Together they violate every rule and
+// show every defect.
+func TestCheck(t *testing.T) {
+	seen := make(map[string]bool)
+	for _, c := range slices.Concat(readCases(), durabilityCases(), updateCases(), commandCases(), defectCases()) {
+		got := Violation{}
+		if v := Check(c.history); v != nil {
+			got = *v
+		}
+		if got.Rule != c.rule.Name || got.Defect != c.defect || got.Undecided {
+			t.Errorf("%s: got %+v, want rule %q and defect %q", c.name, got, c.rule.Name, c.defect)
+		}
+		seen[got.Rule], seen[got.Defect] = true, true
+	}
+	for _, r := range slices.Concat(Rules(), Defects()) {
+		if !seen[r.Name] {
+			t.Errorf("no history shows %s", r.Name)
+		}
+	}
+}
+
+func TestDecode(t *testing.T) {
+	highest := CounterValue(MaxResets)
+	for i := range MaxAdditions {
+		highest += 2 * Addition(i)
+	}
+	if v := decode(fmt.Sprint(highest)); highest >= 1<<53 || v.base != fmt.Sprint(CounterValue(MaxResets)) || len(v.updates) != 2*MaxAdditions {
+		t.Errorf("the highest counter, %d, decodes to %+v", highest, v)
+	}
+}

@@ -1,0 +1,146 @@
+package oracle
+
+import "slices"
+
+// The store has defects that violate its guarantees. So that they do not hide other bugs, each is described here by
+// the weaker behavior that it causes. A history that is correct only under that behavior is still a violation, but it
+// carries the name of the defect, and sweeps count it separately. To fix a defect, delete its entry and its uses.
+
+// defect is a set of known defects.
+type defect uint8
+
+// The defects, in the order of Defects. If several can explain a history, Check names a later one.
+const (
+	missesMajorityWrite defect = 1 << iota
+	showsUncommitted
+	rewritesOldValue
+	wipesSet
+	losesCounterReset
+	dependsOnChangeOrder
+
+	allDefects defect = 1<<iota - 1
+)
+
+// Defects returns the known defects of the store.
+func Defects() []Rule {
+	return []Rule{
+		{"majority-write-missed", "a command does not see a plain write that a majority has acknowledged"},
+		{"uncommitted-command-visible", "a read sees a command before a quorum has accepted it, and the command is then undone"},
+		{"old-value-rewritten", "a rejected request, a failed condition or a retry writes the old value again, which undoes concurrent plain writes and postpones expiry"},
+		{"set-wiped", "a PUT or DELETE of a set removes later insertions"},
+		{"counter-reset-lost", "a concurrent addition overrides the reset of a counter although a quorum is up"},
+		{"change-order-matters", "a transaction is applied twice if it is retried with its changes in another order"},
+	}
+}
+
+func (a *analysis) tolerates(d defect) bool { return a.tolerated&d != 0 }
+
+// wasDisturbed reports whether a command may have been applied by a leader that had no quorum.
+func (a *analysis) wasDisturbed(e *event) bool {
+	return e.command && slices.ContainsFunc(e.calls, func(i int) bool { return !a.Calls[i].QuorumUp })
+}
+
+// addUncommittedAttempts adds an event for each failed command of which an earlier attempt may have been visible.
+func (a *analysis) addUncommittedAttempts() {
+	for _, e := range a.events {
+		if a.tolerates(showsUncommitted) && e.status == Failed && a.wasDisturbed(e) {
+			attempt := *e
+			attempt.index, attempt.status = len(a.events), Unknown
+			a.events = append(a.events, &attempt)
+		}
+	}
+}
+
+// mayBeUndone reports whether a write may have been applied without a quorum, and then undone.
+func (a *analysis) mayBeUndone(w *write) bool {
+	return a.tolerates(showsUncommitted) && a.wasDisturbed(w.event)
+}
+
+// mayArriveLate reports whether a command's reset of a set may take effect like a plain write, although no quorum has
+// accepted it.
+func (a *analysis) mayArriveLate(w *write) bool {
+	return w.isReset() && a.mayBeUndone(w) && slices.ContainsFunc(a.writes[w.Key], func(other *write) bool { return other.Action == Insert })
+}
+
+// mayBeUncommitted reports whether the reader may have seen a write that was undone later.
+func (r *reading) mayBeUncommitted(w *write) bool {
+	return r.mayBeUndone(w) && (!r.reader.command || r.mayReplayUncommitted(r.reader) || r.mayArriveLate(w))
+}
+
+// mayReplayUncommitted reports whether the response to a command may repeat the result of an attempt that had no quorum.
+func (a *analysis) mayReplayUncommitted(e *event) bool {
+	return a.tolerates(showsUncommitted) && a.Calls[e.result].Replayed && a.wasDisturbed(e)
+}
+
+// mayBeRewritten reports whether a command may have written an old value again, without having seen the plain write
+// newer. If newer is nil, it reports whether that may have happened at all.
+func (r *reading) mayBeRewritten(newer *write) bool {
+	if !r.tolerates(rewritesOldValue) || newer != nil && newer.command {
+		return false
+	}
+	for i := range r.Calls {
+		c := &r.Calls[i]
+		if c.Invoked >= r.call.Returned || !r.mayRewrite(i, r.key) {
+			continue
+		}
+		if newer == nil {
+			return true
+		}
+		ended := c.Status != Unknown && c.Returned+r.clockError(c.Returned) < newer.invoked-r.clockError(newer.invoked)
+		saw := r.eventOf[i].prior.has(newer.index) || c.Status.Definite() && newer.durableAt < c.Invoked
+		if !ended && !saw {
+			return true
+		}
+	}
+	return false
+}
+
+// mayRewrite reports whether a call may have written a key without changing its value.
+func (a *analysis) mayRewrite(call int, key string) bool {
+	c, e := &a.Calls[call], a.eventOf[call]
+	writes := func(w *write) bool { return w.Key == key && !w.needless }
+	return a.tolerates(rewritesOldValue) && c.IsCommand() && a.changes(e, key) && (!slices.ContainsFunc(e.writes, writes) || !c.Status.Definite() || c.Replayed)
+}
+
+// changes reports whether an event names a key in its changes.
+func (a *analysis) changes(e *event, key string) bool {
+	return slices.ContainsFunc(a.Calls[e.result].Changes, func(c Change) bool { return c.Key == key })
+}
+
+// mayBeReordered reports whether a defect may give a reset more than one place in the order of its key.
+func (a *analysis) mayBeReordered(w *write) bool {
+	for call := range a.Calls {
+		if a.mayRewrite(call, w.Key) {
+			return true
+		}
+	}
+	return a.isUnchecked(w.Key, never) || a.mayBeUndone(w)
+}
+
+// mayBeWiped reports whether the base of a set may have removed an insertion that did not see it, or that was made
+// before the base was written again.
+func (r *reading) mayBeWiped(update *write) bool {
+	return update.Action == Insert && (r.tolerates(wipesSet) && r.base != nil && !update.prior.has(r.base.index) || r.mayBeRewritten(update))
+}
+
+// mayBeAppliedTwice reports whether a transaction was sent with its changes in different orders.
+func (a *analysis) mayBeAppliedTwice(e *event) bool {
+	return a.tolerates(dependsOnChangeOrder) && a.reorderedAt(e) != never
+}
+
+// reorderedAt returns when a transaction was first resent with its changes in another order, or never.
+func (a *analysis) reorderedAt(e *event) Time {
+	for _, i := range e.calls {
+		if !slices.Equal(a.Calls[i].Changes, a.Calls[e.calls[0]].Changes) {
+			return a.Calls[i].Invoked
+		}
+	}
+	return never
+}
+
+// isUnchecked reports whether a transaction that was applied twice may have written a key by the given time.
+func (a *analysis) isUnchecked(key string, at Time) bool {
+	return a.tolerates(dependsOnChangeOrder) && slices.ContainsFunc(a.events, func(e *event) bool {
+		return len(e.calls) > 1 && a.reorderedAt(e) < at && a.changes(e, key)
+	})
+}

@@ -1,0 +1,37 @@
+// Package oracle checks a history of requests and responses against the guarantees of the store. It sees what clients
+// see, and knows nothing about the protocol. Its only other inputs are facts about the injected faults: how wrong the
+// clocks were, whether a quorum was reachable, and which writes were on destroyed disks only.
+//
+// A command is a write that a quorum decides: one with a condition, a bound or an idempotency key, or a transaction
+// with a counter or a set. All other writes are plain. A reset is a PUT, a DELETE or the acquisition of a lease. An
+// update is an addition to a counter or an insertion into a set. The guarantees are:
+//
+//  1. A session never reads older data than it has seen, directly or through the writes that it has read.
+//  2. An acknowledged write is not lost. Of two resets of a key, the one with the later timestamp wins.
+//  3. Commands are strictly serializable, and the fencing tokens of a lease increase.
+//  4. A command becomes visible only once it is committed.
+//  5. A command sees every plain write that its session has seen or that a majority has acknowledged.
+//  6. A write with an idempotency key takes effect once.
+//  7. A reader sees all of a transaction or none of it.
+//  8. A rejected request or a failed condition changes no key.
+//
+// A reset of a set removes the earlier insertions and keeps the later ones. A reset of a counter also discards later
+// plain additions that did not see it. An addition by a command can override a plain reset that it did not see, unless
+// the counter already had such an addition and a quorum was up. Exemptions lists the remaining exceptions.
+//
+// Values must identify the writes that produced them; value.go explains how.
+//
+// # Reading order
+//
+//	history.go     the input
+//	value.go       decoding a value into its writes
+//	check.go       Check, the rules and the exemptions
+//	event.go       grouping the attempts of a write; the order of timestamps
+//	response.go    checks of single responses, and of responses with the same idempotency key
+//	visibility.go  the causal past of each request, and the writes that it must see
+//	explain.go     whether a value is consistent with those writes
+//	serial.go      strict serializability of commands, with porcupine
+//	causal.go      one order of resets for all sessions, with package checker
+//	defects.go     the known defects of the store
+//	bitset.go      sets of small integers
+package oracle

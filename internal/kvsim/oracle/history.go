@@ -1,0 +1,155 @@
+package oracle
+
+import (
+	"slices"
+	"time"
+)
+
+// Time is the true time since the start of a run.
+type Time = time.Duration
+
+// History is what the clients of one run observed.
+type History struct {
+	Calls       []Call // in the order of their invocation
+	ClockErrors []ClockError
+}
+
+// ClockError is a period in which the wall clock of a node was wrong by up to Amount, in either direction.
+type ClockError struct{ From, To, Amount Time }
+
+// Call is one request to one node, with its response. Each retry is a separate call.
+type Call struct {
+	Name    string // of the operation; its retries have the same name
+	Session int    // the request carries the tokens of all earlier responses to this session
+
+	// Returned is later than Invoked, and earlier than the next call of the session. Without a response, it is when the
+	// client gave up.
+	Invoked, Returned Time
+
+	Keys     []string // the keys to read; nil for a write
+	Changes  []Change // the changes to apply atomically; nil for a read
+	ID       string   // the idempotency key, or ""
+	NoQuorum bool     // w=1: the write is plain even if it has an idempotency key
+	Majority bool     // w=majority or w=all
+
+	Status   Status
+	Results  []Result // one for each key or change; only the failed change if Status is Failed
+	Replayed bool     // the response repeats that of an earlier call with the same idempotency key
+	Torn     bool     // the response says that its keys may not be consistent with each other
+
+	// The remaining fields are facts about the run that the client does not know.
+
+	Final    bool // a read after the cluster has settled, which must see every write
+	QuorumUp bool // a majority of each shard was continuously reachable during the call, and for a while before
+	// LostAt is the time at which the last disk with this write was destroyed, if its write concern allowed that.
+	// Otherwise it is zero.
+	LostAt Time
+}
+
+// Status is the outcome of a call.
+type Status uint8
+
+// The statuses.
+const (
+	Unknown     Status = iota // no response, or one that says that the outcome is unknown
+	OK                        // read, or applied
+	Unconfirmed               // applied, but not on as many replicas as requested
+	Failed                    // a condition or bound did not hold, or the value has the wrong type
+	Rejected                  // not executed
+	Reused                    // rejected, because the idempotency key belongs to another write
+)
+
+// String returns the name of the status.
+func (s Status) String() string {
+	return [...]string{"unknown", "ok", "unconfirmed", "failed", "rejected", "idempotency key reused"}[s]
+}
+
+// Definite reports whether the response has results.
+func (s Status) Definite() bool { return s == OK || s == Unconfirmed || s == Failed }
+
+// Result is the response for one key.
+type Result struct {
+	Key string
+	// Value is the value that a read or a failed change found, or the new value after Add or Acquire. It is "" if
+	// there is none.
+	Value   string
+	Existed bool // the key had a value before the change
+}
+
+// Action is the operation of a change.
+type Action uint8
+
+// The actions.
+const (
+	Verify  Action = iota // only checks the condition
+	Put                   // writes Value
+	Delete                // deletes the key
+	Add                   // adds the number Value to a counter
+	Insert                // inserts the element Value into a set
+	Remove                // removes the element Value from a set
+	Acquire               // creates a lease for the holder Value, if the key is absent
+)
+
+// Change is a write of one key.
+type Change struct {
+	Key    string
+	Action Action
+	Value  string // JSON text
+	TTL    Time   // Put, Acquire: time to live, or zero
+	Max    int64  // Add: the highest allowed sum, or zero
+
+	If       Condition
+	Expected string // the value for IfValue and IfLease
+}
+
+// Condition is the precondition of a change.
+type Condition uint8
+
+// The conditions.
+const (
+	Always Condition = iota
+	IfAbsent
+	IfPresent
+	IfValue
+	IfLease // the key is the lease with the fencing token of Expected
+)
+
+// NeedsQuorum reports whether the changes are a command even without an idempotency key.
+func NeedsQuorum(changes []Change) bool {
+	return slices.ContainsFunc(changes, func(c Change) bool {
+		merges := c.Action == Add || c.Action == Insert || c.Action == Remove
+		return c.If != Always || c.Max != 0 || c.Action == Acquire || merges && len(changes) > 1
+	})
+}
+
+// IsCommand reports whether a quorum decides the call.
+func (c *Call) IsCommand() bool { return NeedsQuorum(c.Changes) || c.ID != "" && !c.NoQuorum }
+
+// FirstAttempt returns the first call with the idempotency key of c, which is c itself if it has none.
+func (h *History) FirstAttempt(c *Call) *Call {
+	if c.ID == "" {
+		return c
+	}
+	return &h.Calls[slices.IndexFunc(h.Calls, func(other Call) bool { return other.ID == c.ID })]
+}
+
+// change returns the change of a key.
+func (c *Call) change(key string) *Change {
+	return &c.Changes[slices.IndexFunc(c.Changes, func(change Change) bool { return change.Key == key })]
+}
+
+// clockError returns by how much a timestamp assigned at time t may differ from t. Hybrid clocks spread an error to
+// other nodes, and keep it until the true time has caught up.
+func (h *History) clockError(t Time) Time {
+	var total Time
+	for _, e := range h.ClockErrors {
+		total += e.Amount
+	}
+	sum := time.Millisecond // the resolution of timestamps
+	for _, e := range h.ClockErrors {
+		if e.From-total <= t && t <= e.To+total {
+			sum += e.Amount
+		}
+	}
+	return sum
+}

@@ -1,0 +1,89 @@
+package oracle
+
+import (
+	"slices"
+	"strings"
+)
+
+// checkResponses checks that each response is consistent with its own request.
+func (a *analysis) checkResponses() *Violation {
+	for i := range a.Calls {
+		c := &a.Calls[i]
+		if c.Changes == nil || !c.Status.Definite() {
+			continue
+		}
+		for _, r := range c.Results {
+			switch change := c.change(r.Key); {
+			case c.Status == Failed && !a.mayFail(change, r.Value):
+				return a.violation(ruleResponse, i, "failed on %s, although the value %q in the response meets its condition", r.Key, r.Value)
+			case c.Status != Failed && !fits(change, &r):
+				return a.violation(ruleResponse, i, "succeeded on %s, although the result %+v does not meet its condition", r.Key, r)
+			}
+		}
+	}
+	return nil
+}
+
+// mayFail reports whether a change can fail on a value.
+func (a *analysis) mayFail(c *Change, text string) bool {
+	switch {
+	case c.If == IfAbsent || c.Action == Acquire:
+		return text != ""
+	case c.If == IfPresent && text == "", c.If == IfValue && text != c.Expected, c.If == IfLease && FencingToken(text) != FencingToken(c.Expected):
+		return true
+	case c.Action != Add:
+		return false
+	}
+	base := decode(text).base
+	expires := slices.ContainsFunc(a.writes[c.Key], func(w *write) bool { return w.label == base && w.TTL != 0 })
+	return expires || c.Max != 0 && number(text)+number(c.Value) > c.Max // a value that expires is not a counter
+}
+
+// fits reports whether a successful change can have a result.
+func fits(c *Change, r *Result) bool {
+	switch {
+	case c.Action == Acquire:
+		return !r.Existed && decode(r.Value).base == c.Value
+	case c.If != Always && r.Existed == (c.If == IfAbsent):
+		return false
+	case c.Action != Add:
+		return true
+	case c.If == IfValue && number(r.Value) != number(c.Expected)+number(c.Value), c.Max != 0 && number(r.Value) > c.Max:
+		return false
+	}
+	return r.Existed == (r.Value != c.Value)
+}
+
+// checkIdempotency compares the responses to commands with the same idempotency key.
+func (a *analysis) checkIdempotency() *Violation {
+	owners := make(map[string]*event) // by idempotency key: the command that got a definite response
+	for i := range a.Calls {
+		c, e := &a.Calls[i], a.eventOf[i]
+		sharesID := func(other Call) bool {
+			return other.ID == c.ID && other.Invoked < c.Returned && other.Status != Rejected && !slices.Equal(other.Changes, c.Changes)
+		}
+		if c.Status == Reused && !slices.ContainsFunc(a.Calls, sharesID) {
+			return a.violation(ruleOnce, i, "was rejected for reusing its idempotency key, which no other write has")
+		}
+		if c.ID == "" || !e.command || !c.Status.Definite() || a.mayBeAppliedTwice(e) {
+			continue
+		}
+		switch first := &a.Calls[e.result]; {
+		case owners[c.ID] != nil && owners[c.ID] != e:
+			return a.violation(ruleOnce, i, "was executed with the idempotency key of %s, which has other changes", owners[c.ID].name)
+		case !sameResponse(first, c):
+			return a.violation(ruleOnce, i, "repeats %s with its idempotency key, but got %s %+v instead of %s %+v", first.Name, c.Status, c.Results, first.Status, first.Results)
+		case c != first && !c.Replayed && c.Invoked > first.Returned:
+			return a.violation(ruleOnce, i, "repeats %s with its idempotency key, but was executed again", first.Name)
+		}
+		owners[c.ID] = e
+	}
+	return nil
+}
+
+// sameResponse reports whether two calls have the same outcome and the same results, in any order.
+func sameResponse(a, b *Call) bool {
+	byKey := func(x, y Result) int { return strings.Compare(x.Key, y.Key) }
+	return (a.Status == Failed) == (b.Status == Failed) &&
+		slices.Equal(slices.SortedFunc(slices.Values(a.Results), byKey), slices.SortedFunc(slices.Values(b.Results), byKey))
+}

@@ -1,0 +1,104 @@
+package oracle
+
+import (
+	"strconv"
+	"strings"
+)
+
+// Every value identifies the reset that it is based on, and the updates that were applied on top:
+//
+//   - A counter is PUT with a multiple of counterUnit. Each addition is a different power of 3 below that, so the
+//     digits of the remainder in base 3 say whether each addition was applied never, once or twice.
+//   - A set is PUT with a single element that starts with "=". Each insertion has a different element.
+//   - Each lease has a different holder.
+
+const (
+	// MaxAdditions is the number of additions to one counter that can be told apart.
+	MaxAdditions = 27
+	// MaxResets is the number of PUTs of one counter that can be told apart.
+	MaxResets = 800
+
+	counterUnit = 10_000_000_000_000 // above 3 to the power of MaxAdditions
+)
+
+// Addition returns the amount of the nth addition to a counter, counted from 0.
+func Addition(n int) int64 {
+	amount := int64(1)
+	for range n {
+		amount *= 3
+	}
+	return amount
+}
+
+// CounterValue returns the value of the nth PUT of a counter, counted from 1.
+func CounterValue(n int) int64 { return int64(n) * counterUnit }
+
+// SetValue returns the value of a PUT of a set, for a unique name.
+func SetValue(name string) string { return `["=` + name + `"]` }
+
+// value is a decoded value. The zero value is an absent key.
+type value struct {
+	base    string   // identifies the reset; "" for a deletion, or if there was no reset
+	updates []string // the amounts or elements; one that was applied twice is listed twice
+	token   uint64   // the fencing token of a lease
+}
+
+// decode decodes JSON text. Text that no combination of writes produces gives a base that no write has.
+func decode(text string) (v value) {
+	if elements, ok := strings.CutPrefix(text, "["); ok {
+		for element := range strings.SplitSeq(strings.TrimSuffix(elements, "]"), ",") {
+			if strings.HasPrefix(element, `"=`) {
+				v.base += element
+			} else if element != "" {
+				v.updates = append(v.updates, element)
+			}
+		}
+		return v
+	}
+	if lease, ok := strings.CutPrefix(text, `{"number":`); ok {
+		token, holder, _ := strings.Cut(strings.TrimSuffix(lease, "}"), `,"holder":`)
+		v.token, _ = strconv.ParseUint(token, 10, 64)
+		v.base = holder
+		return v
+	}
+	sum, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || sum <= 0 {
+		return value{base: text}
+	}
+	rest := sum % counterUnit
+	if sum > rest {
+		v.base = strconv.FormatInt(sum-rest, 10)
+	}
+	for amount := int64(1); rest > 0; amount, rest = 3*amount, rest/3 {
+		for range rest % 3 {
+			v.updates = append(v.updates, strconv.FormatInt(amount, 10))
+		}
+	}
+	return v
+}
+
+// FencingToken returns the fencing token in the value of a lease, or zero if the value is not a lease.
+func FencingToken(text string) uint64 { return decode(text).token }
+
+// Elements returns the elements of a set that were inserted after its PUT.
+func Elements(text string) []string {
+	if !strings.HasPrefix(text, "[") {
+		return nil
+	}
+	return decode(text).updates
+}
+
+// number returns the value of a counter. An absent key counts as 0.
+func number(text string) int64 {
+	n, _ := strconv.ParseInt(text, 10, 64)
+	return n
+}
+
+// Format returns a value for display. A counter is followed by its base and its additions.
+func Format(text string) string {
+	v := decode(text)
+	if number(text) <= 0 || len(v.updates) == 0 || len(v.updates) == 1 && v.base == "" {
+		return text
+	}
+	return text + " (" + strings.TrimPrefix(v.base+"+"+strings.Join(v.updates, "+"), "+") + ")"
+}

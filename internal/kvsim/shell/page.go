@@ -1,0 +1,151 @@
+package shell
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/page"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+const (
+	// firstPart is the first request ID used for parts, well above the IDs of client requests.
+	firstPart core.RequestID = 1 << 40
+	// completionTimeout is how long a page waits for the writes that its values depend on, before it is torn.
+	completionTimeout = 2 * netsim.Second
+)
+
+// pendingPage is a page that is being assembled from the parts of the shards.
+type pendingPage struct {
+	*page.Page
+	id        core.RequestID
+	requested []core.RequestID // by source, the request in flight, or zero
+	deadline  netsim.Time      // for fetching dependencies; zero until that begins
+	after     core.Position    // the parts so far depend on the log up to here
+	failure   *Response
+}
+
+func (n *Node) beginPage(now netsim.Clock, r *Request, out *netsim.Outbox[Packet]) {
+	p := page.New(n.Machine.Configuration(), r.Query, r.Tokens)
+	n.pages = append(n.pages, &pendingPage{Page: p, id: r.ID, requested: make([]core.RequestID, len(p.Sources))})
+	n.advancePages(now, out)
+}
+
+// advancePages advances all pages as far as possible without waiting, and sets the node's timer.
+func (n *Node) advancePages(now netsim.Clock, out *netsim.Outbox[Packet]) {
+	if n.advancing {
+		return
+	}
+	n.advancing = true
+	for again := true; again; { // a step for one page may return a part of another
+		before := n.parts
+		for _, p := range slices.Clone(n.pages) {
+			if n.advancePage(now, p, out) {
+				n.pages = slices.DeleteFunc(n.pages, func(other *pendingPage) bool { return other == p })
+				n.respond(p.response(), out)
+			}
+		}
+		again = n.parts != before
+	}
+	n.advancing = false
+	wake := netsim.Time(n.output.WakeAt)
+	for _, p := range n.pages {
+		if p.deadline > now.Mono {
+			wake = min(wake, p.deadline)
+		}
+	}
+	out.WakeAt(wake)
+}
+
+// advancePage requests the missing parts of a page, and reports whether it is finished.
+func (n *Node) advancePage(now netsim.Clock, p *pendingPage, out *netsim.Outbox[Packet]) bool {
+	for {
+		late := p.deadline != 0 && now.Mono >= p.deadline
+		for i, id := range p.requested {
+			if id != 0 && late {
+				p.requested[i] = 0
+				p.Forgotten(&p.Sources[i])
+				n.cancel(now, id, out)
+			}
+		}
+		if p.failure == nil && p.after > n.durable {
+			return false // no other node may learn of a local write before it is durable
+		}
+		for i := range p.Sources {
+			if p.failure == nil && p.requested[i] == 0 && p.Sources[i].Lacks() {
+				n.requestPart(now, p, i, out)
+			}
+		}
+		switch {
+		case p.failure != nil:
+			return true
+		case slices.Max(p.requested) != 0:
+			return false
+		case slices.ContainsFunc(p.Sources, func(s page.Source) bool { return s.Lacks() }): // the last part had no keys
+		case !p.Proceed(false):
+			return true
+		}
+	}
+}
+
+func (n *Node) requestPart(now netsim.Clock, p *pendingPage, source int, out *netsim.Outbox[Packet]) {
+	query := p.Question(&p.Sources[source])
+	if query.Since != nil && p.deadline == 0 {
+		p.deadline = now.Mono + completionTimeout
+	}
+	p.requested[source] = firstPart + n.parts
+	n.parts++
+	n.step(now, core.Input{Kind: core.InputRequest, Request: core.Request{
+		ID: p.requested[source], Op: wire.OpList, Shard: p.Sources[source].Shard, Tokens: p.Tokens(), Value: wire.AppendListing(nil, &query),
+	}}, out)
+}
+
+// takePart adds a response of the machine to its page, unless the page is gone.
+func (n *Node) takePart(r *core.Response) {
+	for _, p := range n.pages {
+		i := slices.Index(p.requested, r.ID)
+		if i < 0 {
+			continue
+		}
+		switch source := &p.Sources[i]; {
+		case r.Status == wire.StatusAnswered:
+			if err := source.Take(slices.Clone(r.Value), slices.Clone(r.Have), r.Clock); err != nil {
+				panic(fmt.Errorf("decoding a part of a page: %w", err))
+			}
+			p.See(string(r.Token))
+			p.after = max(p.after, r.After)
+		case p.Question(source).Since != nil:
+			p.Forgotten(source)
+		default:
+			p.failure = &Response{Response: core.Response{ID: p.id, Status: r.Status, Reason: r.Reason}}
+		}
+		p.requested[i] = 0
+	}
+}
+
+func (p *pendingPage) response() *Response {
+	if p.failure != nil {
+		return p.failure
+	}
+	_, _, token := p.End()
+	return &Response{Response: core.Response{ID: p.id, Status: wire.StatusAnswered, After: p.after, Token: token}, Entries: p.Entries(), Torn: p.Torn()}
+}
+
+// dropPage discards the page of a request, and reports whether there was one.
+func (n *Node) dropPage(now netsim.Clock, id core.RequestID, out *netsim.Outbox[Packet]) bool {
+	at := slices.IndexFunc(n.pages, func(p *pendingPage) bool { return p.id == id })
+	if at < 0 {
+		return false
+	}
+	p := n.pages[at]
+	n.pages = slices.Delete(n.pages, at, at+1)
+	delete(n.clients, id)
+	for _, part := range p.requested {
+		if part != 0 {
+			n.cancel(now, part, out)
+		}
+	}
+	return true
+}

@@ -1,0 +1,266 @@
+package workload
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+)
+
+const (
+	minBackoff    = 50 * netsim.Millisecond // between two attempts
+	maxBackoff    = 400 * netsim.Millisecond
+	maxWriteDelay = 2 * netsim.Second // a write that is in transit for longer is rejected, as in package client
+)
+
+// Log records the calls of all clients of a run.
+type Log struct {
+	Nodes  int
+	Window netsim.Time // how long the nodes keep idempotency keys
+	Phases lab.Phases  // operations that are due at Settled are final reads; all others must have ended by then
+
+	oracle.History
+	Attempts []Attempt // by call
+	Reshards []Attempt
+
+	sessions int
+	requests core.RequestID
+}
+
+// Attempt holds the details of a call that the oracle does not need.
+type Attempt struct {
+	Operation int // index in the plan
+	Node      int
+	At        netsim.Time
+	Request   *shell.Request
+	Response  *shell.Response // nil if there was none
+}
+
+// Client sends the operations of one client, one at a time. It implements netsim.Node.
+type Client struct {
+	log  *Log
+	plan []lab.Operation
+	todo []int // indexes into plan
+
+	session int
+	token   string
+	seen    map[string]string // the last known value of each key
+	sent    map[string]*task  // writes by the idempotency key that the application chose
+
+	task    *task
+	pending *shell.Request // of the current attempt, or nil between attempts
+	call    int            // its index in the log
+	wake    netsim.Time    // when the attempt times out, or the next one begins
+}
+
+// task is an operation in progress.
+type task struct {
+	Request
+	operation int
+	name      string
+	node      int
+	deadline  netsim.Time
+	timeout   netsim.Time // of one attempt
+	backoff   netsim.Time // before the next attempt
+
+	id           string      // the idempotency key of the next attempt
+	idExpires    netsim.Time // when retries with it stop
+	maybeApplied bool
+}
+
+// NewClient returns the client with the given index, which runs its operations of plan.
+func NewClient(log *Log, plan []lab.Operation, index int) *Client {
+	c := &Client{log: log, plan: plan, seen: make(map[string]string), sent: make(map[string]*task)}
+	for i := range plan {
+		if plan[i].Client == index {
+			c.todo = append(c.todo, i)
+		}
+	}
+	c.newSession()
+	return c
+}
+
+func (c *Client) newSession() {
+	c.session, c.token = c.log.sessions, ""
+	c.log.sessions++
+}
+
+// Start implements netsim.Node.
+func (c *Client) Start(now netsim.Clock, out *netsim.Outbox[shell.Packet]) { c.Wake(now, out) }
+
+// Wake implements netsim.Node.
+func (c *Client) Wake(now netsim.Clock, out *netsim.Outbox[shell.Packet]) {
+	if c.pending != nil {
+		out.Send(netsim.NodeID(c.task.node), shell.Packet{Cancel: c.pending.ID}, 0)
+		c.conclude(now.Mono, nil)
+	} else {
+		c.sendNext(now, out)
+	}
+	out.WakeAt(c.wake)
+}
+
+// Receive implements netsim.Node.
+func (c *Client) Receive(now netsim.Clock, _ netsim.NodeID, p shell.Packet, out *netsim.Outbox[shell.Packet]) {
+	if c.pending != nil && p.Response.ID == c.pending.ID {
+		c.conclude(now.Mono, p.Response)
+		out.WakeAt(c.wake)
+	}
+}
+
+// sendNext sends the next attempt, of the current operation or of the next one that is due.
+func (c *Client) sendNext(now netsim.Clock, out *netsim.Outbox[shell.Packet]) {
+	for c.task == nil {
+		if len(c.todo) == 0 {
+			c.wake = 0
+			return
+		}
+		if c.wake = c.plan[c.todo[0]].At; c.wake > now.Mono {
+			return
+		}
+		c.task, c.todo = c.begin(c.todo[0], now.Mono), c.todo[1:]
+	}
+	t := c.task
+	call := oracle.Call{
+		Name: t.name, Session: c.session, Invoked: now.Mono.Duration(), Returned: c.log.Phases.End.Duration(), Keys: t.Keys, Changes: t.Changes,
+		ID: t.id, NoQuorum: t.Concern == "1", Majority: t.Concern == "majority" || t.Concern == "all", Final: c.plan[t.operation].At >= c.log.Phases.Settled,
+	}
+	// As in package client, a plain write with a random idempotency key needs no quorum until it has to be retried.
+	if t.ID == AutoID && t.id != "" && t.Concern == "" && !t.maybeApplied && isPlainReset(t.Changes) {
+		call.NoQuorum = true
+	}
+	c.log.requests++
+	c.pending, c.wake = encode(&call, &t.Request), min(t.deadline, now.Mono+t.timeout)
+	if c.pending.ID, c.pending.Tokens = c.log.requests, c.token; t.Changes != nil {
+		c.pending.Until = now.Wall + int64(maxWriteDelay)
+	}
+	attempt := Attempt{Operation: t.operation, Node: t.node, At: now.Mono, Request: c.pending}
+	if t.Kind == Reshard {
+		c.log.Reshards = append(c.log.Reshards, attempt)
+	} else {
+		c.call, c.log.Calls, c.log.Attempts = len(c.log.Calls), append(c.log.Calls, call), append(c.log.Attempts, attempt)
+	}
+	out.Send(netsim.NodeID(t.node), shell.Packet{Request: c.pending}, 0)
+}
+
+// begin returns the task for an operation, or nil if the operation is skipped.
+func (c *Client) begin(operation int, now netsim.Time) *task {
+	o := &c.plan[operation]
+	t := &task{
+		Request: o.Request.(Request), operation: operation, name: fmt.Sprintf("%s-%d", ClientName(o.Client), o.Number), node: o.Node,
+		deadline: now + o.Timeout, timeout: o.Timeout / 2, backoff: minBackoff, idExpires: now + c.log.Window/2,
+	}
+	// A client that is behind its plan skips operations, so that it takes part in each phase.
+	if o.At < c.log.Phases.Settled && (now > o.At+Patient || t.deadline > c.log.Phases.Settled-Patient) {
+		return nil
+	}
+	switch original := c.sent[t.ID]; {
+	case original != nil && now >= original.idExpires, original == nil && t.Kind == Resend:
+		return nil
+	case t.Kind == Resend:
+		if t.Changes, t.Concern, t.idExpires = slices.Clone(original.Changes), original.Concern, original.idExpires; t.Reversed {
+			slices.Reverse(t.Changes)
+		}
+	case t.Kind == Write:
+		if t.Changes = c.complete(t.Changes); t.Changes == nil {
+			return nil
+		}
+		if original != nil {
+			t.idExpires = original.idExpires
+		} else if t.ID != "" && t.ID != AutoID {
+			c.sent[t.ID] = t
+		}
+	case t.Kind == List:
+		t.Keys = Keys()
+	}
+	if t.id = t.ID; t.ID == AutoID {
+		t.id = "random-" + t.name
+	}
+	if t.Fresh {
+		c.newSession()
+	}
+	return t
+}
+
+// complete fills in what changes take from the last known values. It returns nil if one of them is missing.
+func (c *Client) complete(planned []oracle.Change) []oracle.Change {
+	changes := slices.Clone(planned)
+	for i := range changes {
+		change := &changes[i]
+		seen := c.seen[change.Key]
+		switch {
+		case change.Action == oracle.Remove:
+			elements := oracle.Elements(seen)
+			if len(elements) == 0 {
+				return nil
+			}
+			change.Value = elements[len(elements)-1]
+		case seen == "" && change.Key[0] == 'l' && change.If != oracle.Always:
+			return nil
+		case change.Action == oracle.Put && change.Value == "":
+			change.Value = seen
+		}
+		if change.If == oracle.IfValue && seen == "" {
+			change.If = oracle.IfAbsent
+		} else if change.If == oracle.IfValue || change.If == oracle.IfLease {
+			change.Expected = seen
+		}
+	}
+	return changes
+}
+
+// conclude ends the current attempt, and decides whether to retry. response is nil after a timeout.
+func (c *Client) conclude(now netsim.Time, response *shell.Response) {
+	t, op := c.task, c.pending.Op
+	c.pending, c.wake = nil, now+netsim.Microsecond // the oracle needs the next call to begin later
+	if t.Kind == Reshard {
+		c.task = nil
+		return
+	}
+	call := &c.log.Calls[c.call]
+	call.Returned, c.log.Attempts[c.call].Response = now.Duration(), response
+	if response != nil {
+		decode(response, op, call)
+	}
+	retry := call.Status == oracle.Rejected
+	switch {
+	case call.Status.Definite():
+		c.token = string(response.Token)
+		c.remember(call)
+	case call.Status == oracle.Unknown:
+		t.maybeApplied, retry = true, t.Changes == nil || t.id != ""
+	case response.Status == wire.StatusNoMajority && t.ID == AutoID && t.id != "" && !t.maybeApplied && !oracle.NeedsQuorum(t.Changes):
+		if t.id = ""; c.wake < t.deadline { // only the idempotency key needed a quorum, so resend without it
+			return
+		}
+	}
+	if !retry || now+t.backoff >= t.deadline || t.id != "" && now+t.backoff >= t.idExpires {
+		c.task = nil
+		return
+	}
+	c.wake, t.backoff = now+t.backoff, min(2*t.backoff, maxBackoff)
+	if response == nil || c.plan[t.operation].Timeout < Patient { // a patient client stays with a node that responds
+		t.node = (t.node + 1) % c.log.Nodes
+	}
+}
+
+// remember updates the last known values from a response.
+func (c *Client) remember(call *oracle.Call) {
+	for i, r := range call.Results {
+		switch {
+		case call.Changes == nil || call.Status == oracle.Failed || r.Value != "" || call.Changes[i].Action == oracle.Delete:
+			c.seen[r.Key] = r.Value
+		case call.Changes[i].Action == oracle.Put:
+			c.seen[r.Key] = call.Changes[i].Value
+		}
+	}
+}
+
+// isPlainReset reports whether changes are a single PUT or DELETE without a condition.
+func isPlainReset(changes []oracle.Change) bool {
+	return len(changes) == 1 && changes[0].If == oracle.Always && (changes[0].Action == oracle.Put || changes[0].Action == oracle.Delete)
+}

@@ -1,0 +1,143 @@
+package workload
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/page"
+	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
+)
+
+// encode returns the request that httpnode would pass to the machine for a call.
+func encode(call *oracle.Call, planned *Request) *shell.Request {
+	r := &shell.Request{}
+	switch planned.Concern {
+	case "majority":
+		r.Copies = core.CopiesMajority
+	case "all":
+		r.Copies = core.CopiesAll
+	}
+	switch {
+	case planned.Kind == Reshard:
+		r.Op, r.Count = wire.OpReshard, planned.Shards
+	case planned.Kind == List:
+		r.Op, r.Query = wire.OpList, page.Query{Limit: len(call.Keys), Values: true}
+	case len(call.Keys) > 1:
+		r.Op, r.Query = wire.OpList, page.Query{Keys: call.Keys, Limit: len(call.Keys), Values: true}
+	case len(call.Keys) == 1:
+		r.Op, r.Key = wire.OpGet, call.Keys[0]
+	default:
+		write := wire.Write{ID: call.ID, Alone: call.NoQuorum}
+		for i := range call.Changes {
+			write.Changes = append(write.Changes, encodeChange(&call.Changes[i]))
+		}
+		c := &write.Changes[0]
+		switch single := call.ID == "" && len(write.Changes) == 1 && c.Lease == 0; {
+		case single && c.Action == wire.Put:
+			r.Op, r.Key, r.Value, r.TTL, r.If = wire.OpPut, c.Key, c.Value, c.TTL, c.If
+		case single && c.Action == wire.Delete:
+			r.Op, r.Key, r.If = wire.OpDelete, c.Key, c.If
+		default:
+			r.Op, r.Value = wire.OpChange, wire.AppendWrite(nil, &write)
+		}
+	}
+	return r
+}
+
+func encodeChange(c *oracle.Change) wire.Change {
+	change := wire.Change{Key: c.Key, TTL: uint32(c.TTL / time.Second)}
+	switch value := []byte(c.Value); c.Action {
+	case oracle.Verify:
+		change.Action = wire.Check
+	case oracle.Put:
+		change.Action, change.Value = wire.Put, value
+	case oracle.Delete:
+		change.Action = wire.Delete
+	case oracle.Add:
+		change.Action = wire.Add
+		if change.Amount, _ = strconv.ParseInt(c.Value, 10, 64); c.Max != 0 {
+			change.Bounds = &wire.Bounds{Min: -wire.MaxCount, Max: c.Max}
+		}
+	case oracle.Insert:
+		change.Action, change.Insert = wire.Amend, [][]byte{value}
+	case oracle.Remove:
+		change.Action, change.Remove = wire.Amend, [][]byte{value}
+	case oracle.Acquire:
+		change.Action, change.Value = wire.Acquire, value
+	}
+	switch c.If {
+	case oracle.Always:
+	case oracle.IfAbsent, oracle.IfPresent:
+		change.If = wire.Condition{Asked: true, Not: c.If == oracle.IfAbsent}
+	case oracle.IfValue:
+		change.If = wire.Condition{Asked: true, Tags: []wire.Tag{wire.TagOf([]byte(c.Expected))}}
+	case oracle.IfLease:
+		change.Lease = oracle.FencingToken(c.Expected)
+	}
+	return change
+}
+
+// decode fills in the outcome of a call. It uses only the parts of the response that the HTTP API shows.
+func decode(r *shell.Response, op core.Op, call *oracle.Call) {
+	switch call.Status = statusOf(r.Status); {
+	case !call.Status.Definite():
+	case op == wire.OpList:
+		call.Torn = r.Torn
+		for _, key := range call.Keys {
+			result := oracle.Result{Key: key}
+			if at := slices.IndexFunc(r.Entries, func(e wire.Entry) bool { return string(e.Key) == key }); at >= 0 {
+				result.Value, result.Existed = string(r.Entries[at].Value), true
+			}
+			call.Results = append(call.Results, result)
+		}
+	case op == wire.OpGet:
+		call.Results = []oracle.Result{resultOf(call.Keys[0], r.Status, r.Value)}
+	case op != wire.OpChange:
+		call.Results = []oracle.Result{resultOf(call.Changes[0].Key, r.Status, r.Value)}
+		if r.Status == wire.StatusUnconfirmed { // the response does not say whether the key existed
+			call.Results[0].Existed = call.Changes[0].If != oracle.IfAbsent
+		}
+	default:
+		outcome, err := wire.ReadOutcome(r.Value)
+		if err != nil {
+			panic(fmt.Errorf("decoding the response to %s: %w", call.Name, err))
+		}
+		call.Replayed = outcome.Repeated
+		for i, e := range outcome.Effects {
+			if e.Failed() {
+				i = outcome.Failed
+			}
+			call.Results = append(call.Results, resultOf(call.Changes[i].Key, e.Status, e.Value))
+		}
+	}
+}
+
+func statusOf(s wire.Status) oracle.Status {
+	switch {
+	case s.Succeeded():
+		return oracle.OK
+	case s == wire.StatusUnconfirmed:
+		return oracle.Unconfirmed
+	case s == wire.StatusUnmet || s == wire.StatusUnfit:
+		return oracle.Failed
+	case s == wire.StatusUnknown:
+		return oracle.Unknown
+	case s == wire.StatusReused:
+		return oracle.Reused
+	default:
+		return oracle.Rejected
+	}
+}
+
+func resultOf(key string, s wire.Status, value []byte) oracle.Result {
+	r := oracle.Result{Key: key, Value: string(value), Existed: s != wire.StatusCreated && s != wire.StatusNotFound}
+	if statusOf(s) == oracle.Failed {
+		r.Existed = r.Value != ""
+	}
+	return r
+}

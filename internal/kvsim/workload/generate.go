@@ -1,0 +1,221 @@
+package workload
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+)
+
+const (
+	// Clients is the number of clients that use keys. One more client, the operator, sends the reshards.
+	Clients = 5
+	// Patient is the longest timeout of an operation. Liveness is required of the operations that have it.
+	Patient = 4 * netsim.Second
+
+	maxTTL = 3 // seconds
+)
+
+// Shape says when and where the operations are sent.
+type Shape struct {
+	Nodes    int
+	From, To netsim.Time // the period of the random operations
+	Round    netsim.Time // the time between two bursts of them
+	Probe    netsim.Time // when each client sends a few more in fresh sessions, to check liveness
+}
+
+// ClientName returns the name of a client: A, B, …
+func ClientName(client int) string { return string(rune('A' + client)) }
+
+// generator generates the operations of one seed. Each seed has its own frequencies, so that some runs leave out a
+// feature and others are dominated by it.
+type generator struct {
+	netsim.Stream
+	Shape
+	plan [Clients + 1][]lab.Operation
+
+	reads, resets, conditions, transactions, ids, concerns, expiries, resends netsim.Ratio
+
+	reverses        bool
+	puts, additions map[string]int // by key
+}
+
+// Generate returns the operations for a seed, sorted by client and then by time.
+func Generate(seed netsim.Seed, shape Shape) []lab.Operation {
+	g := generator{Stream: seed.Stream("workload"), Shape: shape, puts: make(map[string]int), additions: make(map[string]int)}
+	g.reads, g.resets, g.conditions, g.transactions = g.percent(25, 45), g.percent(10, 30, 70), g.percent(0, 20, 50), g.percent(0, 15, 40)
+	g.ids, g.concerns, g.expiries, g.resends = g.percent(10, 50, 90), g.percent(0, 30, 70), g.percent(0, 0, 20), g.percent(0, 30)
+	g.reverses = g.Below(4) == 0
+	favorites := []string{pick(&g, Keys()...), pick(&g, "n0", "n1", "s0")}
+	for start := shape.From; start+shape.Round <= shape.To; start += shape.Round {
+		// Later writes hide mistakes, so the last round is the most revealing one.
+		if last := start+2*shape.Round > shape.To; last || g.Below(4) == 0 {
+			g.contend(pick(&g, Keys()[1:]...), start)
+			continue
+		}
+		// In a round, the clients use mostly one key. They start either together or at any time.
+		key, spread := pick(&g, pick(&g, favorites...), pick(&g, Keys()...)), pick(&g, 20*netsim.Millisecond, shape.Round)
+		for client := range Clients {
+			at, node := start+g.Between(0, spread), int(g.Below(uint64(shape.Nodes)))
+			for range g.Below(5) {
+				if g.Below(3) == 0 {
+					node = int(g.Below(uint64(shape.Nodes)))
+				}
+				timeout := pick(&g, g.Between(50*netsim.Millisecond, netsim.Second), g.Between(netsim.Second, Patient), Patient)
+				g.operate(lab.Operation{Client: client, At: at, Node: node, Timeout: timeout}, key, g.Below(16) == 0)
+				at += g.Between(0, 10*netsim.Millisecond)
+			}
+		}
+	}
+	for client := range Clients {
+		for range 3 {
+			g.operate(lab.Operation{Client: client, At: shape.Probe, Node: int(g.Below(uint64(shape.Nodes))), Timeout: Patient}, pick(&g, Keys()...), true)
+		}
+	}
+	if shape.Nodes >= 4 && g.Below(3) == 0 {
+		for _, from := range []netsim.Time{shape.From, (shape.From + shape.To) / 2} {
+			o := lab.Operation{Client: Clients, At: from + g.Between(0, 4*shape.Round), Node: int(g.Below(uint64(shape.Nodes))), Timeout: Patient}
+			g.add(o, Request{Kind: Reshard, Shards: 1 + int(g.Below(uint64(shape.Nodes/2)))})
+		}
+	}
+	return slices.Concat(g.plan[:]...)
+}
+
+func pick[T any](g *generator, choices ...T) T { return choices[g.Below(uint64(len(choices)))] }
+
+func (g *generator) percent(choices ...uint32) netsim.Ratio {
+	return netsim.Ratio{Num: pick(g, choices...), Den: 100}
+}
+
+func (g *generator) add(o lab.Operation, r Request) {
+	o.Number, o.Request = len(g.plan[o.Client]), r
+	g.plan[o.Client] = append(g.plan[o.Client], o)
+}
+
+// nextName returns the name that the client's next operation will have.
+func (g *generator) nextName(client int) string {
+	return fmt.Sprintf("%s-%d", ClientName(client), len(g.plan[client]))
+}
+
+// contend adds a round in which one client resets a key with a plain write, while the others send commands for it.
+func (g *generator) contend(key string, start netsim.Time) {
+	defer func(resets, conditions netsim.Ratio) { g.resets, g.conditions = resets, conditions }(g.resets, g.conditions)
+	// A command on another key comes first, so that a fault at the start of the round hits an active leader.
+	first := lab.Operation{At: start - 150*netsim.Millisecond, Node: int(g.Below(uint64(g.Nodes))), Timeout: Patient / 8}
+	g.add(first, Request{Kind: Write, Changes: []oracle.Change{g.change(g.severalKeys(key)[1], g.nextName(0), false)}, ID: g.nextName(0)})
+	conditions, writer, spread := g.percent(0, 100), int(g.Below(Clients)), pick(g, 40*netsim.Millisecond, 200*netsim.Millisecond)
+	for client := range Clients {
+		o := lab.Operation{Client: client, At: start + g.Between(0, spread), Node: int(g.Below(uint64(g.Nodes))), Timeout: Patient * 3 / 4}
+		write := func(id, concern string) {
+			g.add(o, Request{Kind: Write, Changes: []oracle.Change{g.change(key, g.nextName(client), false)}, ID: id, Concern: concern})
+		}
+		if client != writer && g.Below(3) == 0 {
+			continue
+		}
+		g.resets, g.conditions = g.percent(0), conditions
+		if client != writer || conditions.Num == 0 {
+			write(AutoID, "")
+		}
+		if client == writer {
+			g.resets, g.conditions = g.percent(100), g.percent(0)
+			write("", pick(g, "", "majority", "majority"))
+		} else if g.Below(2) == 0 {
+			write(AutoID, "")
+		}
+		g.add(o, Request{Kind: Read, Keys: []string{key}})
+	}
+}
+
+// operate adds a read or a write that includes key.
+func (g *generator) operate(o lab.Operation, key string, fresh bool) {
+	if g.Chance(g.reads) {
+		r := pick(g, Request{Kind: Read, Keys: []string{key}}, Request{Kind: Read, Keys: []string{key}}, Request{Kind: Read, Keys: g.severalKeys(key)}, Request{Kind: List})
+		slices.Sort(r.Keys)
+		r.Fresh = fresh
+		g.add(o, r)
+		return
+	}
+	r, keys, name := Request{Kind: Write, Fresh: fresh}, []string{key}, g.nextName(o.Client)
+	if g.Chance(g.transactions) {
+		keys = g.severalKeys(key)
+	}
+	for i, key := range keys {
+		r.Changes = append(r.Changes, g.change(key, name, i > 0))
+	}
+	if g.Chance(g.concerns) {
+		r.Concern = pick(g, "majority", "majority", "all")
+	}
+	if g.Chance(g.ids) {
+		r.ID = pick(g, AutoID, name)
+	} else if r.Concern == "" && !oracle.NeedsQuorum(r.Changes) && g.Below(2) == 0 {
+		r.Concern = "1"
+	}
+	g.add(o, r)
+	if r.ID != name || !g.Chance(g.resends) {
+		return
+	}
+	o.Node = int(g.Below(uint64(g.Nodes)))
+	if len(keys) == 1 && g.Below(4) == 0 { // the same idempotency key with another change
+		g.add(o, Request{Kind: Write, ID: name, Changes: []oracle.Change{g.change(key, g.nextName(o.Client), false)}, Fresh: fresh})
+	} else {
+		g.add(o, Request{Kind: Resend, ID: name, Reversed: g.reverses && len(keys) > 1, Fresh: fresh || g.Below(4) == 0})
+	}
+}
+
+// severalKeys returns key and one or two others.
+func (g *generator) severalKeys(key string) []string {
+	keys := []string{key}
+	for size := 2 + int(g.Below(2)); len(keys) < size; {
+		if other := pick(g, Keys()...); !slices.Contains(keys, other) {
+			keys = append(keys, other)
+		}
+	}
+	return keys
+}
+
+// change returns a change of a key, for the operation with the given name. If optional is true, it may be a mere check.
+func (g *generator) change(key, name string, optional bool) oracle.Change {
+	c, ttl := oracle.Change{Key: key}, time.Duration(1+g.Below(maxTTL))*time.Second
+	if key[0] == 'l' {
+		guard := oracle.Change{Key: key, If: oracle.IfLease}
+		acquire := oracle.Change{Key: key, Action: oracle.Acquire, Value: strconv.Quote(name), TTL: ttl}
+		renew := oracle.Change{Key: key, Action: oracle.Put, If: oracle.IfValue, TTL: ttl}
+		release := oracle.Change{Key: key, Action: oracle.Delete, If: pick(g, oracle.IfValue, oracle.IfValue, oracle.Always)}
+		if optional {
+			return pick(g, guard, guard, acquire, release)
+		}
+		return pick(g, acquire, acquire, renew, release)
+	}
+	if g.Chance(g.conditions) {
+		if c.If = pick(g, oracle.IfValue, oracle.IfValue, oracle.IfAbsent, oracle.IfPresent); optional && g.Below(2) == 0 {
+			return c
+		}
+	}
+	reset := g.Chance(g.resets) || g.additions[key] == oracle.MaxAdditions
+	switch {
+	case reset && g.Below(4) == 0:
+		c.Action = oracle.Delete
+	case reset && key[0] == 's':
+		c.Action, c.Value = oracle.Put, oracle.SetValue(name)
+	case reset:
+		g.puts[key]++
+		if c.Action, c.Value = oracle.Put, fmt.Sprint(oracle.CounterValue(g.puts[key])); g.Chance(g.expiries) {
+			c.TTL = ttl
+		}
+	case key[0] == 's' && g.Below(4) == 0:
+		c.Action = oracle.Remove
+	case key[0] == 's':
+		c.Action, c.Value = oracle.Insert, strconv.Quote(name)
+	default:
+		amount := oracle.Addition(g.additions[key])
+		g.additions[key]++
+		if c.Action, c.Value = oracle.Add, fmt.Sprint(amount); c.If == oracle.Always && g.Chance(g.conditions) {
+			c.Max = oracle.CounterValue(int(g.Below(uint64(g.puts[key]+2)))) + pick(g, amount, 2*amount)
+		}
+	}
+	return c
+}

@@ -1,0 +1,241 @@
+// Package workload generates and sends requests that mix every kind of write and every option on the same few keys.
+// Its clients retry as the real ones do, and record a history for package oracle.
+//
+//	request.go   requests, and their syntax in capsules
+//	generate.go  generating the requests for a seed
+//	client.go    sending them, with timeouts and retries
+//	encode.go    converting requests for the store, and responses for the oracle
+package workload
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+)
+
+// Keys returns all keys, sorted. The first letter says whether a key holds a lease, a number or a set.
+func Keys() []string { return []string{"l0", "n0", "n1", "n2", "s0", "s1"} }
+
+// Kind is the kind of a request, as written in a capsule.
+type Kind string
+
+// The kinds of requests.
+const (
+	Read    Kind = "read"    // reads Keys: one with GET, several as a page
+	List    Kind = "list"    // reads all keys as a range
+	Write   Kind = "write"   // applies Changes atomically
+	Resend  Kind = "resend"  // repeats the client's write with the idempotency key ID
+	Reshard Kind = "reshard" // changes the number of shards
+)
+
+// AutoID stands for a random idempotency key that the client adds, and drops if it must.
+const AutoID = "auto"
+
+// Request is a planned operation. It implements lab.Request.
+//
+// The client completes a change from the value that it last saw of the key. That value is the expected one of
+// oracle.IfValue and oracle.IfLease, a Put without a value renews that lease, and a Remove takes its last element.
+type Request struct {
+	Kind     Kind
+	Keys     []string
+	Changes  []oracle.Change
+	ID       string // the idempotency key: "", AutoID, or one that the application chose
+	Concern  string // the write concern: "", "1", "majority" or "all"
+	Reversed bool   // Resend: list the changes in reverse order
+	Shards   int
+	Fresh    bool // start a new session first
+}
+
+var (
+	actionWords = []string{
+		oracle.Verify: "check", oracle.Put: "put", oracle.Delete: "delete", oracle.Add: "add",
+		oracle.Insert: "insert", oracle.Remove: "remove", oracle.Acquire: "acquire",
+	}
+	conditionWords = []string{
+		oracle.IfAbsent: "if-absent", oracle.IfPresent: "if-present", oracle.IfValue: "if-seen", oracle.IfLease: "if-lease",
+	}
+)
+
+// Text implements lab.Request.
+func (r Request) Text() (request, flags string) {
+	words := append([]string{string(r.Kind)}, r.Keys...)
+	if r.Kind == Write {
+		words = append(words, FormatChanges(r.Changes))
+	}
+	if r.Kind == Reshard {
+		words = append(words, strconv.Itoa(r.Shards))
+	}
+	var options []string
+	options = appendIf(options, r.ID != "", "id="+r.ID)
+	options = appendIf(options, r.Concern != "", "w="+r.Concern)
+	options = appendIf(options, r.Reversed, "reversed")
+	options = appendIf(options, r.Fresh, "fresh")
+	return strings.Join(words, " "), strings.Join(options, " ")
+}
+
+// FormatChanges formats changes as in a capsule.
+func FormatChanges(changes []oracle.Change) string {
+	var words []string
+	for i, c := range changes {
+		words = append(appendIf(words, i > 0, "and"), c.Key, actionWords[c.Action])
+		words = appendIf(words, c.Value != "", c.Value)
+		words = appendIf(words, c.TTL != 0, fmt.Sprintf("ttl=%d", c.TTL/time.Second))
+		words = appendIf(words, c.Max != 0, fmt.Sprintf("max=%d", c.Max))
+		words = appendIf(words, c.If != oracle.Always, conditionWords[c.If])
+		words = appendIf(words, c.Expected != "", c.Expected)
+	}
+	return strings.Join(words, " ")
+}
+
+func appendIf(words []string, condition bool, word string) []string {
+	if condition {
+		return append(words, word)
+	}
+	return words
+}
+
+// Simpler implements lab.Simplifier.
+func (r Request) Simpler() []lab.Request {
+	simpler := make([]lab.Request, 5)
+	try := func(i int, applies bool, change func(r *Request)) {
+		if less := r; applies {
+			change(&less)
+			if less.validate() == nil {
+				simpler[i] = less
+			}
+		}
+	}
+	try(0, r.Fresh, func(r *Request) { r.Fresh = false })
+	try(1, r.Concern != "", func(r *Request) { r.Concern = "" })
+	try(2, r.ID != "", func(r *Request) { r.ID = "" })
+	try(3, len(r.Changes) > 1, func(r *Request) { r.Changes = r.Changes[1:] })
+	try(4, len(r.Changes) > 1, func(r *Request) { r.Changes = r.Changes[:len(r.Changes)-1] })
+	return simpler
+}
+
+// Parse parses the output of Request.Text, split into words.
+func Parse(words, flags []string) (r Request, err error) {
+	if len(words) == 0 {
+		return r, errors.New("the request is missing; for example: read n0")
+	}
+	switch r.Kind, words = Kind(words[0]), words[1:]; r.Kind {
+	case Read:
+		r.Keys = slices.Compact(slices.Sorted(slices.Values(words)))
+	case Write:
+		r.Changes, err = parseChanges(words)
+	case Reshard:
+		if r.Shards, err = strconv.Atoi(strings.Join(words, " ")); err != nil || r.Shards < 1 {
+			err = fmt.Errorf("reshard needs a positive number of shards, got %q", strings.Join(words, " "))
+		}
+	case List, Resend:
+		flags = slices.Concat(words, flags)
+	default:
+		err = fmt.Errorf("unknown request %q (known: read, list, write, resend, reshard)", r.Kind)
+	}
+	if err != nil {
+		return r, err
+	}
+	for _, flag := range flags {
+		switch name, value, _ := strings.Cut(flag, "="); {
+		case name == "id" && value != "":
+			r.ID = value
+		case name == "w" && slices.Contains([]string{"1", "majority", "all"}, value):
+			r.Concern = value
+		case flag == "reversed":
+			r.Reversed = true
+		case flag == "fresh":
+			r.Fresh = true
+		default:
+			return r, fmt.Errorf("unknown option %q (known: id=NAME, id=auto, w=1, w=majority, w=all, reversed, fresh)", flag)
+		}
+	}
+	return r, r.validate()
+}
+
+func parseChanges(words []string) (changes []oracle.Change, err error) {
+	for text := range strings.SplitSeq(strings.Join(words, " "), " and ") {
+		words := strings.Fields(text)
+		if len(words) < 2 || !slices.Contains(actionWords, words[1]) {
+			return nil, fmt.Errorf("change %q needs a key and one of the actions %s", text, strings.Join(actionWords, ", "))
+		}
+		c := oracle.Change{Key: words[0], Action: oracle.Action(slices.Index(actionWords, words[1]))}
+		for _, word := range words[2:] {
+			name, value, _ := strings.Cut(word, "=")
+			n, err := strconv.ParseInt(value, 10, 64)
+			switch {
+			case slices.Contains(conditionWords, word):
+				c.If = oracle.Condition(slices.Index(conditionWords, word))
+			case name == "ttl" && err == nil && n > 0 && n <= maxTTL:
+				c.TTL = time.Duration(n) * time.Second
+			case name == "max" && err == nil && n > 0:
+				c.Max = n
+			case c.Value == "" && name != "ttl" && name != "max":
+				c.Value = word
+			default:
+				return nil, fmt.Errorf("unexpected %q in change %q (known: ttl=1 to ttl=%d, max=N, %s)", word, text, maxTTL, strings.Join(conditionWords[1:], ", "))
+			}
+		}
+		changes = append(changes, c)
+	}
+	return changes, nil
+}
+
+// validate rejects requests that the HTTP API would reject, or whose effect the oracle could not identify.
+func (r *Request) validate() error {
+	keys := slices.Clone(r.Keys)
+	for i := range r.Changes {
+		c := &r.Changes[i]
+		if slices.Contains(keys, c.Key) {
+			return fmt.Errorf("key %s is changed twice", c.Key)
+		}
+		if keys = append(keys, c.Key); !isValid(c) {
+			return fmt.Errorf("invalid change %q; docs/simulator/oracle.md lists the changes for each kind of key", FormatChanges([]oracle.Change{*c}))
+		}
+	}
+	unknown := slices.IndexFunc(keys, func(key string) bool { return !slices.Contains(Keys(), key) })
+	switch {
+	case unknown >= 0:
+		return fmt.Errorf("unknown key %q (known: %s)", keys[unknown], strings.Join(Keys(), ", "))
+	case r.Kind == Read && len(keys) == 0:
+		return errors.New("read needs at least one key")
+	case r.Kind == Resend && (r.ID == "" || r.ID == AutoID):
+		return errors.New("resend needs the option id=NAME of an earlier write")
+	case r.Concern == "1" && (oracle.NeedsQuorum(r.Changes) || r.ID != ""):
+		return errors.New("w=1 cannot be combined with an idempotency key or with changes that need a quorum")
+	}
+	return nil
+}
+
+// isValid reports whether a change fits its kind of key.
+func isValid(c *oracle.Change) bool {
+	n, _ := strconv.ParseInt(c.Value, 10, 64)
+	name := strings.Trim(c.Value, `[]"=`)
+	quoted := name != "" && c.Value == strconv.Quote(name) && !strings.Contains(name, ",")
+	if c.Max != 0 && c.Action != oracle.Add || c.TTL != 0 && c.Action != oracle.Put && c.Action != oracle.Acquire || c.If == oracle.IfLease && c.Key[0] != 'l' {
+		return false
+	}
+	switch string(c.Key[0]) + " " + actionWords[c.Action] {
+	case "n put":
+		return n > 0 && n <= oracle.CounterValue(oracle.MaxResets) && n%oracle.CounterValue(1) == 0
+	case "n add":
+		return n > 0 && oracle.Addition(oracle.MaxAdditions-1)%n == 0
+	case "s put":
+		return c.Value == oracle.SetValue(name) && c.TTL == 0 && !strings.ContainsAny(name, `",\`)
+	case "s insert":
+		return quoted
+	case "l acquire":
+		return quoted && c.TTL != 0 && c.If == oracle.Always
+	case "l put":
+		return c.Value == "" && c.TTL != 0 && c.If == oracle.IfValue
+	case "n delete", "s delete", "l delete", "s remove":
+		return c.Value == ""
+	default:
+		return c.Action == oracle.Verify && c.Value == "" && c.If != oracle.Always
+	}
+}

@@ -1,0 +1,86 @@
+package workload
+
+import (
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+func generated(seeds int) (all []Request) {
+	shape := Shape{Nodes: 6, From: netsim.Second, To: 11 * netsim.Second, Round: netsim.Second, Probe: 16 * netsim.Second}
+	for seed := range netsim.Seed(seeds) {
+		for _, o := range Generate(seed, shape) {
+			all = append(all, o.Request.(Request))
+		}
+	}
+	return all
+}
+
+// TestTextRoundTrip checks that every generated request, and each of its simpler forms, survives a capsule.
+func TestTextRoundTrip(t *testing.T) {
+	for _, r := range generated(30) {
+		for _, form := range append(r.Simpler(), r) {
+			if form == nil {
+				continue
+			}
+			text, flags := form.Text()
+			if parsed, err := Parse(strings.Fields(text), strings.Fields(flags)); err != nil || !reflect.DeepEqual(parsed, form) {
+				t.Fatalf("%q %q parses to %+v, %v; want %+v", text, flags, parsed, err, form)
+			}
+		}
+	}
+}
+
+// TestKeysGetEveryKindOfWrite checks that a number and a set get each of their actions in each mode.
+func TestKeysGetEveryKindOfWrite(t *testing.T) {
+	type use struct {
+		key                          string
+		action                       oracle.Action
+		conditional, withID, several bool
+	}
+	seen := make(map[use]bool)
+	for _, r := range generated(200) {
+		for _, c := range r.Changes {
+			seen[use{c.Key, c.Action, c.If != oracle.Always, r.ID != "", len(r.Changes) > 1}] = true
+		}
+	}
+	for key, actions := range map[string][]oracle.Action{
+		"n0": {oracle.Put, oracle.Delete, oracle.Add},
+		"s0": {oracle.Put, oracle.Delete, oracle.Insert, oracle.Remove},
+	} {
+		for _, action := range actions {
+			for mode := range 8 {
+				if u := (use{key, action, mode&1 != 0, mode&2 != 0, mode&4 != 0}); !seen[u] {
+					t.Errorf("never generated: %+v", u)
+				}
+			}
+		}
+	}
+}
+
+func TestParseErrors(t *testing.T) {
+	for text, want := range map[string]string{
+		"":                              "missing",
+		"get n0":                        "unknown request",
+		"read":                          "at least one key",
+		"read k1":                       "unknown key",
+		"write":                         "needs a key",
+		"write n0 put 7":                "invalid change",
+		"write n0 add 2":                "invalid change",
+		"write s0 add 1":                "invalid change",
+		"write n0 delete and n0 add 1":  "changed twice",
+		`write l0 acquire "a" ttl=99`:   "unexpected",
+		"write n0 delete if-absent|w=1": "w=1",
+		"write n0 delete|w=2":           "unknown option",
+		"resend":                        "id=NAME",
+		"reshard 0":                     "positive",
+	} {
+		request, flags, _ := strings.Cut(text, "|")
+		if _, err := Parse(strings.Fields(request), strings.Fields(flags)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got error %v, want one with %q", text, err, want)
+		}
+	}
+}
