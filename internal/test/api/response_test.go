@@ -34,7 +34,7 @@ func TestCheck(t *testing.T) {
 		{"methods", 200, right, "t", "GET, OPTIONS", 200, want, "Allow"},
 		{"nothing", 200, "", "t", "", 200, "", ""},
 		{"a body", 200, right, "t", "", 200, "", "body"},
-		{"wrong expectation", 200, right, "t", "", 200, "{", "expectation"},
+		{"wrong expectation", 200, right, "t", "", 200, "{", "expected body"},
 	}
 	for _, test := range tests {
 		a := Answer{Status: test.status, Text: test.text, Header: http.Header{}}

@@ -37,6 +37,18 @@ type exploreCommand struct {
 	name string // of the explored system
 }
 
+const exploreHelp = `explore tests event orders exhaustively instead of at random. It runs until the coverage probe
+given by --from is reached. From there it tries every choice of the next event (a message delivery,
+a timer or the end of a sync) within the bounds, and injects a fault before each choice. Each
+sequence of choices, called a path, is run to the end and checked like any other run.
+
+--depth limits the number of choices in a path. --reorderings limits how many of them may pick an
+event other than the next one due, which delays the skipped events. With the default of 0, only the
+position of the fault varies. Set it equal to --depth to try every order; the number of paths grows
+exponentially.
+
+The exit code is 3 if --budget ran out before all paths were run.`
+
 func newExplore(c *common, all []lab.Explorable) *cobra.Command {
 	var what, from, path, trace string
 	var depth, reorderings int
@@ -50,18 +62,8 @@ func newExplore(c *common, all []lab.Explorable) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "explore",
 		Short: "Exhaustively test event orders and single faults in a small cluster",
-		Long: `explore tests event orders exhaustively instead of at random. It runs until the coverage probe
-given by --from is reached. From there it tries every choice of the next event (a message delivery,
-a timer or the end of a sync) within the bounds, and injects a fault before each choice. Each
-sequence of choices, called a path, is run to the end and checked like any other run.
-
---depth limits the number of choices in a path. --reorderings limits how many of them may pick an
-event other than the next one due, which delays the skipped events. With the default of 0, only the
-position of the fault varies. Set it equal to --depth to try every order; the number of paths grows
-exponentially.
-
-The exit code is 3 if --budget ran out before all paths were run.`,
-		Args: cobra.NoArgs,
+		Long:  exploreHelp,
+		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if depth < 0 || reorderings < 0 || options.Workers < 1 {
 				return fmt.Errorf("--depth and --reorderings must not be negative and --workers must be at least 1, got %d, %d and %d",
