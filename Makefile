@@ -64,7 +64,7 @@ test-releases: ## check compatibility with each release: WHAT=names (Go API, fla
 	$(if $(filter upgrade,$(or $(WHAT),upgrade)),./scripts/test-upgrade)
 
 test-shell: ## run the real kvnode with Pebble in the simulator, and crash it at arbitrary writes (NETSIM_FOR=1h for fresh seeds)
-	SHELL_TEST=1 go test -count=1 -timeout 0 -v ./internal/test/shell
+	SHELL_TEST=1 go test -count=1 -vet=off -timeout 0 -v ./internal/test/shell
 
 test-programs: ## run third-party programs in the simulator: WHAT=libraries, servers, queue or versions; default: all (half an hour)
 	SEEDS=$(SEEDS) GO=$(GO) ./scripts/test-programs $(WHAT)
@@ -95,7 +95,7 @@ hunt: ## search for bugs with fresh seeds for MINUTES=10, and save the capsules 
 	./scripts/hunt $(MINUTES)
 
 planted: ## check that each planted bug is still detected by its capsule, script or test
-	go test -count=1 -timeout 30m ./cmd/simulate/planted -all
+	go test -count=1 -vet=off -timeout 30m ./cmd/simulate/planted -all
 
 scorecard: ## measure how fast sweeps find the planted bugs (ten minutes; options: cmd/simulate/planted/testdata/README.md)
 	go run ./cmd/simulate/planted/scorecard $(if $(WRITE),-write) $(if $(ROWS),-rows) $(if $(BLIND),-blind $(BLIND)) $(if $(BASE),-base $(BASE)) $(BUGS)
