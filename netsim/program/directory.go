@@ -12,8 +12,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// names returns the directory's entry names, sorted.
-func (i *inode) names() []string {
+// sortedNames returns the directory's entry names, sorted.
+func (i *inode) sortedNames() []string {
 	names := make([]string, 0, len(i.entries))
 	for name := range i.entries {
 		names = append(names, name)
@@ -22,38 +22,38 @@ func (i *inode) names() []string {
 	return names
 }
 
-// contains reports whether i is directory or one of its ancestors.
-func (i *inode) contains(directory *inode) bool {
+// isAncestorOf reports whether directory is i itself or lies anywhere below i.
+func (i *inode) isAncestorOf(directory *inode) bool {
 	if i == directory {
 		return true
 	}
 	for _, entry := range i.entries {
-		if entry.dir() && entry.contains(directory) {
+		if entry.isDir() && entry.isAncestorOf(directory) {
 			return true
 		}
 	}
 	return false
 }
 
-// listed returns the directory's entries in an order that, as on Linux, is unrelated to the alphabet but stable while
-// the directory is unchanged.
-func (i *inode) listed(key netsim.Seed) []location {
+// shuffledEntries returns the directory's entries in a pseudo-random order that key determines. As on Linux, the order
+// is not alphabetical, but it stays the same while the directory is unchanged.
+func (i *inode) shuffledEntries(key netsim.Seed) []location {
 	list := make([]location, 0, len(i.entries))
-	for _, name := range i.names() {
+	for _, name := range i.sortedNames() {
 		list = append(list, location{name: name, inode: i.entries[name]})
 	}
 	slices.SortStableFunc(list, func(a, b location) int { return cmp.Compare(key.Draw(a.name), key.Draw(b.name)) })
 	return list
 }
 
-func readDirectory(p *process, m api.Memory, f *openFile, a []uint64) errno {
+func hostReadDir(p *process, m api.Memory, f *openFile, a []uint64) errno {
 	switch {
-	case !f.inode.dir():
+	case !f.inode.isDir():
 		return eNotDir
 	case p.node.disk.inodes[f.inode.number] != f.inode:
 		return eNoEnt // the directory was removed
 	case a[3] == 0:
-		f.listing = f.inode.listed(p.node.order)
+		f.listing = f.inode.shuffledEntries(p.node.order)
 	}
 	var all []byte
 	for k := min(a[3], uint64(len(f.listing))); k < uint64(len(f.listing)); k++ {
@@ -64,7 +64,7 @@ func readDirectory(p *process, m api.Memory, f *openFile, a []uint64) errno {
 		all = binary.LittleEndian.AppendUint64(all, k+1)
 		all = binary.LittleEndian.AppendUint64(all, i.number)
 		all = binary.LittleEndian.AppendUint32(all, uint32(len(name)))
-		all = binary.LittleEndian.AppendUint32(all, uint32(i.kind()))
+		all = binary.LittleEndian.AppendUint32(all, uint32(i.wasiFileType()))
 		all = append(all, name...)
 	}
 	buf, _ := m.Read(uint32(a[1]), uint32(a[2]))

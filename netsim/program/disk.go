@@ -27,26 +27,27 @@ func (k Disk) String() string {
 	return "ext4"
 }
 
-// disk is a host's file system as its processes see it. The durable state is in the node's log, as records that syncs
-// append (see record.go), so slow, full, failing and lying disks come from package netsim.
+// disk is a host's file system as its processes see it. Its durable state is the node's netsim log, to which each sync
+// appends records (see disk_record.go). The disk faults of package netsim therefore apply to it: a disk can be slow, be
+// full, fail, or lose acknowledged writes.
 type disk struct {
-	kind   Disk
-	root   *inode
-	inodes map[uint64]*inode
-	last   uint64 // the highest inode number
-	// journal holds the metadata changes (names and lengths) that are not yet in the log. logged is the sequence
-	// number of its first entry, and since is when that entry was made.
-	journal    []journalEntry
-	logged     int
-	since      netsim.Time
-	now        netsim.Time
-	mediaWrite mediaWrite
-	dirtyFiles []*inode // files with data that is not in the log, oldest first
+	kind      Disk
+	root      *inode
+	inodes    map[uint64]*inode
+	lastInode uint64 // the highest inode number
+	// journal holds the metadata changes (names and lengths) that are not yet in the node's log. logged is the sequence
+	// number of its first entry, and journalSince is when that entry was made.
+	journal      []journalEntry
+	logged       int
+	journalSince netsim.Time
+	now          netsim.Time
+	mediaWrite   mediaWriteFunc
+	dirtyFiles   []*inode // files with data that is not in the log, oldest first
 }
 
-// mediaWrite models writing part of a file to the physical medium. It returns the inode number and offset where the
+// mediaWriteFunc models writing part of a file to the physical medium. It returns the inode number and offset where the
 // data lands, and the data as stored. Nil data means that the write is lost.
-type mediaWrite func(i *inode, at int, data []byte) (number uint64, to int, written []byte)
+type mediaWriteFunc func(i *inode, at int, data []byte) (number uint64, to int, written []byte)
 
 // journalEntry is a change to names, to a file's length or to its attributes.
 type journalEntry struct {
@@ -56,7 +57,7 @@ type journalEntry struct {
 	directories [2]*inode
 	file        *inode
 	attrsOnly   bool   // changes neither names nor content
-	what        string // description for reports of lost data: "the removal of log"
+	description string // description for reports of lost data: "the removal of log"
 }
 
 // inode is a file or a directory.
@@ -65,7 +66,7 @@ type inode struct {
 	number    uint64
 	entries   map[string]*inode // directory entries; nil for other files
 	target    string            // target of a symbolic link
-	device    descriptor        // opened instead of the inode; nil unless it is a device
+	device    descriptor        // for a device file, the descriptor that open returns; otherwise nil
 	links     int               // number of hard links
 	parent    *inode            // directory of the newest link
 	name      string            // name of the newest link
@@ -74,14 +75,15 @@ type inode struct {
 	changed   int64             // ctime: also covers mode and names
 	length    int
 	data      []byte    // may be shorter than length, since programs preallocate; the rest reads as zeros
-	source    *treeFile // if not nil, data is shared with this file of a Tree
-	// size is the file's length according to the log and the journal. dirty holds the pages written since.
-	size       int
-	dirty      pages
-	truncated  bool        // truncated to zero and not closed since
-	grownSize  int         // length reached without a new page; it is journaled before the data is written
-	grownAt    netsim.Time // when grownSize first exceeded size
-	dirtySince netsim.Time // when the oldest dirty page was written
+	treeFile  *treeFile // if not nil, data is shared with this file of a Tree
+	// journaledSize is the file's length according to the log and the journal. dirty holds the pages that were written
+	// since then.
+	journaledSize int
+	dirty         pageSet
+	truncated     bool        // truncated to zero and not closed since
+	grownSize     int         // length after growth within the last page; journaled before the data
+	grownAt       netsim.Time // when grownSize first exceeded journaledSize
+	dirtySince    netsim.Time // when the oldest dirty page was written
 
 	locks      []*openFile // holders of flock locks
 	exclusive  bool        // the flock lock is exclusive
@@ -91,10 +93,10 @@ type inode struct {
 // pageSize is the unit of atomic writes, in bytes.
 const pageSize = 4096
 
-// pages is a sorted set of page numbers.
-type pages []int
+// pageSet is a sorted set of page numbers.
+type pageSet []int
 
-func (p *pages) add(from, to int) {
+func (p *pageSet) add(from, to int) {
 	for page := from / pageSize; page*pageSize < to; page++ {
 		if at, found := slices.BinarySearch(*p, page); !found {
 			*p = slices.Insert(*p, at, page)
@@ -102,7 +104,7 @@ func (p *pages) add(from, to int) {
 	}
 }
 
-func (i *inode) dir() bool { return i.entries != nil }
+func (i *inode) isDir() bool { return i.entries != nil }
 
 // newDisk builds a file system from an initial tree and the records of a log.
 func newDisk(kind Disk, tree *Tree, records [][]byte) *disk {
@@ -110,13 +112,13 @@ func newDisk(kind Disk, tree *Tree, records [][]byte) *disk {
 	d := &disk{kind: kind, root: root, inodes: map[uint64]*inode{0: root}, mediaWrite: exactWrite}
 	d.addTree(tree)
 	for _, record := range records {
-		d.apply(record)
+		d.applyRecord(record)
 	}
 	return d
 }
 
-// keepTimes copies file timestamps from the disk as it was before a power loss.
-func (d *disk) keepTimes(before *disk) {
+// copyTimestampsFrom copies file timestamps from the disk as it was before a power loss.
+func (d *disk) copyTimestampsFrom(before *disk) {
 	for number, i := range d.inodes {
 		if was := before.inodes[number]; was != nil {
 			i.modified, i.changed = was.modified, was.changed
@@ -127,7 +129,7 @@ func (d *disk) keepTimes(before *disk) {
 // addToJournal appends c to the journal.
 func (d *disk) addToJournal(c journalEntry) {
 	if len(d.journal) == 0 {
-		d.since = d.now
+		d.journalSince = d.now
 	}
 	d.journal = append(d.journal, c)
 	for _, i := range []*inode{c.directories[0], c.directories[1], c.file} {
@@ -140,30 +142,30 @@ func (d *disk) addToJournal(c journalEntry) {
 // create creates a file or a directory.
 func (d *disk) create(in *inode, name string, dir bool, mode uint32) *inode {
 	if dir {
-		return d.make(location{parent: in, name: name}, typeDirectory, mode, "")
+		return d.createInode(location{parent: in, name: name}, typeDirectory, mode, "")
 	}
-	return d.make(location{parent: in, name: name}, typeFile, mode, "")
+	return d.createInode(location{parent: in, name: name}, typeFile, mode, "")
 }
 
 // symlink creates a symbolic link to target.
 func (d *disk) symlink(at location, target string) *inode {
-	return d.make(at, typeLink, modeAll, target)
+	return d.createInode(at, typeLink, modeAll, target)
 }
 
-func (d *disk) make(at location, kind byte, mode uint32, target string) *inode {
-	number := d.last + 1
+func (d *disk) createInode(at location, kind byte, mode uint32, target string) *inode {
+	number := d.lastInode + 1
 	record := encodeCreate(at.parent.number, at.name, number, kind, mode, target)
-	d.apply(record)
+	d.applyRecord(record)
 	made := d.inodes[number]
-	d.addToJournal(journalEntry{record: record, directories: [2]*inode{at.parent}, file: made, what: "the new " + made.kindName() + " " + made.path()})
+	d.addToJournal(journalEntry{record: record, directories: [2]*inode{at.parent}, file: made, description: "the new " + made.kindName() + " " + made.path()})
 	return made
 }
 
 // link creates a hard link to i.
 func (d *disk) link(i *inode, at location) {
 	record := encodeLink(at.parent.number, at.name, i.number)
-	d.apply(record)
-	d.addToJournal(journalEntry{record: record, directories: [2]*inode{at.parent}, file: nil, what: "the new name " + at.path()})
+	d.applyRecord(record)
+	d.addToJournal(journalEntry{record: record, directories: [2]*inode{at.parent}, file: nil, description: "the new name " + at.path()})
 }
 
 // path returns the file's current or last path, for display.
@@ -172,13 +174,13 @@ func (i *inode) path() string {
 	for in := i.parent; in != nil && in.parent != nil; in = in.parent {
 		path = in.name + "/" + path
 	}
-	return printable(path)
+	return quoteUnprintable(path)
 }
 
 // kindName returns "directory", "link" or "file".
 func (i *inode) kindName() string {
 	switch {
-	case i.dir():
+	case i.isDir():
 		return "directory"
 	case i.target != "":
 		return "link"
@@ -189,30 +191,30 @@ func (i *inode) kindName() string {
 // remove deletes a directory entry.
 func (d *disk) remove(at location) {
 	record := encodeRemove(at.parent.number, at.name)
-	d.addToJournal(journalEntry{record: record, directories: [2]*inode{at.parent}, file: at.inode, what: "the removal of " + at.inode.path()})
-	d.apply(record)
+	d.addToJournal(journalEntry{record: record, directories: [2]*inode{at.parent}, file: at.inode, description: "the removal of " + at.inode.path()})
+	d.applyRecord(record)
 }
 
 func (d *disk) rename(from, to location) {
 	record := encodeRename(from.parent.number, from.name, to.parent.number, to.name)
-	d.apply(record)
+	d.applyRecord(record)
 	if to.inode != nil {
-		record = d.withData(record, from.inode)
+		record = d.attachDirtyData(record, from.inode)
 	}
-	d.addToJournal(journalEntry{record: record, directories: [2]*inode{from.parent, to.parent}, file: from.inode, what: "the new name of " + from.inode.path()})
+	d.addToJournal(journalEntry{record: record, directories: [2]*inode{from.parent, to.parent}, file: from.inode, description: "the new name of " + from.inode.path()})
 }
 
 // write writes data to a file, extending it if necessary.
 func (d *disk) write(i *inode, data []byte, at int) {
 	if len(i.dirty) == 0 {
 		i.dirtySince = d.now
-		if !slices.Contains(d.dirtyFiles, i) { // a truncation may have cleaned it and left it listed
+		if !slices.Contains(d.dirtyFiles, i) { // after a truncation, a file without dirty pages may still be listed
 			d.dirtyFiles = append(d.dirtyFiles, i)
 		}
 	}
 	i.write(data, at)
-	if end := at + len(data); end <= (i.size+pageSize-1)/pageSize*pageSize {
-		if i.grownSize <= i.size {
+	if end := at + len(data); end <= (i.journaledSize+pageSize-1)/pageSize*pageSize {
+		if i.grownSize <= i.journaledSize {
 			i.grownAt = d.now
 		}
 		i.grownSize = max(i.grownSize, end)
@@ -241,9 +243,9 @@ func (d *disk) resize(i *inode, size int) {
 		return
 	}
 	i.truncated = size == 0
-	d.addToJournal(journalEntry{record: encodeResize(i.number, size), directories: [2]*inode{}, file: i, what: "the new length of " + i.path()})
+	d.addToJournal(journalEntry{record: encodeResize(i.number, size), directories: [2]*inode{}, file: i, description: "the new length of " + i.path()})
 	i.resize(size)
-	i.size, i.grownSize = size, size
+	i.journaledSize, i.grownSize = size, size
 }
 
 func (i *inode) resize(size int) {
@@ -256,8 +258,8 @@ func (i *inode) resize(size int) {
 	i.dirty = i.dirty[:at]
 }
 
-// slice returns the file's content between two offsets.
-func (i *inode) slice(from, to int) []byte {
+// readRange returns the file's content between two offsets.
+func (i *inode) readRange(from, to int) []byte {
 	if to <= len(i.data) {
 		return i.data[from:to]
 	}

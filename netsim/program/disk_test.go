@@ -71,8 +71,8 @@ func (d *disk) content() []byte {
 	var b bytes.Buffer
 	var walk func(path string, i *inode)
 	walk = func(path string, i *inode) {
-		fmt.Fprintf(&b, "%s %d %x\n", path, i.number, i.slice(0, i.length))
-		for _, name := range i.names() {
+		fmt.Fprintf(&b, "%s %d %x\n", path, i.number, i.readRange(0, i.length))
+		for _, name := range i.sortedNames() {
 			walk(path+"/"+name, i.entries[name])
 		}
 	}
@@ -90,7 +90,7 @@ func TestLogIsTheDisk(t *testing.T) {
 		for range 60 {
 			log = append(log, randomDiskOp(d, &draw)...)
 		}
-		for _, name := range d.root.names() {
+		for _, name := range d.root.sortedNames() {
 			log = append(log, d.sync(d.root.entries[name])...)
 		}
 		log = append(log, d.sync(d.root)...)
@@ -99,9 +99,9 @@ func TestLogIsTheDisk(t *testing.T) {
 		}
 		written := bytes.Repeat([]byte("unsynced"), 2000)
 		d.write(d.create(d.root, "new", false, modeFile), written, 0)
-		remains, _ := d.crashRecords(seed.Stream("remains"))
+		remains, _ := d.chooseCrashSurvivors(seed.Stream("remains"))
 		left := newDisk(kind, nil, append(log, remains...))
-		if i := left.root.entries["new"]; i != nil && !bytes.HasPrefix(written, i.slice(0, i.length)) {
+		if i := left.root.entries["new"]; i != nil && !bytes.HasPrefix(written, i.readRange(0, i.length)) {
 			t.Fatalf("%s, seed %d: %d bytes remain that nobody wrote", kind, seed, i.length)
 		}
 	}
@@ -151,12 +151,12 @@ func TestDiskModels(t *testing.T) {
 			case directory:
 				log = append(d.sync(i), d.sync(d.root)...)
 			default:
-				for at := d.due(); at > 0 && (c.what == late || at <= commitInterval); at = d.due() {
+				for at := d.nextWriteback(); at > 0 && (c.what == late || at <= commitInterval); at = d.nextWriteback() {
 					d.now = at
 					log = append(log, d.writeback()...)
 				}
 			}
-			remains, _ := d.crashRecords(seed.Stream("remains"))
+			remains, _ := d.chooseCrashSurvivors(seed.Stream("remains"))
 			if left := newDisk(c.kind, nil, append(log, remains...)).root.entries["new"]; left == nil {
 				gone++
 			} else if left.length == 0 {
@@ -177,7 +177,7 @@ func TestPeriodicWriteback(t *testing.T) {
 	d.sync(i)
 	writes := 0
 	for ; d.now < 20*netsim.Second; d.now += 100 * netsim.Millisecond {
-		if due := d.due(); due > 0 && due <= d.now {
+		if due := d.nextWriteback(); due > 0 && due <= d.now {
 			d.writeback()
 			writes++
 		}

@@ -33,18 +33,18 @@ const (
 	dirtyExpiry    = 30 * netsim.Second
 )
 
-// due returns the time of the next background writeback, or zero if none is pending.
-func (d *disk) due() (at netsim.Time) {
+// nextWriteback returns the time of the next background writeback, or zero if none is pending.
+func (d *disk) nextWriteback() (at netsim.Time) {
 	if d.kind == POSIX {
 		return 0
 	}
 	if len(d.journal) > 0 {
-		at = d.since + commitInterval
+		at = d.journalSince + commitInterval
 	}
 	for _, i := range d.dirtyInodes() {
-		at = earlier(at, i.dirtySince+dirtyExpiry)
-		if i.grownSize > i.size {
-			at = earlier(at, i.grownAt+commitInterval)
+		at = earlierTime(at, i.dirtySince+dirtyExpiry)
+		if i.grownSize > i.journaledSize {
+			at = earlierTime(at, i.grownAt+commitInterval)
 		}
 	}
 	return at
@@ -57,7 +57,7 @@ func (d *disk) writeback() (records [][]byte) {
 			records = append(records, d.sync(i)...)
 		}
 	}
-	return append(records, d.commit(nil)...)
+	return append(records, d.commitJournal(nil)...)
 }
 
 // dirtyInodes returns the files with data that is not in the log.
@@ -70,75 +70,78 @@ func (d *disk) dirtyInodes() []*inode {
 func (d *disk) sync(i *inode) [][]byte {
 	clean := len(i.dirty) == 0 && i.lastEntry <= d.logged
 	switch {
-	case d.kind == POSIX && i.dir():
-		return d.commitNames(i)
+	case d.kind == POSIX && i.isDir():
+		return d.commitDirectory(i)
 	case d.kind == POSIX:
 		return d.commitFile(i)
 	case clean:
 		return nil
 	}
-	records, appended := d.flush(i, allPages)
-	return append(records, d.commit(appended)...)
+	records, appended := d.flushDirtyPages(i, allPages)
+	return append(records, d.commitJournal(appended)...)
 }
 
 func allPages(int) bool { return true }
 
-// commit empties the journal and returns its records, and those in with, as one atomic record.
-func (d *disk) commit(with [][]byte) [][]byte {
+// commitJournal empties the journal. It returns one atomic record that contains the journal's records and those in
+// extra.
+func (d *disk) commitJournal(extra [][]byte) [][]byte {
 	var records [][]byte
 	for _, c := range d.journal {
 		records = append(records, c.record)
 	}
 	d.logged += len(d.journal)
 	d.journal = nil
-	records = append(records, with...)
+	records = append(records, extra...)
 	for _, i := range d.dirtyInodes() {
-		if i.grownSize > i.size {
+		if i.grownSize > i.journaledSize {
 			records = append(records, encodeResize(i.number, i.grownSize))
-			i.size = i.grownSize
+			i.journaledSize = i.grownSize
 		}
 	}
-	return grouped(records)
+	return groupAtomically(records)
 }
 
-// flush marks a file clean and returns the records for the dirty pages that keep selects. Overwritten pages persist
-// independently; appended ones must be written with the file's journal entries.
-func (d *disk) flush(i *inode, keep func(page int) bool) (overwritten, appended [][]byte) {
+// flushDirtyPages marks a file as clean, and returns the log records for those of its dirty pages for which keep
+// returns true. Each overwritten page becomes durable on its own. The appended pages must be written together with the
+// file's journal entries.
+func (d *disk) flushDirtyPages(i *inode, keep func(page int) bool) (overwritten, appended [][]byte) {
 	fresh := i.lastEntry > d.logged
-	end := i.size
+	end := i.journaledSize
 	for _, page := range i.dirty {
 		from, to := page*pageSize, min((page+1)*pageSize, i.length)
 		if from >= to || !keep(page) {
 			continue
 		}
 		record := []byte(nil)
-		if number, at, data := d.mediaWrite(i, from, i.slice(from, to)); data != nil {
+		if number, at, data := d.mediaWrite(i, from, i.readRange(from, to)); data != nil {
 			record = encodeWrite(number, at, data)
 		}
 		switch {
 		case record == nil:
-		case fresh || to > i.size:
+		case fresh || to > i.journaledSize:
 			appended = append(appended, record)
 		default:
 			overwritten = append(overwritten, record)
 		}
 		end = max(end, to)
 	}
-	if end > i.size {
+	if end > i.journaledSize {
 		appended = append(appended, encodeResize(i.number, end))
-		i.size = end
+		i.journaledSize = end
 	}
 	i.dirty = nil
 	return overwritten, appended
 }
 
-// withData groups record with the dirty data of i, for the cases in which ext4 writes that data without a sync.
-func (d *disk) withData(record []byte, i *inode) []byte {
+// attachDirtyData returns one atomic record that contains record and the unsynced data of i. It models the cases in
+// which ext4 writes a file's data along with a metadata change, without a sync.
+func (d *disk) attachDirtyData(record []byte, i *inode) []byte {
 	if d.kind != Ext4 || len(i.dirty) == 0 {
 		return record
 	}
-	overwritten, appended := d.flush(i, allPages)
-	return grouped(slices.Concat([][]byte{record}, overwritten, appended))[0]
+	overwritten, appended := d.flushDirtyPages(i, allPages)
+	return groupAtomically(slices.Concat([][]byte{record}, overwritten, appended))[0]
 }
 
 // flushOnClose handles the closing of a file. If it was truncated and rewritten, its data is attached to the journal
@@ -150,7 +153,7 @@ func (d *disk) flushOnClose(i *inode) {
 	i.truncated = false
 	for k := len(d.journal) - 1; k >= 0; k-- {
 		if c := &d.journal[k]; c.file == i && c.directories[0] == nil && !c.attrsOnly {
-			c.record = d.withData(c.record, i)
+			c.record = d.attachDirtyData(c.record, i)
 			return
 		}
 	}
@@ -160,32 +163,32 @@ func (d *disk) flushOnClose(i *inode) {
 func (d *disk) commitFile(i *inode) [][]byte {
 	var lengths [][]byte
 	d.takeFromJournal(func(c *journalEntry) bool { return c.file == i && c.directories[0] == nil }, &lengths)
-	overwritten, appended := d.flush(i, allPages)
-	return append(grouped(lengths), append(overwritten, appended...)...)
+	overwritten, appended := d.flushDirtyPages(i, allPages)
+	return append(groupAtomically(lengths), append(overwritten, appended...)...)
 }
 
-// commitNames syncs a directory on a POSIX disk: the changes to its entries, and the changes that those depend on.
-func (d *disk) commitNames(directory *inode) [][]byte {
-	about := map[*inode]bool{directory: true}
+// commitDirectory syncs a directory on a POSIX disk: the changes to its entries, and the changes that those depend on.
+func (d *disk) commitDirectory(directory *inode) [][]byte {
+	dirs := map[*inode]bool{directory: true}
 	chosen := make([]bool, len(d.journal))
 	for k := len(d.journal) - 1; k >= 0; k-- {
-		chosen[k] = d.journal[k].neededFor(about)
+		chosen[k] = d.journal[k].markIfAffects(dirs)
 	}
 	var records [][]byte
 	k := -1
 	d.takeFromJournal(func(*journalEntry) bool { k++; return chosen[k] }, &records)
-	return grouped(records)
+	return groupAtomically(records)
 }
 
-// neededFor reports whether c changes one of the directories in about. If so, it adds c's directories to the set,
-// because c depends on all earlier changes to them.
-func (c *journalEntry) neededFor(about map[*inode]bool) bool {
-	if c.directories[0] == nil || !about[c.directories[0]] && !about[c.directories[1]] {
+// markIfAffects reports whether the entry changes a directory in the set dirs. If so, it adds all of the entry's
+// directories to the set, because the entry depends on every earlier change to them.
+func (c *journalEntry) markIfAffects(dirs map[*inode]bool) bool {
+	if c.directories[0] == nil || !dirs[c.directories[0]] && !dirs[c.directories[1]] {
 		return false
 	}
 	for _, i := range c.directories {
 		if i != nil {
-			about[i] = true
+			dirs[i] = true
 		}
 	}
 	return true
@@ -209,35 +212,36 @@ func (d *disk) takeFromJournal(chosen func(c *journalEntry) bool, records *[][]b
 func (d *disk) flushAll() [][]byte {
 	var records [][]byte
 	for _, i := range d.dirtyInodes() {
-		overwritten, appended := d.flush(i, allPages)
+		overwritten, appended := d.flushDirtyPages(i, allPages)
 		records = append(append(records, overwritten...), appended...)
 	}
-	return append(d.commit(nil), records...)
+	return append(d.commitJournal(nil), records...)
 }
 
-// crashRecords returns the unsynced changes that happen to survive a power loss, and descriptions of those that do
-// not. Half of the time none survives. The disk must not be used afterwards.
-func (d *disk) crashRecords(draw netsim.Stream) (records [][]byte, lost []string) {
-	nothing := draw.Below(2) == 0
-	kept := d.journalKept(&draw, nothing)
+// chooseCrashSurvivors chooses at random which unsynced changes survive a power loss. It returns their records, and
+// descriptions of the changes that are lost. In half of the cases all unsynced changes are lost. The disk must not be
+// used afterwards.
+func (d *disk) chooseCrashSurvivors(draw netsim.Stream) (records [][]byte, lost []string) {
+	loseAll := draw.Below(2) == 0
+	kept := d.chooseSurvivingEntries(&draw, loseAll)
 	gone := map[*inode]bool{} // files whose name or length was lost
 	for k, c := range d.journal {
 		if kept[k] {
 			records = append(records, c.record)
 			continue
 		}
-		lost = append(lost, c.what+" ("+c.missingSync()+")")
+		lost = append(lost, c.description+" ("+c.describeMissingSync()+")")
 		gone[c.file] = gone[c.file] || !c.attrsOnly
 	}
 	for _, i := range d.dirtyInodes() {
 		what := fmt.Sprintf("data written to %s (never synced)", i.path())
-		if nothing || d.kind == Ext4 && gone[i] || draw.Below(3) == 0 {
+		if loseAll || d.kind == Ext4 && gone[i] || draw.Below(3) == 0 {
 			if !gone[i] {
 				lost = append(lost, what)
 			}
 			continue
 		}
-		left, whole := d.survivingData(i, &draw)
+		left, whole := d.chooseSurvivingData(i, &draw)
 		if records = append(records, left...); !whole {
 			lost = append(lost, "some "+what)
 		}
@@ -245,19 +249,19 @@ func (d *disk) crashRecords(draw netsim.Stream) (records [][]byte, lost []string
 	return records, lost
 }
 
-// missingSync describes the sync that would have made c durable.
-func (c *journalEntry) missingSync() string {
+// describeMissingSync describes the sync that would have made c durable.
+func (c *journalEntry) describeMissingSync() string {
 	if c.directories[0] == nil {
 		return "never synced"
 	}
 	return "directory never synced"
 }
 
-// journalKept chooses at random which journal entries survive: a prefix of the journal on Ext4, and a prefix for each
-// directory on POSIX.
-func (d *disk) journalKept(draw *netsim.Stream, nothing bool) []bool {
+// chooseSurvivingEntries chooses at random which journal entries survive: a prefix of the journal on Ext4, and a prefix
+// for each directory on POSIX.
+func (d *disk) chooseSurvivingEntries(draw *netsim.Stream, loseAll bool) []bool {
 	kept := make([]bool, len(d.journal))
-	if nothing {
+	if loseAll {
 		return kept
 	}
 	if d.kind == Ext4 {
@@ -266,26 +270,26 @@ func (d *disk) journalKept(draw *netsim.Stream, nothing bool) []bool {
 		}
 		return kept
 	}
-	about, lengths := map[*inode]bool{}, map[*inode]bool{}
+	dirs, lengths := map[*inode]bool{}, map[*inode]bool{}
 	for k := len(kept) - 1; k >= 0; k-- {
 		c := &d.journal[k]
 		if draw.Below(3) == 0 {
-			about[c.directories[0]], lengths[c.file] = true, true
+			dirs[c.directories[0]], lengths[c.file] = true, true
 		}
-		kept[k] = c.directories[0] == nil && lengths[c.file] || c.neededFor(about)
+		kept[k] = c.directories[0] == nil && lengths[c.file] || c.markIfAffects(dirs)
 	}
 	return kept
 }
 
-// survivingData chooses which dirty data of a file survives: some of the overwritten pages, and a prefix of the
-// appended ones. whole reports whether all of it does.
-func (d *disk) survivingData(i *inode, draw *netsim.Stream) (records [][]byte, whole bool) {
-	if i.grownSize > i.size && draw.Below(2) == 0 { // the new length without the data
+// chooseSurvivingData chooses at random which unsynced data of a file survives a power loss: some of the overwritten
+// pages, and a prefix of the appended pages. whole reports whether all of the data survives.
+func (d *disk) chooseSurvivingData(i *inode, draw *netsim.Stream) (records [][]byte, whole bool) {
+	if i.grownSize > i.journaledSize && draw.Below(2) == 0 { // the new length without the data
 		return [][]byte{encodeResize(i.number, i.grownSize)}, false
 	}
-	old, ends := i.size/pageSize, false
+	old, ends := i.journaledSize/pageSize, false
 	whole = true
-	overwritten, appended := d.flush(i, func(page int) bool {
+	overwritten, appended := d.flushDirtyPages(i, func(page int) bool {
 		if page >= old {
 			ends = ends || draw.Below(4) == 0
 			whole = whole && !ends
@@ -296,8 +300,8 @@ func (d *disk) survivingData(i *inode, draw *netsim.Stream) (records [][]byte, w
 		return there
 	})
 	records = append(overwritten, appended...)
-	if d.kind == POSIX && i.size > old*pageSize && draw.Below(2) == 0 { // cut at an arbitrary offset
-		end := old*pageSize + int(draw.Below(uint64(i.size-old*pageSize)))
+	if d.kind == POSIX && i.journaledSize > old*pageSize && draw.Below(2) == 0 { // cut at an arbitrary offset
+		end := old*pageSize + int(draw.Below(uint64(i.journaledSize-old*pageSize)))
 		return append(records, encodeResize(i.number, end)), false
 	}
 	return records, whole

@@ -38,12 +38,12 @@ func (p *process) environment() []string {
 func (p *process) builtinFile(path string) *inode {
 	switch path {
 	case hostsPath:
-		return staticFile(p.node.hosts())
+		return staticFile(p.node.hostsFileContent())
 	case lookupPath:
 		if len(p.node.program.Forward) > 0 {
 			return staticFile("hosts: files dns\n")
 		}
-		return staticFile("hosts: files\n") // DNS resolves no names
+		return staticFile("hosts: files\n") // without Program.Forward, the simulated DNS server knows no names
 	case serverPath:
 		return staticFile("nameserver 10.255.255.254\n")
 	case nullPath:
@@ -62,8 +62,8 @@ func staticFile(text string) *inode {
 	return &inode{attributes: attributes{mode: modeFile}, data: []byte(text), length: len(text)}
 }
 
-// hosts returns the content of /etc/hosts, which Go's resolver uses to find the nodes.
-func (n *Node) hosts() string {
+// hostsFileContent returns the content of /etc/hosts, which Go's resolver uses to find the nodes.
+func (n *Node) hostsFileContent() string {
 	var b strings.Builder
 	b.WriteString("127.0.0.1 localhost\n")
 	for id, name := range n.names {

@@ -14,15 +14,15 @@ import (
 type Session interface {
 	// Dial opens a connection.
 	Dial() (Link, error)
-	// Pass sets the current time, in nanoseconds since the Unix epoch.
+	// Pass sets the server's simulated clock to wall, in nanoseconds since the Unix epoch.
 	Pass(wall int64)
-	// Settle blocks until the server has no more output on any link. It reports whether a request is still blocked,
-	// for example on a lock.
+	// Settle blocks until the server has sent all the responses that it can on every connection. It reports whether a
+	// request is still blocked, for example on a lock.
 	Settle() (waits bool, err error)
 	Close()
 }
 
-// Link is a connection of a Session.
+// Link is one connection from a Session to the real server.
 type Link interface {
 	Send(data []byte) error
 	// Take returns the server's output since the last call.
@@ -31,7 +31,7 @@ type Link interface {
 	Close()
 }
 
-// Reply is a server's output on a link.
+// Reply is the output of the real server on one connection.
 type Reply struct {
 	Data      []byte
 	Steps     []string // the server's data operations, for failure traces
@@ -39,20 +39,20 @@ type Reply struct {
 	Ended     bool     // the server closed the connection
 }
 
-// Gateway is a node that proxies connections on all of its ports to a real server. Faults affect the node and its
-// connections. The data is on the real server and survives all of them.
+// Gateway is a simulated node that forwards the connections on all of its ports to a real server. Faults affect the
+// node and its connections, but not the data, which is stored on the real server.
 type Gateway struct {
-	machine Node // used for its network stack
-	open    func(random uint64) (Session, error)
-	random  uint64
-	session Session // nil before the first connection
-	conns   []*proxiedConn
-	waits   bool
+	host           Node // runs no process; only its network stack is used
+	open           func(random uint64) (Session, error)
+	random         uint64
+	session        Session // nil before the first connection
+	conns          []*proxiedConn
+	requestBlocked bool
 }
 
 // proxiedConn pairs a simulated connection with the real one that it is forwarded to.
 type proxiedConn struct {
-	conn *conn
+	conn *tcpConn
 	link Link
 }
 
@@ -67,9 +67,9 @@ const OutsideRule = "real server"
 
 // NewGateway boots a Gateway. It calls open once per run.
 func NewGateway(boot netsim.Boot[Message], open func(random uint64) (Session, error)) *Gateway {
-	g := &Gateway{machine: Node{id: boot.ID, names: boot.Names, faultRand: netsim.Seed(boot.Random).Stream("breaks")}, open: open, random: boot.Random}
-	g.machine.stack = &stack{node: &g.machine}
-	g.machine.stack.anyPort = &listener{stack: g.machine.stack}
+	g := &Gateway{host: Node{id: boot.ID, names: boot.Names, faultRand: netsim.Seed(boot.Random).Stream("breaks")}, open: open, random: boot.Random}
+	g.host.stack = &networkStack{node: &g.host}
+	g.host.stack.anyPort = &listener{stack: g.host.stack}
 	if before, ok := boot.Crashed.(*Gateway); ok {
 		g.session, before.session = before.session, nil
 	}
@@ -81,26 +81,26 @@ func (g *Gateway) Start(netsim.Clock, *netsim.Outbox[Message]) {}
 
 // Receive implements netsim.Node.
 func (g *Gateway) Receive(now netsim.Clock, from netsim.NodeID, m Message, out *netsim.Outbox[Message]) {
-	g.machine.now, g.machine.out = now, out
+	g.host.now, g.host.out = now, out
 	if m.Segment.Kind != 0 {
-		g.machine.stack.receive(from, &m.Segment)
+		g.host.stack.receive(from, &m.Segment)
 	}
-	g.run(false)
+	g.relayTraffic(false)
 }
 
 // Wake implements netsim.Node.
 func (g *Gateway) Wake(now netsim.Clock, out *netsim.Outbox[Message]) {
-	g.machine.now, g.machine.out = now, out
-	g.run(g.waits)
+	g.host.now, g.host.out = now, out
+	g.relayTraffic(g.requestBlocked)
 }
 
 // Stop implements netsim.Stopper: a server that shuts down closes its connections.
 func (g *Gateway) Stop(now netsim.Clock, out *netsim.Outbox[Message]) {
-	g.machine.now, g.machine.out = now, out
+	g.host.now, g.host.out = now, out
 	for _, l := range g.conns {
 		l.conn.close()
 	}
-	g.machine.stack.flush(now.Mono)
+	g.host.stack.sendPending(now.Mono)
 	out.Exit()
 }
 
@@ -123,57 +123,58 @@ func (g *Gateway) Release() {
 // Session returns the run's session, or nil before the first connection.
 func (g *Gateway) Session() Session { return g.session }
 
-// run forwards received data to the server, and the server's responses to the clients.
-func (g *Gateway) run(asks bool) {
-	const again = 100 * netsim.Millisecond // a blocked request may time out
-	s, now := g.machine.stack, g.machine.now
-	asks = g.accept() || asks
-	for more := true; more; more = s.flush(now.Mono) {
-		for asks = g.forwardRequests() || asks; asks; asks = g.forwardResponses() {
+// relayTraffic forwards the clients' requests to the real server, and its responses to the clients. If pollServer is
+// set, it waits for the server's output even if there is no new request.
+func (g *Gateway) relayTraffic(pollServer bool) {
+	const pollInterval = 100 * netsim.Millisecond // a blocked request may time out on the server
+	s, now := g.host.stack, g.host.now
+	pollServer = g.acceptConnections() || pollServer
+	for more := true; more; more = s.sendPending(now.Mono) {
+		for pollServer = g.forwardRequests() || pollServer; pollServer; pollServer = g.forwardResponses() {
 			var err error
-			g.waits, err = g.session.Settle()
-			g.must(err)
+			g.requestBlocked, err = g.session.Settle()
+			g.failRunOnError(err)
 		}
 	}
-	next := s.due()
-	if g.waits {
-		next = earlier(next, now.Mono+again)
+	next := s.nextTimer()
+	if g.requestBlocked {
+		next = earlierTime(next, now.Mono+pollInterval)
 	}
-	g.machine.out.WakeAt(next)
+	g.host.out.WakeAt(next)
 }
 
-// accept dials the server for each new connection, and reports whether there was any.
-func (g *Gateway) accept() (some bool) {
-	arrived := g.machine.stack.anyPort
+// acceptConnections dials the server for each new connection, and reports whether there was any.
+func (g *Gateway) acceptConnections() (active bool) {
+	arrived := g.host.stack.anyPort
 	for _, c := range arrived.queue {
 		var err error
 		if g.session == nil {
 			g.session, err = g.open(g.random)
-			g.must(err)
+			g.failRunOnError(err)
 		}
 		link, err := g.session.Dial()
-		g.must(err)
+		g.failRunOnError(err)
 		c.keepAlive = [...]int{keepAliveOn: 1, keepIdle: 2, keepInterval: 1, keepCount: 9} // release a crashed client's locks in seconds, not hours
-		g.conns, some = append(g.conns, &proxiedConn{c, link}), true
+		g.conns, active = append(g.conns, &proxiedConn{c, link}), true
 	}
 	arrived.queue = nil
 	if g.session != nil {
-		g.session.Pass(g.machine.now.Wall)
+		g.session.Pass(g.host.now.Wall)
 	}
-	return some
+	return active
 }
 
 // forwardRequests passes the clients' data and disconnects to the server, and reports whether there were any.
-func (g *Gateway) forwardRequests() (some bool) {
+func (g *Gateway) forwardRequests() (active bool) {
 	g.conns = slices.DeleteFunc(g.conns, func(l *proxiedConn) bool {
 		if data := make([]byte, len(l.conn.in)); len(data) > 0 {
-			some = true
-			if g.machine.out.Breaks() {
+			active = true
+			if g.host.out.Breaks() {
 				g.breakConn(l, nil, "a connection broke before the server received the request")
 				return true
 			}
 			l.conn.read(data)
-			g.must(l.link.Send(data))
+			g.failRunOnError(l.link.Send(data))
 			return false
 		}
 		if !l.conn.readable() {
@@ -181,22 +182,22 @@ func (g *Gateway) forwardRequests() (some bool) {
 		}
 		l.conn.close()
 		l.link.Close()
-		some = true
+		active = true
 		return true
 	})
-	return some
+	return active
 }
 
 // forwardResponses sends the server's output to the clients, and reports whether a connection was closed.
 func (g *Gateway) forwardResponses() (ended bool) {
 	g.conns = slices.DeleteFunc(g.conns, func(l *proxiedConn) bool {
 		r := l.link.Take()
-		if r.Committed && g.machine.out.Breaks() {
+		if r.Committed && g.host.out.Breaks() {
 			g.breakConn(l, r.Steps, "the connection broke before the response")
 			ended = true
 			return true
 		}
-		g.trace(r.Steps)
+		g.traceSteps(r.Steps)
 		if l.conn.status == ok {
 			l.conn.out = append(l.conn.out, r.Data...)
 		}
@@ -213,21 +214,21 @@ func (g *Gateway) forwardResponses() (ended bool) {
 
 // breakConn breaks a connection. The client sees either EOF or a reset.
 func (g *Gateway) breakConn(l *proxiedConn, steps []string, how string) {
-	g.trace(append(steps, how))
-	l.conn.in, l.conn.resetOnClose = nil, g.machine.faultRand.Below(2) == 0
+	g.traceSteps(append(steps, how))
+	l.conn.in, l.conn.resetOnClose = nil, g.host.faultRand.Below(2) == 0
 	l.conn.close()
 	l.link.Close()
 }
 
-func (g *Gateway) trace(steps []string) {
-	if len(steps) > 0 && g.machine.out.Heard() {
-		g.machine.out.Tell(printable(strings.Join(steps, " → ")) + "\n")
+func (g *Gateway) traceSteps(steps []string) {
+	if len(steps) > 0 && g.host.out.Heard() {
+		g.host.out.Tell(quoteUnprintable(strings.Join(steps, " → ")) + "\n")
 	}
 }
 
-// must fails the run if the real server returned an error.
-func (g *Gateway) must(err error) {
+// failRunOnError fails the run if the real server returned an error.
+func (g *Gateway) failRunOnError(err error) {
 	if err != nil {
-		panic(Failure{OutsideRule, g.machine.names[g.machine.id] + ": " + err.Error()})
+		panic(Failure{OutsideRule, g.host.names[g.host.id] + ": " + err.Error()})
 	}
 }

@@ -12,13 +12,13 @@ import (
 // blocked goroutines. Call it only after the run has ended.
 func (n *Node) Inside() (all []string) {
 	for _, number := range slices.Sorted(maps.Keys(n.disk.inodes)) {
-		if i := n.disk.inodes[number]; !i.dir() && i.links > 0 {
+		if i := n.disk.inodes[number]; !i.isDir() && i.links > 0 {
 			all = append(all, fmt.Sprintf("file %s, %s", i.path(), formatBytes(i.length)))
 		}
 	}
 	for i := range n.disk.journal {
 		c := &n.disk.journal[i]
-		all = append(all, fmt.Sprintf("not durable: %s (%s)", c.what, c.missingSync()))
+		all = append(all, fmt.Sprintf("not durable: %s (%s)", c.description, c.describeMissingSync()))
 	}
 	for _, i := range n.disk.dirtyInodes() {
 		all = append(all, fmt.Sprintf("not durable: data written to %s (never synced)", i.path()))

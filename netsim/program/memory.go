@@ -8,8 +8,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/rewrite"
 )
 
-// reserved is the memory limit of a process, in bytes. Memory is allocated only when it is used.
-const reserved = 1<<30 + rewrite.Slack
+// memoryLimit is the memory limit of a process, in bytes. Memory is allocated only when it is used.
+const memoryLimit = 1<<30 + rewrite.Slack
 
 // Allocate implements experimental.MemoryAllocator. A process's memory starts as the image of its module.
-func (i *image) Allocate(_, _ uint64) experimental.LinearMemory { return i.memory() }
+func (i *memoryImage) Allocate(_, _ uint64) experimental.LinearMemory { return i.newProcessMemory() }

@@ -4,22 +4,22 @@ package program
 
 import "github.com/tetratelabs/wazero/experimental"
 
-// image is the initial memory of a module. It is copied for each process.
-type image struct{ data []byte }
+// memoryImage is the initial memory of a module. It is copied for each process.
+type memoryImage struct{ data []byte }
 
-func newImage(data []byte) (*image, error) { return &image{data}, nil }
+func newMemoryImage(data []byte) (*memoryImage, error) { return &memoryImage{data}, nil }
 
-// copied is process memory on the Go heap.
-type copied struct {
-	image *image
+// copiedMemory is process memory on the Go heap.
+type copiedMemory struct {
+	image *memoryImage
 	all   []byte
 }
 
-func (i *image) memory() experimental.LinearMemory { return &copied{image: i} }
+func (i *memoryImage) newProcessMemory() experimental.LinearMemory { return &copiedMemory{image: i} }
 
 // Reallocate implements experimental.LinearMemory.
-func (m *copied) Reallocate(size uint64) []byte {
-	if size > reserved {
+func (m *copiedMemory) Reallocate(size uint64) []byte {
+	if size > memoryLimit {
 		return nil
 	}
 	if size > uint64(cap(m.all)) {
@@ -27,11 +27,11 @@ func (m *copied) Reallocate(size uint64) []byte {
 		if begin == nil {
 			begin = m.image.data
 		}
-		m.all = append(make([]byte, 0, max(size, min(reserved, 2*uint64(cap(m.all))))), begin...)
+		m.all = append(make([]byte, 0, max(size, min(memoryLimit, 2*uint64(cap(m.all))))), begin...)
 	}
 	m.all = m.all[:size]
 	return m.all
 }
 
 // Free implements experimental.LinearMemory.
-func (m *copied) Free() { m.all = nil }
+func (m *copiedMemory) Free() { m.all = nil }

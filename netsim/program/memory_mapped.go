@@ -13,12 +13,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// spare is how many bytes beyond the image stay resident when memory is reused. It keeps a small process from
-// inheriting the footprint of a large one.
-const spare = 4 << 20
+// residentSpareBytes is how many bytes beyond the image stay resident when memory is reused. It keeps a small process
+// from inheriting the footprint of a large one.
+const residentSpareBytes = 4 << 20
 
-// image is the initial memory of a module, in an unlinked file that all processes map copy-on-write.
-type image struct {
+// memoryImage is the initial memory of a module, in an unlinked file that all processes map copy-on-write.
+type memoryImage struct {
 	data []byte // padded to whole pages
 	file *os.File
 	// free holds the memory of exited processes, reset for reuse, because resetting a page is much faster than a page
@@ -26,7 +26,7 @@ type image struct {
 	free sync.Pool
 }
 
-func newImage(data []byte) (*image, error) {
+func newMemoryImage(data []byte) (*memoryImage, error) {
 	file, err := os.CreateTemp("", "netsim-image-")
 	if err != nil {
 		return nil, err
@@ -36,65 +36,65 @@ func newImage(data []byte) (*image, error) {
 	}
 	data = append(data, make([]byte, -len(data)&(os.Getpagesize()-1))...)
 	_, err = file.Write(data)
-	return &image{data: data, file: file}, err
+	return &memoryImage{data: data, file: file}, err
 }
 
-// mapped is process memory obtained with mmap, so that it can grow without being copied.
-type mapped struct {
-	image *image
-	base  unsafe.Pointer
-	used  uint64          // the largest size that the process requested
-	lost  runtime.Cleanup // unmaps the memory once the pool drops it
+// mappedMemory is process memory obtained with mmap, so that it can grow without being copied.
+type mappedMemory struct {
+	image        *memoryImage
+	base         unsafe.Pointer
+	used         uint64          // the largest size that the process requested
+	unmapCleanup runtime.Cleanup // unmaps the memory once the pool drops it
 }
 
-func (i *image) memory() experimental.LinearMemory {
-	if m, found := i.free.Get().(*mapped); found {
+func (i *memoryImage) newProcessMemory() experimental.LinearMemory {
+	if m, found := i.free.Get().(*mappedMemory); found {
 		return m
 	}
 	const access = unix.PROT_READ | unix.PROT_WRITE
-	base, err := unix.MmapPtr(-1, 0, nil, reserved, access, unix.MAP_PRIVATE|unix.MAP_ANON|unix.MAP_NORESERVE)
+	base, err := unix.MmapPtr(-1, 0, nil, memoryLimit, access, unix.MAP_PRIVATE|unix.MAP_ANON|unix.MAP_NORESERVE)
 	if err == nil && len(i.data) > 0 {
 		_, err = unix.MmapPtr(int(i.file.Fd()), 0, base, uintptr(len(i.data)), access, unix.MAP_PRIVATE|unix.MAP_FIXED)
 	}
 	if err != nil {
 		panic(fmt.Errorf("program: cannot reserve address space for a process: %w", err))
 	}
-	m := &mapped{image: i, base: base}
-	m.lost = runtime.AddCleanup(m, unmap, base)
+	m := &mappedMemory{image: i, base: base}
+	m.unmapCleanup = runtime.AddCleanup(m, unmap, base)
 	return m
 }
 
-func unmap(base unsafe.Pointer) { _ = unix.MunmapPtr(base, reserved) }
+func unmap(base unsafe.Pointer) { _ = unix.MunmapPtr(base, memoryLimit) }
 
 // Reallocate implements experimental.LinearMemory.
-func (m *mapped) Reallocate(size uint64) []byte {
-	if size > reserved {
+func (m *mappedMemory) Reallocate(size uint64) []byte {
+	if size > memoryLimit {
 		return nil
 	}
 	m.used = max(m.used, size)
-	return unsafe.Slice((*byte)(m.base), reserved)[:size:size]
+	return unsafe.Slice((*byte)(m.base), memoryLimit)[:size:size]
 }
 
 // Free implements experimental.LinearMemory.
-func (m *mapped) Free() {
-	if m.clean() != nil {
-		m.lost.Stop()
+func (m *mappedMemory) Free() {
+	if m.resetModifiedPages() != nil {
+		m.unmapCleanup.Stop()
 		unmap(m.base)
 		return
 	}
 	m.image.free.Put(m)
 }
 
-// clean resets the pages that the process modified. It finds them in Linux's pagemap, which has 8 bytes per page. On
-// other systems it returns an error.
-func (m *mapped) clean() error {
+// resetModifiedPages resets the pages that the process modified. It finds them in Linux's pagemap, which has 8 bytes
+// per page. On other systems it returns an error.
+func (m *mappedMemory) resetModifiedPages() error {
 	pages, err := os.Open("/proc/self/pagemap")
 	if err != nil {
 		return err
 	}
 	defer func() { _ = pages.Close() }()
 	memory, page := unsafe.Slice((*byte)(m.base), m.used), os.Getpagesize()
-	if most := len(m.image.data) + spare; most < len(memory) {
+	if most := len(m.image.data) + residentSpareBytes; most < len(memory) {
 		if err := unix.Madvise(memory[most:], unix.MADV_DONTNEED); err != nil {
 			return err
 		}

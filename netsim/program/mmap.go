@@ -9,9 +9,9 @@ import (
 	"github.com/tetratelabs/wazero/api"
 )
 
-// mapping is a memory-mapped range of a file. Writes to the file are copied to memory immediately. Writes to memory
+// fileMapping is a memory-mapped range of a file. Writes to the file are copied to memory immediately. Writes to memory
 // are copied to the file lazily, before the file is accessed or written back.
-type mapping struct {
+type fileMapping struct {
 	inode    *inode
 	writes   bool
 	memory   api.Memory
@@ -19,16 +19,16 @@ type mapping struct {
 	from, to int    // offsets in the file
 }
 
-// refresh copies a range of the file into memory.
-func (m *mapping) refresh(from, to int) {
+// copyFromFile copies a range of the file into memory.
+func (m *fileMapping) copyFromFile(from, to int) {
 	if from, to = max(from, m.from), min(to, m.to, m.inode.length); from < to {
-		m.memory.Write(m.at+uint32(from-m.from), m.inode.slice(from, to))
+		m.memory.Write(m.at+uint32(from-m.from), m.inode.readRange(from, to))
 	}
 }
 
-// flush copies modified bytes from memory to the file. It copies only the bytes that differ, because another mapping
-// may have modified others.
-func (m *mapping) flush(n *Node) {
+// copyToFile copies modified bytes from memory to the file. It copies only the bytes that differ, because another
+// mapping may have modified others.
+func (m *fileMapping) copyToFile(n *Node) {
 	end := min(m.to, m.inode.length)
 	for from := m.from; from < end; from += pageSize {
 		to := min(from+pageSize, end)
@@ -36,8 +36,8 @@ func (m *mapping) flush(n *Node) {
 		if m.inode.equalAt(page, from) {
 			continue
 		}
-		n.process.touch(m.inode)
-		before := slices.Clone(m.inode.slice(from, to))
+		n.process.touchFiles(m.inode)
+		before := slices.Clone(m.inode.readRange(from, to))
 		for at := 0; at < len(page); at++ {
 			begin := at
 			for at < len(page) && page[at] != before[at] {
@@ -63,7 +63,7 @@ var zeros [pageSize]byte
 func (n *Node) flushMappings(i *inode) {
 	for k := range n.mappings {
 		if m := &n.mappings[k]; m.writes && (i == nil || m.inode == i) {
-			m.flush(n)
+			m.copyToFile(n)
 		}
 	}
 }
@@ -82,25 +82,25 @@ func (n *Node) truncateMappings(i *inode) {
 func (n *Node) refreshMappings(i *inode, from, to int) {
 	for k := range n.mappings {
 		if m := &n.mappings[k]; m.inode == i {
-			m.refresh(from, to)
+			m.copyFromFile(from, to)
 		}
 	}
 }
 
 // mapCalls are the host calls for memory-mapped files.
-var mapCalls = []call{
-	{"map", "iilli", onFile(func(p *process, memory api.Memory, f *openFile, a []uint64) errno {
+var mapCalls = []hostCall{
+	{"map", "iilli", withOpenFile(func(p *process, memory api.Memory, f *openFile, a []uint64) errno {
 		const copies = 1 // a private copy that is detached from the file
 		writes := a[4] > copies
 		switch {
-		case f.inode.dir() || a[3]%pageSize != 0:
+		case f.inode.isDir() || a[3]%pageSize != 0:
 			return eInval
 		case !f.reads || writes && !f.writes:
 			return eAccess
 		}
-		m := mapping{inode: f.inode, memory: memory, at: uint32(a[1]), from: int(a[3]), to: int(a[3] + a[2]), writes: writes}
+		m := fileMapping{inode: f.inode, memory: memory, at: uint32(a[1]), from: int(a[3]), to: int(a[3] + a[2]), writes: writes}
 		p.node.flushMappings(f.inode)
-		m.refresh(m.from, m.to)
+		m.copyFromFile(m.from, m.to)
 		if a[4] != copies {
 			p.node.mappings = append(p.node.mappings, m)
 		}
@@ -116,7 +116,7 @@ var mapCalls = []call{
 	}},
 	{"unmap", "i", func(p *process, _ api.Memory, a []uint64) errno {
 		p.node.flushMappings(nil)
-		p.node.mappings = slices.DeleteFunc(p.node.mappings, func(m mapping) bool { return m.at == uint32(a[0]) })
+		p.node.mappings = slices.DeleteFunc(p.node.mappings, func(m fileMapping) bool { return m.at == uint32(a[0]) })
 		return ok
 	}},
 }

@@ -15,26 +15,26 @@ import (
 // Node is a simulated host that runs a program. Its network stack and file system last until it loses power; its
 // process may exit earlier.
 type Node struct {
-	program   *Program
-	id        netsim.NodeID
-	names     []string // of all nodes
-	random    netsim.Stream
-	records   [][]byte // unsynced records that survived a crash; appended to the log on start
-	lost      []string // descriptions of the changes lost in that crash
-	disk      *disk
-	stack     *stack
-	process   *process
-	lastPID   int       // ID of the most recent process
-	mappings  []mapping // of the process
-	output    output
-	exchanges []*exchange
-	order     netsim.Seed   // determines the order of directory listings
-	faultRand netsim.Stream // randomness for a full or failing disk
-	full      bool          // the disk has accepted its last short write
+	program          *Program
+	id               netsim.NodeID
+	names            []string // the names of all nodes, by ID
+	random           netsim.Stream
+	records          [][]byte // unsynced records that survived a crash; appended to the log on start
+	lost             []string // descriptions of the changes lost in that crash
+	disk             *disk
+	stack            *networkStack
+	process          *process
+	lastPID          int           // ID of the most recent process
+	mappings         []fileMapping // the memory-mapped files of the process
+	output           processOutput
+	exchanges        []*httpExchange
+	order            netsim.Seed   // determines the order of directory listings
+	faultRand        netsim.Stream // randomness for a full or failing disk
+	diskFullReported bool          // the disk is full and has returned a short write, so further growth fails
 
 	logged         netsim.Position // the last record in the log
 	durable        netsim.Position // the last durable record
-	syncing        []pendingRecord // the records between the two
+	syncing        []pendingRecord // the records after durable, up to logged
 	lastEvent      fileEvent       // the process's latest file operation
 	currentRequest string          // the request being served, if there is exactly one
 	restartAt      netsim.Time     // when the exited process restarts; zero means never
@@ -56,7 +56,7 @@ func (p *Program) Boot(boot netsim.Boot[Message]) *Node {
 	n := &Node{program: p, id: boot.ID, names: boot.Names, logged: boot.Position, durable: boot.Position, random: netsim.Seed(boot.Random).Stream("program"), order: netsim.Seed(boot.Random).Key("order"), faultRand: netsim.Seed(boot.Random).Stream("disk")}
 	n.output.node = n
 	n.lastPID = 1 + 1000*boot.Count
-	n.stack = &stack{node: n, listeners: map[address]*listener{}, dialed: uint64(boot.Count) << 32, lastPort: uint16(n.random.Below(1 << 15))}
+	n.stack = &networkStack{node: n, listeners: map[socketAddr]*listener{}, dialed: uint64(boot.Count) << 32, lastPort: uint16(n.random.Below(1 << 15))}
 	before, crashed := boot.Crashed.(*Node)
 	records := boot.Records
 	if crashed {
@@ -66,7 +66,7 @@ func (p *Program) Boot(boot netsim.Boot[Message]) *Node {
 	n.disk = newDisk(p.Disk, p.Tree, records)
 	n.disk.mediaWrite = n.faultyWrite
 	if crashed {
-		n.disk.keepTimes(before.disk)
+		n.disk.copyTimestampsFrom(before.disk)
 	}
 	return n
 }
@@ -74,11 +74,11 @@ func (p *Program) Boot(boot netsim.Boot[Message]) *Node {
 // Start implements netsim.Node.
 func (n *Node) Start(now netsim.Clock, out *netsim.Outbox[Message]) {
 	n.now, n.out = now, out
-	n.log(n.records, true)
+	n.appendToLog(n.records, true)
 	n.records = nil
-	n.traceLoss()
+	n.tracePowerLoss()
 	n.process = newProcess(n)
-	n.run()
+	n.runUntilBlocked()
 }
 
 // Receive implements netsim.Node.
@@ -90,7 +90,7 @@ func (n *Node) Receive(now netsim.Clock, from netsim.NodeID, m Message, out *net
 	case m.Status == 0:
 		n.handleRequest(from, m)
 	}
-	n.run()
+	n.runUntilBlocked()
 }
 
 // Wake implements netsim.Node.
@@ -100,31 +100,32 @@ func (n *Node) Wake(now netsim.Clock, out *netsim.Outbox[Message]) {
 		n.restartAt = 0
 		n.process = newProcess(n)
 	}
-	n.run()
+	n.runUntilBlocked()
 }
 
 // Synced implements netsim.Syncer.
 func (n *Node) Synced(now netsim.Clock, upTo netsim.Position, out *netsim.Outbox[Message]) {
 	n.now, n.out, n.durable = now, out, upTo
 	n.syncing = slices.DeleteFunc(n.syncing, func(r pendingRecord) bool { return r.at <= upTo })
-	n.run()
+	n.runUntilBlocked()
 }
 
 // End implements netsim.Ender.
 func (n *Node) End() {
 	if n.process != nil {
-		if !n.process.over {
+		if !n.process.exited {
 			n.flushMappings(nil) // some of the mapped data may have reached the disk
 		}
 		n.process.stop()
-		n.process.over = true
+		n.process.exited = true
 	}
 }
 
-// Redraw implements netsim.Redrawer. It reseeds the disk, the process and its goroutine scheduler.
+// Redraw implements netsim.Redrawer. It reseeds the random numbers of the disk, the process and its goroutine
+// scheduler.
 func (n *Node) Redraw(random uint64) {
 	n.random, n.faultRand = netsim.Seed(random).Stream("program"), netsim.Seed(random).Stream("disk")
-	if n.process != nil && !n.process.over {
+	if n.process != nil && !n.process.exited {
 		n.process.random, n.process.reseed = n.newRand(), true
 	}
 }
@@ -140,33 +141,34 @@ func (n *Node) AppendState(buf []byte) []byte {
 // Output returns the last lines that the program printed.
 func (n *Node) Output() []string { return n.output.lines }
 
-// run runs the process until it blocks, sends the resulting network traffic, and schedules the next wake-up.
-func (n *Node) run() {
+// runUntilBlocked runs the process until it blocks, sends the resulting network traffic, and schedules the next
+// wake-up.
+func (n *Node) runUntilBlocked() {
 	p := n.process
 	p.clock = max(p.clock, n.now.Mono)
 	n.disk.now = n.now.Mono
-	if due := n.disk.due(); due > 0 && due <= n.disk.now {
+	if due := n.disk.nextWriteback(); due > 0 && due <= n.disk.now {
 		n.flushMappings(nil)
-		n.log(n.disk.writeback(), false)
+		n.appendToLog(n.disk.writeback(), false)
 	}
-	for again := true; again; again = n.stack.flush(n.now.Mono) {
-		for n.stack.deliverLocal(); p.runnable(); n.stack.deliverLocal() {
-			if p.resume(); p.over {
+	for again := true; again; again = n.stack.sendPending(n.now.Mono) {
+		for n.stack.deliverLocal(); p.isRunnable(); n.stack.deliverLocal() {
+			if p.resume(); p.exited {
 				n.handleExit(p)
 			}
 		}
 	}
 	n.sendResponses()
-	n.flushEvent()
-	next := earlier(earlier(n.stack.due(), n.restartAt), n.disk.due())
-	if !p.over {
-		next = earlier(next, p.until)
+	n.flushFileEvent()
+	next := earlierTime(earlierTime(n.stack.nextTimer(), n.restartAt), n.disk.nextWriteback())
+	if !p.exited {
+		next = earlierTime(next, p.wakeAt)
 	}
 	n.out.WakeAt(next)
 }
 
-// earlier returns the earlier of two times, where zero means never.
-func earlier(a, b netsim.Time) netsim.Time {
+// earlierTime returns the earlier of two times, where zero means never.
+func earlierTime(a, b netsim.Time) netsim.Time {
 	if a == 0 || b != 0 && b < a {
 		return b
 	}
@@ -176,10 +178,10 @@ func earlier(a, b netsim.Time) netsim.Time {
 // handleExit handles a process that exited while its host stays up. Its connections are closed and its files are left
 // as they are.
 func (n *Node) handleExit(p *process) {
-	p.closeAll()
-	n.out.Log(fmt.Sprintf("exit status %d", p.code))
-	if tail := n.output.tail(p.code); p.err == nil && p.violation == nil {
-		n.traceText(fmt.Sprintf("exited with status %d; last output: %q", p.code, strings.Join(tail[max(0, len(tail)-3):], "\n")))
+	p.closeDescriptors()
+	n.out.Log(fmt.Sprintf("exit status %d", p.exitCode))
+	if tail := n.output.lastLines(p.exitCode); p.err == nil && p.violation == nil {
+		n.traceText(fmt.Sprintf("exited with status %d; last output: %q", p.exitCode, strings.Join(tail[max(0, len(tail)-3):], "\n")))
 	}
 	switch {
 	case p.violation != nil:
@@ -190,12 +192,12 @@ func (n *Node) handleExit(p *process) {
 			why = "stack overflow: probably infinite recursion"
 		}
 		panic(Failure{"program", fmt.Sprintf("%s aborted: %s", n.names[n.id], why)})
-	case p.code == exitSpinning:
+	case p.exitCode == exitSpinning:
 		panic(Failure{"spins", n.names[n.id] + " is stuck in a busy loop: four billion iterations without a system call. If the loop waits for another goroutine, call runtime.Gosched() in it"})
 	case n.program.Restart > 0:
 		n.restartAt = n.now.Mono + n.program.Restart
-	case p.code != 0:
-		panic(n.exitFailure(fmt.Sprintf("exit status %d", p.code)))
+	case p.exitCode != 0:
+		panic(n.exitFailure(fmt.Sprintf("exit status %d", p.exitCode)))
 	}
 }
 
@@ -204,7 +206,7 @@ var unsupportedErrors = []string{"not implemented on wasip1", "function not impl
 
 // exitFailure returns the failure for a process that exited with an error and is not restarted.
 func (n *Node) exitFailure(status string) Failure {
-	tail := strings.Join(n.output.tail(n.process.code), "\n")
+	tail := strings.Join(n.output.lastLines(n.process.exitCode), "\n")
 	rule, why := status, "; set Program.Restart to restart it"
 	if slices.ContainsFunc(unsupportedErrors, func(text string) bool { return strings.Contains(tail, text) }) {
 		rule, why = "unsupported", ", probably because it needs a feature that the simulator does not support"
@@ -215,8 +217,8 @@ func (n *Node) exitFailure(status string) Failure {
 	return Failure{rule, strings.TrimSpace(n.names[n.id] + " ended with " + status + why + "\n" + tail)}
 }
 
-// log appends records to the node's log. If onMedia is set, they are already on the disk and survive any crash.
-func (n *Node) log(records [][]byte, onMedia bool) {
+// appendToLog appends records to the node's log. If onMedia is set, they are already on the disk and survive any crash.
+func (n *Node) appendToLog(records [][]byte, onMedia bool) {
 	for _, record := range records {
 		n.logged = n.out.Append(record)
 		n.syncing = append(n.syncing, pendingRecord{n.logged, record, onMedia})

@@ -18,9 +18,9 @@ const (
 	reseedFlag = 1 << 31
 )
 
-// poll implements poll_oneoff. The Go runtime calls it to block when no goroutine is runnable, and periodically to
-// check for I/O.
-func poll(p *process, m api.Memory, a []uint64) errno {
+// hostPollOneoff implements poll_oneoff. The Go runtime calls it to block when no goroutine is runnable, and
+// periodically to check for I/O.
+func hostPollOneoff(p *process, m api.Memory, a []uint64) errno {
 	in, out, count := uint32(a[0]), uint32(a[1]), uint32(a[2])
 	deadline := netsim.Time(0)
 	for i := range count {
@@ -31,10 +31,10 @@ func poll(p *process, m api.Memory, a []uint64) errno {
 		}
 	}
 	if deadline != p.clock { // a blocking poll
-		p.step, p.points.worked = callTime, 0
+		p.clockReadTime, p.points.passedSinceBlocked = callTime, 0
 	}
 	found := uint32(0)
-	p.wait(deadline, func() bool {
+	p.suspendUntil(deadline, func() bool {
 		found = 0
 		for i := range count {
 			s := in + subscriptionSize*i
@@ -42,7 +42,7 @@ func poll(p *process, m api.Memory, a []uint64) errno {
 			if kind == forClock && p.clock < deadline {
 				continue
 			}
-			if number, _ := m.ReadUint32Le(s + 16); kind != forClock && !p.isReady(number, kind) {
+			if number, _ := m.ReadUint32Le(s + 16); kind != forClock && !p.isDescriptorReady(number, kind) {
 				continue
 			}
 			user, _ := m.ReadUint64Le(s)
@@ -67,8 +67,8 @@ func poll(p *process, m api.Memory, a []uint64) errno {
 	return ok
 }
 
-// isReady reports whether a descriptor is ready for the given event type.
-func (p *process) isReady(number uint32, kind byte) bool {
+// isDescriptorReady reports whether a descriptor is ready for the given event type.
+func (p *process) isDescriptorReady(number uint32, kind byte) bool {
 	d := p.descriptor(uint64(number))
 	switch {
 	case d == nil:

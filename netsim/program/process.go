@@ -20,16 +20,18 @@ import (
 const (
 	// callTime is the simulated duration of a host call.
 	callTime = 100 * netsim.Nanosecond
-	// maxClockReadTime is the longest that one read of the clock takes. Each read takes 1% longer than the previous
-	// one until the process does something else, so that a loop that polls the clock makes progress.
+	// maxClockReadTime is the longest simulated time that one read of the clock takes. Each read takes 1% longer than
+	// the previous one until the process does something else, so that a loop that polls the clock makes progress.
 	maxClockReadTime = 10 * netsim.Millisecond
 	// Test binaries may read the clock often while doing real work. For them, the first cheapClockReads reads do not
-	// get slower, and more than busyLoopPoints points between two reads reset the count.
+	// get slower, and the count of reads restarts if the process passes more than busyLoopPoints interruption points
+	// between two reads.
 	cheapClockReads = 100_000
 	busyLoopPoints  = 8
-	// maxAhead is how far the clock of a running process may get ahead of the world's.
+	// maxAhead is how far the clock of a running process may get ahead of the simulator's clock.
 	maxAhead = netsim.Millisecond
-	// exitSpinning is the exit status of a process that has run out of fuel. Programs do not use this value.
+	// exitSpinning is the exit status of a process that is stuck in a busy loop and has used up its budget of
+	// iterations (see rewrite/fuel.go). Programs do not use this value.
 	exitSpinning = 0x5350494e
 )
 
@@ -38,19 +40,19 @@ const (
 type process struct {
 	node          *Node
 	pid           int // unique on its host
-	began         netsim.Time
+	startedAt     netsim.Time
 	clock         netsim.Time
-	step          netsim.Time // duration of the last clock read, or callTime
-	table         []descriptor
+	clockReadTime netsim.Time // duration of the last clock read, or callTime
+	descriptors   []descriptor
 	random        *rand.ChaCha8
 	callHash      netsim.Seed // hash of all host calls
 	mode          uint32      // mode of the next file created
 	umask         uint32      // bits cleared from that mode
-	points        points
+	points        pointCounter
 	parts         []api.Module    // lazily compiled functions that it has loaded
 	races         *races.Detector // nil unless built with -race
 	dumpStacks    bool            // Stacks has requested a goroutine dump
-	clockReads    int             // since the last call of another kind
+	clockReads    int             // consecutive clock reads since the last host call of another kind
 	userReadClock bool            // the program, not just its runtime, read the clock
 	// reseed makes the next poll tell the runtime that the seed has changed.
 	reseed bool
@@ -59,13 +61,13 @@ type process struct {
 	stop  func()
 	yield func(struct{}) bool
 
-	// ready reports whether the blocked process can continue. until is when that may change without an external
-	// event; zero means never.
-	ready func() bool
-	until netsim.Time
+	// ready reports whether the blocked process can continue. wakeAt is the time at which that may change without an
+	// external event; zero means never.
+	ready  func() bool
+	wakeAt netsim.Time
 
-	over            bool
-	code            uint32   // exit status, once over is set
+	exited          bool
+	exitCode        uint32   // exit status, once exited is set
 	err             error    // why it ended without an exit status
 	violation       *Failure // a rule that it violated
 	unsupportedCall string   // the last unsupported system call that it made
@@ -76,12 +78,12 @@ type processKey struct{}
 // newProcess creates a process, which starts on the first call of resume.
 func newProcess(n *Node) *process {
 	n.lastPID++
-	p := &process{node: n, pid: n.lastPID, began: n.now.Mono, step: callTime, umask: defaultUmask, random: n.newRand()}
-	p.table = []descriptor{devNull{}, &n.output, &n.output, &openFile{node: n, inode: n.disk.root, reads: true}}
+	p := &process{node: n, pid: n.lastPID, startedAt: n.now.Mono, clockReadTime: callTime, umask: defaultUmask, random: n.newRand()}
+	p.descriptors = []descriptor{devNull{}, &n.output, &n.output, &openFile{node: n, inode: n.disk.root, reads: true}}
 	p.next, p.stop = iter.Pull(func(yield func(struct{}) bool) {
 		p.yield = yield
-		p.run(n.program.module)
-		p.over = true
+		p.runModule(n.program.module)
+		p.exited = true
 	})
 	return p
 }
@@ -93,16 +95,16 @@ func (n *Node) newRand() *rand.ChaCha8 {
 	return rand.NewChaCha8(seed)
 }
 
-// resume runs the process until it blocks. A process that never blocks runs out of fuel and exits; see
-// rewrite/fuel.go.
+// resume runs the process until it blocks. A process that never blocks uses up its budget of loop iterations and exits;
+// see rewrite/fuel.go.
 func (p *process) resume() {
-	p.points.begin(p.node.out)
-	if p.next(); !p.over {
-		p.points.end(p.node.out)
+	p.points.resetCountdown(p.node.out)
+	if p.next(); !p.exited {
+		p.points.reportPassedPoints(p.node.out)
 	}
 }
 
-func (p *process) run(m *module) {
+func (p *process) runModule(m *compiledModule) {
 	ctx := context.WithValue(context.Background(), processKey{}, p)
 	core, err := m.instantiate(ctx)
 	if err == nil {
@@ -121,16 +123,17 @@ func (p *process) run(m *module) {
 	p.node.mappings = nil // the memory may be reused by another process
 	var exit *sys.ExitError
 	if errors.As(err, &exit) {
-		p.code = exit.ExitCode()
+		p.exitCode = exit.ExitCode()
 	} else {
 		p.err = err
 	}
 }
 
-// wait suspends the process until ready returns true. It terminates the process if the node dies in the meantime.
-func (p *process) wait(until netsim.Time, ready func() bool) {
+// suspendUntil suspends the process until ready returns true. It terminates the process if the node dies in the
+// meantime.
+func (p *process) suspendUntil(until netsim.Time, ready func() bool) {
 	for !ready() {
-		p.ready, p.until = ready, until
+		p.ready, p.wakeAt = ready, until
 		if !p.yield(struct{}{}) {
 			panic(sys.NewExitError(sys.ExitCodeContextCanceled))
 		}
@@ -138,76 +141,78 @@ func (p *process) wait(until netsim.Time, ready func() bool) {
 	p.ready = nil
 }
 
-// chargeCall advances the process's clock by the duration of a host call.
-func (p *process) chargeCall(looks, grows bool) {
+// chargeCallTime advances the process's clock by the duration of a host call. isPolling is set for the calls that a
+// busy-waiting process repeats, and mayGrow for those of them that take longer with each repetition.
+func (p *process) chargeCallTime(isPolling, mayGrow bool) {
 	if p.node.output.capture != nil {
 		return
 	}
 	took := callTime
 	switch {
-	case !looks:
-		p.step, p.clockReads = callTime, 0
-	case grows && (p.userReadClock || !p.node.program.Shuffles):
+	case !isPolling:
+		p.clockReadTime, p.clockReads = callTime, 0
+	case mayGrow && (p.userReadClock || !p.node.program.Shuffles):
 		p.userReadClock = false
-		if p.node.program.Shuffles && p.points.since() > busyLoopPoints {
-			p.step, p.clockReads = callTime, 0
+		if p.node.program.Shuffles && p.points.passedSinceLastCall() > busyLoopPoints {
+			p.clockReadTime, p.clockReads = callTime, 0
 		}
 		if p.clockReads++; p.clockReads > cheapClockReads || !p.node.program.Shuffles {
-			p.step = min(p.step+p.step/100, maxClockReadTime)
+			p.clockReadTime = min(p.clockReadTime+p.clockReadTime/100, maxClockReadTime)
 		}
-		took = p.step
+		took = p.clockReadTime
 	default: // the wall clock, which time.Now reads along with the monotonic one
 	}
-	p.spend(took)
+	p.advanceClock(took)
 }
 
-// spend advances the process's clock, and waits for the world if it gets too far ahead.
-func (p *process) spend(took netsim.Time) {
+// advanceClock advances the process's clock. If that gets too far ahead of the simulator's clock, it suspends the
+// process until the simulator has caught up.
+func (p *process) advanceClock(took netsim.Time) {
 	if p.clock += took; p.clock > p.node.now.Mono+maxAhead {
-		p.wait(p.clock, func() bool { return p.node.now.Mono >= p.clock })
+		p.suspendUntil(p.clock, func() bool { return p.node.now.Mono >= p.clock })
 	}
 }
 
-// runnable reports whether the process can continue now.
-func (p *process) runnable() bool {
-	return !p.over && (p.ready == nil || p.ready())
+// isRunnable reports whether the process can continue now.
+func (p *process) isRunnable() bool {
+	return !p.exited && (p.ready == nil || p.ready())
 }
 
-// wall returns the process's wall clock time, in nanoseconds since the Unix epoch.
-func (p *process) wall() int64 {
+// wallClock returns the process's wall clock time, in nanoseconds since the Unix epoch.
+func (p *process) wallClock() int64 {
 	return p.node.now.Wall + int64(p.clock-p.node.now.Mono)
 }
 
-func (p *process) open(d descriptor) uint32 {
-	for i, old := range p.table {
+func (p *process) addDescriptor(d descriptor) uint32 {
+	for i, old := range p.descriptors {
 		if old == nil {
-			p.table[i] = d
+			p.descriptors[i] = d
 			return uint32(i)
 		}
 	}
-	p.table = append(p.table, d)
-	return uint32(len(p.table) - 1)
+	p.descriptors = append(p.descriptors, d)
+	return uint32(len(p.descriptors) - 1)
 }
 
 // descriptor returns the open descriptor with the given number, or nil.
 func (p *process) descriptor(number uint64) descriptor {
-	if number >= uint64(len(p.table)) {
+	if number >= uint64(len(p.descriptors)) {
 		return nil
 	}
-	return p.table[number]
+	return p.descriptors[number]
 }
 
-// file returns the open file or directory with the given number, or nil.
-func (p *process) file(number uint64) *openFile {
+// openFileByFD returns the open file or directory with the given number, or nil.
+func (p *process) openFileByFD(number uint64) *openFile {
 	f, _ := p.descriptor(number).(*openFile)
 	return f
 }
 
-// closeAll closes all descriptors, as the kernel does when a process exits.
-func (p *process) closeAll() {
-	for i, d := range p.table {
+// closeDescriptors closes all descriptors, as the kernel does when a process exits.
+func (p *process) closeDescriptors() {
+	for i, d := range p.descriptors {
 		if d != nil {
-			p.table[i] = nil
+			p.descriptors[i] = nil
 			d.close()
 		}
 	}

@@ -29,34 +29,34 @@ type Program struct {
 	// it is set, every name resolves. A program thus reaches its database whether it is configured with localhost or
 	// db.example.com.
 	Forward map[int]string
-	// Warms is the warm-up time after a process starts during which client requests are dropped, as if behind a
-	// readiness check.
+	// Warms is the warm-up time of a process. For that long after it starts, requests from clients are dropped, as if
+	// the process were behind a readiness check.
 	Warms netsim.Time
 	// Disk is the file system model, which determines the effect of a power loss. The zero value is Ext4.
 	Disk Disk
 
-	// Shuffles puts a newly runnable goroutine at the front of the run queue half of the time, because natively the
-	// most recently started goroutine often runs first. Otherwise goroutines run in the order in which they became
-	// runnable.
+	// Shuffles, if set, puts a goroutine that becomes runnable at the front of the run queue half of the time, because
+	// outside the simulator the most recently started goroutine often runs first. Otherwise goroutines run in the order
+	// in which they became runnable.
 	Shuffles bool
 	// Tree is a directory tree that is initially on every host's disk.
 	Tree *Tree
 	// Prints is called with each line that a process prints, and the time at which the process last resumed.
 	Prints func(at netsim.Time, line string)
-	// Enough is polled while a process computes. Returning true terminates the process, for when the result of the
-	// run is no longer needed.
+	// Enough, if not nil, is called periodically while a process computes. If it returns true, the process is
+	// terminated. Use it to stop a run whose result is no longer needed.
 	Enough func() bool
 	// Path records the execution path of the process. A program with a Path must not run concurrently.
 	Path *Path
 
-	module *module
+	module *compiledModule
 }
 
 // New creates a Program from the WebAssembly that package compile returns. It retains wasm, which must not be
 // modified. Functions are compiled to machine code on their first call and are then listed in the user's cache
 // directory; New compiles the listed ones immediately.
 func New(wasm []byte) (*Program, error) {
-	m, err := newModule(wasm, neededByAll())
+	m, err := newModule(wasm, sharedCalledFunctions())
 	if err != nil {
 		return nil, err
 	}
@@ -72,11 +72,11 @@ func (p *Program) With(args ...string) *Program {
 
 // Writes reports whether any process has opened a file for writing in any run so far, including processes of copies
 // made by With.
-func (p *Program) Writes() bool { return p.module.writes.Load() }
+func (p *Program) Writes() bool { return p.module.openedForWriting.Load() }
 
 // Compiling returns the real time spent so far on generating the program's machine code. Some of it is spent during
 // runs, so a real-time limit on a run should exclude it.
-func (p *Program) Compiling() time.Duration { return time.Duration(p.module.spent.Load()) }
+func (p *Program) Compiling() time.Duration { return time.Duration(p.module.compileTime.Load()) }
 
 func (p *Program) port() int {
 	if p.Port == 0 {

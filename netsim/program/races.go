@@ -12,21 +12,22 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/rewrite"
 )
 
-// detectRaces passes a batch of the process's events to the race detector. If there is a race to report, it writes it
-// to the address race for the process to print, and returns its length in words.
-func (p *process) detectRaces(m api.Memory, events, count, race, room uint32) uint32 {
+// detectRaces passes a batch of count events, at the address events in the process's memory, to the race detector. If
+// there is a race to report, it writes a report of at most maxWords words to the address report, for the process to
+// print, and returns its length in words.
+func (p *process) detectRaces(m api.Memory, events, count, report, maxWords uint32) uint32 {
 	if p.races == nil {
 		p.races = &races.Detector{}
 	}
-	told, _ := m.Read(events, count*races.EventSize)
-	p.races.Take(told)
+	batch, _ := m.Read(events, count*races.EventSize)
+	p.races.Take(batch)
 	r, found := p.races.Next()
 	if !found {
 		return 0
 	}
-	words := r.Words(int(room))
+	words := r.Words(int(maxWords))
 	for i, w := range words {
-		m.WriteUint64Le(race+8*uint32(i), w)
+		m.WriteUint64Le(report+8*uint32(i), w)
 	}
 	return uint32(len(words))
 }

@@ -15,8 +15,8 @@ import (
 )
 
 func main() {
-	said, err := compile.Build(context.Background(), os.Args[1:]...)
-	fmt.Fprint(os.Stderr, said)
+	output, err := compile.Build(context.Background(), os.Args[1:]...)
+	fmt.Fprint(os.Stderr, output)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)

@@ -27,7 +27,7 @@ func Build(ctx context.Context, arguments ...string) (string, error) {
 // Command returns the first go build command that Build would run with these arguments. Unlike Build, it does not
 // retry after compile errors.
 func Command(ctx context.Context, arguments ...string) (*exec.Cmd, error) {
-	b, err := prepare(ctx, "build", arguments)
+	b, err := newBuilder(ctx, "build", arguments)
 	if err != nil {
 		return nil, err
 	}
@@ -37,33 +37,33 @@ func Command(ctx context.Context, arguments ...string) (*exec.Cmd, error) {
 	return b.command(ctx, "build")
 }
 
-// builder holds the state of one build.
+// builder holds the state of one build of a program for the simulator.
 type builder struct {
-	g           *goroot
-	cache       string
-	portedFile  string              // the file that caches ported
-	ported      map[string][]string // packages built from their Linux files, by module
-	interrupted []string            // other modules that get interruption points
-	args        []string            // arguments for the go command
-	native      []string            // arguments for a native go build
-	packages    []listedPackage
-	points      string // the overlay with the interruption points
+	env                *buildEnv
+	cache              string
+	portedFile         string              // the cache file that stores the field ported
+	ported             map[string][]string // packages built from their Linux files, by module
+	interruptedModules []string            // other modules that get interruption points
+	args               []string            // arguments for the go command
+	nativeArgs         []string            // arguments for a native go build
+	packages           []listedPackage
+	pointsOverlay      string // the overlay with the interruption points
 }
 
-func prepare(ctx context.Context, name string, arguments []string) (*builder, error) {
+func newBuilder(ctx context.Context, name string, arguments []string) (*builder, error) {
 	dirs, arguments := cutFlag("C", arguments)
 	if len(dirs) > 1 {
 		return nil, errors.New("compile: -C is given more than once")
 	}
-	g, err := findGoroot(ctx, strings.Join(dirs, ""))
+	g, err := findBuildEnv(ctx, strings.Join(dirs, ""))
 	if err != nil {
 		return nil, err
 	}
 	if files, _ := cutFlag("modfile", arguments); len(files) > 0 {
-		g.modfile = absolute(g.dir, files[len(files)-1])
+		g.modfile = absolutePath(g.dir, files[len(files)-1])
 	}
 	cache := cacheDir()
-	if err := errors.Join(os.MkdirAll(cache, 0o755), g.linkOutOfModCache(cache), g.read(ctx)); err != nil {
+	if err := errors.Join(os.MkdirAll(cache, 0o755), g.linkOutOfModCache(cache), g.loadModuleFiles(ctx)); err != nil {
 		return nil, err
 	}
 	race, arguments := cutRaceFlag(arguments)
@@ -73,21 +73,21 @@ func prepare(ctx context.Context, name string, arguments []string) (*builder, er
 		}
 	}
 	_, native := cutFlag("interrupt", arguments)
-	arguments, err = g.readOverlays(cache, arguments)
+	arguments, err = g.extractModCacheOverlays(cache, arguments)
 	if err != nil {
 		return nil, err
 	}
-	b := &builder{g: g, cache: cache, portedFile: g.portedFile(cache), ported: map[string][]string{}, native: native}
+	b := &builder{env: g, cache: cache, portedFile: g.portedFile(cache), ported: map[string][]string{}, nativeArgs: native}
 	if text, err := os.ReadFile(b.portedFile); err == nil && json.Unmarshal(text, &b.ported) != nil {
 		b.ported = map[string][]string{}
 	}
-	b.interrupted, b.args = cutFlag("interrupt", arguments)
+	b.interruptedModules, b.args = cutFlag("interrupt", arguments)
 	g.tests, g.ported = name == "test", map[string]string{}
 	return b, nil
 }
 
 func runBuild(ctx context.Context, name string, arguments []string) (string, error) {
-	b, err := prepare(ctx, name, arguments)
+	b, err := newBuilder(ctx, name, arguments)
 	if err != nil {
 		return "", err
 	}
@@ -107,30 +107,30 @@ func runBuild(ctx context.Context, name string, arguments []string) (string, err
 		if ctx.Err() != nil {
 			return "", fmt.Errorf("compile: %w", ctx.Err())
 		}
-		goOutput := b.g.restorePositions(string(out), b.points)
-		list := b.g.annotateFailures(b.g.failedPackages(goOutput), b.packages)
-		if more, err := b.port(list); err != nil {
+		goOutput := b.env.restorePositions(string(out), b.pointsOverlay)
+		list := b.env.annotateFailures(b.env.failedPackages(goOutput), b.packages)
+		if more, err := b.markForLinuxPort(list); err != nil {
 			return "", err
 		} else if !more {
-			return "", cmp.Or(environmentError(goOutput), b.nativeBuildError(ctx, list, goOutput), explain(list, goOutput, failed))
+			return "", cmp.Or(environmentError(goOutput), b.nativeBuildError(ctx, list, goOutput), buildFailureError(list, goOutput, failed))
 		}
 	}
 }
 
 func (b *builder) command(ctx context.Context, name string) (*exec.Cmd, error) {
-	return b.g.command(ctx, name, b.cache, b.ported, append([]string{"-overlay", b.points, "-tags", strings.Join(sizeTags(b.packages), ",")}, b.args...))
+	return b.env.overlayCommand(ctx, name, b.cache, b.ported, append([]string{"-overlay", b.pointsOverlay, "-tags", strings.Join(sizeReducingTags(b.packages), ",")}, b.args...))
 }
 
-// loadPackages lists the program's packages and inserts their interruption points. It lists them again after each fix
-// that is evident without compiling: a module that needs a patched copy, or a package that has no files for
-// WebAssembly.
+// loadPackages lists the program's packages and inserts their interruption points. Two problems are evident from the
+// list alone: a module that needs a patched copy, and a package that has no files for WebAssembly. After fixing one of
+// them, it lists the packages again.
 func (b *builder) loadPackages(ctx context.Context) (err error) {
 	for more := true; more; {
-		if b.packages, err = b.g.list(ctx, b.cache, b.ported, b.args); err != nil {
+		if b.packages, err = b.env.listPackages(ctx, b.cache, b.ported, b.args); err != nil {
 			return err
 		}
-		more = b.g.recordModules(b.packages, b.ported)
-		if len(b.g.copies) == 0 && slices.ContainsFunc(b.packages, missing) { // with copies, the go command would query the proxy for the package
+		more = b.env.recordModules(b.packages, b.ported)
+		if len(b.env.copies) == 0 && slices.ContainsFunc(b.packages, isMissingPackage) { // with patched modules, the go command would query the proxy for the package
 			if err := b.nativeBuildError(ctx, nil, ""); err != nil {
 				return err
 			}
@@ -141,19 +141,20 @@ func (b *builder) loadPackages(ctx context.Context) (err error) {
 		var empty []failedPackage
 		for i := range b.packages {
 			if p := &b.packages[i]; p.Error != nil {
-				empty = append(empty, b.g.failedPackages(p.ImportPath+": "+p.Error.Err)...)
+				empty = append(empty, b.env.failedPackages(p.ImportPath+": "+p.Error.Err)...)
 			}
 		}
-		if more, err = b.port(empty); err != nil {
+		if more, err = b.markForLinuxPort(empty); err != nil {
 			return err
 		}
 	}
-	b.points, err = b.g.points(b.cache, b.packages, b.interrupted, b.args)
+	b.pointsOverlay, err = b.env.writePointsOverlay(b.cache, b.packages, b.interruptedModules, b.args)
 	return err
 }
 
-// port marks the packages in list to be built from their Linux files. It reports whether any was not marked before.
-func (b *builder) port(list []failedPackage) (more bool, err error) {
+// markForLinuxPort marks the packages in list so that the next attempt builds them from their Linux source files. It
+// reports whether any of them was not marked before.
+func (b *builder) markForLinuxPort(list []failedPackage) (more bool, err error) {
 	for _, o := range list {
 		if o.module == sysPath && o.dir == "unix" { // already has all the Linux declarations that compile
 			continue
@@ -169,7 +170,7 @@ func (b *builder) port(list []failedPackage) (more bool, err error) {
 		if i < 0 || b.packages[i].Standard {
 			continue
 		}
-		changed, err := b.g.portMain(b.cache, b.packages[i].Dir)
+		changed, err := b.env.portMainModulePackage(b.cache, b.packages[i].Dir)
 		if err != nil {
 			return false, err
 		}
@@ -178,9 +179,9 @@ func (b *builder) port(list []failedPackage) (more bool, err error) {
 	return more, nil
 }
 
-// portedFile returns the path of the cache file that lists the packages that this module needs built from their Linux
-// files.
-func (g *goroot) portedFile(cache string) string {
+// portedFile returns the path of a cache file for the current module. The file lists the dependencies that must be
+// built from their Linux source files.
+func (g *buildEnv) portedFile(cache string) string {
 	text, _ := os.ReadFile(g.Mod) // without a go.mod there are no other modules
-	return filepath.Join(cache, "ported-"+digest(g.Version, g.Mod, g.work, string(text))+".json")
+	return filepath.Join(cache, "ported-"+hashForFileName(g.Version, g.Mod, g.work, string(text))+".json")
 }

@@ -42,8 +42,8 @@ func compileCached(ctx context.Context, name, pkg string, flags []string) ([]byt
 		return nil, err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	here, _ := os.Getwd() // on error, more programs share one cache entry
-	wasm, kept := filepath.Join(dir, "program.wasm"), filepath.Join(cacheDir(), "programs", digest(here, name, pkg, flags)+".wasm")
+	here, _ := os.Getwd() // after an error, programs from different directories may share a cache entry
+	wasm, kept := filepath.Join(dir, "program.wasm"), filepath.Join(cacheDir(), "programs", hashForFileName(here, name, pkg, flags)+".wasm")
 	last, err := os.ReadFile(kept)
 	if err == nil {
 		if err := os.WriteFile(wasm, last, 0o600); err != nil {
@@ -64,8 +64,8 @@ func compileCached(ctx context.Context, name, pkg string, flags []string) ([]byt
 	return program, err
 }
 
-// cacheProgram stores a program for the next build, and removes entries older than a week. Errors are ignored, since
-// they only cost the next build a link.
+// cacheProgram stores a compiled program for the next build, and removes cache entries that are older than a week.
+// Errors are ignored, because at worst the next build has to link the program again.
 func cacheProgram(name string, program []byte) {
 	dir := filepath.Dir(name)
 	entries, _ := os.ReadDir(dir)
@@ -88,15 +88,15 @@ func cacheDir() string {
 	return filepath.Join(cache, "netsim-overlay")
 }
 
-// digest returns a hash of parts for use in a file name.
-func digest(parts ...any) string {
+// hashForFileName returns a hash of parts for use in a file name.
+func hashForFileName(parts ...any) string {
 	hash := fnv.New64a()
 	fmt.Fprintln(hash, parts...)
 	return fmt.Sprintf("%x", hash.Sum64())
 }
 
-// tool returns a command that runs this installation's go tool in the build directory.
-func (g *goroot) tool(ctx context.Context, arguments ...string) *exec.Cmd {
+// goCommand returns a command that runs this installation's go tool in the build directory.
+func (g *buildEnv) goCommand(ctx context.Context, arguments ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, filepath.Join(g.Root, "bin", "go"), arguments...)
 	cmd.Dir = g.dir
 	cmd.Env = append(cmd.Environ(), "GOTOOLCHAIN=local", "GOROOT="+g.Root)
@@ -106,11 +106,11 @@ func (g *goroot) tool(ctx context.Context, arguments ...string) *exec.Cmd {
 	return cmd
 }
 
-// command returns a go subcommand, such as build, with the simulator's overlay and the given go build arguments.
-func (g *goroot) command(ctx context.Context, name, cache string, ported map[string][]string, arguments []string) (*exec.Cmd, error) {
+// overlayCommand returns a go subcommand, such as build, with the simulator's overlay and the given go build arguments.
+func (g *buildEnv) overlayCommand(ctx context.Context, name, cache string, ported map[string][]string, arguments []string) (*exec.Cmd, error) {
 	var err error
 	if g.stdOverlay == "" {
-		if g.stdOverlay, err = g.write(cache); err != nil {
+		if g.stdOverlay, err = g.writeStdlibOverlay(cache); err != nil {
 			return nil, err
 		}
 	}
@@ -144,7 +144,7 @@ func (g *goroot) command(ctx context.Context, name, cache string, ported map[str
 		tags, flags = append(tags, "race"), append(flags, race...)
 	}
 	flags = append(flags, "-tags", strings.Join(tags, ","))
-	cmd := g.tool(ctx, append(flags, arguments...)...)
+	cmd := g.goCommand(ctx, append(flags, arguments...)...)
 	cmd.Env = append(cmd.Env, "GOOS=wasip1", "GOARCH=wasm", "CGO_ENABLED=0")
 	return cmd, nil
 }
@@ -167,9 +167,9 @@ func cutFlag(flag string, arguments []string) (values, others []string) {
 	return values, others
 }
 
-// findGoroot runs the go command in PATH to locate the toolchain that builds the module in dir. An empty dir means
+// findBuildEnv runs the go command in PATH to locate the toolchain that builds the module in dir. An empty dir means
 // the current directory.
-func findGoroot(ctx context.Context, dir string) (*goroot, error) {
+func findBuildEnv(ctx context.Context, dir string) (*buildEnv, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return nil, err
@@ -180,7 +180,7 @@ func findGoroot(ctx context.Context, dir string) (*goroot, error) {
 	cmd := exec.CommandContext(ctx, "go", "env", "-json", "GOROOT", "GOVERSION", "GOMOD", "GOWORK", "GOMODCACHE")
 	cmd.Dir = dir
 	var env struct{ GOROOT, GOVERSION, GOMOD, GOWORK, GOMODCACHE string }
-	if err := decode(cmd, &env); errors.Is(err, exec.ErrNotFound) {
+	if err := decodeCommandJSON(cmd, &env); errors.Is(err, exec.ErrNotFound) {
 		return nil, fmt.Errorf("%w; is Go installed and in PATH?", err)
 	} else if err != nil {
 		return nil, err
@@ -189,11 +189,11 @@ func findGoroot(ctx context.Context, dir string) (*goroot, error) {
 		env.GOWORK = ""
 	}
 	version, _, _ := strings.Cut(env.GOVERSION, " ") // drop the list of experiments
-	return &goroot{Root: env.GOROOT, Version: version, Mod: env.GOMOD, work: env.GOWORK, dir: dir, modCache: env.GOMODCACHE}, nil
+	return &buildEnv{Root: env.GOROOT, Version: version, Mod: env.GOMOD, work: env.GOWORK, dir: dir, modCache: env.GOMODCACHE}, nil
 }
 
-// output runs a go command and returns its standard output. An error includes the command's standard error.
-func output(cmd *exec.Cmd) ([]byte, error) {
+// commandOutput runs a go command and returns its standard output. An error includes the command's standard error.
+func commandOutput(cmd *exec.Cmd) ([]byte, error) {
 	var goOutput strings.Builder
 	cmd.Stderr = &goOutput
 	out, err := cmd.Output()
@@ -203,9 +203,9 @@ func output(cmd *exec.Cmd) ([]byte, error) {
 	return out, nil
 }
 
-// decode runs a go command and decodes its JSON output.
-func decode(cmd *exec.Cmd, into any) error {
-	out, err := output(cmd)
+// decodeCommandJSON runs a go command and decodes its JSON output.
+func decodeCommandJSON(cmd *exec.Cmd, into any) error {
+	out, err := commandOutput(cmd)
 	if err != nil {
 		return err
 	}

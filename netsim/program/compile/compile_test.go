@@ -16,34 +16,34 @@ import (
 // TestInstalledGo checks that all edits apply to the installed Go. It is the first test to fail on an incompatible
 // release.
 func TestInstalledGo(t *testing.T) {
-	installed, err := findGoroot(context.Background(), "")
+	installed, err := findBuildEnv(context.Background(), "")
 	if err != nil {
 		t.Fatal(err)
 	}
-	files, err := installed.overlay()
+	files, err := installed.stdlibOverlayFiles()
 	if err != nil {
 		t.Fatal(err)
 	}
-	checkChanged(t, installed, files, changes)
-	for name := range additions {
-		if _, err := os.Stat(installed.source(name)); err == nil {
+	checkChanged(t, installed, files, stdlibEdits)
+	for name := range stdlibAdditions {
+		if _, err := os.Stat(installed.stdlibPath(name)); err == nil {
 			t.Errorf("%s has a file %s of its own, which the overlay would hide", installed.Version, name)
 		}
 	}
 }
 
 // checkChanged checks that each changed file of the standard library differs from the original, and has as many lines.
-func checkChanged(t *testing.T, g *goroot, files map[string][]byte, changes []change) {
+func checkChanged(t *testing.T, g *buildEnv, files map[string][]byte, changes []fileEdit) {
 	t.Helper()
 	for _, c := range changes {
-		original, err := os.ReadFile(g.source(c.file))
-		if additions[c.file] != "" {
-			original, err = std.ReadFile(additions[c.file])
+		original, err := os.ReadFile(g.stdlibPath(c.file))
+		if stdlibAdditions[c.file] != "" {
+			original, err = std.ReadFile(stdlibAdditions[c.file])
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
-		changed := files[g.source(c.file)]
+		changed := files[g.stdlibPath(c.file)]
 		if bytes.Equal(changed, original) {
 			t.Errorf("%s is not changed so that %s", c.file, c.why)
 		}
@@ -55,12 +55,12 @@ func checkChanged(t *testing.T, g *goroot, files map[string][]byte, changes []ch
 
 func TestOtherGo(t *testing.T) {
 	dir := t.TempDir()
-	other := goroot{Root: dir, Version: "go9.9"}
-	if _, err := other.overlay(); err == nil || !strings.Contains(err.Error(), "go9.9 is missing a file") {
+	other := buildEnv{Root: dir, Version: "go9.9"}
+	if _, err := other.stdlibOverlayFiles(); err == nil || !strings.Contains(err.Error(), "go9.9 is missing a file") {
 		t.Errorf("a missing file: %v", err)
 	}
-	for i := range changes {
-		name := other.source(changes[i].file)
+	for i := range stdlibEdits {
+		name := other.stdlibPath(stdlibEdits[i].file)
 		if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
 			t.Fatal(err)
 		}
@@ -68,11 +68,11 @@ func TestOtherGo(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	_, err := other.overlay()
+	_, err := other.stdlibOverlayFiles()
 	if err == nil {
 		t.Fatal("a standard library without the lines to change passes")
 	}
-	for _, want := range []string{changes[0].file, "go9.9", "func common.Fail", changes[0].why} {
+	for _, want := range []string{stdlibEdits[0].file, "go9.9", "func common.Fail", stdlibEdits[0].why} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("the error does not name %q:\n%v", want, err)
 		}
@@ -165,7 +165,7 @@ func TestSecondBuild(t *testing.T) {
 func TestSizeTags(t *testing.T) {
 	codec := []string{"fmt", "github.com/ugorji/go/codec"}
 	gin, other := listedPackage{ImportPath: "github.com/gin-gonic/gin/render", Imports: codec}, listedPackage{ImportPath: "other", Imports: codec}
-	if sizeTags([]listedPackage{gin}) == nil || sizeTags([]listedPackage{gin, other}) != nil || sizeTags([]listedPackage{other, gin}) != nil || sizeTags([]listedPackage{{ImportPath: "other"}}) != nil {
+	if sizeReducingTags([]listedPackage{gin}) == nil || sizeReducingTags([]listedPackage{gin, other}) != nil || sizeReducingTags([]listedPackage{other, gin}) != nil || sizeReducingTags([]listedPackage{{ImportPath: "other"}}) != nil {
 		t.Error("the tags are for programs in which only Gin imports the library")
 	}
 }

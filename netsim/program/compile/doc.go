@@ -12,18 +12,22 @@
 //
 // # Reading order
 //
-//	compile.go, build.go      Program and Tests; running go build, and retrying with Linux files if it fails
-//	list.go, failure.go       a program's packages and modules; diagnosing a failed build, comparing with a native one
-//	locate.go, edit.go        selecting a syntax node by declaration and structure; rewriting it without moving lines
-//	change.go                 the edits of the standard library. The code that they call is in std/:
-//	                          errors (Linux's messages), net, os, poll, runtime (scheduling), signal, testing, race
-//	overlay.go                applies the edits to the installed Go, and caches the overlay
-//	linux.go, stubs.go        finding the Linux declarations that a package lacks; generating constants and stubs
-//	gomod.go, vendor.go       the go.mod or go.work of the build, and files that the user adds; vendored modules
-//	module.go, pinned.go      patched copies of modules; the pinned versions of golang.org/x/sys and SQLite
-//	port.go, patches.go       building a package from its Linux files; patches for SQLite, bbolt, bcrypt (modules/)
-//	points.go                 inserts an interruption point before each statement
-//	race.go, racecompiler.go  -race, and a compiler that allows it for WebAssembly
+//	compile.go, build.go       Program and Tests; running go build, and retrying with Linux files if it fails
+//	list_packages.go           listing a program's packages and modules
+//	build_errors.go            diagnosing a failed build, and comparing it with a native build
+//	syntax_locator.go          selecting a syntax node by declaration and structure
+//	syntax_edit.go             rewriting a syntax node without changing line numbers
+//	stdlib_edits.go            the edits of the standard library. The code that they call is in std/:
+//	                           errors (Linux's messages), net, os, poll, runtime (scheduling), signal, testing, race
+//	overlay.go                 applies the edits to the installed Go, and caches the overlay
+//	linux.go, linux_stubs.go   finding the Linux declarations that a package lacks; generating constants and stubs
+//	linux_port.go              building a package from its Linux files
+//	gomod.go, vendor.go        the go.mod or go.work of the build, and files that the user adds; vendored modules
+//	module_copy.go             creating patched copies of modules
+//	module_patches.go          the patches for SQLite, bbolt, bcrypt and others; their files are in modules/
+//	pinned_modules.go          the pinned versions of golang.org/x/sys and SQLite
+//	instrument_source.go       inserts an interruption point before each statement of the user's source
+//	race.go, race_compiler.go  -race, and a compiler that allows it for WebAssembly
 //
 // The package has a build constraint because it runs the go command, which is not possible in WebAssembly.
 package compile

@@ -22,8 +22,8 @@ import (
 // directories whose names start with an underscore.
 const userFilesDir = "_netsim"
 
-// gomod is the content of a go.mod, as printed by go mod edit -json.
-type gomod struct {
+// goModFile is the content of a go.mod, as printed by go mod edit -json.
+type goModFile struct {
 	Go      string
 	Require []moduleVersion
 	Replace []struct{ Old, New moduleVersion } // in a workspace, from go.work
@@ -31,12 +31,12 @@ type gomod struct {
 
 type moduleVersion struct{ Path, Version string }
 
-// read loads the build's go.mod and go.work, if any, and the user's added files.
-func (g *goroot) read(ctx context.Context) error {
-	g.userFiles, g.used, g.renamed = map[string]map[string][]byte{}, map[string]*module{}, map[string]string{}
+// loadModuleFiles loads the build's go.mod and go.work, if any, and the user's added files.
+func (g *buildEnv) loadModuleFiles(ctx context.Context) error {
+	g.userFiles, g.usedModules, g.renamed = map[string]map[string][]byte{}, map[string]*listedModule{}, map[string]string{}
 	g.unreachable = map[moduleVersion]error{}
 	if info, err := os.Stat(g.Mod); err == nil && info.Mode().IsRegular() {
-		if err := decode(g.tool(ctx, "mod", "edit", "-json", cmp.Or(g.modfile, g.Mod)), &g.modInfo); err != nil {
+		if err := decodeCommandJSON(g.goCommand(ctx, "mod", "edit", "-json", cmp.Or(g.modfile, g.Mod)), &g.modInfo); err != nil {
 			return err
 		}
 		if err := g.readUserFiles(filepath.Join(filepath.Dir(g.Mod), userFilesDir)); err != nil {
@@ -51,16 +51,16 @@ func (g *goroot) read(ctx context.Context) error {
 	if g.work == "" {
 		return nil
 	}
-	var work gomod
-	err := decode(g.tool(ctx, "work", "edit", "-json", g.work), &work)
+	var work goModFile
+	err := decodeCommandJSON(g.goCommand(ctx, "work", "edit", "-json", g.work), &work)
 	g.modInfo.Replace = work.Replace
 	return err
 }
 
 // readUserFiles loads the files that the user adds to other modules.
-func (g *goroot) readUserFiles(root string) error {
+func (g *buildEnv) readUserFiles(root string) error {
 	if _, err := os.Stat(root); err != nil {
-		return nil //nolint:nilerr // nearly nobody has any
+		return nil //nolint:nilerr // most modules have no such directory
 	}
 	return filepath.WalkDir(root, func(name string, e fs.DirEntry, err error) error {
 		if err != nil || e.IsDir() {
@@ -88,36 +88,37 @@ func (g *goroot) readUserFiles(root string) error {
 	})
 }
 
-// readOverlays removes files in the module cache from the user's overlays, because the go command refuses to replace
-// them. They are treated like files in userFilesDir instead.
-func (g *goroot) readOverlays(cache string, arguments []string) ([]string, error) {
+// extractModCacheOverlays removes the entries for files in the module cache from the user's -overlay flags, because the
+// go command refuses to replace such files. They are added to patched copies of their modules instead, like the files
+// in userFilesDir. It returns the updated arguments.
+func (g *buildEnv) extractModCacheOverlays(cache string, arguments []string) ([]string, error) {
 	lists, others := cutFlag("overlay", arguments)
 	if len(lists) == 0 {
 		return arguments, nil
 	}
-	replace, err := replacements(g.dir, lists)
+	replace, err := readOverlayReplacements(g.dir, lists)
 	if err != nil {
 		return nil, err
 	}
 	for name, by := range replace {
-		if _, cached := within(g.modCache, name); !cached {
+		if _, cached := relativeInside(g.modCache, name); !cached {
 			continue
 		}
 		text, err := os.ReadFile(by)
 		if err != nil {
 			return nil, fmt.Errorf("compile: -overlay: %w", err)
 		}
-		g.add(name, text)
+		g.addModuleFile(name, text)
 		delete(replace, name)
 	}
 	list, err := writeOverlay(cache, "given", replace)
 	return append([]string{"-overlay", list}, others...), err
 }
 
-// add sets the content of a file in the copy of the module that it belongs to. It returns false if the file is not in
-// another module.
-func (g *goroot) add(name string, text []byte) bool {
-	module, folder := g.locateDir(filepath.Dir(name))
+// addModuleFile records new content for a file of a dependency, to be written to the patched copy of its module. It
+// returns false if the file belongs to no dependency.
+func (g *buildEnv) addModuleFile(name string, text []byte) bool {
+	module, folder := g.findModuleOfDir(filepath.Dir(name))
 	if module == "" {
 		return false
 	}
@@ -130,14 +131,14 @@ func (g *goroot) add(name string, text []byte) bool {
 
 // moduleFlags returns the flags that make the go command use the patched copies of modules, or nil if the build needs
 // none. The user's go.mod, go.sum and go.work are not modified.
-func (g *goroot) moduleFlags(ctx context.Context, cache string, ported map[string][]string) ([]string, error) {
+func (g *buildEnv) moduleFlags(ctx context.Context, cache string, ported map[string][]string) ([]string, error) {
 	required, err := g.copyModules(ctx, cache, ported)
 	if err != nil || len(g.copies) == 0 {
 		return nil, err
 	}
 	folders, files := map[string]string{}, map[string]string{}
 	if g.vendor != "" {
-		if err := g.unvendor(cache, folders, files, required); err != nil {
+		if err := g.replaceVendoredModules(cache, folders, files, required); err != nil {
 			return nil, err
 		}
 	}
@@ -155,7 +156,7 @@ func (g *goroot) moduleFlags(ctx context.Context, cache string, ported map[strin
 	}
 	flags := []string{"-mod=readonly"}
 	if g.work != "" { // -modfile is not allowed in a workspace
-		files[g.work], err = g.editedCopy(ctx, cache, "work", g.work, edits)
+		files[g.work], err = g.writeEditedModFile(ctx, cache, "work", g.work, edits)
 	} else {
 		for _, module := range slices.Sorted(maps.Keys(required)) {
 			edits = append(edits, "-require="+module+"@"+required[module])
@@ -164,7 +165,7 @@ func (g *goroot) moduleFlags(ctx context.Context, cache string, ported map[strin
 			edits = append(edits, "-go=1.16")
 		}
 		flags = []string{"-mod=mod", "-modfile", ""}
-		flags[2], err = g.editedCopy(ctx, cache, "mod", cmp.Or(g.modfile, g.Mod), edits)
+		flags[2], err = g.writeEditedModFile(ctx, cache, "mod", cmp.Or(g.modfile, g.Mod), edits)
 	}
 	if err != nil {
 		return nil, err
@@ -173,9 +174,9 @@ func (g *goroot) moduleFlags(ctx context.Context, cache string, ported map[strin
 	return append(flags, "-overlay", overlay), err
 }
 
-// editedCopy writes an edited copy of a go.mod and its go.sum, or of a go.work, to dir, unless it exists. kind is
-// "mod" or "work".
-func (g *goroot) editedCopy(ctx context.Context, dir, kind, name string, edits []string) (string, error) {
+// writeEditedModFile writes an edited copy of a go.mod and its go.sum, or of a go.work, to dir, unless it exists. kind
+// is "mod" or "work".
+func (g *buildEnv) writeEditedModFile(ctx context.Context, dir, kind, name string, edits []string) (string, error) {
 	text, err := os.ReadFile(name)
 	if err != nil {
 		return "", err
@@ -184,7 +185,7 @@ func (g *goroot) editedCopy(ctx context.Context, dir, kind, name string, edits [
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // a module without dependencies has none
 		return "", err
 	}
-	base := filepath.Join(dir, digest(string(text), string(sums), edits))
+	base := filepath.Join(dir, hashForFileName(string(text), string(sums), edits))
 	own := base + "." + kind
 	if _, err := os.Stat(own); err == nil {
 		return own, nil
@@ -193,7 +194,7 @@ func (g *goroot) editedCopy(ctx context.Context, dir, kind, name string, edits [
 	if err := errors.Join(writeAtomic(fresh, text), writeAtomic(base+".sum", sums)); err != nil {
 		return "", err
 	}
-	if _, err := output(g.tool(ctx, slices.Concat([]string{kind, "edit"}, edits, []string{fresh})...)); err != nil {
+	if _, err := commandOutput(g.goCommand(ctx, slices.Concat([]string{kind, "edit"}, edits, []string{fresh})...)); err != nil {
 		return "", err
 	}
 	return own, os.Rename(fresh, own)

@@ -21,17 +21,18 @@ import (
 // of listing those by hand, the build generates a file with the missing declarations from the package's Linux source.
 // Constants and types are copied. Functions fail, and report their name to the simulator.
 
-// source is a parsed package for one platform, with its declarations indexed by name.
-type source struct {
+// parsedPackage is a parsed package for one platform, with its declarations indexed by name.
+type parsedPackage struct {
 	files *token.FileSet
 	all   []*ast.File
 	names map[string]ast.Node
 }
 
-// linuxStubs generates that file for the package in dir. others holds files that replace or add to those in dir.
-// Declarations that package syscall also has refer to syscalls, which is nil for package syscall itself. The returned
-// source includes the generated file.
-func linuxStubs(dir string, others map[string][]byte, syscalls *source) ([]byte, *source, error) {
+// generateLinuxStubs generates a Go file with the declarations that the package in dir has on Linux but lacks on
+// WebAssembly. others holds files that replace or add to those in dir. Declarations that package syscall also has refer
+// to that package, whose source is in syscalls; syscalls is nil when generating for package syscall itself. The
+// returned package includes the generated file.
+func generateLinuxStubs(dir string, others map[string][]byte, syscalls *parsedPackage) ([]byte, *parsedPackage, error) {
 	here, err := parsePackage(dir, others, "wasip1", "wasm")
 	if err != nil {
 		return nil, nil, err
@@ -43,7 +44,7 @@ func linuxStubs(dir string, others map[string][]byte, syscalls *source) ([]byte,
 	b := stubWriter{wasm: here, linux: there, syscalls: syscalls}
 	for _, f := range there.all {
 		for _, d := range f.Decls {
-			b.declaration(d)
+			b.writeDeclaration(d)
 		}
 	}
 	var text bytes.Buffer
@@ -61,18 +62,18 @@ func linuxStubs(dir string, others map[string][]byte, syscalls *source) ([]byte,
 	text.Write(b.text.Bytes())
 	made, err := format.Source(text.Bytes())
 	if err == nil {
-		err = here.parse("", made)
+		err = here.parseFile("", made)
 	}
 	return made, here, err
 }
 
 // parsePackage parses the package in dir for the given platform.
-func parsePackage(dir string, others map[string][]byte, system, arch string) (*source, error) {
+func parsePackage(dir string, others map[string][]byte, system, arch string) (*parsedPackage, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return nil, err
 	}
-	s, on := &source{files: token.NewFileSet(), names: map[string]ast.Node{}}, build.Default
+	s, on := &parsedPackage{files: token.NewFileSet(), names: map[string]ast.Node{}}, build.Default
 	on.GOOS, on.GOARCH, on.CgoEnabled = system, arch, false
 	for _, e := range entries {
 		name := filepath.Join(dir, e.Name())
@@ -86,13 +87,13 @@ func parsePackage(dir string, others map[string][]byte, system, arch string) (*s
 		if err != nil {
 			return nil, err
 		}
-		if err := s.parse(name, text); err != nil {
+		if err := s.parseFile(name, text); err != nil {
 			return nil, err
 		}
 	}
 	for name, text := range others {
 		if filepath.Dir(name) == dir {
-			if err := s.parse(name, text); err != nil {
+			if err := s.parseFile(name, text); err != nil {
 				return nil, err
 			}
 		}
@@ -100,8 +101,8 @@ func parsePackage(dir string, others map[string][]byte, system, arch string) (*s
 	return s, nil
 }
 
-// parse adds a file to the package.
-func (s *source) parse(name string, text []byte) error {
+// parseFile adds a file to the package.
+func (s *parsedPackage) parseFile(name string, text []byte) error {
 	f, err := parser.ParseFile(s.files, name, text, parser.SkipObjectResolution)
 	if err != nil {
 		return err

@@ -20,8 +20,8 @@ import (
 //go:embed std
 var std embed.FS
 
-// additions maps paths below GOROOT/src to the files of std that are added there.
-var additions = map[string]string{
+// stdlibAdditions maps paths below GOROOT/src to the embedded files that are added there.
+var stdlibAdditions = map[string]string{
 	"net/world_wasip1.go":                "std/net.go.txt",
 	"os/world_wasip1.go":                 "std/os.go.txt",
 	"os/signal/world_wasip1.go":          "std/signal.go.txt",
@@ -35,8 +35,9 @@ var additions = map[string]string{
 	"testing/world_wasip1.go":            "std/testing.go.txt",
 }
 
-// goroot is a Go installation, with the module and the state of the current build.
-type goroot struct {
+// buildEnv holds the environment of one build: the Go installation, the user's module, and the changes made to its
+// dependencies.
+type buildEnv struct {
 	Root, Version, Mod string
 	dir                string // working directory of the go command
 	modfile            string // value of -modfile, which replaces Mod; may be empty
@@ -45,42 +46,42 @@ type goroot struct {
 	tests              bool   // building a test binary
 	compiler           string // the -toolexec program for -race; empty without -race
 	stdOverlay         string // overlay file of the standard library; empty until written
-	syscalls           *source
+	syscalls           *parsedPackage
 
-	modInfo   gomod
-	vendor    string                       // the vendor directory; empty if the build does not use one
-	used      map[string]*module           // modules that provide the program's packages
-	copies    map[string]string            // directory of a patched copy → module path
-	ported    map[string]string            // overlay for ported packages of the main module; an empty value deletes the file
-	userFiles map[string]map[string][]byte // files that the user adds, by module
-	renamed   map[string]string            // replacement module path → original path
+	modInfo     goModFile
+	vendor      string                       // the vendor directory; empty if the build does not use one
+	usedModules map[string]*listedModule     // modules that provide the program's packages
+	copies      map[string]string            // directory of a patched copy → module path
+	ported      map[string]string            // overlay for ported packages of the main module; an empty value deletes the file
+	userFiles   map[string]map[string][]byte // files that the user adds, by module
+	renamed     map[string]string            // replacement module path → original path
 
 	unreachable map[moduleVersion]error // modules that could not be downloaded
 }
 
-// absolute resolves name relative to dir, as the go command does.
-func absolute(dir, name string) string {
+// absolutePath resolves name relative to dir, as the go command does.
+func absolutePath(dir, name string) string {
 	if filepath.IsAbs(name) {
 		return filepath.Clean(name)
 	}
 	return filepath.Join(dir, name)
 }
 
-// within returns the slash-separated path of name relative to dir, and whether name is inside dir.
-func within(dir, name string) (string, bool) {
+// relativeInside returns the slash-separated path of name relative to dir, and whether name is inside dir.
+func relativeInside(dir, name string) (string, bool) {
 	below, err := filepath.Rel(dir, name)
 	return filepath.ToSlash(below), dir != "" && err == nil && filepath.IsLocal(below)
 }
 
-// source returns the path of a file or directory in the standard library.
-func (g *goroot) source(below string) string {
+// stdlibPath returns the path of a file or directory in the standard library.
+func (g *buildEnv) stdlibPath(below string) string {
 	return filepath.Join(g.Root, "src", filepath.FromSlash(below))
 }
 
 // linkOutOfModCache makes g.Root a symbolic link in dir if the toolchain was downloaded as a module, because files in
 // the module cache cannot be overlaid.
-func (g *goroot) linkOutOfModCache(dir string) error {
-	if _, downloaded := within(g.modCache, g.Root); !downloaded {
+func (g *buildEnv) linkOutOfModCache(dir string) error {
+	if _, downloaded := relativeInside(g.modCache, g.Root); !downloaded {
 		return nil
 	}
 	link := filepath.Join(dir, "goroot-"+g.Version)
@@ -95,36 +96,37 @@ func (g *goroot) linkOutOfModCache(dir string) error {
 	return nil
 }
 
-// overlay returns the changed and added files of the standard library, by path.
-func (g *goroot) overlay() (map[string][]byte, error) {
+// stdlibOverlayFiles returns the changed and added files of the standard library, by path.
+func (g *buildEnv) stdlibOverlayFiles() (map[string][]byte, error) {
 	files := map[string][]byte{}
-	if err := g.change(files, changes); err != nil {
+	if err := g.applyStdlibEdits(files, stdlibEdits); err != nil {
 		return nil, err
 	}
-	for to, from := range additions {
+	for to, from := range stdlibAdditions {
 		source, err := std.ReadFile(from)
 		if err != nil {
 			return nil, err
 		}
-		files[g.source(to)] = source
+		files[g.stdlibPath(to)] = source
 	}
 	if g.compiler != "" {
-		if err := g.overlayRace(files); err != nil {
+		if err := g.addRaceOverlay(files); err != nil {
 			return nil, err
 		}
 	}
-	names, syscalls, err := linuxStubs(g.source("syscall"), files, nil)
+	names, syscalls, err := generateLinuxStubs(g.stdlibPath("syscall"), files, nil)
 	if err != nil {
 		return nil, fmt.Errorf("compile: package syscall of %s: %w", g.Version, err)
 	}
-	files[g.source("syscall/world_names_wasip1.go")], g.syscalls = names, syscalls
+	files[g.stdlibPath("syscall/world_names_wasip1.go")], g.syscalls = names, syscalls
 	return files, nil
 }
 
-// change applies changes to files, first reading from the standard library any file that is not yet in the map.
-func (g *goroot) change(files map[string][]byte, changes []change) error {
+// applyStdlibEdits applies changes to files, first reading from the standard library any file that is not yet in the
+// map.
+func (g *buildEnv) applyStdlibEdits(files map[string][]byte, changes []fileEdit) error {
 	for _, c := range changes {
-		name := g.source(c.file)
+		name := g.stdlibPath(c.file)
 		if files[name] == nil {
 			source, err := os.ReadFile(name)
 			if err != nil {
@@ -141,10 +143,10 @@ func (g *goroot) change(files map[string][]byte, changes []change) error {
 	return nil
 }
 
-// write writes the overlay to a subdirectory of dir, and returns the file to pass to go build -overlay. The
-// subdirectory is named after its contents, so the build cache recognizes an unchanged overlay.
-func (g *goroot) write(dir string) (string, error) {
-	files, err := g.overlay()
+// writeStdlibOverlay writes the overlay to a subdirectory of dir, and returns the file to pass to go build -overlay.
+// The subdirectory is named after its contents, so the build cache recognizes an unchanged overlay.
+func (g *buildEnv) writeStdlibOverlay(dir string) (string, error) {
+	files, err := g.stdlibOverlayFiles()
 	if err != nil {
 		return "", err
 	}
@@ -164,7 +166,7 @@ func (g *goroot) write(dir string) (string, error) {
 	}
 	replace := map[string]string{}
 	for name, source := range files {
-		below, err := filepath.Rel(g.source(""), name)
+		below, err := filepath.Rel(g.stdlibPath(""), name)
 		if err != nil {
 			return "", err
 		}
@@ -185,7 +187,7 @@ func mergeOverlays(dir string, lists []string) (string, error) {
 	if len(lists) == 1 {
 		return lists[0], nil
 	}
-	replace, err := replacements("", lists)
+	replace, err := readOverlayReplacements("", lists)
 	if err != nil {
 		return "", err
 	}
@@ -204,12 +206,12 @@ func writeOverlay(dir, kind string, replace map[string]string) (string, error) {
 	return list, writeOnce(list, text)
 }
 
-// replacements reads overlay files and returns a map from each replaced path to its replacement. Relative paths are
-// resolved against dir.
-func replacements(dir string, lists []string) (map[string]string, error) {
+// readOverlayReplacements reads overlay files and returns a map from each replaced path to its replacement. Relative
+// paths are resolved against dir.
+func readOverlayReplacements(dir string, lists []string) (map[string]string, error) {
 	replace := map[string]string{}
 	for _, list := range lists {
-		text, err := os.ReadFile(absolute(dir, list))
+		text, err := os.ReadFile(absolutePath(dir, list))
 		if err != nil {
 			return nil, fmt.Errorf("compile: -overlay: %w", err)
 		}
@@ -218,8 +220,8 @@ func replacements(dir string, lists []string) (map[string]string, error) {
 			return nil, fmt.Errorf("compile: -overlay: %s: %w", list, err)
 		}
 		for name, by := range overlay.Replace {
-			if name = absolute(dir, name); by != "" {
-				by = absolute(dir, by)
+			if name = absolutePath(dir, name); by != "" {
+				by = absolutePath(dir, by)
 			}
 			if _, twice := replace[name]; twice {
 				return nil, fmt.Errorf("compile: -overlay: %s replaces %s, which another overlay or the simulator already replaces", list, name)

@@ -10,30 +10,31 @@ import (
 // With -race, the compiler instruments each memory access with a runtime call, as it does natively. The runtime
 // forwards the accesses to the host, where package netsim/program/races detects the races.
 
-// raceChanges are the further edits for -race. They are applied after the files of std have been added.
-var raceChanges = slices.Concat(
-	because("the heap can stay at its usual address", "runtime/malloc.go",
-		function("mheap.sysAlloc").ifOn("raceenabled").call("throw").statement().remove()),
-	because("races are reported when a process waits", wasiPoller,
-		function("netpoll").label("retry").before("worldJudge()")),
-	because("races are reported when a process exits", "runtime/os_wasip1.go",
-		function("exit").name().replace("worldExit")),
-	because("the runtime can define atomic operations that report their accesses", "runtime/atomic_pointer.go",
-		each(func(name string) edit { return function("sync_atomic_" + name + "Uintptr").remove() }, "Store", "Swap", "CompareAndSwap")...),
-	because("a write to a file or connection happens before later reads", wasiFiles,
-		function("Read").call("fd_read").after("worldReads(b, nread, errno)"),
-		function("Pread").call("fd_pread").after("worldReads(b, nread, errno)"),
-		function("Write").call("fd_write").before("worldWrites()"),
-		function("Write").call("fd_write").after("worldWrote(b, nwritten)"),
-		function("Pwrite").call("fd_pwrite").before("worldWrites()"),
-		function("Pwrite").call("fd_pwrite").after("worldWrote(b, nwritten)")),
-	because("accesses to the current directory are not reported as races", wasiFiles,
-		function("Chdir").assignment("cwd").replace("worldEnter(path)"),
-		function("Chdir").use("cwd").replace("worldDirectory()"),
-		function("Getwd").use("cwd").replace("worldDirectory()"),
-		function("preparePath").use("cwd").replace("worldDirectory()")),
-	because("the race detector ignores mapped files, as it does natively", "syscall/world_wasip1.go",
-		function("MmapPtr").ifOn("MAP_ANON").before("runtime.WorldIgnore(at, length)")),
+// raceEdits are the additional edits of the standard library for -race. They are applied after the files in the
+// directory std have been added.
+var raceEdits = slices.Concat(
+	editsSoThat("the heap can stay at its usual address", "runtime/malloc.go",
+		locateFunc("mheap.sysAlloc").ifOn("raceenabled").callOf("throw").enclosingStatement().remove()),
+	editsSoThat("races are reported when a process waits", wasiPoller,
+		locateFunc("netpoll").labeledStatement("retry").insertBefore("worldJudge()")),
+	editsSoThat("races are reported when a process exits", "runtime/os_wasip1.go",
+		locateFunc("exit").funcName().replace("worldExit")),
+	editsSoThat("the runtime can define atomic operations that report their accesses", "runtime/atomic_pointer.go",
+		editForEach(func(name string) nodeEdit { return locateFunc("sync_atomic_" + name + "Uintptr").remove() }, "Store", "Swap", "CompareAndSwap")...),
+	editsSoThat("a write to a file or connection happens before later reads", wasiFiles,
+		locateFunc("Read").callOf("fd_read").insertAfter("worldReads(b, nread, errno)"),
+		locateFunc("Pread").callOf("fd_pread").insertAfter("worldReads(b, nread, errno)"),
+		locateFunc("Write").callOf("fd_write").insertBefore("worldWrites()"),
+		locateFunc("Write").callOf("fd_write").insertAfter("worldWrote(b, nwritten)"),
+		locateFunc("Pwrite").callOf("fd_pwrite").insertBefore("worldWrites()"),
+		locateFunc("Pwrite").callOf("fd_pwrite").insertAfter("worldWrote(b, nwritten)")),
+	editsSoThat("accesses to the current directory are not reported as races", wasiFiles,
+		locateFunc("Chdir").assignmentTo("cwd").replace("worldEnter(path)"),
+		locateFunc("Chdir").referenceTo("cwd").replace("worldDirectory()"),
+		locateFunc("Getwd").referenceTo("cwd").replace("worldDirectory()"),
+		locateFunc("preparePath").referenceTo("cwd").replace("worldDirectory()")),
+	editsSoThat("the race detector ignores mapped files, as it does natively", "syscall/world_wasip1.go",
+		locateFunc("MmapPtr").ifOn("MAP_ANON").insertBefore("runtime.WorldIgnore(at, length)")),
 )
 
 // cutRaceFlag reports whether -race is set, and returns the remaining arguments.
@@ -51,7 +52,7 @@ func cutRaceFlag(arguments []string) (race bool, others []string) {
 
 // raceFlags returns the go command's flags for a race build, and the remaining arguments. It adds -race to the user's
 // -gcflags.
-func (g *goroot) raceFlags(arguments []string) (flags, others []string) {
+func (g *buildEnv) raceFlags(arguments []string) (flags, others []string) {
 	flags = []string{"-toolexec", "'" + g.compiler + "'", "-gcflags=all=-race"}
 	given, others := cutFlag("gcflags", arguments)
 	for _, f := range given {
@@ -69,26 +70,26 @@ var raceAdditions = map[string]string{
 	"syscall/world_race_syscalls.go": "std/race-syscall.go.txt",
 }
 
-// atomics is the template for the functions of sync/atomic. It is written for one type and instantiated for the
+// atomicsTemplate is the template for the functions of sync/atomic. It is written for one type and instantiated for the
 // others.
-const atomics = "std/race-atomic.go.txt"
+const atomicsTemplate = "std/race-atomic.go.txt"
 
-// overlayRace adds the files and edits for the race detector to the overlay.
-func (g *goroot) overlayRace(files map[string][]byte) error {
+// addRaceOverlay adds the files and edits for the race detector to the overlay.
+func (g *buildEnv) addRaceOverlay(files map[string][]byte) error {
 	for to, from := range raceAdditions {
 		source, err := std.ReadFile(from)
 		if err != nil {
 			return err
 		}
-		files[g.source(to)] = source
+		files[g.stdlibPath(to)] = source
 	}
-	source, err := std.ReadFile(atomics)
+	source, err := std.ReadFile(atomicsTemplate)
 	if err != nil {
 		return err
 	}
 	for _, name := range []string{"Int32", "Int64", "Uint32", "Uint64", "Uintptr"} {
 		of := strings.NewReplacer("Int32", name, "int32", strings.ToLower(name)).Replace(string(source))
-		files[g.source("runtime/world_race_"+strings.ToLower(name)+".go")] = []byte(of)
+		files[g.stdlibPath("runtime/world_race_"+strings.ToLower(name)+".go")] = []byte(of)
 	}
-	return g.change(files, raceChanges)
+	return g.applyStdlibEdits(files, raceEdits)
 }

@@ -12,19 +12,19 @@ import (
 // TestInstalledGoRaces checks that the edits for -race apply to the installed Go. It is the first test to fail on an
 // incompatible release.
 func TestInstalledGoRaces(t *testing.T) {
-	installed, err := findGoroot(context.Background(), "")
+	installed, err := findBuildEnv(context.Background(), "")
 	if err != nil {
 		t.Fatal(err)
 	}
 	installed.compiler = "some"
-	files, err := installed.overlay()
+	files, err := installed.stdlibOverlayFiles()
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := installed.change(files, []change{compilerChange}); err != nil {
+	if err := installed.applyStdlibEdits(files, []fileEdit{compilerEdit}); err != nil {
 		t.Fatal(err)
 	}
-	checkChanged(t, installed, files, append(slices.Clip(raceChanges), compilerChange))
+	checkChanged(t, installed, files, append(slices.Clip(raceEdits), compilerEdit))
 }
 
 func TestRaceFlags(t *testing.T) {
@@ -42,7 +42,7 @@ func TestRaceFlags(t *testing.T) {
 			t.Errorf("%s: %t, others %q", test.arguments, race, others)
 		}
 	}
-	g := goroot{compiler: "/a b/compile"}
+	g := buildEnv{compiler: "/a b/compile"}
 	flags, others := g.raceFlags(strings.Fields("-v -gcflags=-N -gcflags a/...=-l ."))
 	want := []string{"-toolexec", "'/a b/compile'", "-gcflags=all=-race", "-gcflags=-N -race", "-gcflags=a/...=-l -race"}
 	if !slices.Equal(flags, want) || !slices.Equal(others, []string{"-v", "."}) {

@@ -11,11 +11,13 @@
 //
 // # Reading order
 //
-//	list.go, suite.go        listing packages; building one, running its tests, and comparing failures
-//	output.go                parses the output of a test binary: which test failed, and its message
-//	search.go, minimize.go   finds the goroutine and line whose delay fails a test; the shortest such delay
-//	order.go, dates.go       tests that fail after other tests (-shuffle); tests that fail at some date or time of day
-//	blame.go                 identifies, in a failing run, the delayed goroutine and the code that did not wait for it
+//	list_packages.go, suite.go  listing packages; building one, running its tests, and comparing failures
+//	parse_output.go             parses the output of a test binary: which test failed, and its message
+//	delay_search.go             finds the goroutine and the line at which a delay makes a test fail
+//	minimize_delay.go           finds the shortest such delay
+//	order_dependence.go         tests that fail after other tests (-shuffle)
+//	edge_dates.go               tests that fail at some date or time of day
+//	explain_failure.go          identifies the delayed goroutine of a failing run, and the code that did not wait for it
 //
 // The package has a build constraint because it runs WebAssembly and the go command.
 package gotest

@@ -94,7 +94,7 @@ func TestSearch(t *testing.T) {
 				t.Errorf("%s: %v late is enough, want %v", name, f.Least, w.least)
 			}
 			for range 3 {
-				if again, err := suite.Run(runPattern(name, ""), f.Run); err != nil || !again.same(&f.Outcome) || again.Digest != f.Outcome.Digest {
+				if again, err := suite.Run(runPattern(name, ""), f.Run); err != nil || !again.isSameFailure(&f.Outcome) || again.Digest != f.Outcome.Digest {
 					t.Errorf("%s: the same run is another one: %+v, %v", name, again, err)
 				}
 			}
@@ -149,13 +149,13 @@ func TestOutputParsing(t *testing.T) {
 		if strings.HasPrefix(line, "===") || strings.HasPrefix(line, "---") {
 			line = framingByte + line
 		}
-		w.read(netsim.Time(i), line)
+		w.parseLine(netsim.Time(i), line)
 	}
-	f := w.failed()
-	if f == nil || f.Name != "TestA/b" || f.message() != "a_test.go:2: wrong:\n    more" || w.failedAt != 5 {
+	f := w.firstFailedTest()
+	if f == nil || f.Name != "TestA/b" || f.lastLogEntry() != "a_test.go:2: wrong:\n    more" || w.failedAt != 5 {
 		t.Errorf("%+v at %v", f, w.failedAt)
 	}
-	if name := w.running(); name != "TestA/c" || !w.tests[3].Parallel {
+	if name := w.runningTestName(); name != "TestA/c" || !w.tests[3].Parallel {
 		t.Errorf("%s runs, %+v", name, w.tests)
 	}
 }
@@ -176,7 +176,7 @@ time.Sleep(0x5)
 	if len(all) != 2 || all[0].number != 7 || all[0].state != "chan receive" || all[0].started.Line != 9 || all[1].state != "sleep" {
 		t.Fatalf("%+v", all)
 	}
-	if at := all[0].frameIn("example.com/a"); at == nil || at.Line != 12 || bareName(at.Function) != "(*T[...]).Run" || all[1].frameIn("example.com/a") != nil {
+	if at := all[0].innermostFrameIn("example.com/a"); at == nil || at.Line != 12 || trimPackagePath(at.Function) != "(*T[...]).Run" || all[1].innermostFrameIn("example.com/a") != nil {
 		t.Errorf("%+v", at)
 	}
 }

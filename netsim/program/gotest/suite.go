@@ -68,8 +68,8 @@ type Run struct {
 	Holds []Hold    `json:"holds,omitempty"`
 }
 
-// runner runs a selection of a suite's tests repeatedly.
-type runner struct {
+// testRunner runs a selection of a suite's tests repeatedly.
+type testRunner struct {
 	suite          *Suite
 	plan           lab.Plan[program.Message]
 	system         lab.Runner
@@ -77,7 +77,7 @@ type runner struct {
 	output         testOutput
 	path           program.Path
 	node           *testNode
-	deadline       time.Time // of the current run, by the clock of now
+	deadline       time.Time // of the current run, by the clock of timeExcludingCompilation
 	searchDeadline time.Time // of all runs; zero means none
 	first          bool      // nothing has run yet
 }
@@ -103,16 +103,16 @@ func (m *testNode) Inside() []string {
 	return nil
 }
 
-// runner creates a runner for the tests that match pattern, as for go test -run.
-func (s *Suite) runner(pattern string, environment ...string) (*runner, error) {
-	r := &runner{suite: s, first: true}
+// newRunner creates a runner for the tests that match pattern, as for go test -run.
+func (s *Suite) newRunner(pattern string, environment ...string) (*testRunner, error) {
+	r := &testRunner{suite: s, first: true}
 	args := []string{"-test.v=test2json", "-test.timeout=0", "-test.paniconexit0", "-test.parallel=8", "-test.run=" + pattern}
 	if s.Short {
 		args = append(args, "-test.short")
 	}
 	tests := s.program.With(append(args, s.Args...)...)
 	tests.Env = append(slices.Clone(tests.Env), environment...)
-	tests.Prints, tests.Path, tests.Enough = r.output.read, &r.path, r.timedOut
+	tests.Prints, tests.Path, tests.Enough = r.output.parseLine, &r.path, r.timedOut
 	boot := func(b netsim.Boot[program.Message]) *testNode {
 		r.node = &testNode{Node: tests.Boot(b)}
 		return r.node
@@ -142,49 +142,51 @@ func (s *Suite) runner(pattern string, environment ...string) (*runner, error) {
 	return r, nil
 }
 
-// now returns the real time, excluding time spent on generating machine code.
-func (r *runner) now() time.Time { return time.Now().Add(-r.suite.program.Compiling()) }
+// timeExcludingCompilation returns the real time, excluding time spent on generating machine code.
+func (r *testRunner) timeExcludingCompilation() time.Time {
+	return time.Now().Add(-r.suite.program.Compiling())
+}
 
 // timedOut reports whether the run has exceeded its real-time limit or was canceled.
-func (r *runner) timedOut() bool {
+func (r *testRunner) timedOut() bool {
 	select {
 	case <-r.suite.Done:
 		return true
 	default:
-		return r.now().After(r.deadline)
+		return r.timeExcludingCompilation().After(r.deadline)
 	}
 }
 
 // labCase converts a Run to a lab.Case.
-func (r *runner) labCase(run *Run) lab.Case {
+func (r *testRunner) labCase(run *Run) lab.Case {
 	c := r.draw(run.Seed)
-	c.Faults = netsim.Schedule{run.clock(r.suite.Limit)}
+	c.Faults = netsim.Schedule{run.clockFault(r.suite.Limit)}
 	for _, h := range run.Holds {
 		c.Faults = append(c.Faults, netsim.Fault{Kind: netsim.Interrupt, For: h.For, Points: h.Point, Nodes: netsim.Nodes(0)})
 	}
 	return c
 }
 
-// play runs the tests once, recording up to the given number of points.
-func (r *runner) play(run Run, points int) Outcome {
+// runOnce runs the tests once, and records up to the given number of the interruption points that they pass.
+func (r *testRunner) runOnce(run Run, points int) Outcome {
 	r.output, r.path = testOutput{}, program.Path{Most: points}
-	scene := r.labCase(&run)
-	if r.deadline = r.now().Add(runTimeout); r.first {
-		r.deadline, r.first = r.now().Add(firstRunTimeout), false
+	replay := r.labCase(&run)
+	if r.deadline = r.timeExcludingCompilation().Add(runTimeout); r.first {
+		r.deadline, r.first = r.timeExcludingCompilation().Add(firstRunTimeout), false
 	}
 	if until := r.searchDeadline.Add(-r.suite.program.Compiling()); !r.searchDeadline.IsZero() && until.Before(r.deadline) {
 		r.deadline = until
 	}
-	result := r.system.Replay(&scene, lab.Options{})
-	return r.outcome(&result)
+	result := r.system.Replay(&replay, lab.Options{})
+	return r.classifyResult(&result)
 }
 
 // stacksAt runs the tests up to the given time, and returns the stacks of all goroutines.
-func (r *runner) stacksAt(run Run, at netsim.Time) string {
+func (r *testRunner) stacksAt(run Run, at netsim.Time) string {
 	r.output, r.path = testOutput{}, program.Path{}
-	scene := r.labCase(&run)
-	r.deadline = r.now().Add(firstRunTimeout)
-	r.system.Replay(&scene, lab.Options{Look: &lab.Breakpoint{At: at}})
+	replay := r.labCase(&run)
+	r.deadline = r.timeExcludingCompilation().Add(firstRunTimeout)
+	r.system.Replay(&replay, lab.Options{Look: &lab.Breakpoint{At: at}})
 	return r.node.stacks
 }
 
@@ -195,9 +197,9 @@ type Verdict string
 const (
 	Passes  Verdict = "passes"
 	Fails   Verdict = "fails"
-	Hangs   Verdict = "hangs"   // it blocks forever
-	Unable  Verdict = "unable"  // it needs something that the simulator lacks
-	Untried Verdict = "untried" // the search ran out of time first
+	Hangs   Verdict = "hangs"   // the test blocks forever
+	Unable  Verdict = "unable"  // the test needs a feature that the simulator lacks
+	Untried Verdict = "untried" // the search ran out of time before the first run
 )
 
 // Outcome is the result of a run.
@@ -216,32 +218,32 @@ type Outcome struct {
 // failed reports whether a test failed or hung, as opposed to passing or being unable to run.
 func (o *Outcome) failed() bool { return o.Verdict == Fails || o.Verdict == Hangs }
 
-// same reports whether two runs fail in the same test at the same position.
-func (o *Outcome) same(other *Outcome) bool {
-	return o.Verdict == other.Verdict && o.Test == other.Test && o.place() == other.place()
+// isSameFailure reports whether two runs fail in the same test at the same position.
+func (o *Outcome) isSameFailure(other *Outcome) bool {
+	return o.Verdict == other.Verdict && o.Test == other.Test && o.failurePosition() == other.failurePosition()
 }
 
 var (
-	lineOf = regexp.MustCompile(`[\w.-]+\.go:\d+`)
-	digits = regexp.MustCompile(`\d+`)
+	sourcePosition = regexp.MustCompile(`[\w.-]+\.go:\d+`)
+	digits         = regexp.MustCompile(`\d+`)
 )
 
-// place returns the position at which the failure is reported. If there is none, it returns the first line of the
-// message without digits.
-func (o *Outcome) place() string {
+// failurePosition returns the position at which the failure is reported. If there is none, it returns the first line of
+// the message without digits.
+func (o *Outcome) failurePosition() string {
 	first, _, _ := strings.Cut(o.Message, "\n")
 	if o.Race {
 		first = o.Message
 	}
-	if at := lineOf.FindString(first); at != "" {
+	if at := sourcePosition.FindString(first); at != "" {
 		return at
 	}
 	return digits.ReplaceAllString(first, "")
 }
 
-func (r *runner) outcome(result *lab.Result) Outcome {
-	o := Outcome{Verdict: Passes, Took: r.output.last, Digest: result.Digest, Tests: r.output.tests}
-	failed := r.output.failed()
+func (r *testRunner) classifyResult(result *lab.Result) Outcome {
+	o := Outcome{Verdict: Passes, Took: r.output.lastOutputAt, Digest: result.Digest, Tests: r.output.tests}
+	failed := r.output.firstFailedTest()
 	if failed != nil {
 		o.Verdict, o.Test, o.Message = Fails, failed.Name, r.output.failureMessage(failed)
 	}
@@ -257,32 +259,32 @@ func (r *runner) outcome(result *lab.Result) Outcome {
 		o.Verdict = Unable
 		return o
 	}
-	_, said, _ := strings.Cut(f.Explanation, "\n")
+	_, output, _ := strings.Cut(f.Explanation, "\n")
 	switch rule := f.Rule(); {
 	case r.timedOut() && (rule == "always" || rule == "spins"):
 		o.Verdict, o.Message = Unable, errTimeout.Error()
 	case rule == "unsupported":
-		o.Verdict, o.Message = Unable, unsupportedLine(said)
-	case rule == "eventually", strings.Contains(said, "all goroutines are asleep"):
-		o.Verdict, o.Test, o.Message = Hangs, r.output.running(), "it waits for what never comes:"
+		o.Verdict, o.Message = Unable, unsupportedLine(output)
+	case rule == "eventually", strings.Contains(output, "all goroutines are asleep"):
+		o.Verdict, o.Test, o.Message = Hangs, r.output.runningTestName(), "the test never finishes; blocked goroutines:"
 		stacks := r.node.stacks
 		if stacks == "" {
 			stacks = strings.Join(r.output.panicLines, "\n")
 		}
 		for _, g := range parseGoroutines(stacks) {
-			if at := g.frameIn(r.suite.Package.Module); at != nil && len(o.Waiting) < 8 {
-				o.Waiting = append(o.Waiting, fmt.Sprintf("%-22s %s: %s", r.suite.place(*at), bareName(at.Function), g.state))
+			if at := g.innermostFrameIn(r.suite.Package.Module); at != nil && len(o.Waiting) < 8 {
+				o.Waiting = append(o.Waiting, fmt.Sprintf("%-22s %s: %s", r.suite.formatPosition(*at), trimPackagePath(at.Function), g.state))
 			}
 		}
 	case len(r.output.panicLines) > 0 && strings.HasPrefix(r.output.panicLines[0], "fatal error: out of memory"):
 		o.Verdict, o.Message = Unable, "the test needs more than the 1 GiB of memory available to a simulated process"
 	case len(r.output.panicLines) > 0:
-		o.Verdict, o.Test, o.Message = Fails, max(o.Test, r.output.running()), r.panicMessage()
+		o.Verdict, o.Test, o.Message = Fails, max(o.Test, r.output.runningTestName()), r.panicMessage()
 		o.Over = o.Test == ""
 	case failed == nil:
-		o.Verdict, o.Test, o.Message = Fails, r.output.running(), "it ends the process"
+		o.Verdict, o.Test, o.Message = Fails, r.output.runningTestName(), "the test process exited with an error"
 		o.Over = o.Test == "" && len(r.output.tests) > 0
-		for line := range strings.Lines(said) {
+		for line := range strings.Lines(output) {
 			if !strings.HasPrefix(line, framingByte) {
 				o.Message += "\n" + strings.TrimSpace(line)
 			}
@@ -292,11 +294,11 @@ func (r *runner) outcome(result *lab.Result) Outcome {
 }
 
 // panicMessage returns the message of a panic, with its position in the module.
-func (r *runner) panicMessage() string {
+func (r *testRunner) panicMessage() string {
 	text := strings.TrimSuffix(r.output.panicLines[0], " [recovered, repanicked]")
 	for _, g := range parseGoroutines(strings.Join(r.output.panicLines, "\n")) {
-		if at := g.frameIn(r.suite.Package.Module); at != nil && g.state == "running" {
-			return fmt.Sprintf("%s: %s\n%s", r.suite.place(*at), text, bareName(at.Function))
+		if at := g.innermostFrameIn(r.suite.Package.Module); at != nil && g.state == "running" {
+			return fmt.Sprintf("%s: %s\n%s", r.suite.formatPosition(*at), text, trimPackagePath(at.Function))
 		}
 	}
 	return text
@@ -306,23 +308,23 @@ func (r *runner) panicMessage() string {
 var unsupportedError = regexp.MustCompile(`not implemented on wasip1|function not implemented|executable file not found|operation not supported|unsupported operation`)
 
 // unsupportedLine returns the line of output that names the unsupported operation, or else the first line.
-func unsupportedLine(said string) string {
-	for line := range strings.Lines(said) {
+func unsupportedLine(output string) string {
+	for line := range strings.Lines(output) {
 		if unsupportedError.MatchString(line) {
 			return strings.TrimSpace(line)
 		}
 	}
-	first, _, _ := strings.Cut(said, "\n")
+	first, _, _ := strings.Cut(output, "\n")
 	return first
 }
 
 // Run runs the tests that match pattern once.
 func (s *Suite) Run(pattern string, run Run) (Outcome, error) {
-	r, err := s.runner(pattern)
+	r, err := s.newRunner(pattern)
 	if err != nil {
 		return Outcome{}, err
 	}
-	return r.play(run, 0), nil
+	return r.runOnce(run, 0), nil
 }
 
 // runPattern returns a -run pattern for exactly one test, keeping the subtest part of pattern.
@@ -341,11 +343,11 @@ func (s *Suite) Tests(pattern string) ([]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("-run: %w", err)
 	}
-	r, err := s.runner("")
+	r, err := s.newRunner("")
 	if err != nil {
 		return nil, err
 	}
-	r.deadline = r.now().Add(firstRunTimeout)
+	r.deadline = r.timeExcludingCompilation().Add(firstRunTimeout)
 	list := s.program.With(append([]string{"-test.list=."}, s.Args...)...)
 	var names []string
 	list.Prints = func(_ netsim.Time, line string) {
@@ -367,9 +369,9 @@ func (s *Suite) Tests(pattern string) ([]string, error) {
 
 var testName = regexp.MustCompile(`^(Test|Example|Fuzz)[\p{L}\p{N}_]*$`)
 
-// short shortens a file path for display. The result is relative to the package or module if possible, and otherwise
-// the last two elements.
-func (s *Suite) short(file string) string {
+// shortenPath shortens a file path for display. The result is relative to the package or module if possible, and
+// otherwise the last two elements.
+func (s *Suite) shortenPath(file string) string {
 	if below, is := strings.CutPrefix(file, s.Package.ImportPath+"/"); is {
 		return below
 	}

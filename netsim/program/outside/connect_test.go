@@ -99,9 +99,9 @@ func (u usersServer) interrupted(t *testing.T, script string, running func() boo
 
 func TestConnectMySQL(t *testing.T) {
 	t.Parallel()
-	own := started(t, MySQL).driver.(*mariadb)
+	own := started(t, MySQL).driver.(*mysqlDriver)
 	exec := func(sql string) { must(own.admin.Exec(sql)) }
-	ask := func(sql string) string { return strings.Join(must(column(t.Context(), own.admin, sql)), " ") }
+	ask := func(sql string) string { return strings.Join(must(queryColumn(t.Context(), own.admin, sql)), " ") }
 	exec(`create database test; create database test_shop; create table test_shop.orders(id int primary key); insert into test_shop.orders values(1), (2);
 		create procedure test_shop.wipe() delete from test_shop.orders; create role clerk; grant delete on test_shop.* to clerk`)
 	u := usersServer{MySQL, overTCP(t, own.config.Addr), func() string {
@@ -120,9 +120,9 @@ func TestConnectMySQL(t *testing.T) {
 			c.query(statement)
 		}
 		wantIn(t, c.replyText("truncate test_shop.orders"), "denied")
-		c.send(packet(0, append([]byte{comChangeUser}, "root\x00\x00test_shop\x00"...)))
-		wantIn(t, c.replyText("select current_user()"), visibleName)
-		if r, _ := c.send(packet(1, append([]byte{comChangeUser}, "root\x00\x00test_shop\x00"...))); len(r.Data) > 4 && r.Data[4] != packetError {
+		c.send(encodeMySQLPacket(0, append([]byte{comChangeUser}, "root\x00\x00test_shop\x00"...)))
+		wantIn(t, c.replyText("select current_user()"), visibleDatabaseName)
+		if r, _ := c.send(encodeMySQLPacket(1, append([]byte{comChangeUser}, "root\x00\x00test_shop\x00"...))); len(r.Data) > 4 && r.Data[4] != packetError {
 			t.Errorf("a command with a wrong sequence number got %q", r.Data)
 		}
 		if err := server.Load(t.Context(), harmful...); !errors.As(err, new(*ScriptError)) {
@@ -144,7 +144,7 @@ func TestConnectMySQL(t *testing.T) {
 		old := &testClient{c.session, must(c.session.Dial()), MySQL}
 		must(c.session.Settle())
 		old.link.Take()
-		if r, _ := old.send(packet(1, []byte("\x05\x00\x00\x00\x01root\x00\x00"))); len(r.Data) > 4 && r.Data[4] == packetOK {
+		if r, _ := old.send(encodeMySQLPacket(1, []byte("\x05\x00\x00\x00\x01root\x00\x00"))); len(r.Data) > 4 && r.Data[4] == packetOK {
 			t.Error("a client of the 3.20 protocol logged in as root")
 		}
 	})
@@ -210,9 +210,9 @@ func TestConnectMySQL(t *testing.T) {
 
 func TestConnectPostgres(t *testing.T) {
 	t.Parallel()
-	own := started(t, Postgres).driver.(*postgres)
+	own := started(t, Postgres).driver.(*postgresDriver)
 	ask := func(database, sql string) (text string) {
-		conn := must(own.connect(t.Context(), database, nil))
+		conn := must(own.connectAsRole(t.Context(), database, nil))
 		defer func() { _ = conn.Close(t.Context()) }()
 		for _, result := range must(conn.Exec(t.Context(), sql).ReadAll()) {
 			for _, row := range result.Rows {
@@ -223,7 +223,7 @@ func TestConnectPostgres(t *testing.T) {
 	}
 	ask("postgres", `alter database template0 allow_connections true; create table orders as select 1 id; grant all on orders to public;
 		create function wipe() returns void security definer language sql as 'delete from orders'`)
-	must(0, own.exec(t.Context(), "create database shop"))
+	must(0, own.execAsAdmin(t.Context(), "create database shop"))
 	u := usersServer{Postgres, overTCP(t, own.role.Host+"/.s.PGSQL.5432"), func() string {
 		return ask("postgres", "select datname from pg_database order by 1; select rolname from pg_roles order by 1; select id from orders")
 	}}
@@ -248,7 +248,7 @@ func TestConnectPostgres(t *testing.T) {
 	})
 	u.unchanged(t, "administrator disconnected", func(t *testing.T) {
 		server, _ := u.open(t)
-		server.driver.(*postgres).admin.Conn().Close()
+		server.driver.(*postgresDriver).admin.Conn().Close()
 	})
 
 	ask("template0", `create function mighty() returns void security definer language sql as ''; grant execute on function lo_export to public;

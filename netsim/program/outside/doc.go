@@ -19,20 +19,21 @@
 //
 // # Reading order
 //
-//	server.go                      Server: starting, connecting, loading a schema
-//	process.go                     a local server process in a temporary directory
-//	process_unix.go                running that process as another user, and stopping it; process_other.go has stubs
-//	session.go                     the connections of a run, and waiting for the server's responses
-//	trace.go                       recording statements and commits for failure traces
-//	postgres.go, postgres_link.go  Postgres databases and roles; the wire protocol
-//	postgres_login.go              opening, reusing and closing Postgres connections
-//	postgres_role.go               verifying that the role cannot act outside its database
-//	mysql.go, mysql_link.go        MySQL and MariaDB databases; the wire protocol
-//	mysql_account.go               creating, verifying and removing the account of a run
-//	redis.go, redis_link.go        Redis server processes; the protocol, with its wire format in resp.go
-//	redis_account.go               the ACL user of a run on a server from Connect; redis_prefix.go prefixes its keys
-//	redis_clock.go                 expiry and absolute times; redis_script.go has the script cache of a run
-//	sql.go                         rewriting and splitting SQL without touching its literals
+//	server.go                          Server: starting, connecting, loading a schema
+//	server_process.go                  a local server process in a temporary directory
+//	server_process_unix.go             running it as another user, and stopping it; server_process_other.go has stubs
+//	session.go                         the connections of a run, and waiting for the server's responses
+//	transaction_trace.go               recording statements and commits for failure traces
+//	postgres.go, postgres_protocol.go  Postgres databases and roles; the wire protocol
+//	postgres_login.go                  opening, reusing and closing Postgres connections
+//	postgres_privileges.go             verifying that the role cannot act outside its database
+//	mysql.go, mysql_protocol.go        MySQL and MariaDB databases; the wire protocol
+//	mysql_account.go                   creating, verifying and removing the account of a run
+//	redis.go, redis_protocol.go        Redis server processes; the protocol, with its wire format in redis_resp.go
+//	redis_account.go                   the ACL user of a run on a server from Connect
+//	redis_key_prefix.go                adding that user's prefix to keys, and removing it from replies
+//	redis_clock.go, redis_script.go    expiry and absolute times; the script cache of a run
+//	sql_rewrite.go                     rewriting and splitting SQL without touching its literals
 //
 // The package has a build constraint because package program has one.
 package outside

@@ -20,14 +20,14 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// mariadb is the driver for MySQL and MariaDB. Each run has a database, and a user of the same name with access to
+// mysqlDriver is the driver for MySQL and MariaDB. Each run has a database, and a user of the same name with access to
 // that database only.
-type mariadb struct {
-	config  *mysql.Config
-	admin   *sql.DB
-	own     bool // this package started the server
-	mutex   sync.Mutex
-	scripts []string
+type mysqlDriver struct {
+	config         *mysql.Config
+	admin          *sql.DB
+	startedLocally bool // this package started the server
+	mutex          sync.Mutex
+	scripts        []string
 }
 
 func startMySQL(ctx context.Context) (server *Server, err error) {
@@ -44,12 +44,12 @@ func startMySQL(ctx context.Context) (server *Server, err error) {
 	settings := []string{"--no-defaults", "--datadir=" + h.path("data"), "--innodb-log-file-size=16M", "--innodb-buffer-pool-size=32M",
 		"--innodb-flush-log-at-trx-commit=0", "--innodb-flush-method=nosync", "--innodb-doublewrite=0", "--innodb-file-per-table=0",
 		"--innodb-stats-persistent=0", "--innodb-use-native-aio=0", "--debug-no-sync"}
-	err = h.prepare(ctx, install, append(settings, "--auth-root-authentication-method=normal", "--skip-test-db", "--skip-name-resolve")...)
+	err = h.runInitializer(ctx, install, append(settings, "--auth-root-authentication-method=normal", "--skip-test-db", "--skip-name-resolve")...)
 	if err == nil {
 		config := mysql.NewConfig()
 		config.User, config.Net, config.Addr = "root", "unix", h.path("socket")
 		err = h.start(ctx, func() (err error) {
-			server, err = newMySQL(ctx, config, true)
+			server, err = newMySQLServer(ctx, config, true)
 			return err
 		}, daemon, append(settings, "--socket="+config.Addr, "--skip-networking", "--max-connections=500", "--thread-cache-size=0",
 			"--character-set-server=utf8mb4", "--secure-file-priv="+h.dir)...)
@@ -80,22 +80,22 @@ func connectMySQL(ctx context.Context, address string) (*Server, error) {
 	password, _ := u.User.Password()
 	config := mysql.NewConfig()
 	config.User, config.Passwd, config.Net, config.Addr = cmp.Or(u.User.Username(), "root"), cmp.Or(password, os.Getenv("MYSQL_PWD")), "tcp", u.Host
-	return newMySQL(ctx, config, false)
+	return newMySQLServer(ctx, config, false)
 }
 
-func newMySQL(ctx context.Context, config *mysql.Config, own bool) (*Server, error) {
+func newMySQLServer(ctx context.Context, config *mysql.Config, own bool) (*Server, error) {
 	config.MultiStatements, config.Logger = true, &mysql.NopLogger{}
 	connector, err := mysql.NewConnector(config)
 	if err != nil {
 		return nil, err
 	}
-	m := &mariadb{config: config, admin: sql.OpenDB(connector), own: own}
+	m := &mysqlDriver{config: config, admin: sql.OpenDB(connector), startedLocally: own}
 	var version string
 	if err = m.admin.QueryRowContext(ctx, "select version()").Scan(&version); err == nil && !own {
-		err = m.checkPrepared(ctx)
+		err = m.checkNoPreparedXA(ctx)
 	}
 	if err == nil {
-		err = m.load(ctx, nil)
+		err = m.loadSchema(ctx, nil)
 	}
 	if err != nil {
 		m.close()
@@ -109,10 +109,10 @@ func newMySQL(ctx context.Context, config *mysql.Config, own bool) (*Server, err
 	return &Server{Version: name + version, driver: m}, nil
 }
 
-// load runs the scripts once to check them, and saves them. Every run executes them again, because MySQL cannot copy
-// a database.
-func (m *mariadb) load(ctx context.Context, scripts []string) error {
-	d, err := m.create(ctx)
+// loadSchema runs the scripts once to check them, and saves them. Every run executes them again, because MySQL cannot
+// copy a database.
+func (m *mysqlDriver) loadSchema(ctx context.Context, scripts []string) error {
+	d, err := m.createRunDatabase(ctx)
 	if err != nil {
 		return err
 	}
@@ -120,37 +120,37 @@ func (m *mariadb) load(ctx context.Context, scripts []string) error {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
 	m.scripts = scripts
-	return d.run(ctx, scripts)
+	return d.runScripts(ctx, scripts)
 }
 
-func (m *mariadb) open(ctx context.Context, _ *session) (database, error) {
-	d, err := m.create(ctx)
+func (m *mysqlDriver) openDatabase(ctx context.Context, _ *session) (runDatabase, error) {
+	d, err := m.createRunDatabase(ctx)
 	if err != nil {
 		return nil, err
 	}
 	m.mutex.Lock()
 	scripts := m.scripts
 	m.mutex.Unlock()
-	if err := d.run(ctx, scripts); err != nil && !errors.As(err, new(*ScriptError)) { // Load has already reported script errors
+	if err := d.runScripts(ctx, scripts); err != nil && !errors.As(err, new(*ScriptError)) { // Load has already reported script errors
 		d.close(ctx)
 		return nil, err
 	}
 	return d, nil
 }
 
-func (m *mariadb) close() { _ = m.admin.Close() } // nothing more can be done
+func (m *mysqlDriver) close() { _ = m.admin.Close() } // an error during cleanup cannot be handled
 
 // mysqlDatabase is the database of one run.
 type mysqlDatabase struct {
-	server   *mariadb
+	server   *mysqlDriver
 	name     string
-	alias    string // the program's name for it
-	rewriter *rewriter
+	alias    string // the name that the program uses for the database
+	rewriter *sqlRewriter
 	undo     []string // statements that remove what was created, oldest first
 }
 
-// run runs scripts as the user of the run.
-func (d *mysqlDatabase) run(ctx context.Context, scripts []string) error {
+// runScripts runs the schema scripts under the restricted account of the run.
+func (d *mysqlDatabase) runScripts(ctx context.Context, scripts []string) error {
 	db, err := d.connect()
 	if err != nil {
 		return err
@@ -180,8 +180,8 @@ const mysqlGap = `(?:\s|(?:--|#)[^\n]*\n|/\*(?:[^*!][^*]*)?\*+(?:[^/*][^*]*\*+)*
 // the privileges of the account protect the other databases.
 func (d *mysqlDatabase) rewriteSQL(sql string) string {
 	if d.rewriter == nil {
-		alias := regexp.QuoteMeta(cmp.Or(d.alias, visibleName))
-		words := newRewriter(mysqlLiterals, `(?:^|;)`+mysqlGap+`(?:(?:create|drop)\s+(?:database|schema)\b|use\s)[^;]*|`+
+		alias := regexp.QuoteMeta(cmp.Or(d.alias, visibleDatabaseName))
+		words := newSQLRewriter(mysqlLiterals, `(?:^|;)`+mysqlGap+`(?:(?:create|drop)\s+(?:database|schema)\b|use\s)[^;]*|`+
 			"(?:\\b(?:from|into|update|join|table|exists|references)\\s+)(?:`"+alias+"`|"+alias+`)\.`)
 		d.rewriter = &words
 	}
@@ -196,13 +196,13 @@ func (d *mysqlDatabase) rewriteSQL(sql string) string {
 	})
 }
 
-func (d *mysqlDatabase) dial(ctx context.Context, l *link) (dialect, error) {
+func (d *mysqlDatabase) dial(ctx context.Context, l *link) (wireProtocol, error) {
 	var err error
 	l.conn, err = new(net.Dialer).DialContext(ctx, d.server.config.Net, d.server.config.Addr)
-	return &mysqlLink{transaction: transaction{link: l}, database: d, prepared: map[uint32]string{}, pending: []command{{kind: greeting}}}, err
+	return &mysqlLink{transactionTracer: transactionTracer{link: l}, database: d, prepared: map[uint32]string{}, pending: []mysqlCommand{{kind: greeting}}}, err
 }
 
-func (d *mysqlDatabase) tables(ctx context.Context) (count int, err error) {
+func (d *mysqlDatabase) countTables(ctx context.Context) (count int, err error) {
 	err = d.server.admin.QueryRowContext(ctx, "select count(*) from information_schema.tables where table_schema = ?", d.name).Scan(&count)
 	return count, err
 }

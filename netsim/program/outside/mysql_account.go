@@ -14,29 +14,29 @@ import (
 	"github.com/go-sql-driver/mysql"
 )
 
-// create creates the database and the account of a run. On a server from Connect, it verifies the account before
-// anything runs under it.
-func (m *mariadb) create(ctx context.Context) (*mysqlDatabase, error) {
-	ctx, cancel := uninterrupted(ctx)
+// createRunDatabase creates the database and the account of a run. On a server from Connect, it verifies the account
+// before anything runs under it.
+func (m *mysqlDriver) createRunDatabase(ctx context.Context) (*mysqlDatabase, error) {
+	ctx, cancel := uncancelableContext(ctx)
 	defer cancel()
-	d := &mysqlDatabase{server: m, name: newName()}
+	d := &mysqlDatabase{server: m, name: newRandomName()}
 	anywhere, local := d.name+"@'%'", d.name+"@localhost" // an anonymous account at localhost would shadow the first
 	for _, step := range []struct{ do, undo string }{
 		{"create database " + d.name, "drop database if exists " + d.name},
 		{"create user " + anywhere, "drop user " + anywhere},
 		{"create user " + local, "drop user " + local},
-		{fmt.Sprintf("grant all on %s to %s, %s", d.scope(), anywhere, local), ""},
+		{fmt.Sprintf("grant all on %s to %s, %s", d.grantScope(), anywhere, local), ""},
 	} {
 		if _, err := m.admin.ExecContext(ctx, step.do); err != nil {
 			d.close(ctx)
-			return nil, fmt.Errorf("%s cannot create a database and a user for a run: %w", m.config.User, withPrivileges(err))
+			return nil, fmt.Errorf("%s cannot create a database and a user for a run: %w", m.config.User, addPrivilegeHint(err))
 		}
 		if step.undo != "" {
 			d.undo = append(d.undo, step.undo)
 		}
 	}
-	if !m.own {
-		if err := d.verify(ctx); err != nil {
+	if !m.startedLocally {
+		if err := d.verifyIsolation(ctx); err != nil {
 			d.close(ctx)
 			return nil, err
 		}
@@ -44,8 +44,9 @@ func (m *mariadb) create(ctx context.Context) (*mysqlDatabase, error) {
 	return d, nil
 }
 
-// withPrivileges adds the privileges that the administrator needs to an error that denies access.
-func withPrivileges(err error) error {
+// addPrivilegeHint appends the list of privileges that the administrator account needs to an "access denied" error. It
+// returns other errors unchanged.
+func addPrivilegeHint(err error) error {
 	const databaseDenied, userDenied, tableDenied, privilegeMissing = 1044, 1045, 1142, 1227
 	var denied *mysql.MySQLError
 	if !errors.As(err, &denied) || !slices.Contains([]uint16{databaseDenied, userDenied, tableDenied, privilegeMissing}, denied.Number) {
@@ -55,8 +56,11 @@ func withPrivileges(err error) error {
 		"  CREATE USER, PROCESS, CONNECTION ADMIN ON *.*\n  ALL ON `sequitur\\_%%`.* WITH GRANT OPTION\n  SELECT ON mysql.db", err)
 }
 
-// scope returns the object of the account's grant. An unescaped underscore would match any character.
-func (d *mysqlDatabase) scope() string { return "`" + strings.ReplaceAll(d.name, "_", `\_`) + "`.*" }
+// grantScope returns the database pattern on which the run's account is granted its privileges. Underscores are
+// escaped, because they would match any character.
+func (d *mysqlDatabase) grantScope() string {
+	return "`" + strings.ReplaceAll(d.name, "_", `\_`) + "`.*"
+}
 
 // connect returns a connection pool that logs in with the account.
 func (d *mysqlDatabase) connect() (*sql.DB, error) {
@@ -72,14 +76,15 @@ func (d *mysqlDatabase) connect() (*sql.DB, error) {
 // mysqlGrant splits a line of SHOW GRANTS. The grant of a role has no object.
 var mysqlGrant = regexp.MustCompile(`(?s)^GRANT (.+?)(?: ON (.+))? TO (\S+)`)
 
-// plainQuoting undoes the variations of SHOW GRANTS: MySQL doubles backslashes, and ANSI_QUOTES changes the quotes.
-var plainQuoting = strings.NewReplacer(`\\`, `\`, `"`, "`")
+// grantQuoteNormalizer undoes the variations of SHOW GRANTS: MySQL doubles backslashes, and ANSI_QUOTES changes the
+// quotes.
+var grantQuoteNormalizer = strings.NewReplacer(`\\`, `\`, `"`, "`")
 
-// verify returns ErrUnsafe if the account has any privilege outside its database. No privilege counts as harmless:
-// even SELECT on a view can call a function that writes with the privileges of its definer. Nor does it matter
-// whether a grant covers data today, because a pattern such as test\_% also covers databases that are created during
-// a run.
-func (d *mysqlDatabase) verify(ctx context.Context) error {
+// verifyIsolation returns ErrUnsafe if the account has any privilege outside its database. No privilege counts as
+// harmless: even SELECT on a view can call a function that writes with the privileges of its definer. Nor does it
+// matter whether a grant covers data today, because a pattern such as test\_% also covers databases that are created
+// during a run.
+func (d *mysqlDatabase) verifyIsolation(ctx context.Context) error {
 	db, err := d.connect()
 	if err != nil {
 		return err
@@ -92,7 +97,7 @@ func (d *mysqlDatabase) verify(ctx context.Context) error {
 	if !strings.HasPrefix(user, d.name+"@") {
 		return fmt.Errorf("%w: the server logs the new account in as %q; remove that account or connect from another host", ErrUnsafe, user)
 	}
-	grants, err := column(ctx, db, "show grants") // includes PUBLIC and mandatory roles
+	grants, err := queryColumn(ctx, db, "show grants") // includes PUBLIC and mandatory roles
 	if err != nil {
 		return fmt.Errorf("listing the grants of the new account: %w", err)
 	}
@@ -101,7 +106,7 @@ func (d *mysqlDatabase) verify(ctx context.Context) error {
 		switch m := mysqlGrant.FindStringSubmatch(grant); {
 		case m == nil:
 			remedies = append(remedies, "undo "+grant)
-		case m[1] == "USAGE" && m[2] == "*.*", plainQuoting.Replace(m[2]) == d.scope():
+		case m[1] == "USAGE" && m[2] == "*.*", grantQuoteNormalizer.Replace(m[2]) == d.grantScope():
 		case m[2] == "" && m[3] != "PUBLIC":
 			remedies = append(remedies, "remove "+m[1]+" from mandatory_roles")
 		case m[2] == "":
@@ -113,7 +118,7 @@ func (d *mysqlDatabase) verify(ctx context.Context) error {
 		}
 	}
 	// A database grant to the anonymous user applies to every account, but SHOW GRANTS omits it.
-	anonymous, err := column(ctx, d.server.admin, "select db from mysql.db where user = '' order by db")
+	anonymous, err := queryColumn(ctx, d.server.admin, "select db from mysql.db where user = '' order by db")
 	if err != nil {
 		return fmt.Errorf("%w: the grants to the anonymous user cannot be checked (%w); use an account with SELECT on mysql.db", ErrUnsafe, err)
 	}
@@ -128,9 +133,9 @@ func (d *mysqlDatabase) verify(ctx context.Context) error {
 	return nil
 }
 
-// checkPrepared returns ErrUnsafe if the server has prepared XA transactions, because MariaDB lets every account
+// checkNoPreparedXA returns ErrUnsafe if the server has prepared XA transactions, because MariaDB lets every account
 // commit them or roll them back.
-func (m *mariadb) checkPrepared(ctx context.Context) error {
+func (m *mysqlDriver) checkNoPreparedXA(ctx context.Context) error {
 	var id string
 	switch err := m.admin.QueryRowContext(ctx, "xa recover").Scan(new(int), new(int), new(int), &id); {
 	case errors.Is(err, sql.ErrNoRows):
@@ -141,8 +146,8 @@ func (m *mariadb) checkPrepared(ctx context.Context) error {
 	return fmt.Errorf("%w: any account can end the prepared XA transaction %q; commit it or roll it back first", ErrUnsafe, id)
 }
 
-// column returns the rows of a query with one column.
-func column(ctx context.Context, db *sql.DB, query string) (values []string, err error) {
+// queryColumn returns the rows of a query with one column.
+func queryColumn(ctx context.Context, db *sql.DB, query string) (values []string, err error) {
 	rows, err := db.QueryContext(ctx, query)
 	if err != nil {
 		return nil, err
@@ -160,10 +165,10 @@ func column(ctx context.Context, db *sql.DB, query string) (values []string, err
 
 // close removes the database and the account. It continues after errors, so that as little as possible stays behind.
 func (d *mysqlDatabase) close(ctx context.Context) {
-	ctx, cancel := uninterrupted(ctx)
+	ctx, cancel := uncancelableContext(ctx)
 	defer cancel()
 	// A statement that is still running would block DROP DATABASE.
-	threads, _ := column(ctx, d.server.admin, "select id from information_schema.processlist where user = '"+d.name+"'")
+	threads, _ := queryColumn(ctx, d.server.admin, "select id from information_schema.processlist where user = '"+d.name+"'")
 	for _, id := range threads {
 		_, _ = d.server.admin.ExecContext(ctx, "kill "+id)
 	}

@@ -48,7 +48,7 @@ func connected(kind Kind, s program.Session) *testClient {
 		c.send(must((&pgproto3.StartupMessage{ProtocolVersion: pgproto3.ProtocolVersion30, Parameters: map[string]string{"user": "any", "database": "shop"}}).Encode(nil)))
 	case MySQL:
 		const secure = 1 << 15
-		c.send(packet(1, slices.Concat(le.AppendUint32(nil, protocol41|secure|withDatabase), []byte{0, 0, 0, 1, 45}, make([]byte, 23), []byte("any\x00\x03abcshop\x00"))))
+		c.send(encodeMySQLPacket(1, slices.Concat(le.AppendUint32(nil, protocol41|secure|withDatabase), []byte{0, 0, 0, 1, 45}, make([]byte, 23), []byte("any\x00\x03abcshop\x00"))))
 	case Redis:
 		c.query("AUTH any")
 	}
@@ -65,9 +65,9 @@ func (c *testClient) query(text string) (r program.Reply, waits bool) {
 	case Postgres:
 		return c.send(must((&pgproto3.Query{String: text}).Encode(nil)))
 	case MySQL:
-		return c.send(packet(0, append([]byte{comQuery}, text...)))
+		return c.send(encodeMySQLPacket(0, append([]byte{comQuery}, text...)))
 	default:
-		return c.send(redisCommand(strings.Fields(text)))
+		return c.send(encodeRedisCommand(strings.Fields(text)))
 	}
 }
 
@@ -159,10 +159,10 @@ func TestOwnName(t *testing.T) {
 	s := must(server.Open(1))
 	defer s.Close()
 	c := connected(MySQL, s)
-	wantIn(t, c.replyText("select database()"), visibleName)
-	prepared, _ := c.send(packet(0, append([]byte{comPrepare}, "select table_name from information_schema.tables where table_schema = ?"...)))
+	wantIn(t, c.replyText("select database()"), visibleDatabaseName)
+	prepared, _ := c.send(encodeMySQLPacket(0, append([]byte{comPrepare}, "select table_name from information_schema.tables where table_schema = ?"...)))
 	const text = 0xfe // the type of the parameter
-	r, _ := c.send(packet(0, slices.Concat([]byte{comExecute}, prepared.Data[5:9], []byte{0, 1, 0, 0, 0, 0, 1, text, 0, byte(len(visibleName))}, []byte(visibleName))))
+	r, _ := c.send(encodeMySQLPacket(0, slices.Concat([]byte{comExecute}, prepared.Data[5:9], []byte{0, 1, 0, 0, 0, 0, 1, text, 0, byte(len(visibleDatabaseName))}, []byte(visibleDatabaseName))))
 	wantIn(t, string(r.Data), "accounts")
 }
 
@@ -189,7 +189,7 @@ func TestRedis(t *testing.T) {
 	wantIn(t, a.replyText("EXISTS lock"), ":0")
 	b.query("SUBSCRIBE news")
 	a.query("PUBLISH news today")
-	if got := string(b.link.Take().Data); !strings.Contains(got, "today") || strings.Contains(got, marker) {
+	if got := string(b.link.Take().Data); !strings.Contains(got, "today") || strings.Contains(got, internalPingPayload) {
 		t.Errorf("a subscriber gets %q", got)
 	}
 }
@@ -208,7 +208,7 @@ func TestInSimulation(t *testing.T) {
 }
 
 func TestStatements(t *testing.T) {
-	got := statements("begin; a ';'; do $x$ b; $$ c; $x$; -- d;\ne; commit;")
+	got := splitStatements("begin; a ';'; do $x$ b; $$ c; $x$; -- d;\ne; commit;")
 	if want := []string{" a ';';", " do $x$ b; $$ c; $x$;", " -- d;\ne;", ""}; !slices.Equal(got, want) {
 		t.Errorf("%q", got)
 	}

@@ -18,15 +18,15 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// postgres is the driver for PostgreSQL. It has one role for programs, and a template from which each run's database
-// is copied.
-type postgres struct {
-	mutex     sync.Mutex
-	admin     *pgconn.PgConn
-	login     *pgconn.Config // the administrator's credentials
-	own       bool           // this package started the server
-	role      *pgconn.Config // the role's name is also the template's name
-	usesClock bool           // the template reads the clock
+// postgresDriver is the driver for PostgreSQL. It has one role for programs, and a template from which each run's
+// database is copied.
+type postgresDriver struct {
+	mutex          sync.Mutex
+	admin          *pgconn.PgConn
+	login          *pgconn.Config // the administrator's credentials
+	startedLocally bool           // this package started the server
+	role           *pgconn.Config // the role's name is also the template's name
+	usesClock      bool           // the template reads the clock
 }
 
 func startPostgres(ctx context.Context) (server *Server, err error) {
@@ -42,7 +42,7 @@ func startPostgres(ctx context.Context) (server *Server, err error) {
 	if err != nil {
 		return nil, err
 	}
-	err = h.prepare(ctx, initdb, "--no-sync", "--username=postgres", "--auth=trust", "--encoding=UTF8", "--locale=C", h.path("data"))
+	err = h.runInitializer(ctx, initdb, "--no-sync", "--username=postgres", "--auth=trust", "--encoding=UTF8", "--locale=C", h.path("data"))
 	if err == nil {
 		arguments := []string{"-D", h.path("data"), "-k", h.dir}
 		for _, setting := range []string{"listen_addresses=", "fsync=off", "synchronous_commit=off", "full_page_writes=off", "autovacuum=off",
@@ -80,22 +80,22 @@ func connectPostgres(ctx context.Context, address string, own bool) (*Server, er
 			config.User = "postgres"
 		}
 	}
-	p := &postgres{login: config, role: config.Copy(), own: own}
+	p := &postgresDriver{login: config, role: config.Copy(), startedLocally: own}
 	if p.admin, err = pgconn.ConnectConfig(ctx, config); err != nil {
 		return nil, err
 	}
-	p.role.User, p.role.Password = newName(), rand.Text()
+	p.role.User, p.role.Password = newRandomName(), rand.Text()
 	privileges := ""
 	if own {
 		privileges = " superuser"
 	}
-	if err := p.exec(ctx, fmt.Sprintf("create role %s login password '%s'%s", p.role.User, p.role.Password, privileges)); err != nil {
+	if err := p.execAsAdmin(ctx, fmt.Sprintf("create role %s login password '%s'%s", p.role.User, p.role.Password, privileges)); err != nil {
 		_ = p.admin.Close(ctx)
 		return nil, fmt.Errorf("%s cannot create the role that programs run as: %w", config.User, err)
 	}
-	_ = p.exec(ctx, "grant "+p.role.User+" to current_user") // a superuser has the role's privileges anyway
-	_ = p.exec(ctx, "alter role "+p.role.User+" set deadlock_timeout = "+strconv.Itoa(int(deadlockTimeout.Milliseconds())))
-	if err := p.load(ctx, nil); err != nil {
+	_ = p.execAsAdmin(ctx, "grant "+p.role.User+" to current_user") // a superuser has the role's privileges anyway
+	_ = p.execAsAdmin(ctx, "alter role "+p.role.User+" set deadlock_timeout = "+strconv.Itoa(int(deadlockTimeout.Milliseconds())))
+	if err := p.loadSchema(ctx, nil); err != nil {
 		p.close()
 		return nil, err
 	}
@@ -103,9 +103,9 @@ func connectPostgres(ctx context.Context, address string, own bool) (*Server, er
 	return &Server{Version: "PostgreSQL " + release, driver: p}, nil
 }
 
-// exec runs a statement as the administrator. It reconnects if the server has closed the connection.
-func (p *postgres) exec(ctx context.Context, sql string) error {
-	ctx, cancel := uninterrupted(ctx)
+// execAsAdmin runs a statement as the administrator. It reconnects if the server has closed the connection.
+func (p *postgresDriver) execAsAdmin(ctx context.Context, sql string) error {
+	ctx, cancel := uncancelableContext(ctx)
 	defer cancel()
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
@@ -120,8 +120,8 @@ func (p *postgres) exec(ctx context.Context, sql string) error {
 	return p.admin.Exec(ctx, sql).Close()
 }
 
-// connect logs in to a database as the role.
-func (p *postgres) connect(ctx context.Context, name string, parameters map[string]string) (*pgconn.PgConn, error) {
+// connectAsRole logs in to a database as the role.
+func (p *postgresDriver) connectAsRole(ctx context.Context, name string, parameters map[string]string) (*pgconn.PgConn, error) {
 	config := p.role.Copy()
 	config.Database, config.RuntimeParams = name, parameters
 	return pgconn.ConnectConfig(ctx, config)
@@ -137,13 +137,13 @@ create function netsim.uuid() returns uuid volatile language sql
 	as 'select overlay(overlay(md5(random()::text) placing ''4'' from 13) placing ''8'' from 17)::uuid';
 grant all on schema netsim to public; grant all on sequence netsim.clock to public`
 
-var postgresWords = newRewriter(postgresLiterals, `\b(?:pg_catalog\.|public\.)?(?:now|(?:transaction|statement|clock)_timestamp|gen_random_uuid|uuid_generate_v4)\s*\(\s*\)|`+
+var nondeterministicSQL = newSQLRewriter(postgresLiterals, `\b(?:pg_catalog\.|public\.)?(?:now|(?:transaction|statement|clock)_timestamp|gen_random_uuid|uuid_generate_v4)\s*\(\s*\)|`+
 	`\b(?:current_timestamp|localtimestamp)\b(?:\s*\(\s*\d\s*\))?|\bcurrent_date\b|\b(?:create|drop)\s+database\b[^;]*`)
 
 // rewritePostgres rewrites sql to use the simulated clock and UUIDs, and turns CREATE DATABASE and DROP DATABASE into
 // no-ops. timed reports whether it reads the clock.
 func rewritePostgres(sql string) (changed string, timed bool) {
-	changed = postgresWords.replace(sql, func(word string) string {
+	changed = nondeterministicSQL.replace(sql, func(word string) string {
 		switch {
 		case strings.Contains(word, "database"):
 			return "do 'begin end'"
@@ -162,30 +162,30 @@ func rewritePostgres(sql string) (changed string, timed bool) {
 	return changed, timed
 }
 
-func (p *postgres) load(ctx context.Context, scripts []string) error {
+func (p *postgresDriver) loadSchema(ctx context.Context, scripts []string) error {
 	name := p.role.User
-	if err := errors.Join(p.drop(ctx, name), p.exec(ctx, "create database "+name+" template template0 owner "+name)); err != nil {
+	if err := errors.Join(p.dropDatabase(ctx, name), p.execAsAdmin(ctx, "create database "+name+" template template0 owner "+name)); err != nil {
 		return err
 	}
-	if !p.own {
-		if err := p.verify(ctx); err != nil {
+	if !p.startedLocally {
+		if err := p.verifyIsolation(ctx); err != nil {
 			return err
 		}
 	}
 	var first error
 	for i, script := range append([]string{simulatedFunctions}, scripts...) {
-		conn, err := p.connect(ctx, name, nil) // a script may change the settings of its connection
+		conn, err := p.connectAsRole(ctx, name, nil) // a script may change the settings of its connection
 		if err != nil {
 			return err
 		}
-		script, timed := rewritePostgres(concurrently.replace(script, func(string) string { return "" }))
+		script, timed := rewritePostgres(concurrentlyKeyword.replace(script, func(string) string { return "" }))
 		if i == 0 {
 			script, timed, p.usesClock = simulatedFunctions, false, false
 		}
 		p.usesClock = p.usesClock || timed
 		err = runScript(ctx, conn, "select setseed(0.0"+strconv.Itoa(i)+"1);"+script)
-		if err != nil { // the statements that do not depend on the failed one may suffice
-			for _, statement := range append([]string{"rollback"}, statements(script)...) {
+		if err != nil { // run the statements one by one: those that succeed may be enough for the program
+			for _, statement := range append([]string{"rollback"}, splitStatements(script)...) {
 				_ = runScript(ctx, conn, statement)
 			}
 		}
@@ -197,55 +197,56 @@ func (p *postgres) load(ctx context.Context, scripts []string) error {
 	return first
 }
 
-// extensions maps a part of an error message to the bundled extension that is missing.
-var extensions = [][2]string{
+// extensionByError pairs a part of an error message with the PostgreSQL extension whose absence causes that error.
+var extensionByError = [][2]string{
 	{`type "citext"`, "citext"}, {`type "hstore"`, "hstore"}, {`type "ltree"`, "ltree"}, {"_trgm_ops", "pg_trgm"},
 	{"function gen_salt", "pgcrypto"}, {"function gen_random_bytes", "pgcrypto"}, {"function uuid_", `"uuid-ossp"`},
 }
 
-// runScript runs a script, and installs the extensions that it uses without creating them.
+// runScript runs an SQL script. If the script fails because it uses an extension that it does not create, runScript
+// installs the extension and tries again.
 func runScript(ctx context.Context, conn *pgconn.PgConn, script string) error {
 	for {
 		err := conn.Exec(ctx, script).Close()
-		i := slices.IndexFunc(extensions, func(e [2]string) bool { return err != nil && strings.Contains(err.Error(), e[0]) })
-		if i < 0 || conn.Exec(ctx, "rollback; create extension "+extensions[i][1]).Close() != nil {
+		i := slices.IndexFunc(extensionByError, func(e [2]string) bool { return err != nil && strings.Contains(err.Error(), e[0]) })
+		if i < 0 || conn.Exec(ctx, "rollback; create extension "+extensionByError[i][1]).Close() != nil {
 			return err
 		}
 	}
 }
 
-// concurrently finds the keyword CONCURRENTLY, which is not allowed in a multi-statement script.
-var concurrently = newRewriter(postgresLiterals, `\bconcurrently\b`)
+// concurrentlyKeyword finds the keyword CONCURRENTLY, which is not allowed in a multi-statement script.
+var concurrentlyKeyword = newSQLRewriter(postgresLiterals, `\bconcurrently\b`)
 
-func (p *postgres) drop(ctx context.Context, name string) error {
-	return p.exec(ctx, "drop database if exists "+name+" with (force)")
+func (p *postgresDriver) dropDatabase(ctx context.Context, name string) error {
+	return p.execAsAdmin(ctx, "drop database if exists "+name+" with (force)")
 }
 
-func (p *postgres) open(ctx context.Context, s *session) (database, error) {
-	d := &postgresDatabase{server: p, session: s, name: newName(), usesClock: p.usesClock}
-	if err := p.exec(ctx, "create database "+d.name+" template "+p.role.User+" owner "+p.role.User); err != nil {
+func (p *postgresDriver) openDatabase(ctx context.Context, s *session) (runDatabase, error) {
+	d := &postgresDatabase{server: p, session: s, name: newRandomName(), usesClock: p.usesClock}
+	if err := p.execAsAdmin(ctx, "create database "+d.name+" template "+p.role.User+" owner "+p.role.User); err != nil {
 		return nil, err
 	}
 	var err error
-	if d.control, err = p.connect(ctx, d.name, nil); err != nil {
-		return nil, errors.Join(err, p.drop(ctx, d.name))
+	if d.control, err = p.connectAsRole(ctx, d.name, nil); err != nil {
+		return nil, errors.Join(err, p.dropDatabase(ctx, d.name))
 	}
 	return d, nil
 }
 
-func (p *postgres) close() {
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+func (p *postgresDriver) close() {
+	ctx, cancel := context.WithTimeout(context.Background(), operationTimeout)
 	defer cancel()
-	_ = errors.Join(p.drop(ctx, p.role.User), p.exec(ctx, "drop role "+p.role.User), p.admin.Close(ctx)) // nothing more can be done
+	_ = errors.Join(p.dropDatabase(ctx, p.role.User), p.execAsAdmin(ctx, "drop role "+p.role.User), p.admin.Close(ctx)) // an error during cleanup cannot be handled
 }
 
 // postgresDatabase is the database of one run.
 type postgresDatabase struct {
-	server    *postgres
+	server    *postgresDriver
 	session   *session
 	name      string
 	control   *pgconn.PgConn // sets the clock and checks for blocked statements
-	idle      []*backend
+	idle      []*postgresBackend
 	usesClock bool  // some statement reads the clock
 	wall      int64 // the time to which the clock was last set
 }
@@ -267,11 +268,11 @@ func (d *postgresDatabase) setClock(ctx context.Context) (err error) {
 	return err
 }
 
-func (d *postgresDatabase) dial(_ context.Context, l *link) (dialect, error) {
-	return &postgresLink{transaction: transaction{link: l}, database: d, prepared: map[string]string{}}, nil
+func (d *postgresDatabase) dial(_ context.Context, l *link) (wireProtocol, error) {
+	return &postgresLink{transactionTracer: transactionTracer{link: l}, database: d, prepared: map[string]string{}}, nil
 }
 
-func (d *postgresDatabase) tables(ctx context.Context) (int, error) {
+func (d *postgresDatabase) countTables(ctx context.Context) (int, error) {
 	count, err := d.queryValue(ctx, "select count(*) from pg_stat_user_tables")
 	if err != nil {
 		return 0, err
@@ -283,5 +284,5 @@ func (d *postgresDatabase) close(ctx context.Context) {
 	for _, b := range d.idle {
 		_ = b.conn.Close()
 	}
-	_ = errors.Join(d.control.Close(ctx), d.server.drop(ctx, d.name)) // nothing more can be done
+	_ = errors.Join(d.control.Close(ctx), d.server.dropDatabase(ctx, d.name)) // an error during cleanup cannot be handled
 }

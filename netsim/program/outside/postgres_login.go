@@ -15,22 +15,23 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// backend is a server process. It is reused for successive links, because starting one takes longer than most runs.
-type backend struct {
+// postgresBackend is a connection to one PostgreSQL server process. It is reused for successive simulated connections,
+// because starting such a process takes longer than most runs.
+type postgresBackend struct {
 	conn       net.Conn
 	pid        uint32
 	parameters map[string]string // the client's startup parameters
 	statuses   map[string]string // the server's parameter statuses
 }
 
-// backend returns an idle backend with these parameters, or starts a new one.
-func (d *postgresDatabase) backend(ctx context.Context, parameters map[string]string) (*backend, error) {
-	if i := slices.IndexFunc(d.idle, func(b *backend) bool { return maps.Equal(b.parameters, parameters) }); i >= 0 {
+// acquireBackend returns an idle backend with these parameters, or starts a new one.
+func (d *postgresDatabase) acquireBackend(ctx context.Context, parameters map[string]string) (*postgresBackend, error) {
+	if i := slices.IndexFunc(d.idle, func(b *postgresBackend) bool { return maps.Equal(b.parameters, parameters) }); i >= 0 {
 		b := d.idle[i]
 		d.idle = slices.Delete(d.idle, i, i+1)
 		return b, nil
 	}
-	conn, err := d.server.connect(ctx, d.name, parameters)
+	conn, err := d.server.connectAsRole(ctx, d.name, parameters)
 	if err != nil {
 		return nil, err
 	}
@@ -41,14 +42,14 @@ func (d *postgresDatabase) backend(ctx context.Context, parameters map[string]st
 	if err != nil {
 		return nil, err
 	}
-	taken.ParameterStatuses["session_authorization"] = visibleName
-	return &backend{taken.Conn, taken.PID, parameters, taken.ParameterStatuses}, nil
+	taken.ParameterStatuses["session_authorization"] = visibleDatabaseName
+	return &postgresBackend{taken.Conn, taken.PID, parameters, taken.ParameterStatuses}, nil
 }
 
 // execInternal runs statements and hides their responses from the client. It reports whether the connection is still
 // usable.
 func (c *postgresLink) execInternal(statements ...string) bool {
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	ctx, cancel := context.WithTimeout(context.Background(), operationTimeout)
 	defer cancel()
 	l, before := c.link, c.link.reply
 	var out []byte
@@ -56,8 +57,8 @@ func (c *postgresLink) execInternal(statements ...string) bool {
 		out, _ = (&pgproto3.Query{String: sql}).Encode(out) // only a message of gigabytes fails
 		c.pending = append(c.pending, pendingMessage{kind: 'Q'})
 	}
-	l.write(out)
-	_, err := l.await(ctx)
+	l.writeToServer(out)
+	_, err := l.readResponses(ctx)
 	before.Ended = l.reply.Ended
 	l.reply = before
 	return err == nil && l.conn != nil && len(c.pending) == 0
@@ -66,11 +67,11 @@ func (c *postgresLink) execInternal(statements ...string) bool {
 func (c *postgresLink) disconnect() {
 	l := c.link
 	if len(c.pending) > 0 || c.skipping || c.copying || !c.execInternal("rollback", "discard all") || len(l.fromServer) > 0 {
-		l.quit([]byte{'X', 0, 0, 0, 4})
+		l.sendAndAwaitClose([]byte{'X', 0, 0, 0, 4})
 		return
 	}
-	c.database.idle, l.conn = append(c.database.idle, c.backend), nil
-	l.end()
+	c.database.idle, l.conn = append(c.database.idle, c.postgresBackend), nil
+	l.closeServerConn()
 }
 
 // handleStartup responds to a message that precedes the login: a TLS or GSS request, a cancel request, or the startup
@@ -79,11 +80,11 @@ func (c *postgresLink) handleStartup(ctx context.Context, message []byte) error 
 	const cancel, tls, gss = 80877102, 80877103, 80877104
 	switch code := be.Uint32(message); {
 	case code == tls || code == gss:
-		c.link.toClient([]byte("N"))
+		c.link.queueForClient([]byte("N"))
 		return nil
 	case code == cancel && len(message) >= 8:
-		c.link.end()
-		return c.cancel(ctx, int(be.Uint32(message[4:])))
+		c.link.closeServerConn()
+		return c.cancelStatement(ctx, int(be.Uint32(message[4:])))
 	}
 	parameters := map[string]string{}
 	for fields := strings.Split(string(message[4:]), "\x00"); len(fields) > 1 && fields[0] != ""; fields = fields[2:] {
@@ -91,17 +92,17 @@ func (c *postgresLink) handleStartup(ctx context.Context, message []byte) error 
 			parameters[fields[0]] = fields[1]
 		}
 	}
-	b, err := c.database.backend(ctx, parameters)
+	b, err := c.database.acquireBackend(ctx, parameters)
 	if pgErr := (*pgconn.PgError)(nil); errors.As(err, &pgErr) {
 		c.sendToClient(&pgproto3.ErrorResponse{Severity: pgErr.Severity, Code: pgErr.Code, Message: pgErr.Message})
-		c.link.end()
+		c.link.closeServerConn()
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	c.backend, c.link.conn = b, b.conn
-	if !c.execInternal(fmt.Sprintf("select setseed(0.%d)", c.link.seed())) {
+	c.postgresBackend, c.link.conn = b, b.conn
+	if !c.execInternal(fmt.Sprintf("select setseed(0.%d)", c.link.randomSeed())) {
 		return errors.New("the server closed a new connection")
 	}
 	c.sendToClient(&pgproto3.AuthenticationOk{})
@@ -115,19 +116,19 @@ func (c *postgresLink) handleStartup(ctx context.Context, message []byte) error 
 
 func (c *postgresLink) sendToClient(m pgproto3.BackendMessage) {
 	data, _ := m.Encode(nil) // only a message of gigabytes fails
-	c.link.toClient(data)
+	c.link.queueForClient(data)
 }
 
-// cancel cancels the running statement, if any, of the link with the given number.
-func (c *postgresLink) cancel(ctx context.Context, number int) error {
+// cancelStatement cancels the statement, if any, that is running on the session's connection with the given number.
+func (c *postgresLink) cancelStatement(ctx context.Context, number int) error {
 	for _, l := range c.link.session.links {
-		if l.number != number || !l.busy() {
+		if l.number != number || !l.isAwaitingResponse() {
 			continue
 		}
-		if _, err := c.database.queryValue(ctx, "select pg_cancel_backend(%d)", l.dialect.(*postgresLink).pid); err != nil {
+		if _, err := c.database.queryValue(ctx, "select pg_cancel_backend(%d)", l.wireProtocol.(*postgresLink).pid); err != nil {
 			return err
 		}
-		l.waiting = false // allow time for its error to arrive
+		l.blocked = false // allow time for its error to arrive
 	}
 	return nil
 }

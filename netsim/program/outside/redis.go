@@ -12,9 +12,9 @@ import (
 	"sync"
 )
 
-// redis starts a server process for each concurrent run, because channels, scripts and functions belong to no
-// database. A run may do anything to its process.
-type redis struct {
+// localRedisDriver starts a Redis server process for each concurrent run, because channels, scripts and functions are
+// shared by all databases of a server. A run has unrestricted access to its own server.
+type localRedisDriver struct {
 	mutex     sync.Mutex
 	free      []redisEndpoint
 	processes []*serverProcess
@@ -35,13 +35,13 @@ func startRedis(ctx context.Context) (*Server, error) {
 			return nil, fmt.Errorf("the Redis server is %w", ErrNotInstalled)
 		}
 	}
-	r := &redis{path: path}
-	first, err := r.acquire(ctx)
+	r := &localRedisDriver{path: path}
+	first, err := r.acquireEndpoint(ctx)
 	if err != nil {
 		r.close()
 		return nil, err
 	}
-	r.release(first)
+	r.releaseEndpoint(first)
 	c, err := first.dial(ctx)
 	if err != nil {
 		r.close()
@@ -54,7 +54,7 @@ func startRedis(ctx context.Context) (*Server, error) {
 
 // redisInfo returns the fields of the reply to INFO.
 func redisInfo(c net.Conn) (map[string]string, error) {
-	reply, err := query(c, "INFO")
+	reply, err := queryRedis(c, "INFO")
 	info := map[string]string{}
 	for line := range strings.Lines(reply.text) {
 		name, value, _ := strings.Cut(strings.TrimSpace(line), ":")
@@ -70,10 +70,10 @@ func (p redisEndpoint) dial(ctx context.Context) (net.Conn, error) {
 		return nil, err
 	}
 	if p.login != nil {
-		_, err = do(c, append([]string{"AUTH"}, p.login...)...)
+		_, err = runRedisCommand(c, append([]string{"AUTH"}, p.login...)...)
 	}
 	if err == nil {
-		_, err = do(c, "SELECT", strconv.Itoa(p.number))
+		_, err = runRedisCommand(c, "SELECT", strconv.Itoa(p.number))
 	}
 	if err != nil {
 		_ = c.Close()
@@ -82,7 +82,7 @@ func (p redisEndpoint) dial(ctx context.Context) (net.Conn, error) {
 	return c, nil
 }
 
-func (r *redis) acquire(ctx context.Context) (redisEndpoint, error) {
+func (r *localRedisDriver) acquireEndpoint(ctx context.Context) (redisEndpoint, error) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	if last := len(r.free) - 1; last >= 0 {
@@ -105,39 +105,41 @@ func (r *redis) acquire(ctx context.Context) (redisEndpoint, error) {
 	}, r.path, "--port", "0", "--unixsocket", p.address, "--save", "", "--appendonly", "no")
 }
 
-func (r *redis) release(p redisEndpoint) {
+func (r *localRedisDriver) releaseEndpoint(p redisEndpoint) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	r.free = append(r.free, p)
 }
 
-func (r *redis) load(_ context.Context, scripts []string) error { return rejectSQL(scripts) }
+func (r *localRedisDriver) loadSchema(_ context.Context, scripts []string) error {
+	return rejectSQLScripts(scripts)
+}
 
-func rejectSQL(scripts []string) error {
+func rejectSQLScripts(scripts []string) error {
 	if len(scripts) > 0 {
 		return errors.New("cannot load SQL scripts into Redis")
 	}
 	return nil
 }
 
-func (r *redis) open(ctx context.Context, s *session) (database, error) {
-	p, err := r.acquire(ctx)
+func (r *localRedisDriver) openDatabase(ctx context.Context, s *session) (runDatabase, error) {
+	p, err := r.acquireEndpoint(ctx)
 	if err != nil {
 		return nil, err
 	}
-	watch, err := p.dial(ctx)
+	control, err := p.dial(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return &redisDatabase{session: s, endpoint: p, control: watch, scripts: scriptCache{}, release: func(context.Context) {
-		_, _ = do(watch, "FUNCTION", "FLUSH") // fails before Redis 7, which has no functions
-		if _, err := do(watch, "FLUSHALL"); err == nil {
-			r.release(p)
+	return &redisDatabase{session: s, endpoint: p, control: control, scripts: scriptCache{}, release: func(context.Context) {
+		_, _ = runRedisCommand(control, "FUNCTION", "FLUSH") // fails before Redis 7, which has no functions
+		if _, err := runRedisCommand(control, "FLUSHALL"); err == nil {
+			r.releaseEndpoint(p)
 		}
 	}}, nil
 }
 
-func (r *redis) close() {
+func (r *localRedisDriver) close() {
 	var all sync.WaitGroup
 	for _, h := range r.processes {
 		all.Go(func() {
@@ -161,15 +163,15 @@ type redisDatabase struct {
 	release  func(context.Context) // removes the data of the run
 }
 
-// prefix returns the prefix of all keys of the run.
-func (d *redisDatabase) prefix() string {
+// keyPrefix returns the prefix of all keys of the run.
+func (d *redisDatabase) keyPrefix() string {
 	if d.account == nil {
 		return ""
 	}
-	return d.account.prefix()
+	return d.account.keyPrefix()
 }
 
-func (d *redisDatabase) dial(ctx context.Context, l *link) (dialect, error) {
+func (d *redisDatabase) dial(ctx context.Context, l *link) (wireProtocol, error) {
 	connect := d.endpoint.dial
 	if d.account != nil {
 		connect = d.account.dial
@@ -178,7 +180,7 @@ func (d *redisDatabase) dial(ctx context.Context, l *link) (dialect, error) {
 	if err != nil {
 		return nil, err
 	}
-	id, err := query(conn, "CLIENT", "ID")
+	id, err := queryRedis(conn, "CLIENT", "ID")
 	if err != nil {
 		_ = conn.Close()
 		return nil, err
@@ -187,7 +189,7 @@ func (d *redisDatabase) dial(ctx context.Context, l *link) (dialect, error) {
 	return &redisLink{link: l, database: d, id: id.text}, nil
 }
 
-func (d *redisDatabase) tables(context.Context) (int, error) { return 0, nil }
+func (d *redisDatabase) countTables(context.Context) (int, error) { return 0, nil }
 
 func (d *redisDatabase) close(ctx context.Context) {
 	d.release(ctx)

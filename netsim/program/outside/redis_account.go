@@ -15,15 +15,15 @@ import (
 	"sync"
 )
 
-// sharedRedis is the driver for a server from Connect. An ACL cannot restrict a user to one database, and other
+// sharedRedisDriver is the driver for a server from Connect. An ACL cannot restrict a user to one database, and other
 // programs may write to any database at any time. So each run gets a random prefix for its keys and channels, and an
 // ACL user that can reach only that prefix. The server enforces this, also in scripts and transactions.
-type sharedRedis struct {
+type sharedRedisDriver struct {
 	admin    redisEndpoint
 	commands commandTable
 
-	mutex sync.Mutex
-	met   Restrictions
+	mutex        sync.Mutex
+	restrictions Restrictions
 }
 
 // redisCategories are the ACL rules for the data types. All of their commands act only on the keys that they name.
@@ -31,7 +31,7 @@ type sharedRedis struct {
 const redisCategories = `+@string +@hash +@list +@set +@sortedset +@stream +@bitmap +@hyperloglog +@geo +@transaction
 	-@admin -@dangerous -georadius -georadiusbymember`
 
-// redisAllowed are the other commands that a run may use, if the server has them.
+// redisAllowed lists the commands that a run may use in addition to those in redisCategories, if the server has them.
 const redisAllowed = `del unlink exists type touch rename renamenx dump keys scan sort sort_ro object memory|usage
 	expire pexpire expireat pexpireat expiretime pexpiretime ttl pttl persist
 	publish subscribe unsubscribe psubscribe punsubscribe spublish ssubscribe sunsubscribe
@@ -43,7 +43,7 @@ func connectRedis(ctx context.Context, address string) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &sharedRedis{admin: redisEndpoint{network: "tcp", address: u.Host}}
+	r := &sharedRedisDriver{admin: redisEndpoint{network: "tcp", address: u.Host}}
 	if password, given := u.User.Password(); given {
 		r.admin.login = slices.DeleteFunc([]string{u.User.Username(), password}, func(s string) bool { return s == "" })
 	}
@@ -57,29 +57,30 @@ func connectRedis(ctx context.Context, address string) (*Server, error) {
 	defer c.Close()
 	info, err := redisInfo(c)
 	if err == nil {
-		err = checkRedis(info)
+		err = checkRedisSupported(info)
 	}
 	if err == nil {
-		r.commands, err = readCommands(c)
+		r.commands, err = readCommandTable(c)
 	}
 	if err != nil {
 		return nil, err
 	}
 	for number := 15; number > 0 && r.admin.number == 0; number-- { // listing the keys of a run is fastest in an empty database
-		if _, err := do(c, "SELECT", strconv.Itoa(number)); err == nil && info[fmt.Sprint("db", number)] == "" {
+		if _, err := runRedisCommand(c, "SELECT", strconv.Itoa(number)); err == nil && info[fmt.Sprint("db", number)] == "" {
 			r.admin.number = number
 		}
 	}
-	probe, err := r.open(ctx, nil)
+	trial, err := r.openDatabase(ctx, nil)
 	if err != nil {
 		return nil, err
 	}
-	probe.close(ctx)
+	trial.close(ctx)
 	return &Server{Version: "Redis " + info["redis_version"], Shared: true, driver: r}, nil
 }
 
-// checkRedis returns an error if the INFO fields describe a server on which an ACL user is not enough.
-func checkRedis(info map[string]string) error {
+// checkRedisSupported returns an error if the INFO fields describe a server on which an ACL user cannot keep a run away
+// from existing data.
+func checkRedisSupported(info map[string]string) error {
 	version, policy := info["redis_version"], info["maxmemory_policy"]
 	first, _, _ := strings.Cut(version, ".")
 	switch major, _ := strconv.Atoi(first); {
@@ -93,16 +94,18 @@ func checkRedis(info map[string]string) error {
 	return nil
 }
 
-func (r *sharedRedis) load(_ context.Context, scripts []string) error { return rejectSQL(scripts) }
+func (r *sharedRedisDriver) loadSchema(_ context.Context, scripts []string) error {
+	return rejectSQLScripts(scripts)
+}
 
-func (r *sharedRedis) close() {}
+func (r *sharedRedisDriver) close() {}
 
-// recordRestrictions updates the restrictions with a program's command and its reply.
-func (r *sharedRedis) recordRestrictions(words []string, reply []byte) {
+// recordRestrictions notes, for Server.Restrictions, whether a program's command was a script or was denied by the ACL.
+func (r *sharedRedisDriver) recordRestrictions(words []string, reply []byte) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	name := words[0]
-	r.met.Scripts = r.met.Scripts || strings.HasPrefix(name, "EVAL")
+	r.restrictions.Scripts = r.restrictions.Scripts || strings.HasPrefix(name, "EVAL")
 	if !bytes.HasPrefix(reply, []byte("-NOPERM")) {
 		return
 	}
@@ -111,20 +114,20 @@ func (r *sharedRedis) recordRestrictions(words []string, reply []byte) {
 			name += " " + strings.ToUpper(words[1])
 		}
 	}
-	if !slices.Contains(r.met.Denied, name) {
-		r.met.Denied = append(r.met.Denied, name)
+	if !slices.Contains(r.restrictions.Denied, name) {
+		r.restrictions.Denied = append(r.restrictions.Denied, name)
 	}
 }
 
-func (r *sharedRedis) open(ctx context.Context, s *session) (database, error) {
-	watch, err := r.admin.dial(ctx)
+func (r *sharedRedisDriver) openDatabase(ctx context.Context, s *session) (runDatabase, error) {
+	control, err := r.admin.dial(ctx)
 	if err != nil {
 		return nil, err
 	}
-	a := &redisAccount{server: r, name: newName(), password: rand.Text()}
-	d := &redisDatabase{session: s, endpoint: r.admin, control: watch, account: a, scripts: scriptCache{}, release: a.remove}
-	if err = a.create(watch); err == nil {
-		err = a.verify(ctx)
+	a := &redisAccount{server: r, name: newRandomName(), password: rand.Text()}
+	d := &redisDatabase{session: s, endpoint: r.admin, control: control, account: a, scripts: scriptCache{}, release: a.remove}
+	if err = a.create(control); err == nil {
+		err = a.verifyIsolation(ctx)
 	}
 	if err != nil {
 		d.close(ctx)
@@ -135,36 +138,37 @@ func (r *sharedRedis) open(ctx context.Context, s *session) (database, error) {
 
 // redisAccount is the ACL user of one run.
 type redisAccount struct {
-	server         *sharedRedis
+	server         *sharedRedisDriver
 	name, password string
 }
 
-func (a *redisAccount) prefix() string { return a.name + ":" }
+func (a *redisAccount) keyPrefix() string { return a.name + ":" }
 
 func (a *redisAccount) create(admin net.Conn) error {
-	words := []string{"ACL", "SETUSER", a.name, "reset", "resetchannels", "on", ">" + a.password, "~" + a.prefix() + "*", "&" + a.prefix() + "*"}
+	words := []string{"ACL", "SETUSER", a.name, "reset", "resetchannels", "on", ">" + a.password, "~" + a.keyPrefix() + "*", "&" + a.keyPrefix() + "*"}
 	words = append(words, strings.Fields(redisCategories)...)
 	for name := range strings.FieldsSeq(redisAllowed) {
 		if _, ok := a.server.commands[name]; ok {
 			words = append(words, "+"+name)
 		}
 	}
-	if _, err := do(admin, words...); err != nil {
-		reason, _, _ := strings.Cut(err.Error(), ", with args") // they include the password
+	if _, err := runRedisCommand(admin, words...); err != nil {
+		reason, _, _ := strings.Cut(err.Error(), ", with args") // the quoted arguments include the password
 		return fmt.Errorf("%w: ACL SETUSER cannot create a restricted user (%s); use an account with permission for ACL commands", ErrUnsafe, reason)
 	}
 	return nil
 }
 
-// verify checks, with commands that change nothing, that the server enforces the rules for keys and for commands.
-func (a *redisAccount) verify(ctx context.Context) error {
+// verifyIsolation checks that the server enforces the account's ACL rules, both for keys and for commands. It uses only
+// commands that change nothing.
+func (a *redisAccount) verifyIsolation(ctx context.Context) error {
 	c, err := a.dial(ctx)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	for _, words := range [][]string{{"EXISTS", newName()}, {"DBSIZE"}} {
-		if _, err := do(c, words...); err == nil || !strings.HasPrefix(err.Error(), "NOPERM") {
+	for _, words := range [][]string{{"EXISTS", newRandomName()}, {"DBSIZE"}} {
+		if _, err := runRedisCommand(c, words...); err == nil || !strings.HasPrefix(err.Error(), "NOPERM") {
 			return fmt.Errorf("%w: the server does not enforce the ACL of a new user for %s; use Redis or Valkey without a proxy", ErrUnsafe, words[0])
 		}
 	}
@@ -177,7 +181,7 @@ func (a *redisAccount) dial(ctx context.Context) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := do(c, "AUTH", a.name, a.password); err != nil {
+	if _, err := runRedisCommand(c, "AUTH", a.name, a.password); err != nil {
 		_ = c.Close()
 		return nil, err
 	}
@@ -187,24 +191,24 @@ func (a *redisAccount) dial(ctx context.Context) (net.Conn, error) {
 // remove deletes the account, which closes its connections, and then the keys with its prefix. It uses a new
 // connection, because the run may have ended with a broken one.
 func (a *redisAccount) remove(ctx context.Context) {
-	ctx, cancel := uninterrupted(ctx)
+	ctx, cancel := uncancelableContext(ctx)
 	defer cancel()
 	c, err := a.server.admin.dial(ctx)
 	if err != nil {
 		return
 	}
 	defer c.Close()
-	_, _ = do(c, "ACL", "DELUSER", a.name) // the keys are removed either way
+	_, _ = runRedisCommand(c, "ACL", "DELUSER", a.name) // the keys are removed either way
 	for cursor := "0"; ; {
-		page, err := query(c, "SCAN", cursor, "MATCH", a.prefix()+"*", "COUNT", "1000")
+		page, err := queryRedis(c, "SCAN", cursor, "MATCH", a.keyPrefix()+"*", "COUNT", "1000")
 		words := []string{"UNLINK"}
-		for _, key := range page.at(1).items {
+		for _, key := range page.item(1).items {
 			words = append(words, key.text)
 		}
 		if len(words) > 1 {
-			_, err = do(c, words...)
+			_, err = runRedisCommand(c, words...)
 		}
-		if cursor = page.at(0).text; cursor == "0" || err != nil {
+		if cursor = page.item(0).text; cursor == "0" || err != nil {
 			return
 		}
 	}

@@ -11,7 +11,8 @@ import (
 )
 
 // redisClock maps simulated time to the real time in which the server stores expiry deadlines. Every deadline of a run
-// is its simulated value plus the offset. When the two clocks drift apart, age moves the offset and all deadlines.
+// is its simulated value plus the offset. When the two clocks drift apart, shiftExpiryDeadlines moves the offset and
+// all deadlines.
 type redisClock struct {
 	simulated int64     // at the last change of the offset, in nanoseconds; 0 before the first command
 	real      time.Time // at the same moment
@@ -20,9 +21,9 @@ type redisClock struct {
 // offset returns real time minus simulated time, in milliseconds.
 func (c redisClock) offset() int64 { return c.real.UnixMilli() - c.simulated/1e6 }
 
-// moveDeadlines adds ARGV[2] milliseconds to the deadlines of the keys that match ARGV[1] and of their hash fields.
-// PEXPIRETIME needs Redis 7.0, and hash fields expire from 7.4.
-const moveDeadlines = `
+// shiftDeadlinesScript adds ARGV[2] milliseconds to the deadlines of the keys that match ARGV[1] and of their hash
+// fields. PEXPIRETIME needs Redis 7.0, and hash fields expire from 7.4.
+const shiftDeadlinesScript = `
 local function moved(time) return string.format('%.0f', time + ARGV[2]) end
 local fieldsExpire = true
 for _, key in ipairs(redis.call('KEYS', ARGV[1])) do
@@ -40,32 +41,34 @@ for _, key in ipairs(redis.call('KEYS', ARGV[1])) do
 	end
 end`
 
-// age makes keys expire by the simulated clock.
-func (d *redisDatabase) age() (err error) {
+// shiftExpiryDeadlines makes keys expire by the simulated clock. Once either clock has advanced by 100 ms, it moves all
+// expiry deadlines of the run by the drift between real and simulated time.
+func (d *redisDatabase) shiftExpiryDeadlines() (err error) {
 	const step = 100 * time.Millisecond
 	before, now := d.clock, redisClock{d.session.wall, time.Now()}
 	if before.simulated > 0 {
 		due := now.simulated-before.simulated >= int64(step) || now.real.Sub(before.real) >= step
-		if !due || slices.ContainsFunc(d.session.links, pinsClock) {
+		if !due || slices.ContainsFunc(d.session.links, preventsDeadlineShift) {
 			return nil
 		}
-		_, err = do(d.control, "EVAL", moveDeadlines, "0", d.prefix()+"*", fmt.Sprint(now.offset()-before.offset()))
+		_, err = runRedisCommand(d.control, "EVAL", shiftDeadlinesScript, "0", d.keyPrefix()+"*", fmt.Sprint(now.offset()-before.offset()))
 	}
 	d.clock = now
 	return err
 }
 
-// pinsClock reports whether deadlines must not move yet: WATCH would treat a move as a write, and a command that is
-// queued or in flight carries the current offset.
-func pinsClock(l *link) bool {
-	c := l.dialect.(*redisLink)
-	return l.conn != nil && (c.watches || c.inMulti || c.hasPending() && !l.waiting)
+// preventsDeadlineShift reports whether the state of a connection forbids moving the expiry deadlines now. WATCH would
+// treat the move as a write, and a command that is queued or in flight was translated with the current clock offset.
+func preventsDeadlineShift(l *link) bool {
+	c := l.wireProtocol.(*redisLink)
+	return l.conn != nil && (c.watches || c.inMulti || c.hasPending() && !l.blocked)
 }
 
-// simulatedRedis shadows the redis object of a script with one whose absolute times are simulated. It takes the last
-// two arguments of the script: the offset in milliseconds, and the simulated time in microseconds. Commands in
-// seconds become their millisecond variants, because the offset is not a whole number of seconds.
-var simulatedRedis = strings.Join(strings.Fields(`
+// simulatedTimePrelude is Lua code that is prepended to a script. It shadows the script's redis object with one that
+// converts absolute times between the simulated and the real clock. It consumes the last two arguments of the script:
+// the clock offset in milliseconds, and the simulated time in microseconds. Commands in seconds become their
+// millisecond variants, because the offset is not a whole number of seconds.
+var simulatedTimePrelude = strings.Join(strings.Fields(`
 local redis = (function(real, now, offset)
 	local function text(n) return string.format('%.0f', n) end
 	local function shift(args, i, unit)
@@ -119,15 +122,16 @@ var (
 	mentionsTime = regexp.MustCompile(`(?i)\b(?:H?P?EXPIRE(?:AT|TIME)|TIME|[EP]XAT|ABSTTL)\b`)
 )
 
-// translate makes the absolute times in a command and its reply follow the simulated clock, which shows wall. It runs
-// such a command from a script, so that one implementation serves both commands and scripts.
-func (c redisClock) translate(words []string, wall int64) []string {
+// translateTimes rewrites a command so that the absolute times in it and in its reply follow the simulated clock, whose
+// current time is wall. It wraps such a command in a Lua script, so that one implementation serves both commands and
+// scripts.
+func (c redisClock) translateTimes(words []string, wall int64) []string {
 	switch name := words[0]; {
 	case timeCommand.MatchString(name), takesOption[name] && slices.ContainsFunc(words, timeOption.MatchString):
-		words = replyWith("redis.pcall(unpack(ARGV))", words...)
+		words = evalExpressionCommand("redis.pcall(unpack(ARGV))", words...)
 	case (name == "EVAL" || name == "EVAL_RO") && len(words) > 2 && slices.ContainsFunc(words, mentionsTime.MatchString):
 	default:
 		return words
 	}
-	return slices.Concat([]string{words[0], prepend(simulatedRedis, words[1])}, words[2:], []string{fmt.Sprint(c.offset()), fmt.Sprint(wall / 1e3)})
+	return slices.Concat([]string{words[0], prependLua(simulatedTimePrelude, words[1])}, words[2:], []string{fmt.Sprint(c.offset()), fmt.Sprint(wall / 1e3)})
 }

@@ -15,14 +15,14 @@ type scriptCache map[string]string
 
 const luaOK = "redis.status_reply('OK')"
 
-// replyWith returns a command whose reply is the value of a Lua expression. Unlike a reply made up by the link, it
-// keeps its position in a pipeline or a transaction.
-func replyWith(expression string, arguments ...string) []string {
+// evalExpressionCommand returns an EVAL command whose reply is the value of a Lua expression. Unlike a reply that the
+// proxy made up itself, that reply keeps its position in a pipeline or a transaction.
+func evalExpressionCommand(expression string, arguments ...string) []string {
 	return append([]string{"EVAL", "return " + expression, "0"}, arguments...)
 }
 
-// prepend inserts one line of Lua before the code of a script without changing its line numbers.
-func prepend(code, script string) string {
+// prependLua inserts one line of Lua before the code of a script without changing its line numbers.
+func prependLua(code, script string) string {
 	if shebang, rest, _ := strings.Cut(script, "\n"); strings.HasPrefix(script, "#!") {
 		return shebang + "\n" + code + " " + rest
 	}
@@ -36,8 +36,9 @@ func (s scriptCache) add(script string) (hash string) {
 	return hash
 }
 
-// resolve replaces a command that uses the script cache with one that does not.
-func (s scriptCache) resolve(words []string) []string {
+// inlineScripts rewrites a command that would use the server's script cache, such as EVALSHA, into one that carries the
+// script's source or produces the expected reply.
+func (s scriptCache) inlineScripts(words []string) []string {
 	if len(words) < 2 {
 		return words
 	}
@@ -47,13 +48,13 @@ func (s scriptCache) resolve(words []string) []string {
 	case "EVALSHA", "EVALSHA_RO":
 		script, ok := s[strings.ToLower(words[1])]
 		if !ok {
-			return replyWith("redis.error_reply('NOSCRIPT No matching script. Please use EVAL.')")
+			return evalExpressionCommand("redis.error_reply('NOSCRIPT No matching script. Please use EVAL.')")
 		}
 		return slices.Concat([]string{strings.Replace(words[0], "SHA", "", 1), script}, words[2:])
 	case "SCRIPT":
 		switch subcommand := strings.ToUpper(words[1]); {
 		case subcommand == "LOAD" && len(words) == 3: // the server compiles the script but does not run it
-			return []string{"EVAL", prepend("do return ARGV[1] end", words[2]), "0", s.add(words[2])}
+			return []string{"EVAL", prependLua("do return ARGV[1] end", words[2]), "0", s.add(words[2])}
 		case subcommand == "EXISTS" && len(words) > 2:
 			found := make([]string, len(words)-2)
 			for i, hash := range words[2:] {
@@ -62,10 +63,10 @@ func (s scriptCache) resolve(words []string) []string {
 					found[i] = "1"
 				}
 			}
-			return replyWith("cjson.decode(ARGV[1])", "["+strings.Join(found, ",")+"]")
+			return evalExpressionCommand("cjson.decode(ARGV[1])", "["+strings.Join(found, ",")+"]")
 		case subcommand == "FLUSH":
 			clear(s)
-			return replyWith(luaOK)
+			return evalExpressionCommand(luaOK)
 		}
 	}
 	return words

@@ -16,12 +16,12 @@ import (
 // usersRedis starts a server with a function, a cached script and a key in every database. It also returns an
 // administrator's connection.
 func usersRedis(t *testing.T) (usersServer, net.Conn) {
-	at := started(t, Redis).driver.(*redis).free[0]
+	at := started(t, Redis).driver.(*localRedisDriver).free[0]
 	admin := must(at.dial(t.Context()))
 	t.Cleanup(func() { admin.Close() })
-	must(do(admin, "FUNCTION", "LOAD", "#!lua name=shop\nredis.register_function('wipe', function() return redis.call('FLUSHALL') end)"))
-	hash := must(query(admin, "SCRIPT", "LOAD", "return 42")).text
-	must(do(admin, "EVAL", "for db = 0, 14 do redis.call('SELECT', db) redis.call('SET', 'theirs', db, 'EX', 1000) end", "0"))
+	must(runRedisCommand(admin, "FUNCTION", "LOAD", "#!lua name=shop\nredis.register_function('wipe', function() return redis.call('FLUSHALL') end)"))
+	hash := must(queryRedis(admin, "SCRIPT", "LOAD", "return 42")).text
+	must(runRedisCommand(admin, "EVAL", "for db = 0, 14 do redis.call('SELECT', db) redis.call('SET', 'theirs', db, 'EX', 1000) end", "0"))
 	const keys = `local all = {}
 		for db = 0, 15 do
 			redis.call('SELECT', db)
@@ -31,8 +31,8 @@ func usersRedis(t *testing.T) (usersServer, net.Conn) {
 		end
 		return all`
 	return usersServer{Redis, overTCP(t, at.address), func() string {
-		return fmt.Sprintf("%q", []string{must(do(admin, "EVAL", keys, "0")), must(do(admin, "FUNCTION", "DUMP")), must(do(admin, "ACL", "LIST")),
-			must(do(admin, "SCRIPT", "EXISTS", hash)), must(do(admin, "CONFIG", "GET", "maxmemory"))})
+		return fmt.Sprintf("%q", []string{must(runRedisCommand(admin, "EVAL", keys, "0")), must(runRedisCommand(admin, "FUNCTION", "DUMP")), must(runRedisCommand(admin, "ACL", "LIST")),
+			must(runRedisCommand(admin, "SCRIPT", "EXISTS", hash)), must(runRedisCommand(admin, "CONFIG", "GET", "maxmemory"))})
 	}}, admin
 }
 
@@ -42,13 +42,13 @@ func (c *testClient) call(command string) string {
 	if strings.Contains(command, "|") {
 		words = strings.Split(command, "|")
 	}
-	r, _ := c.send(redisCommand(words))
+	r, _ := c.send(encodeRedisCommand(words))
 	return scalars(r.Data)
 }
 
 func scalars(reply []byte) string {
-	var flatten func(v resp) []string
-	flatten = func(v resp) (all []string) {
+	var flatten func(v respValue) []string
+	flatten = func(v respValue) (all []string) {
 		if !v.isAggregate() {
 			return []string{v.text}
 		}
@@ -57,7 +57,7 @@ func scalars(reply []byte) string {
 		}
 		return all
 	}
-	v, _ := decode(reply)
+	v, _ := decodeRESP(reply)
 	return strings.Join(flatten(v), " ")
 }
 
@@ -100,12 +100,12 @@ func TestConnectRedis(t *testing.T) {
 	t.Run("another program writes during the run", func(t *testing.T) {
 		server, c := u.open(t)
 		c.call("SET late ours EX 10")
-		must(do(admin, "SELECT", fmt.Sprint(server.driver.(*sharedRedis).admin.number)))
-		must(do(admin, "SET", "late", "theirs", "EX", "1000"))
+		must(runRedisCommand(admin, "SELECT", fmt.Sprint(server.driver.(*sharedRedisDriver).admin.number)))
+		must(runRedisCommand(admin, "SET", "late", "theirs", "EX", "1000"))
 		c.session.Pass(netsim.DefaultEpoch + int64(time.Hour))
 		c.expect(t, "GET late => -1\nDEL late => 0\nDBSIZE => 0\nSET late ours => OK\nFLUSHDB => OK\nSET last 1 => OK")
 		server.Close()
-		if keys, value := scalars([]byte(must(do(admin, "KEYS", "*")))), must(query(admin, "GET", "late")).text; keys != "late" || value != "theirs" {
+		if keys, value := scalars([]byte(must(runRedisCommand(admin, "KEYS", "*")))), must(queryRedis(admin, "GET", "late")).text; keys != "late" || value != "theirs" {
 			t.Errorf("keys are %q and late is %q, want only the other program's key", keys, value)
 		}
 	})
@@ -114,17 +114,17 @@ func TestConnectRedis(t *testing.T) {
 		c.expect(t, "EXISTS theirs => 0\nSET theirs 1 => OK\nKEYS * => theirs\nFLUSHALL => OK")
 	})
 
-	must(do(admin, "CONFIG", "SET", "maxmemory", "1gb", "maxmemory-policy", "allkeys-lru"))
+	must(runRedisCommand(admin, "CONFIG", "SET", "maxmemory", "1gb", "maxmemory-policy", "allkeys-lru"))
 	u.wantUnsafe(t, "maxmemory-policy allkeys-lru")
-	must(do(admin, "CONFIG", "SET", "maxmemory", "0"))
-	must(do(admin, "ACL", "SETUSER", "app", "on", ">secret", "~*", "+@all", "-acl"))
+	must(runRedisCommand(admin, "CONFIG", "SET", "maxmemory", "0"))
+	must(runRedisCommand(admin, "ACL", "SETUSER", "app", "on", ">secret", "~*", "+@all", "-acl"))
 	u.address = "app:secret@" + u.address
 	u.wantUnsafe(t, "ACL SETUSER")
 }
 
 func TestRedisPassword(t *testing.T) {
 	u, admin := usersRedis(t)
-	must(do(admin, "CONFIG", "SET", "requirepass", "p#w"))
+	must(runRedisCommand(admin, "CONFIG", "SET", "requirepass", "p#w"))
 	_, err := Connect(t.Context(), Redis, u.address)
 	wantIn(t, fmt.Sprint(err), "redis://:PASSWORD@"+u.address)
 	u.address = "redis://:p%23w@" + u.address
@@ -151,7 +151,7 @@ func TestRedisRestrictions(t *testing.T) {
 
 func TestRedisWithoutACLs(t *testing.T) {
 	for version, safe := range map[string]bool{"5.0.14": false, "6.2.7": false, "": false, "7.0.15": true, "10.1.0": true} {
-		if err := checkRedis(map[string]string{"redis_version": version, "maxmemory": "0"}); errors.Is(err, ErrUnsafe) == safe {
+		if err := checkRedisSupported(map[string]string{"redis_version": version, "maxmemory": "0"}); errors.Is(err, ErrUnsafe) == safe {
 			t.Errorf("version %q: got %v", version, err)
 		}
 	}
@@ -266,7 +266,7 @@ func TestStartedRedis(t *testing.T) {
 			COPY undeclared copy DB 1 => 1
 			CONFIG SET notify-keyspace-events Ex => OK`)
 		deadline := fmt.Sprint(netsim.DefaultEpoch/1e6 + 3600_000)
-		c.send(redisCommand([]string{"RESTORE", "restored", deadline, c.call("DUMP undeclared"), "ABSTTL"}))
+		c.send(encodeRedisCommand([]string{"RESTORE", "restored", deadline, c.call("DUMP undeclared"), "ABSTTL"}))
 		c.expect(t, "PEXPIRETIME restored => "+deadline)
 		s.Close()
 	}

@@ -36,7 +36,8 @@ func (k Kind) Port() int { return map[Kind]int{Postgres: 5432, MySQL: 3306, Redi
 type Server struct {
 	// Version is the product name and version, such as "PostgreSQL 15.18".
 	Version string
-	// Shared reports that concurrent runs would delay each other, so there should be one at a time.
+	// Shared is set if concurrent runs on this server would delay each other. The caller should then perform one run at
+	// a time.
 	Shared bool
 
 	driver   driver
@@ -50,19 +51,19 @@ var ErrUnsafe = errors.New("a run could change existing data on this server")
 
 // driver creates the databases of runs on a server.
 type driver interface {
-	// load makes each new database start with the tables that the scripts create.
-	load(ctx context.Context, scripts []string) error
-	open(ctx context.Context, s *session) (database, error)
+	// loadSchema makes each new database start with the tables that the scripts create.
+	loadSchema(ctx context.Context, scripts []string) error
+	openDatabase(ctx context.Context, s *session) (runDatabase, error)
 	close()
 }
 
-// timeout limits every operation on a server.
-const timeout = time.Minute
+// operationTimeout limits every operation on a server.
+const operationTimeout = time.Minute
 
-// uninterrupted returns the context for creating or removing something on a server. It ignores the cancellation of
-// ctx, which would leave a database or an account behind.
-func uninterrupted(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.WithoutCancel(ctx), timeout)
+// uncancelableContext returns the context for creating or removing something on a server. It ignores the cancellation
+// of ctx, which would leave a database or an account behind.
+func uncancelableContext(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithoutCancel(ctx), operationTimeout)
 }
 
 // Start starts a locally installed server, with its data in a temporary directory. The server listens only on a Unix
@@ -76,14 +77,14 @@ func Start(ctx context.Context, kind Kind) (*Server, error) {
 	case Redis:
 		return startRedis(ctx)
 	}
-	return nil, unknown(kind)
+	return nil, unknownKindError(kind)
 }
 
 // Connect uses a running server. The address is HOST:PORT, or a URL with a user and a password. That user must be
 // allowed to create databases and accounts. Programs and scripts run under a new account, and Connect returns
 // ErrUnsafe if that account could change existing data.
 func Connect(ctx context.Context, kind Kind, address string) (*Server, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout/4)
+	ctx, cancel := context.WithTimeout(ctx, operationTimeout/4)
 	defer cancel()
 	if !strings.Contains(address, "://") {
 		address = string(kind) + "://" + address
@@ -96,10 +97,10 @@ func Connect(ctx context.Context, kind Kind, address string) (*Server, error) {
 	case Redis:
 		return connectRedis(ctx, address)
 	}
-	return nil, unknown(kind)
+	return nil, unknownKindError(kind)
 }
 
-func unknown(kind Kind) error {
+func unknownKindError(kind Kind) error {
 	return fmt.Errorf("unknown server kind %q (known: postgres, mysql, redis)", kind)
 }
 
@@ -107,7 +108,7 @@ func unknown(kind Kind) error {
 // ScriptError identifies the first script that failed. The other scripts are still loaded, and on Postgres so are the
 // other statements of the failed script.
 func (s *Server) Load(ctx context.Context, scripts ...string) error {
-	return s.driver.load(ctx, scripts)
+	return s.driver.loadSchema(ctx, scripts)
 }
 
 // ScriptError reports that a script passed to Load failed.
@@ -126,11 +127,11 @@ func (s *Server) Boot(boot netsim.Boot[program.Message]) *program.Gateway {
 
 // Open creates the database for a run. random seeds the server's random numbers.
 func (s *Server) Open(random uint64) (program.Session, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	ctx, cancel := context.WithTimeout(context.Background(), operationTimeout)
 	defer cancel()
 	opened := &session{server: s, random: random, wall: netsim.DefaultEpoch}
 	var err error
-	if opened.database, err = s.driver.open(ctx, opened); err != nil {
+	if opened.database, err = s.driver.openDatabase(ctx, opened); err != nil {
 		return nil, fmt.Errorf("cannot create a database for a run on %s: %w", s.Version, err)
 	}
 	s.sessions.Store(opened, nil)
@@ -143,15 +144,16 @@ type Restrictions struct {
 	Scripts bool     // a program sent a Lua script, which sees the key prefix and can reach only the keys in KEYS
 }
 
-// Restrictions returns the restrictions that the runs so far have met. It is empty for other servers.
+// Restrictions returns the effects that the restricted Redis account has had on the runs so far. The result is empty
+// unless s is a Redis server from Connect.
 func (s *Server) Restrictions() Restrictions {
-	r, ok := s.driver.(*sharedRedis)
+	r, ok := s.driver.(*sharedRedisDriver)
 	if !ok {
 		return Restrictions{}
 	}
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	return Restrictions{slices.Clone(r.met.Denied), r.met.Scripts}
+	return Restrictions{slices.Clone(r.restrictions.Denied), r.restrictions.Scripts}
 }
 
 // Close closes the remaining sessions, removes what was created on the server, and stops a server from Start.
@@ -166,11 +168,11 @@ func (s *Server) Close() {
 	}
 }
 
-// visibleName is the name that programs see in place of the real name of their database. The two have the same
-// length.
-const visibleName = "sequitur_try_service"
+// visibleDatabaseName is the name that programs see in place of the random name of their database. The two names have
+// the same length, so the proxy can substitute one for the other without changing the length of a message.
+const visibleDatabaseName = "sequitur_try_service"
 
-// newName returns a unique random name for a database or a user.
-func newName() string {
-	return "sequitur_" + strings.ToLower(rand.Text())[:len(visibleName)-len("sequitur_")]
+// newRandomName returns a unique random name for a database or a user.
+func newRandomName() string {
+	return "sequitur_" + strings.ToLower(rand.Text())[:len(visibleDatabaseName)-len("sequitur_")]
 }

@@ -15,10 +15,10 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
 
-// session implements program.Session.
+// session is one run's database on a real server, and the connections to it. It implements program.Session.
 type session struct {
 	server   *Server
-	database database
+	database runDatabase
 	links    []*link
 	random   uint64
 	dialed   int
@@ -26,20 +26,20 @@ type session struct {
 	buffer   [32 << 10]byte
 }
 
-// database is the part of a session that depends on the kind of the server.
-type database interface {
-	dial(ctx context.Context, l *link) (dialect, error)
-	// tables returns the number of tables.
-	tables(ctx context.Context) (int, error)
+// runDatabase is the private database of one run. Each kind of server has its own implementation.
+type runDatabase interface {
+	dial(ctx context.Context, l *link) (wireProtocol, error)
+	// countTables returns the number of tables.
+	countTables(ctx context.Context) (int, error)
 	close(ctx context.Context)
 }
 
-// dialect implements a wire protocol on a link.
-type dialect interface {
-	// send removes the complete messages from link.fromClient and forwards them to the server.
-	send(ctx context.Context) error
-	// receive removes the complete messages from link.fromServer and adds them to link.reply.
-	receive()
+// wireProtocol proxies the protocol of one kind of server on one connection.
+type wireProtocol interface {
+	// forwardToServer removes the complete messages from link.fromClient and forwards them to the server.
+	forwardToServer(ctx context.Context) error
+	// forwardToClient removes the complete messages from link.fromServer and adds them to link.reply.
+	forwardToClient()
 	// hasPending reports whether a response from the server is outstanding.
 	hasPending() bool
 	// isBlocked reports whether the pending request cannot proceed until another connection acts.
@@ -51,16 +51,16 @@ type dialect interface {
 	disconnect()
 }
 
-// link implements program.Link.
+// link is one proxied connection between a simulated client and the real server. It implements program.Link.
 type link struct {
-	dialect
+	wireProtocol
 	session      *session
 	number       int      // within the session, starting at 1
 	conn         net.Conn // nil before the client has logged in, and after the link has ended
 	fromClient   []byte   // not yet forwarded
 	fromServer   []byte   // not yet parsed
 	reply        program.Reply
-	waiting      bool // the last result of isBlocked
+	blocked      bool // the last result of isBlocked
 	clientClosed bool // the client has called Close
 }
 
@@ -71,16 +71,16 @@ func Tables(ctx context.Context, s program.Session) (int, error) {
 	if !ok {
 		return 0, nil
 	}
-	return own.database.tables(ctx)
+	return own.database.countTables(ctx)
 }
 
 func (s *session) Dial() (program.Link, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	ctx, cancel := context.WithTimeout(context.Background(), operationTimeout)
 	defer cancel()
 	s.dialed++
 	l := &link{session: s, number: s.dialed}
 	var err error
-	if l.dialect, err = s.database.dial(ctx, l); err != nil {
+	if l.wireProtocol, err = s.database.dial(ctx, l); err != nil {
 		return nil, err
 	}
 	s.links = append(s.links, l)
@@ -90,18 +90,18 @@ func (s *session) Dial() (program.Link, error) {
 func (s *session) Pass(wall int64) { s.wall = wall }
 
 func (s *session) Settle() (waits bool, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	ctx, cancel := context.WithTimeout(context.Background(), operationTimeout)
 	defer cancel()
-	if err := s.drain(ctx); err != nil {
+	if err := s.readAllResponses(ctx); err != nil {
 		return false, err
 	}
 	for _, l := range s.links {
-		waits = waits || l.busy()
+		waits = waits || l.isAwaitingResponse()
 	}
 	for _, l := range s.links {
 		if l.conn != nil && !l.hasPending() {
 			if l.pollPushes(); l.hasPending() {
-				if _, err := l.await(ctx); err != nil {
+				if _, err := l.readResponses(ctx); err != nil {
 					return false, err
 				}
 			}
@@ -110,22 +110,22 @@ func (s *session) Settle() (waits bool, err error) {
 	return waits, nil
 }
 
-// drain reads until every link has its responses or is blocked. Each response may unblock another link.
-func (s *session) drain(ctx context.Context) error {
+// readAllResponses reads until every link has its responses or is blocked. Each response may unblock another link.
+func (s *session) readAllResponses(ctx context.Context) error {
 	for again := true; again; {
 		again = false
 		for _, waited := range []bool{false, true} {
 			for _, l := range s.links {
-				if !l.busy() || l.waiting != waited {
+				if !l.isAwaitingResponse() || l.blocked != waited {
 					continue
 				}
-				moved, err := l.await(ctx)
+				moved, err := l.readResponses(ctx)
 				if err != nil {
 					return err
 				}
 				again = again || moved && waited
-				if l.clientClosed && !l.busy() {
-					l.hangUp()
+				if l.clientClosed && !l.isAwaitingResponse() {
+					l.disconnectIfOpen()
 				}
 			}
 		}
@@ -138,29 +138,29 @@ func (s *session) Close() {
 	if _, open := s.server.sessions.LoadAndDelete(s); !open {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	ctx, cancel := context.WithTimeout(context.Background(), operationTimeout)
 	defer cancel()
 	for _, l := range s.links {
-		l.end()
+		l.closeServerConn()
 	}
 	s.database.close(ctx)
 }
 
-// seed returns the seed for the connection's random number generator.
-func (l *link) seed() uint32 {
+// randomSeed returns the seed for the connection's random number generator.
+func (l *link) randomSeed() uint32 {
 	return uint32((l.session.random + uint64(l.number)) * 0x9e3779b97f4a7c15 >> 34)
 }
 
-func (l *link) busy() bool { return l.conn != nil && l.hasPending() }
+func (l *link) isAwaitingResponse() bool { return l.conn != nil && l.hasPending() }
 
 func (l *link) Send(data []byte) error {
 	if l.reply.Ended {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	ctx, cancel := context.WithTimeout(context.Background(), operationTimeout)
 	defer cancel()
 	l.fromClient = append(l.fromClient, data...)
-	return l.send(ctx)
+	return l.forwardToServer(ctx)
 }
 
 func (l *link) Take() program.Reply {
@@ -169,71 +169,72 @@ func (l *link) Take() program.Reply {
 	return r
 }
 
-// Close lets a blocked request continue, as a server does until it notices that the client is gone.
+// Close records that the client has disconnected. A request that is blocked on the server keeps running, as it would
+// until a server notices that the client is gone.
 func (l *link) Close() {
-	if l.clientClosed = true; !l.busy() {
-		l.hangUp()
+	if l.clientClosed = true; !l.isAwaitingResponse() {
+		l.disconnectIfOpen()
 	}
 }
 
-func (l *link) hangUp() {
+func (l *link) disconnectIfOpen() {
 	if l.conn != nil {
 		l.disconnect()
 	}
 }
 
-// quit sends a final message, and waits until the server has closed the connection.
-func (l *link) quit(message []byte) {
-	if l.write(message); l.conn != nil {
+// sendAndAwaitClose sends a final message, and waits until the server has closed the connection.
+func (l *link) sendAndAwaitClose(message []byte) {
+	if l.writeToServer(message); l.conn != nil {
 		_, _ = io.Copy(io.Discard, l.conn) // EOF or an error: either means closed
 	}
-	l.end()
+	l.closeServerConn()
 }
 
-func (l *link) end() {
+func (l *link) closeServerConn() {
 	if l.conn != nil {
 		_ = l.conn.Close()
 	}
 	l.conn, l.reply.Ended = nil, true
 }
 
-// write sends data to the server. If the server has closed the connection, the link ends.
-func (l *link) write(data []byte) {
+// writeToServer sends data to the server. If the server has closed the connection, the link ends.
+func (l *link) writeToServer(data []byte) {
 	if l.conn == nil || len(data) == 0 {
 		return
 	}
-	_ = l.conn.SetDeadline(time.Now().Add(timeout)) // Write reports the same error
+	_ = l.conn.SetDeadline(time.Now().Add(operationTimeout)) // Write reports the same error
 	if _, err := l.conn.Write(data); err != nil {
-		l.end()
+		l.closeServerConn()
 	}
 }
 
-// toClient queues data for the client.
-func (l *link) toClient(data []byte) { l.reply.Data = append(l.reply.Data, data...) }
+// queueForClient queues data for the client.
+func (l *link) queueForClient(data []byte) { l.reply.Data = append(l.reply.Data, data...) }
 
-// await reads until the link has no pending request or is blocked. It reports whether it made progress.
-func (l *link) await(ctx context.Context) (moved bool, err error) {
+// readResponses reads until the link has no pending request or is blocked. It reports whether it made progress.
+func (l *link) readResponses(ctx context.Context) (moved bool, err error) {
 	pause := 4 * time.Millisecond
-	if l.waiting {
+	if l.blocked {
 		pause = 100 * time.Microsecond
 	}
-	for l.busy() {
+	for l.isAwaitingResponse() {
 		_ = l.conn.SetReadDeadline(time.Now().Add(pause)) // Read reports the same error
 		n, err := l.conn.Read(l.session.buffer[:])
 		if n > 0 {
-			l.fromServer, l.waiting, moved = append(l.fromServer, l.session.buffer[:n]...), false, true
-			l.receive()
+			l.fromServer, l.blocked, moved = append(l.fromServer, l.session.buffer[:n]...), false, true
+			l.forwardToClient()
 			continue
 		}
 		if !errors.Is(err, os.ErrDeadlineExceeded) {
-			l.end()
+			l.closeServerConn()
 			return true, nil
 		}
 		if ctx.Err() != nil {
-			return moved, fmt.Errorf("no response within %v", timeout)
+			return moved, fmt.Errorf("no response within %v", operationTimeout)
 		}
 		waits, err := l.isBlocked(ctx)
-		if l.waiting = waits; waits || err != nil {
+		if l.blocked = waits; waits || err != nil {
 			return moved, err
 		}
 		pause = min(2*pause, 20*time.Millisecond)

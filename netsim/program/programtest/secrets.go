@@ -46,8 +46,9 @@ func ReadSecrets(t testing.TB, names ...string) *Secrets {
 // Expand returns text with the secrets in place of their names.
 func (s *Secrets) Expand(text string) string { return s.values.Replace(text) }
 
-// Protect makes the clients of a plan expand each request only as they send it, so the requests in a capsule keep the
-// names. It also masks the secrets in the messages of traces and pictures.
+// Protect keeps the secrets out of a plan's output. Its clients expand each request only as they send it, so the
+// requests in a capsule (a replay file) contain the names of the secrets and not their values. It also masks the
+// secrets in the messages of traces and pictures.
 func (s *Secrets) Protect(plan *lab.Plan[program.Message]) {
 	fill, describe := plan.Clients.Fill, plan.Describe
 	if describe == nil {
@@ -67,21 +68,27 @@ func (s *Secrets) Protect(plan *lab.Plan[program.Message]) {
 }
 
 // Masked returns a testing.TB that masks the secrets in its log messages and failures.
-func (s *Secrets) Masked(t testing.TB) testing.TB { return masked{t, s.set.Mask} }
+func (s *Secrets) Masked(t testing.TB) testing.TB { return maskingTB{t, s.set.Mask} }
 
-type masked struct {
+type maskingTB struct {
 	testing.TB
 	mask func(string) string
 }
 
-func (m masked) Log(args ...any)   { m.Helper(); m.TB.Log(m.line(args)) }
-func (m masked) Error(args ...any) { m.Helper(); m.TB.Error(m.line(args)) }
-func (m masked) Fatal(args ...any) { m.Helper(); m.TB.Fatal(m.line(args)) }
+func (m maskingTB) Log(args ...any)   { m.Helper(); m.TB.Log(m.maskedLine(args)) }
+func (m maskingTB) Error(args ...any) { m.Helper(); m.TB.Error(m.maskedLine(args)) }
+func (m maskingTB) Fatal(args ...any) { m.Helper(); m.TB.Fatal(m.maskedLine(args)) }
 
-func (m masked) Logf(format string, args ...any)   { m.Helper(); m.Log(fmt.Sprintf(format, args...)) }
-func (m masked) Errorf(format string, args ...any) { m.Helper(); m.Error(fmt.Sprintf(format, args...)) }
-func (m masked) Fatalf(format string, args ...any) { m.Helper(); m.Fatal(fmt.Sprintf(format, args...)) }
+func (m maskingTB) Logf(format string, args ...any) { m.Helper(); m.Log(fmt.Sprintf(format, args...)) }
+func (m maskingTB) Errorf(format string, args ...any) {
+	m.Helper()
+	m.Error(fmt.Sprintf(format, args...))
+}
+func (m maskingTB) Fatalf(format string, args ...any) {
+	m.Helper()
+	m.Fatal(fmt.Sprintf(format, args...))
+}
 
-func (m masked) line(args []any) string {
+func (m maskingTB) maskedLine(args []any) string {
 	return m.mask(strings.TrimSuffix(fmt.Sprintln(args...), "\n"))
 }

@@ -20,7 +20,7 @@ const (
 	Store           // an atomic write, which releases
 	Swap            // an atomic read-modify-write, which does both
 	Forget          // the memory is reallocated
-	Ignore          // do not track the memory until it is forgotten
+	Ignore          // do not track the memory until the next Forget
 	Acquire         // join the address's clock into the goroutine's
 	Release         // replace the address's clock with the goroutine's
 	Merge           // join the goroutine's clock into the address's
@@ -37,101 +37,101 @@ const (
 )
 
 // Append appends an event in the encoding that processes use.
-func Append(events []byte, what int, at, length uint32, place uint64) []byte {
-	first := uint64(at) | uint64(length)<<32 | uint64(what)<<(64-kindBits)
-	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(events, first), place)
+func Append(events []byte, kind int, at, length uint32, pc uint64) []byte {
+	first := uint64(at) | uint64(length)<<32 | uint64(kind)<<(64-kindBits)
+	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(events, first), pc)
 }
 
 // Detector detects the races of one process. The zero value is ready for a new process.
 type Detector struct {
-	memory   memory
-	stacks   stacks
+	memory   shadowMemory
+	stacks   stackTable
 	threads  map[uint32]*thread // live goroutines, by context
-	slots    []slot             // indexed like the vector clocks
+	slots    []clockSlot        // indexed like the vector clocks
 	ended    []uint16           // slots of ended goroutines, oldest first
 	current  *thread            // the running goroutine; nil if it is not tracked
 	disabled bool               // there were too many simultaneous goroutines
 
-	reported map[[2]uint64]bool // pairs of PCs, and words, already reported
+	reported map[[2]uint64]bool // the pairs of PCs and the memory words for which a race was reported
 	found    []Report
 }
 
 // Take processes a batch of events.
 func (d *Detector) Take(events []byte) {
 	for ; len(events) >= EventSize && !d.disabled; events = events[EventSize:] {
-		first, place := binary.LittleEndian.Uint64(events), binary.LittleEndian.Uint64(events[8:])
+		first, pc := binary.LittleEndian.Uint64(events), binary.LittleEndian.Uint64(events[8:])
 		at, length := uint32(first), uint32(first>>32)&(1<<lengthBits-1)
-		switch what := int(first >> (64 - kindBits)); what {
+		switch kind := int(first >> (64 - kindBits)); kind {
 		case Run:
 			if d.current = d.threads[at]; d.current != nil {
-				d.current.number = max(d.current.number, place)
+				d.current.goroutineID = max(d.current.goroutineID, pc)
 			}
 		case Forget:
-			d.memory.forget(at, length)
+			d.memory.forgetRange(at, length)
 		case Ignore:
-			d.memory.ignore(at, length)
+			d.memory.ignoreRange(at, length)
 		case Start:
-			d.start(at, place)
+			d.startGoroutine(at, pc)
 		default:
 			if d.current != nil {
-				d.current.handle(d, what, at, length, place)
+				d.current.handleEvent(d, kind, at, length, pc)
 			}
 		}
 	}
 }
 
-// handle processes an event of the goroutine t.
-func (t *thread) handle(d *Detector, what int, at, length uint32, place uint64) {
-	switch what {
+// handleEvent processes an event of the goroutine t.
+func (t *thread) handleEvent(d *Detector, kind int, at, length uint32, pc uint64) {
+	switch kind {
 	case Enter:
-		t.leave(at)
-		t.frames = append(t.frames, frame{depth: at, place: place})
+		t.popFrames(at)
+		t.frames = append(t.frames, callFrame{depth: at, pc: pc})
 	case Leave:
-		t.leave(at)
+		t.popFrames(at)
 	case Read:
-		d.recordAccess(t, at, length, 0, place)
+		d.recordAccess(t, at, length, 0, pc)
 	case Write:
-		d.recordAccess(t, at, length, writes, place)
+		d.recordAccess(t, at, length, writeFlag, pc)
 	case Load:
-		d.recordAccess(t, at, length, atomic, place)
-		t.acquire(d.memory.sync(at, false))
+		d.recordAccess(t, at, length, atomicFlag, pc)
+		t.acquire(d.memory.syncStateAt(at, false))
 	case Store:
-		d.recordAccess(t, at, length, writes|atomic, place)
-		t.release(d.memory.sync(at, true))
+		d.recordAccess(t, at, length, writeFlag|atomicFlag, pc)
+		t.release(d.memory.syncStateAt(at, true))
 	case Swap:
-		d.recordAccess(t, at, length, writes|atomic, place)
-		s := d.memory.sync(at, true)
+		d.recordAccess(t, at, length, writeFlag|atomicFlag, pc)
+		s := d.memory.syncStateAt(at, true)
 		t.acquire(s)
 		t.release(s)
 	case Acquire:
-		t.acquire(d.memory.sync(at, false))
+		t.acquire(d.memory.syncStateAt(at, false))
 	case Release:
-		t.release(d.memory.sync(at, true))
+		t.release(d.memory.syncStateAt(at, true))
 	case Merge:
-		t.merge(d.memory.sync(at, true))
+		t.releaseMerge(d.memory.syncStateAt(at, true))
 	case Exchange:
-		t.exchange(d.memory.sync(at, true))
+		t.releaseAndAcquire(d.memory.syncStateAt(at, true))
 	case End:
-		d.end(t)
+		d.endGoroutine(t)
 	case All:
 		d.acquireAll(t)
 	}
 }
 
 // recordAccess records a memory access and reports any race with an earlier one.
-func (d *Detector) recordAccess(t *thread, at, length uint32, kind uint8, place uint64) {
-	a := access{slot: t.slot, epoch: t.known[t.slot], kind: kind}
-	t.touched = a.epoch
+func (d *Detector) recordAccess(t *thread, at, length uint32, kind uint8, pc uint64) {
+	a := wordAccess{slot: t.slot, epoch: t.clock[t.slot], kind: kind}
+	t.lastAccessEpoch = a.epoch
 	for length > 0 {
 		first := at % wordSize
 		part := min(wordSize-first, length)
 		a.bytes = uint8(1<<part-1) << first
-		if word := d.memory.word(at); word != nil && (word.epoch != a.epoch || word.slot != a.slot || !word.subsumes(&a)) {
+		if word := d.memory.accessListAt(at); word != nil && (word.epoch != a.epoch || word.slot != a.slot || !word.subsumes(&a)) {
 			if a.stack == 0 {
-				a.stack = d.stacks.add(t.stack(&d.stacks), place)
+				a.stack = d.stacks.intern(t.currentStackID(&d.stacks), pc)
 			}
-			if other := d.memory.add(word, &a, t.known); other != nil {
-				d.report(at, &a, other)
+			if other := d.memory.addAccess(word, &a, t.clock); other != nil {
+				d.recordRace(at, &a, other)
 			}
 		}
 		at, length = at+part, length-part

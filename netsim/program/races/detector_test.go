@@ -136,25 +136,25 @@ func TestSlotsAreFew(t *testing.T) {
 }
 
 func TestMemoryIsBounded(t *testing.T) {
-	var m memory
+	var m shadowMemory
 	for i := range uint32(maxPages + 10) {
-		word := m.word(i * pageSize)
-		m.add(word, &access{epoch: 1, bytes: 1, kind: writes}, nil)
+		word := m.accessListAt(i * pageSize)
+		m.addAccess(word, &wordAccess{epoch: 1, bytes: 1, kind: writeFlag}, nil)
 	}
-	if first, last := m.page(0), m.page((maxPages+9)*pageSize); first.history != nil || last.history == nil || len(m.order) != maxPages {
+	if first, last := m.pageAt(0), m.pageAt((maxPages+9)*pageSize); first.history != nil || last.history == nil || len(m.order) != maxPages {
 		t.Error("the oldest page still has its history")
 	}
 }
 
 func TestReadersAreBounded(t *testing.T) {
-	var m memory
+	var m shadowMemory
 	for who := range uint16(100) {
-		m.add(m.word(0), &access{epoch: 1, slot: who, bytes: 1}, nil)
+		m.addAccess(m.accessListAt(0), &wordAccess{epoch: 1, slot: who, bytes: 1}, nil)
 	}
-	if len(m.spares) != maxPerWord {
-		t.Errorf("%d are kept", len(m.spares))
+	if len(m.overflow) != maxPerWord {
+		t.Errorf("%d are kept", len(m.overflow))
 	}
-	if m.forget(0, 8); m.word(0).epoch != 0 || m.free == 0 {
+	if m.forgetRange(0, 8); m.accessListAt(0).epoch != 0 || m.free == 0 {
 		t.Error("they are not forgotten")
 	}
 }

@@ -15,10 +15,10 @@ type Access struct {
 	Created        []uint64 // stack of the goroutine's creation
 }
 
-// Words encodes the report in at most room words, for the process to print. See std/race-report.go.txt in package
-// compile.
-func (r *Report) Words(room int) []uint64 {
-	words, most := []uint64{uint64(r.Address)}, (room-11)/4
+// Words encodes the report in at most maxWords 64-bit words, for the simulated process to print. See
+// std/race-report.go.txt in package compile.
+func (r *Report) Words(maxWords int) []uint64 {
+	words, most := []uint64{uint64(r.Address)}, (maxWords-11)/4
 	for _, a := range []Access{r.Now, r.Before} {
 		words = append(words, boolToUint(a.Writes)|boolToUint(a.Atomic)<<1, a.Goroutine, boolToUint(a.Over))
 		for _, places := range [][]uint64{a.Stack, a.Created} {
@@ -45,9 +45,9 @@ func (d *Detector) Next() (r Report, found bool) {
 	return r, true
 }
 
-// report records a race, unless one was already reported for the same pair of PCs or the same word.
-func (d *Detector) report(at uint32, now, before *access) {
-	places := [2]uint64{d.stacks.all[now.stack].place, d.stacks.all[before.stack].place}
+// recordRace records a race, unless one was already reported for the same pair of PCs or the same word.
+func (d *Detector) recordRace(at uint32, now, before *wordAccess) {
+	places := [2]uint64{d.stacks.all[now.stack].pc, d.stacks.all[before.stack].pc}
 	memory := [2]uint64{uint64(at / wordSize)}
 	if d.reported[places] || d.reported[memory] {
 		return
@@ -56,13 +56,13 @@ func (d *Detector) report(at uint32, now, before *access) {
 		d.reported = map[[2]uint64]bool{}
 	}
 	d.reported[places], d.reported[memory] = true, true
-	d.found = append(d.found, Report{Address: at, Now: d.access(now), Before: d.access(before)})
+	d.found = append(d.found, Report{Address: at, Now: d.describeAccess(now), Before: d.describeAccess(before)})
 }
 
-func (d *Detector) access(a *access) Access {
-	t := d.slots[a.slot].at(a.epoch)
+func (d *Detector) describeAccess(a *wordAccess) Access {
+	t := d.slots[a.slot].ownerAt(a.epoch)
 	return Access{
-		Writes: a.kind&writes != 0, Atomic: a.kind&atomic != 0, Stack: d.stacks.places(a.stack),
-		Goroutine: t.number, Over: t.ended, Created: d.stacks.places(t.created),
+		Writes: a.kind&writeFlag != 0, Atomic: a.kind&atomicFlag != 0, Stack: d.stacks.programCounters(a.stack),
+		Goroutine: t.goroutineID, Over: t.ended, Created: d.stacks.programCounters(t.creationStack),
 	}
 }

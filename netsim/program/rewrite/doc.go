@@ -12,12 +12,13 @@
 //
 // # Reading order
 //
-//	module.go, binary.go   a module's sections and initial data; integer and vector encodings
-//	instruction.go         a function's code as a list; works around wazero's miscompiled a&b > 0
-//	link.go, helpers.go    Core and Part; the helper functions that they add
-//	segments.go            how Go's assembler encodes jumps, and how they are recovered
-//	frame.go, memory.go    constant stack offsets within a segment; bounds checks, copying and zeroing
-//	loops.go, flow.go      sorting segments into nested loops; emitting them with branches
-//	plain.go, fuel.go      functions that keep their structure; fuel for loops and recursion
-//	depth.go               deep recursion, and its limit
+//	parse_module.go, binary.go     a module's sections and initial data; integer and vector encodings
+//	instruction.go                 a function's code as a list; works around wazero's miscompiled a&b > 0
+//	core_and_parts.go, helpers.go  splitting a program into modules; the helper functions that they contain
+//	segments.go                    how Go's assembler encodes jumps, and how they are recovered
+//	stack_frame.go                 turning stack addresses into constant offsets within a segment
+//	bounds_checks.go               sharing bounds checks between memory accesses; copying and zeroing
+//	loops.go, emit_branches.go     sorting segments into nested loops; emitting them with branches
+//	unoptimized.go                 functions that keep their structure
+//	fuel.go, stack_depth.go        stopping endless loops and recursion; deep recursion, and its limit
 package rewrite

@@ -7,30 +7,31 @@ import "slices"
 // a process that runs out traps. This depends only on the program, so it happens at the same point in every run.
 
 const (
-	// Fuel is the name of the global that holds the remaining fuel.
+	// Fuel is the name of the global that holds the remaining fuel: the number of loop iterations and recursive calls
+	// that a process may still make before its next host call.
 	Fuel = "fuel"
-	// Races is the only host call that does not refill the fuel, because an infinite loop keeps reporting its memory
-	// accesses.
+	// Races is the name of the host call that reports memory accesses to the race detector. It is the only host call
+	// that does not refill the fuel, because an infinite loop keeps making it.
 	Races = "races"
 	// fullFuel is the number of iterations allowed without a host call: about ten seconds of real time.
 	fullFuel = 1 << 32
 )
 
-func (m *Module) fuel() int64 { return int64(len(m.globals)) }
+func (m *Module) fuelGlobal() int64 { return int64(len(m.globals)) }
 
-// burn returns code that consumes one unit of fuel and pushes whether it was the last.
-func (m *Module) burn() []instruction {
-	return []instruction{{opGlobalGet, m.fuel()}, {opConst64, 1}, {opSub64, 0}, {opGlobalSet, m.fuel()}, {opGlobalGet, m.fuel()}, {opEqz64, 0}}
+// consumeFuelCode returns code that decrements the fuel counter, and pushes 1 if the counter has reached zero.
+func (m *Module) consumeFuelCode() []instruction {
+	return []instruction{{opGlobalGet, m.fuelGlobal()}, {opConst64, 1}, {opSub64, 0}, {opGlobalSet, m.fuelGlobal()}, {opGlobalGet, m.fuelGlobal()}, {opEqz64, 0}}
 }
 
-func (m *Module) refill() []instruction {
-	return []instruction{{opConst64, fullFuel}, {opGlobalSet, m.fuel()}}
+func (m *Module) refillFuelCode() []instruction {
+	return []instruction{{opConst64, fullFuel}, {opGlobalSet, m.fuelGlobal()}}
 }
 
-// mayRecur reports whether a function must consume fuel on entry. Every cycle of calls contains one that is indirect
-// or goes to a function whose number is not lower.
-func (m *Module) mayRecur(number int, f *function) bool {
+// mayRecurse reports whether a function may be part of a recursion, and so must consume fuel on entry. Every cycle of
+// calls contains a call that is indirect, or that goes to a function whose number is not lower than the caller's.
+func (m *Module) mayRecurse(number int, f *functionBody) bool {
 	return slices.ContainsFunc(f.code, func(i instruction) bool {
-		return i.op == opCallIndirect || i.op == opCall && int(i.a)-len(m.imports) >= number && m.callsGo(i) && m.returns(i)
+		return i.op == opCallIndirect || i.op == opCall && int(i.a)-len(m.imports) >= number && m.isGoCall(i) && m.canReturn(i)
 	})
 }

@@ -1,60 +1,61 @@
 package rewrite
 
-// Helpers are functions that every core contains and that parts import from it.
+// Helpers are small functions that this package adds to every core module. The single-function modules import them from
+// there.
 const (
-	helperFar    = iota // (pc, slot): calls the function in a table slot, loading it if needed
-	helperZero          // (to, size)
-	helperCopy          // (to, from, size)
-	helperFill          // (to, size): zeroes a large range
-	helperUnwind        // (slot): see depth.go
-	helperLoad          // (slot): provided by the host, so it comes last
+	helperCallSlot = iota // (pc, slot): calls the function in a table slot, loading it if needed
+	helperZero            // (to, size)
+	helperCopy            // (to, from, size)
+	helperFill            // (to, size): zeroes a large range
+	helperUnwind          // (slot): see stack_depth.go
+	helperLoad            // (slot): loads a function; the host provides it, so it comes last
 )
 
 var helpers = [...]struct {
 	name string
 	signature
 }{
-	helperFar:    {"far", signature{[]byte{typeI32, typeI32}, []byte{typeI32}}},
-	helperZero:   {"zero", signature{params: []byte{typeI32, typeI32}}},
-	helperCopy:   {"copy", signature{params: []byte{typeI32, typeI32, typeI32}}},
-	helperFill:   {"fill", signature{params: []byte{typeI32, typeI32}}},
-	helperUnwind: {"unwind", signature{[]byte{typeI32}, []byte{typeI32}}},
-	helperLoad:   {Load, signature{params: []byte{typeI32}}},
+	helperCallSlot: {"far", signature{[]byte{typeI32, typeI32}, []byte{typeI32}}},
+	helperZero:     {"zero", signature{params: []byte{typeI32, typeI32}}},
+	helperCopy:     {"copy", signature{params: []byte{typeI32, typeI32, typeI32}}},
+	helperFill:     {"fill", signature{params: []byte{typeI32, typeI32}}},
+	helperUnwind:   {"unwind", signature{[]byte{typeI32}, []byte{typeI32}}},
+	helperLoad:     {Load, signature{params: []byte{typeI32}}},
 }
 
-// helper returns the code of a helper.
-func (m *Module) helper(which int) *function {
+// helperFunction returns the code of a helper.
+func (m *Module) helperFunction(which int) *functionBody {
 	const to, size = 0, 1
 	switch which {
-	case helperFar:
+	case helperCallSlot:
 		const pc, slot = 0, 1
-		return &function{code: []instruction{
+		return &functionBody{code: []instruction{
 			{opGet, slot}, {opTableGet, 0}, {opIsNull, 0}, {opIf, typeNone}, {opGet, slot}, {opHelper, helperLoad}, {opEnd, 0},
 			{opGet, pc}, {opGet, slot}, {opCallIndirect, goType}, {opEnd, 0},
 		}}
 	case helperUnwind:
-		return &function{code: m.unwind()}
+		return &functionBody{code: m.unwindHelperCode()}
 	case helperCopy:
-		return &function{code: []instruction{{opGet, 0}, {opGet, 1}, {opGet, 2}, {opCopy, 0}, {opEnd, 0}}}
+		return &functionBody{code: []instruction{{opGet, 0}, {opGet, 1}, {opGet, 2}, {opCopy, 0}, {opEnd, 0}}}
 	case helperFill:
-		return &function{code: []instruction{{opGet, to}, {opConst32, 0}, {opGet, size}, {opFill, 0}, {opEnd, 0}}}
+		return &functionBody{code: []instruction{{opGet, to}, {opConst32, 0}, {opGet, size}, {opFill, 0}, {opEnd, 0}}}
 	}
 	code := []instruction{
 		{opGet, size}, {opConst32, 1024}, {opGreater32, 0}, {opIf, typeNone},
 		{opGet, to}, {opGet, size}, {opHelper, helperFill}, {opReturn, 0}, {opEnd, 0},
 	}
 	for _, step := range []int64{64, 16, 8, 1} {
-		code = append(code, zeroBy(step)...)
+		code = append(code, zeroLoopCode(step)...)
 	}
-	return &function{locals: []byte{typeI32}, code: append(code, instruction{op: opEnd})}
+	return &functionBody{locals: []byte{typeI32}, code: append(code, instruction{op: opEnd})}
 }
 
-// zeroBy returns the part of helperZero that handles sizes of at least step bytes. The last step may overlap the
+// zeroLoopCode returns the part of helperZero that handles sizes of at least step bytes. The last step may overlap the
 // previous one.
-func zeroBy(step int64) []instruction {
+func zeroLoopCode(step int64) []instruction {
 	const to, size, last = 0, 1, 2
 	zero := func(base int64) (code []instruction) {
-		c := chunkOf(step)
+		c := largestChunk(step)
 		for offset := step - c.size; offset >= 0; offset -= c.size { // highest first, so that one bounds check suffices
 			code = append(code, instruction{opGet, base}, c.zero, instruction{c.store, offset})
 		}

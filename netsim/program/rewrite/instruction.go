@@ -4,88 +4,88 @@ import "encoding/binary"
 
 // instruction is a WebAssembly instruction, or a pseudo-instruction that exists only between decode and encode.
 type instruction struct {
-	op operation
+	op opcode
 	a  int64 // constant, index, label or memory offset
 }
 
-// operation is an opcode. A prefix, if any, is in the upper byte.
-type operation uint16
+// opcode is an opcode. A prefix, if any, is in the upper byte.
+type opcode uint16
 
 const (
-	opUnreachable  operation = 0x00
-	opNop          operation = 0x01
-	opBlock        operation = 0x02
-	opLoop         operation = 0x03
-	opIf           operation = 0x04
-	opElse         operation = 0x05
-	opEnd          operation = 0x0b
-	opBr           operation = 0x0c
-	opBrIf         operation = 0x0d
-	opBrTable      operation = 0x0e // a is the index of its labels in function.tables
-	opReturn       operation = 0x0f
-	opCall         operation = 0x10
-	opCallIndirect operation = 0x11
-	opDrop         operation = 0x1a
-	opSelect       operation = 0x1b
-	opGet          operation = 0x20
-	opSet          operation = 0x21
-	opTee          operation = 0x22
-	opGlobalGet    operation = 0x23
-	opGlobalSet    operation = 0x24
-	opTableGet     operation = 0x25
-	opLoad32       operation = 0x28 // the first load
-	opLoad64       operation = 0x29
-	opLoad8        operation = 0x2d
-	opLoad16       operation = 0x2f
-	opStore32      operation = 0x36 // the first store
-	opStore64      operation = 0x37
-	opStore8       operation = 0x3a
-	opStore16      operation = 0x3b
-	opMemorySize   operation = 0x3f
-	opMemoryGrow   operation = 0x40
-	opConst32      operation = 0x41
-	opConst64      operation = 0x42
-	opFloat32      operation = 0x43
-	opFloat64      operation = 0x44
-	opEqz32        operation = 0x45
-	opEq32         operation = 0x46
-	opNe32         operation = 0x47
-	opLess32       operation = 0x49 // unsigned, like the next two
-	opGreater32    operation = 0x4b
-	opAtLeast32    operation = 0x4f
-	opEqz64        operation = 0x50
-	opEq64         operation = 0x51
-	opNe64         operation = 0x52
-	opAtLeast64    operation = 0x5a
-	opAdd32        operation = 0x6a
-	opSub32        operation = 0x6b
-	opAnd32        operation = 0x71
-	opOr32         operation = 0x72
-	opAdd64        operation = 0x7c
-	opSub64        operation = 0x7d
-	opAnd64        operation = 0x83
-	opOr64         operation = 0x84
-	opShift64      operation = 0x86 // left shift
-	opWrap         operation = 0xa7
-	opExtend       operation = 0xad // unsigned
-	opIsNull       operation = 0xd1
-	opTruncate     operation = 0xfc00 // the first of eight
-	opCopy         operation = 0xfc0a
-	opFill         operation = 0xfc0b
-	opLoad128      operation = 0xfd00
-	opStore128     operation = 0xfd0b
-	opZero128      operation = 0xfd0c
+	opUnreachable  opcode = 0x00
+	opNop          opcode = 0x01
+	opBlock        opcode = 0x02
+	opLoop         opcode = 0x03
+	opIf           opcode = 0x04
+	opElse         opcode = 0x05
+	opEnd          opcode = 0x0b
+	opBr           opcode = 0x0c
+	opBrIf         opcode = 0x0d
+	opBrTable      opcode = 0x0e // a is the index of its labels in function.tables
+	opReturn       opcode = 0x0f
+	opCall         opcode = 0x10
+	opCallIndirect opcode = 0x11
+	opDrop         opcode = 0x1a
+	opSelect       opcode = 0x1b
+	opGet          opcode = 0x20
+	opSet          opcode = 0x21
+	opTee          opcode = 0x22
+	opGlobalGet    opcode = 0x23
+	opGlobalSet    opcode = 0x24
+	opTableGet     opcode = 0x25
+	opLoad32       opcode = 0x28 // the first load
+	opLoad64       opcode = 0x29
+	opLoad8        opcode = 0x2d
+	opLoad16       opcode = 0x2f
+	opStore32      opcode = 0x36 // the first store
+	opStore64      opcode = 0x37
+	opStore8       opcode = 0x3a
+	opStore16      opcode = 0x3b
+	opMemorySize   opcode = 0x3f
+	opMemoryGrow   opcode = 0x40
+	opConst32      opcode = 0x41
+	opConst64      opcode = 0x42
+	opFloat32      opcode = 0x43
+	opFloat64      opcode = 0x44
+	opEqz32        opcode = 0x45
+	opEq32         opcode = 0x46
+	opNe32         opcode = 0x47
+	opLess32       opcode = 0x49 // unsigned, like the next two
+	opGreater32    opcode = 0x4b
+	opAtLeast32    opcode = 0x4f
+	opEqz64        opcode = 0x50
+	opEq64         opcode = 0x51
+	opNe64         opcode = 0x52
+	opAtLeast64    opcode = 0x5a
+	opAdd32        opcode = 0x6a
+	opSub32        opcode = 0x6b
+	opAnd32        opcode = 0x71
+	opOr32         opcode = 0x72
+	opAdd64        opcode = 0x7c
+	opSub64        opcode = 0x7d
+	opAnd64        opcode = 0x83
+	opOr64         opcode = 0x84
+	opShift64      opcode = 0x86 // left shift
+	opWrap         opcode = 0xa7
+	opExtend       opcode = 0xad // unsigned
+	opIsNull       opcode = 0xd1
+	opTruncate     opcode = 0xfc00 // the first of eight
+	opCopy         opcode = 0xfc0a
+	opFill         opcode = 0xfc0b
+	opLoad128      opcode = 0xfd00
+	opStore128     opcode = 0xfd0b
+	opZero128      opcode = 0xfd0c
 )
 
 // Pseudo-instructions, which are not WebAssembly.
 const (
-	opJump     operation = 0x100 + iota // jump to the segment a, or to an exit
-	opJumpIf                            // the same, if the top of the stack is nonzero
-	opFrame32                           // push the address a bytes above the frame
-	opFrame64                           // the same as a 64-bit value
-	opPointer                           // push the local that holds the low 32 bits of local a
-	opNoReturn                          // follows a call that always unwinds
-	opHelper                            // call the helper a
+	opJump     opcode = 0x100 + iota // jump to the segment a, or to an exit
+	opJumpIf                         // the same, if the top of the stack is nonzero
+	opFrame32                        // push the address a bytes above the frame
+	opFrame64                        // the same as a 64-bit value
+	opPointer                        // push the local that holds the low 32 bits of local a
+	opNoReturn                       // follows a call that always unwinds
+	opHelper                         // call the helper a
 )
 
 // Value types, and the type of a block without a result.
@@ -95,12 +95,12 @@ const (
 	typeNone = 0x40
 )
 
-func (op operation) loads() bool  { return op >= opLoad32 && op < opStore32 }
-func (op operation) stores() bool { return op >= opStore32 && op < opMemorySize }
+func (op opcode) isLoad() bool  { return op >= opLoad32 && op < opStore32 }
+func (op opcode) isStore() bool { return op >= opStore32 && op < opMemorySize }
 
-// operands returns the number of operands of a computation, which produces one value. It returns false if op is not a
-// computation.
-func (op operation) operands() (int, bool) {
+// operandCount returns the number of operands of a computation, which produces one value. It returns false if op is not
+// a computation.
+func (op opcode) operandCount() (int, bool) {
 	switch {
 	case op == opGet, op == opGlobalGet, op == opMemorySize, op >= opConst32 && op <= opFloat64:
 		return 0, true
@@ -113,9 +113,9 @@ func (op operation) operands() (int, bool) {
 	return 2, op > opEqz32 && op < opWrap
 }
 
-// negate returns code with its final value logically negated: 1 if it was 0, and 0 otherwise.
-func negate(code []instruction) []instruction {
-	opposite := [...]operation{1, 0, 8, 9, 6, 7, 4, 5, 2, 3} // for each integer comparison, counted from ==
+// negateCondition returns code with its final value logically negated: 1 if it was 0, and 0 otherwise.
+func negateCondition(code []instruction) []instruction {
+	opposite := [...]opcode{1, 0, 8, 9, 6, 7, 4, 5, 2, 3} // for each integer comparison, counted from ==
 	switch last := &code[len(code)-1]; {
 	case last.op == opEqz32:
 		return append(code[:len(code)-1], instruction{op: opConst32}, instruction{op: opNe32})
@@ -131,65 +131,65 @@ func negate(code []instruction) []instruction {
 	return code
 }
 
-// function is a decoded function body.
-type function struct {
+// functionBody is a decoded function body.
+type functionBody struct {
 	locals []byte // their types, excluding the parameters
 	code   []instruction
 	tables [][]int // the labels of each br_table; the last one is the default
 }
 
-// decode decodes a function body. It panics on an instruction that Go does not use.
-func decode(body []byte) *function {
-	r, f := reader{body}, &function{code: make([]instruction, 0, len(body)/2)}
-	for range r.number() {
-		count, kind := r.number(), r.byte()
+// decodeFunction decodes a function body. It panics on an instruction that Go does not use.
+func decodeFunction(body []byte) *functionBody {
+	r, f := wasmReader{body}, &functionBody{code: make([]instruction, 0, len(body)/2)}
+	for range r.readUnsigned() {
+		count, kind := r.readUnsigned(), r.readByte()
 		for range count {
 			f.locals = append(f.locals, kind)
 		}
 	}
 	for len(r.rest) > 0 {
-		if i := f.next(&r); i.op != opNop {
+		if i := f.decodeInstruction(&r); i.op != opNop {
 			f.code = append(f.code, i)
 		}
 	}
 	return f
 }
 
-func (f *function) next(r *reader) instruction {
-	i := instruction{op: operation(r.byte())}
+func (f *functionBody) decodeInstruction(r *wasmReader) instruction {
+	i := instruction{op: opcode(r.readByte())}
 	if i.op == opTruncate>>8 {
-		i.op = opTruncate | operation(r.byte())
+		i.op = opTruncate | opcode(r.readByte())
 	}
 	switch op := i.op; {
 	case op == opConst32, op == opConst64:
-		i.a = r.signed()
+		i.a = r.readSigned()
 	case op >= opGet && op <= opGlobalSet, op >= opBlock && op <= opIf, op == opBr, op == opBrIf, op == opCall:
-		i.a = int64(r.number())
-	case op.loads(), op.stores():
-		r.number() // the alignment is a hint
+		i.a = int64(r.readUnsigned())
+	case op.isLoad(), op.isStore():
+		r.readUnsigned() // the alignment is a hint
 		offset, n := binary.Uvarint(r.rest)
-		r.take(n)
+		r.readBytes(n)
 		i.a = int64(offset)
 	case op == opCallIndirect:
-		i.a = int64(r.number())
-		r.byte()
+		i.a = int64(r.readUnsigned())
+		r.readByte()
 	case op == opBrTable:
 		var labels []int
-		for range r.number() + 1 {
-			labels = append(labels, r.number())
+		for range r.readUnsigned() + 1 {
+			labels = append(labels, r.readUnsigned())
 		}
 		i.a, f.tables = int64(len(f.tables)), append(f.tables, labels)
 	case op == opFloat32:
-		i.a = int64(binary.LittleEndian.Uint32(r.take(4)))
+		i.a = int64(binary.LittleEndian.Uint32(r.readBytes(4)))
 	case op == opFloat64:
-		i.a = int64(binary.LittleEndian.Uint64(r.take(8)))
+		i.a = int64(binary.LittleEndian.Uint64(r.readBytes(8)))
 	case op == opCopy:
-		r.take(2)
+		r.readBytes(2)
 	case op == opFill, op == opMemorySize, op == opMemoryGrow:
-		r.byte()
+		r.readByte()
 	case op <= opNop, op == opElse, op == opEnd, op == opReturn, op == opDrop:
 	default:
-		if _, computes := op.operands(); !computes {
+		if _, computes := op.operandCount(); !computes {
 			panic("instruction that the Go compiler does not emit")
 		}
 	}
@@ -197,22 +197,22 @@ func (f *function) next(r *reader) instruction {
 }
 
 // encode returns the length-prefixed encoding of the function body.
-func (f *function) encode() []byte {
-	b := appendNumber(make([]byte, 0, 3*len(f.code)), len(f.locals))
+func (f *functionBody) encode() []byte {
+	b := appendUnsigned(make([]byte, 0, 3*len(f.code)), len(f.locals))
 	for _, kind := range f.locals {
 		b = append(b, 1, kind)
 	}
 	masked := false
 	for n, i := range f.code {
-		if masked = masks(masked, i.op); masked {
-			b = appendUnmasked(b, f.code[max(n, 1)-1], i.op)
+		if masked = mayUseAndResult(masked, i.op); masked {
+			b = appendOrZeroWorkaround(b, f.code[max(n, 1)-1], i.op)
 		}
-		b = f.appendOne(b, i)
+		b = f.appendInstruction(b, i)
 	}
-	return appendSized(nil, b)
+	return appendLengthPrefixed(nil, b)
 }
 
-func (f *function) appendOne(b []byte, i instruction) []byte {
+func (f *functionBody) appendInstruction(b []byte, i instruction) []byte {
 	if i.op >= opTruncate {
 		b = append(b, byte(i.op>>8))
 	}
@@ -221,15 +221,15 @@ func (f *function) appendOne(b []byte, i instruction) []byte {
 	case op == opConst32, op == opConst64:
 		return appendSigned(b, i.a)
 	case op >= opGet && op <= opTableGet, op >= opBlock && op <= opIf, op == opBr, op == opBrIf, op == opCall:
-		return appendNumber(b, int(i.a))
-	case op.loads(), op.stores(), op == opLoad128, op == opStore128:
+		return appendUnsigned(b, int(i.a))
+	case op.isLoad(), op.isStore(), op == opLoad128, op == opStore128:
 		return binary.AppendUvarint(append(b, 0), uint64(i.a))
 	case op == opCallIndirect:
-		return append(appendNumber(b, int(i.a)), 0)
+		return append(appendUnsigned(b, int(i.a)), 0)
 	case op == opBrTable:
-		b = appendNumber(b, len(f.tables[i.a])-1)
+		b = appendUnsigned(b, len(f.tables[i.a])-1)
 		for _, label := range f.tables[i.a] {
-			b = appendNumber(b, label)
+			b = appendUnsigned(b, label)
 		}
 	case op == opFloat32:
 		return binary.LittleEndian.AppendUint32(b, uint32(i.a))
@@ -249,16 +249,18 @@ func (f *function) appendOne(b []byte, i instruction) []byte {
 // flags, regardless of which side the zero is on. Writing a&b|0 hides the AND from that optimization. The report is
 // in netsim/program/found.
 
-// masks reports whether the result of an AND may still be an operand of op.
-func masks(masked bool, op operation) bool {
+// mayUseAndResult reports whether the result of an AND instruction may be an operand of op. masked is the result for
+// the previous instruction.
+func mayUseAndResult(masked bool, op opcode) bool {
 	if op >= opBlock && op <= opCallIndirect {
 		return false
 	}
 	return masked || op == opAnd32 || op == opAnd64
 }
 
-// appendUnmasked appends |0 before an ordered comparison, unless its right operand is a nonzero constant.
-func appendUnmasked(b []byte, before instruction, op operation) []byte {
+// appendOrZeroWorkaround appends instructions for "|0" if op is an ordered comparison, which avoids wazero's
+// miscompilation of 0 < a&b. It appends nothing if the right operand, which before pushes, is a nonzero constant.
+func appendOrZeroWorkaround(b []byte, before instruction, op opcode) []byte {
 	switch {
 	case (before.op == opConst32 || before.op == opConst64) && before.a != 0:
 	case op > opNe32 && op <= opAtLeast32:

@@ -6,7 +6,8 @@ import "slices"
 // loops, the strongly connected components of the jump graph, and all other jumps go forward. A loop can be entered
 // only at its head. A jump into its middle sets the pc, on which the head dispatches.
 
-// region is a segment, or a loop with that segment as its head.
+// region is a node in the loop nesting of a function: either a single code segment, or a loop whose first segment (its
+// head) is segment.
 type region struct {
 	segment int
 	outer   *region // the enclosing loop; nil for the function itself
@@ -14,7 +15,7 @@ type region struct {
 	inner   []*region   // the regions after the head, in topological order
 	entries []loopEntry // targets that the head dispatches to
 
-	label  int // of the block that ends before it, while that block is open
+	label  int // label of the block that ends just before the region, while that block is open
 	repeat int // label of the loop while it is open, otherwise 0
 }
 
@@ -24,20 +25,22 @@ type loopEntry struct {
 	to *region
 }
 
-// sorter finds the components with Tarjan's algorithm, and recurses into each with its head removed.
-type sorter struct {
-	next   [][]int
-	places []*region // by segment; nil if unreachable
-	within []*region // the loop in which each segment is being sorted
-	index  []int     // 1-based position in stack; 0 if unvisited, -1 if done
-	stack  []int
+// loopFinder finds the loops of a function, which are the strongly connected components of its jump graph, with
+// Tarjan's algorithm. It finds nested loops by searching each component again without its first segment.
+type loopFinder struct {
+	next    [][]int
+	regions []*region // by segment; nil if unreachable
+	within  []*region // the loop in which each segment is being sorted
+	index   []int     // 1-based position in stack; 0 if unvisited, -1 if done
+	stack   []int
 }
 
-// sorted returns the whole function as a region without a head, and the regions of its segments.
-func sorted(g *graph) (whole *region, places []*region) {
+// sortIntoRegions sorts the segments of a function into nested loops. It returns the outermost region, which stands for
+// the whole function, and the region of each segment.
+func sortIntoRegions(g *segmentGraph) (whole *region, regions []*region) {
 	n := len(g.segments)
 	whole = &region{}
-	s := sorter{next: make([][]int, n), places: make([]*region, n), within: slices.Repeat([]*region{whole}, n), index: make([]int, n)}
+	s := loopFinder{next: make([][]int, n), regions: make([]*region, n), within: slices.Repeat([]*region{whole}, n), index: make([]int, n)}
 	roots := []int{0}
 	for from := range g.segments {
 		for _, i := range g.segments[from].code {
@@ -49,22 +52,22 @@ func sorted(g *graph) (whole *region, places []*region) {
 			roots = append(roots, from)
 		}
 	}
-	s.sort(whole, roots)
-	for from, p := range s.places {
+	s.sortLoopBody(whole, roots)
+	for from, p := range s.regions {
 		if p == nil {
 			continue
 		}
 		for _, pc := range g.segments[from].resumes {
-			p.enter(nil, pc)
+			p.addLoopEntries(nil, pc)
 		}
 		for _, to := range s.next[from] {
-			s.places[to].enter(p, g.segments[to].first)
+			s.regions[to].addLoopEntries(p, g.segments[to].first)
 		}
 	}
-	return whole, s.places
+	return whole, s.regions
 }
 
-func (s *sorter) sort(outer *region, roots []int) {
+func (s *loopFinder) sortLoopBody(outer *region, roots []int) {
 	for _, root := range roots {
 		if s.within[root] == outer && s.index[root] == 0 {
 			s.visit(outer, root)
@@ -74,7 +77,7 @@ func (s *sorter) sort(outer *region, roots []int) {
 }
 
 // visit returns the lowest stack index that is reachable from a segment.
-func (s *sorter) visit(outer *region, at int) int {
+func (s *loopFinder) visit(outer *region, at int) int {
 	s.stack = append(s.stack, at)
 	s.index[at] = len(s.stack)
 	low := len(s.stack)
@@ -95,21 +98,21 @@ func (s *sorter) visit(outer *region, at int) int {
 	for _, member := range members {
 		s.within[member], s.index[member] = p, 0
 	}
-	s.stack, s.index[at], s.places[at] = s.stack[:low-1], -1, p
+	s.stack, s.index[at], s.regions[at] = s.stack[:low-1], -1, p
 	outer.inner = append(outer.inner, p)
-	s.sort(p, s.next[at])
+	s.sortLoopBody(p, s.next[at])
 	return len(s.next) + 1
 }
 
-// enter adds an entry for p to each enclosing loop that a jump from the region from enters. A nil from means entering
-// the function.
-func (p *region) enter(from *region, pc int) {
-	for loop := p.outer; loop != nil && !loop.has(from); loop = loop.outer {
+// addLoopEntries records p as an entry point of every loop that contains p but not the region from, where the jump
+// starts. from is nil if a goroutine resumes the function at p.
+func (p *region) addLoopEntries(from *region, pc int) {
+	for loop := p.outer; loop != nil && !loop.contains(from); loop = loop.outer {
 		loop.entries = append(loop.entries, loopEntry{pc, p})
 	}
 }
 
-func (p *region) has(other *region) bool {
+func (p *region) contains(other *region) bool {
 	for other != nil && other != p {
 		other = other.outer
 	}

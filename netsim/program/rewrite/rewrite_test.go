@@ -36,8 +36,8 @@ func TestFewFunctionsKeepTheirShape(t *testing.T) {
 	var kept []string
 	for f := range m.functions {
 		if d := &m.functions[f]; d.kind == goType && !strings.HasPrefix(string(d.name), "runtime.call") {
-			code := decode(d.body)
-			if g := m.cut(code); g == nil || m.translate(code, g) == nil {
+			code := decodeFunction(d.body)
+			if g := m.splitIntoSegments(code); g == nil || m.translateSegments(code, g) == nil {
 				kept = append(kept, string(d.name))
 			}
 		}
@@ -56,8 +56,8 @@ func TestRepetitionsCount(t *testing.T) {
 				continue
 			}
 			counts := 0
-			for _, i := range m.optimized(f).code {
-				if i == (instruction{opGlobalSet, m.fuel()}) {
+			for _, i := range m.optimizeFunction(f).code {
+				if i == (instruction{opGlobalSet, m.fuelGlobal()}) {
 					counts++
 				}
 			}

@@ -12,15 +12,15 @@ import "slices"
 
 const (
 	localPC = 0
-	localSP = 1 // a copy of the global
+	localSP = 1 // a local copy of Go's stack pointer
 )
 
 // Targets of opJump that are not segments.
 const (
 	toUnwind = -1 - iota // return 1
 	toTrap
-	toPanic // the shared call of graph.panics
-	exits   = 3
+	toPanic   // the shared call of segmentGraph.panics
+	exitCount = 3
 )
 
 var (
@@ -30,22 +30,22 @@ var (
 
 // segment is code that is entered only at its start, and ends with a jump, a return or a trap.
 type segment struct {
-	code    []instruction
-	first   int   // the lowest pc that selects it
-	last    int   // the highest
-	resumes []int // the pcs at which a goroutine resumes here
-	target  bool  // it is the target of a jump
+	code         []instruction
+	first        int   // the lowest pc that selects it
+	last         int   // the highest pc that selects it
+	resumes      []int // the pcs at which a goroutine resumes here
+	isJumpTarget bool  // it is the target of a jump
 }
 
-// graph is a function split into segments.
-type graph struct {
+// segmentGraph is a function split into segments.
+type segmentGraph struct {
 	segments []segment
 	panics   []instruction // the code at toPanic
 }
 
-// cut splits a function into segments. It returns nil if the function does not have the structure of compiled Go
-// code.
-func (m *Module) cut(f *function) *graph {
+// splitIntoSegments splits a function into segments. It returns nil if the function does not have the structure of
+// compiled Go code.
+func (m *Module) splitIntoSegments(f *functionBody) *segmentGraph {
 	code, found := cutPrefix(f.code, readSP)
 	if !found {
 		return nil
@@ -70,21 +70,21 @@ func (m *Module) cut(f *function) *graph {
 	if !found || table == nil || !slices.IsSorted(table) || table[0] != 0 || table[len(table)-1] != max(blocks, 1)-1 {
 		return nil
 	}
-	c := cutter{m: m, table: table, loops: loops, unwinds: unwinds, segments: make([]segment, max(blocks, 1))}
+	c := segmentSplitter{m: m, table: table, loops: loops, unwinds: unwinds, segments: make([]segment, max(blocks, 1))}
 	for pc, s := range table {
 		if c.segments[s].last = pc; pc > 0 && table[pc-1] != s {
 			c.segments[s].first = pc
 		}
 	}
 	for s := range c.segments {
-		if code, found = c.segment(s, code); !found {
+		if code, found = c.readSegment(s, code); !found {
 			return nil
 		}
 	}
-	if c.segments[0].target {
+	if c.segments[0].isJumpTarget {
 		return nil
 	}
-	return &graph{segments: joined(c.segments)}
+	return &segmentGraph{segments: mergeFallthroughSegments(c.segments)}
 }
 
 func cutPrefix(code, prefix []instruction) ([]instruction, bool) {
@@ -101,16 +101,16 @@ func cutSuffix(code, suffix []instruction) ([]instruction, bool) {
 	return code, false
 }
 
-type cutter struct {
+type segmentSplitter struct {
 	m              *Module
 	table          []int // the segment of each pc
 	loops, unwinds bool  // which labels enclose the segments
 	segments       []segment
 }
 
-// segment consumes the segment s from the start of code, and returns the rest. It overwrites the code that it has
+// readSegment consumes the segment s from the start of code, and returns the rest. It overwrites the code that it has
 // read.
-func (c *cutter) segment(s int, code []instruction) (rest []instruction, ok bool) {
+func (c *segmentSplitter) readSegment(s int, code []instruction) (rest []instruction, ok bool) {
 	out, depth := code[:0], 0
 	for len(code) > 0 {
 		i := code[0]
@@ -124,7 +124,7 @@ func (c *cutter) segment(s int, code []instruction) (rest []instruction, ok bool
 			}
 		case opEnd:
 			if depth--; depth < 0 {
-				c.end(s, out)
+				c.finishSegment(s, out)
 				return code, s+1 < len(c.segments)
 			}
 		case opCall, opCallIndirect:
@@ -132,7 +132,7 @@ func (c *cutter) segment(s int, code []instruction) (rest []instruction, ok bool
 				return nil, false
 			}
 		case opBr, opBrIf:
-			if out, ok = c.jump(s, out, i, depth); !ok {
+			if out, ok = c.translateBranch(s, out, i, depth); !ok {
 				return nil, false
 			}
 			continue
@@ -144,8 +144,8 @@ func (c *cutter) segment(s int, code []instruction) (rest []instruction, ok bool
 	return nil, s+1 == len(c.segments)
 }
 
-// jump translates a branch instruction and appends the result to out.
-func (c *cutter) jump(s int, out []instruction, i instruction, depth int) ([]instruction, bool) {
+// translateBranch translates a branch instruction and appends the result to out.
+func (c *segmentSplitter) translateBranch(s int, out []instruction, i instruction, depth int) ([]instruction, bool) {
 	op, n := opJump, len(out)
 	if i.op == opBrIf {
 		op = opJumpIf
@@ -160,41 +160,42 @@ func (c *cutter) jump(s int, out []instruction, i instruction, depth int) ([]ins
 			return nil, false
 		}
 		out, to = out[:n-2], c.table[min(int(out[n-2].a), len(c.table)-1)]
-	case !c.unwinds || op != opJumpIf || n == 0 || !c.m.callsGo(out[n-1]) || outer > 1 || outer == 1 && !c.loops:
+	case !c.unwinds || op != opJumpIf || n == 0 || !c.m.isGoCall(out[n-1]) || outer > 1 || outer == 1 && !c.loops:
 		return nil, false
-	case depth > 0 || !c.m.returns(out[n-1]): // no segment follows a call inside an if: morestack, sigpanic
+	case depth > 0 || !c.m.canReturn(out[n-1]): // no segment follows a call inside an if: morestack, sigpanic
 		return append(out, instruction{op: opNoReturn}), true
 	default:
 		return append(out, instruction{opJumpIf, toUnwind}), true
 	}
-	c.segments[to].target = true
+	c.segments[to].isJumpTarget = true
 	return append(out, instruction{op, int64(to)}), true
 }
 
-// bareCall is the length of a segment that only pushes a return address, calls, and may unwind.
-const bareCall = 11
+// bareCallLength is the length of a segment that only pushes a return address, calls, and may unwind.
+const bareCallLength = 11
 
-// end finishes a segment, and records that goroutines can resume after its call. After a panic they resume at a call
-// of runtime.deferreturn, which is a segment of its own; any call without arguments may be that one.
-func (c *cutter) end(s int, code []instruction) {
+// finishSegment stores the code of segment s, and records that goroutines can resume after the call that ends it. After
+// a panic they resume at a call of runtime.deferreturn, which is a segment of its own. Any call without arguments may
+// be that one, so such a segment is a resume point too.
+func (c *segmentSplitter) finishSegment(s int, code []instruction) {
 	this := &c.segments[s]
 	if n := len(code); n > 0 && code[n-1] == (instruction{opJumpIf, toUnwind}) && s+1 < len(c.segments) {
 		next := &c.segments[s+1]
 		next.resumes = append(next.resumes, next.first)
-		if n == bareCall && s > 0 && !slices.Contains(this.resumes, this.last) {
+		if n == bareCallLength && s > 0 && !slices.Contains(this.resumes, this.last) {
 			this.resumes = append(this.resumes, this.last)
 		}
 	}
 	this.code = slices.Clip(code)
 }
 
-// joined merges each segment that is reached only by falling through into its predecessor. The others get explicit
-// jumps.
-func joined(segments []segment) []segment {
+// mergeFallthroughSegments merges each segment that is reached only by falling through into its predecessor. The others
+// get explicit jumps.
+func mergeFallthroughSegments(segments []segment) []segment {
 	open := &segments[0]
 	for s := 1; s < len(segments); s++ {
 		next := &segments[s]
-		if next.target || next.resumes != nil {
+		if next.isJumpTarget || next.resumes != nil {
 			open.code = append(open.code, instruction{opJump, int64(s)})
 			open = next
 		} else {

@@ -58,7 +58,7 @@ func (s Server) Build(ctx context.Context) (*program.Program, error) {
 	if !ok {
 		return nil, fmt.Errorf("servers: unknown server %q", s.Name)
 	}
-	p, err := build(ctx, known.Name)
+	p, err := buildServerProgram(ctx, known.Name)
 	if err != nil {
 		return nil, fmt.Errorf("servers: %s: %w", s.Name, err)
 	}
@@ -69,8 +69,8 @@ func (s Server) Build(ctx context.Context) (*program.Program, error) {
 //go:embed all:source
 var source embed.FS
 
-// module returns the files of a server's module by relative path: the shared ones, and its own.
-func module(name string) (map[string][]byte, error) {
+// moduleFiles returns the files of a server's module by relative path: the shared ones, and its own.
+func moduleFiles(name string) (map[string][]byte, error) {
 	files := map[string][]byte{}
 	for _, folder := range []string{"source/shared", "source/" + name} {
 		err := fs.WalkDir(source, folder, func(file string, entry fs.DirEntry, err error) error {
@@ -86,8 +86,8 @@ func module(name string) (map[string][]byte, error) {
 	return files, nil
 }
 
-func build(ctx context.Context, name string) (*program.Program, error) {
-	files, err := module(name)
+func buildServerProgram(ctx context.Context, name string) (*program.Program, error) {
+	files, err := moduleFiles(name)
 	if err != nil {
 		return nil, err
 	}
@@ -95,7 +95,7 @@ func build(ctx context.Context, name string) (*program.Program, error) {
 	if err != nil {
 		cache = os.TempDir()
 	}
-	dir, err := unpack(filepath.Join(cache, "netsim-servers"), name, files)
+	dir, err := writeModuleToCache(filepath.Join(cache, "netsim-servers"), name, files)
 	if err != nil {
 		return nil, err
 	}
@@ -106,8 +106,8 @@ func build(ctx context.Context, name string) (*program.Program, error) {
 	return program.New(wasm)
 }
 
-// unpack writes files to a content-addressed directory in cache, unless it exists, and returns its path.
-func unpack(cache, name string, files map[string][]byte) (string, error) {
+// writeModuleToCache writes files to a content-addressed directory in cache, unless it exists, and returns its path.
+func writeModuleToCache(cache, name string, files map[string][]byte) (string, error) {
 	hash := sha256.New()
 	for _, file := range slices.Sorted(maps.Keys(files)) {
 		_, _ = fmt.Fprintf(hash, "%s %d %s", file, len(files[file]), files[file]) // a hash never fails

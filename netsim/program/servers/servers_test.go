@@ -28,7 +28,7 @@ func TestNamed(t *testing.T) {
 // .txt.
 func TestModules(t *testing.T) {
 	for _, s := range All() {
-		files, err := module(s.Name)
+		files, err := moduleFiles(s.Name)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -64,7 +64,7 @@ func TestSourceIsInZip(t *testing.T) {
 func TestUnpack(t *testing.T) {
 	cache := filepath.Join(t.TempDir(), "new")
 	for _, text := range []string{"one", "two", "one"} {
-		dir, err := unpack(cache, "redis", map[string][]byte{"a/b.go": []byte(text)})
+		dir, err := writeModuleToCache(cache, "redis", map[string][]byte{"a/b.go": []byte(text)})
 		if err != nil {
 			t.Fatal(err)
 		}

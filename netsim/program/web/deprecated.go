@@ -24,7 +24,9 @@ type Told = Responses
 // Note is an older name of Record.
 //
 // Deprecated: use Record.
-func (t *Responses) Note(r *Request, value int, answer program.Message) { t.Record(r, value, answer) }
+func (t *Responses) Note(r *Request, value int, response program.Message) {
+	t.Record(r, value, response)
+}
 
 // Lacks is an older name of Unresolved.
 //

@@ -18,14 +18,14 @@
 //
 // # Reading order
 //
-//	request.go       Request, and the placeholders for generated values
-//	clients.go       the workload: logins, retries, prerequisite requests; Audit
-//	placeholders.go  placeholders for parts of earlier responses
-//	status.go        errors that are reported with status 200
-//	observation.go   each call's effect on its key, and the values in its response
-//	check.go         the rules about values: lost, duplicate and stale writes
-//	recovery.go      the rule that the service responds again after the faults
-//	deprecated.go    older names
+//	request_template.go  Request, and the placeholders for generated values
+//	clients.go           the workload: logins, retries, prerequisite requests; Audit
+//	placeholders.go      placeholders for parts of earlier responses
+//	effective_status.go  errors that are reported with status 200
+//	observation.go       each call's effect on its key, and the values in its response
+//	check_writes.go      the rules about values: lost, duplicate and stale writes
+//	check_recovery.go    the rule that the service responds again after the faults
+//	deprecated.go        older names
 //
 // The package has a build constraint because package program has one.
 package web

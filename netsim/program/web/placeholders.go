@@ -19,23 +19,23 @@ import (
 // placeholder matches a placeholder in a request template.
 var placeholder = regexp.MustCompile(`\$[A-Za-z]\w*`)
 
-// Responses holds the responses that a client has received. A placeholder refers to the JSON member of that name in them.
-// If there is no such member, $cookie is the cookies that a response set, $authorization is that header, $location is
-// the last path element in the Location header or in a one-word response, and $sent and $sentid are the request's
-// $value and $newid.
-type Responses struct{ all []response }
+// Responses holds the responses that a client has received. A placeholder such as $id refers to the JSON member of that
+// name in them. If there is no such member, some names have a special meaning: $cookie is the cookies that a response
+// set, $authorization is that header, $location is the last path element in the Location header or in a one-word
+// response, and $sent and $sentid are the $value and $newid of the request.
+type Responses struct{ all []recordedResponse }
 
-// response is the response to a successful request.
-type response struct {
+// recordedResponse is the response to a successful request.
+type recordedResponse struct {
 	request *Request
 	value   int
 	message program.Message
 }
 
 // Record records the response to a request that was sent with the given value.
-func (t *Responses) Record(r *Request, value int, answer program.Message) {
-	if answer.Status != 0 && answer.Status < http.StatusBadRequest {
-		t.all = append(t.all, response{r, value, answer})
+func (t *Responses) Record(r *Request, value int, response program.Message) {
+	if response.Status != 0 && response.Status < http.StatusBadRequest {
+		t.all = append(t.all, recordedResponse{r, value, response})
 	}
 }
 
@@ -45,16 +45,17 @@ func Fill(m program.Message, earlier []lab.Call) program.Message {
 	return Requests{}.collectResponses(earlier).Fill(m)
 }
 
-// Fill expands placeholders from the latest responses. A client's read, which has an ID, often uses an older response
-// of a request with Request.As, to check that old resources still exist.
+// Fill expands the placeholders in m with values from the latest responses. For a read with a message ID, it often uses
+// an older response to a request with Request.As instead, to check that old resources still exist.
 func (t *Responses) Fill(m program.Message) program.Message {
-	m.Path = t.fill(m.Path, lookBack(&m), url.PathEscape)
-	m.Header, m.Body = t.fill(m.Header, 0, strings.TrimSpace), t.fill(m.Body, 0, strings.TrimSpace)
+	m.Path = t.expandPlaceholders(m.Path, responseOffset(&m), url.PathEscape)
+	m.Header, m.Body = t.expandPlaceholders(m.Header, 0, strings.TrimSpace), t.expandPlaceholders(m.Body, 0, strings.TrimSpace)
 	return m
 }
 
-// lookBack returns how many responses to go back for m. The caller takes it modulo the number of responses.
-func lookBack(m *program.Message) int {
+// responseOffset chooses which earlier response fills the placeholders in the path of m: 0 is the latest, 1 the one
+// before it, and so on. The caller takes the result modulo the number of responses.
+func responseOffset(m *program.Message) int {
 	drawn := netsim.Seed(m.ID % retryStride).Draw("back") // the same for a retry
 	if m.ID == 0 || m.Method != "" && m.Method != http.MethodGet || drawn%3 == 0 {
 		return 0
@@ -62,7 +63,7 @@ func lookBack(m *program.Message) int {
 	return int(drawn >> 48)
 }
 
-func (t *Responses) fill(text string, back int, written func(string) string) string {
+func (t *Responses) expandPlaceholders(text string, back int, escape func(string) string) string {
 	if !strings.Contains(text, "$") {
 		return text
 	}
@@ -70,8 +71,8 @@ func (t *Responses) fill(text string, back int, written func(string) string) str
 		back = 0
 	}
 	return placeholder.ReplaceAllStringFunc(text, func(name string) string {
-		if is := t.resolve(name, back); is != "" {
-			return written(is)
+		if is := t.resolvePlaceholder(name, back); is != "" {
+			return escape(is)
 		}
 		return name
 	})
@@ -80,23 +81,24 @@ func (t *Responses) fill(text string, back int, written func(string) string) str
 // Unresolved returns the first placeholder in text that has no value, or "".
 func (t *Responses) Unresolved(text string) string {
 	for _, name := range placeholder.FindAllString(text, -1) {
-		if !isBuiltin(name) && t.resolve(name, 0) == "" {
+		if !isGeneratedPlaceholder(name) && t.resolvePlaceholder(name, 0) == "" {
 			return name
 		}
 	}
 	return ""
 }
 
-// Makes reports whether the placeholder name refers to the responses of this request, through As.
+// Makes reports whether the responses to this request provide the value of the placeholder name, because name starts
+// with Request.As: a request with As "notes" provides $notes_id.
 func (r *Request) Makes(name string) bool { return r.As != "" && strings.HasPrefix(name, "$"+r.As+"_") }
 
-// resolve returns the value of a placeholder, or "". Responses to GET requests are tried last, because they may
-// describe other clients' resources.
-func (t *Responses) resolve(name string, back int) string {
-	if isBuiltin(name) {
+// resolvePlaceholder returns the value of a placeholder, or "". Responses to GET requests are tried last, because they
+// may describe other clients' resources.
+func (t *Responses) resolvePlaceholder(name string, back int) string {
+	if isGeneratedPlaceholder(name) {
 		return ""
 	}
-	var made []*response
+	var made []*recordedResponse
 	for i := range t.all {
 		if h := &t.all[i]; h.request.Makes(name) {
 			made = append(made, h)
@@ -110,10 +112,10 @@ func (t *Responses) resolve(name string, back int) string {
 			return h.field(name[len(h.request.As)+2:])
 		}
 	}
-	for _, shows := range []bool{false, true} {
+	for _, isGet := range []bool{false, true} {
 		for i := range slices.Backward(t.all) {
 			h := &t.all[i]
-			if method := h.request.Method; shows == (method == "" || method == http.MethodGet) {
+			if method := h.request.Method; isGet == (method == "" || method == http.MethodGet) {
 				if is := h.field(name[1:]); is != "" && h.succeeded() {
 					return is
 				}
@@ -124,10 +126,10 @@ func (t *Responses) resolve(name string, back int) string {
 }
 
 // succeeded reports whether the effective status is a success. Callers check it last, because it parses the body.
-func (h *response) succeeded() bool { return Status(h.message) < http.StatusBadRequest }
+func (h *recordedResponse) succeeded() bool { return Status(h.message) < http.StatusBadRequest }
 
 // field returns the response's string or number with the given name, or "".
-func (h *response) field(name string) string {
+func (h *recordedResponse) field(name string) string {
 	if strings.Contains(h.message.Body, `"`+name+`"`) {
 		if is := Members(h.message.Body)[name]; is != "" {
 			return is
@@ -135,21 +137,21 @@ func (h *response) field(name string) string {
 	}
 	switch {
 	case name == "cookie":
-		return cookies(h.message.Header)
+		return cookieHeaderValue(h.message.Header)
 	case name == "authorization":
 		return h.message.Get(name)
 	case name == "location":
-		return location(&h.message)
+		return resourceIDFromURL(&h.message)
 	case name == "sent" && h.value != 0:
 		return valueText(h.value)
 	case name == "sentid" && h.value != 0:
-		return uuid(h.value)
+		return uuidForValue(h.value)
 	}
 	return ""
 }
 
-// cookies returns the cookies that a response header sets, formatted for a Cookie header.
-func cookies(header string) string {
+// cookieHeaderValue returns the cookies that a response header sets, formatted for a Cookie header.
+func cookieHeaderValue(header string) string {
 	var all []string
 	for line := range strings.Lines(header) {
 		if name, value, _ := strings.Cut(line, ":"); strings.EqualFold(name, "Set-Cookie") {
@@ -161,17 +163,17 @@ func cookies(header string) string {
 }
 
 var (
-	oneWord = regexp.MustCompile(`^"?([^\s"{}<>]+)"?\s*$`)
-	link    = regexp.MustCompile(`"(https?://[^\s"]+)"`)
+	oneWord   = regexp.MustCompile(`^"?([^\s"{}<>]+)"?\s*$`)
+	quotedURL = regexp.MustCompile(`"(https?://[^\s"]+)"`)
 )
 
-// location returns the last path element of the URL that a response refers to.
-func location(answer *program.Message) string {
-	address := answer.Get("Location")
-	if m := oneWord.FindStringSubmatch(answer.Body); m != nil && address == "" {
+// resourceIDFromURL returns the last path element of the URL that a response refers to.
+func resourceIDFromURL(response *program.Message) string {
+	address := response.Get("Location")
+	if m := oneWord.FindStringSubmatch(response.Body); m != nil && address == "" {
 		address = m[1]
 	}
-	for _, m := range link.FindAllStringSubmatch(answer.Body, -1) {
+	for _, m := range quotedURL.FindAllStringSubmatch(response.Body, -1) {
 		if address == "" && !valuePattern.MatchString(m[1]) { // a URL that contains a value is the one that was sent
 			address = m[1]
 		}
@@ -181,14 +183,14 @@ func location(answer *program.Message) string {
 	return address[strings.LastIndex(address, "/")+1:]
 }
 
-// isBuiltin reports whether the client generates the value of a placeholder itself.
-func isBuiltin(name string) bool {
+// isGeneratedPlaceholder reports whether the client generates the value of a placeholder itself.
+func isGeneratedPlaceholder(name string) bool {
 	return strings.HasPrefix(name, valueVar) || strings.HasPrefix(name, numberVar) || name == newIDVar || name == clientVar
 }
 
-// hasReference reports whether text contains a placeholder that refers to an earlier response.
-func hasReference(text string) bool {
-	return slices.ContainsFunc(placeholder.FindAllString(text, -1), func(name string) bool { return !isBuiltin(name) })
+// hasResponsePlaceholder reports whether text contains a placeholder that refers to an earlier response.
+func hasResponsePlaceholder(text string) bool {
+	return slices.ContainsFunc(placeholder.FindAllString(text, -1), func(name string) bool { return !isGeneratedPlaceholder(name) })
 }
 
 // Members returns the strings and numbers in a JSON body, by member name. If a name occurs more than once, the

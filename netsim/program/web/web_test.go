@@ -22,7 +22,7 @@ var service = Requests{
 // call returns a call that starts at second at and takes half a second.
 func call(at int, request, value, status int, body string) lab.Call {
 	c := lab.Call{
-		Operation: at, Node: "s1", Request: service[request].message(value%valuesPerClient*len(service)+request+1, value),
+		Operation: at, Node: "s1", Request: service[request].expand(value%valuesPerClient*len(service)+request+1, value),
 		Invoked: netsim.Time(at) * netsim.Second, Returned: netsim.Time(at)*netsim.Second + netsim.Second/2,
 	}
 	if status != 0 {
@@ -65,8 +65,8 @@ func TestValues(t *testing.T) {
 	for client := range netsim.NodeID(3) {
 		for number := range 50 {
 			m := clients.Next(&draw, client, number)
-			request, value := service.of(&m)
-			if request == nil || request.message(m.ID, value) != m {
+			request, value := service.templateAndValue(&m)
+			if request == nil || request.expand(m.ID, value) != m {
 				t.Fatalf("%v is not known again", m)
 			}
 			if value != 0 && written[valueText(value)] {
@@ -85,7 +85,7 @@ func TestCreatedResource(t *testing.T) {
 	for body, rule := range map[string]string{`{"text":"v10000"}`: "", `{"text":""}`: "answered and then lost"} {
 		h := lab.History{Clients: []string{"c1"}, Healed: 10 * netsim.Second, End: 20 * netsim.Second}
 		for at, answer := range []program.Message{made, {Status: 200, Body: body}} {
-			asked := notes[at].message(at*len(notes)+at+1, 10000+at)
+			asked := notes[at].expand(at*len(notes)+at+1, 10000+at)
 			h.Calls = append(h.Calls, lab.Call{
 				Operation: at + 1, Request: clients.Fill(asked, h.Calls), Answer: answer,
 				Invoked: netsim.Time(2*at) * netsim.Second, Returned: netsim.Time(2*at+1) * netsim.Second,
@@ -169,7 +169,7 @@ func TestPrerequisites(t *testing.T) {
 		{"POST /signup 3", 409, ""}, {"POST /login", 200, `{"token":"t"}`}, {"POST /notes (Authorization: t) v30002", 0, ""},
 		{"POST /notes (Authorization: t) v30002", 201, `{"id":7}`}, {"GET /notes/7 (Authorization: t)", 401, ""}, {"POST /signup 3", 409, ""},
 	} {
-		m := r.fill(r.newMessage(3, 3*valuesPerClient+i), calls)
+		m := r.prepareMessage(r.newMessage(3, 3*valuesPerClient+i), calls)
 		if m.String() != step.want || slices.ContainsFunc(calls, func(c lab.Call) bool { return c.Request.(program.Message).ID == m.ID }) {
 			t.Fatalf("request %d is %s, with the number %d", i, m, m.ID)
 		}
@@ -211,7 +211,7 @@ func TestSameID(t *testing.T) {
 		h := lab.History{Clients: []string{"c1"}, Healed: 10 * netsim.Second, End: 20 * netsim.Second}
 		for at, i := range asks {
 			h.Calls = append(h.Calls, lab.Call{
-				Operation: at + 1, Request: notes.fill(notes.newMessage(i, 10000+at), h.Calls), Answer: program.Message{Status: 200, Body: `{"id":1}`},
+				Operation: at + 1, Request: notes.prepareMessage(notes.newMessage(i, 10000+at), h.Calls), Answer: program.Message{Status: 200, Body: `{"id":1}`},
 				Invoked: netsim.Time(2*at) * netsim.Second, Returned: netsim.Time(2*at+1) * netsim.Second,
 			})
 		}

@@ -1,0 +1,147 @@
+//go:build !js && !wasip1
+
+package compile
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// A simulated process has one thread and no asynchronous preemption. So the build inserts a runtime call before each
+// statement of the main module, at which the simulator can delay the goroutine. Other modules get these interruption
+// points on request.
+const (
+	pointImport = "; import netsimWorld \"runtime\"" // appended to the package clause, so that line numbers stay the same
+	pointCall   = "netsimWorld.WorldPoint(); "
+)
+
+// writePointsOverlay writes an overlay to dir that adds an interruption point before each statement of the main module,
+// and of the modules in others. It skips files that the user's -overlay flags in arguments replace.
+func (g *buildEnv) writePointsOverlay(dir string, packages []listedPackage, others, arguments []string) (string, error) {
+	overlays, _ := cutFlag("overlay", arguments)
+	given, err := readOverlayReplacements(g.dir, overlays)
+	if err != nil {
+		return "", err
+	}
+	replace, found := map[string]string{}, map[string]bool{}
+	maps.Copy(replace, g.ported)
+	for i := range packages {
+		p := &packages[i]
+		other := p.Module != nil && !p.Module.Main
+		if other {
+			found[p.Module.Path] = true
+		}
+		if p.Standard || other && !slices.Contains(others, p.Module.Path) {
+			continue
+		}
+		for _, name := range p.GoFiles {
+			name = filepath.Join(p.Dir, name)
+			if _, replaced := given[name]; replaced {
+				continue
+			}
+			source, err := os.ReadFile(cmp.Or(g.ported[name], name))
+			if g.tests && errors.Is(err, fs.ErrNotExist) { // the test main, which go test generates
+				continue
+			}
+			if err != nil {
+				return "", err
+			}
+			changed := insertPoints(source)
+			if changed == nil || other && g.addModuleFile(name, changed) { // files in the module cache cannot be overlaid
+				continue
+			}
+			replace[name] = filepath.Join(dir, "points-"+hashForFileName(name, string(changed))+".go")
+			if err := writeOnce(replace[name], changed); err != nil {
+				return "", err
+			}
+		}
+	}
+	for _, module := range others {
+		if !found[module] && len(packages) > 0 {
+			return "", fmt.Errorf("compile: -interrupt=%s: the program imports no package from this module", module)
+		}
+	}
+	return writeOverlay(dir, "points", replace)
+}
+
+// insertPoints returns source with interruption points. It returns nil if the file needs none, already has them, or
+// does not parse.
+func insertPoints(source []byte) []byte {
+	set := token.NewFileSet()
+	file, err := parser.ParseFile(set, "", source, parser.SkipObjectResolution|parser.ParseComments)
+	if err != nil || ast.IsGenerated(file) || bytes.HasPrefix(source[set.Position(file.Name.End()).Offset:], []byte(pointImport)) {
+		return nil
+	}
+	var places []int
+	at := func(p token.Pos) { places = append(places, set.Position(p).Offset) }
+	ast.Inspect(file, func(n ast.Node) bool {
+		var list []ast.Stmt
+		switch n := n.(type) {
+		case *ast.FuncDecl:
+			return !isNosplit(n) && !isTrivial(n.Body)
+		case *ast.FuncLit:
+			return !isTrivial(n.Body)
+		case *ast.ForStmt:
+			if len(n.Body.List) == 0 {
+				at(n.Body.Rbrace)
+			}
+		case *ast.BlockStmt:
+			list = n.List
+		case *ast.CaseClause:
+			list = n.Body
+		case *ast.CommClause:
+			list = n.Body
+		}
+		for _, s := range list {
+			switch s.(type) {
+			case *ast.CaseClause, *ast.CommClause: // a point may go inside a clause, not before it
+			default:
+				at(s.Pos())
+			}
+		}
+		return true
+	})
+	if len(places) == 0 {
+		return nil
+	}
+	slices.Sort(places)
+	begin := set.Position(file.Name.End()).Offset
+	changed := append(append(make([]byte, 0, len(source)+len(pointCall)*(len(places)+2)), source[:begin]...), pointImport...)
+	for _, place := range places {
+		changed = append(append(changed, source[begin:place]...), pointCall...)
+		begin = place
+	}
+	return append(changed, source[begin:]...)
+}
+
+// isTrivial reports whether a function body is a single return statement without calls. Delaying such a function is
+// equivalent to delaying its caller, and without a point it can be inlined.
+func isTrivial(body *ast.BlockStmt) bool {
+	if body == nil || len(body.List) != 1 {
+		return false
+	}
+	calls := false
+	ast.Inspect(body, func(n ast.Node) bool {
+		_, call := n.(*ast.CallExpr)
+		calls = calls || call
+		return !calls
+	})
+	_, returns := body.List[0].(*ast.ReturnStmt)
+	return returns && !calls
+}
+
+// isNosplit reports whether f is marked go:nosplit, and so must not be interrupted.
+func isNosplit(f *ast.FuncDecl) bool {
+	return f.Doc != nil && slices.ContainsFunc(f.Doc.List, func(c *ast.Comment) bool { return strings.HasPrefix(c.Text, "//go:nosplit") })
+}

@@ -1,0 +1,152 @@
+//go:build !js && !wasip1
+
+package compile
+
+import (
+	"errors"
+	"go/build"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// portVersion is part of the cache key of module copies. Increment it when the way they are made changes.
+const portVersion = 3
+
+// buildLine matches a build constraint. platformTag matches the tags in it that porting swaps.
+var buildLine = regexp.MustCompile(`(?m)^//(go:build| ?\+build) .*$`)
+
+var platformTag = regexp.MustCompile(`\b(linux|unix|amd64|wasip1|wasm)\b`)
+
+// rewriteToLinuxFiles rewrites the package in dir so that a WebAssembly build uses the source files that a Linux build
+// would use.
+func rewriteToLinuxFiles(dir string) error {
+	files, err := linuxFileReplacements(dir, false)
+	if err != nil {
+		return err
+	}
+	for name, text := range files {
+		if text == nil {
+			err = errors.Join(err, os.Remove(name))
+		} else {
+			err = errors.Join(err, os.WriteFile(name, text, 0o644))
+		}
+	}
+	return err
+}
+
+// linuxFileReplacements returns the file changes that make a WebAssembly build of the package in dir use its Linux
+// source files: new contents by name, or nil for files to remove. It includes the amd64 files, because types have the
+// same sizes there, unless some of them are assembly. The user's build tags select among the files as on Linux.
+func linuxFileReplacements(dir string, tests bool) (map[string][]byte, error) {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return nil, err
+	}
+	here, there, portable := platformFileMatcher(dir, "wasip1", "wasm"), platformFileMatcher(dir, "linux", "amd64"), platformFileMatcher(dir, "linux", "wasm")
+	swappedTags := map[string]string{"linux": "wasip1", "unix": "wasip1", "amd64": "wasm", "wasip1": "linux", "wasm": "amd64"}
+	if slices.ContainsFunc(entries, func(e os.DirEntry) bool {
+		return filepath.Ext(e.Name()) == ".s" && there(e.Name()) && !portable(e.Name())
+	}) {
+		there = portable
+		swappedTags["amd64"], swappedTags["wasm"] = "amd64", "wasm"
+	}
+	files := map[string][]byte{}
+	for _, e := range entries {
+		name := filepath.Join(dir, e.Name())
+		test := strings.HasSuffix(name, "_test.go")
+		if filepath.Ext(name) != ".go" || test && !tests || here(e.Name()) == there(e.Name()) {
+			continue
+		}
+		files[name] = nil
+		if own := strings.HasSuffix(name, "_wasip1.go") || strings.HasSuffix(name, "_wasm.go"); !own {
+			text, err := os.ReadFile(name)
+			if err != nil {
+				return nil, err
+			}
+			text = buildLine.ReplaceAllFunc(text, func(line []byte) []byte {
+				return platformTag.ReplaceAllFunc(line, func(tag []byte) []byte { return []byte(swappedTags[string(tag)]) })
+			})
+			// Rename the file so that its suffix no longer implies a platform.
+			end := ".go"
+			if test {
+				end = "_test.go"
+			}
+			files[strings.TrimSuffix(name, end)+"_world"+end] = text
+		}
+	}
+	return files, nil
+}
+
+// portMainModulePackage adds overlay entries that build a package of the user's own module from its Linux source files.
+// It reports whether it added any.
+func (g *buildEnv) portMainModulePackage(cache, dir string) (bool, error) {
+	files, err := linuxFileReplacements(dir, g.tests)
+	if err != nil {
+		return false, nil //nolint:nilerr // go build reports the error
+	}
+	more := false
+	for name, text := range files {
+		if _, known := g.ported[name]; known {
+			continue
+		}
+		more, g.ported[name] = true, ""
+		if text != nil {
+			g.ported[name] = filepath.Join(cache, "ported-"+hashForFileName(name, string(text))+".go")
+			if err := writeOnce(g.ported[name], text); err != nil {
+				return false, err
+			}
+		}
+	}
+	return more, nil
+}
+
+// removeAssembly removes a package's assembly files, and the Go files that declare their functions.
+func removeAssembly(dir string) error {
+	assembly, err := filepath.Glob(filepath.Join(dir, "*.s"))
+	if err != nil {
+		return err
+	}
+	for _, name := range assembly {
+		if err := os.Remove(name); err != nil {
+			return err
+		}
+		if err := os.Remove(strings.TrimSuffix(name, ".s") + ".go"); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}
+
+// platformFileMatcher returns a function that reports whether a file in dir is built for the given platform.
+func platformFileMatcher(dir, system, arch string) func(name string) bool {
+	on := build.Default
+	on.GOOS, on.GOARCH, on.CgoEnabled = system, arch, false
+	return func(name string) bool {
+		match, err := on.MatchFile(dir, name)
+		return match && err == nil
+	}
+}
+
+// portPackagesWithoutWasmFiles rewrites each package below root that has no files for WebAssembly to use its Linux
+// files, since the package could not be imported otherwise.
+func portPackagesWithoutWasmFiles(root string) error {
+	return fs.WalkDir(os.DirFS(root), ".", func(below string, e fs.DirEntry, err error) error {
+		if err != nil || !e.IsDir() {
+			return err
+		}
+		dir := filepath.Join(root, filepath.FromSlash(below))
+		entries, err := os.ReadDir(dir)
+		if err != nil {
+			return err
+		}
+		here := platformFileMatcher(dir, "wasip1", "wasm")
+		if slices.ContainsFunc(entries, func(e os.DirEntry) bool { return filepath.Ext(e.Name()) == ".go" && here(e.Name()) }) {
+			return nil
+		}
+		return rewriteToLinuxFiles(dir)
+	})
+}

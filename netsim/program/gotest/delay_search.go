@@ -1,0 +1,270 @@
+//go:build !js && !wasip1
+
+package gotest
+
+import (
+	"context"
+	"math/rand/v2"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// Options configures a search.
+type Options struct {
+	// Runs is the maximum number of runs per test. Zero means as many as time allows.
+	Runs int
+	// Latest is the longest delay to try. Failures that need a longer one are very rare in practice.
+	Latest netsim.Time
+	// Again, if not nil, is a previously failing run to try first.
+	Again *Run
+	// Races continues the search for data races even after another kind of failure is found.
+	Races bool
+}
+
+// Result is the result of a search.
+type Result struct {
+	Test    string   `json:"test"`
+	Verdict Verdict  `json:"verdict"`
+	Runs    int      `json:"runs"`
+	Places  int      `json:"places"`            // distinct pairs of goroutine and position selected for a delay
+	First   Outcome  `json:"first"`             // outcome of the run without delays
+	Finding *Finding `json:"finding,omitempty"` // a failing run, if others pass
+	Needs   bool     `json:"needs,omitempty"`   // the test fails alone, but passes after the preceding tests
+}
+
+// Finding is a failing run of a test that passes in other runs.
+type Finding struct {
+	Run     Run     `json:"run"`
+	Outcome Outcome `json:"outcome"`
+	// Least is the shortest delay that causes the failure. It is zero if the goroutine order or the start time is
+	// enough.
+	Least netsim.Time `json:"least_ns"`
+	Late  []Late      `json:"late,omitempty"`
+	Waits *Wait       `json:"waits,omitempty"`
+	// Order lists the tests that must run first, in which case there is no delay. It is nil if the test fails alone.
+	Order *Order `json:"order,omitempty"`
+}
+
+const (
+	// maxPoints is the number of interruption points that a run records. A search would not have time to try more.
+	maxPoints = 200_000
+	// maxRounds limits the rounds of a search. Each round uses one of five delay lengths, so each length is tried
+	// twice.
+	maxRounds = 10
+	// timeSlice is the real time for which Search.Step runs before it returns, so that other searches can continue.
+	timeSlice = 300 * time.Millisecond
+)
+
+// Search runs a test repeatedly, delaying a different goroutine each time, and looks for the failure that needs the
+// shortest delay.
+type Search struct {
+	*testRunner
+	test    string
+	options Options
+	runs    int
+	random  *rand.Rand
+	tried   map[goroutinePosition]int
+	first   *Outcome
+	found   *Finding
+
+	round           uint64 // starts at 1
+	run             Run    // this round's run, without delays
+	delay           netsim.Time
+	pending         []uint32 // points still to be tried in this round
+	bestBeforeRound *Finding // the best finding before this round
+	staleRounds     int      // consecutive rounds without a better finding
+	finished        bool
+}
+
+// goroutinePosition is a goroutine at a source position.
+type goroutinePosition struct {
+	goroutine uint32
+	place     uint64
+}
+
+// Search creates a search for one test, limited to the subtests that match pattern.
+func (s *Suite) Search(test, pattern string, options Options) (*Search, error) {
+	r, err := s.newRunner(runPattern(test, pattern))
+	if err != nil {
+		return nil, err
+	}
+	return &Search{testRunner: r, test: test, options: options, random: rand.New(rand.NewPCG(1, 2)), tried: map[goroutinePosition]int{}, delay: options.Latest}, nil
+}
+
+// Step continues the search briefly, and reports whether there is more to try.
+func (x *Search) Step(ctx context.Context) bool {
+	x.searchDeadline, _ = ctx.Deadline()
+	for begin := time.Now(); !x.finished && time.Since(begin) < timeSlice; {
+		switch {
+		case ctx.Err() != nil:
+			return false
+		case x.options.Runs > 0 && x.runs >= x.options.Runs:
+			x.finished = true
+		case x.first == nil:
+			x.runBaseline()
+		case len(x.pending) == 0:
+			x.nextRound()
+		default:
+			x.tryNextPoint()
+		}
+	}
+	return !x.finished
+}
+
+// Result returns the result of the search so far.
+func (x *Search) Result() Result {
+	r := Result{Test: x.test, Verdict: Untried, Runs: x.runs, Places: len(x.tried)}
+	if x.first != nil {
+		r.First, r.Verdict = *x.first, x.first.Verdict
+	}
+	if x.searchDeadline = (time.Time{}); x.found != nil {
+		x.explainFailure()
+		r.Verdict, r.Finding = x.found.Outcome.Verdict, x.found
+	}
+	return r
+}
+
+func (x *Search) runAndCount(run Run, points int) Outcome {
+	x.runs++
+	return x.runOnce(run, points)
+}
+
+// runBaseline runs the test without delays. If the test fails, further runs determine whether it always fails or
+// depends on the goroutine order.
+func (x *Search) runBaseline() {
+	begin := x.timeExcludingCompilation()
+	first := x.runAndCount(Run{Seed: 1}, 0)
+	if first.Verdict == Unable && !x.searchDeadline.IsZero() && time.Now().After(x.searchDeadline) && x.timeExcludingCompilation().Sub(begin) < runTimeout {
+		x.finished = true // the search ran out of time
+		return
+	}
+	x.first = &first
+	if x.timeExcludingCompilation().Sub(begin) > runTimeout { // delays are pointless in a CPU-bound test
+		x.finished = true
+		return
+	}
+	if x.options.Runs == 1 {
+		return
+	}
+	if first.Verdict == Passes {
+		if again := x.options.Again; again != nil {
+			if o := x.runAndCount(*again, 0); o.failed() {
+				x.found, x.finished = &Finding{Run: *again, Outcome: o, Least: again.maxDelay()}, true
+				return
+			}
+		}
+		x.tryEdgeDates()
+		return
+	}
+	if x.finished = true; first.failed() && x.findPassingRun() {
+		x.found = &Finding{Run: Run{Seed: 1}, Outcome: first}
+	}
+}
+
+// findPassingRun reports whether a test whose first run failed passes in any other run. It tries other goroutine
+// orders, and short delays, which let goroutines proceed that would run in parallel outside the simulator.
+func (x *Search) findPassingRun() bool {
+	begin := time.Now()
+	hasTime := func() bool { return time.Since(begin) < 2*runTimeout }
+	for seed := uint64(2); seed < 12 && hasTime(); seed++ {
+		if o := x.runAndCount(Run{Seed: seed}, 0); o.Verdict == Passes {
+			return true
+		}
+	}
+	x.runAndCount(Run{Seed: 1}, maxPoints)
+	points := x.chooseDelayPoints()
+	const maxTries = 100
+	for _, point := range points[max(0, len(points)-maxTries):] {
+		if !hasTime() {
+			break
+		}
+		if o := x.runAndCount(Run{Seed: 1, Holds: []Hold{{Point: point, For: netsim.Millisecond}}}, 0); o.Verdict == Passes {
+			return true
+		}
+	}
+	return false
+}
+
+// nextRound starts the next round of the search. It changes the goroutine order, the occasions on which each source
+// position is delayed, and the length of the delay, because a short delay can hit a timing window that a longer one
+// skips.
+func (x *Search) nextRound() {
+	if x.staleRounds++; x.found != x.bestBeforeRound {
+		x.staleRounds = 0
+	}
+	if x.round == maxRounds || x.found != nil && x.staleRounds == 2 && !x.isLookingForRace() {
+		x.finished = true // no rounds are left, or two rounds found no failure with half the delay
+		return
+	}
+	x.bestBeforeRound = x.found
+	x.run = Run{Seed: 1 + x.round}
+	if x.found == nil || x.isLookingForRace() {
+		x.delay = x.options.Latest >> (3 * (x.round % 5))
+	}
+	x.round++
+	if o := x.runAndCount(x.run, maxPoints); o.failed() {
+		x.found = &Finding{Run: x.run, Outcome: o}
+		if x.finished = !x.isLookingForRace(); x.finished {
+			return
+		}
+	}
+	x.pending = x.chooseDelayPoints()
+}
+
+// isLookingForRace reports whether the search is still looking for a data race.
+func (x *Search) isLookingForRace() bool {
+	return x.options.Races && (x.found == nil || !x.found.Outcome.Race)
+}
+
+// tryNextPoint runs the test with a delay at the next pending point.
+func (x *Search) tryNextPoint() {
+	run := x.run
+	run.Holds = []Hold{{Point: x.pending[0], For: x.delay}}
+	x.pending = x.pending[1:]
+	begin := time.Now()
+	o := x.runAndCount(run, 0)
+	if !o.failed() {
+		if time.Since(begin) > timeSlice && x.delay > netsim.Millisecond { // long delays are slow if a ticker keeps firing
+			x.delay /= 4
+		}
+		return
+	}
+	if x.found != nil && x.isLookingForRace() && !o.Race {
+		return
+	}
+	x.found = x.minimizeDelay(run, o)
+	if x.isLookingForRace() {
+		return
+	}
+	x.delay = x.found.Least / 2 // look for a failure that needs a shorter delay, and so is more likely
+	x.finished = x.delay < netsim.Microsecond
+}
+
+// chooseDelayPoints returns the interruption points at which to delay a goroutine in this round, in chronological
+// order: one for each pair of goroutine and source position in the last run. A goroutine may pass a position many
+// times. The first round picks the first pass, the second round the last, and later rounds a random one.
+func (x *Search) chooseDelayPoints() (points []uint32) {
+	visits := map[goroutinePosition][]uint32{}
+	var order []goroutinePosition
+	for _, v := range x.path.Visits {
+		at := goroutinePosition{v.Goroutine, v.Place}
+		if visits[at] == nil {
+			order = append(order, at)
+		}
+		visits[at] = append(visits[at], v.Point)
+	}
+	for _, at := range order {
+		all := visits[at]
+		which := x.random.IntN(len(all))
+		switch x.tried[at] {
+		case 0:
+			which = 0
+		case 1:
+			which = len(all) - 1
+		}
+		points = append(points, all[which])
+		x.tried[at]++
+	}
+	return points
+}

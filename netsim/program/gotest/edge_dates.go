@@ -1,0 +1,46 @@
+//go:build !js && !wasip1
+
+package gotest
+
+import (
+	"time"
+
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// defaultStart is the time at which runs start by default: an unremarkable moment on a Tuesday.
+var defaultStart = time.Date(2026, time.March, 17, 10, 22, 33, 450_000_000, time.UTC)
+
+// edgeDates are start times that break date-dependent tests that pass on most days.
+var edgeDates = []time.Time{
+	defaultStart.Add(540 * time.Millisecond),                              // just before a full second
+	time.Date(2026, time.March, 17, 23, 59, 59, 990_000_000, time.UTC),    // just before midnight
+	time.Date(2026, time.May, 31, 9, 0, 0, 0, time.UTC),                   // the next month has no day 31
+	time.Date(2026, time.October, 25, 0, 30, 0, 0, time.UTC),              // daylight saving time ends in Europe
+	time.Date(2026, time.December, 31, 23, 59, 59, 990_000_000, time.UTC), // just before the new year
+	time.Date(2028, time.February, 29, 12, 0, 0, 0, time.UTC),             // leap day
+}
+
+// SecondEnds reports whether the run starts at the default time, moved to just before a full second. A failure in such
+// a run depends on the second changing, not on the date.
+func (run *Run) SecondEnds() bool { return run.Clock.Equal(edgeDates[0]) }
+
+// tryEdgeDates runs the test at each of edgeDates, until it fails.
+func (x *Search) tryEdgeDates() {
+	for _, at := range edgeDates {
+		run := Run{Seed: 1, Clock: at}
+		if o := x.runAndCount(run, 0); o.failed() {
+			x.found, x.finished = &Finding{Run: run, Outcome: o}, true
+			return
+		}
+	}
+}
+
+// clockFault returns the fault that sets the host's clock for the whole run.
+func (run *Run) clockFault(limit netsim.Time) netsim.Fault {
+	at := run.Clock
+	if at.IsZero() {
+		at = defaultStart
+	}
+	return netsim.Fault{Kind: netsim.Skew, For: limit, Amount: netsim.Time(at.UnixNano() - netsim.DefaultEpoch), Nodes: netsim.Nodes(0)}
+}

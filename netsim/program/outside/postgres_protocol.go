@@ -1,0 +1,229 @@
+//go:build !js && !wasip1
+
+package outside
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+)
+
+// postgresLink proxies version 3 of the Postgres protocol.
+type postgresLink struct {
+	transactionTracer
+	database *postgresDatabase
+	*postgresBackend
+	prepared     map[string]string // prepared statements, by name
+	bound        string            // the statement that is executed next
+	pending      []pendingMessage  // messages without a complete response, oldest first
+	copying      bool              // the server is waiting for COPY data
+	skipping     bool              // after an error, the server ignores messages until the next Sync
+	listens      bool
+	blockedSince time.Time // when the statement was first seen blocked; zero if it is not
+}
+
+// pendingMessage is a message to which the server has yet to respond.
+type pendingMessage struct {
+	kind byte // the message type, or internalSync for a Sync from this package
+	sql  string
+}
+
+const internalSync = 0
+
+// deadlockTimeout is how long a statement waits before the server checks for a deadlock. The simulation resumes only
+// after that check, so the statement that completes a cycle is the one that fails.
+const deadlockTimeout = 5 * time.Millisecond
+
+var be = binary.BigEndian
+
+func (c *postgresLink) forwardToServer(ctx context.Context) error {
+	l := c.link
+	for l.conn == nil && !l.reply.Ended && len(l.fromClient) >= 8 {
+		length := int(be.Uint32(l.fromClient))
+		if length < 8 || length > 10_000 {
+			l.closeServerConn()
+		}
+		if l.reply.Ended || length > len(l.fromClient) {
+			return nil
+		}
+		message := l.fromClient[4:length]
+		l.fromClient = l.fromClient[length:]
+		if err := c.handleStartup(ctx, message); err != nil {
+			return err
+		}
+	}
+	var out []byte
+	for l.conn != nil {
+		kind, body, rest, complete := cutPostgresMessage(l.fromClient)
+		if !complete {
+			break
+		}
+		if l.fromClient = rest; kind == 'X' { // the client closes the connection next
+			continue
+		}
+		body = c.rewriteRequest(kind, bytes.ReplaceAll(body, []byte(visibleDatabaseName), []byte(c.database.name)))
+		out = append(be.AppendUint32(append(out, kind), uint32(len(body)+4)), body...)
+	}
+	err := c.database.setClock(ctx)
+	l.writeToServer(out)
+	return err
+}
+
+// cutPostgresMessage splits the first message off data. complete is false if data holds only a part of it.
+func cutPostgresMessage(data []byte) (kind byte, body, rest []byte, complete bool) {
+	if len(data) < 5 {
+		return 0, nil, data, false
+	}
+	end := 1 + max(4, uint64(be.Uint32(data[1:])))
+	if end > uint64(len(data)) {
+		return 0, nil, data, false
+	}
+	return data[0], data[5:end], data[end:], true
+}
+
+var listenStatement = regexp.MustCompile(`(?i)^\s*listen\b`)
+
+// rewriteRequest records a message as pending if it has a response, and returns the body to send to the server.
+func (c *postgresLink) rewriteRequest(kind byte, body []byte) []byte {
+	first, rest, _ := bytes.Cut(body, []byte{0})
+	second, more, _ := bytes.Cut(rest, []byte{0})
+	rewritten := func(sql []byte) []byte {
+		changed, timed := rewritePostgres(string(sql))
+		c.database.usesClock, c.listens = c.database.usesClock || timed, c.listens || listenStatement.Match(sql)
+		return append([]byte(changed), 0)
+	}
+	sql := ""
+	switch kind {
+	case 'Q':
+		sql, body = string(first), rewritten(first)
+	case 'P':
+		c.prepared[string(first)] = string(second)
+		body = slices.Concat(first, []byte{0}, rewritten(second), more)
+	case 'B':
+		c.bound = c.prepared[string(second)]
+	case 'E':
+		sql = c.bound
+	case 'c', 'f':
+		c.copying = false
+	}
+	if kind == 'S' {
+		c.skipping = false
+	}
+	if strings.IndexByte("QPBDECSFH", kind) >= 0 && !c.skipping && !c.copying {
+		c.pending = append(c.pending, pendingMessage{kind, sql})
+	}
+	return body
+}
+
+// hasPending ignores messages that no Sync or Flush follows, because the server buffers their responses.
+func (c *postgresLink) hasPending() bool {
+	for len(c.pending) > 0 && c.pending[0].kind == 'H' {
+		c.pending = c.pending[1:]
+	}
+	return !c.copying && slices.ContainsFunc(c.pending, func(o pendingMessage) bool { return o.endsWithReadyForQuery() || o.kind == 'H' })
+}
+
+// endsWithReadyForQuery reports whether the response to the message ends with ReadyForQuery.
+func (o pendingMessage) endsWithReadyForQuery() bool {
+	return o.kind == 'Q' || o.kind == 'S' || o.kind == 'F' || o.kind == internalSync
+}
+
+func (c *postgresLink) forwardToClient() {
+	for l := c.link; ; {
+		kind, body, rest, complete := cutPostgresMessage(l.fromServer)
+		if !complete {
+			return
+		}
+		c.blockedSince = time.Time{}
+		c.hasPending() // drops leading Flush messages
+		if c.handleResponseMessage(kind, body) {
+			l.queueForClient(bytes.ReplaceAll(l.fromServer[:len(l.fromServer)-len(rest)], []byte(c.database.name), []byte(visibleDatabaseName)))
+		}
+		l.fromServer = rest
+	}
+}
+
+// handleResponseMessage processes a message from the server, completes the pending messages that it ends, and reports
+// whether to forward it to the client.
+func (c *postgresLink) handleResponseMessage(kind byte, body []byte) bool {
+	if kind == 'A' && len(body) >= 4 {
+		clear(body[:4]) // the sender's process ID is nondeterministic
+	}
+	if kind == 'T' {
+		clearTableOIDs(body)
+	}
+	if len(c.pending) == 0 {
+		return true
+	}
+	first := c.pending[0]
+	switch kind {
+	case 'Z':
+		if string(body) == "I" {
+			c.recordIdle()
+		}
+		c.pending = c.pending[slices.IndexFunc(c.pending, pendingMessage.endsWithReadyForQuery)+1:]
+		return first.kind != internalSync
+	case 'E':
+		var pgErr pgproto3.ErrorResponse
+		_ = pgErr.Decode(body) // the client will report a malformed message
+		c.recordError(pgErr.Message)
+		c.recordRollback()
+		next := slices.IndexFunc(c.pending, pendingMessage.endsWithReadyForQuery)
+		if c.copying, c.skipping = false, next < 0; c.skipping {
+			next = len(c.pending)
+		}
+		c.pending = c.pending[next:]
+	case 'G':
+		c.copying, c.changed = true, true
+		c.pending = c.pending[:1] // the server ignores Sync until the COPY data is complete
+	case 'C', '1', '2', '3', 'T', 'n', 'I', 's':
+		if kind == 'C' {
+			c.recordStatement(first.sql)
+			c.pending[0].sql = "" // trace only the first result of a multi-statement query
+		}
+		if !first.endsWithReadyForQuery() {
+			c.pending = c.pending[1:]
+		}
+	}
+	return true
+}
+
+// clearTableOIDs clears the table OIDs in a RowDescription, because they differ between databases.
+func clearTableOIDs(body []byte) {
+	const head, fixed = 2, 18
+	for rest := body[min(head, len(body)):]; ; rest = rest[fixed:] {
+		if _, rest, _ = bytes.Cut(rest, []byte{0}); len(rest) < fixed {
+			return
+		}
+		clear(rest[:4])
+	}
+}
+
+// isBlocked reports whether the statement is waiting for a lock. A wait that the server will end as a deadlock does
+// not count.
+func (c *postgresLink) isBlocked(ctx context.Context) (bool, error) {
+	answer, err := c.database.queryValue(ctx, `with recursive holders(pid) as (
+		select unnest(pg_blocking_pids(%d)) union select unnest(pg_blocking_pids(pid)) from holders)
+		select count(*) > 0 and count(*) filter (where pid = %[1]d) = 0 from holders`, c.pid)
+	switch {
+	case answer != "t":
+		c.blockedSince = time.Time{}
+		return false, err
+	case c.blockedSince.IsZero():
+		c.blockedSince = time.Now()
+	}
+	return time.Since(c.blockedSince) > 3*deadlockTimeout, nil
+}
+
+func (c *postgresLink) pollPushes() {
+	if c.listens && len(c.pending) == 0 && !c.skipping {
+		c.pending = append(c.pending, pendingMessage{kind: internalSync})
+		c.link.writeToServer([]byte{'S', 0, 0, 0, 4})
+	}
+}

@@ -1,0 +1,219 @@
+package races
+
+import "maps"
+
+const (
+	wordSize = 8
+	pageSize = 4096
+	// maxPages is the number of memory pages whose accesses are remembered at a time, which takes 256 MiB. The oldest
+	// history is evicted first.
+	maxPages = 1 << 15
+	// maxOverflowEntries limits the total number of accesses that are kept in addition to the first of each word.
+	// maxPerWord limits the accesses that are kept for one word.
+	maxOverflowEntries, maxPerWord = 1 << 22, 8
+)
+
+// Flags of an access. One without writeFlag is a read.
+const writeFlag, atomicFlag = 1, 2
+
+// wordAccess is a recorded access to a word of memory.
+type wordAccess struct {
+	epoch uint32 // the goroutine's epoch; zero marks an empty entry
+	stack uint32
+	next  uint32 // index in overflow of the word's next access, or zero
+	slot  uint16
+	bytes uint8 // one bit per byte accessed
+	kind  uint8
+}
+
+// subsumes reports whether every access that races with the earlier access other also races with a.
+func (a *wordAccess) subsumes(other *wordAccess) bool {
+	return other.bytes&^a.bytes == 0 && other.kind&writeFlag <= a.kind&writeFlag && other.kind&atomicFlag >= a.kind&atomicFlag
+}
+
+// conflictsWith reports whether two accesses race unless they are ordered.
+func (a *wordAccess) conflictsWith(other *wordAccess) bool {
+	return a.bytes&other.bytes != 0 && (a.kind|other.kind)&writeFlag != 0 && a.kind&other.kind&atomicFlag == 0
+}
+
+// pageHistory holds, for each word of a memory page, the head of the list of earlier accesses that a later one could
+// race with.
+type pageHistory [pageSize / wordSize]wordAccess
+
+// shadowPage is the shadow state of a page of memory.
+type shadowPage struct {
+	history *pageHistory // nil until the page is accessed
+	ignored bool         // accesses are not tracked
+	syncs   map[uint16]*syncState
+}
+
+const pagesPerGroup = 1 << 10
+
+// shadowMemory is the shadow memory of a process. The zero value has no history.
+type shadowMemory struct {
+	pages    [1 << 32 / pageSize / pagesPerGroup]*[pagesPerGroup]shadowPage
+	order    []uint32 // ring of the pages with a history, starting at oldest
+	oldest   int
+	overflow []wordAccess
+	free     uint32      // head of the free list in overflow
+	last     *shadowPage // the most recently used page
+	lastAt   uint32
+}
+
+// pageAt returns the page that contains an address.
+func (m *shadowMemory) pageAt(at uint32) *shadowPage {
+	number := at / pageSize
+	if m.last != nil && number == m.lastAt {
+		return m.last
+	}
+	pages := m.pages[number/pagesPerGroup]
+	if pages == nil {
+		pages = new([pagesPerGroup]shadowPage)
+		m.pages[number/pagesPerGroup] = pages
+	}
+	m.last, m.lastAt = &pages[number%pagesPerGroup], number
+	return m.last
+}
+
+// accessListAt returns the head of the access list for an address, or nil if the address is ignored.
+func (m *shadowMemory) accessListAt(at uint32) *wordAccess {
+	p := m.pageAt(at)
+	if p.history == nil {
+		if p.ignored {
+			return nil
+		}
+		m.allocHistory(p, at/pageSize)
+	}
+	return &p.history[at%pageSize/wordSize]
+}
+
+// allocHistory gives a page a history: a new one, or the oldest one, which it evicts from its page.
+func (m *shadowMemory) allocHistory(p *shadowPage, number uint32) {
+	if len(m.order) < maxPages {
+		p.history, m.order = new(pageHistory), append(m.order, number)
+		return
+	}
+	old := &m.pages[m.order[m.oldest]/pagesPerGroup][m.order[m.oldest]%pagesPerGroup]
+	m.clearHistory(old.history[:])
+	p.history, old.history = old.history, nil
+	m.order[m.oldest] = number
+	m.oldest = (m.oldest + 1) % maxPages
+}
+
+// addAccess adds the access a to the list that starts at word. It returns an earlier access that races with a, or nil.
+// known is the vector clock of the goroutine that makes the access.
+func (m *shadowMemory) addAccess(word, a *wordAccess, known vectorClock) (race *wordAccess) {
+	var free *wordAccess
+	last, count := uint32(0), 0 // index zero stands for word itself
+	for c := word; ; c = &m.overflow[last] {
+		unknown := c.slot != a.slot && known.epochOf(c.slot) < c.epoch
+		if unknown && race == nil && a.conflictsWith(c) {
+			before := *c
+			race = &before
+		}
+		if c.epoch == 0 || a.subsumes(c) && (!unknown || a.conflictsWith(c)) {
+			if c.epoch = 0; free == nil {
+				free = c
+			}
+		}
+		if count++; c.next == 0 {
+			break
+		}
+		last = c.next
+	}
+	if free == nil && count < maxPerWord {
+		if at := m.allocOverflowEntry(); at != 0 {
+			if free = &m.overflow[at]; last == 0 {
+				word.next = at
+			} else {
+				m.overflow[last].next = at
+			}
+		}
+	}
+	if free == nil { // evict an entry, varying the choice
+		free = word
+		for range int(a.epoch) % count {
+			free = &m.overflow[free.next]
+		}
+	}
+	next := free.next
+	*free = *a
+	free.next = next
+	return race
+}
+
+// allocOverflowEntry allocates an entry in overflow and returns its index, or zero if the limit is reached.
+func (m *shadowMemory) allocOverflowEntry() uint32 {
+	if at := m.free; at != 0 {
+		m.free = m.overflow[at].next
+		m.overflow[at] = wordAccess{}
+		return at
+	}
+	if len(m.overflow) == 0 {
+		m.overflow = make([]wordAccess, 1, 1024) // index zero is reserved
+	}
+	if len(m.overflow) == maxOverflowEntries {
+		return 0
+	}
+	m.overflow = append(m.overflow, wordAccess{})
+	return uint32(len(m.overflow) - 1)
+}
+
+// clearHistory drops the history of words.
+func (m *shadowMemory) clearHistory(words []wordAccess) {
+	for i := range words {
+		for at := words[i].next; at != 0; {
+			next := m.overflow[at].next
+			m.overflow[at].next, m.free = m.free, at
+			at = next
+		}
+	}
+	clear(words)
+}
+
+// forgetRange drops all state of a range of memory that is being reallocated.
+func (m *shadowMemory) forgetRange(at, length uint32) {
+	for end := uint64(at) + uint64(length); uint64(at) < end; {
+		p, next := m.pageAt(at), min(uint64(at/pageSize+1)*pageSize, end)
+		if p.ignored = false; p.history != nil {
+			m.clearHistory(p.history[at%pageSize/wordSize : (next-1)%pageSize/wordSize+1])
+		}
+		p.forgetSyncStates(uint16(at%pageSize), uint16((next-1)%pageSize))
+		at = uint32(next)
+	}
+}
+
+// forgetSyncStates drops the synchronization state in a range of the page.
+func (p *shadowPage) forgetSyncStates(first, last uint16) {
+	if int(last-first) < len(p.syncs) {
+		for i := first; i <= last; i++ {
+			delete(p.syncs, i)
+		}
+		return
+	}
+	maps.DeleteFunc(p.syncs, func(i uint16, _ *syncState) bool { return i >= first && i <= last })
+}
+
+// ignoreRange stops tracking a mapped file, which can change without synchronization. The range must start on a page
+// boundary.
+func (m *shadowMemory) ignoreRange(at, length uint32) {
+	m.forgetRange(at, length)
+	for end := uint64(at) + uint64(length); uint64(at) < end; at += pageSize {
+		m.pageAt(at).ignored = true
+	}
+}
+
+// syncStateAt returns the synchronization state of an address. If there is none, it creates one if create is set, and
+// otherwise returns nil.
+func (m *shadowMemory) syncStateAt(at uint32, create bool) *syncState {
+	p := m.pageAt(at)
+	s := p.syncs[uint16(at%pageSize)]
+	if s == nil && create {
+		if p.syncs == nil {
+			p.syncs = map[uint16]*syncState{}
+		}
+		s = &syncState{}
+		p.syncs[uint16(at%pageSize)] = s
+	}
+	return s
+}

@@ -1,0 +1,178 @@
+package races
+
+// vectorClock records what has happened before a goroutine or a synchronization operation. Each live goroutine owns one
+// index, its slot. The element for a slot is the latest logical time (epoch) of its goroutine that is known to have
+// happened before.
+type vectorClock []uint32
+
+func (c vectorClock) epochOf(slot uint16) uint32 {
+	if int(slot) < len(c) {
+		return c[slot]
+	}
+	return 0
+}
+
+func (c *vectorClock) join(other vectorClock) {
+	if len(*c) < len(other) {
+		*c = append(*c, make(vectorClock, len(other)-len(*c))...)
+	}
+	all := (*c)[:len(other)]
+	for i, time := range other {
+		all[i] = max(all[i], time)
+	}
+}
+
+// syncState is the vector clock of a synchronization object, such as a mutex or a channel. If the clock comes from a
+// single release, slot and epoch identify that release, and a goroutine that is ordered after it need not join the
+// clock again.
+type syncState struct {
+	clock vectorClock
+	slot  uint16
+	epoch uint32 // zero if several releases contributed
+}
+
+// thread is a goroutine, or another execution context of the runtime.
+type thread struct {
+	context         uint32
+	slot            uint16
+	startEpoch      uint32      // its epoch when it started
+	lastAccessEpoch uint32      // epoch of its last memory access
+	clock           vectorClock // clock[slot] is its own epoch, which grows with each release
+	goroutineID     uint64
+	creationStack   uint32 // stack of its creation
+	ended           bool
+	frames          []callFrame
+}
+
+// clockSlot lists the goroutines that have owned one index of the vector clocks, oldest first. The index belongs to one
+// goroutine at a time.
+type clockSlot struct{ owners []*thread }
+
+// maxEndedSlots limits the number of vector clock slots that exited goroutines leave unused. At the limit, a new
+// goroutine reuses such a slot even if it did not start after that exit. The two goroutines are then treated as
+// ordered, so races between them are missed.
+const maxEndedSlots = 256
+
+// maxGoroutines is the maximum number of simultaneous goroutines.
+const maxGoroutines = 1 << 16
+
+func (t *thread) isOrderedAfter(slot uint16, epoch uint32) bool {
+	return t.clock.epochOf(slot) >= epoch
+}
+
+func (t *thread) acquire(s *syncState) {
+	if s != nil && (s.epoch == 0 || !t.isOrderedAfter(s.slot, s.epoch)) {
+		t.clock.join(s.clock)
+	}
+}
+
+func (t *thread) release(s *syncState) {
+	s.clock = append(s.clock[:0], t.clock...)
+	t.finishRelease(s)
+}
+
+// finishRelease is called after t has copied its clock to s. It records that the clock of s comes from this single
+// release, and advances the epoch of t.
+func (t *thread) finishRelease(s *syncState) {
+	s.slot, s.epoch = t.slot, t.clock[t.slot]
+	t.clock[t.slot]++
+}
+
+func (t *thread) releaseMerge(s *syncState) {
+	if len(s.clock) == 0 || s.epoch != 0 && t.isOrderedAfter(s.slot, s.epoch) {
+		t.release(s)
+		return
+	}
+	s.clock.join(t.clock)
+	s.epoch = 0
+	t.clock[t.slot]++
+}
+
+func (t *thread) releaseAndAcquire(s *syncState) {
+	before := *s
+	s.clock = append(vectorClock(nil), t.clock...)
+	t.finishRelease(s)
+	t.acquire(&before)
+}
+
+// startGoroutine registers a new goroutine, which inherits the clock of the current one.
+func (d *Detector) startGoroutine(context uint32, pc uint64) {
+	t := &thread{context: context}
+	if d.current != nil {
+		t.clock = append(t.clock, d.current.clock...)
+		t.creationStack = d.stacks.intern(d.current.currentStackID(&d.stacks), pc)
+		d.current.clock[d.current.slot]++
+	}
+	if !d.assignSlot(t) {
+		return
+	}
+	if d.threads == nil {
+		d.threads = map[uint32]*thread{}
+	}
+	d.threads[context] = t
+}
+
+// assignSlot gives t an index in the vector clocks. It reuses the slot of a goroutine whose exit happened before the
+// start of t, or else adds a slot. If none is left, it disables the detector and returns false.
+func (d *Detector) assignSlot(t *thread) bool {
+	found := -1
+	for i, s := range d.ended {
+		if last := d.slots[s].lastOwner(); last.lastAccessEpoch < last.clock[s] && t.isOrderedAfter(s, last.clock[s]-1) {
+			found = i
+			break
+		}
+	}
+	if found < 0 && len(d.ended) >= maxEndedSlots {
+		found = 0
+	}
+	switch {
+	case found >= 0:
+		t.slot = d.ended[found]
+		d.ended = append(d.ended[:found], d.ended[found+1:]...)
+		last := d.slots[t.slot].lastOwner()
+		t.clock.join(last.clock)
+		last.clock = nil
+	case len(d.slots) == maxGoroutines:
+		*d = Detector{disabled: true}
+		return false
+	default:
+		t.slot = uint16(len(d.slots))
+		d.slots = append(d.slots, clockSlot{})
+	}
+	t.clock.join(make(vectorClock, t.slot+1))
+	t.clock[t.slot]++
+	t.startEpoch = t.clock[t.slot]
+	d.slots[t.slot].owners = append(d.slots[t.slot].owners, t)
+	return true
+}
+
+func (s *clockSlot) lastOwner() *thread { return s.owners[len(s.owners)-1] }
+
+// ownerAt returns the goroutine that held the slot at the given epoch.
+func (s *clockSlot) ownerAt(time uint32) *thread {
+	for i := len(s.owners) - 1; i > 0; i-- {
+		if s.owners[i].startEpoch <= time {
+			return s.owners[i]
+		}
+	}
+	return s.owners[0]
+}
+
+func (d *Detector) endGoroutine(t *thread) {
+	t.ended, t.frames = true, nil
+	d.ended = append(d.ended, t.slot)
+	delete(d.threads, t.context)
+	d.current = nil
+}
+
+// acquireAll orders t after everything that any goroutine has done so far, as is needed for finalizers.
+func (d *Detector) acquireAll(t *thread) {
+	for i := range d.slots {
+		if other := d.slots[i].lastOwner(); other != t {
+			t.clock.join(other.clock)
+			if !other.ended {
+				other.clock[other.slot]++
+			}
+		}
+	}
+}

@@ -1,0 +1,220 @@
+package rewrite
+
+import (
+	"cmp"
+	"slices"
+)
+
+// branchWriter emits the code segments of a function as nested WebAssembly blocks and loops, and reregions the jumps
+// between segments with branches.
+type branchWriter struct {
+	*segmentTranslator
+	regions []*region
+	code    []instruction
+	depth   int // number of open labels; each label is identified by its depth
+}
+
+// emitStructuredCode returns the final code of a function whose segments have been translated. slot is the function's
+// index in the table. consumesFuel and checksDepth add the checks for endless and for deep recursion.
+func (t *segmentTranslator) emitStructuredCode(slot int, consumesFuel, checksDepth bool) []instruction {
+	whole, regions := sortIntoRegions(t.g)
+	size := 0
+	for s := range t.g.segments {
+		size += len(t.g.segments[s].code) + 8
+	}
+	w := &branchWriter{segmentTranslator: t, regions: regions, code: make([]instruction, 0, size+size/4)}
+	resumed := []instruction{{opGet, localPC}, {opConst32, int64(t.g.segments[0].last)}, {opGreater32, 0}}
+	w.write(instruction{opGlobalGet, globalSP})
+	if whole.entries != nil && t.body != t.entry {
+		w.write(instruction{opConst32, t.body}, instruction{opConst32, t.entry})
+		w.write(resumed...)
+		w.write(instruction{op: opSelect})
+	} else {
+		w.write(instruction{opConst32, t.entry})
+	}
+	w.write(instruction{op: opSub32}, instruction{opSet, t.frame})
+	w.write(t.frameProbeCode()...)
+	if t.zeroBaseUsers > 1 {
+		w.write(t.staticDataProbeCode()...)
+	}
+	for range exitCount {
+		w.openBlock(opBlock)
+	}
+	if consumesFuel {
+		w.writeFuelCheck()
+	}
+	whole.repeat = w.depth
+	w.writeInnerRegions(whole, func() {
+		if whole.entries != nil {
+			w.write(resumed...)
+			w.openIf()
+			w.writeEntryDispatch(whole.entries)
+			w.writeJump(instruction{opJump, toTrap})
+			w.closeBlock()
+		}
+		if checksDepth {
+			w.write(t.m.stackTooDeepCode()...)
+			w.openIf()
+			w.write(instruction{opConst32, int64(slot)}, instruction{opHelper, helperUnwind}, instruction{op: opReturn})
+			w.closeBlock()
+		}
+		w.writeJump(instruction{opJump, 0})
+	})
+	w.closeBlock() // toPanic
+	for _, i := range t.g.panics {
+		w.writeInstruction(i)
+	}
+	w.closeBlock() // toTrap
+	w.write(instruction{op: opUnreachable})
+	w.closeBlock() // toUnwind
+	return append(w.code, instruction{opConst32, 1}, instruction{op: opEnd})
+}
+
+func (w *branchWriter) write(code ...instruction) { w.code = append(w.code, code...) }
+
+func (w *branchWriter) openBlock(op opcode) int {
+	w.write(instruction{op, typeNone})
+	w.depth++
+	return w.depth
+}
+
+func (w *branchWriter) closeBlock() {
+	w.write(instruction{op: opEnd})
+	w.depth--
+}
+
+// openIf starts code that runs only if the condition on the stack is true. It negates the condition and opens the else
+// branch, because wazero regions that branch out of line, so the common case falls through. Also, after an if without
+// an else, wazero forgets which addresses it has checked.
+func (w *branchWriter) openIf() {
+	w.code = negateCondition(w.code)
+	w.openBlock(opIf)
+	w.write(instruction{op: opElse})
+}
+
+func (w *branchWriter) writeFuelCheck() {
+	w.write(w.m.consumeFuelCode()...)
+	w.writeJump(instruction{opJumpIf, toTrap})
+}
+
+// writeInnerRegions emits head and then the inner regions of p. Each region is preceded by the end of a block, which is
+// its branch target.
+func (w *branchWriter) writeInnerRegions(p *region, head func()) {
+	for _, inner := range slices.Backward(p.inner) {
+		inner.label = w.openBlock(opBlock)
+	}
+	head()
+	for _, inner := range p.inner {
+		w.closeBlock()
+		w.writeRegion(inner)
+	}
+}
+
+func (w *branchWriter) writeRegion(p *region) {
+	if !p.loop {
+		w.writeSegment(p)
+		return
+	}
+	p.repeat = w.openBlock(opLoop)
+	w.writeFuelCheck()
+	w.writeInnerRegions(p, func() {
+		if p.entries != nil {
+			w.write(instruction{opGet, localPC})
+			w.openIf()
+			w.writeEntryDispatch(p.entries)
+			w.closeBlock()
+		}
+		w.writeSegment(p)
+	})
+	w.closeBlock()
+	w.write(instruction{op: opUnreachable})
+	p.repeat = 0
+}
+
+func (w *branchWriter) writeSegment(p *region) {
+	// Read and rewrite the base locals, so that later accesses can share their bounds check. Where control flow merges,
+	// wazero recognizes the checked value only in the first read of a local.
+	w.write(instruction{opGet, w.frame}, instruction{opSet, w.frame})
+	if w.zeroBaseUsers > 1 {
+		w.write(instruction{opGet, w.zero}, instruction{opSet, w.zero})
+	}
+	for _, i := range w.g.segments[p.segment].code {
+		w.writeInstruction(i)
+	}
+}
+
+func (w *branchWriter) writeInstruction(i instruction) {
+	switch i.op {
+	case opNop:
+	case opJump, opJumpIf:
+		w.writeJump(i)
+	case opIf:
+		w.openIf()
+	case opEnd:
+		w.closeBlock()
+	case opPointer:
+		w.write(instruction{opGet, w.low32Locals[i.a]})
+	case opFrame32, opFrame64:
+		if w.write(instruction{opGet, w.frame}); i.a != 0 {
+			w.write(instruction{opConst32, i.a}, instruction{op: opAdd32})
+		}
+		if i.op == opFrame64 {
+			w.write(instruction{op: opExtend})
+		}
+	default:
+		w.write(i)
+	}
+}
+
+// writeJump emits a branch. It avoids br_if, for which wazero moves the flags of a comparison to a register and back.
+func (w *branchWriter) writeJump(i instruction) {
+	if i.op == opJumpIf {
+		w.openIf()
+		defer w.closeBlock()
+	}
+	label := int(-i.a)
+	if i.a >= 0 {
+		to := w.regions[i.a]
+		entered := to.outermostUnopenedLoop()
+		label = cmp.Or(to.repeat, entered.label)
+		if entered != to {
+			w.write(instruction{opConst32, int64(w.g.segments[i.a].first)}, instruction{opSet, localPC})
+		} else if to.entries != nil {
+			w.write(instruction{opConst32, 0}, instruction{opSet, localPC})
+		}
+	}
+	w.write(instruction{opBr, int64(w.depth - label)})
+}
+
+// outermostUnopenedLoop returns the outermost loop around p that is not open, or else p itself.
+func (p *region) outermostUnopenedLoop() *region {
+	for p.outer.repeat == 0 {
+		p = p.outer
+	}
+	return p
+}
+
+// writeEntryDispatch emits a branch to the entry point whose pc equals the function's pc local. If none matches,
+// control falls through.
+func (w *branchWriter) writeEntryDispatch(entries []loopEntry) {
+	slices.SortFunc(entries, func(a, b loopEntry) int { return a.pc - b.pc })
+	w.writeEntrySearch(slices.Compact(entries))
+}
+
+func (w *branchWriter) writeEntrySearch(entries []loopEntry) {
+	if half := len(entries) / 2; half > 2 {
+		w.write(instruction{opGet, localPC}, instruction{opConst32, int64(entries[half].pc)}, instruction{op: opLess32})
+		w.openBlock(opIf)
+		w.writeEntrySearch(entries[:half])
+		w.write(instruction{op: opElse})
+		w.writeEntrySearch(entries[half:])
+		w.closeBlock()
+		return
+	}
+	for _, d := range entries {
+		w.write(instruction{opGet, localPC}, instruction{opConst32, int64(d.pc)}, instruction{op: opEq32})
+		w.openIf()
+		w.write(instruction{opBr, int64(w.depth - d.to.outermostUnopenedLoop().label)})
+		w.closeBlock()
+	}
+}
