@@ -282,7 +282,7 @@ func (r *testRunner) classifyResult(result *lab.Result) Outcome {
 		o.Verdict, o.Test, o.Message = Fails, max(o.Test, r.output.runningTestName()), r.panicMessage()
 		o.Over = o.Test == ""
 	case failed == nil:
-		o.Verdict, o.Test, o.Message = Fails, r.output.runningTestName(), "the test process exited with an error"
+		o.Verdict, o.Test, o.Message = Fails, r.output.runningTestName(), "the test process ended unexpectedly"
 		o.Over = o.Test == "" && len(r.output.tests) > 0
 		for line := range strings.Lines(output) {
 			if !strings.HasPrefix(line, framingByte) {
