@@ -153,7 +153,7 @@ func (c *conformance) askEverything(h http.Handler, wanted func(*specOperation) 
 
 // TestDescribedResponses runs the rows of package internal/test/api against a cluster, plus requests that those do not cover.
 func TestDescribedResponses(t *testing.T) {
-	limits := apitest.Limits{KeyLength: 50, ValueSize: 10_000}
+	limits := apitest.SizeLimits{KeyLength: 50, ValueSize: 10_000}
 	listeners, config := newListeners(t, 6)
 	config.Machine.ShardCount, config.MaxKeyLength, config.MaxValueSize = 2, limits.KeyLength, limits.ValueSize
 	addresses := slices.Sorted(slices.Values(config.Machine.View))
@@ -180,14 +180,14 @@ func TestDescribedResponses(t *testing.T) {
 	}
 	c := newConformance(t)
 	client := apitest.NewClient(t.Context(), c)
-	for _, story := range apitest.Everywhere() {
-		apitest.Play(t, client, urls[:1], apitest.Variables(addresses, 0), story.Rows)
+	for _, story := range apitest.SequencesForEveryNode() {
+		apitest.RunCases(t, client, urls[:1], apitest.NodeVariables(addresses, 0), story.Cases)
 	}
-	rows := slices.Concat(apitest.BadInput(limits), apitest.Values(limits), apitest.KeyBytes(limits))
-	apitest.Play(t, client, urls[:1], nil, rows)
+	rows := slices.Concat(apitest.BadInputCases(limits), apitest.JSONValueCases(limits), apitest.UnusualKeyCases(limits))
+	apitest.RunCases(t, client, urls[:1], nil, rows)
 
 	const key, stream = keyPrefix + "described", "Accept: text/event-stream"
-	for _, row := range []apitest.Row{
+	for _, row := range []apitest.Case{
 		{Method: "PUT", Path: key + "?session=cookie&w=all", Body: `{"value":1,"ttl":600}`, Status: 201},
 		{Method: "GET", Path: key, Header: "X-Request-Id: a", Status: 200},
 		{Method: "GET", Path: key + "?session=cookie", Header: "If-None-Match: *", Status: 304},
@@ -212,7 +212,7 @@ func TestDescribedResponses(t *testing.T) {
 			header = strings.Split(row.Header, ": ")
 		}
 		// The client returns an error for a body that is not JSON. Ignore it: the transport has checked the type.
-		if a, err := client.Try(urls[0], row.Method, row.Path, row.Body, header...); a.Status != row.Status {
+		if a, err := client.Send(urls[0], row.Method, row.Path, row.Body, header...); a.Status != row.Status {
 			t.Errorf("%s %s: %v, %v; want %d", row.Method, row.Path, a, err, row.Status)
 		}
 	}

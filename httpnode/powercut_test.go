@@ -179,7 +179,7 @@ func TestPowerCuts(t *testing.T) {
 	hasty := &http.Transport{ResponseHeaderTimeout: 300 * time.Millisecond} // otherwise clients would mostly wait for nodes that are down
 	defer patient.CloseIdleConnections()
 	defer hasty.CloseIdleConnections()
-	ledgers, acknowledged := make([]*apitest.Ledger, sessions), make([]int, sessions)
+	ledgers, acknowledged := make([]*apitest.WriteTracker, sessions), make([]int, sessions)
 	var running sync.WaitGroup
 	stop := make(chan struct{})
 	end := sync.OnceFunc(func() {
@@ -192,10 +192,10 @@ func TestPowerCuts(t *testing.T) {
 		if i == 0 {
 			padding = 100_000 // so that Pebble has something to compact
 		}
-		ledgers[i] = apitest.NewLedger(i, padding)
+		ledgers[i] = apitest.NewWriteTracker(i, padding)
 		running.Go(func() {
 			var err error
-			if acknowledged[i], err = ledgers[i].Play(apitest.NewClient(context.Background(), hasty), urls, stop); err != nil {
+			if acknowledged[i], err = ledgers[i].RunRandomRequests(apitest.NewClient(context.Background(), hasty), urls, stop); err != nil {
 				t.Error(err)
 			}
 		})
@@ -219,7 +219,7 @@ func TestPowerCuts(t *testing.T) {
 	end()
 	total := 0
 	for i, l := range ledgers {
-		if err := l.Audit(apitest.NewClient(context.Background(), patient), urls); err != nil {
+		if err := l.VerifyAllKeys(apitest.NewClient(context.Background(), patient), urls); err != nil {
 			t.Error(err)
 		}
 		total += acknowledged[i]

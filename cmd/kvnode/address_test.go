@@ -76,6 +76,6 @@ func TestOtherName(t *testing.T) {
 		1: "127.0.0.1" + p[0] + " answers and calls itself localhost" + p[0] + "; write it so in VIEW of localhost" + p[1],
 		2: "127.0.0.1" + p[2] + " is this node, which calls itself localhost" + p[2] + "; write it so in VIEW",
 	} {
-		c.until(t, 10*time.Second, i, "/readyz", func(r api.Answer) bool { return r.Members["error"] == "Cluster cannot form: "+want })
+		c.until(t, 10*time.Second, i, "/readyz", func(r api.Response) bool { return r.Members["error"] == "Cluster cannot form: "+want })
 	}
 }

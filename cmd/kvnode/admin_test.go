@@ -90,7 +90,7 @@ func (c *cluster) wantBalance(t *testing.T, nodes []int, shards, others int) {
 			t.Errorf("shard %d of %d has %v keys", shard, shards, count)
 		}
 		for _, i := range nodes {
-			c.until(t, 10*time.Second, i, path, func(a api.Answer) bool { return a.Members["shard-id-key-count"] == count })
+			c.until(t, 10*time.Second, i, path, func(a api.Response) bool { return a.Members["shard-id-key-count"] == count })
 		}
 	}
 	if total != standardKeys+others {
@@ -224,10 +224,10 @@ func TestReshard(t *testing.T) {
 	if took := time.Since(begin); took > 5*time.Second {
 		t.Errorf("the seventh node is in the view after %v", took)
 	}
-	c.until(t, 5*time.Second, seventh, viewPath, func(a api.Answer) bool { return a.Members["view"] == c.viewWithout() })
+	c.until(t, 5*time.Second, seventh, viewPath, func(a api.Response) bool { return a.Members["view"] == c.viewWithout() })
 	c.wantKeys(t, seventh, token) // it forwards
-	c.want(t, seventh, "GET", shardsPath+"node-shard-id", "", 404, api.Refused("Node is not assigned to a shard", "GET"))
-	c.until(t, 5*time.Second, seventh, "/readyz", func(a api.Answer) bool { return a.Status == 200 }) // it becomes a voter first
+	c.want(t, seventh, "GET", shardsPath+"node-shard-id", "", 404, api.ErrorBody("Node is not assigned to a shard", "GET"))
+	c.until(t, 5*time.Second, seventh, "/readyz", func(a api.Response) bool { return a.Status == 200 }) // it becomes a voter first
 	c.wantBalance(t, nodes, 2, 0)
 
 	l := c.load(t, "reshard", false, nodes...)
@@ -243,7 +243,7 @@ func TestReshard(t *testing.T) {
 	c.wantShards(t, nodes, 3)
 	for _, i := range nodes {
 		c.wantKeys(t, i, token)
-		c.until(t, 20*time.Second, i, shardsPath+"reshard", func(a api.Answer) bool { return a.Status == 200 && a.Members["phase"] == "idle" })
+		c.until(t, 20*time.Second, i, shardsPath+"reshard", func(a api.Response) bool { return a.Status == 200 && a.Members["phase"] == "idle" })
 	}
 	c.wantBalance(t, nodes, 3, others)
 }
@@ -274,24 +274,24 @@ func TestMembers(t *testing.T) {
 		t.Errorf("a node that is down was deleted in %v", took)
 	}
 	for _, i := range left {
-		c.until(t, 5*time.Second, i, shardsPath+"shard-id-members/1", func(a api.Answer) bool {
+		c.until(t, 5*time.Second, i, shardsPath+"shard-id-members/1", func(a api.Response) bool {
 			return strings.Contains(a.Text, `["`+c.addresses[0]+`","`+c.addresses[1]+`"]`)
 		})
 	}
-	c.administer(t, 4, "DELETE", viewPath, c.member(2), 404, api.Refused("Socket address does not exist in the view", "DELETE"))
+	c.administer(t, 4, "DELETE", viewPath, c.member(2), 404, api.ErrorBody("Socket address does not exist in the view", "DELETE"))
 
 	// A node that is up hands over its writes first. It then responds with 503 until it is added again.
 	l := c.load(t, "delete", false, 0, 3, 4)
 	put := c.request(t, 5, "PUT", keysPath+"last-words", `{"value":"of the deleted"}`)
 	c.administer(t, 0, "DELETE", viewPath, c.member(5), 200, success("Replica deleted successfully from the view"))
-	c.until(t, 5*time.Second, 5, keysPath+"key1", func(a api.Answer) bool { return a.Status == 503 })
-	api.Play(t, c.client, []string{c.url(5)}, nil, api.Deleted())
+	c.until(t, 5*time.Second, 5, keysPath+"key1", func(a api.Response) bool { return a.Status == 503 })
+	api.RunCases(t, c.client, []string{c.url(5)}, nil, api.RemovedNodeCases())
 	if a := c.request(t, 3, "GET", keysPath+"last-words", "", api.TokenHeader, put.Token()); a.Members["value"] != "of the deleted" {
 		t.Errorf("what the deleted node had acknowledged: %v", a)
 	}
 	c.administer(t, 1, "PUT", viewPath, c.member(5), 201, success("Replica added successfully to the view"))
-	c.until(t, 10*time.Second, 5, keysPath+"key1", func(a api.Answer) bool { return a.Status == 200 && a.Members["value"] == 1.0 })
-	c.want(t, 5, "GET", shardsPath+"node-shard-id", "", 404, api.Refused("Node is not assigned to a shard", "GET"))
+	c.until(t, 10*time.Second, 5, keysPath+"key1", func(a api.Response) bool { return a.Status == 200 && a.Members["value"] == 1.0 })
+	c.want(t, 5, "GET", shardsPath+"node-shard-id", "", 404, api.ErrorBody("Node is not assigned to a shard", "GET"))
 	c.wantKeys(t, 5, token)
 	c.administer(t, 5, "PUT", shardsPath+"add-member/2", c.member(5), 200, success("Node added to shard successfully"))
 	c.wantKeys(t, 5, token)
@@ -302,10 +302,10 @@ func TestMembers(t *testing.T) {
 	c.processes[4].kill()
 	begin = time.Now()
 	c.start(t, 4)
-	c.until(t, 10*time.Second, 4, shardsPath+"node-shard-id", func(a api.Answer) bool { return a.Members["shard-id"] == "2" })
+	c.until(t, 10*time.Second, 4, shardsPath+"node-shard-id", func(a api.Response) bool { return a.Members["shard-id"] == "2" })
 	for k := range standardKeys {
 		path := fmt.Sprintf("%skey%d", keysPath, k)
-		c.until(t, 10*time.Second-time.Since(begin), 4, path, func(a api.Answer) bool { return a.Members["value"] == float64(k) })
+		c.until(t, 10*time.Second-time.Since(begin), 4, path, func(a api.Response) bool { return a.Members["value"] == float64(k) })
 	}
 	t.Logf("a node that lost its memory served again after %.2f s", time.Since(begin).Seconds())
 	for _, i := range without(2) {
@@ -318,7 +318,7 @@ func TestMembers(t *testing.T) {
 // leader returns the index of the consensus leader, as node i knows it.
 func (c *cluster) leader(t *testing.T, i int) (leader int) {
 	t.Helper()
-	c.until(t, 20*time.Second, i, "/sequitur/status", func(a api.Answer) bool {
+	c.until(t, 20*time.Second, i, "/sequitur/status", func(a api.Response) bool {
 		address, _ := a.Members["leader"].(string)
 		leader = slices.Index(c.addresses, address)
 		return leader >= 0
@@ -351,8 +351,8 @@ func TestReshardStalls(t *testing.T) {
 		}
 	}
 	const busy = "A reshard is under way; try again when it is done"
-	phase := func(want string) func(api.Answer) bool {
-		return func(a api.Answer) bool { return a.Members["phase"] == want }
+	phase := func(want string) func(api.Response) bool {
+		return func(a api.Response) bool { return a.Members["phase"] == want }
 	}
 	stall := func(status int, members string, meanwhile func()) {
 		t.Helper()
@@ -368,17 +368,17 @@ func TestReshardStalls(t *testing.T) {
 
 	stall(200, success("Resharding done successfully"), func() {
 		for _, i := range left {
-			c.want(t, i, "PUT", shardsPath+"reshard", three, 409, api.Refused(busy, "PUT"))
+			c.want(t, i, "PUT", shardsPath+"reshard", three, 409, api.ErrorBody(busy, "PUT"))
 		}
-		c.want(t, asked, "DELETE", viewPath, c.member(asked), 409, api.Refused(busy, "DELETE"))
-		c.want(t, asked, "PUT", shardsPath+"reshard", `{"shard-count":4}`, 409, api.Refused(busy, "PUT"))
+		c.want(t, asked, "DELETE", viewPath, c.member(asked), 409, api.ErrorBody(busy, "DELETE"))
+		c.want(t, asked, "PUT", shardsPath+"reshard", `{"shard-count":4}`, 409, api.ErrorBody(busy, "PUT"))
 		c.processes[frozen].signal(t, syscall.SIGCONT)
 	})
 	c.wantShards(t, nodes, 3)
 	c.administer(t, asked, "PUT", shardsPath+"reshard", `{"shard-count":2}`, 200, success("Resharding done successfully"))
 	before := c.wantShards(t, nodes, 2)
 	l := c.load(t, "stalled", true, left...)
-	stall(503, api.Refused("*", "PUT"), func() {
+	stall(503, api.ErrorBody("*", "PUT"), func() {
 		c.untilView(t, asked, c.viewWithout(frozen))
 	})
 	l.end(t)
@@ -386,7 +386,7 @@ func TestReshardStalls(t *testing.T) {
 	c.processes[frozen].signal(t, syscall.SIGCONT)
 	for _, i := range nodes {
 		c.untilView(t, i, c.viewWithout())
-		c.until(t, 10*time.Second, i, shardsPath+"shard-ids", func(a api.Answer) bool { return strings.Contains(a.Text, `["1","2"]`) })
+		c.until(t, 10*time.Second, i, shardsPath+"shard-ids", func(a api.Response) bool { return strings.Contains(a.Text, `["1","2"]`) })
 		c.wantKeys(t, i, token)
 	}
 	if after := c.wantShards(t, nodes, 2); !reflect.DeepEqual(before, after) {
@@ -417,7 +417,7 @@ func TestNoMajority(t *testing.T) {
 		for _, i := range left {
 			begin := time.Now()
 			a := c.request(t, i, request[0], request[1], request[2])
-			if err := a.Check(503, api.Refused("*", request[0])); err != nil {
+			if err := a.Check(503, api.ErrorBody("*", request[0])); err != nil {
 				t.Errorf("%v at node %d: %v %v", request, i+1, a, err)
 			}
 			for _, gone := range frozen {
@@ -430,8 +430,8 @@ func TestNoMajority(t *testing.T) {
 			}
 		}
 	}
-	c.want(t, 0, "PUT", viewPath, `{"socket-address":"x"}`, 400, api.Refused("*", "PUT"))
-	c.want(t, 0, "PUT", keysPath+"x", `{"value":1}`, 201, api.Added) // keys need no majority
+	c.want(t, 0, "PUT", viewPath, `{"socket-address":"x"}`, 400, api.ErrorBody("*", "PUT"))
+	c.want(t, 0, "PUT", keysPath+"x", `{"value":1}`, 201, api.AddedBody) // keys need no majority
 	for _, i := range frozen {
 		c.processes[i].signal(t, syscall.SIGCONT)
 	}
@@ -444,7 +444,7 @@ func TestNoMajority(t *testing.T) {
 // TestLastMember checks administrative requests to a cluster of one node.
 func TestLastMember(t *testing.T) {
 	c := newCluster(t, 1)
-	c.want(t, 0, "DELETE", viewPath, c.member(0), 400, api.Refused("The node is the last one that holds the data of its shard", "DELETE"))
+	c.want(t, 0, "DELETE", viewPath, c.member(0), 400, api.ErrorBody("The node is the last one that holds the data of its shard", "DELETE"))
 	c.want(t, 0, "PUT", shardsPath+"reshard", `{"shard-count":2}`, 400, success(tooFew))
 	c.want(t, 0, "PUT", shardsPath+"reshard", `{"shard-count":1}`, 200, success("Resharding done successfully"))
 	if a, err := c.try(0, http.MethodGet, keysPath+"x", ""); err != nil || a.Status != 404 {

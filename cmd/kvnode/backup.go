@@ -30,8 +30,8 @@ const (
 // stdioName is the file name that means standard output for a backup, and standard input for restore --check.
 const stdioName = "-"
 
-// fileReport describes one backup file.
-type fileReport struct {
+// backupFileReport describes one backup file.
+type backupFileReport struct {
 	File  string `json:"file"`
 	Bytes int64  `json:"bytes"`
 	backup.Header
@@ -62,13 +62,13 @@ output is not a valid backup, and kvnode restore rejects it.`,
 			if args[1] == stdioName {
 				save, messages = backupToStdout, env.stderr
 			} else {
-				release, err := reserve(args[1], overwrite)
+				release, err := lockBackupPath(args[1], overwrite)
 				if err != nil {
 					return err
 				}
 				defer release()
 			}
-			ctx, stop := untilSignal(cmd.Context())
+			ctx, stop := cancelOnSignal(cmd.Context())
 			defer stop()
 			report, err := save(ctx, env, v, address, args[1])
 			if err != nil {
@@ -87,7 +87,7 @@ output is not a valid backup, and kvnode restore rejects it.`,
 	return command
 }
 
-func (r *fileReport) summaryLine() string {
+func (r *backupFileReport) summaryLine() string {
 	origin := r.Address
 	if r.Shard != "" {
 		origin += ", shard " + r.Shard
@@ -99,8 +99,9 @@ func (r *fileReport) summaryLine() string {
 		r.File, words.Counted(r.Keys, "key"), words.Counted(r.Deletions, "deletion"), origin, r.Time.Format(time.RFC3339), float64(r.Bytes)/(1<<20))
 }
 
-// reserve locks path against other backups until release is called.
-func reserve(path string, overwrite bool) (release func(), err error) {
+// lockBackupPath checks that a backup may be written to path, and locks path against other backups until release is
+// called.
+func lockBackupPath(path string, overwrite bool) (release func(), err error) {
 	if err := checkBackupPath(path, overwrite); err != nil {
 		return nil, err
 	}
@@ -132,8 +133,9 @@ func checkBackupPath(path string, overwrite bool) error {
 	return nil
 }
 
-// create creates a file that only its owner can read. It first removes any leftover of an earlier attempt.
-func create(path string) (*os.File, error) {
+// createPrivateFile creates a file that only its owner can read. It first removes any file that an earlier attempt left
+// at path.
+func createPrivateFile(path string) (*os.File, error) {
 	if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, err
 	}
@@ -142,9 +144,9 @@ func create(path string) (*os.File, error) {
 
 // backupToFile writes a backup to a temporary file, verifies it by reading it back, and renames it to path. On an
 // error it removes the temporary file.
-func backupToFile(ctx context.Context, env environment, v *nodeClient, address, path string) (report *fileReport, err error) {
+func backupToFile(ctx context.Context, env environment, nc *nodeClient, address, path string) (report *backupFileReport, err error) {
 	part := path + partSuffix
-	file, err := create(part)
+	file, err := createPrivateFile(part)
 	if err != nil {
 		return nil, fmt.Errorf("cannot write the backup: %w", err)
 	}
@@ -153,7 +155,7 @@ func backupToFile(ctx context.Context, env environment, v *nodeClient, address, 
 			err = errors.Join(err, os.Remove(part))
 		}
 	}()
-	sent, err := fetchBackup(ctx, env, v, address, file)
+	sent, err := fetchBackup(ctx, env, nc, address, file)
 	if err == nil {
 		err = file.Sync()
 	}
@@ -174,19 +176,19 @@ func backupToFile(ctx context.Context, env environment, v *nodeClient, address, 
 }
 
 // backupToStdout writes a backup to standard output.
-func backupToStdout(ctx context.Context, env environment, v *nodeClient, address, _ string) (*fileReport, error) {
+func backupToStdout(ctx context.Context, env environment, nc *nodeClient, address, _ string) (*backupFileReport, error) {
 	if isTerminal(env.stdout) {
 		return nil, usagef("cannot write a binary backup to a terminal; redirect standard output to a file or a pipe")
 	}
 	out := &countingWriter{Writer: env.stdout}
-	sent, err := fetchBackup(ctx, env, v, address, out)
+	sent, err := fetchBackup(ctx, env, nc, address, out)
 	switch {
 	case out.err != nil:
 		return nil, fmt.Errorf("cannot write the backup: %w", out.err)
 	case err != nil:
 		return nil, err
 	}
-	return &fileReport{File: "standard output", Bytes: out.bytes, Header: sent.Header, Summary: sent.Summary}, nil
+	return &backupFileReport{File: "standard output", Bytes: out.bytes, Header: sent.Header, Summary: sent.Summary}, nil
 }
 
 // countingWriter counts the bytes written and records the last error, so that a local write error is not blamed on
@@ -197,10 +199,10 @@ type countingWriter struct {
 	err   error
 }
 
-func (o *countingWriter) Write(p []byte) (n int, err error) {
-	n, err = o.Writer.Write(p)
-	o.bytes += int64(n)
-	o.err = err
+func (w *countingWriter) Write(p []byte) (n int, err error) {
+	n, err = w.Writer.Write(p)
+	w.bytes += int64(n)
+	w.err = err
 	return n, err
 }
 
@@ -212,8 +214,8 @@ func syncDirectory(path string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// fetchBackup copies a node's backup to file, validating it on the way.
-func fetchBackup(parent context.Context, env environment, v *nodeClient, address string, file io.Writer) (*backup.Reader, error) {
+// fetchBackup downloads the backup of the node at address to file, and validates the data as it arrives.
+func fetchBackup(parent context.Context, env environment, nc *nodeClient, address string, file io.Writer) (*backup.Reader, error) {
 	ctx, cancel := context.WithCancel(parent)
 	defer cancel()
 	idle := time.AfterFunc(backupIdleTimeout, cancel)
@@ -228,13 +230,13 @@ func fetchBackup(parent context.Context, env environment, v *nodeClient, address
 		case errors.Is(err, backup.ErrDamaged), errors.Is(err, backup.ErrForeign), errors.Is(err, backup.ErrNewer):
 			return fmt.Errorf("%s sent an invalid backup: %w", address, err)
 		}
-		return fmt.Errorf("cannot get a backup from %s: %s", address, networkReason(err, time.Since(start)))
+		return fmt.Errorf("cannot get a backup from %s: %s", address, describeNetworkError(err, time.Since(start)))
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, v.base(address)+"/sequitur/backup", nil)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, nc.baseURL(address)+"/sequitur/backup", nil)
 	if err != nil {
 		return nil, err
 	}
-	response, err := v.httpClient(&http.Transport{DisableKeepAlives: true}).Do(request)
+	response, err := nc.newHTTPClient(&http.Transport{DisableKeepAlives: true}).Do(request)
 	if err != nil {
 		return nil, failed(err)
 	}
@@ -246,7 +248,7 @@ func fetchBackup(parent context.Context, env environment, v *nodeClient, address
 	if err != nil {
 		return nil, failed(err)
 	}
-	bar := newBar(env, "reading "+address, reader.Header.Expected)
+	bar := newProgressBar(env, "reading "+address, reader.Header.Expected)
 	defer bar.finish()
 	for {
 		if _, err := reader.Next(); errors.Is(err, io.EOF) {
@@ -254,7 +256,7 @@ func fetchBackup(parent context.Context, env environment, v *nodeClient, address
 		} else if err != nil {
 			return nil, failed(err)
 		}
-		bar.step()
+		bar.increment()
 	}
 }
 
@@ -268,24 +270,24 @@ func backupResponseError(address string, response *http.Response) error {
 	if err != nil || json.Unmarshal(text, &refusal) != nil || refusal.Error == "" {
 		return fmt.Errorf("%s returned HTTP status %d instead of a backup; check that it is a node of a compatible release", address, response.StatusCode)
 	}
-	reason, _ := explainDenial(response.StatusCode, refusal.Error)
+	reason, _ := explainAccessDenial(response.StatusCode, refusal.Error)
 	return fmt.Errorf("%s rejected the backup request: %s", address, reason)
 }
 
-// idleTimeoutReader resets timer on every read.
+// idleTimeoutReader restarts timer on every read, so that the timer fires only if the download stalls.
 type idleTimeoutReader struct {
 	io.Reader
 	timer *time.Timer
 }
 
-func (w *idleTimeoutReader) Read(p []byte) (int, error) {
-	w.timer.Reset(backupIdleTimeout)
-	return w.Reader.Read(p)
+func (r *idleTimeoutReader) Read(p []byte) (int, error) {
+	r.timer.Reset(backupIdleTimeout)
+	return r.Reader.Read(p)
 }
 
-// readBackup reads and validates a whole backup. If each is not nil, it is called for every entry. Errors from each
-// are returned unchanged; other errors include the file name.
-func readBackup(ctx context.Context, env environment, path string, each func(*core.Saved) error) (*fileReport, error) {
+// readBackup reads and validates a whole backup file. If onEntry is not nil, it is called for every entry. Errors from
+// onEntry are returned unchanged; other errors include the file name.
+func readBackup(ctx context.Context, env environment, path string, onEntry func(*core.Saved) error) (*backupFileReport, error) {
 	file := os.Stdin
 	if path == stdioName {
 		path = "standard input"
@@ -302,12 +304,12 @@ func readBackup(ctx context.Context, env environment, path string, each func(*co
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	bar := newBar(env, "checking "+filepath.Base(path), reader.Header.Expected)
+	bar := newProgressBar(env, "checking "+filepath.Base(path), reader.Header.Expected)
 	defer bar.finish()
 	for {
 		s, err := reader.Next()
 		if errors.Is(err, io.EOF) {
-			return &fileReport{File: path, Bytes: read.bytes, Header: reader.Header, Summary: reader.Summary}, nil
+			return &backupFileReport{File: path, Bytes: read.bytes, Header: reader.Header, Summary: reader.Summary}, nil
 		}
 		if err == nil && ctx.Err() != nil {
 			err = errors.New("interrupted")
@@ -315,11 +317,11 @@ func readBackup(ctx context.Context, env environment, path string, each func(*co
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}
-		if each != nil {
-			if err := each(&s); err != nil {
+		if onEntry != nil {
+			if err := onEntry(&s); err != nil {
 				return nil, err
 			}
 		}
-		bar.step()
+		bar.increment()
 	}
 }

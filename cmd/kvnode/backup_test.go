@@ -88,7 +88,7 @@ func (c *cluster) restoreAll(t *testing.T, shards int, backups map[int][]string)
 		c.start(t, i, fmt.Sprint("SHARD_COUNT=", shards))
 	}
 	for i := range c.addresses {
-		c.until(t, 60*time.Second, i, "/readyz", func(a api.Answer) bool { return a.Status == 200 })
+		c.until(t, 60*time.Second, i, "/readyz", func(a api.Response) bool { return a.Status == 200 })
 	}
 }
 
@@ -142,7 +142,7 @@ func TestBackup(t *testing.T) {
 	}
 	for i := range c.addresses { // wait until every node has all writes
 		c.request(t, i, "GET", keysPath+"key0", "", api.TokenHeader, token)
-		c.until(t, 20*time.Second, i, "/sequitur/status", func(a api.Answer) bool { return a.Members["copying"] == false })
+		c.until(t, 20*time.Second, i, "/sequitur/status", func(a api.Response) bool { return a.Members["copying"] == false })
 	}
 	l := c.load(t, "meanwhile", false, 0, 1, 2, 3, 4, 5)
 	first, second := filepath.Join(dir, "first.backup"), filepath.Join(dir, "second.backup")
@@ -166,7 +166,7 @@ func TestBackup(t *testing.T) {
 
 	c.restoreAll(t, 2, map[int][]string{1: {first}, 3: {second}})
 	c.wantSaved(t, 2, saved)
-	c.want(t, 0, "GET", keysPath+"key0", `{"causal-metadata":"`+token+`"}`, 400, api.Refused("causal-metadata comes from another store; drop it", "GET"))
+	c.want(t, 0, "GET", keysPath+"key0", `{"causal-metadata":"`+token+`"}`, 400, api.ErrorBody("causal-metadata comes from another store; drop it", "GET"))
 	c.restoreAll(t, 3, map[int][]string{5: files})
 	c.wantSaved(t, 3, saved)
 
@@ -180,7 +180,7 @@ func TestBackup(t *testing.T) {
 	}
 	command(t, exitOK, append([]string{"restore", "--data-dir", c.dataDir(5)}, files...)...)
 	c.start(t, 5)
-	c.until(t, 60*time.Second, 5, "/readyz", func(a api.Answer) bool { return a.Status == 200 })
+	c.until(t, 60*time.Second, 5, "/readyz", func(a api.Response) bool { return a.Status == 200 })
 	l.end(t)
 	for i := range c.addresses {
 		if a := c.request(t, i, "GET", keysPath+"key0", "", api.TokenHeader, put.Token()); a.Members["value"] != "newer" {
@@ -259,7 +259,7 @@ func testBadBackups(t *testing.T, c *cluster, good string) {
 	}
 	alone := loopbackAddresses(t, 1)[0]
 	start(t, alone, "SOCKET_ADDRESS="+alone)
-	c.client.Until(t, 20*time.Second, "http://"+alone, "/readyz", func(a api.Answer) bool { return a.Status == 200 })
+	c.client.PollUntil(t, 20*time.Second, "http://"+alone, "/readyz", func(a api.Response) bool { return a.Status == 200 })
 	if _, say := command(t, exitFailed, "backup", alone, filepath.Join(dir, "new")); !strings.Contains(say, "This node runs in memory") {
 		t.Error(say)
 	}

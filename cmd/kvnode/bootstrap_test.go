@@ -20,8 +20,8 @@ func TestBootstrap(t *testing.T) {
 	c.start(t, 1)
 	forming := "Cluster is forming: 2 of 3 nodes seen; missing " + addresses[2]
 	for i := range 2 {
-		c.until(t, 10*time.Second, i, viewPath, func(r api.Answer) bool { return r.Members["error"] == forming })
-		api.Play(t, c.client, []string{c.url(i)}, nil, api.Forming(forming))
+		c.until(t, 10*time.Second, i, viewPath, func(r api.Response) bool { return r.Members["error"] == forming })
+		api.RunCases(t, c.client, []string{c.url(i)}, nil, api.BeforeBootstrapCases(forming))
 	}
 	c.start(t, 2)
 	c.waitServing(t)
@@ -53,7 +53,7 @@ func TestShardCountMismatch(t *testing.T) {
 	c.variables[1] = "SHARD_COUNT=1"
 	c.start(t, 1)
 	for i := range 2 {
-		c.until(t, 10*time.Second, i, keysPath+"x", func(r api.Answer) bool {
+		c.until(t, 10*time.Second, i, keysPath+"x", func(r api.Response) bool {
 			sentence, _ := r.Members["error"].(string)
 			return r.Status == 503 && strings.HasPrefix(sentence, "Cluster cannot form") && strings.Contains(sentence, "SHARD_COUNT")
 		})
@@ -65,7 +65,7 @@ func TestStandaloneNode(t *testing.T) {
 	address := loopbackAddresses(t, 1)[0]
 	c := &cluster{owner: t, addresses: []string{address}, client: newClient(t)}
 	p := start(t, address, "LISTEN_ADDRESS="+address)
-	c.until(t, 10*time.Second, 0, viewPath, func(r api.Answer) bool { return r.Members["view"] == defaultAddress })
+	c.until(t, 10*time.Second, 0, viewPath, func(r api.Response) bool { return r.Members["view"] == defaultAddress })
 	c.want(t, 0, "PUT", keysPath+"x", `{"value":1}`, 201, `{"message":"Added successfully","causal-metadata":"*","shard-id":"1","replaced":false}`)
 	p.terminate(t)
 	if log := p.stderr.String(); !strings.Contains(log, "SOCKET_ADDRESS is not set; running a single-node cluster on localhost:8085") {

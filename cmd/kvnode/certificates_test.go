@@ -30,15 +30,15 @@ func TestCertificateOfOtherName(t *testing.T) {
 	want(exitUsage, "not a host name", "certs", "--renew", dir, "a b")
 	want(exitOK, "ca.key", "certs", other, host)
 	start(t, address, "SOCKET_ADDRESS="+address, "CERTS_DIR="+dir)
-	ready := func(a api.Answer) bool { return a.Status == 200 }
-	newClient(t).Until(t, 20*time.Second, "http://"+address, "/readyz", ready)
+	ready := func(a api.Response) bool { return a.Status == 200 }
+	newClient(t).PollUntil(t, 20*time.Second, "http://"+address, "/readyz", ready)
 	want(exitOK, "", "healthcheck", "--certs-dir", dir)
 	want(exitOK, "certificate-end", "status", "--json", "--certs-dir", dir)
 	want(exitFailed, "certificate", "healthcheck", "--tls-ca", filepath.Join(dir, caName))
 
 	client, _ := operatorTLSClient(t, dir)
 	want(exitOK, "*.nodes "+host, "certs", "--renew", dir, host)
-	client.Until(t, 20*time.Second, "https://"+address, "/readyz", ready)
+	client.PollUntil(t, 20*time.Second, "https://"+address, "/readyz", ready)
 	want(exitFailed, "unknown CA", "healthcheck", "--certs-dir", other)
 	if err := os.Rename(filepath.Join(other, caKeyName), filepath.Join(dir, caKeyName)); err != nil {
 		t.Fatal(err)
@@ -51,7 +51,7 @@ func TestCertificateOfOtherName(t *testing.T) {
 func TestRefusedIsNotReady(t *testing.T) {
 	t.Parallel()
 	c := newClusterIn(t, t.TempDir(), 2, "SHARD_COUNT=1", "CLUSTER_SECRET="+auth.NewSecret())
-	ready := func(a api.Answer) bool { return a.Status == 200 }
+	ready := func(a api.Response) bool { return a.Status == 200 }
 	c.until(t, 20*time.Second, 0, "/readyz", ready)
 	c.processes[1].terminate(t)
 	c.start(t, 1, "CLUSTER_SECRET="+auth.NewSecret())

@@ -19,7 +19,7 @@ import (
 const (
 	demoNodes   = 6
 	demoShards  = 2
-	demoTimeout = 2 * time.Minute // for the whole demo
+	demoTimeout = 2 * time.Minute // time limit for the whole demo
 )
 
 var errDemo = errors.New("the demo got an unexpected response; see above")
@@ -31,13 +31,13 @@ func newDemoCommand(env environment) *cobra.Command {
 		Long: `demo starts a cluster of six nodes and two shards in this process, on free ports of 127.0.0.1. It sends a series of
 requests, prints each as a curl command with its response, and checks the response. It exits with 1 at the first
 unexpected response.`,
-		Args: noArguments,
+		Args: checkNoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error { return runDemo(cmd.Context(), env) },
 	}
 }
 
 func runDemo(parent context.Context, env environment) error {
-	ctx, stop := untilSignal(parent)
+	ctx, stop := cancelOnSignal(parent)
 	defer stop()
 	ctx, cancel := context.WithTimeout(ctx, demoTimeout)
 	defer cancel()
@@ -52,13 +52,13 @@ func runDemo(parent context.Context, env environment) error {
 	if err != nil {
 		return err
 	}
-	store.run(ctx)
+	store.startNodes(ctx)
 	if store.waitReady(ctx) {
 		fmt.Fprintf(env.stdout, "%s in %s on %s to %s, ready in %.1f s\n",
 			words.Counted(demoNodes, "node"), words.Counted(demoShards, "shard"), addresses[0], addresses[demoNodes-1], time.Since(begin).Seconds())
-		t := newTour(ctx, env.stdout, addresses)
+		t := newDemoClient(ctx, env.stdout, addresses)
 		defer t.close()
-		t.run(store)
+		t.runAllSteps(store)
 		if t.failed {
 			err = errDemo
 		}
@@ -73,14 +73,14 @@ func runDemo(parent context.Context, env environment) error {
 func freeAddresses(count int) ([]string, error) {
 	const first, last = 8081, 60_000
 	for port := first; port+count <= last; port += count {
-		if addresses := addressesFrom(port, count); allFree(addresses) {
+		if addresses := consecutiveLoopbackAddresses(port, count); canListenOnAll(addresses) {
 			return addresses, nil
 		}
 	}
 	return nil, fmt.Errorf("found no %d consecutive free ports between %d and %d on 127.0.0.1", count, first, last)
 }
 
-func addressesFrom(port, count int) []string {
+func consecutiveLoopbackAddresses(port, count int) []string {
 	addresses := make([]string, count)
 	for i := range addresses {
 		addresses[i] = fmt.Sprintf("127.0.0.1:%d", port+i)
@@ -88,7 +88,7 @@ func addressesFrom(port, count int) []string {
 	return addresses
 }
 
-func allFree(addresses []string) bool {
+func canListenOnAll(addresses []string) bool {
 	for _, address := range addresses {
 		listener, err := net.Listen("tcp", address)
 		if err != nil {

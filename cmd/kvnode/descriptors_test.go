@@ -49,7 +49,7 @@ func TestFewFileDescriptors(t *testing.T) {
 	for _, conn := range open {
 		conn.Close()
 	}
-	c.until(t, 10*time.Second, 0, "/healthz", func(a api.Answer) bool { return a.Status == 200 })
+	c.until(t, 10*time.Second, 0, "/healthz", func(a api.Response) bool { return a.Status == 200 })
 	if a := c.request(t, 0, "PUT", keysPath+"x", `{"value":1}`); a.Status != 201 {
 		t.Errorf("PUT afterwards: %v", a)
 	}

@@ -26,15 +26,15 @@ func TestKills(t *testing.T) {
 	const sessions = 8
 	c := newClusterIn(t, t.TempDir(), 6, "SHARD_COUNT=2")
 	lives := c.incarnations(t)
-	ledgers := make([]*api.Ledger, sessions)
+	ledgers := make([]*api.WriteTracker, sessions)
 	acknowledged := make([]int, sessions)
 	stop := make(chan struct{})
 	var running sync.WaitGroup
 	for i := range ledgers {
-		ledgers[i] = api.NewLedger(i, 0)
+		ledgers[i] = api.NewWriteTracker(i, 0)
 		running.Go(func() {
 			var err error
-			if acknowledged[i], err = ledgers[i].Play(c.client, c.urls(), stop); err != nil {
+			if acknowledged[i], err = ledgers[i].RunRandomRequests(c.client, c.urls(), stop); err != nil {
 				t.Error(err)
 			}
 		})
@@ -63,7 +63,7 @@ func TestKills(t *testing.T) {
 	running.Wait()
 	total := 0
 	for i, l := range ledgers {
-		if err := l.Audit(c.client, c.urls()); err != nil {
+		if err := l.VerifyAllKeys(c.client, c.urls()); err != nil {
 			t.Error(err)
 		}
 		total += acknowledged[i]
@@ -170,7 +170,7 @@ func TestBadDirectories(t *testing.T) {
 	c.processes[victim].kill()
 	restore()
 	c.start(t, victim)
-	c.until(t, 20*time.Second, victim, "/sequitur/status", func(a api.Answer) bool {
+	c.until(t, 20*time.Second, victim, "/sequitur/status", func(a api.Response) bool {
 		now, _ := a.Members["life"].(string) // empty while the node starts
 		return now != "" && now != life      // the old incarnation serves until it learns that
 	})
@@ -192,7 +192,7 @@ func TestWrongRecords(t *testing.T) {
 	c.wantStartFailure(t, victim, exitFailed, "they belong to "+c.addresses[other]+" in cluster ", "DATA_DIR="+c.dataDir(other))
 	c.wantStartFailure(t, victim, exitFailed, "but this node is "+c.addresses[victim]+"; give it its own data directory", "DATA_DIR="+c.dataDir(other), "REPLACE_CORRUPT=true")
 	c.start(t, other) // its directory is unchanged
-	c.until(t, 20*time.Second, other, "/readyz", func(a api.Answer) bool { return a.Status == 200 })
+	c.until(t, 20*time.Second, other, "/readyz", func(a api.Response) bool { return a.Status == 200 })
 	c.wantKeys(t, other, token)
 
 	c.append(t, victim, core.Record{Key: []byte("vkey"), Value: []byte("no version")})
@@ -244,7 +244,7 @@ func TestFullDisk(t *testing.T) {
 	c.start(t, victim, "MIN_FREE=4000000000000000000")
 	c.waitServing(t)
 	c.wantKeys(t, victim, token)
-	c.until(t, 5*time.Second, 0, "/sequitur/status", func(a api.Answer) bool {
+	c.until(t, 5*time.Second, 0, "/sequitur/status", func(a api.Response) bool {
 		members, _ := a.Members["members"].([]any)
 		for _, m := range members {
 			if member, _ := m.(map[string]any); member["address"] == c.addresses[victim] {

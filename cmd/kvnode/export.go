@@ -31,21 +31,21 @@ With --continue FILE, export appends to FILE after its last complete line, so ru
 an interrupted export. A nonzero exit code means that the export is incomplete.`,
 		Args: exactArgs(1, "export requires a node URL (http://host:port)"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			store, err := settingSource{cmd, env.getenv}.endpoint(args[0], 1)
+			store, err := settingSource{cmd, env.getenv}.newRetryingClient(args[0], 1)
 			if err != nil {
 				return err
 			}
 			defer store.close()
-			ctx, stop := untilSignal(cmd.Context())
+			ctx, stop := cancelOnSignal(cmd.Context())
 			defer stop()
 			if !cmd.Flags().Changed("continue") {
-				return exportTo(ctx, env, store, env.stdout, prefix, "")
+				return exportKeys(ctx, env, store, env.stdout, prefix, "")
 			}
-			out, after, err := openExport(file, prefix)
+			out, after, err := openExportForResume(file, prefix)
 			if err != nil {
 				return err
 			}
-			err = exportTo(ctx, env, store, out, prefix, after)
+			err = exportKeys(ctx, env, store, out, prefix, after)
 			return errors.Join(err, out.Sync(), out.Close())
 		},
 	}
@@ -55,15 +55,16 @@ an interrupted export. A nonzero exit code means that the export is incomplete.`
 	return command
 }
 
-// exportTo writes the keys that begin with prefix and sort after the key after, and prints their number.
-func exportTo(ctx context.Context, env environment, store *endpoint, w io.Writer, prefix, after string) error {
+// exportKeys writes to w all keys that begin with prefix and sort after afterKey, with their values. It then prints how
+// many keys it exported.
+func exportKeys(ctx context.Context, env environment, client *retryingClient, w io.Writer, prefix, afterKey string) error {
 	query := url.Values{"values": {"true"}, "prefix": {prefix}}
-	if after != "" { // after begins with prefix; repeating a long prefix would make the URL too long for a node
-		query.Set("after-prefix", after[len(prefix):])
+	if afterKey != "" { // afterKey begins with prefix; repeating a long prefix would make the URL too long for a node
+		query.Set("after-prefix", afterKey[len(prefix):])
 	}
 	keys := uint64(0)
 	for next := "/key-value-store-keys?" + query.Encode(); next != ""; {
-		text, _, err := store.send(ctx, "GET", next, "", "")
+		text, _, err := client.send(ctx, "GET", next, "", "")
 		if err != nil {
 			if ctx.Err() != nil {
 				err = errors.New("interrupted")
@@ -71,7 +72,7 @@ func exportTo(ctx context.Context, env environment, store *endpoint, w io.Writer
 			return fmt.Errorf("the export is incomplete after %s: %w", words.Counted(keys, "key"), err)
 		}
 		var entries [][]byte
-		if entries, next, err = splitPage(text); err != nil {
+		if entries, next, err = splitListingPage(text); err != nil {
 			return err
 		}
 		lines := bytes.Join(append(entries, nil), []byte{'\n'})
@@ -84,20 +85,20 @@ func exportTo(ctx context.Context, env environment, store *endpoint, w io.Writer
 	return err
 }
 
-var errNoPage = errors.New("the response is not a key listing; check that the URL is a node of a compatible release")
+var errNotKeyListing = errors.New("the response is not a key listing; check that the URL is a node of a compatible release")
 
-// splitPage returns the raw JSON of each entry in a listing page, and the link to the next page. It has no limit on
-// the nesting depth of values.
-func splitPage(page []byte) (entries [][]byte, next string, err error) {
+// splitListingPage returns the raw JSON of each entry in a listing page, and the link to the next page. It has no limit
+// on the nesting depth of values.
+func splitListingPage(page []byte) (entries [][]byte, next string, err error) {
 	_, rest, ok := bytes.Cut(page, []byte(`"entries":[`))
 	if !ok {
-		return nil, "", errNoPage
+		return nil, "", errNotKeyListing
 	}
 	start, depth := 0, 0
 	for i := 0; i < len(rest); i++ {
 		switch c := rest[i]; {
 		case c == '"':
-			i += cmp.Or(stringLength(rest[i:]), len(rest)) - 1
+			i += cmp.Or(jsonStringLength(rest[i:]), len(rest)) - 1
 		case c == '{' || c == '[':
 			if depth++; depth == 1 {
 				start = i
@@ -105,7 +106,7 @@ func splitPage(page []byte) (entries [][]byte, next string, err error) {
 		case depth == 0 && c == ']':
 			var end struct{ Next string }
 			if err := json.Unmarshal(append([]byte(`{"":0`), rest[i+1:]...), &end); err != nil {
-				return nil, "", errNoPage
+				return nil, "", errNotKeyListing
 			}
 			return entries, end.Next, nil
 		case c == '}' || c == ']':
@@ -114,12 +115,12 @@ func splitPage(page []byte) (entries [][]byte, next string, err error) {
 			}
 		}
 	}
-	return nil, "", errNoPage
+	return nil, "", errNotKeyListing
 }
 
-// openExport opens or creates the file of an export with the given prefix, and returns the last key in it. An
+// openExportForResume opens or creates the file of an export with the given prefix, and returns the last key in it. An
 // incomplete last line is truncated.
-func openExport(path, prefix string) (file *os.File, after string, err error) {
+func openExportForResume(path, prefix string) (file *os.File, after string, err error) {
 	if file, err = os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600); err != nil {
 		return nil, "", usageError{err}
 	}
@@ -140,7 +141,7 @@ func truncateToLastEntry(file *os.File, path, prefix string) (after string, err 
 	if !info.Mode().IsRegular() {
 		return "", usagef("cannot continue the export: %s is not a regular file", path)
 	}
-	line, end, err := lastLine(file, info.Size())
+	line, end, err := readLastCompleteLine(file, info.Size())
 	if err != nil {
 		return "", fmt.Errorf("cannot read %s: %w", path, err)
 	}
@@ -153,7 +154,7 @@ func truncateToLastEntry(file *os.File, path, prefix string) (after string, err 
 		if !strings.HasPrefix(after, prefix) {
 			return "", usagef("%s is not an export with prefix %.100q: its last key is %.100q", path, prefix, after)
 		}
-	} else if info.Size() > 0 && !bytes.HasPrefix([]byte(`{"key":`), firstBytes(file)) {
+	} else if info.Size() > 0 && !bytes.HasPrefix([]byte(`{"key":`), readFileStart(file)) {
 		return "", usagef("%s is not an export file", path)
 	}
 	if err := file.Truncate(end); err != nil {
@@ -163,15 +164,16 @@ func truncateToLastEntry(file *os.File, path, prefix string) (after string, err 
 	return after, err
 }
 
-// firstBytes returns the start of file, up to the length of the text that begins every line of an export.
-func firstBytes(file *os.File) []byte {
+// readFileStart returns the first bytes of file, at most as many as there are in the text {"key": with which every line
+// of an export begins.
+func readFileStart(file *os.File) []byte {
 	buf := make([]byte, len(`{"key":`))
 	n, _ := file.ReadAt(buf, 0)
 	return buf[:n]
 }
 
-// lastLine returns the last complete non-blank line of file, and the offset just after it.
-func lastLine(file *os.File, size int64) (line []byte, end int64, err error) {
+// readLastCompleteLine returns the last complete non-blank line of file, and the offset just after it.
+func readLastCompleteLine(file *os.File, size int64) (line []byte, end int64, err error) {
 	for length := int64(64 << 10); ; length *= 2 {
 		length = min(length, size)
 		buf := make([]byte, length)

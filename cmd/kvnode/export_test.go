@@ -101,7 +101,7 @@ func TestExportAndImport(t *testing.T) {
 				t.Fatalf("%d %s %s", code, stdout, stderr)
 			}
 			// The last writes may not have reached this node yet.
-			c.until(t, 10*time.Second, 2, "/key-value-store-keys?limit=10000&prefix="+name, func(a api.Answer) bool {
+			c.until(t, 10*time.Second, 2, "/key-value-store-keys?limit=10000&prefix="+name, func(a api.Response) bool {
 				keys, _ := a.Members["keys"].([]any)
 				return len(keys) == len(lines)
 			})
@@ -157,7 +157,7 @@ func testExpiringLines(t *testing.T, c *cluster) {
 	if code != exitOK || !strings.Contains(stdout, ": 4 lines had expired, so their keys were deleted\n") || !strings.Contains(stdout, ": 3 lines imported\n") {
 		t.Errorf("%d %s %s", code, stdout, stderr)
 	}
-	c.until(t, 10*time.Second, 0, "/key-value-store-keys?prefix=late", func(a api.Answer) bool { // wait for replication
+	c.until(t, 10*time.Second, 0, "/key-value-store-keys?prefix=late", func(a api.Response) bool { // wait for replication
 		return reflect.DeepEqual(a.Members["keys"], []any{"late-2", "late-4"})
 	})
 	_, stdout, _ = execute(context.Background(), nil, "export", c.url(0), "--prefix", "late")
@@ -194,7 +194,7 @@ func testRoundTrips(t *testing.T, c *cluster) {
 			t.Fatal(stderr)
 		}
 	}
-	c.until(t, 10*time.Second, 0, "/key-value-store-keys?prefix=again", func(api.Answer) bool { // wait for replication
+	c.until(t, 10*time.Second, 0, "/key-value-store-keys?prefix=again", func(api.Response) bool { // wait for replication
 		_, last, _ := execute(context.Background(), nil, "export", c.url(0), "--prefix", "again")
 		return last == first
 	})
@@ -265,7 +265,7 @@ func TestListingDuringReshard(t *testing.T) {
 	c.fill(t)
 	for i := range 6 {
 		path := fmt.Sprintf("/key-value-store-keys?prefix=key&limit=%d", standardKeys)
-		c.until(t, 10*time.Second, i, path, func(a api.Answer) bool {
+		c.until(t, 10*time.Second, i, path, func(a api.Response) bool {
 			keys, _ := a.Members["keys"].([]any)
 			return len(keys) == standardKeys
 		})
@@ -351,7 +351,7 @@ func TestListingWithoutAShard(t *testing.T) {
 	if code, stdout, stderr := execute(context.Background(), nil, "import", c.url(0), path); code != exitOK {
 		t.Errorf("%d %s %s", code, stdout, stderr)
 	}
-	c.want(t, 0, "GET", keysPath+second, "", 200, api.Found("*", `"new"`, "2"))
+	c.want(t, 0, "GET", keysPath+second, "", 200, api.FoundBody("*", `"new"`, "2"))
 }
 
 // TestExportWriteError checks that export fails if it cannot write its output.

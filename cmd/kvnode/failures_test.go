@@ -28,7 +28,7 @@ func (c *cluster) viewWithout(gone ...int) string {
 
 func (c *cluster) untilView(t *testing.T, i int, view string) {
 	t.Helper()
-	c.until(t, 10*time.Second, i, viewPath, func(r api.Answer) bool { return r.Members["view"] == view })
+	c.until(t, 10*time.Second, i, viewPath, func(r api.Response) bool { return r.Members["view"] == view })
 }
 
 // testFrozenNode suspends a process with SIGSTOP, and then resumes it.
@@ -62,12 +62,12 @@ func testDataLoss(t *testing.T, c *cluster) {
 	const lost = 2
 	put := c.request(t, lost, "PUT", keysPath+"kept", `{"value":"by the others"}`)
 	for i := range 2 {
-		c.until(t, 10*time.Second, i, keysPath+"kept", func(r api.Answer) bool { return r.Status == 200 })
+		c.until(t, 10*time.Second, i, keysPath+"kept", func(r api.Response) bool { return r.Status == 200 })
 	}
 	c.processes[lost].kill()
 	c.untilView(t, 0, c.viewWithout(lost))
 	c.start(t, lost)
-	c.until(t, 10*time.Second, lost, shardsPath+"node-shard-id", func(r api.Answer) bool { return r.Members["shard-id"] == "1" })
+	c.until(t, 10*time.Second, lost, shardsPath+"node-shard-id", func(r api.Response) bool { return r.Members["shard-id"] == "1" })
 	for i := range c.addresses {
 		c.untilView(t, i, c.viewWithout())
 		if got := c.request(t, i, "GET", keysPath+"kept", "", api.TokenHeader, put.Token()); got.Members["value"] != "by the others" {

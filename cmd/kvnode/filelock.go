@@ -6,12 +6,12 @@ import (
 	"os"
 )
 
-// tryLockFile takes an exclusive lock on the file at path and holds it until release is called. taken reports that
-// another caller holds the lock. The file exists only for the lock, and the operating system releases the lock when
-// the process exits, so a killed run does not block later ones. Where files cannot be locked, it returns without a
-// lock.
-func tryLockFile(path string) (release func(), taken bool) {
-	for range 100 { // bounded: some file systems never report a stable file identity
+// tryLockFile takes an exclusive lock on the file at path, and holds it until release is called. heldByOther is true if
+// another caller already holds the lock. The file exists only for the lock, and the operating system releases the lock
+// when the process exits, so a killed process does not block later ones. If the file cannot be locked at all,
+// tryLockFile returns without a lock.
+func tryLockFile(path string) (release func(), heldByOther bool) {
+	for range 100 { // limit the attempts: on some file systems, isFileStillAtPath is never true
 		file, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
 		if err != nil {
 			return func() {}, false
@@ -22,7 +22,7 @@ func tryLockFile(path string) (release func(), taken bool) {
 		}
 		// The previous holder may have removed the file after it was opened here. A lock on a removed file excludes
 		// no one.
-		if isAt(file, path) {
+		if isFileStillAtPath(file, path) {
 			return func() {
 				_ = os.Remove(path) // a leftover file is empty, and the next run reuses it
 				file.Close()
@@ -36,8 +36,8 @@ func tryLockFile(path string) (release func(), taken bool) {
 // errLocked is returned by lockFile when another process, or another open file in this process, holds the lock.
 var errLocked = errors.New("locked")
 
-// isAt reports whether path still refers to the open file.
-func isAt(file fs.File, path string) bool {
+// isFileStillAtPath reports whether path still refers to the open file.
+func isFileStillAtPath(file fs.File, path string) bool {
 	opened, err := file.Stat()
 	if err != nil {
 		return false

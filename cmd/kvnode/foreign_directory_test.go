@@ -18,7 +18,7 @@ func TestDirectoryOfAnotherStore(t *testing.T) {
 	data := t.TempDir()
 	old := newClusterIn(t, filepath.Join(data, "old"), 3, "SHARD_COUNT=1")
 	old.want(t, 0, "PUT", keysPath+"x", `{"value":"old"}`, 201, `{"message":"Added successfully","causal-metadata":"*","shard-id":"1","replaced":false}`)
-	old.until(t, 10*time.Second, 2, keysPath+"x", func(r api.Answer) bool { return r.Members["value"] == "old" })
+	old.until(t, 10*time.Second, 2, keysPath+"x", func(r api.Response) bool { return r.Members["value"] == "old" })
 	for _, p := range old.processes {
 		p.terminate(t)
 	}
@@ -33,7 +33,7 @@ func TestDirectoryOfAnotherStore(t *testing.T) {
 	c.processes[2].terminate(t)
 	c.start(t, 2, "DATA_DIR="+old.dataDir(2))
 	swapped := c.processes[2]
-	foreign := func(r api.Answer) bool {
+	foreign := func(r api.Response) bool {
 		reason, _ := r.Members["error"].(string)
 		return r.Status == 503 && strings.Contains(reason, "belongs to another store") && strings.Contains(reason, "--data-dir")
 	}
@@ -43,10 +43,10 @@ func TestDirectoryOfAnotherStore(t *testing.T) {
 	if a := c.request(t, 2, "PUT", keysPath+"x", `{"value":"nowhere"}`); !foreign(a) {
 		t.Errorf("PUT at a node with the data of another store: %v", a)
 	}
-	c.until(t, 10*time.Second, 2, "/sequitur/status", func(r api.Answer) bool {
+	c.until(t, 10*time.Second, 2, "/sequitur/status", func(r api.Response) bool {
 		return r.Members["serving"] == false && strings.Contains(fmt.Sprint(r.Members["obstacle"]), c.addresses[0]+", "+c.addresses[1])
 	})
-	c.until(t, 10*time.Second, 0, viewPath, func(r api.Answer) bool { return r.Members["view"] == strings.Join(c.addresses[:2], ",") })
+	c.until(t, 10*time.Second, 0, viewPath, func(r api.Response) bool { return r.Members["view"] == strings.Join(c.addresses[:2], ",") })
 	put = c.request(t, 1, "PUT", keysPath+"x", `{"value":"newer"}`, api.TokenHeader, put.Token())
 	swapped.terminate(t)
 	if log := swapped.stderr.String(); strings.Count(log, `"level":"ERROR"`) != 1 || !strings.Contains(log, "belongs to another store") {

@@ -147,7 +147,7 @@ func loopbackAddresses(t *testing.T, n int) []string {
 		for i := range addresses {
 			addresses[i] = fmt.Sprintf("%s.%d:%d", network, i+1, port)
 		}
-		if allFree(addresses) {
+		if canListenOnAll(addresses) {
 			return addresses
 		}
 	}
@@ -202,7 +202,7 @@ func (c *cluster) waitServing(t *testing.T) {
 	t.Helper()
 	all := strings.Join(c.addresses, ",")
 	for i := range c.addresses {
-		c.until(t, 20*time.Second, i, viewPath, func(r api.Answer) bool { return r.Members["view"] == all })
+		c.until(t, 20*time.Second, i, viewPath, func(r api.Response) bool { return r.Members["view"] == all })
 	}
 }
 
@@ -217,17 +217,17 @@ func (c *cluster) urls() (all []string) {
 }
 
 // try sends a request to node i.
-func (c *cluster) try(i int, method, path, body string, header ...string) (api.Answer, error) {
-	return c.client.Try(c.url(i), method, path, body, header...)
+func (c *cluster) try(i int, method, path, body string, header ...string) (api.Response, error) {
+	return c.client.Send(c.url(i), method, path, body, header...)
 }
 
 // request is like try, but fails the test on an error.
-func (c *cluster) request(t *testing.T, i int, method, path, body string, header ...string) api.Answer {
+func (c *cluster) request(t *testing.T, i int, method, path, body string, header ...string) api.Response {
 	t.Helper()
-	return c.client.Ask(t, c.url(i), method, path, body, header...)
+	return c.client.MustSend(t, c.url(i), method, path, body, header...)
 }
 
-// want sends a request to node i, and checks the response with api.Answer.Check.
+// want sends a request to node i, and checks the response with api.Response.Check.
 func (c *cluster) want(t *testing.T, i int, method, path, body string, status int, members string) {
 	t.Helper()
 	if a := c.request(t, i, method, path, body); a.Check(status, members) != nil {
@@ -236,7 +236,7 @@ func (c *cluster) want(t *testing.T, i int, method, path, body string, status in
 }
 
 // until polls path at node i until ok returns true.
-func (c *cluster) until(t *testing.T, limit time.Duration, i int, path string, ok func(api.Answer) bool) {
+func (c *cluster) until(t *testing.T, limit time.Duration, i int, path string, ok func(api.Response) bool) {
 	t.Helper()
-	c.client.Until(t, limit, c.url(i), path, ok)
+	c.client.PollUntil(t, limit, c.url(i), path, ok)
 }

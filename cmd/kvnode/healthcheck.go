@@ -21,7 +21,7 @@ func newHealthcheckCommand(env environment) *cobra.Command {
 		Long: `healthcheck exits with 0 if the node at ADDRESS responds and has been ready at least once since it started. The node
 need not be ready now, because a node that is waiting for its peers should not be restarted. Without ADDRESS, it checks
 the local node that the environment configures; the container image uses this as its health check.`,
-		Args: atMostOneAddress,
+		Args: checkAtMostOneAddress,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			v, address, err := clientAndAddress(settingSource{cmd, env.getenv}, args)
 			if err != nil {
@@ -36,32 +36,32 @@ the local node that the environment configures; the container image uses this as
 
 // clientAndAddress returns a client and the address of the node to contact: the argument if there is one, or else the
 // local node that the environment configures.
-func clientAndAddress(s settingSource, args []string) (v *nodeClient, address string, err error) {
-	if v, err = s.nodeClient(); err != nil {
+func clientAndAddress(s settingSource, args []string) (nc *nodeClient, address string, err error) {
+	if nc, err = s.newNodeClient(); err != nil {
 		return nil, "", err
 	}
 	if len(args) == 1 {
-		address, err = v.address(args[0])
-		return v, address, err
+		address, err = nc.parseAddress(args[0])
+		return nc, address, err
 	}
-	if address, err = healthAddress(s); err == nil {
-		v.ownAddress, _ = s.text(socketAddress)
-		v.localAddress = address
+	if address, err = localNodeDialAddress(s); err == nil {
+		nc.ownAddress, _ = s.lookup(socketAddress)
+		nc.localAddress = address
 	}
-	return v, address, err
+	return nc, address, err
 }
 
-func atMostOneAddress(cmd *cobra.Command, args []string) error {
+func checkAtMostOneAddress(cmd *cobra.Command, args []string) error {
 	if len(args) > 1 {
 		return usagef("%s takes at most one address, got %d", cmd.Name(), len(args))
 	}
 	return nil
 }
 
-// healthAddress returns the address at which the local node can be dialed.
-func healthAddress(s settingSource) (string, error) {
-	own, _ := s.text(socketAddress)
-	listen, err := s.listen(cmp.Or(own, defaultAddress))
+// localNodeDialAddress returns the address at which the local node can be dialed.
+func localNodeDialAddress(s settingSource) (string, error) {
+	own, _ := s.lookup(socketAddress)
+	listen, err := s.resolveListenAddress(cmp.Or(own, defaultAddress))
 	if err != nil {
 		return "", err
 	}
@@ -76,11 +76,11 @@ func healthAddress(s settingSource) (string, error) {
 	return net.JoinHostPort(host, port), nil
 }
 
-func checkHealth(ctx context.Context, v *nodeClient, address string) error {
+func checkHealth(ctx context.Context, nc *nodeClient, address string) error {
 	end := time.Now().Add(healthTimeout)
-	status, _, reason, err := v.get(ctx, address, "/startupz", time.Until(end))
-	if status == http.StatusNotFound { // a node before 0.3.0
-		status, _, reason, err = v.get(ctx, address, "/healthz", time.Until(end))
+	status, _, reason, err := nc.get(ctx, address, "/startupz", time.Until(end))
+	if status == http.StatusNotFound { // releases before 0.3.0 do not have /startupz
+		status, _, reason, err = nc.get(ctx, address, "/healthz", time.Until(end))
 	}
 	switch {
 	case err != nil:

@@ -38,7 +38,7 @@ func rootUsage(root *cobra.Command) string {
 		}
 		fmt.Fprintf(w, "\n%s:\n%s", title, flags.FlagUsages())
 	}
-	for _, group := range new(options).settingGroups() {
+	for _, group := range new(nodeOptions).settingGroups() {
 		var names []string
 		for _, s := range group.settings {
 			names = append(names, s.flag)

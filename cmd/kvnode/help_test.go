@@ -36,8 +36,8 @@ func TestBooleanFlags(t *testing.T) {
 		if want {
 			variables["IN_MEMORY"] = "false"
 		}
-		o := new(options)
-		err := settingSource{root, func(name string) string { return variables[name] }}.fill(o.settings())
+		o := new(nodeOptions)
+		err := settingSource{root, func(name string) string { return variables[name] }}.parseInto(o.settings())
 		if err != nil || o.inMemory != want {
 			t.Errorf("--in-memory%s: got %t, %v; want %t", suffix, o.inMemory, err, want)
 		}

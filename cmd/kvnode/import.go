@@ -26,11 +26,11 @@ import (
 )
 
 const (
-	importWorkers          = 16               // concurrent PUTs
+	importWorkers          = 16               // number of concurrent PUT requests
 	importBatch            = 1024             // lines per batch; a batch finishes before the next one starts
-	importProgressInterval = 10 * time.Second // between progress lines
-	maxReportedLines       = 20               // bad lines that are reported individually
-	maxLeadingBadLines     = 100              // this many bad lines before any good one mean the wrong file
+	importProgressInterval = 10 * time.Second // time between two progress messages
+	maxReportedLines       = 20               // number of bad lines that are reported individually
+	maxLeadingBadLines     = 100              // the import stops after this many bad lines without a good one
 )
 
 const inputFormatHint = `expected objects such as {"key":"a","value":1}, one per line or in an array`
@@ -53,7 +53,7 @@ An interrupted import prints the --from-line with which to resume. Importing a l
 			if from == 0 {
 				return usagef("--from-line must be at least 1, got 0")
 			}
-			store, err := settingSource{cmd, env.getenv}.endpoint(args[0], importWorkers)
+			store, err := settingSource{cmd, env.getenv}.newRetryingClient(args[0], importWorkers)
 			if err != nil {
 				return err
 			}
@@ -68,10 +68,10 @@ An interrupted import prints the --from-line with which to resume. Importing a l
 				defer opened.Close()
 				file = opened
 			}
-			ctx, stop := untilSignal(cmd.Context())
+			ctx, stop := cancelOnSignal(cmd.Context())
 			defer stop()
-			i := &importer{env: env, store: store, name: name, from: from, seed: maphash.MakeSeed(), lastProgress: time.Now()}
-			i.objects.emit = i.dispatch
+			i := &importer{env: env, store: store, name: name, fromLine: from, seed: maphash.MakeSeed(), lastProgress: time.Now()}
+			i.objects.emit = i.assignToWorker
 			return i.run(ctx, file)
 		},
 	}
@@ -80,178 +80,181 @@ An interrupted import prints the --from-line with which to resume. Importing a l
 	return command
 }
 
-// importer imports one file.
+// importer holds the state of kvnode import while it imports one file.
 type importer struct {
 	env          environment
-	store        *endpoint
+	store        *retryingClient
 	name         string
-	from         uint64
+	fromLine     uint64
 	seed         maphash.Seed
 	tokens       [importWorkers]string // causal token of each worker, so that the last line for a key wins
 	lastProgress time.Time
 
-	objects objectSplitter
-	batches [importWorkers][]entry // the current batch, by worker
+	objects jsonObjectSplitter
+	batches [importWorkers][]importEntry // the entries of the current batch, indexed by worker
 
 	line     uint64 // number of the last line read
-	done     uint64 // all lines up to this one are finished
+	done     uint64 // all lines up to this one have been imported or skipped
 	written  uint64 // lines whose value was stored
 	skipped  uint64 // lines that could not be imported
 	rejected uint64 // skipped lines that the cluster rejected
 	expired  uint64 // lines that had expired, so their key was deleted
 }
 
-// entry is a parsed input line.
-type entry struct {
+// importEntry is a parsed input line.
+type importEntry struct {
 	line uint64
 	httpnode.Entry
 }
 
-func (i *importer) run(ctx context.Context, file io.Reader) error {
+func (imp *importer) run(ctx context.Context, file io.Reader) error {
 	text, err := lines.New(file)
 	if err != nil {
-		return fmt.Errorf("%s cannot be imported: %w", i.name, err)
+		return fmt.Errorf("%s cannot be imported: %w", imp.name, err)
 	}
 	for more := true; more; {
-		more = i.read(text)
-		if err := i.send(ctx); err != nil {
-			return i.interrupted(ctx, err)
+		more = imp.readBatch(text)
+		if err := imp.sendBatch(ctx); err != nil {
+			return imp.errorWithResumeLine(ctx, err)
 		}
-		i.done = i.objects.done(i.line)
-		if i.written+i.expired == 0 && i.skipped >= maxLeadingBadLines {
-			return fmt.Errorf("import stopped: none of the first %d lines of %s could be imported; %s", i.skipped, i.name, i.hint())
+		imp.done = imp.objects.lastFinishedLine(imp.line)
+		if imp.written+imp.expired == 0 && imp.skipped >= maxLeadingBadLines {
+			return fmt.Errorf("import stopped: none of the first %d lines of %s could be imported; %s", imp.skipped, imp.name, imp.totalFailureHint())
 		}
-		if time.Since(i.lastProgress) > importProgressInterval {
-			i.lastProgress = time.Now()
-			fmt.Fprintf(i.env.stderr, "%s: line %s\n", i.name, words.Grouped(i.done))
+		if time.Since(imp.lastProgress) > importProgressInterval {
+			imp.lastProgress = time.Now()
+			fmt.Fprintf(imp.env.stderr, "%s: line %s\n", imp.name, words.Grouped(imp.done))
 		}
 	}
 	if err := text.Err(); err != nil {
-		return i.interrupted(ctx, fmt.Errorf("%s cannot be read: %w", i.name, err))
+		return imp.errorWithResumeLine(ctx, fmt.Errorf("%s cannot be read: %w", imp.name, err))
 	}
-	if i.from > i.line+1 {
-		return usagef("--from-line is %d, but %s ends with line %s", i.from, i.name, words.Grouped(i.line))
+	if imp.fromLine > imp.line+1 {
+		return usagef("--from-line is %d, but %s ends with line %s", imp.fromLine, imp.name, words.Grouped(imp.line))
 	}
-	fmt.Fprintf(i.env.stdout, "%s: %s imported\n", i.name, words.Counted(i.written, "line"))
-	if i.expired > 0 {
-		fmt.Fprintf(i.env.stdout, "%s: %s deleted\n", i.name, linesWithVerb(i.expired, "had expired, so its key was", "had expired, so their keys were"))
+	fmt.Fprintf(imp.env.stdout, "%s: %s imported\n", imp.name, words.Counted(imp.written, "line"))
+	if imp.expired > 0 {
+		fmt.Fprintf(imp.env.stdout, "%s: %s deleted\n", imp.name, formatLineCountWithVerb(imp.expired, "had expired, so its key was", "had expired, so their keys were"))
 	}
-	if n := i.store.unknown.Load(); n > 0 {
-		fmt.Fprintf(i.env.stderr, "%s: %s again, because the outcome of the first attempt was unknown. A paused node may apply that attempt late, "+
-			"over newer values; in that case, import the file again\n", i.name, linesWithVerb(uint64(n), "was written", "were written"))
+	if n := imp.store.unknownOutcomes.Load(); n > 0 {
+		fmt.Fprintf(imp.env.stderr, "%s: %s again, because the outcome of the first attempt was unknown. A paused node may apply that attempt late, "+
+			"over newer values; in that case, import the file again\n", imp.name, formatLineCountWithVerb(uint64(n), "was written", "were written"))
 	}
 	switch {
-	case i.skipped > 0 && i.written+i.expired == 0:
-		return fmt.Errorf("no line of %s could be imported; %s", i.name, i.hint())
-	case i.skipped > 0:
-		return fmt.Errorf("skipped %s of %s; see above", words.Counted(i.skipped, "line"), i.name)
+	case imp.skipped > 0 && imp.written+imp.expired == 0:
+		return fmt.Errorf("no line of %s could be imported; %s", imp.name, imp.totalFailureHint())
+	case imp.skipped > 0:
+		return fmt.Errorf("skipped %s of %s; see above", words.Counted(imp.skipped, "line"), imp.name)
 	}
 	return nil
 }
 
-// hint explains why no line could be imported: the cluster rejected them all, or their format is wrong.
-func (i *importer) hint() string {
-	if i.rejected == i.skipped {
+// totalFailureHint explains why no line could be imported: the cluster rejected them all, or their format is wrong.
+func (imp *importer) totalFailureHint() string {
+	if imp.rejected == imp.skipped {
 		return "the cluster rejected them; see above"
 	}
 	return inputFormatHint
 }
 
-// linesWithVerb returns "n lines" followed by the singular or plural form of a verb phrase.
-func linesWithVerb(n uint64, one, several string) string {
+// formatLineCountWithVerb returns "n lines" followed by the singular or plural form of a verb phrase.
+func formatLineCountWithVerb(n uint64, singular, plural string) string {
 	if n != 1 {
-		one = several
+		singular = plural
 	}
-	return words.Counted(n, "line") + " " + one
+	return words.Counted(n, "line") + " " + singular
 }
 
-// interrupted returns the error for an import that stopped early. It includes the line to resume from.
-func (i *importer) interrupted(ctx context.Context, err error) error {
+// errorWithResumeLine returns the error for an import that stopped early. The message includes the line from which the
+// user can resume.
+func (imp *importer) errorWithResumeLine(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		err = errors.New("interrupted")
 	}
-	if errors.As(err, new(deniedError)) && i.written+i.expired == 0 {
-		return fmt.Errorf("%w; nothing was imported from %s", err, i.name)
+	if errors.As(err, new(accessDeniedError)) && imp.written+imp.expired == 0 {
+		return fmt.Errorf("%w; nothing was imported from %s", err, imp.name)
 	}
-	next := max(i.done+1, i.from)
+	next := max(imp.done+1, imp.fromLine)
 	return fmt.Errorf("%w; %s is imported up to, but not including, line %d; resume with --from-line %d",
-		err, i.name, next, next)
+		err, imp.name, next, next)
 }
 
-// read reads the next batch of lines. It returns false at the end of the input.
-func (i *importer) read(file *bufio.Scanner) (more bool) {
+// readBatch reads the next batch of lines. It returns false at the end of the input.
+func (imp *importer) readBatch(file *bufio.Scanner) (more bool) {
 	for range importBatch {
 		if !file.Scan() {
 			if file.Err() == nil {
-				i.end()
+				imp.reportUnterminatedInput()
 			}
 			return false
 		}
-		i.line++
+		imp.line++
 		text := file.Bytes()
 		switch {
-		case i.line < i.from:
+		case imp.line < imp.fromLine:
 			continue
 		case lines.IsTooLong(text):
-			i.skip(i.line, fmt.Sprintf("the line is longer than %d MiB; put each object on its own line", lines.MaxLength>>20))
+			imp.skipLine(imp.line, fmt.Sprintf("the line is longer than %d MiB; put each object on its own line", lines.MaxLength>>20))
 			continue
-		case i.line == 1:
+		case imp.line == 1:
 			text = bytes.TrimPrefix(text, []byte("\ufeff"))
-		case i.line == i.from: // the line may begin with the end of a finished object
+		case imp.line == imp.fromLine: // the first line of a resumed import may begin with the end of an imported object
 			text = bytes.TrimLeft(text, "}], \t")
-			i.objects.arrays = 1 // the line may be inside an array, so accept a closing bracket
+			imp.objects.arrays = 1 // the line may be inside an array, so accept a closing bracket
 		}
-		i.objects.add(i.line, text)
+		imp.objects.addLine(imp.line, text)
 	}
 	return true
 }
 
-// end reports an object or array that is still open at the end of the file.
-func (i *importer) end() {
-	if i.objects.depth > 0 {
-		i.objects.end(nil)
+// reportUnterminatedInput is called at the end of the input. If a JSON object or array is still open, it reports that
+// as a skipped line.
+func (imp *importer) reportUnterminatedInput() {
+	if imp.objects.depth > 0 {
+		imp.objects.emitObject(nil)
 	}
-	if i.objects.arrays > 0 && i.from == 1 {
-		i.skip(i.line, "the file ends inside an array; it may be truncated")
+	if imp.objects.arrays > 0 && imp.fromLine == 1 {
+		imp.skipLine(imp.line, "the file ends inside an array; it may be truncated")
 	}
 }
 
-// dispatch parses an object and assigns it to a worker. All objects with the same key go to the same worker.
-func (i *importer) dispatch(line uint64, text []byte) {
+// assignToWorker parses an object and assigns it to a worker. All objects with the same key go to the same worker.
+func (imp *importer) assignToWorker(line uint64, text []byte) {
 	read, err := httpnode.ReadEntry(text)
 	if err != nil {
 		reason := userMessage(err)
 		if !utf8.Valid(text) {
 			reason += "; save the file as UTF-8"
 		}
-		i.skip(line, reason)
+		imp.skipLine(line, reason)
 		return
 	}
 	if max(time.Until(read.Expires), read.TTL) > httpnode.MaxTTL {
-		i.skip(line, fmt.Sprintf("the key expires more than %.0f years from now", httpnode.MaxTTL.Hours()/24/365))
+		imp.skipLine(line, fmt.Sprintf("the key expires more than %.0f years from now", httpnode.MaxTTL.Hours()/24/365))
 		return
 	}
-	worker := maphash.String(i.seed, read.Key) % importWorkers
-	i.batches[worker] = append(i.batches[worker], entry{line: line, Entry: read})
+	worker := maphash.String(imp.seed, read.Key) % importWorkers
+	imp.batches[worker] = append(imp.batches[worker], importEntry{line: line, Entry: read})
 }
 
-func (i *importer) skip(line uint64, reason string) {
-	if i.skipped++; i.skipped <= maxReportedLines {
-		fmt.Fprintf(i.env.stderr, "%s: line %d: %s\n", i.name, line, reason)
-	} else if i.skipped == maxReportedLines+1 {
-		fmt.Fprintf(i.env.stderr, "%s: further skipped lines are counted but not listed\n", i.name)
+func (imp *importer) skipLine(line uint64, reason string) {
+	if imp.skipped++; imp.skipped <= maxReportedLines {
+		fmt.Fprintf(imp.env.stderr, "%s: line %d: %s\n", imp.name, line, reason)
+	} else if imp.skipped == maxReportedLines+1 {
+		fmt.Fprintf(imp.env.stderr, "%s: further skipped lines are counted but not listed\n", imp.name)
 	}
 }
 
-// request returns the request that imports e. An expired entry deletes its key, as if it had been written in time,
-// because an earlier line or the cluster may have an older value. shift is added to the remaining time to live.
-func (e *entry) request(shift time.Duration) (method, body string) {
+// methodAndBody returns the HTTP method and body of the request that imports e. For an entry that has already expired,
+// the request deletes the key, because an earlier line or the cluster may hold an older value that the entry would have
+// replaced. ttlAdjustment is added to the remaining time to live.
+func (e *importEntry) methodAndBody(ttlAdjustment time.Duration) (method, body string) {
 	left := e.TTL
 	if !e.Expires.IsZero() {
 		if time.Until(e.Expires) <= 0 {
 			return http.MethodDelete, ""
 		}
-		left = max(time.Until(e.Expires.Truncate(time.Second))+shift, 1)
+		left = max(time.Until(e.Expires.Truncate(time.Second))+ttlAdjustment, 1)
 	}
 	ttl := "null"
 	if left > 0 {
@@ -260,21 +263,22 @@ func (e *entry) request(shift time.Duration) (method, body string) {
 	return http.MethodPut, `{"ttl":` + ttl + `,"value":` + string(e.Value) + `}`
 }
 
-// put writes an entry, or deletes its key. It preserves the second in which the key expires, so that repeated exports
-// and imports do not shift it: if the expiry that the node computes is one second off, put writes the entry again.
-func (i *importer) put(ctx context.Context, e *entry, token string) (method, seen string, err error) {
+// writeEntry writes an entry to the cluster, or deletes its key if the entry has expired. It preserves the second in
+// which the key expires, so that repeated exports and imports do not shift that time: if the expiry that the node
+// computes is one second off, it writes the entry again.
+func (imp *importer) writeEntry(ctx context.Context, e *importEntry, token string) (method, newToken string, err error) {
 	shift := time.Duration(0)
 	for range 3 {
 		var body string
 		var text []byte
-		method, body = e.request(shift)
-		text, token, err = i.store.send(ctx, method, keysPath+url.PathEscape(e.Key), body, token)
+		method, body = e.methodAndBody(shift)
+		text, token, err = imp.store.send(ctx, method, keysPath+url.PathEscape(e.Key), body, token)
 		var answer struct{ Expires time.Time }
 		if err != nil || method == http.MethodDelete || e.Expires.IsZero() || json.Unmarshal(text, &answer) != nil {
 			break
 		}
 		off := e.Expires.Truncate(time.Second).Sub(answer.Expires.Truncate(time.Second))
-		if off.Abs() != time.Second { // a larger offset is clock skew; then the remaining time to live counts
+		if off.Abs() != time.Second { // a larger offset is clock skew, so keep the remaining time to live
 			break
 		}
 		shift += off
@@ -282,39 +286,39 @@ func (i *importer) put(ctx context.Context, e *entry, token string) (method, see
 	return method, token, err
 }
 
-// send writes the current batch. It returns an error only if the import cannot continue; entries that the cluster
+// sendBatch writes the current batch. It returns an error only if the import cannot continue; entries that the cluster
 // rejects are skipped.
-func (i *importer) send(parent context.Context) error {
+func (imp *importer) sendBatch(parent context.Context) error {
 	ctx, cancel := context.WithCancelCause(parent)
 	defer cancel(nil)
 	var sending sync.WaitGroup
 	var counting sync.Mutex
-	for worker := range i.batches {
+	for worker := range imp.batches {
 		sending.Go(func() {
-			for _, e := range i.batches[worker] {
-				method, token, err := i.put(ctx, &e, i.tokens[worker])
-				if err != nil && !errors.As(err, new(rejectedError)) {
-					cancel(err) // the first cause wins
+			for _, e := range imp.batches[worker] {
+				method, token, err := imp.writeEntry(ctx, &e, imp.tokens[worker])
+				if err != nil && !errors.As(err, new(invalidRequestError)) {
+					cancel(err) // only the first error is kept as the cause
 					return
 				}
 				if err == nil {
-					i.tokens[worker] = token
+					imp.tokens[worker] = token
 				}
 				counting.Lock()
 				switch {
 				case err != nil:
-					i.rejected++
-					i.skip(e.line, err.Error())
+					imp.rejected++
+					imp.skipLine(e.line, err.Error())
 				case method == http.MethodDelete:
-					i.expired++
+					imp.expired++
 				default:
-					i.written++
+					imp.written++
 				}
 				counting.Unlock()
 			}
 		})
 	}
 	sending.Wait()
-	i.batches = [importWorkers][]entry{}
+	imp.batches = [importWorkers][]importEntry{}
 	return context.Cause(ctx)
 }

@@ -35,9 +35,9 @@ func writeWithTimeout(write func()) {
 func ignoreHangups() { signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE) }
 
 // newLogger returns a logger with the configured level and format. Logging never blocks on w.
-func (s settingSource) newLogger(o *options, w io.Writer, level slog.Level) (*slog.Logger, error) {
+func (s settingSource) newLogger(o *nodeOptions, w io.Writer, level slog.Level) (*slog.Logger, error) {
 	if o.logLevel != "" && level.UnmarshalText([]byte(o.logLevel)) != nil {
-		return nil, s.invalidValue(logLevel, "debug, info, warn or error is expected")
+		return nil, s.invalidValueError(logLevel, "debug, info, warn or error is expected")
 	}
 	options := &slog.HandlerOptions{Level: level}
 	switch text := o.logFormat; {
@@ -46,7 +46,7 @@ func (s settingSource) newLogger(o *options, w io.Writer, level slog.Level) (*sl
 	case strings.EqualFold(text, "json") || text == "":
 		return logbuf.Logger(slog.New(slog.NewJSONHandler(w, options))), nil
 	default:
-		return nil, s.invalidValue(logFormat, "text or json is expected")
+		return nil, s.invalidValueError(logFormat, "text or json is expected")
 	}
 }
 

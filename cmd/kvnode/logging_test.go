@@ -59,9 +59,9 @@ func TestUnreadLog(t *testing.T) {
 					return c.Start()
 				}, address, variables...)
 				client := newClient(t)
-				client.Until(t, 10*time.Second, "http://"+address, "/readyz", func(a api.Answer) bool { return a.Status == 200 })
+				client.PollUntil(t, 10*time.Second, "http://"+address, "/readyz", func(a api.Response) bool { return a.Status == 200 })
 				p.signal(t, syscall.SIGHUP)
-				if got := client.Ask(t, "http://"+address, "PUT", keysPath+"k", `{"value":1}`); got.Status != 201 {
+				if got := client.MustSend(t, "http://"+address, "PUT", keysPath+"k", `{"value":1}`); got.Status != 201 {
 					t.Error(got)
 				}
 				p.terminate(t)

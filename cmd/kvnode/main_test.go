@@ -197,7 +197,7 @@ func TestHealthAddress(t *testing.T) {
 			}
 			return ""
 		}}
-		if got, err := healthAddress(s); got != test.want || err != nil {
+		if got, err := localNodeDialAddress(s); got != test.want || err != nil {
 			t.Errorf("%q: %s, %v, want %s", test.variables, got, err, test.want)
 		}
 	}
@@ -243,9 +243,9 @@ func TestDemoFails(t *testing.T) {
 	defer server.Close()
 	var out bytes.Buffer
 	address := server.Listener.Addr().String()
-	tour := newTour(context.Background(), &out, []string{address, address, address, address, address, address})
+	tour := newDemoClient(context.Background(), &out, []string{address, address, address, address, address, address})
 	defer tour.close()
-	tour.run(nil)
+	tour.runAllSteps(nil)
 	if !tour.failed || !strings.Contains(out.String(), "UNEXPECTED: want status 201\n") || strings.Count(out.String(), "curl") != 1 {
 		t.Errorf("failed %v\n%s", tour.failed, &out)
 	}

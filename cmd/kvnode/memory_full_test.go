@@ -55,7 +55,7 @@ func TestMaxMemory(t *testing.T) {
 	c.wantPeakMemoryWithin(t, most)
 	c.processes[0].kill()
 	c.start(t, 0)
-	c.until(t, 20*time.Second, 0, "/readyz", func(a api.Answer) bool { return a.Status == http.StatusOK })
+	c.until(t, 20*time.Second, 0, "/readyz", func(a api.Response) bool { return a.Status == http.StatusOK })
 	want := func(method, path, body string, status int) {
 		t.Helper()
 		if a := c.request(t, 0, method, path, body); a.Status != status {
@@ -77,7 +77,7 @@ func TestMaxMemory(t *testing.T) {
 	if total < most/8/len(value) || total > most/len(value) {
 		t.Errorf("%d values of %d bytes were taken", total, len(value))
 	}
-	c.until(t, 20*time.Second, 0, "/sequitur/status", func(a api.Answer) bool { return a.Members["memory-full"] == false })
+	c.until(t, 20*time.Second, 0, "/sequitur/status", func(a api.Response) bool { return a.Members["memory-full"] == false })
 	want(http.MethodPut, keysPath+"new", value, http.StatusCreated)
 	c.wantPeakMemoryWithin(t, most)
 }

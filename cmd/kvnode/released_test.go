@@ -104,7 +104,7 @@ func (c *cluster) wantReleased(t *testing.T, s *releasedStore, token string) {
 // TestReleasedDirectories starts a cluster from the data directories of 0.1.0, and uses a token from that release.
 func TestReleasedDirectories(t *testing.T) {
 	s := readReleased(t)
-	if !allFree(s.Addresses) {
+	if !canListenOnAll(s.Addresses) {
 		t.Fatalf("%v are in use", s.Addresses)
 	}
 	c := &cluster{owner: t, addresses: s.Addresses, processes: make([]*process, len(s.Addresses)), data: t.TempDir(), client: newClient(t)}
@@ -130,7 +130,7 @@ func TestReleasedBackups(t *testing.T) {
 	c := newClusterIn(t, t.TempDir(), 3, "SHARD_COUNT=1")
 	c.restoreAll(t, 1, map[int][]string{0: {filepath.Join(released, "shard-1.backup"), filepath.Join(released, "shard-2.backup")}})
 	for i := range c.addresses { // a read without a token does not wait for replication
-		c.until(t, time.Minute, i, shardsPath+"shard-id-key-count/1", func(a api.Answer) bool { return a.Members["shard-id-key-count"] == float64(len(s.Values)) })
+		c.until(t, time.Minute, i, shardsPath+"shard-id-key-count/1", func(a api.Response) bool { return a.Members["shard-id-key-count"] == float64(len(s.Values)) })
 	}
 	c.wantReleased(t, &s, "")
 }
@@ -160,7 +160,7 @@ func TestFilesOfTheRelease(t *testing.T) {
 	recordings, backup := t.TempDir(), filepath.Join(t.TempDir(), "old.backup")
 	c := &cluster{owner: t, addresses: loopbackAddresses(t, 1), processes: make([]*process, 1), data: t.TempDir(), client: newClient(t), launch: old}
 	c.start(t, 0, "RECORD="+recordings)
-	c.until(t, time.Minute, 0, "/readyz", func(a api.Answer) bool { return a.Status == 200 })
+	c.until(t, time.Minute, 0, "/readyz", func(a api.Response) bool { return a.Status == 200 })
 	const transfer = `{"changes":[{"key":"from","add":-3},{"key":"to","add":3}]}`
 	c.request(t, 0, "POST", "/key-value-store-keys", transfer, "Idempotency-Key", "transfer")
 	c.request(t, 0, "PUT", keysPath+"plain", `{"value":"text","ttl":1000}`)
@@ -186,7 +186,7 @@ func TestFilesOfTheRelease(t *testing.T) {
 	}
 	c.launch = nil
 	c.start(t, 0)
-	c.until(t, time.Minute, 0, "/readyz", func(a api.Answer) bool { return a.Status == 200 })
+	c.until(t, time.Minute, 0, "/readyz", func(a api.Response) bool { return a.Status == 200 })
 	if a := c.request(t, 0, "POST", "/key-value-store-keys", transfer, "Idempotency-Key", "transfer"); a.Header.Get("Idempotent-Replayed") != "true" {
 		t.Errorf("the retried transaction was not recognized: %v", a)
 	}
@@ -224,7 +224,7 @@ func TestBackToTheRelease(t *testing.T) {
 	command(t, exitOK, "backup", c.addresses[0], saved)
 	restart(old)
 	restart(nil, "KEEP_DELETIONS=false")
-	c.until(t, 30*time.Second, 0, "/sequitur/status", func(a api.Answer) bool { return statusOf(t, a).Tombstones == 0 })
+	c.until(t, 30*time.Second, 0, "/sequitur/status", func(a api.Response) bool { return statusOf(t, a).Tombstones == 0 })
 	refused := func(format int) {
 		t.Helper()
 		c.processes[0].terminate(t)

@@ -16,9 +16,9 @@ import (
 
 // restoreReport is the result of kvnode restore.
 type restoreReport struct {
-	Directory string        `json:"directory,omitempty"` // empty with --check
-	Entries   uint64        `json:"entries"`
-	Files     []*fileReport `json:"files"`
+	Directory string              `json:"directory,omitempty"` // empty with --check
+	Entries   uint64              `json:"entries"`
+	Files     []*backupFileReport `json:"files"`
 }
 
 func newRestoreCommand(env environment) *cobra.Command {
@@ -43,7 +43,7 @@ nodes with empty directories.`,
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			ctx, stop := untilSignal(cmd.Context())
+			ctx, stop := cancelOnSignal(cmd.Context())
 			defer stop()
 			var report *restoreReport
 			var err error
@@ -53,7 +53,7 @@ nodes with empty directories.`,
 				}
 				report, err = checkBackups(ctx, env, args)
 			} else {
-				report, err = restoreHere(ctx, env, settingSource{cmd, env.getenv}, args)
+				report, err = restoreToConfiguredDir(ctx, env, settingSource{cmd, env.getenv}, args)
 			}
 			if err != nil {
 				return err
@@ -66,7 +66,7 @@ nodes with empty directories.`,
 	}
 	command.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	command.Flags().BoolVar(&check, "check", false, "only validate the files; write nothing")
-	addFlags(command, selectSettings(new(options).settings(), dataDir, socketAddress))
+	addSettingFlags(command, selectSettings(new(nodeOptions).settings(), dataDir, socketAddress))
 	return command
 }
 
@@ -98,24 +98,25 @@ func checkBackups(ctx context.Context, env environment, files []string) (*restor
 	return report, nil
 }
 
-// restoreHere restores into the data directory that the settings select.
-func restoreHere(ctx context.Context, env environment, settings settingSource, files []string) (*restoreReport, error) {
-	o := new(options)
-	if err := settings.fill(selectSettings(o.settings(), socketAddress, dataDir, inMemory)); err != nil {
+// restoreToConfiguredDir restores into the data directory that the settings select.
+func restoreToConfiguredDir(ctx context.Context, env environment, settings settingSource, files []string) (*restoreReport, error) {
+	o := new(nodeOptions)
+	if err := settings.parseInto(selectSettings(o.settings(), socketAddress, dataDir, inMemory)); err != nil {
 		return nil, err
 	}
 	address := cmp.Or(o.Machine.Address, defaultAddress)
-	switch err := cmp.Or(checkAddress(address, address), settings.completeStorage(o, address)); {
+	switch err := cmp.Or(checkAddress(address, address), settings.resolveDataDir(o, address)); {
 	case err != nil:
 		return nil, err
 	case o.storage.dir == "":
 		return nil, usagef("restore needs a data directory, but IN_MEMORY is set; unset it")
 	}
-	return restore(ctx, env, files, o.storage.dir)
+	return restoreToDir(ctx, env, files, o.storage.dir)
 }
 
-// restore checks all files before it writes anything.
-func restore(ctx context.Context, env environment, files []string, dir string) (*restoreReport, error) {
+// restoreToDir writes the contents of the backup files to the data directory dir. It validates all files before it
+// writes anything.
+func restoreToDir(ctx context.Context, env environment, files []string, dir string) (*restoreReport, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return nil, usageError{err}
@@ -137,9 +138,9 @@ func restore(ctx context.Context, env environment, files []string, dir string) (
 	if err != nil {
 		return nil, classifyDiskError(err)
 	}
-	report.Entries, err = fill(ctx, env, filling, files)
+	report.Entries, err = writeImportRecords(ctx, env, filling, files)
 	if failed := filling.Close(); err == nil {
-		err = failed // if fill failed, Close reports the same cause
+		err = failed // after a failed write, Close would only repeat that error
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w; no node can start from the incomplete restore in %s: run kvnode restore again to start over", err, dir)
@@ -147,8 +148,9 @@ func restore(ctx context.Context, env environment, files []string, dir string) (
 	return report, nil
 }
 
-// fill writes every entry in files to the data directory as an import record, and returns the number of entries.
-func fill(ctx context.Context, env environment, filling *disk.Filling, files []string) (entries uint64, err error) {
+// writeImportRecords writes every entry in files to the data directory as an import record, and returns the number of
+// entries.
+func writeImportRecords(ctx context.Context, env environment, filling *disk.Filling, files []string) (entries uint64, err error) {
 	end := core.ImportsEnd
 	for _, path := range files {
 		_, err := readBackup(ctx, env, path, func(s *core.Saved) error {

@@ -46,7 +46,7 @@ func TestRestartsInTurns(t *testing.T) {
 		}
 		c.processes[i].terminate(t)
 		c.start(t, i)
-		c.until(t, 30*time.Second, i, "/readyz", func(a api.Answer) bool { return a.Status == 200 })
+		c.until(t, 30*time.Second, i, "/readyz", func(a api.Response) bool { return a.Status == 200 })
 		end()
 		clients.Wait()
 	}

@@ -65,13 +65,13 @@ func TestSecureWithRollingRestart(t *testing.T) {
 		t.Fatal(err)
 	}
 	client, header := operatorTLSClient(t, dir)
-	plain := func(i int, method, path string) (api.Answer, error) {
-		return c.client.Try(c.url(i), method, path, `{"value":1}`, header...)
+	plain := func(i int, method, path string) (api.Response, error) {
+		return c.client.Send(c.url(i), method, path, `{"value":1}`, header...)
 	}
-	secure := func(i int, method, path string) (api.Answer, error) {
-		return client.Try("https://"+c.addresses[i], method, path, `{"value":1}`, header...)
+	secure := func(i int, method, path string) (api.Response, error) {
+		return client.Send("https://"+c.addresses[i], method, path, `{"value":1}`, header...)
 	}
-	turn := func(i int, ask func(int, string, string) (api.Answer, error), after func(int, string, string) (api.Answer, error), variables ...string) {
+	turn := func(i int, ask func(int, string, string) (api.Response, error), after func(int, string, string) (api.Response, error), variables ...string) {
 		t.Helper()
 		ctx, end := context.WithCancel(t.Context())
 		var clients sync.WaitGroup
@@ -255,7 +255,7 @@ func TestLocalSecured(t *testing.T) {
 			}
 		}
 	}
-	if a, err := newClient(t).Try("http://"+addresses[0], "GET", keysPath+"greeting", ""); err != nil || a.Status != 400 {
+	if a, err := newClient(t).Send("http://"+addresses[0], "GET", keysPath+"greeting", ""); err != nil || a.Status != 400 {
 		t.Errorf("without anything: %v, %v", a, err)
 	}
 }

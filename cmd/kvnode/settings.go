@@ -10,10 +10,10 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/version"
 )
 
-// options holds the values of all settings of a node.
-type options struct {
+// nodeOptions holds the values of all settings of a node.
+type nodeOptions struct {
 	httpnode.Config
-	storage storage
+	storage storageOptions
 
 	inMemory                          bool
 	debugAddress, logFormat, logLevel string
@@ -27,7 +27,7 @@ type settingGroup struct {
 }
 
 // settings returns all settings of a node.
-func (o *options) settings() (all []setting) {
+func (o *nodeOptions) settings() (all []setting) {
 	for _, group := range o.settingGroups() {
 		all = append(all, group.settings...)
 	}
@@ -36,9 +36,9 @@ func (o *options) settings() (all []setting) {
 
 // settingGroups returns the table of a node's settings, by topic. To add a setting, add a row with its flag, the field
 // that it fills, and its help text, in which a word in backquotes names the value. The environment variable is the flag
-// in upper case. The field is a *string, *[]string, *bool, *int (at least 1), *time.Duration or size(&bytes); any other
-// type needs a case in parse.
-func (o *options) settingGroups() []settingGroup {
+// in upper case. The field is a *string, *[]string, *bool, *int (at least 1), *time.Duration or byteSize(&n); any other
+// type needs a case in parseSettingValue.
+func (o *nodeOptions) settingGroups() []settingGroup {
 	return []settingGroup{
 		{"Cluster", []setting{
 			{socketAddress, &o.Machine.Address, "this node's `HOST:PORT`, as peers dial it"},
@@ -50,13 +50,13 @@ func (o *options) settingGroups() []settingGroup {
 			{dataDir, &o.storage.dir, "store data in `DIR`, which no other node may use (default sequitur-data/HOST-PORT)"},
 			{inMemory, &o.inMemory, "keep no data on disk; after a restart the node copies its data from other nodes"},
 			{"replace-corrupt", &o.storage.setAside, "move corrupt data aside within the data directory, and rejoin as an empty node"},
-			{"min-free", size(&o.storage.minFree), "become read-only when free disk space is below `SIZE` (default 256 MiB, or 5% of the disk if that is less)"},
+			{"min-free", byteSize(&o.storage.minFree), "become read-only when free disk space is below `SIZE` (default 256 MiB, or 5% of the disk if that is less)"},
 			{"keep-deletions", &o.Machine.KeepTombstones, "keep tombstones forever in the whole cluster, so that an older backup cannot bring back deleted keys"},
 		}},
 		{"Limits", []setting{
-			{"max-memory", size(&o.MaxMemory), "limit memory to `SIZE`; near it, the node rejects new values but still reads and deletes (default the container's limit)"},
-			{"max-key-length", size(&o.MaxKeyLength), "maximum `SIZE` of a key after URL-decoding (default 1024, at most 8 KiB)"},
-			{"max-value-size", size(&o.MaxValueSize), "maximum `SIZE` of a value as JSON text (default 1 MiB, at most 32 MiB)"},
+			{"max-memory", byteSize(&o.MaxMemory), "limit memory to `SIZE`; near it, the node rejects new values but still reads and deletes (default the container's limit)"},
+			{"max-key-length", byteSize(&o.MaxKeyLength), "maximum `SIZE` of a key after URL-decoding (default 1024, at most 8 KiB)"},
+			{"max-value-size", byteSize(&o.MaxValueSize), "maximum `SIZE` of a value as JSON text (default 1 MiB, at most 32 MiB)"},
 			{idempotencyWindow, &o.Machine.RepeatWindow, "remember each Idempotency-Key for `DURATION`; use the same value on all nodes (default 5m, at least 1m)"},
 		}},
 		{"TLS and authentication", []setting{
@@ -78,7 +78,7 @@ func (o *options) settingGroups() []settingGroup {
 		}},
 		{"Recording", []setting{
 			{"record", &o.Recording.Dir, "record all of the node's inputs in `DIR`, for simulate replay-node"},
-			{"record-size", size(&o.Recording.MaxBytes), "maximum total `SIZE` of a node's recordings; one recording may use half (default 1 GiB)"},
+			{"record-size", byteSize(&o.Recording.MaxBytes), "maximum total `SIZE` of a node's recordings; one recording may use half (default 1 GiB)"},
 			{recordRedact, &o.Recording.HideValues, "record only the lengths of values, not their contents"},
 			{recordRotate, &o.Recording.Again, "when a recording is full, restart to begin a new one, once all other nodes are up"},
 		}},
@@ -89,7 +89,7 @@ func (o *options) settingGroups() []settingGroup {
 	}
 }
 
-// Names of the flags that are also used outside the table.
+// Names of the flags that other code refers to, besides the table in settingGroups.
 const (
 	socketAddress = "socket-address"
 	listenAddress = "listen-address"
@@ -111,28 +111,28 @@ const (
 // defaultAddress is the address of a node started without SOCKET_ADDRESS.
 const defaultAddress = "localhost:8085"
 
-// options reads all settings, and fills in the defaults that do not depend on the node's address.
-func (s settingSource) options() (*options, error) {
-	o := new(options)
-	if err := s.fill(o.settings()); err != nil {
+// readNodeOptions reads all settings, and fills in the defaults that do not depend on the node's address.
+func (s settingSource) readNodeOptions() (*nodeOptions, error) {
+	o := new(nodeOptions)
+	if err := s.parseInto(o.settings()); err != nil {
 		return nil, err
 	}
 	if o.Recording.Again && o.Recording.Dir == "" {
 		return nil, usagef("--record-rotate requires --record DIR")
 	}
 	o.Recording.Program = version.Text()
-	o.MaxMemory = cmp.Or(o.MaxMemory, memoryLimit())
+	o.MaxMemory = cmp.Or(o.MaxMemory, containerMemoryLimit())
 	o.storage.maxMemory = o.MaxMemory
-	return o, s.completeSecurity(o)
+	return o, s.resolveSecuritySettings(o)
 }
 
-// completeAddresses sets and validates the address and the listen address of a single node.
-func (s settingSource) completeAddresses(o *options) (err error) {
+// resolveAddresses sets and validates the address and the listen address of a single node.
+func (s settingSource) resolveAddresses(o *nodeOptions) (err error) {
 	if o.Machine.Address == "" && len(o.Machine.View) > 0 {
 		return usagef("VIEW is given without SOCKET_ADDRESS; set SOCKET_ADDRESS to this node's address")
 	}
 	o.Machine.Address = cmp.Or(o.Machine.Address, defaultAddress)
-	if o.ListenAddress, err = s.listen(o.Machine.Address); err != nil {
+	if o.ListenAddress, err = s.resolveListenAddress(o.Machine.Address); err != nil {
 		return err
 	}
 	if err := o.Check(); err != nil {
@@ -141,17 +141,17 @@ func (s settingSource) completeAddresses(o *options) (err error) {
 	return nil
 }
 
-// listen returns the listen address for a node with the given address. A host without a port takes the port of
-// address, so that a container image can set the host without knowing the port. Such a host is ignored if address has
-// a loopback IP address, which already determines where to listen.
-func (s settingSource) listen(address string) (string, error) {
-	text, _ := s.text(listenAddress)
+// resolveListenAddress returns the listen address for a node with the given address. A host without a port takes the
+// port of address, so that a container image can set the host without knowing the port. Such a host is ignored if
+// address has a loopback IP address, which already determines where to listen.
+func (s settingSource) resolveListenAddress(address string) (string, error) {
+	text, _ := s.lookup(listenAddress)
 	if _, _, err := net.SplitHostPort(text); err == nil {
 		return text, nil
 	}
 	host := strings.TrimSuffix(strings.TrimPrefix(text, "["), "]")
 	if _, err := netip.ParseAddr(host); err != nil && strings.Contains(host, ":") {
-		return "", s.invalidValue(listenAddress, "host:port or a host is expected")
+		return "", s.invalidValueError(listenAddress, "host:port or a host is expected")
 	}
 	_, port, err := net.SplitHostPort(address)
 	if err != nil || host == "" || httpnode.OnLoopback(address) {

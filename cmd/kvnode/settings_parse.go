@@ -13,37 +13,38 @@ import (
 // setting is a flag with an equivalent environment variable.
 type setting struct {
 	flag  string
-	field any // destination of the value; see parse
+	field any // destination of the value; see parseSettingValue
 	usage string
 }
 
-func variableOf(flag string) string { return strings.ToUpper(strings.ReplaceAll(flag, "-", "_")) }
+func envVarName(flag string) string { return strings.ToUpper(strings.ReplaceAll(flag, "-", "_")) }
 
-// addFlags defines a flag on command for each setting.
-func addFlags(command *cobra.Command, settings []setting) {
+// addSettingFlags defines a flag on command for each setting.
+func addSettingFlags(command *cobra.Command, settings []setting) {
 	for _, s := range settings {
-		usage := s.usage + " [" + variableOf(s.flag) + "]"
+		usage := s.usage + " [" + envVarName(s.flag) + "]"
 		if _, ok := s.field.(*bool); ok {
-			command.Flags().VarPF(new(boolText), s.flag, "", usage).NoOptDefVal = "true"
+			command.Flags().VarPF(new(rawBoolFlag), s.flag, "", usage).NoOptDefVal = "true"
 		} else {
 			command.Flags().String(s.flag, "", usage)
 		}
-		if older := olderSettings[s.flag]; older != "" {
-			addFlags(command, []setting{{flag: older, field: s.field}})
+		if older := deprecatedFlagNames[s.flag]; older != "" {
+			addSettingFlags(command, []setting{{flag: older, field: s.field}})
 			command.Flags().Lookup(older).Hidden = true
 		}
 	}
 }
 
-// boolText is the value of a boolean flag. It shows as a boolean in the help, but keeps the raw text, so that the flag
-// is parsed like its variable: the value may be quoted, and an empty value overrides the variable.
-type boolText string
+// rawBoolFlag is the value of a boolean flag. The help shows it as a boolean, but it stores the raw text, so that the
+// flag is parsed in the same way as its environment variable: the value may be quoted, and an empty value overrides the
+// variable.
+type rawBoolFlag string
 
-func (b *boolText) String() string { return string(*b) }
-func (b *boolText) Type() string   { return "bool" }
+func (b *rawBoolFlag) String() string { return string(*b) }
+func (b *rawBoolFlag) Type() string   { return "bool" }
 
-func (b *boolText) Set(text string) error {
-	*b = boolText(text)
+func (b *rawBoolFlag) Set(text string) error {
+	*b = rawBoolFlag(text)
 	return nil
 }
 
@@ -52,60 +53,61 @@ func selectSettings(settings []setting, flags ...string) []setting {
 	return slices.DeleteFunc(settings, func(s setting) bool { return !slices.Contains(flags, s.flag) })
 }
 
-// settingSource looks up settings. A flag overrides its variable. It strips quotes around a value, which some
-// container tools leave in, as well as white space and a byte order mark from a file.
+// settingSource looks up settings in the flags and the environment. A flag overrides its environment variable. Quotes
+// around a value, which some container tools leave in, are removed, as are white space and a byte order mark.
 type settingSource struct {
 	cmd    *cobra.Command
 	getenv func(string) string
 }
 
-// text returns the value of a setting, or "" if it is not set, and the name of the flag or variable that it came
+// lookup returns the value of a setting, or "" if it is not set, and the name of the flag or variable that it came
 // from.
-func (s settingSource) text(flag string) (value, name string) {
-	if given := givenFlag(s.cmd, flag); given != "" {
-		return s.flagText(given), "--" + given
+func (s settingSource) lookup(flag string) (value, name string) {
+	if given := flagNameOnCommandLine(s.cmd, flag); given != "" {
+		return s.flagValue(given), "--" + given
 	}
-	return s.variable(flag)
+	return s.lookupEnvVar(flag)
 }
 
-func (s settingSource) flagText(flag string) string {
-	return unquote(s.cmd.Flags().Lookup(flag).Value.String())
+func (s settingSource) flagValue(flag string) string {
+	return trimQuotesAndSpace(s.cmd.Flags().Lookup(flag).Value.String())
 }
 
-// variable is like text, but ignores the flag.
-func (s settingSource) variable(flag string) (value, name string) {
-	for _, name := range namesOf(flag) {
-		if value := unquote(s.getenv(variableOf(name))); value != "" {
-			return value, variableOf(name)
+// lookupEnvVar returns the value of a setting's environment variable, or "" if it is not set, and the name of that
+// variable.
+func (s settingSource) lookupEnvVar(flag string) (value, name string) {
+	for _, name := range flagNames(flag) {
+		if value := trimQuotesAndSpace(s.getenv(envVarName(name))); value != "" {
+			return value, envVarName(name)
 		}
 	}
-	return "", variableOf(flag)
+	return "", envVarName(flag)
 }
 
-// invalidValue returns the error for an invalid value of flag.
-func (s settingSource) invalidValue(flag, expected string) error {
-	text, name := s.text(flag)
+// invalidValueError returns the error for an invalid value of flag.
+func (s settingSource) invalidValueError(flag, expected string) error {
+	text, name := s.lookup(flag)
 	return usagef("%s is %q; %s", name, text, expected)
 }
 
-// fill parses each setting that is set into its field.
-func (s settingSource) fill(settings []setting) error {
+// parseInto parses the value of every setting that the user has set, and stores it in the setting's field.
+func (s settingSource) parseInto(settings []setting) error {
 	for _, one := range settings {
-		if text, _ := s.text(one.flag); text != "" {
-			if expected, ok := parse(text, one.field); !ok {
-				return s.invalidValue(one.flag, expected)
+		if text, _ := s.lookup(one.flag); text != "" {
+			if expected, ok := parseSettingValue(text, one.field); !ok {
+				return s.invalidValueError(one.flag, expected)
 			}
 		}
 	}
 	return nil
 }
 
-// unsupportedType is returned by parse for a field of an unknown type.
+// unsupportedType is returned by parseSettingValue for a field of an unknown type.
 const unsupportedType = "the setting has an unsupported type"
 
-// parse parses text into field according to the field's type. expected describes a valid value, for the error
-// message.
-func parse(text string, field any) (expected string, ok bool) {
+// parseSettingValue parses text into field according to the field's type. expected describes a valid value, for the
+// error message.
+func parseSettingValue(text string, field any) (expected string, ok bool) {
 	var err error
 	switch field := field.(type) {
 	case *string:
@@ -128,7 +130,7 @@ func parse(text string, field any) (expected string, ok bool) {
 			*field, err = time.Duration(seconds*float64(time.Second)), nil
 		}
 		return "a duration such as 8s, 500ms or 1m is expected", err == nil && *field >= 0
-	case sizeField:
+	case byteSizeSetter:
 		n, ok := parseSize(text)
 		return sizeHint, ok && n >= 1 && field(n)
 	default:
@@ -137,18 +139,20 @@ func parse(text string, field any) (expected string, ok bool) {
 	return "", true
 }
 
-// sizeField stores a number of bytes, and reports whether it fits.
-type sizeField func(bytes uint64) bool
+// byteSizeSetter stores a number of bytes in the field of a setting, and reports whether the number fits the field's
+// type.
+type byteSizeSetter func(bytes uint64) bool
 
-// size marks a field as a number of bytes, which can have a unit.
-func size[T int | int64 | uint64](field *T) sizeField {
+// byteSize wraps the field of a setting so that its value is parsed as a number of bytes with an optional unit, such as
+// MiB.
+func byteSize[T int | int64 | uint64](field *T) byteSizeSetter {
 	return func(bytes uint64) bool {
 		*field = T(bytes)
 		return bytes <= math.MaxInt64 && uint64(*field) == bytes
 	}
 }
 
-func unquote(text string) string {
+func trimQuotesAndSpace(text string) string {
 	text = strings.TrimSpace(strings.TrimPrefix(text, "\ufeff")) // UTF-8 byte order mark
 	for _, quote := range []string{`"`, `'`} {
 		if len(text) >= 2 && strings.HasPrefix(text, quote) && strings.HasSuffix(text, quote) {

@@ -10,29 +10,29 @@ import (
 // --local.
 func TestEverySetting(t *testing.T) {
 	_, help, _ := execute(t.Context(), nil, "--help")
-	for _, one := range new(options).settings() {
-		variable := variableOf(one.flag)
+	for _, one := range new(nodeOptions).settings() {
+		variable := envVarName(one.flag)
 		s := settingSource{newRootCommand(environment{}), func(name string) string { return map[string]string{variable: "1"}[name] }}
-		o := new(options)
-		if err := s.fill(o.settings()); err != nil || reflect.DeepEqual(o, new(options)) {
+		o := new(nodeOptions)
+		if err := s.parseInto(o.settings()); err != nil || reflect.DeepEqual(o, new(nodeOptions)) {
 			t.Errorf("%s=1 changes nothing: %v", variable, err)
 		}
 		if !strings.Contains(help, "--"+one.flag+" ") || !strings.Contains(help, "["+variable+"]") {
 			t.Errorf("the help lacks --%s or %s", one.flag, variable)
 		}
-		if args := strings.Join(s.childArgs(storage{}, []string{"a:1"}, 0), " "); !strings.Contains(args, "--"+one.flag+"=") {
+		if args := strings.Join(s.childArgs(storageOptions{}, []string{"a:1"}, 0), " "); !strings.Contains(args, "--"+one.flag+"=") {
 			t.Errorf("with %s=1 a node of --local gets %s", variable, args)
 		}
 	}
 }
 
 func TestTypesOfSettings(t *testing.T) {
-	for _, s := range new(options).settings() {
-		if expected, _ := parse("1", s.field); expected == unsupportedType {
+	for _, s := range new(nodeOptions).settings() {
+		if expected, _ := parseSettingValue("1", s.field); expected == unsupportedType {
 			t.Errorf("--%s fills a %T: use a type that the comment of settingGroups names, or add a case to parse", s.flag, s.field)
 		}
 	}
-	if expected, ok := parse("1", new(float64)); ok || expected != unsupportedType {
+	if expected, ok := parseSettingValue("1", new(float64)); ok || expected != unsupportedType {
 		t.Errorf("a field of an unknown type: %q, %v", expected, ok)
 	}
 }

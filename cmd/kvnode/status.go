@@ -25,7 +25,7 @@ import (
 // statusTimeout limits the status request to each node.
 const statusTimeout = 2 * time.Second
 
-var errStatus = errors.New("not every node is ready")
+var errNotAllReady = errors.New("not every node is ready")
 
 func newStatusCommand(env environment) *cobra.Command {
 	var asJSON bool
@@ -42,7 +42,7 @@ Columns:
                    A peer that is down counts until it returns or is deleted
   waiting          the number of requests that are waiting for their causal dependencies or for another node
   release          the node's release, or "earlier" for a release before 0.4.0`,
-		Args: atMostOneAddress,
+		Args: checkAtMostOneAddress,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			v, address, err := clientAndAddress(settingSource{cmd, env.getenv}, args)
 			if err != nil {
@@ -55,10 +55,10 @@ Columns:
 			if asJSON {
 				err = printJSON(env.stdout, report)
 			} else {
-				err = printStatus(env.stdout, report, useColor(env))
+				err = printStatus(env.stdout, report, shouldUseColor(env))
 			}
 			if err == nil && !report.Serving {
-				err = errStatus
+				err = errNotAllReady
 			}
 			return err
 		},
@@ -78,7 +78,7 @@ type clusterStatus struct {
 	Volatile bool         `json:"in-memory"`
 	Leader   string       `json:"leader"` // address; empty if unknown
 	Voters   int          `json:"voters"`
-	Nodes    []nodeStatus `json:"nodes"` // by shard, those without one last; then by address
+	Nodes    []nodeStatus `json:"nodes"` // sorted by shard, then by address; nodes without a shard come last
 
 	Reshard httpnode.ReshardStatus `json:"reshard"`
 }
@@ -87,23 +87,23 @@ type clusterStatus struct {
 type nodeStatus struct {
 	Address string           `json:"address"`
 	Shard   string           `json:"shard-id"`
-	State   string           `json:"state"`          // in the first node's configuration
-	Up      bool             `json:"up"`             // as the first node sees it
-	Silent  uint64           `json:"silent-seconds"` // since the first node last heard from it
-	Missing uint64           `json:"missing"`        // the most writes of any one peer that it has not confirmed
+	State   string           `json:"state"`          // membership state, according to the first node contacted
+	Up      bool             `json:"up"`             // according to the first node contacted
+	Silent  uint64           `json:"silent-seconds"` // time since the first node last heard from this member
+	Missing uint64           `json:"missing"`        // unconfirmed writes; the maximum over all peers
 	Release string           `json:"release"`        // "earlier" before 0.4.0; empty if unknown
 	Error   string           `json:"error,omitempty"`
-	Status  *httpnode.Status `json:"status"` // its own report; null if it did not respond
+	Status  *httpnode.Status `json:"status"` // the member's own report; null if it did not respond
 }
 
-// serves reports whether the node is up, serving and ready.
-func (n *nodeStatus) serves() bool {
+// isServingAndReady reports whether the node is up, serving and ready.
+func (n *nodeStatus) isServingAndReady() bool {
 	return n.Up && n.Status != nil && n.Status.Serving && n.Status.Unready == ""
 }
 
 // fetchClusterStatus requests the status of the node at address, and then of every member that this node lists.
-func fetchClusterStatus(ctx context.Context, v *nodeClient, address string) (*clusterStatus, error) {
-	first, err := fetchNodeStatus(ctx, v, address)
+func fetchClusterStatus(ctx context.Context, nc *nodeClient, address string) (*clusterStatus, error) {
+	first, err := fetchNodeStatus(ctx, nc, address)
 	if err != nil {
 		return nil, err
 	}
@@ -122,19 +122,19 @@ func fetchClusterStatus(ctx context.Context, v *nodeClient, address string) (*cl
 		}
 		fetching.Go(func() {
 			var err error
-			if node.Status, err = fetchNodeStatus(ctx, v, node.Address); err != nil {
+			if node.Status, err = fetchNodeStatus(ctx, nc, node.Address); err != nil {
 				node.Error = userMessage(err)
 			}
 		})
 	}
 	fetching.Wait()
-	report.complete()
+	report.aggregateNodeReports()
 	return report, nil
 }
 
-// complete computes the fields that depend on several nodes' reports, and sorts the nodes. The nodes need not agree
-// on the membership.
-func (s *clusterStatus) complete() {
+// aggregateNodeReports computes the fields that depend on several nodes' reports, and sorts the nodes. The nodes need
+// not agree on the membership.
+func (s *clusterStatus) aggregateNodeReports() {
 	missing := make(map[string]uint64)
 	for i := range s.Nodes {
 		if status := s.Nodes[i].Status; status != nil {
@@ -149,13 +149,13 @@ func (s *clusterStatus) complete() {
 		if node.Status != nil {
 			node.Release = cmp.Or(node.Status.Release, "earlier")
 		}
-		s.Serving = s.Serving && node.serves()
+		s.Serving = s.Serving && node.isServingAndReady()
 	}
-	slices.SortStableFunc(s.Nodes, func(a, b nodeStatus) int { return cmp.Compare(a.shardOrder(), b.shardOrder()) })
+	slices.SortStableFunc(s.Nodes, func(a, b nodeStatus) int { return cmp.Compare(a.shardSortKey(), b.shardSortKey()) })
 }
 
-// shardOrder returns the key that sorts nodes by shard.
-func (n *nodeStatus) shardOrder() uint64 {
+// shardSortKey returns the key that sorts nodes by shard.
+func (n *nodeStatus) shardSortKey() uint64 {
 	id, err := strconv.ParseUint(n.Shard, 10, 32)
 	if err != nil {
 		return math.MaxUint64 // no shard: sort last
@@ -163,14 +163,14 @@ func (n *nodeStatus) shardOrder() uint64 {
 	return id
 }
 
-func fetchNodeStatus(ctx context.Context, v *nodeClient, address string) (*httpnode.Status, error) {
-	code, text, reason, err := v.get(ctx, address, "/sequitur/status", statusTimeout)
+func fetchNodeStatus(ctx context.Context, nc *nodeClient, address string) (*httpnode.Status, error) {
+	code, text, reason, err := nc.get(ctx, address, "/sequitur/status", statusTimeout)
 	status := new(httpnode.Status)
 	switch {
 	case err != nil:
 		return nil, err
 	case code/100 == 4 && code != http.StatusNotFound && reason != "":
-		reason, _ = explainDenial(code, reason)
+		reason, _ = explainAccessDenial(code, reason)
 		return nil, fmt.Errorf("%s rejected the request: %s", address, reason)
 	case code != http.StatusOK || json.Unmarshal(text, status) != nil || status.Address == "":
 		return nil, fmt.Errorf("%s returned HTTP status %d without a node status; check that it is a node of a compatible release", address, code)
@@ -178,8 +178,8 @@ func fetchNodeStatus(ctx context.Context, v *nodeClient, address string) (*httpn
 	return status, nil
 }
 
-// networkReason describes a network error for users. elapsed is the time since the request started.
-func networkReason(err error, elapsed time.Duration) string {
+// describeNetworkError describes a network error for users. elapsed is the time since the request started.
+func describeNetworkError(err error, elapsed time.Duration) string {
 	var name *net.DNSError
 	var timeout net.Error
 	var unknownCA x509.UnknownAuthorityError

@@ -16,16 +16,17 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
-// useColor reports whether to color the output: only on a terminal, and not if NO_COLOR is set or TERM is dumb.
-func useColor(env environment) bool {
+// shouldUseColor reports whether to color the output: only on a terminal, and not if NO_COLOR is set or TERM is dumb.
+func shouldUseColor(env environment) bool {
 	return isTerminal(env.stdout) && env.getenv("NO_COLOR") == "" && env.getenv("TERM") != "dumb"
 }
 
-// printStatus prints the status of a cluster as a table.
-func printStatus(w io.Writer, s *clusterStatus, coloured bool) error {
+// printStatus prints the status of a cluster as a table with one row per node. If colored is true, the rows of nodes
+// that are not serving are red.
+func printStatus(w io.Writer, s *clusterStatus, colored bool) error {
 	alarm := color.New(color.FgRed)
 	alarm.DisableColor()
-	if coloured {
+	if colored {
 		alarm.EnableColor()
 	}
 	if s.Cluster == "" {
@@ -41,12 +42,12 @@ func printStatus(w io.Writer, s *clusterStatus, coloured bool) error {
 		leader = ", leader " + s.Leader
 	}
 	if _, err := fmt.Fprintf(w, "cluster %s epoch %d, %s, %s%s%s        reshard: %s\n",
-		s.Cluster, s.Epoch, words.Counted(len(s.Nodes), "node"), words.Counted(s.Shards, "shard"), memory, leader, s.progress()); err != nil {
+		s.Cluster, s.Epoch, words.Counted(len(s.Nodes), "node"), words.Counted(s.Shards, "shard"), memory, leader, s.formatReshardProgress()); err != nil {
 		return err
 	}
 	rows := [][]string{{"shard", "node", "up", "keys", "replicas behind", "waiting", "release", "note"}}
 	for i := range s.Nodes {
-		rows = append(rows, s.Nodes[i].row(s.Leader))
+		rows = append(rows, s.Nodes[i].tableRow(s.Leader))
 	}
 	widths := make([]int, len(rows[0]))
 	for _, row := range rows {
@@ -55,8 +56,8 @@ func printStatus(w io.Writer, s *clusterStatus, coloured bool) error {
 		}
 	}
 	for i, row := range rows {
-		line := "  " + align(row, widths)
-		if i > 0 && !s.Nodes[i-1].serves() {
+		line := "  " + padTableRow(row, widths)
+		if i > 0 && !s.Nodes[i-1].isServingAndReady() {
 			line = alarm.Sprint(line)
 		}
 		if _, err := fmt.Fprintln(w, line); err != nil {
@@ -66,16 +67,16 @@ func printStatus(w io.Writer, s *clusterStatus, coloured bool) error {
 	return nil
 }
 
-// progress describes the progress of the last reshard.
-func (s *clusterStatus) progress() string {
+// formatReshardProgress describes the progress of the last reshard.
+func (s *clusterStatus) formatReshardProgress() string {
 	if s.Reshard.Phase == core.PhaseIdle.String() {
 		return s.Reshard.Phase
 	}
 	return fmt.Sprintf("%s, %s of %s keys", s.Reshard.Phase, words.Grouped(s.Reshard.Moved), words.Grouped(s.Reshard.ToMove))
 }
 
-// align pads each cell to the width of its column, and trims trailing spaces.
-func align(row []string, widths []int) string {
+// padTableRow pads each cell to the width of its column, and trims trailing spaces.
+func padTableRow(row []string, widths []int) string {
 	var line strings.Builder
 	for i, cell := range row {
 		line.WriteString(cell)
@@ -84,7 +85,7 @@ func align(row []string, widths []int) string {
 	return strings.TrimRight(line.String(), " ")
 }
 
-func (n *nodeStatus) row(leader string) []string {
+func (n *nodeStatus) tableRow(leader string) []string {
 	const unknown = "–"
 	shard, up := n.Shard, "yes"
 	if shard == "" {
@@ -94,7 +95,7 @@ func (n *nodeStatus) row(leader string) []string {
 		up = "no"
 	}
 	if n.Status == nil {
-		return []string{shard, n.Address, up, unknown, unknown, unknown, cmp.Or(n.Release, unknown), n.note(leader)}
+		return []string{shard, n.Address, up, unknown, unknown, unknown, cmp.Or(n.Release, unknown), n.noteCell(leader)}
 	}
 	behind := 0
 	for _, member := range n.Status.Members {
@@ -102,17 +103,17 @@ func (n *nodeStatus) row(leader string) []string {
 			behind++
 		}
 	}
-	return []string{shard, n.Address, up, words.Grouped(n.Status.Keys), strconv.Itoa(behind), strconv.Itoa(n.Status.Waiting), cmp.Or(n.Release, unknown), n.note(leader)}
+	return []string{shard, n.Address, up, words.Grouped(n.Status.Keys), strconv.Itoa(behind), strconv.Itoa(n.Status.Waiting), cmp.Or(n.Release, unknown), n.noteCell(leader)}
 }
 
-// clockLeadThreshold is how many seconds the newest write must be ahead of a node's clock to get a note. The node's
-// log uses the same threshold.
+// clockLeadThreshold is the number of seconds by which the newest write must be ahead of a node's clock before the
+// status table mentions it. The node uses the same threshold for the warning in its log.
 const clockLeadThreshold = 60
 
-// note returns the node's entry in the "note" column: its role and any problems.
-func (n *nodeStatus) note(leader string) string {
+// noteCell returns the node's entry in the "note" column: its role and any problems.
+func (n *nodeStatus) noteCell(leader string) string {
 	var notes []string
-	if n.Address == leader && n.Up { // a silent leader is still reported as leader until another is elected
+	if n.Address == leader && n.Up { // nodes report a leader that is down until they elect another
 		notes = append(notes, "leader")
 	}
 	if n.State == "learning" || n.State == "leaving" {

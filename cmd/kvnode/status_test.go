@@ -32,7 +32,7 @@ func startLocalCluster(t *testing.T, nodes, shards int) (*localCluster, []string
 		t.Fatal(err)
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	store.run(ctx)
+	store.startNodes(ctx)
 	t.Cleanup(func() {
 		stop()
 		if err := store.wait(); err != nil {
@@ -120,7 +120,7 @@ func TestNetworkReasons(t *testing.T) {
 		{&url.Error{Err: context.DeadlineExceeded}, "timed out after 7.3 s"},
 		{&url.Error{Err: &net.DNSError{Name: "elsewhere", Err: "no such host"}}, "unknown host elsewhere"},
 	} {
-		if got := networkReason(test.err, 7304*time.Millisecond); got != test.want {
+		if got := describeNetworkError(test.err, 7304*time.Millisecond); got != test.want {
 			t.Errorf("%v\n is %q\nwant %q", test.err, got, test.want)
 		}
 	}
@@ -143,7 +143,7 @@ func TestTable(t *testing.T) {
 		}},
 		{Address: "i:1", Shard: "2", State: "leaving", Up: true, Error: "no answer"},
 	}}
-	s.complete()
+	s.aggregateNodeReports()
 	want := `cluster 7f3a000000000000 epoch 4, 6 nodes, 2 shards, leader 10.10.0.2:8085        reshard: copying, 1,204 of 9,000 keys
   shard  node            up   keys     replicas behind  waiting  release  note
   1      10.10.0.2:8085  yes  301,204  1                2        earlier  leader; catching up
@@ -179,7 +179,7 @@ func TestDebugAddress(t *testing.T) {
 	}
 	var log bytes.Buffer
 	logger := slog.New(slog.NewTextHandler(&log, nil))
-	stop, err := serveDebug(addresses[0], logger)
+	stop, err := startPprofServer(addresses[0], logger)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -193,7 +193,7 @@ func TestDebugAddress(t *testing.T) {
 			t.Errorf("%s: %s", path, response.Status)
 		}
 	}
-	if _, err := serveDebug(addresses[0], logger); err == nil || !strings.Contains(err.Error(), "cannot serve profiles on "+addresses[0]) {
+	if _, err := startPprofServer(addresses[0], logger); err == nil || !strings.Contains(err.Error(), "cannot serve profiles on "+addresses[0]) {
 		t.Errorf("an address in use: %v", err)
 	}
 	stop()
@@ -201,7 +201,7 @@ func TestDebugAddress(t *testing.T) {
 		t.Errorf("a warning about loopback: %s", &log)
 	}
 	_, port, _ := strings.Cut(addresses[0], ":")
-	if stop, err = serveDebug("0.0.0.0:"+port, logger); err != nil {
+	if stop, err = startPprofServer("0.0.0.0:"+port, logger); err != nil {
 		t.Fatal(err)
 	}
 	stop()

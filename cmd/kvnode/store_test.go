@@ -11,7 +11,7 @@ import (
 )
 
 // limits are smaller than a node's defaults.
-var limits = api.Limits{KeyLength: 50, ValueSize: 10_000}
+var limits = api.SizeLimits{KeyLength: 50, ValueSize: 10_000}
 
 // TestStore takes six processes on 127.x.y.z through the API, and then through failures.
 func TestStore(t *testing.T) {
@@ -51,9 +51,9 @@ func keysIn(t *testing.T, c *cluster, prefix string) (first, second string) {
 func testAPI(t *testing.T, c *cluster) {
 	urls := c.urls()
 	for _, i := range []int{0, 5} {
-		for _, s := range api.Everywhere() {
+		for _, s := range api.SequencesForEveryNode() {
 			t.Run(fmt.Sprintf("%s at node %d", s.Name, i+1), func(t *testing.T) {
-				api.Play(t, c.client, urls[i:i+1], api.Variables(c.addresses, i), s.Rows)
+				api.RunCases(t, c.client, urls[i:i+1], api.NodeVariables(c.addresses, i), s.Cases)
 			})
 		}
 	}
@@ -63,16 +63,16 @@ func testAPI(t *testing.T, c *cluster) {
 func testBadInput(t *testing.T, c *cluster) {
 	urls := c.urls()
 	for _, half := range [][]string{urls[:3], urls[3:]} {
-		api.Play(t, c.client, half, nil, api.BadInput(limits))
+		api.RunCases(t, c.client, half, nil, api.BadInputCases(limits))
 	}
 }
 
 func testValues(t *testing.T, c *cluster) {
-	api.Play(t, c.client, api.Pairs(c.urls()), nil, api.Values(limits))
+	api.RunCases(t, c.client, api.InterleaveShards(c.urls()), nil, api.JSONValueCases(limits))
 }
 
 func testKeyBytes(t *testing.T, c *cluster) {
-	api.Play(t, c.client, api.Pairs(c.urls()), nil, api.KeyBytes(limits))
+	api.RunCases(t, c.client, api.InterleaveShards(c.urls()), nil, api.UnusualKeyCases(limits))
 }
 
 // testTokens checks that every replica returns the same token, and tests each way to send tokens.
@@ -81,7 +81,7 @@ func testTokens(t *testing.T, c *cluster) {
 		path := fmt.Sprintf("%stoken-%d", keysPath, via)
 		put := c.request(t, via, "PUT", path, `{"value":1,"causal-metadata":null}`)
 		for i := range c.addresses {
-			c.until(t, 10*time.Second, i, path, func(r api.Answer) bool { return r.Status == 200 })
+			c.until(t, 10*time.Second, i, path, func(r api.Response) bool { return r.Status == 200 })
 			for _, body := range []string{"", `{"causal-metadata":"` + put.Token() + `"}`, `{}`} {
 				if got := c.request(t, i, "GET", path, body); got.Token() != put.Token() {
 					t.Errorf("GET %s at node %d: token %q, the PUT's is %q", body, i+1, got.Token(), put.Token())
@@ -143,7 +143,7 @@ func testKeyCounts(t *testing.T, c *cluster) {
 	}
 	// All nodes, in either shard, must converge on one count that includes the new keys.
 	for shard := 1; shard <= 2; shard++ {
-		c.until(t, 10*time.Second, 0, fmt.Sprintf("%sshard-id-key-count/%d", shardsPath, shard), func(api.Answer) bool {
+		c.until(t, 10*time.Second, 0, fmt.Sprintf("%sshard-id-key-count/%d", shardsPath, shard), func(api.Response) bool {
 			first := count(0, shard)
 			for i := range c.addresses {
 				if count(i, shard) != first {

@@ -14,7 +14,7 @@ import (
 )
 
 // statusOf decodes a response from /sequitur/status.
-func statusOf(t *testing.T, a api.Answer) (s httpnode.Status) {
+func statusOf(t *testing.T, a api.Response) (s httpnode.Status) {
 	t.Helper()
 	if err := json.Unmarshal([]byte(a.Text), &s); err != nil {
 		t.Fatalf("%v: %v", err, a)
@@ -45,7 +45,7 @@ func TestTombstonesAreDropped(t *testing.T) {
 	noTombstones := func(nodes ...int) {
 		t.Helper()
 		for _, i := range nodes {
-			c.until(t, 30*time.Second, i, "/sequitur/status", func(a api.Answer) bool {
+			c.until(t, 30*time.Second, i, "/sequitur/status", func(a api.Response) bool {
 				s := statusOf(t, a)
 				return s.Tombstones == 0 && s.KeptFor == ""
 			})
@@ -62,7 +62,7 @@ func TestTombstonesAreDropped(t *testing.T) {
 	c.processes[3].kill()
 	ask(0, http.MethodPut, 7, 201)
 	ask(1, http.MethodDelete, 7, 200)
-	waits := func(a api.Answer) bool {
+	waits := func(a api.Response) bool {
 		s := statusOf(t, a)
 		return s.Tombstones == 0 || s.KeptFor == c.addresses[3] && s.KeptWhy == "is down"
 	}
@@ -75,7 +75,7 @@ func TestTombstonesAreDropped(t *testing.T) {
 	// The tombstones do not return after a restart.
 	c.processes[0].terminate(t)
 	c.start(t, 0)
-	c.until(t, 30*time.Second, 0, "/sequitur/status", func(a api.Answer) bool { return statusOf(t, a).Serving })
+	c.until(t, 30*time.Second, 0, "/sequitur/status", func(a api.Response) bool { return statusOf(t, a).Serving })
 	if s := statusOf(t, c.request(t, 0, "GET", "/sequitur/status", "")); s.Tombstones != 0 || s.Keys != 0 {
 		t.Errorf("%d keys and %d tombstones after a restart", s.Keys, s.Tombstones)
 	}

@@ -18,7 +18,7 @@ func TestChangesAfterRestartAndRestore(t *testing.T) {
 		t.Errorf("the window is not 10 min: %v", a)
 	}
 	token := ""
-	ask := func(method, path, body, id string, status int, value string) api.Answer {
+	ask := func(method, path, body, id string, status int, value string) api.Response {
 		t.Helper()
 		header := []string{api.TokenHeader, token}
 		if id != "" {

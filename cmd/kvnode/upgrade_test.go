@@ -73,13 +73,13 @@ func (m *mixedCluster) replace(t *testing.T, i int, old bool) {
 	t.Helper()
 	m.stop(t, i)
 	m.run(t, i, old)
-	m.until(t, time.Minute, i, "/readyz", func(a api.Answer) bool { return a.Status == 200 })
+	m.until(t, time.Minute, i, "/readyz", func(a api.Response) bool { return a.Status == 200 })
 	m.use(t)
 }
 
 // do sends a request in the session, and checks the status. A conditional write, which has a header, is retried after
 // a 503, because a replica that has just started cannot vote yet.
-func (m *mixedCluster) do(t *testing.T, i int, method, path, members string, status int, header ...string) (a api.Answer) {
+func (m *mixedCluster) do(t *testing.T, i int, method, path, members string, status int, header ...string) (a api.Response) {
 	t.Helper()
 	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(50 * time.Millisecond) {
 		a = m.request(t, i, method, path, fmt.Sprintf(`{%s"causal-metadata":%q}`, members, m.token), header...)
@@ -146,7 +146,7 @@ func (m *mixedCluster) listAndExpire(t *testing.T, i int) {
 // first transaction, whose record another release may have written, and checks that each one was applied once.
 func (m *mixedCluster) useTransactions(t *testing.T, i int) {
 	t.Helper()
-	send := func(node, n int) api.Answer {
+	send := func(node, n int) api.Response {
 		changes := fmt.Sprintf(`"changes":[{"key":"total","add":1},{"key":"members","insert":[%d]}],`, n)
 		return m.do(t, node, "POST", "/key-value-store-keys", changes, 200, "Idempotency-Key", fmt.Sprint("add-", n))
 	}
@@ -167,7 +167,7 @@ func (m *mixedCluster) useTransactions(t *testing.T, i int) {
 // wantReleases waits until a node shows the release of each member.
 func (m *mixedCluster) wantReleases(t *testing.T, i int) {
 	t.Helper()
-	m.until(t, 10*time.Second, i, "/sequitur/status", func(a api.Answer) bool {
+	m.until(t, 10*time.Second, i, "/sequitur/status", func(a api.Response) bool {
 		members := statusOf(t, a).Members
 		return len(members) == 4 && !slices.ContainsFunc(members, func(member httpnode.MemberStatus) bool {
 			switch {
@@ -189,7 +189,7 @@ func (m *mixedCluster) forgetDeletions(t *testing.T) {
 		m.do(t, 0, "PUT", fmt.Sprint(keysPath, "gone", n), `"value":1,`, 201)
 		m.do(t, 0, "DELETE", fmt.Sprint(keysPath, "gone", n), "", 200)
 	}
-	m.until(t, time.Minute, 0, "/sequitur/status", func(a api.Answer) bool {
+	m.until(t, time.Minute, 0, "/sequitur/status", func(a api.Response) bool {
 		s := statusOf(t, a)
 		if releasedNumber() == release.V010 {
 			return s.Tombstones > 0 && s.KeptWhy == "runs an earlier release"

@@ -13,7 +13,7 @@ func newVersionCommand(env environment) *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
 		Short: "Print the release and the version of the peer protocol",
-		Args:  noArguments,
+		Args:  checkNoArguments,
 		RunE: func(*cobra.Command, []string) error {
 			_, err := fmt.Fprint(env.stdout, versionText())
 			return err
@@ -22,4 +22,6 @@ func newVersionCommand(env environment) *cobra.Command {
 }
 
 // versionText returns the output of kvnode version and kvnode --version.
-func versionText() string { return version.Line("kvnode", fmt.Sprint("peer protocol ", wire.Version)) }
+func versionText() string {
+	return version.FlagOutput("kvnode", fmt.Sprint("peer protocol ", wire.Version))
+}

@@ -14,7 +14,7 @@ func newVersion() *cobra.Command {
 		Short: "Print the version (replay-node needs the version that made the recording)",
 		Args:  cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			_, err := fmt.Fprint(c.OutOrStdout(), version.Line("simulate"))
+			_, err := fmt.Fprint(c.OutOrStdout(), version.FlagOutput("simulate"))
 			return err
 		},
 	}

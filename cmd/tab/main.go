@@ -1,4 +1,5 @@
-// Command tab shows a simulated system in a browser tab: it compiles a program that calls netsim/lab/tab.Run, and serves the page.
+// Command tab shows a simulated system in a browser tab. It compiles a program that calls netsim/lab/tab.Run to
+// WebAssembly, and serves a page that runs it.
 package main
 
 import (
@@ -24,9 +25,9 @@ import (
 )
 
 //go:embed page
-var page embed.FS
+var pageFiles embed.FS
 
-const store = "github.com/sequitur-kv/sequitur/cmd/tab/store"
+const defaultPackage = "github.com/sequitur-kv/sequitur/cmd/tab/store"
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -68,7 +69,7 @@ Usage:
 		defer func() { err = errors.Join(err, os.RemoveAll(made)) }()
 		siteDir = made
 	}
-	target := store
+	target := defaultPackage
 	if flags.NArg() == 1 {
 		target = flags.Arg(0)
 	}
@@ -80,12 +81,12 @@ Usage:
 		fmt.Fprintln(stdout, "open", filepath.Join(siteDir, "index.html"))
 		return nil
 	}
-	return serve(ctx, siteDir, *address, stdout)
+	return serveSite(ctx, siteDir, *address, stdout)
 }
 
 // writeSite compiles the target and writes the files of the page to a directory.
 func writeSite(ctx context.Context, siteDir, target string, stderr io.Writer) error {
-	module, err := compile(ctx, target, stderr)
+	module, err := compileToWasmScript(ctx, target, stderr)
 	if err != nil {
 		return err
 	}
@@ -95,12 +96,12 @@ func writeSite(ctx context.Context, siteDir, target string, stderr io.Writer) er
 	if err := os.WriteFile(filepath.Join(siteDir, "module.js"), module, 0o644); err != nil {
 		return err
 	}
-	files, err := page.ReadDir("page")
+	files, err := pageFiles.ReadDir("page")
 	if err != nil {
 		return err
 	}
 	for _, file := range files {
-		text, err := page.ReadFile("page/" + file.Name())
+		text, err := pageFiles.ReadFile("page/" + file.Name())
 		if err != nil {
 			return err
 		}
@@ -111,8 +112,8 @@ func writeSite(ctx context.Context, siteDir, target string, stderr io.Writer) er
 	return nil
 }
 
-// compile returns a script that contains the compressed WebAssembly program and Go's wasm_exec.js.
-func compile(ctx context.Context, target string, stderr io.Writer) (script []byte, err error) {
+// compileToWasmScript returns a script that contains the compressed WebAssembly program and Go's wasm_exec.js.
+func compileToWasmScript(ctx context.Context, target string, stderr io.Writer) (script []byte, err error) {
 	root, err := exec.CommandContext(ctx, "go", "env", "GOROOT").Output()
 	if err != nil {
 		return nil, fmt.Errorf("cannot run go env: %w", err)
@@ -155,12 +156,12 @@ func compile(ctx context.Context, target string, stderr io.Writer) (script []byt
 	return append([]byte("const labModule = "), script...), err
 }
 
-func serve(ctx context.Context, siteDir, address string, stdout io.Writer) error {
+func serveSite(ctx context.Context, siteDir, address string, stdout io.Writer) error {
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
 	if err != nil {
 		return fmt.Errorf("%w; choose another address with -listen", err)
 	}
-	server := &http.Server{Handler: gzipModule(http.FileServer(http.Dir(siteDir))), ReadHeaderTimeout: 10 * time.Second}
+	server := &http.Server{Handler: withGzippedWasmScript(http.FileServer(http.Dir(siteDir))), ReadHeaderTimeout: 10 * time.Second}
 	defer context.AfterFunc(ctx, func() { _ = server.Close() })()
 	fmt.Fprintf(stdout, "open http://%s/ in a browser; press Ctrl-C to stop\n", listener.Addr())
 	if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
@@ -169,8 +170,9 @@ func serve(ctx context.Context, siteDir, address string, stdout io.Writer) error
 	return nil
 }
 
-// gzipModule serves module.js with gzip, which removes the overhead of base64, a quarter of its size.
-func gzipModule(files http.Handler) http.Handler {
+// withGzippedWasmScript wraps a file server so that it compresses module.js with gzip. That removes the overhead of
+// base64, which is a quarter of the file's size.
+func withGzippedWasmScript(files http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/module.js" || !strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") {
 			files.ServeHTTP(w, r)
@@ -182,14 +184,14 @@ func gzipModule(files http.Handler) http.Handler {
 		if err != nil {
 			panic(err) // the level is valid
 		}
-		files.ServeHTTP(gzipWriter{w, body}, r)
+		files.ServeHTTP(gzipResponseWriter{w, body}, r)
 		_ = body.Close() // an error means that the browser is gone
 	})
 }
 
-type gzipWriter struct {
+type gzipResponseWriter struct {
 	http.ResponseWriter
 	body io.Writer
 }
 
-func (w gzipWriter) Write(p []byte) (int, error) { return w.body.Write(p) }
+func (w gzipResponseWriter) Write(p []byte) (int, error) { return w.body.Write(p) }

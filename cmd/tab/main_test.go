@@ -53,7 +53,7 @@ func TestPacked(t *testing.T) {
 		r := httptest.NewRequest(http.MethodGet, "/module.js", nil)
 		r.Header.Set("Accept-Encoding", encoding)
 		w := httptest.NewRecorder()
-		gzipModule(http.FileServer(http.Dir(dir))).ServeHTTP(w, r)
+		withGzippedWasmScript(http.FileServer(http.Dir(dir))).ServeHTTP(w, r)
 		size, body := w.Body.Len(), io.Reader(w.Body)
 		if encoding != "" {
 			if size > 305_000 {

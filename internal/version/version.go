@@ -10,26 +10,26 @@ import (
 	"github.com/sequitur-kv/sequitur/core/release"
 )
 
-// Text returns the release number. If the go command stamped a commit other than the release's tag into the program,
-// the commit follows: "0.4.0 (e2f9b66d01aa+dirty)".
+// Text returns the release number. If the program was built from a commit other than the release's tag, that commit
+// follows in parentheses: "0.4.0 (e2f9b66d01aa+dirty)".
 func Text() string {
 	stamp := ""
 	if info, ok := debug.ReadBuildInfo(); ok {
 		stamp = info.Main.Version
 	}
-	return text(stamp)
+	return formatVersion(stamp)
 }
 
-func text(stamp string) string {
+func formatVersion(moduleVersion string) string {
 	number := release.Current.String()
-	if stamp == "" || stamp == "(devel)" || stamp == "v"+number {
+	if moduleVersion == "" || moduleVersion == "(devel)" || moduleVersion == "v"+number {
 		return number
 	}
-	return number + " (" + stamp[strings.LastIndexByte(stamp, '-')+1:] + ")" // a pseudo-version ends with the commit
+	return number + " (" + moduleVersion[strings.LastIndexByte(moduleVersion, '-')+1:] + ")" // a pseudo-version ends with the commit
 }
 
-// Line returns the line that a program prints for --version.
-func Line(program string, more ...string) string {
-	facts := append([]string{Text()}, more...)
+// FlagOutput returns the line that a program prints for --version.
+func FlagOutput(program string, details ...string) string {
+	facts := append([]string{Text()}, details...)
 	return fmt.Sprintf("%s %s, %s %s/%s\n", program, strings.Join(facts, ", "), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 }

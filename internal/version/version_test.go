@@ -15,7 +15,7 @@ func TestText(t *testing.T) {
 		"v" + number + "+dirty":                number + " (v" + number + "+dirty)",
 		"v0.3.1-0.20261225182013-e2f9b66d01aa": number + " (e2f9b66d01aa)",
 	} {
-		if got := text(stamp); got != want {
+		if got := formatVersion(stamp); got != want {
 			t.Errorf("%q: %q, want %q", stamp, got, want)
 		}
 	}

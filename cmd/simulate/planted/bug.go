@@ -13,29 +13,31 @@ type Bug struct {
 	Name     string // the file name without its extension
 	File     string
 	Sentence string // description of the bug
-	Rule     string // the violated rule, from a line "rule SECTION: TEXT" that cites SPEC.md; "" for most data-plane bugs
+	Rule     string // the rule of SPEC.md that the bug breaks, from a line "rule SECTION: TEXT"; may be ""
 	Scenario string // the scenario that finds it; "standard" unless the file has a line "scenario NAME"
 	// Script is the path, from the root, of the golden script that detects a bug which no scenario reaches. It comes
 	// from a line "script PATH".
 	Script string
-	// Test is the unit test that detects a bug in a layer below the scripts. It comes from a line "test PACKAGE
-	// NAME".
+	// Test is the unit test that detects a bug in code that the golden scripts cannot reach. It comes from a line "test
+	// PACKAGE NAME".
 	Test string
-	// Sweep is the number of seeds needed to detect a bug that violates no rule and only doubles an effort statistic.
-	// It comes from a line "sweep SEEDS".
+	// Sweep is the number of seeds needed to detect a bug that breaks no invariant and only doubles the work that the
+	// nodes do, such as their number of messages. It comes from a line "sweep SEEDS".
 	Sweep uint64
-	// Configuration is true if the bug is in the configuration layer, which assigns ownership. It comes from a line
+	// Configuration is true if the bug is in the configuration layer, which assigns keys to nodes. It comes from a line
 	// "layer configuration".
 	Configuration bool
 }
 
-// Capsule returns the path of the saved capsule that reproduces the bug.
+// Capsule returns the path of the bug's capsule, the saved file that reproduces a simulated run in which the bug causes
+// a failure.
 func (b *Bug) Capsule() string { return strings.TrimSuffix(b.File, ".txt") + ".capsule" }
 
 // constantPrefix marks the files that change a constant instead of planting a bug.
 const constantPrefix = "constant-"
 
-// List reads the planted bugs in a directory, and lists its files of changed constants.
+// List reads the planted bugs in a directory. It also returns the paths of the edit files there that change a constant
+// instead of planting a bug.
 func List(dir string) (bugs []Bug, constants []string, err error) {
 	names, err := filepath.Glob(filepath.Join(dir, "*.txt"))
 	if err != nil {
@@ -87,7 +89,8 @@ func Read(file string) (Bug, error) {
 	return bug, nil
 }
 
-// Aimed reports whether the bug is detected by a dedicated script or test, and describes which.
+// Aimed reports whether the bug file names a script or unit test that detects the bug, instead of leaving that to
+// random simulation. If so, what names that script or test.
 func (b *Bug) Aimed() (what string, ok bool) {
 	switch {
 	case b.Script != "":

@@ -12,30 +12,31 @@ import (
 	"sync"
 )
 
-// Build builds the simulator from the tree at root with the edit in the file change ("" for none). It writes the
+// Build builds the simulator from the tree at root with the edit in editFile ("" for none). It writes the
 // binary to dir and returns its path.
-func Build(ctx context.Context, root, change, dir string) (string, error) {
+func Build(ctx context.Context, root, editFile, dir string) (string, error) {
 	overlay := ""
-	if change != "" {
+	if editFile != "" {
 		var err error
-		if overlay, err = Overlay(root, change, dir); err != nil {
+		if overlay, err = Overlay(root, editFile, dir); err != nil {
 			return "", err
 		}
 	}
-	return compile(ctx, root, overlay, simulator, dir)
+	return compileBinary(ctx, root, overlay, simulatorPackage, dir)
 }
 
-// simulator is the package that Builder builds as a program. For other packages it builds the tests.
-const simulator = "cmd/simulate"
+// simulatorPackage is the only package that Builder builds as a program. For any other package, it builds the test
+// binary.
+const simulatorPackage = "cmd/simulate"
 
-// compile builds the simulator, or the test binary of another package.
-func compile(ctx context.Context, root, overlay, pkgDir, dir string) (string, error) {
+// compileBinary builds the simulator, or the test binary of another package.
+func compileBinary(ctx context.Context, root, overlay, pkgDir, dir string) (string, error) {
 	binary, err := filepath.Abs(filepath.Join(dir, strings.ReplaceAll(pkgDir, "/", "-")+".exe"))
 	if err != nil {
 		return "", err
 	}
 	args := []string{"build"}
-	if pkgDir != simulator {
+	if pkgDir != simulatorPackage {
 		args = []string{"test", "-c", "-vet=off"}
 	}
 	command := exec.CommandContext(ctx, "go", append(args, "-overlay="+overlay, "-ldflags=-s -w", "-o", binary, "./"+pkgDir)...)
@@ -50,10 +51,10 @@ func compile(ctx context.Context, root, overlay, pkgDir, dir string) (string, er
 type Builder struct {
 	root, dir string
 	shared    *sharedBuild
-	overlay   string // of the shared build
+	overlay   string // path of the overlay file for the shared build
 
 	mu    sync.Mutex
-	built map[string]func() (string, error) // by package, plus the bug's name if it needs its own build
+	built map[string]func() (string, error) // keyed by package, and by bug if that needs its own build
 }
 
 // NewBuilder returns a Builder for the tree at root that writes its binaries to dir.
@@ -70,17 +71,17 @@ func NewBuilder(root string, bugs []Bug, dir string) (*Builder, error) {
 	if b.shared, err = newSharedBuild(root, bugs); err != nil {
 		return nil, err
 	}
-	b.overlay, err = b.shared.overlay(root, module, dir)
+	b.overlay, err = b.shared.writeOverlay(root, module, dir)
 	return b, err
 }
 
 // Simulate returns a command that runs the simulator with a bug, or without any if bug is nil.
 func (b *Builder) Simulate(ctx context.Context, bug *Bug, args ...string) (*exec.Cmd, error) {
-	return b.command(ctx, bug, simulator, args...)
+	return b.newCommand(ctx, bug, simulatorPackage, args...)
 }
 
-func (b *Builder) command(ctx context.Context, bug *Bug, pkgDir string, args ...string) (*exec.Cmd, error) {
-	program, err := b.program(ctx, bug, pkgDir)
+func (b *Builder) newCommand(ctx context.Context, bug *Bug, pkgDir string, args ...string) (*exec.Cmd, error) {
+	program, err := b.buildOnce(ctx, bug, pkgDir)
 	if err != nil {
 		return nil, err
 	}
@@ -92,10 +93,10 @@ func (b *Builder) command(ctx context.Context, bug *Bug, pkgDir string, args ...
 	return command, nil
 }
 
-// program returns the path of a binary, building it on first use.
-func (b *Builder) program(ctx context.Context, bug *Bug, pkgDir string) (string, error) {
+// buildOnce returns the path of a binary, building it on first use.
+func (b *Builder) buildOnce(ctx context.Context, bug *Bug, pkgDir string) (string, error) {
 	key, overlay, dir := pkgDir, b.overlay, b.dir
-	if bug != nil && !b.shared.fits[bug.Name] {
+	if bug != nil && !b.shared.included[bug.Name] {
 		key, dir = pkgDir+" "+bug.Name, filepath.Join(b.dir, bug.Name)
 		if err := os.MkdirAll(dir, 0o700); err != nil {
 			return "", err
@@ -108,15 +109,15 @@ func (b *Builder) program(ctx context.Context, bug *Bug, pkgDir string) (string,
 	b.mu.Lock()
 	build := b.built[key]
 	if build == nil {
-		build = sync.OnceValues(func() (string, error) { return compile(ctx, b.root, overlay, pkgDir, dir) })
+		build = sync.OnceValues(func() (string, error) { return compileBinary(ctx, b.root, overlay, pkgDir, dir) })
 		b.built[key] = build
 	}
 	b.mu.Unlock()
 	return build()
 }
 
-// AimedFails runs a bug's script or test with and without the bug, and reports whether it fails with the bug. It
-// returns an error if the test fails even without the bug, or cannot be run with it.
+// AimedFails runs the script or unit test that a bug's file names, with and without the bug, and reports whether it
+// fails with the bug. It returns an error if the test fails even without the bug, or cannot be run with it.
 func (b *Builder) AimedFails(ctx context.Context, bug *Bug) (bool, error) {
 	pkgDir, name := "", ""
 	if bug.Script != "" {
@@ -126,7 +127,7 @@ func (b *Builder) AimedFails(ctx context.Context, bug *Bug) (bool, error) {
 	}
 	pattern := "^" + strings.Replace(name, "/", "$/^", 1) + "$"
 	run := func(with *Bug) ([]byte, error) {
-		command, err := b.command(ctx, with, pkgDir, "-test.v", "-test.run", pattern, "-rapid.nofailfile")
+		command, err := b.newCommand(ctx, with, pkgDir, "-test.v", "-test.run", pattern, "-rapid.nofailfile")
 		if err != nil {
 			return nil, err
 		}

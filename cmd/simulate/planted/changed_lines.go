@@ -23,8 +23,8 @@ func (l Lines) Has(file string, line int) bool {
 
 // ChangedSince uses git to find the lines under a directory that were added or modified since a commit. The working
 // directory must be the module root.
-func ChangedSince(ctx context.Context, commit, below string) (Lines, error) {
-	output, err := exec.CommandContext(ctx, "git", "diff", "--unified=0", "--no-renames", "--no-color", "--no-ext-diff", commit, "--", below).Output()
+func ChangedSince(ctx context.Context, commit, dir string) (Lines, error) {
+	output, err := exec.CommandContext(ctx, "git", "diff", "--unified=0", "--no-renames", "--no-color", "--no-ext-diff", commit, "--", dir).Output()
 	if err != nil {
 		return nil, fmt.Errorf("planted: git diff since %s failed: %w", commit, err)
 	}

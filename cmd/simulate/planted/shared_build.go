@@ -15,7 +15,8 @@ import (
 // Variable is the environment variable that selects the active bug in a shared build.
 const Variable = "PLANTED_BUG"
 
-// switchPackage exists only in the overlay. It reports which bug is active.
+// switchPackage is the path, and switchSource the code, of a generated package that reports which bug is active. The
+// package exists only in the build overlay.
 const (
 	switchPackage = "internal/plantedbug"
 	switchSource  = `package plantedbug
@@ -28,48 +29,48 @@ func Is(bug string) bool { return name == bug }
 `
 )
 
-// variant is the body that a function has with a bug.
-type variant struct{ bug, body string }
+// buggyBody is the body that a function has when the named bug is planted.
+type buggyBody struct{ bug, body string }
 
 // sharedBuild combines many bugs into one build, so that the tree is compiled only once. Each function that a bug
 // changes starts with a branch that runs the buggy body if that bug is active.
 type sharedBuild struct {
-	files map[string]*file
-	fits  map[string]bool // whether a bug is included, by name
+	files    map[string]*sourceFile
+	included map[string]bool // whether a bug is included, by name
 }
 
-// file is a source file with the buggy variants of its functions.
-type file struct {
+// sourceFile is a source file with the buggy variants of its functions.
+type sourceFile struct {
 	text      string
-	functions map[string]function
-	frame     string // the text without the bodies
-	variants  map[string][]variant
+	functions map[string]functionBody
+	skeleton  string // the text without the function bodies
+	variants  map[string][]buggyBody
 }
 
-type function struct {
-	begin, end int // of the body, without its braces
-	results    bool
-	labels     bool // labels cannot be duplicated within a function
+type functionBody struct {
+	begin, end int // byte offsets of the body, without its braces
+	hasResults bool
+	hasLabels  bool // labels cannot be duplicated within a function
 }
 
 func newSharedBuild(root string, bugs []Bug) (*sharedBuild, error) {
-	t := &sharedBuild{files: make(map[string]*file), fits: make(map[string]bool)}
+	t := &sharedBuild{files: make(map[string]*sourceFile), included: make(map[string]bool)}
 	for _, bug := range bugs {
-		changed, err := changes(root, bug.File)
+		changed, err := applyEditFile(root, bug.File)
 		if err != nil {
 			return nil, err
 		}
-		if t.fits[bug.Name], err = t.add(bug.Name, changed); err != nil {
+		if t.included[bug.Name], err = t.tryAddBug(bug.Name, changed); err != nil {
 			return nil, err
 		}
 	}
 	return t, nil
 }
 
-// add includes a bug in the build. It returns false if the bug needs its own build, for example because it changes
-// more than function bodies. changed holds the new file contents, by path.
-func (t *sharedBuild) add(bug string, changed map[string]string) (bool, error) {
-	bodies := make(map[*file]map[string]string)
+// tryAddBug includes a bug in the build. It returns false if the bug needs its own build, for example because it
+// changes more than function bodies. changed holds the new file contents, by path.
+func (t *sharedBuild) tryAddBug(bug string, changed map[string]string) (bool, error) {
+	bodies := make(map[*sourceFile]map[string]string)
 	for _, name := range slices.Sorted(maps.Keys(changed)) {
 		before := t.files[name]
 		if before == nil {
@@ -77,23 +78,23 @@ func (t *sharedBuild) add(bug string, changed map[string]string) (bool, error) {
 			if err != nil {
 				return false, err
 			}
-			if before, err = parse(name, string(text)); err != nil {
+			if before, err = parseSourceFile(name, string(text)); err != nil {
 				return false, err
 			}
 			t.files[name] = before
 		}
-		after, err := parse(name, changed[name])
+		after, err := parseSourceFile(name, changed[name])
 		if err != nil {
 			return false, err
 		}
-		if after.frame != before.frame {
+		if after.skeleton != before.skeleton {
 			return false, nil
 		}
 		bodies[before] = make(map[string]string)
 		for key, f := range after.functions {
 			old := before.functions[key]
 			if body := after.text[f.begin:f.end]; body != before.text[old.begin:old.end] {
-				if f.labels || old.labels {
+				if f.hasLabels || old.hasLabels {
 					return false, nil
 				}
 				bodies[before][key] = body
@@ -105,19 +106,19 @@ func (t *sharedBuild) add(bug string, changed map[string]string) (bool, error) {
 	}
 	for f, changed := range bodies {
 		for key, body := range changed {
-			f.variants[key] = append(f.variants[key], variant{bug, body})
+			f.variants[key] = append(f.variants[key], buggyBody{bug, body})
 		}
 	}
 	return true, nil
 }
 
-func parse(name, text string) (*file, error) {
+func parseSourceFile(name, text string) (*sourceFile, error) {
 	set := token.NewFileSet()
 	parsed, err := parser.ParseFile(set, name, text, parser.SkipObjectResolution)
 	if err != nil {
 		return nil, fmt.Errorf("planted: %w", err)
 	}
-	f := &file{text: text, functions: make(map[string]function), variants: make(map[string][]variant)}
+	f := &sourceFile{text: text, functions: make(map[string]functionBody), variants: make(map[string][]buggyBody)}
 	var frame strings.Builder
 	at := 0
 	for _, declaration := range parsed.Decls {
@@ -125,10 +126,10 @@ func parse(name, text string) (*file, error) {
 		if !ok || d.Body == nil {
 			continue
 		}
-		place := function{begin: set.Position(d.Body.Lbrace).Offset + 1, end: set.Position(d.Body.Rbrace).Offset, results: d.Type.Results != nil}
+		place := functionBody{begin: set.Position(d.Body.Lbrace).Offset + 1, end: set.Position(d.Body.Rbrace).Offset, hasResults: d.Type.Results != nil}
 		ast.Inspect(d.Body, func(n ast.Node) bool {
 			_, label := n.(*ast.LabeledStmt)
-			place.labels = place.labels || label
+			place.hasLabels = place.hasLabels || label
 			return true
 		})
 		head := text[at:place.begin]
@@ -138,12 +139,13 @@ func parse(name, text string) (*file, error) {
 		at = place.end
 	}
 	frame.WriteString(text[at:])
-	f.frame = frame.String()
+	f.skeleton = frame.String()
 	return f, nil
 }
 
-// source returns the text of the file with all variants.
-func (f *file) source(module string) string {
+// textWithBugSwitches returns the text of the file, in which each function that a bug changes begins with a branch to
+// its buggy body.
+func (f *sourceFile) textWithBugSwitches(module string) string {
 	places := slices.SortedFunc(maps.Keys(f.variants), func(a, b string) int { return f.functions[a].begin - f.functions[b].begin })
 	var b strings.Builder
 	at := 0
@@ -153,7 +155,7 @@ func (f *file) source(module string) string {
 		at = place.begin
 		for _, v := range f.variants[key] {
 			fmt.Fprintf(&b, "\nif plantedbug.Is(%q) {%s", v.bug, v.body)
-			if !place.results {
+			if !place.hasResults {
 				b.WriteString("\nreturn")
 			}
 			b.WriteString("\n}\n")
@@ -165,8 +167,8 @@ func (f *file) source(module string) string {
 	return b.String()[:end] + fmt.Sprintf("; import %q", module+"/"+switchPackage) + b.String()[end:]
 }
 
-// overlay writes the files with their variants into dir, and returns the argument for -overlay.
-func (t *sharedBuild) overlay(root, module, dir string) (string, error) {
+// writeOverlay writes the files with their variants into dir, and returns the argument for -overlay.
+func (t *sharedBuild) writeOverlay(root, module, dir string) (string, error) {
 	root, err := filepath.Abs(root)
 	if err != nil {
 		return "", err
@@ -174,7 +176,7 @@ func (t *sharedBuild) overlay(root, module, dir string) (string, error) {
 	texts := map[string]string{filepath.Join(root, switchPackage, "plantedbug.go"): switchSource}
 	for name, f := range t.files {
 		if len(f.variants) > 0 {
-			texts[name] = f.source(module)
+			texts[name] = f.textWithBugSwitches(module)
 		}
 	}
 	return WriteOverlay(texts, dir)

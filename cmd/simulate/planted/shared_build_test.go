@@ -34,11 +34,11 @@ func TestTogether(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, want := range map[string]bool{"two": true, "three": true, "idle": true, "constant": false, "signature": false, "label": false} {
-		if all.fits[name] != want {
-			t.Errorf("%s fits: %t", name, all.fits[name])
+		if all.included[name] != want {
+			t.Errorf("%s fits: %t", name, all.included[name])
 		}
 	}
-	text := all.files[source].source("m")
+	text := all.files[source].textWithBugSwitches("m")
 	if _, err := parser.ParseFile(token.NewFileSet(), "a.go", text, parser.AllErrors); err != nil {
 		t.Errorf("%v in\n%s", err, text)
 	}

@@ -35,7 +35,7 @@ func traceOf(t *testing.T, text string) string {
 
 // TestLessons checks that each lesson, and the edit that it suggests, behaves as its text describes.
 func TestLessons(t *testing.T) {
-	all := lessons()
+	all := loadLessons()
 	for i, test := range []struct{ shows, old, change, then string }{
 		{"n5 does not own k0, so it forwards the request to n1\n", "A-2 n5", "A-2 n6", `A reads k0 at n6 with its token: "hello"`},
 		{`n2 has k0 = "old", but A has seen a newer version, so the read waits for k0 = "new"`, "B-1 n2", "B-1 n3", `B begins a new session and reads k0 at n3 without a token: "new"`},

@@ -1,4 +1,4 @@
-// Command store is the simulated store for a browser tab: cmd/tab compiles and shows it.
+// Command store simulates the Sequitur store in a browser tab. cmd/tab compiles it to WebAssembly and serves it.
 package main
 
 import (
@@ -10,32 +10,32 @@ import (
 )
 
 //go:embed lessons
-var files embed.FS
+var lessonFiles embed.FS
 
 func main() {
-	tab.Run(tab.Lab{Systems: kvsim.Systems(), Find: kvsim.Find, Lessons: lessons(), Requests: []string{
+	tab.Run(tab.Lab{Systems: kvsim.Systems(), Find: kvsim.Find, Lessons: loadLessons(), Requests: []string{
 		"get k0", "get k0 fresh # get k0 without a token", `put k0 "one"`, `put k0 "two"`, `put k0 "three" majority # put k0 "three" on a majority of its replicas`, "delete k0",
 	}})
 }
 
-// lessons returns the embedded lessons. Each is a capsule that begins with a comment holding its title and
-// explanation.
-func lessons() (all []tab.Lesson) {
-	entries, err := files.ReadDir("lessons")
+// loadLessons returns the embedded lessons. Each lesson is a capsule, a file that reproduces one simulated run,
+// preceded by a comment with the lesson's title and explanation.
+func loadLessons() (all []tab.Lesson) {
+	entries, err := lessonFiles.ReadDir("lessons")
 	if err != nil {
 		panic(err) // they are part of the program
 	}
 	for _, entry := range entries {
-		text, err := files.ReadFile("lessons/" + entry.Name())
+		text, err := lessonFiles.ReadFile("lessons/" + entry.Name())
 		if err != nil {
 			panic(err)
 		}
-		all = append(all, lesson(string(text)))
+		all = append(all, parseLesson(string(text)))
 	}
 	return all
 }
 
-func lesson(text string) tab.Lesson {
+func parseLesson(text string) tab.Lesson {
 	var comment []string
 	for strings.HasPrefix(text, "# ") {
 		line, rest, _ := strings.Cut(text, "\n")

@@ -29,41 +29,41 @@ func NewClient(ctx context.Context, transport http.RoundTripper) Client {
 	}}
 }
 
-// Try sends a request. header alternates names and values. A body that is not a JSON object is an error, except for
-// HEAD and status 204.
-func (c Client) Try(url, method, path, body string, header ...string) (a Answer, err error) {
+// Send sends a request and returns the response. headerPairs alternates header names and values. A response body that
+// is not a JSON object is an error, except for HEAD and status 204.
+func (c Client) Send(url, method, path, body string, headerPairs ...string) (resp Response, err error) {
 	request, err := http.NewRequestWithContext(c.ctx, method, url+path, strings.NewReader(body))
 	if err != nil {
-		return a, err
+		return resp, err
 	}
-	for i := 0; i < len(header); i += 2 {
-		request.Header.Add(header[i], header[i+1])
+	for i := 0; i < len(headerPairs); i += 2 {
+		request.Header.Add(headerPairs[i], headerPairs[i+1])
 	}
 	response, err := c.http.Do(request)
 	if err != nil {
-		return a, err
+		return resp, err
 	}
 	defer response.Body.Close()
 	read := io.ReadAll
-	if (Answer{Header: response.Header}).isStream() {
-		read = firstEvent
+	if (Response{Header: response.Header}).isEventStream() {
+		read = readFirstServerSentEvent
 	}
 	raw, err := read(response.Body)
 	if err != nil {
-		return a, err
+		return resp, err
 	}
-	a = Answer{Status: response.StatusCode, Text: string(raw), Header: response.Header}
-	if method == http.MethodHead || a.Status == http.StatusNoContent {
-		return a, nil
+	resp = Response{Status: response.StatusCode, Text: string(raw), Header: response.Header}
+	if method == http.MethodHead || resp.Status == http.StatusNoContent {
+		return resp, nil
 	}
-	if err := json.Unmarshal(raw, &a.Members); err != nil {
-		return a, fmt.Errorf("%s %.100s returned %v: %w", method, path, a, err)
+	if err := json.Unmarshal(raw, &resp.Members); err != nil {
+		return resp, fmt.Errorf("%s %.100s returned %v: %w", method, path, resp, err)
 	}
-	return a, nil
+	return resp, nil
 }
 
-// firstEvent reads the data of the first event of a stream.
-func firstEvent(stream io.Reader) ([]byte, error) {
+// readFirstServerSentEvent reads the data of the first event of a stream.
+func readFirstServerSentEvent(stream io.Reader) ([]byte, error) {
 	for lines := bufio.NewReader(stream); ; {
 		line, err := lines.ReadBytes('\n')
 		if data, ok := bytes.CutPrefix(line, []byte("data: ")); ok || err != nil {
@@ -72,30 +72,30 @@ func firstEvent(stream io.Reader) ([]byte, error) {
 	}
 }
 
-// Ask is like Try, but fails the test on an error.
-func (c Client) Ask(t *testing.T, url, method, path, body string, header ...string) Answer {
+// MustSend is like Send, but fails the test on an error.
+func (c Client) MustSend(t *testing.T, url, method, path, body string, headerPairs ...string) Response {
 	t.Helper()
-	a, err := c.Try(url, method, path, body, header...)
+	a, err := c.Send(url, method, path, body, headerPairs...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return a
 }
 
-// Until repeats a GET until ok accepts the response. It fails the test after limit.
-func (c Client) Until(t *testing.T, limit time.Duration, url, path string, ok func(Answer) bool) {
+// PollUntil repeats a GET until accept returns true for the response. It fails the test after timeout.
+func (c Client) PollUntil(t *testing.T, timeout time.Duration, url, path string, accept func(Response) bool) {
 	t.Helper()
-	deadline, ticker := time.After(limit), time.NewTicker(20*time.Millisecond)
+	deadline, ticker := time.After(timeout), time.NewTicker(20*time.Millisecond)
 	defer ticker.Stop()
 	for {
-		a, err := c.Try(url, http.MethodGet, path, "")
-		if err == nil && ok(a) {
+		a, err := c.Send(url, http.MethodGet, path, "")
+		if err == nil && accept(a) {
 			return
 		}
 		select {
 		case <-ticker.C:
 		case <-deadline:
-			t.Fatalf("GET %s%s still returns %v (error: %v) after %v", url, path, a, err, limit)
+			t.Fatalf("GET %s%s still returns %v (error: %v) after %v", url, path, a, err, timeout)
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 // TestCheck checks that Check detects each kind of mismatch.
 func TestCheck(t *testing.T) {
 	const right, want = `{"value":1.10,"causal-metadata":"t"}`, `{"causal-metadata":"*","value":1.10}`
-	right405 := Refused("no such method", "PUT")
+	right405 := ErrorBody("no such method", "PUT")
 	tests := []struct {
 		name               string
 		status             int
@@ -26,18 +26,18 @@ func TestCheck(t *testing.T) {
 		{"empty text", 200, `{"value":1.10,"causal-metadata":""}`, "", "", 200, want, "want 200"},
 		{"no text", 200, `{"value":1.10,"causal-metadata":17}`, "", "", 200, want, "in the body"},
 		{"other token", 200, right, "u", "", 200, want, `"u" in the header`},
-		{"right refusal", 405, right405, "", "GET, OPTIONS", 405, Refused("*", "PUT"), ""},
-		{"right code", 405, strings.Replace(right405, ",", `,"code":"invalid",`, 1), "", "GET, OPTIONS", 405, Refused("*", "PUT"), ""},
-		{"wrong code", 405, strings.Replace(right405, ",", `,"code":"conflict",`, 1), "", "GET, OPTIONS", 405, Refused("*", "PUT"), "the code"},
-		{"a code for a success", 200, `{"value":1.10,"causal-metadata":"t","code":"invalid"}`, "t", "", 200, want, "the code"},
-		{"no methods", 405, right405, "", "", 405, Refused("*", "PUT"), "Allow"},
+		{"right refusal", 405, right405, "", "GET, OPTIONS", 405, ErrorBody("*", "PUT"), ""},
+		{"right code", 405, strings.Replace(right405, ",", `,"code":"invalid",`, 1), "", "GET, OPTIONS", 405, ErrorBody("*", "PUT"), ""},
+		{"wrong code", 405, strings.Replace(right405, ",", `,"code":"conflict",`, 1), "", "GET, OPTIONS", 405, ErrorBody("*", "PUT"), "the error code"},
+		{"a code for a success", 200, `{"value":1.10,"causal-metadata":"t","code":"invalid"}`, "t", "", 200, want, "the error code"},
+		{"no methods", 405, right405, "", "", 405, ErrorBody("*", "PUT"), "Allow"},
 		{"methods", 200, right, "t", "GET, OPTIONS", 200, want, "Allow"},
 		{"nothing", 200, "", "t", "", 200, "", ""},
 		{"a body", 200, right, "t", "", 200, "", "body"},
 		{"wrong expectation", 200, right, "t", "", 200, "{", "expected body"},
 	}
 	for _, test := range tests {
-		a := Answer{Status: test.status, Text: test.text, Header: http.Header{}}
+		a := Response{Status: test.status, Text: test.text, Header: http.Header{}}
 		for name, value := range map[string]string{TokenHeader: test.token, "Allow": test.allow, "Content-Type": "application/json"} {
 			a.Header.Set(name, value)
 		}
@@ -51,7 +51,7 @@ func TestCheck(t *testing.T) {
 			t.Errorf("%s: %v, want an error containing %q", test.name, err, test.complaint)
 		}
 	}
-	plain := Answer{Status: 200, Text: "{}", Header: http.Header{}}
+	plain := Response{Status: 200, Text: "{}", Header: http.Header{}}
 	if err := plain.Check(200, "{}"); err == nil || !strings.Contains(err.Error(), "Content-Type") {
 		t.Errorf("a response without Content-Type: %v", err)
 	}
@@ -60,10 +60,10 @@ func TestCheck(t *testing.T) {
 // TestNoDuplicateRows looks for duplicate rows. It skips the stories about keys, where identical rows can differ
 // in the requests that precede them.
 func TestNoDuplicateRows(t *testing.T) {
-	limits := Limits{KeyLength: 50, ValueSize: 10_000}
-	for name, rows := range map[string][]Row{
-		"bad input": BadInput(limits), "values": Values(limits), "key bytes": KeyBytes(limits),
-		"view and shards": viewAndShards(), "administration": administration(), "peers": peers(), "forming": Forming("x"), "deleted": Deleted(),
+	limits := SizeLimits{KeyLength: 50, ValueSize: 10_000}
+	for name, rows := range map[string][]Case{
+		"bad input": BadInputCases(limits), "values": JSONValueCases(limits), "key bytes": UnusualKeyCases(limits),
+		"view and shards": viewAndShardCases(), "administration": membershipChangeCases(), "peers": badPeerRequestCases(), "forming": BeforeBootstrapCases("x"), "deleted": RemovedNodeCases(),
 	} {
 		seen := map[[6]string]bool{}
 		for _, r := range rows {

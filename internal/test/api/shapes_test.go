@@ -188,14 +188,14 @@ func playRows(t *testing.T) []core.Request {
 	transport := &http.Transport{}
 	c := api.NewClient(ctx, transport)
 	for _, url := range urls {
-		c.Until(t, time.Minute, url, "/readyz", func(a api.Answer) bool { return a.Status == http.StatusOK })
+		c.PollUntil(t, time.Minute, url, "/readyz", func(a api.Response) bool { return a.Status == http.StatusOK })
 	}
-	for _, story := range api.Everywhere() {
-		api.Play(t, c, urls[:1], api.Variables(addresses, 0), story.Rows)
+	for _, story := range api.SequencesForEveryNode() {
+		api.RunCases(t, c, urls[:1], api.NodeVariables(addresses, 0), story.Cases)
 	}
-	limits := api.Limits{KeyLength: httpnode.DefaultMaxKeyLength, ValueSize: httpnode.DefaultMaxValueSize}
-	api.Play(t, c, api.Pairs(urls), nil, slices.Concat(api.Values(limits), api.KeyBytes(limits)))
-	api.Play(t, c, urls, nil, api.BadInput(limits))
+	limits := api.SizeLimits{KeyLength: httpnode.DefaultMaxKeyLength, ValueSize: httpnode.DefaultMaxValueSize}
+	api.RunCases(t, c, api.InterleaveShards(urls), nil, slices.Concat(api.JSONValueCases(limits), api.UnusualKeyCases(limits)))
+	api.RunCases(t, c, urls, nil, api.BadInputCases(limits))
 	transport.CloseIdleConnections()
 	stop()
 	return recorded(t, dir)

@@ -22,7 +22,7 @@ func TestModuleFollowsPolicy(t *testing.T) {
 		t.Errorf("%s", f)
 	}
 	for i := range table {
-		if !slices.ContainsFunc(tree.packages, func(m *member) bool { return policyFor(tree.local(m.path)) == &table[i] }) {
+		if !slices.ContainsFunc(tree.packages, func(m *treePackage) bool { return policyFor(tree.relativeImportPath(m.path)) == &table[i] }) {
 			t.Errorf("the row %s applies to no package of the module", table[i].packages)
 		}
 	}
@@ -34,7 +34,7 @@ func TestModuleFollowsPolicy(t *testing.T) {
 
 // TestWideNumbers checks that a constant that overflows a 32-bit int is found.
 func TestWideNumbers(t *testing.T) {
-	tree, err := load(filepath.Join("testdata", "wide"), fixturePath("wide"))
+	tree, err := loadTree(filepath.Join("testdata", "wide"), fixturePath("wide"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,11 +44,11 @@ func TestWideNumbers(t *testing.T) {
 }
 
 // errorsOn32Bit returns the type errors that the wanted packages have on a 32-bit architecture.
-func errorsOn32Bit(t *testing.T, tree *tree, wanted func(string) bool) (found []string) {
+func errorsOn32Bit(t *testing.T, tree *sourceTree, wanted func(string) bool) (found []string) {
 	t.Helper()
-	var members []*member
+	var members []*treePackage
 	for _, m := range tree.packages {
-		if wanted(tree.local(m.path)) {
+		if wanted(tree.relativeImportPath(m.path)) {
 			members = append(members, m)
 		}
 	}
@@ -127,7 +127,7 @@ func TestMatch(t *testing.T) {
 		{"net/http", "net/http/httptest", false},
 	}
 	for _, c := range cases {
-		if got := match(c.pattern, c.path); got != c.want {
+		if got := matchesPattern(c.pattern, c.path); got != c.want {
 			t.Errorf("match(%q, %q) = %v, want %v", c.pattern, c.path, got, c.want)
 		}
 	}
@@ -135,12 +135,12 @@ func TestMatch(t *testing.T) {
 
 var plantedOnce struct {
 	sync.Once
-	tree     *tree
+	tree     *sourceTree
 	findings []finding
 }
 
 // planted checks the tree with violations, once for all tests.
-func planted(t *testing.T) (*tree, []finding) {
+func planted(t *testing.T) (*sourceTree, []finding) {
 	t.Helper()
 	p := &plantedOnce
 	p.Do(func() {
@@ -156,13 +156,13 @@ func fixturePath(name string) string {
 	return modulePath + "/internal/test/arch/testdata/" + name
 }
 
-func mustCheck(t *testing.T, dir, path string) (*tree, []finding) {
+func mustCheck(t *testing.T, dir, path string) (*sourceTree, []finding) {
 	t.Helper()
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	tree, findings, err := check(dir, path)
+	tree, findings, err := checkTree(dir, path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -181,7 +181,7 @@ var (
 
 // wantedIn reads the expectations of all files of the tree, keyed by
 // "file:line", or "dir:0".
-func wantedIn(t *testing.T, tree *tree) map[string][]string {
+func wantedIn(t *testing.T, tree *sourceTree) map[string][]string {
 	t.Helper()
 	want := map[string][]string{}
 	for _, m := range tree.packages {

@@ -98,7 +98,7 @@ func numbersIn(t *testing.T, dir string) (found []number) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	all, err := gosource.Check(context.Background(), dir, "amd64", "./...")
+	all, err := gosource.TypeCheck(context.Background(), dir, "amd64", "./...")
 	if err != nil {
 		t.Fatal(err)
 	}

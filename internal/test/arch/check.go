@@ -9,16 +9,16 @@ import (
 	"slices"
 )
 
-// check applies the policy to the packages below dir, whose import path is path. The findings are sorted by position.
-// An error means that the tree could not be read.
-func check(dir, path string) (*tree, []finding, error) {
-	t, err := load(dir, path)
+// checkTree applies the policy to the packages below dir, whose import path is path. The findings are sorted by
+// position. An error means that the tree could not be read.
+func checkTree(dir, path string) (*sourceTree, []finding, error) {
+	t, err := loadTree(dir, path)
 	if err != nil {
 		return nil, nil, err
 	}
-	r := &report{root: dir}
+	r := &findingCollector{root: dir}
 	t.checkImports(r)
-	t.checkReach(r)
+	t.checkTransitiveImports(r)
 	if err := t.checkPurity(r); err != nil {
 		return nil, nil, err
 	}
@@ -40,13 +40,13 @@ func (f finding) String() string {
 	return fmt.Sprintf("%s:%d: %s: %s", f.file, f.line, f.rule, f.message)
 }
 
-// report collects findings, at most one per line and rule.
-type report struct {
+// findingCollector collects findings, at most one per line and rule.
+type findingCollector struct {
 	root     string // directory of the tree
 	findings []finding
 }
 
-func (r *report) add(file string, line int, rule, format string, args ...any) {
+func (r *findingCollector) add(file string, line int, rule, format string, args ...any) {
 	if rel, err := filepath.Rel(r.root, file); err == nil {
 		file = filepath.ToSlash(rel)
 	}
@@ -57,7 +57,7 @@ func (r *report) add(file string, line int, rule, format string, args ...any) {
 	r.findings = append(r.findings, finding{file, line, rule, fmt.Sprintf(format, args...)})
 }
 
-func (r *report) sorted() []finding {
+func (r *findingCollector) sorted() []finding {
 	slices.SortFunc(r.findings, func(a, b finding) int {
 		return cmp.Or(cmp.Compare(a.file, b.file), cmp.Compare(a.line, b.line), cmp.Compare(a.rule, b.rule))
 	})

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// local shortens an import path inside the tree to "./rel". It returns other paths unchanged.
-func (t *tree) local(path string) string {
+// relativeImportPath shortens an import path inside the tree to "./rel". It returns other paths unchanged.
+func (t *sourceTree) relativeImportPath(path string) string {
 	if path == t.path {
 		return "."
 	}
@@ -18,38 +18,39 @@ func (t *tree) local(path string) string {
 	return path
 }
 
-// policyFor returns the first policy row that matches a local path, or nil.
-func policyFor(local string) *row {
+// policyFor returns the first entry of the policy table that matches an import path, as shortened by
+// relativeImportPath. It returns nil if there is none.
+func policyFor(relativePath string) *packagePolicy {
 	for i := range table {
-		if match(table[i].packages, local) {
+		if matchesPattern(table[i].packages, relativePath) {
 			return &table[i]
 		}
 	}
 	return nil
 }
 
-func match(pattern, path string) bool {
+func matchesPattern(pattern, path string) bool {
 	if prefix, ok := strings.CutSuffix(pattern, "/..."); ok {
 		return path == prefix || strings.HasPrefix(path, prefix+"/")
 	}
 	return path == pattern
 }
 
-func matchAny(patterns []string, path string) bool {
-	return slices.ContainsFunc(patterns, func(p string) bool { return match(p, path) })
+func matchesAnyPattern(patterns []string, path string) bool {
+	return slices.ContainsFunc(patterns, func(p string) bool { return matchesPattern(p, path) })
 }
 
-// isStd reports whether path belongs to the standard library, whose first
+// isStandardLibrary reports whether path belongs to the standard library, whose first
 // element never has a dot.
-func isStd(path string) bool {
+func isStandardLibrary(path string) bool {
 	first, _, _ := strings.Cut(path, "/")
 	return !strings.Contains(first, ".")
 }
 
 // checkImports checks every import declaration of every file.
-func (t *tree) checkImports(r *report) {
+func (t *sourceTree) checkImports(r *findingCollector) {
 	for _, m := range t.packages {
-		policy := policyFor(t.local(m.path))
+		policy := policyFor(t.relativeImportPath(m.path))
 		if policy == nil {
 			r.add(m.dir, 0, "policy", "no row of the table in policy.go covers this package")
 			continue
@@ -57,7 +58,7 @@ func (t *tree) checkImports(r *report) {
 		for _, file := range m.files {
 			for _, s := range file.imports {
 				if why := t.importViolation(policy, m, s.path, file.test); why != "" {
-					r.add(file.name, s.line, "import", "%s may not import %s: %s", t.local(m.path), t.local(s.path), why)
+					r.add(file.name, s.line, "import", "%s may not import %s: %s", t.relativeImportPath(m.path), t.relativeImportPath(s.path), why)
 				}
 			}
 		}
@@ -65,61 +66,61 @@ func (t *tree) checkImports(r *report) {
 }
 
 // importViolation returns the reason why a file may not import path, or "" if it may.
-func (t *tree) importViolation(policy *row, m *member, path string, test bool) string {
-	local := t.local(path)
-	if isStd(path) && local == path {
+func (t *sourceTree) importViolation(policy *packagePolicy, pkg *treePackage, path string, test bool) string {
+	local := t.relativeImportPath(path)
+	if isStandardLibrary(path) && local == path {
 		return stdImportViolation(policy, path, test)
 	}
-	if test && (path == m.path || matchAny(testLibraries, local) || matchAny(policy.testAllow, local)) {
+	if test && (path == pkg.path || matchesAnyPattern(testLibraries, local) || matchesAnyPattern(policy.testAllow, local)) {
 		return ""
 	}
-	if matchAny(policy.except, local) {
+	if matchesAnyPattern(policy.except, local) {
 		return "the row " + policy.packages + " excepts it"
 	}
-	if !matchAny(policy.allow, local) {
+	if !matchesAnyPattern(policy.allow, local) {
 		return "it is not in the allowlist of " + policy.packages
 	}
 	return ""
 }
 
-func stdImportViolation(policy *row, path string, test bool) string {
+func stdImportViolation(policy *packagePolicy, path string, test bool) string {
 	switch {
 	case !policy.pure:
 		return ""
-	case test && matchAny(pureTestNever, path):
+	case test && matchesAnyPattern(pureTestNever, path):
 		return "the tests of a pure package also run as WebAssembly"
-	case !test && !matchAny(pureStd, path) && !matchAny(policy.std, path):
+	case !test && !matchesAnyPattern(pureStd, path) && !matchesAnyPattern(policy.std, path):
 		return "it is not in the pure part of the standard library"
 	}
 	return ""
 }
 
-// checkReach checks the transitive imports of every package, in every build.
-func (t *tree) checkReach(r *report) {
+// checkTransitiveImports checks the transitive imports of every package, in every build.
+func (t *sourceTree) checkTransitiveImports(r *findingCollector) {
 	for _, m := range t.packages {
-		policy := policyFor(t.local(m.path))
+		policy := policyFor(t.relativeImportPath(m.path))
 		if policy == nil {
 			continue
 		}
 		for _, g := range t.graphs {
 			for _, pattern := range policy.never {
-				if chain := t.chain(g, m.path, pattern); chain != nil {
-					t.reportChain(r, m, chain)
+				if chain := t.shortestImportChain(g, m.path, pattern); chain != nil {
+					t.reportImportChain(r, m, chain)
 				}
 			}
 		}
 	}
 }
 
-// chain returns the shortest path of imports from a package to one that
+// shortestImportChain returns the shortest path of imports from a package to one that
 // matches pattern, nil if there is none.
-func (t *tree) chain(g graph, from, pattern string) []string {
+func (t *sourceTree) shortestImportChain(g importGraph, from, pattern string) []string {
 	parent := map[string]string{from: ""}
 	queue := []string{from}
 	for len(queue) > 0 {
 		path := queue[0]
 		queue = queue[1:]
-		if path != from && match(pattern, t.local(path)) {
+		if path != from && matchesPattern(pattern, t.relativeImportPath(path)) {
 			var chain []string
 			for ; path != ""; path = parent[path] {
 				chain = append(chain, path)
@@ -139,21 +140,21 @@ func (t *tree) chain(g graph, from, pattern string) []string {
 
 // importsOf returns the imports of a package in the sorted order of go list, so that the same tree always yields the
 // same chain.
-func (g graph) importsOf(path string) []string {
+func (g importGraph) importsOf(path string) []string {
 	if p := g[path]; p != nil {
 		return p.Imports
 	}
 	return nil
 }
 
-// reportChain reports a finding at the import declaration that starts the chain.
-func (t *tree) reportChain(r *report, m *member, chain []string) {
+// reportImportChain reports a finding at the import declaration that starts the chain.
+func (t *sourceTree) reportImportChain(r *findingCollector, pkg *treePackage, chain []string) {
 	names := make([]string, len(chain))
 	for i, path := range chain {
-		names[i] = t.local(path)
+		names[i] = t.relativeImportPath(path)
 	}
 	text := strings.Join(names, " → ")
-	for _, file := range m.files {
+	for _, file := range pkg.files {
 		for _, s := range file.imports {
 			if s.path == chain[1] && !file.test {
 				r.add(file.name, s.line, "reach", "%s must not reach %s: %s", names[0], names[len(names)-1], text)
@@ -161,5 +162,5 @@ func (t *tree) reportChain(r *report, m *member, chain []string) {
 			}
 		}
 	}
-	r.add(m.dir, 0, "reach", "%s must not reach %s: %s", names[0], names[len(names)-1], text)
+	r.add(pkg.dir, 0, "reach", "%s must not reach %s: %s", names[0], names[len(names)-1], text)
 }

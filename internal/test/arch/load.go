@@ -15,34 +15,34 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/tools/gosource"
 )
 
-// A tree is a directory of packages that the policy applies to.
-type tree struct {
+// A sourceTree is a directory of packages that the policy applies to.
+type sourceTree struct {
 	dir  string // absolute path of the root
 	path string // import path of the root
 
-	packages []*member
-	graphs   []graph // the import graph of every build
+	packages []*treePackage
+	graphs   []importGraph // the import graph of every build
 }
 
-// A graph holds packages and their dependencies, keyed by import path.
-type graph map[string]*gosource.Package
+// An importGraph holds packages and their dependencies, keyed by import path.
+type importGraph map[string]*gosource.Package
 
-// A member is one package of the tree. Its files are read regardless of their build constraints.
-type member struct {
+// A treePackage is one package of the tree. Its files are read regardless of their build constraints.
+type treePackage struct {
 	path    string // import path
 	dir     string
 	skipped []string // names of files that the first build leaves out
-	files   []source
+	files   []sourceFile
 }
 
-type source struct {
+type sourceFile struct {
 	name    string
 	test    bool
-	imports []spec
+	imports []importDecl
 }
 
-// A spec is one import declaration.
-type spec struct {
+// An importDecl is one import declaration.
+type importDecl struct {
 	path string
 	line int
 }
@@ -54,27 +54,27 @@ var builds = []struct {
 	tags string
 }{{}, {env: []string{"GOOS=js", "GOARCH=wasm"}}, {env: []string{"GOOS=wasip1", "GOARCH=wasm"}}, {tags: "docker,planted"}}
 
-// load reads the packages below dir, whose import path is path.
-func load(dir, path string) (*tree, error) {
-	t := &tree{dir: dir, path: path}
+// loadTree reads the packages below dir, whose import path is path.
+func loadTree(dir, path string) (*sourceTree, error) {
+	t := &sourceTree{dir: dir, path: path}
 	known := map[string]bool{}
 	for i, b := range builds {
-		list, err := gosource.List(context.Background(), dir, b.env, "-tags="+b.tags, "./...")
+		list, err := gosource.ListPackages(context.Background(), dir, b.env, "-tags="+b.tags, "./...")
 		if err != nil {
 			return nil, err
 		}
-		g := graph{}
+		g := importGraph{}
 		for _, p := range list {
 			g[p.ImportPath] = p
 			if p.DepOnly || known[p.ImportPath] {
 				continue
 			}
 			known[p.ImportPath] = true
-			m := &member{path: p.ImportPath, dir: p.Dir, skipped: slices.Concat(p.IgnoredGoFiles, p.CgoFiles, p.SFiles, p.CFiles, p.SysoFiles)}
+			m := &treePackage{path: p.ImportPath, dir: p.Dir, skipped: slices.Concat(p.IgnoredGoFiles, p.CgoFiles, p.SFiles, p.CFiles, p.SysoFiles)}
 			if i > 0 {
 				m.skipped = append(m.skipped, p.GoFiles...)
 			}
-			if err := m.parse(); err != nil {
+			if err := m.parseImports(); err != nil {
 				return nil, err
 			}
 			t.packages = append(t.packages, m)
@@ -84,8 +84,8 @@ func load(dir, path string) (*tree, error) {
 	return t, nil
 }
 
-func (m *member) parse() error {
-	names, err := filepath.Glob(filepath.Join(m.dir, "*.go"))
+func (pkg *treePackage) parseImports() error {
+	names, err := filepath.Glob(filepath.Join(pkg.dir, "*.go"))
 	if err != nil {
 		return err
 	}
@@ -95,18 +95,18 @@ func (m *member) parse() error {
 		if err != nil {
 			return fmt.Errorf("arch: %w", err)
 		}
-		one := source{name: name, test: strings.HasSuffix(name, "_test.go")}
+		one := sourceFile{name: name, test: strings.HasSuffix(name, "_test.go")}
 		for _, s := range file.Imports {
 			path, _ := strconv.Unquote(s.Path.Value) // the parser accepts only strings
-			one.imports = append(one.imports, spec{path, fset.Position(s.Pos()).Line})
+			one.imports = append(one.imports, importDecl{path, fset.Position(s.Pos()).Line})
 		}
-		m.files = append(m.files, one)
+		pkg.files = append(pkg.files, one)
 	}
 	return nil
 }
 
 // typeCheck type-checks packages of the tree for an architecture, without their tests.
-func (t *tree) typeCheck(goarch string, members []*member) ([]*gosource.Checked, error) {
+func (t *sourceTree) typeCheck(goarch string, members []*treePackage) ([]*gosource.CheckedPackage, error) {
 	var paths []string
 	for _, m := range members {
 		paths = append(paths, m.path)
@@ -114,5 +114,5 @@ func (t *tree) typeCheck(goarch string, members []*member) ([]*gosource.Checked,
 	if paths == nil {
 		return nil, nil
 	}
-	return gosource.Check(context.Background(), t.dir, goarch, paths...)
+	return gosource.TypeCheck(context.Background(), t.dir, goarch, paths...)
 }

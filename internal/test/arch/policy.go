@@ -6,20 +6,25 @@
 //
 // # Reading order
 //
-//	policy.go   the policy, as data; the other files only apply it
-//	check.go    checking a source tree against the policy; violations
-//	load.go     loading a source tree
-//	imports.go  the import rules
-//	purity.go   the rules for pure code, with typeset.go, address.go, globals.go, mutation.go
+//	policy.go                      the policy, as data; the other files only apply it
+//	check.go                       checking a source tree against the policy; violations
+//	load.go                        loading a source tree
+//	imports.go                     the import rules
+//	purity.go                      the rules for pure code, which must be deterministic; the next files add to them
+//	purity_types.go                no floating-point or channel types
+//	purity_pointer_format.go       no formatting of pointers with %p
+//	purity_global_declarations.go  no package variables
+//	purity_global_writes.go        no writes to the variables of any package
 //
 // It has a build constraint because it runs the go command, which WebAssembly cannot do.
 package arch
 
-// A row is the policy for the packages that its pattern matches. Only the first matching row of the table applies.
+// packagePolicy holds the rules for the packages that its pattern matches. Only the first matching entry of the table
+// applies.
 //
 // Patterns are those of the go command: "x/..." is x and everything below it. A pattern that starts with "./" is
-// relative to the module root. Any other names a third-party module or, in never, a standard package.
-type row struct {
+// relative to the module root. Any other names a third-party module or, in the field never, a standard package.
+type packagePolicy struct {
 	packages string
 
 	// pure forbids all sources of nondeterminism, and limits the standard library to pureStd and std.
@@ -73,7 +78,7 @@ var (
 	portable = []string{"./httpnode/...", "net/http", metrics, pebble, wazero}
 )
 
-var table = []row{
+var table = []packagePolicy{
 	{
 		packages: "./core", pure: true,
 		allow: []string{"./core/...", xxhash, siphash}, testAllow: []string{"./internal/base/outbox"},
@@ -341,19 +346,19 @@ var pureStd = []string{
 	"strings", "text/tabwriter", "time", "unicode", "unicode/utf8",
 }
 
-// pureTestNever may not be imported by the tests of a pure package: they run
-// as WebAssembly too.
+// pureTestNever lists the packages that the tests of a pure (deterministic) package may not import, because those tests
+// also run as WebAssembly.
 var pureTestNever = []string{"net/...", "os/exec/...", "os/signal", "plugin", "syscall"}
 
-// A vocabulary specifies which package-level names of an imported package pure code may not use, and why.
-type vocabulary struct {
+// nameRestriction specifies which package-level names of an imported package deterministic code may not use, and why.
+type nameRestriction struct {
 	rule   string
 	except bool // names lists what is allowed; all else is forbidden
 	names  []string
 	why    string
 }
 
-var vocabularies = map[string]vocabulary{
+var nameRestrictions = map[string]nameRestriction{
 	"time": {
 		rule: "clock", except: true,
 		names: []string{"Duration", "ParseDuration", "Nanosecond", "Microsecond", "Millisecond", "Second", "Minute", "Hour"},

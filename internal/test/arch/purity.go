@@ -14,13 +14,14 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/tools/gosource"
 )
 
-// checkPurity checks the code of the pure packages, excluding tests.
-func (t *tree) checkPurity(r *report) error {
-	var pure []*member
+// checkPurity checks that the packages which the policy marks as pure contain no source of nondeterminism. Their tests
+// are not checked.
+func (t *sourceTree) checkPurity(r *findingCollector) error {
+	var pure []*treePackage
 	for _, m := range t.packages {
-		if policy := policyFor(t.local(m.path)); policy != nil && policy.pure {
+		if policy := policyFor(t.relativeImportPath(m.path)); policy != nil && policy.pure {
 			pure = append(pure, m)
-			checkSkipped(r, m)
+			checkExcludedFiles(r, m)
 		}
 	}
 	all, err := t.typeCheck(runtime.GOARCH, pure)
@@ -30,34 +31,34 @@ func (t *tree) checkPurity(r *report) error {
 	for _, c := range all {
 		for _, e := range c.Errors {
 			at := c.Fset.Position(e.Pos)
-			r.add(at.Filename, at.Line, "load", "the guard cannot check this: %s", e.Msg)
+			r.add(at.Filename, at.Line, "load", "cannot check code that has a type error: %s", e.Msg)
 		}
 		for _, file := range c.Files {
-			w := walker{report: r, Checked: c}
+			w := purityChecker{report: r, CheckedPackage: c}
 			ast.Inspect(file, w.visit)
-			w.globals(file)
+			w.checkPackageVariables(file)
 		}
-		checkDefs(r, c)
+		checkInferredVariableTypes(r, c)
 	}
 	return nil
 }
 
-// checkSkipped reports files that the host's build excludes. They are not type-checked, so they could hide any
+// checkExcludedFiles reports files that the host's build excludes. They are not type-checked, so they could hide any
 // violation.
-func checkSkipped(r *report, m *member) {
-	for _, name := range m.skipped {
+func checkExcludedFiles(r *findingCollector, pkg *treePackage) {
+	for _, name := range pkg.skipped {
 		if !strings.HasSuffix(name, "_test.go") {
-			r.add(filepath.Join(m.dir, name), 1, "constraint", "%s is not part of the package on every platform", name)
+			r.add(filepath.Join(pkg.dir, name), 1, "constraint", "%s is not part of the package on every platform", name)
 		}
 	}
 }
 
-// checkDefs finds variables of a forbidden type that no type expression
-// names: those that := or range declare.
-func checkDefs(r *report, c *gosource.Checked) {
+// checkInferredVariableTypes reports variables of a forbidden type that are declared by := or range. No type expression
+// names their type, so the other checks would miss them.
+func checkInferredVariableTypes(r *findingCollector, c *gosource.CheckedPackage) {
 	for id, object := range c.Info.Defs {
 		if v, ok := object.(*types.Var); ok {
-			if rule, why := forbiddenType(v.Type()); rule != "" {
+			if rule, why := ruleViolatedByType(v.Type()); rule != "" {
 				at := c.Fset.Position(id.Pos())
 				r.add(at.Filename, at.Line, rule, "%s", why)
 			}
@@ -65,92 +66,93 @@ func checkDefs(r *report, c *gosource.Checked) {
 	}
 }
 
-// A walker checks one file, node by node.
-type walker struct {
-	report *report
-	*gosource.Checked
+// purityChecker checks that one file of a pure package contains no source of nondeterminism.
+type purityChecker struct {
+	report *findingCollector
+	*gosource.CheckedPackage
 }
 
-func (w *walker) add(pos token.Pos, rule, format string, args ...any) {
-	at := w.Fset.Position(pos)
-	w.report.add(at.Filename, at.Line, rule, format, args...)
+func (c *purityChecker) addFinding(pos token.Pos, rule, format string, args ...any) {
+	at := c.Fset.Position(pos)
+	c.report.add(at.Filename, at.Line, rule, format, args...)
 }
 
-func (w *walker) visit(node ast.Node) bool {
+func (c *purityChecker) visit(node ast.Node) bool {
 	switch n := node.(type) {
 	case *ast.GoStmt:
-		w.add(n.Pos(), "go", "go statement: the scheduler decides the order")
+		c.addFinding(n.Pos(), "go", "go statement: the scheduler decides the order")
 	case *ast.SelectStmt:
-		w.add(n.Pos(), "select", "select: the runtime chooses a ready case at random")
+		c.addFinding(n.Pos(), "select", "select: the runtime chooses a ready case at random")
 	case *ast.SendStmt:
-		w.add(n.Pos(), "channel", "channel send")
+		c.addFinding(n.Pos(), "channel", "channel send")
 	case *ast.UnaryExpr:
-		w.unary(n)
+		c.checkChannelReceive(n)
 	case *ast.RangeStmt:
-		w.ranges(n)
+		c.checkRangeStmt(n)
 	case *ast.BasicLit:
 		if n.Kind == token.FLOAT || n.Kind == token.IMAG {
-			w.add(n.Pos(), "float", "literal %s: use an integer or a ratio of integers", n.Value)
+			c.addFinding(n.Pos(), "float", "literal %s: use an integer or a ratio of integers", n.Value)
 		}
 	case *ast.Ident:
-		w.ident(n)
+		c.checkIdentifier(n)
 	}
-	w.mutations(node)
+	c.checkGlobalWrites(node)
 	if expr, ok := node.(ast.Expr); ok {
-		w.expr(expr)
+		c.checkExpr(expr)
 	}
 	return true
 }
 
-func (w *walker) expr(expr ast.Expr) {
-	value, ok := w.Info.Types[expr]
+func (c *purityChecker) checkExpr(expr ast.Expr) {
+	value, ok := c.Info.Types[expr]
 	if !ok {
 		return
 	}
-	if rule, why := forbiddenType(value.Type); rule != "" {
-		w.add(expr.Pos(), rule, "%s", why)
+	if rule, why := ruleViolatedByType(value.Type); rule != "" {
+		c.addFinding(expr.Pos(), rule, "%s", why)
 	}
-	w.address(expr, value)
+	c.checkPointerFormat(expr, value)
 }
 
-func (w *walker) unary(n *ast.UnaryExpr) {
+func (c *purityChecker) checkChannelReceive(n *ast.UnaryExpr) {
 	if n.Op == token.ARROW {
-		w.add(n.Pos(), "channel", "channel receive")
+		c.addFinding(n.Pos(), "channel", "channel receive")
 	}
 }
 
-func (w *walker) ranges(n *ast.RangeStmt) {
-	t := w.Info.TypeOf(n.X)
-	if anyTerm(t, isMap) {
-		w.add(n.Pos(), "maprange", "range over a map has a random order; keep a sorted slice of the keys")
+func (c *purityChecker) checkRangeStmt(n *ast.RangeStmt) {
+	t := c.Info.TypeOf(n.X)
+	if anyInTypeSet(t, isMap) {
+		c.addFinding(n.Pos(), "maprange", "range over a map has a random order; keep a sorted slice of the keys")
 	}
-	if anyTerm(t, isChan) {
-		w.add(n.Pos(), "channel", "range over a channel")
+	if anyInTypeSet(t, isChan) {
+		c.addFinding(n.Pos(), "channel", "range over a channel")
 	}
 }
 
-func (w *walker) ident(id *ast.Ident) {
-	switch object := w.Info.Uses[id].(type) {
+func (c *purityChecker) checkIdentifier(id *ast.Ident) {
+	switch object := c.Info.Uses[id].(type) {
 	case nil:
 	case *types.Builtin:
 		switch object.Name() {
 		case "close":
-			w.add(id.Pos(), "channel", "channel close")
+			c.addFinding(id.Pos(), "channel", "channel close")
 		case "print", "println":
-			w.add(id.Pos(), "io", "%s writes to standard error", object.Name())
+			c.addFinding(id.Pos(), "io", "%s writes to standard error", object.Name())
 		}
 	default:
-		if v, ok := vocabularyOf(object); ok && slices.Contains(v.names, object.Name()) != v.except {
-			w.add(id.Pos(), v.rule, "%s.%s: %s", object.Pkg().Path(), object.Name(), v.why)
+		if v, ok := nameRestrictionFor(object); ok && slices.Contains(v.names, object.Name()) != v.except {
+			c.addFinding(id.Pos(), v.rule, "%s.%s: %s", object.Pkg().Path(), object.Name(), v.why)
 		}
 	}
 }
 
-// vocabularyOf finds the vocabulary that a package-level name falls under.
-func vocabularyOf(object types.Object) (vocabulary, bool) {
+// nameRestrictionFor returns the restriction for the package that declares object, if object is a package-level name
+// and its package has one.
+func nameRestrictionFor(object types.Object) (nameRestriction, bool) {
 	if object.Pkg() == nil || object.Parent() != object.Pkg().Scope() {
-		return vocabulary{}, false
+		return nameRestriction{}, false
 	}
-	v, ok := vocabularies[object.Pkg().Path()]
+	v, ok := nameRestrictions[object.Pkg().Path()]
 	return v, ok
 }

@@ -20,7 +20,7 @@ func (c *cluster) member(i int) string { return `{"socket-address":"` + c.addres
 func (c *cluster) administer(t *testing.T, url, method, path, body string, status int, message string) {
 	t.Helper()
 	begin := time.Now()
-	a := c.Ask(t, url, method, path, body)
+	a := c.MustSend(t, url, method, path, body)
 	if err := a.Check(status, `{"message":"`+message+`"}`); err != nil {
 		t.Fatalf("%s %s %s: %v\n%v", method, path, body, a, err)
 	}
@@ -35,18 +35,18 @@ func testSeventh(t *testing.T, c *cluster) {
 	first, second := c.keys(t, c.urls[0], "seventh")
 	token := c.write(t, c.urls[1], second, "before it", c.write(t, c.urls[0], first, "before it", ""))
 	c.startWith(t, seventh, "-e", "VIEW="+strings.Join(c.addresses, ","))
-	c.Until(t, 5*time.Second, c.urls[0], api.ViewPath, func(a api.Answer) bool { return a.Members["view"] == c.view() })
+	c.PollUntil(t, 5*time.Second, c.urls[0], api.ViewPath, func(a api.Response) bool { return a.Members["view"] == c.view() })
 	c.since = time.Now()
 	c.everyView(t, "the start of a seventh node")
 	c.read(t, c.urls[seventh], first, "before it", token)
 	c.read(t, c.urls[seventh], second, "before it", token)
 	token = c.write(t, c.urls[seventh], first, "by it", token)
 	c.read(t, c.urls[2], first, "by it", token)
-	if a := c.Ask(t, c.urls[seventh], "GET", api.ShardsPath+"node-shard-id", ""); a.Status != 404 {
+	if a := c.MustSend(t, c.urls[seventh], "GET", api.ShardsPath+"node-shard-id", ""); a.Status != 404 {
 		t.Errorf("shard of a node that was given none: %v", a)
 	}
 	c.administer(t, c.urls[3], "PUT", api.ShardsPath+"add-member/2", c.member(seventh), 200, "Node added to shard successfully")
-	a := c.Ask(t, c.urls[seventh], "GET", api.ShardsPath+"node-shard-id", "")
+	a := c.MustSend(t, c.urls[seventh], "GET", api.ShardsPath+"node-shard-id", "")
 	if err := a.Check(200, `{"message":"Shard ID of the node retrieved successfully","shard-id":"2"}`); err != nil {
 		t.Error(a, err)
 	}
@@ -65,13 +65,13 @@ func testReshard(t *testing.T, c *cluster) {
 			default:
 			}
 			key, value := fmt.Sprintf("key%d", requests%600), fmt.Sprint(requests)
-			put, err := c.Try(c.urls[requests%7], "PUT", api.KeysPath+key, `{"value":"`+value+`"}`, api.TokenHeader, token)
+			put, err := c.Send(c.urls[requests%7], "PUT", api.KeysPath+key, `{"value":"`+value+`"}`, api.TokenHeader, token)
 			if err != nil || put.Status != 200 {
 				t.Errorf("PUT %s at %s: %v %v", key, c.urls[requests%7], put, err)
 				return
 			}
 			token = put.Token()
-			get, err := c.Try(c.urls[(requests+3)%7], "GET", api.KeysPath+key, "", api.TokenHeader, token)
+			get, err := c.Send(c.urls[(requests+3)%7], "GET", api.KeysPath+key, "", api.TokenHeader, token)
 			if err != nil || get.Status != 200 || get.Members["value"] != value {
 				t.Errorf("GET %s at %s: %v %v, want %s", key, c.urls[(requests+3)%7], get, err, value)
 				return
@@ -85,14 +85,14 @@ func testReshard(t *testing.T, c *cluster) {
 		for i, url := range c.urls {
 			members := 0
 			for shard := 1; shard <= count; shard++ {
-				a := c.Ask(t, url, "GET", fmt.Sprintf("%sshard-id-members/%d", api.ShardsPath, shard), "")
+				a := c.MustSend(t, url, "GET", fmt.Sprintf("%sshard-id-members/%d", api.ShardsPath, shard), "")
 				list, _ := a.Members["shard-id-members"].([]any)
 				if len(list) < 2 {
 					t.Errorf("shard %d at node %d: %v", shard, i+1, a)
 				}
 				members += len(list)
 			}
-			if a := c.Ask(t, url, "GET", fmt.Sprintf("%sshard-id-members/%d", api.ShardsPath, count+1), ""); members != 7 || a.Status != 404 {
+			if a := c.MustSend(t, url, "GET", fmt.Sprintf("%sshard-id-members/%d", api.ShardsPath, count+1), ""); members != 7 || a.Status != 404 {
 				t.Errorf("%d nodes in %d shards at node %d; one more: %v", members, count, i+1, a)
 			}
 		}
@@ -111,13 +111,13 @@ func (c *cluster) total(t *testing.T, shards int) (total int) {
 	t.Helper()
 	for shard := 1; shard <= shards; shard++ {
 		path := fmt.Sprintf("%sshard-id-key-count/%d", api.ShardsPath, shard)
-		count, ok := c.Ask(t, c.urls[0], "GET", path, "").Members["shard-id-key-count"].(float64)
+		count, ok := c.MustSend(t, c.urls[0], "GET", path, "").Members["shard-id-key-count"].(float64)
 		if !ok {
 			t.Fatalf("no key count of shard %d", shard)
 		}
 		total += int(count)
 		for _, url := range c.urls {
-			c.Until(t, 10*time.Second, url, path, func(a api.Answer) bool { return a.Members["shard-id-key-count"] == count })
+			c.PollUntil(t, 10*time.Second, url, path, func(a api.Response) bool { return a.Members["shard-id-key-count"] == count })
 		}
 	}
 	return total
@@ -130,15 +130,15 @@ func testDeleted(t *testing.T, c *cluster) {
 	c.administer(t, c.urls[1], "DELETE", api.ViewPath, c.member(seventh), 200, "Replica deleted successfully from the view")
 	c.since = time.Now()
 	c.everyView(t, "the deletion", seventh)
-	c.Until(t, 5*time.Second, c.urls[seventh], "/readyz", func(a api.Answer) bool { return a.Status == 503 })
-	api.Play(t, c.Client, c.urls[seventh:], nil, api.Deleted())
+	c.PollUntil(t, 5*time.Second, c.urls[seventh], "/readyz", func(a api.Response) bool { return a.Status == 503 })
+	api.RunCases(t, c.Client, c.urls[seventh:], nil, api.RemovedNodeCases())
 	for _, url := range c.urls[:seventh] {
 		c.read(t, url, first, "last words", token)
 		c.read(t, url, second, "last words", token)
 	}
 	c.administer(t, c.urls[2], "PUT", api.ViewPath, c.member(seventh), 201, "Replica added successfully to the view")
 	c.since = time.Now()
-	c.Until(t, viewTime, c.urls[seventh], "/readyz", func(a api.Answer) bool { return a.Status == 200 })
+	c.PollUntil(t, viewTime, c.urls[seventh], "/readyz", func(a api.Response) bool { return a.Status == 200 })
 	c.everyView(t, "its addition")
 	c.read(t, c.urls[seventh], first, "last words", token)
 
@@ -146,8 +146,8 @@ func testDeleted(t *testing.T, c *cluster) {
 	c.stop(t, c.node(seventh))
 	c.everyView(t, "its stop", seventh)
 	c.administer(t, c.urls[4], "DELETE", api.ViewPath, c.member(seventh), 200, "Replica deleted successfully from the view")
-	unknown := c.Ask(t, c.urls[0], "DELETE", api.ViewPath, c.member(seventh))
-	if err := unknown.Check(404, api.Refused("Socket address does not exist in the view", "DELETE")); err != nil {
+	unknown := c.MustSend(t, c.urls[0], "DELETE", api.ViewPath, c.member(seventh))
+	if err := unknown.Check(404, api.ErrorBody("Socket address does not exist in the view", "DELETE")); err != nil {
 		t.Error(unknown, err)
 	}
 	c.urls = c.urls[:seventh]

@@ -93,7 +93,7 @@ const viewTime = 10 * time.Second
 func (c *cluster) untilView(t *testing.T, url string, without ...int) {
 	t.Helper()
 	want := c.view(without...)
-	c.Until(t, viewTime, url, api.ViewPath, func(a api.Answer) bool { return a.Members["view"] == want })
+	c.PollUntil(t, viewTime, url, api.ViewPath, func(a api.Response) bool { return a.Members["view"] == want })
 }
 
 // fault runs a Docker command that starts or ends a fault, and records the time.
@@ -123,7 +123,7 @@ func (c *cluster) everyView(t *testing.T, event string, without ...int) {
 func (c *cluster) write(t *testing.T, url, key, value, token string) string {
 	t.Helper()
 	begin := time.Now()
-	a := c.Ask(t, url, "PUT", api.KeysPath+key, `{"value":"`+value+`"}`, api.TokenHeader, token)
+	a := c.MustSend(t, url, "PUT", api.KeysPath+key, `{"value":"`+value+`"}`, api.TokenHeader, token)
 	if took := time.Since(begin); a.Status != 200 && a.Status != 201 || took > 2*time.Second {
 		t.Fatalf("PUT %s at %s after %v: %v", key, url, took, a)
 	}
@@ -133,7 +133,7 @@ func (c *cluster) write(t *testing.T, url, key, value, token string) string {
 // read checks that key has the given value.
 func (c *cluster) read(t *testing.T, url, key, value, token string) {
 	t.Helper()
-	if a := c.Ask(t, url, "GET", api.KeysPath+key, "", api.TokenHeader, token); a.Status != 200 || a.Members["value"] != value {
+	if a := c.MustSend(t, url, "GET", api.KeysPath+key, "", api.TokenHeader, token); a.Status != 200 || a.Members["value"] != value {
 		t.Errorf("GET %s at %s: %v, want %q", key, url, a, value)
 	}
 }
@@ -143,8 +143,8 @@ func (c *cluster) keys(t *testing.T, url, prefix string) (first, second string) 
 	t.Helper()
 	for i := 0; first == "" || second == ""; i++ {
 		key := fmt.Sprintf("%s-%d", prefix, i)
-		a := c.Ask(t, url, "PUT", api.KeysPath+key, `{"value":""}`)
-		if gone := c.Ask(t, url, "DELETE", api.KeysPath+key, "", api.TokenHeader, a.Token()); gone.Status != 200 {
+		a := c.MustSend(t, url, "PUT", api.KeysPath+key, `{"value":""}`)
+		if gone := c.MustSend(t, url, "DELETE", api.KeysPath+key, "", api.TokenHeader, a.Token()); gone.Status != 200 {
 			t.Fatalf("DELETE %s: %v", key, gone)
 		}
 		switch a.Members["shard-id"] {

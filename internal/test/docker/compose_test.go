@@ -68,11 +68,11 @@ func TestCompose(t *testing.T) {
 	const all = "node1:8085,node2:8085,node3:8085,node4:8085,node5:8085,node6:8085"
 	c := newClient(rig.ctx)
 	for _, url := range urls {
-		c.Until(t, 20*time.Second, url, api.ViewPath, func(a api.Answer) bool { return a.Members["view"] == all })
+		c.PollUntil(t, 20*time.Second, url, api.ViewPath, func(a api.Response) bool { return a.Members["view"] == all })
 	}
-	put := c.Ask(t, urls[0], "PUT", api.KeysPath+"greeting", `{"value":"hello","causal-metadata":""}`)
+	put := c.MustSend(t, urls[0], "PUT", api.KeysPath+"greeting", `{"value":"hello","causal-metadata":""}`)
 	for _, url := range urls {
-		if a := c.Ask(t, url, "GET", api.KeysPath+"greeting", "", api.TokenHeader, put.Token()); a.Members["value"] != "hello" {
+		if a := c.MustSend(t, url, "GET", api.KeysPath+"greeting", "", api.TokenHeader, put.Token()); a.Members["value"] != "hello" {
 			t.Errorf("GET at %s: %v", url, a)
 		}
 	}
@@ -81,18 +81,18 @@ func TestCompose(t *testing.T) {
 	left := strings.Replace(all, "node3:8085,", "", 1)
 	for i, url := range urls {
 		if i != 2 {
-			c.Until(t, viewTime, url, api.ViewPath, func(a api.Answer) bool { return a.Members["view"] == left })
+			c.PollUntil(t, viewTime, url, api.ViewPath, func(a api.Response) bool { return a.Members["view"] == left })
 		}
 	}
-	if a := c.Ask(t, urls[1], "PUT", api.KeysPath+"greeting", `{"value":"hello again"}`, api.TokenHeader, put.Token()); a.Status != 200 {
+	if a := c.MustSend(t, urls[1], "PUT", api.KeysPath+"greeting", `{"value":"hello again"}`, api.TokenHeader, put.Token()); a.Status != 200 {
 		t.Errorf("PUT without node 3: %v", a)
 	}
 	// The data survives a stop of all nodes.
 	must("stop")
 	must("start")
 	for _, url := range urls {
-		c.Until(t, viewTime, url, api.ViewPath, func(a api.Answer) bool { return a.Members["view"] == all })
-		if a := c.Ask(t, url, "GET", api.KeysPath+"greeting", "", api.TokenHeader, put.Token()); a.Members["value"] != "hello again" {
+		c.PollUntil(t, viewTime, url, api.ViewPath, func(a api.Response) bool { return a.Members["view"] == all })
+		if a := c.MustSend(t, url, "GET", api.KeysPath+"greeting", "", api.TokenHeader, put.Token()); a.Members["value"] != "hello again" {
 			t.Errorf("GET at %s after all were stopped: %v", url, a)
 		}
 	}

@@ -42,7 +42,7 @@ func testDisconnected(t *testing.T, c *cluster) {
 	token = c.write(t, c.urls[cut], second, "before", token)
 	c.fault(t, "network", "disconnect", c.network, c.node(cut))
 	c.everyView(t, "network disconnect", cut)
-	if a, err := c.Try(c.urls[cut], "GET", "/healthz", ""); err == nil {
+	if a, err := c.Send(c.urls[cut], "GET", "/healthz", ""); err == nil {
 		t.Errorf("a node without a network answers: %v", a)
 	}
 	c.read(t, c.urls[0], first, "before", token)
@@ -90,16 +90,16 @@ func testTwoSides(t *testing.T, c *cluster) {
 
 	c.fault(t, "network", "connect", "--ip", c.ip(cut), c.network, c.node(cut))
 	// A token for a write that only the isolated node has makes the others wait and fetch it.
-	c.Until(t, viewTime, c.urls[3], api.ViewPath, func(a api.Answer) bool { return strings.Contains(a.Text, c.addresses[cut]) })
+	c.PollUntil(t, viewTime, c.urls[3], api.ViewPath, func(a api.Response) bool { return strings.Contains(a.Text, c.addresses[cut]) })
 	c.read(t, c.urls[3], private, "of the lonely", lonely)
 	c.everyView(t, "the end of the cut")
 	union := ours + "," + theirs
-	winner := c.Ask(t, beside, "GET", api.KeysPath+key, "", api.TokenHeader, union)
+	winner := c.MustSend(t, beside, "GET", api.KeysPath+key, "", api.TokenHeader, union)
 	if value := winner.Members["value"]; value != "of the lonely" && value != "of the many" {
 		t.Fatalf("after the cut: %v", winner)
 	}
 	for _, url := range c.urls {
-		if a := c.Ask(t, url, "GET", api.KeysPath+key, "", api.TokenHeader, union); a.Members["value"] != winner.Members["value"] || a.Token() != winner.Token() {
+		if a := c.MustSend(t, url, "GET", api.KeysPath+key, "", api.TokenHeader, union); a.Members["value"] != winner.Members["value"] || a.Token() != winner.Token() {
 			t.Errorf("replicas differ: %v at %s, %v at %s", winner, beside, a, url)
 		}
 	}
@@ -157,7 +157,7 @@ func testStopped(t *testing.T, c *cluster) {
 // wantBack checks that a node owns its shard again within viewTime of the last fault.
 func (c *cluster) wantBack(t *testing.T, i int, shard string) {
 	t.Helper()
-	c.Until(t, viewTime-time.Since(c.since), c.urls[i], api.ShardsPath+"node-shard-id", func(a api.Answer) bool { return a.Members["shard-id"] == shard })
+	c.PollUntil(t, viewTime-time.Since(c.since), c.urls[i], api.ShardsPath+"node-shard-id", func(a api.Response) bool { return a.Members["shard-id"] == shard })
 	t.Logf("%s was back in shard %s after %.1f s", short(i), shard, time.Since(c.since).Seconds())
 }
 
@@ -199,7 +199,7 @@ func testAlone(t *testing.T, c *cluster) {
 	token = c.write(t, c.urls[0], first, "still alone", token)
 	for _, method := range []string{"GET", "PUT", "DELETE"} {
 		begin := time.Now()
-		a := c.Ask(t, c.urls[0], method, api.KeysPath+second, `{"value":1}`)
+		a := c.MustSend(t, c.urls[0], method, api.KeysPath+second, `{"value":1}`)
 		if took := time.Since(begin); a.Status != 503 || a.Members["error"] != "Shard is down" || took > 100*time.Millisecond {
 			t.Errorf("%s of a key whose shard is down: %v after %v", method, a, took)
 		}

@@ -93,11 +93,11 @@ func TestOneNode(t *testing.T) {
 	port := strconv.Itoa(freePort(t))
 	rig.run(t, t, "one", "-p", port+":8085", "--read-only", "-v", "/data", "--cap-drop=ALL", "--security-opt=no-new-privileges", rig.image)
 	c, url := newClient(rig.ctx), "http://127.0.0.1:"+port
-	c.Until(t, 20*time.Second, url, api.ViewPath, func(a api.Answer) bool { return a.Members["view"] == "localhost:8085" })
+	c.PollUntil(t, 20*time.Second, url, api.ViewPath, func(a api.Response) bool { return a.Members["view"] == "localhost:8085" })
 	const key = api.KeysPath + "x"
-	api.Play(t, c, []string{url}, nil, []api.Row{
-		{Method: "PUT", Path: key, Body: `{"value":"1"}`, Status: 201, Want: api.Added, Save: "a"},
-		{Method: "GET", Path: key, Status: 200, Want: api.Found("{a}", `"1"`, "1")},
+	api.RunCases(t, c, []string{url}, nil, []api.Case{
+		{Method: "PUT", Path: key, Body: `{"value":"1"}`, Status: 201, Want: api.AddedBody, Save: "a"},
+		{Method: "GET", Path: key, Status: 200, Want: api.FoundBody("{a}", `"1"`, "1")},
 	})
 	// Expect a header line and one process.
 	processes := strings.Fields(rig.docker(t, "top", rig.name("one"), "-o", "pid,uid,gid,comm"))
@@ -107,7 +107,7 @@ func TestOneNode(t *testing.T) {
 	rig.docker(t, "exec", rig.name("one"), "/kvnode", "healthcheck")
 	rig.docker(t, "kill", rig.name("one"))
 	rig.docker(t, "start", rig.name("one"))
-	c.Until(t, viewTime, url, key, func(a api.Answer) bool { return a.Members["value"] == "1" })
+	c.PollUntil(t, viewTime, url, key, func(a api.Response) bool { return a.Members["value"] == "1" })
 	rig.stop(t, rig.name("one"))
 }
 
@@ -127,7 +127,7 @@ func TestSecuredNode(t *testing.T) {
 	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, Protocols: new(http.Protocols)}
 	transport.Protocols.SetHTTP2(true)
 	defer transport.CloseIdleConnections()
-	api.NewClient(rig.ctx, transport).Until(t, 20*time.Second, "https://127.0.0.1:"+port, "/readyz", func(a api.Answer) bool { return a.Status == 200 })
+	api.NewClient(rig.ctx, transport).PollUntil(t, 20*time.Second, "https://127.0.0.1:"+port, "/readyz", func(a api.Response) bool { return a.Status == 200 })
 	rig.docker(t, "exec", rig.name("closed"), "/kvnode", "healthcheck")
 }
 
@@ -137,12 +137,12 @@ func TestFullDisk(t *testing.T) {
 	port := strconv.Itoa(freePort(t))
 	rig.run(t, t, "full", "-p", port+":8085", "-e", fmt.Sprintf("MIN_FREE=%d", reserve), "--tmpfs", fmt.Sprintf("/data:size=%d,uid=%d,gid=%d", room, user, user), rig.image)
 	c, url := newClient(rig.ctx), "http://127.0.0.1:"+port
-	c.Until(t, 20*time.Second, url, api.ViewPath, func(a api.Answer) bool { return a.Members["view"] == "localhost:8085" })
+	c.PollUntil(t, 20*time.Second, url, api.ViewPath, func(a api.Response) bool { return a.Members["view"] == "localhost:8085" })
 	value := `{"value":"` + strings.Repeat("x", 64<<10) + `"}`
 	path := func(i int) string { return fmt.Sprintf("%s%d", api.KeysPath, i) }
 	written, refused := 0, ""
 	for ; refused == "" && written < 10*room>>16; written++ {
-		a, err := c.Try(url, "PUT", path(written), value)
+		a, err := c.Send(url, "PUT", path(written), value)
 		if err != nil {
 			t.Fatalf("after %d values: %v", written, err)
 		}
@@ -155,7 +155,7 @@ func TestFullDisk(t *testing.T) {
 		t.Errorf("after %d values: %q, want %q", written, refused, want)
 	}
 	for i := range written {
-		if a, err := c.Try(url, "GET", path(i), ""); err != nil || a.Status != 200 {
+		if a, err := c.Send(url, "GET", path(i), ""); err != nil || a.Status != 200 {
 			t.Fatalf("value %d of %d: %v %v", i, written, a, err)
 		}
 	}

@@ -24,7 +24,7 @@ func TestLittleMemory(t *testing.T) {
 	c, url := newClient(rig.ctx), "http://127.0.0.1:"+port
 	var written, refused atomic.Int64
 	for round := range rounds {
-		c.Until(t, 20*time.Second, url, "/readyz", func(a api.Answer) bool { return a.Status == http.StatusOK })
+		c.PollUntil(t, 20*time.Second, url, "/readyz", func(a api.Response) bool { return a.Status == http.StatusOK })
 		end := time.Now().Add(roundTime)
 		var all sync.WaitGroup
 		for w := range writers {
@@ -32,7 +32,7 @@ func TestLittleMemory(t *testing.T) {
 			all.Go(func() {
 				for i := 0; time.Now().Before(end); i++ {
 					key := fmt.Sprintf("%s%d-%d-%d", api.KeysPath, round, w, i)
-					a, err := c.Try(url, http.MethodPut, key, value)
+					a, err := c.Send(url, http.MethodPut, key, value)
 					switch {
 					case err == nil && a.Status == http.StatusCreated:
 						written.Add(1)
@@ -47,7 +47,7 @@ func TestLittleMemory(t *testing.T) {
 						if i%10 != 0 {
 							break
 						}
-						if a, err := c.Try(url, method, key, ""); err != nil || a.Status != want {
+						if a, err := c.Send(url, method, key, ""); err != nil || a.Status != want {
 							t.Errorf("%s: %v %v, want %d", method, a, err, want)
 							return
 						}
@@ -62,7 +62,7 @@ func TestLittleMemory(t *testing.T) {
 		rig.docker(t, "kill", rig.name("little"))
 		rig.docker(t, "start", rig.name("little"))
 	}
-	c.Until(t, 20*time.Second, url, "/readyz", func(a api.Answer) bool { return a.Status == http.StatusOK })
+	c.PollUntil(t, 20*time.Second, url, "/readyz", func(a api.Response) bool { return a.Status == http.StatusOK })
 	t.Logf("%d values were taken, %d refused", written.Load(), refused.Load())
 	if refused.Load() == 0 {
 		t.Error("its memory was never full")

@@ -40,57 +40,57 @@ func testForming(t *testing.T, c *cluster) {
 	}
 	sentence := "Cluster is forming: 4 of 6 nodes seen; missing " + strings.Join(c.addresses[first:], ", ")
 	for i := range first {
-		c.Until(t, 20*time.Second, c.urls[i], api.ViewPath, func(a api.Answer) bool { return a.Members["error"] == sentence })
+		c.PollUntil(t, 20*time.Second, c.urls[i], api.ViewPath, func(a api.Response) bool { return a.Members["error"] == sentence })
 	}
-	api.Play(t, c.Client, c.urls[:1], nil, api.Forming(sentence))
+	api.RunCases(t, c.Client, c.urls[:1], nil, api.BeforeBootstrapCases(sentence))
 	begin := time.Now()
 	for i := first; i < nodes; i++ {
 		c.start(t, i)
 	}
 	for _, url := range c.urls {
-		c.Until(t, 20*time.Second, url, api.ViewPath, func(a api.Answer) bool { return a.Members["view"] == c.view() })
+		c.PollUntil(t, 20*time.Second, url, api.ViewPath, func(a api.Response) bool { return a.Members["view"] == c.view() })
 	}
 	t.Logf("formed %.1f s after the last nodes were started", time.Since(begin).Seconds())
 }
 
 func testAPI(t *testing.T, c *cluster) {
 	for i, url := range c.urls {
-		for _, s := range api.Everywhere() {
+		for _, s := range api.SequencesForEveryNode() {
 			t.Run(fmt.Sprintf("%s at node %d", s.Name, i+1), func(t *testing.T) {
-				api.Play(t, c.Client, []string{url}, api.Variables(c.addresses, i), s.Rows)
+				api.RunCases(t, c.Client, []string{url}, api.NodeVariables(c.addresses, i), s.Cases)
 			})
 		}
 	}
 }
 
 // limits are a node's default limits.
-var limits = api.Limits{KeyLength: 1024, ValueSize: 1 << 20}
+var limits = api.SizeLimits{KeyLength: 1024, ValueSize: 1 << 20}
 
 // testBadInput sends every bad request to a node of each shard, so that one of them forwards key requests unless it
 // rejects them first.
 func testBadInput(t *testing.T, c *cluster) {
 	for _, half := range [][]string{c.urls[:nodes/2], c.urls[nodes/2:]} {
-		api.Play(t, c.Client, half, nil, api.BadInput(limits))
+		api.RunCases(t, c.Client, half, nil, api.BadInputCases(limits))
 	}
 }
 
 func testValues(t *testing.T, c *cluster) {
-	api.Play(t, c.Client, api.Pairs(c.urls), nil, api.Values(limits))
+	api.RunCases(t, c.Client, api.InterleaveShards(c.urls), nil, api.JSONValueCases(limits))
 }
 
 func testKeyBytes(t *testing.T, c *cluster) {
-	api.Play(t, c.Client, api.Pairs(c.urls), nil, api.KeyBytes(limits))
+	api.RunCases(t, c.Client, api.InterleaveShards(c.urls), nil, api.UnusualKeyCases(limits))
 }
 
 // testTokens checks that every node returns exactly the token of the PUT.
 func testTokens(t *testing.T, c *cluster) {
 	for i, via := range c.urls {
 		path := fmt.Sprintf("%stoken-%d", api.KeysPath, i)
-		put := c.Ask(t, via, "PUT", path, `{"value":1,"causal-metadata":null}`)
+		put := c.MustSend(t, via, "PUT", path, `{"value":1,"causal-metadata":null}`)
 		for _, url := range c.urls {
-			c.Until(t, 10*time.Second, url, path, func(a api.Answer) bool { return a.Status == 200 && a.Token() == put.Token() })
+			c.PollUntil(t, 10*time.Second, url, path, func(a api.Response) bool { return a.Status == 200 && a.Token() == put.Token() })
 			for _, body := range []string{`{}`, `{"causal-metadata":"` + put.Token() + `"}`} {
-				if got := c.Ask(t, url, "GET", path, body); got.Token() != put.Token() {
+				if got := c.MustSend(t, url, "GET", path, body); got.Token() != put.Token() {
 					t.Errorf("GET %s at %s: token %q, the PUT's is %q", body, url, got.Token(), put.Token())
 				}
 			}
@@ -121,7 +121,7 @@ func testCausality(t *testing.T, c *cluster) {
 func testKeyCounts(t *testing.T, c *cluster) {
 	const keys = 600
 	count := func(shard int) (n float64) {
-		a := c.Ask(t, c.urls[0], "GET", fmt.Sprintf("%sshard-id-key-count/%d", api.ShardsPath, shard), "")
+		a := c.MustSend(t, c.urls[0], "GET", fmt.Sprintf("%sshard-id-key-count/%d", api.ShardsPath, shard), "")
 		n, ok := a.Members["shard-id-key-count"].(float64)
 		if a.Status != 200 || !ok || a.Members["message"] != "Key count of shard ID retrieved successfully" {
 			t.Fatalf("key count of shard %d: %v", shard, a)
@@ -131,7 +131,7 @@ func testKeyCounts(t *testing.T, c *cluster) {
 	before := [3]float64{1: count(1), 2: count(2)}
 	written := [3]float64{}
 	for i := range keys {
-		a := c.Ask(t, c.urls[i%nodes], "PUT", fmt.Sprintf("%skey%d", api.KeysPath, i), `{"value":1}`)
+		a := c.MustSend(t, c.urls[i%nodes], "PUT", fmt.Sprintf("%skey%d", api.KeysPath, i), `{"value":1}`)
 		switch a.Members["shard-id"] {
 		case "1":
 			written[1]++
@@ -146,8 +146,8 @@ func testKeyCounts(t *testing.T, c *cluster) {
 			t.Errorf("%v of %d keys are in shard %d", n, keys, shard)
 		}
 		for _, url := range c.urls {
-			c.Until(t, 10*time.Second, url, fmt.Sprintf("%sshard-id-key-count/%d", api.ShardsPath, shard),
-				func(a api.Answer) bool { return a.Members["shard-id-key-count"] == before[shard]+written[shard] })
+			c.PollUntil(t, 10*time.Second, url, fmt.Sprintf("%sshard-id-key-count/%d", api.ShardsPath, shard),
+				func(a api.Response) bool { return a.Members["shard-id-key-count"] == before[shard]+written[shard] })
 		}
 	}
 }

@@ -20,21 +20,22 @@ import (
 const (
 	keysPath     = "/key-value-store/"
 	startTimeout = 20 * time.Second
-	keyClients   = 32 // clients that withKeys creates
+	keyClients   = 32 // clients that withPopulatedCluster creates
 )
 
-// cluster is a set of node processes, and optionally a ceiling process.
+// cluster is a set of node processes. It may also have a ceiling process, the trivial HTTP server that is the baseline
+// for throughput.
 type cluster struct {
 	ctx       context.Context // canceling it kills the processes
 	kvnode    string
 	data      string   // data directory, or "" for in-memory nodes
 	record    string   // directory for recordings, or ""
-	addresses []string // of the nodes
+	addresses []string // addresses of the nodes
 	nodes     []*exec.Cmd
 	ceiling   *exec.Cmd // nil if not started
 	debug     string    // the first node's pprof address, or ""
 	client    http.Client
-	security  security
+	security  credentials
 }
 
 // startCluster starts a cluster and waits until it serves.
@@ -58,27 +59,27 @@ func startCluster(o options, nodes, shards int) (*cluster, error) {
 		}
 		s.nodes = append(s.nodes, node)
 	}
-	if err := s.wait(s.addresses...); err != nil {
+	if err := s.waitUntilServing(s.addresses...); err != nil {
 		return nil, errors.Join(err, s.stop())
 	}
 	return s, nil
 }
 
-// withCluster runs a cluster while it calls use.
-func withCluster(o options, nodes, shards int, use func(*cluster) error) error {
+// withCluster starts a cluster, calls fn with it, and stops the cluster.
+func withCluster(o options, nodes, shards int, fn func(*cluster) error) error {
 	s, err := startCluster(o, nodes, shards)
 	if err != nil {
 		return err
 	}
-	err = use(s)
+	err = fn(s)
 	return cmp.Or(s.stop(), err)
 }
 
-// withKeys is like withCluster, but first writes o.keys keys, waits for them to replicate, and connects clients to
-// all nodes.
-func withKeys(o options, nodes, shards int, use func(*cluster, *keyspace, []*client) error) error {
+// withPopulatedCluster is like withCluster, but before calling fn it connects clients to all nodes, writes o.keys keys,
+// and waits for them to replicate.
+func withPopulatedCluster(o options, nodes, shards int, fn func(*cluster, *keyspace, []*rawClient) error) error {
 	return withCluster(o, nodes, shards, func(s *cluster) error {
-		var clients load
+		var clients loadGenerator
 		defer clients.close()
 		for i := range keyClients {
 			c, err := connect(s.addresses[i%nodes], nil)
@@ -88,17 +89,17 @@ func withKeys(o options, nodes, shards int, use func(*cluster, *keyspace, []*cli
 			clients.clients = append(clients.clients, c)
 		}
 		keys := newKeyspace(o.keys)
-		if err := keys.load(clients.clients); err != nil {
+		if err := keys.writeAllKeys(clients.clients); err != nil {
 			return err
 		}
-		if _, err := s.settle(); err != nil {
+		if _, err := s.waitForConvergence(); err != nil {
 			return err
 		}
-		return use(s, keys, clients.clients)
+		return fn(s, keys, clients.clients)
 	})
 }
 
-// startNode starts the node that has address i.
+// startNode starts the process of the node at s.addresses[i], with args as additional arguments.
 func (s *cluster) startNode(i int, args ...string) (*exec.Cmd, error) {
 	args = append(args, "--socket-address", s.addresses[i], "--view", strings.Join(s.addresses, ","), "--log-level", "error")
 	if s.data == "" {
@@ -115,11 +116,11 @@ func (s *cluster) startNode(i int, args ...string) (*exec.Cmd, error) {
 	if i == 0 && s.debug != "" {
 		args = append(args, "--debug-address", s.debug)
 	}
-	return start(s.ctx, s.kvnode, args...)
+	return startServerProcess(s.ctx, s.kvnode, args...)
 }
 
-// startCeiling starts the ceiling server and returns its address.
-func (s *cluster) startCeiling() (address string, err error) {
+// startCeilingServer starts the trivial HTTP server that is the baseline for throughput, and returns its address.
+func (s *cluster) startCeilingServer() (address string, err error) {
 	addresses, err := freeAddresses(1)
 	if err != nil {
 		return "", err
@@ -128,25 +129,25 @@ func (s *cluster) startCeiling() (address string, err error) {
 	if err != nil {
 		return "", err
 	}
-	if s.ceiling, err = start(s.ctx, self, ceilingCommand, addresses[0]); err != nil {
+	if s.ceiling, err = startServerProcess(s.ctx, self, ceilingCommand, addresses[0]); err != nil {
 		return "", err
 	}
-	return addresses[0], s.wait(addresses[0])
+	return addresses[0], s.waitUntilServing(addresses[0])
 }
 
 // stop kills all processes of the cluster.
 func (s *cluster) stop() (err error) {
 	for _, p := range append(s.nodes, s.ceiling) {
 		if p != nil {
-			err = errors.Join(err, kill(p))
+			err = errors.Join(err, killProcess(p))
 		}
 	}
 	s.client.CloseIdleConnections()
 	return err
 }
 
-// end sends a signal to node i and waits for it to exit.
-func (s *cluster) end(i int, signal os.Signal) error {
+// signalAndWait sends a signal to node i and waits for it to exit.
+func (s *cluster) signalAndWait(i int, signal os.Signal) error {
 	if err := s.nodes[i].Process.Signal(signal); err != nil {
 		return err
 	}
@@ -154,11 +155,11 @@ func (s *cluster) end(i int, signal os.Signal) error {
 	return nil
 }
 
-// wait blocks until all addresses serve requests.
-func (s *cluster) wait(addresses ...string) error {
+// waitUntilServing blocks until all addresses serve requests.
+func (s *cluster) waitUntilServing(addresses ...string) error {
 	for _, address := range addresses {
 		if _, err := pollUntil(startTimeout, address+" is not serving", func() (bool, error) {
-			status, _, err := s.do(http.MethodGet, address, keysPath+"x", "")
+			status, _, err := s.sendRequest(http.MethodGet, address, keysPath+"x", "")
 			return err == nil && status < http.StatusInternalServerError, s.ctx.Err()
 		}); err != nil {
 			return err
@@ -167,8 +168,8 @@ func (s *cluster) wait(addresses ...string) error {
 	return nil
 }
 
-// do sends one request.
-func (s *cluster) do(method, address, path, body string) (status int, text []byte, err error) {
+// sendRequest sends one HTTP request to address, and returns the status and body of the response.
+func (s *cluster) sendRequest(method, address, path, body string) (status int, text []byte, err error) {
 	scheme := "http://"
 	if s.security.tlsConfig != nil && address != s.debug {
 		scheme = "https://"
@@ -189,9 +190,10 @@ func (s *cluster) do(method, address, path, body string) (status int, text []byt
 	return response.StatusCode, bytes.TrimSpace(text), err
 }
 
-// doJSON sends a request that must succeed, and decodes the response unless into is nil.
-func (s *cluster) doJSON(into any, method, address, path, body string) error {
-	status, text, err := s.do(method, address, path, body)
+// requestJSON sends a request and returns an error unless the status is 2xx. If into is not nil, the JSON body of the
+// response is decoded into it.
+func (s *cluster) requestJSON(into any, method, address, path, body string) error {
+	status, text, err := s.sendRequest(method, address, path, body)
 	if err == nil && (status/100 != 2 || into != nil && json.Unmarshal(text, into) != nil) {
 		err = fmt.Errorf("%d %.200s", status, text)
 	}

@@ -14,11 +14,11 @@ type competitor struct {
 }
 
 // competitorOf returns the competitor of a column, or the zero value if it has none.
-func competitorOf(col column) competitor {
+func competitorOf(col systemColumn) competitor {
 	return [numColumns]competitor{colEtcd: {"etcd", "etcd-server"}, colRedis: {"redis-server", "redis-server"}}[col]
 }
 
-func installed(col column) bool {
+func isInstalled(col systemColumn) bool {
 	program := competitorOf(col).program
 	if program == "" {
 		return true
@@ -28,6 +28,6 @@ func installed(col column) bool {
 }
 
 func (r competitor) version(ctx context.Context) string {
-	text, _ := output(command(ctx, r.program, "--version")) // on error, no version is found
+	text, _ := commandOutput(newInterruptibleCommand(ctx, r.program, "--version")) // an error leaves the version unknown
 	return cmp.Or(string(regexp.MustCompile(`\d+\.\d+\.\d+`).Find(text)), "of an unknown version")
 }

@@ -11,40 +11,47 @@
 //
 // # Reading order
 //
-//	main.go                     the benchmarks and their flags
-//	process.go                  child processes, which end with the run
-//	cluster.go, settle.go       a cluster of processes; waiting for its replicas to converge
-//	repeat.go                   clients that repeat a request for one round
-//	load.go, keys.go            connections that send as fast as they can; large key sets
-//	session.go, latency.go      sessions that send at a fixed rate; their latencies
-//	cpu.go                      CPU time and memory of the nodes
+//	main.go                  the benchmarks and their flags
+//	process.go               child processes, which end with the run
+//	cluster.go               a cluster of node processes; convergence.go waits for its replicas to converge
+//	repeat_requests.go       clients that repeat a request for one round
+//	load_generator.go        connections that send requests as fast as they can
+//	keyspace.go              writing and verifying large sets of keys
+//	fixed_rate_sessions.go   sessions that send requests at a fixed rate; latency.go summarizes their latencies
+//	cpu_and_memory.go        CPU time and memory of the nodes
 //
 // The table that "make bench" prints:
 //
-//	rows.go                     the rows and their goals
-//	table.go, markdown.go       running the rounds of a row; the output
-//	throughput.go               GET and PUT compared with the ceiling
-//	cas.go                      conditional writes
-//	add.go, transfers.go        additions to one counter; two-key transactions
-//	watchlatency.go             latency from a write to its watch event
-//	simulator.go, programs.go   simulator seeds per second; ordinary programs in the simulator
-//	footprint.go                memory per key
-//	competitors.go, redis.go    the other stores; the Redis client
-//	etcd.go, grpc.go            the etcd client; protobuf.go encodes its messages
+//	table_rows.go            the rows and their goals
+//	table.go                 running the rounds of a row; table_markdown.go prints the results
+//	throughput.go            GET and PUT compared with the ceiling
+//	compare_and_swap.go      conditional writes
+//	counter_add.go           additions to one counter
+//	transactions.go          transactions that transfer an amount between two keys
+//	watch_latency.go         latency from a write to its watch event
+//	simulator.go             simulator seeds per second; simulated_programs.go measures ordinary programs in it
+//	memory_per_key.go        memory overhead per key
+//	competitors.go           the other stores; redis.go is the Redis client
+//	etcd.go, grpc_client.go  the etcd client; protobuf.go encodes its messages
 //
 // The other benchmarks:
 //
-//	measure.go, report.go       one of six nodes against the ceiling, for each request in workload.go
-//	ceiling.go                  the ceiling server
-//	durable.go                  sync latency and durable writes (fdatasync_linux.go, fdatasync_other.go)
-//	reads.go                    read latency during writes, on disk and in memory
-//	restart.go                  restart, backup and restore of a node with a million keys
-//	reshard.go, members.go      going from two shards to three; then a node joins and loses its data
-//	listing.go, deletions.go    read latency while all keys are listed; tombstone collection
-//	pair.go                     comparing two clusters that differ in one of the following:
-//	secured.go, recording.go    TLS and authentication; recording
-//	watchers.go, release.go     thousands of watchers; an earlier release
-//	soak.go, soaksession.go     the soak test, a long run in which every response is checked
-//	soakfaults.go               its fault injection
-//	soakmetrics.go              its check for resource growth; soakcharts.go renders the charts
+//	ceiling_comparison.go    one of six nodes against the ceiling, for each request in workload.go
+//	ceiling_report.go        the output of that comparison
+//	ceiling_server.go        the ceiling server
+//	durable.go               sync latency and durable writes (fdatasync_linux.go, fdatasync_other.go)
+//	read_latency.go          read latency during writes, on disk and in memory
+//	restart_and_backup.go    restart, backup and restore of a node with a million keys
+//	reshard.go               going from two shards to three
+//	join_and_recovery.go     a node joins, loses its data and recovers
+//	listing.go               read latency while all keys are listed
+//	tombstone_collection.go  how soon the memory of deleted keys is freed
+//	cluster_comparison.go    comparing two clusters that differ in one respect, for the next four files
+//	secured_cluster.go       the cost of TLS and authentication
+//	recording.go             the cost of recording a node's inputs
+//	many_watchers.go         the cost of thousands of watchers
+//	earlier_release.go       this source tree against an earlier release
+//	soak.go                  the soak test, a long run in which soak_session.go checks every response
+//	soak_faults.go           its fault injection
+//	soak_metrics.go          its check for resource growth; soak_charts.go renders the charts
 package main

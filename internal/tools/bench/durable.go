@@ -11,38 +11,38 @@ import (
 	"time"
 )
 
-// maxSlowerRead is the target for GET latency during durable writes: its 99th percentile relative to that during the
-// same rate of in-memory writes.
-const maxSlowerRead = 2.0
+// maxDurableReadSlowdown is the target for GET latency during durable writes. It is the highest acceptable ratio of the
+// 99th percentile to the 99th percentile during in-memory writes at the same rate.
+const maxDurableReadSlowdown = 2.0
 
 const (
 	durableKeys = 2000 // keys in the read benchmark
-	syncs       = 200
+	syncSamples = 200
 )
 
 // benchDurable benchmarks a cluster that stores its data on disk.
 func benchDurable(o options, w io.Writer) error {
-	if err := measureSync(o.data, w); err != nil {
+	if err := measureSyncLatency(o.data, w); err != nil {
 		return err
 	}
 	fmt.Fprintln(w)
 	o.rows, o.rivals, o.keys = []string{"durable", "conditional"}, true, keyCount
 	writes := printTable(o, w)
-	if writes != nil && !errors.Is(writes, errMissed) {
+	if writes != nil && !errors.Is(writes, errTargetMissed) {
 		return writes
 	}
-	return cmp.Or(measureReads(o, w), writes)
+	return cmp.Or(measureReadLatency(o, w), writes)
 }
 
-// measureSync prints how long it takes to sync 200 bytes appended to a file.
-func measureSync(dir string, w io.Writer) (err error) {
+// measureSyncLatency prints how long it takes to sync 200 bytes appended to a file.
+func measureSyncLatency(dir string, w io.Writer) (err error) {
 	f, err := os.Create(filepath.Join(dir, "sync"))
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
 	var took latencies
-	for range syncs {
+	for range syncSamples {
 		if _, err := f.Write(make([]byte, 200)); err != nil {
 			return err
 		}
@@ -53,6 +53,6 @@ func measureSync(dir string, w io.Writer) (err error) {
 		took = append(took, time.Since(begin))
 	}
 	slices.Sort(took)
-	fmt.Fprintf(w, "fdatasync latency in the data directory: median %s, p99 %s\n", ms(took.quantile(0.5)), ms(took.quantile(0.99)))
+	fmt.Fprintf(w, "fdatasync latency in the data directory: median %s, p99 %s\n", formatMillis(took.quantile(0.5)), formatMillis(took.quantile(0.99)))
 	return nil
 }

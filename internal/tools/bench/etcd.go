@@ -9,12 +9,12 @@ import (
 	"time"
 )
 
-// etcd is a client of one etcd member, using the native gRPC API. Field numbers come from etcdserverpb/rpc.proto and
-// mvccpb/kv.proto; trailing comments give the field names.
-type etcd struct{ *channel }
+// etcdClient is a client of one etcd member, using the native gRPC API. Field numbers come from etcdserverpb/rpc.proto
+// and mvccpb/kv.proto; trailing comments give the field names.
+type etcdClient struct{ *grpcConn }
 
 // startEtcd starts an etcd cluster with default settings. The first member returned is the leader.
-func (e *system) startEtcd() (members []etcd, err error) {
+func (sys *systemUnderTest) startEtcd() (members []etcdClient, err error) {
 	addresses, err := freeAddresses(2 * replicas)
 	if err != nil {
 		return nil, err
@@ -26,7 +26,7 @@ func (e *system) startEtcd() (members []etcd, err error) {
 	}
 	for i := range replicas {
 		client, peer := "http://"+clients[i], "http://"+peers[i]
-		if err := e.startProcess(competitorOf(colEtcd).program, "--name", fmt.Sprintf("n%d", i), "--initial-cluster", strings.Join(cluster, ","),
+		if err := sys.startProcess(competitorOf(colEtcd).program, "--name", fmt.Sprintf("n%d", i), "--initial-cluster", strings.Join(cluster, ","),
 			"--listen-client-urls", client, "--advertise-client-urls", client, "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
 			"--logger", "zap", "--log-level", "error"); err != nil {
 			return nil, err
@@ -34,20 +34,20 @@ func (e *system) startEtcd() (members []etcd, err error) {
 	}
 	for _, address := range clients {
 		if _, err := pollUntil(startTimeout, "etcd is not listening", func() (bool, error) {
-			c, err := e.connect(address)
+			c, err := sys.connect(address)
 			if err == nil {
-				members = append(members, etcd{newChannel(c.conn)})
+				members = append(members, etcdClient{newGRPCConn(c.conn)})
 			}
-			return err == nil, e.ctx.Err()
+			return err == nil, sys.ctx.Err()
 		}); err != nil {
 			return nil, err
 		}
 	}
 	_, err = pollUntil(startTimeout, "etcd has no leader", func() (bool, error) {
-		if slices.ContainsFunc(members, func(m etcd) bool { return m.put("ready", "") != nil }) {
-			return false, e.ctx.Err()
+		if slices.ContainsFunc(members, func(m etcdClient) bool { return m.put("ready", "") != nil }) {
+			return false, sys.ctx.Err()
 		}
-		leader := slices.IndexFunc(members, etcd.leads)
+		leader := slices.IndexFunc(members, etcdClient.isLeader)
 		if leader > 0 {
 			members[0], members[leader] = members[leader], members[0]
 		}
@@ -56,60 +56,62 @@ func (e *system) startEtcd() (members []etcd, err error) {
 	return members, err
 }
 
-func (m etcd) leads() bool {
-	status, err := m.call("/etcdserverpb.Maintenance/Status", nil)
-	return err == nil && status.number(4) == status.bytes(1).number(2) // leader, header.member_id
+func (m etcdClient) isLeader() bool {
+	status, err := m.callUnary("/etcdserverpb.Maintenance/Status", nil)
+	return err == nil && status.varintField(4) == status.bytesField(1).varintField(2) // leader, header.member_id
 }
 
-// keyValue is a key's value, with the revision that wrote it.
-type keyValue struct {
+// etcdValue is a key's value, with the revision that wrote it.
+type etcdValue struct {
 	value    string
 	revision uint64
 }
 
-func keyValueOf(rangeResponse message) keyValue {
-	kv := rangeResponse.bytes(2)                       // kvs
-	return keyValue{string(kv.bytes(5)), kv.number(3)} // value, mod_revision
+func parseEtcdRangeResponse(rangeResponse protoMessage) etcdValue {
+	kv := rangeResponse.bytesField(2)                             // kvs
+	return etcdValue{string(kv.bytesField(5)), kv.varintField(3)} // value, mod_revision
 }
 
-func rangeRequest(key string) message { return message{}.withBytes(1, []byte(key)) }
-
-func putRequest(key, value string) message {
-	return message{}.withBytes(1, []byte(key)).withBytes(2, []byte(value))
+func etcdRangeRequest(key string) protoMessage {
+	return protoMessage{}.appendBytesField(1, []byte(key))
 }
 
-// get reads a key. The member serves a serializable read without contacting the others.
-func (m etcd) get(key string, serializable bool) (keyValue, error) {
-	request := rangeRequest(key)
+func etcdPutRequest(key, value string) protoMessage {
+	return protoMessage{}.appendBytesField(1, []byte(key)).appendBytesField(2, []byte(value))
+}
+
+// get reads a key. If serializable is true, the etcd member serves the read without contacting the other members.
+func (m etcdClient) get(key string, serializable bool) (etcdValue, error) {
+	request := etcdRangeRequest(key)
 	if serializable {
-		request = request.withNumber(7, 1)
+		request = request.appendVarintField(7, 1)
 	}
-	response, err := m.call("/etcdserverpb.KV/Range", request)
-	return keyValueOf(response), err
+	response, err := m.callUnary("/etcdserverpb.KV/Range", request)
+	return parseEtcdRangeResponse(response), err
 }
 
-func (m etcd) put(key, value string) error {
-	_, err := m.call("/etcdserverpb.KV/Put", putRequest(key, value))
+func (m etcdClient) put(key, value string) error {
+	_, err := m.callUnary("/etcdserverpb.KV/Put", etcdPutRequest(key, value))
 	return err
 }
 
-// swap writes value if the key is still at revision. It returns the key's resulting state.
-func (m etcd) swap(key string, revision uint64, value string) (now keyValue, swapped bool, err error) {
-	compare := message{}.withNumber(2, 2).withBytes(3, []byte(key)).withNumber(6, revision) // target MOD, key, mod_revision
-	success := message{}.withBytes(2, putRequest(key, value))                               // request_put
-	failure := message{}.withBytes(1, rangeRequest(key))                                    // request_range
-	response, err := m.call("/etcdserverpb.KV/Txn", message{}.withBytes(1, compare).withBytes(2, success).withBytes(3, failure))
-	if response.number(2) == 1 { // succeeded
-		return keyValue{value, response.bytes(1).number(3)}, true, err // header.revision
+// compareAndSwap writes value if the key is still at revision. It returns the key's resulting state.
+func (m etcdClient) compareAndSwap(key string, revision uint64, value string) (now etcdValue, swapped bool, err error) {
+	compare := protoMessage{}.appendVarintField(2, 2).appendBytesField(3, []byte(key)).appendVarintField(6, revision) // target MOD, key, mod_revision
+	success := protoMessage{}.appendBytesField(2, etcdPutRequest(key, value))                                         // request_put
+	failure := protoMessage{}.appendBytesField(1, etcdRangeRequest(key))                                              // request_range
+	response, err := m.callUnary("/etcdserverpb.KV/Txn", protoMessage{}.appendBytesField(1, compare).appendBytesField(2, success).appendBytesField(3, failure))
+	if response.varintField(2) == 1 { // succeeded
+		return etcdValue{value, response.bytesField(1).varintField(3)}, true, err // header.revision
 	}
-	return keyValueOf(response.bytes(3).bytes(1)), false, err // responses, response_range
+	return parseEtcdRangeResponse(response.bytesField(3).bytesField(1)), false, err // responses, response_range
 }
 
 // etcdCounter is a counter in etcd.
 type etcdCounter struct {
-	member etcd
+	member etcdClient
 	key    string
-	known  keyValue
+	known  etcdValue
 }
 
 func (c *etcdCounter) create() error { return c.member.put(c.key, "0") }
@@ -126,22 +128,23 @@ func (c *etcdCounter) increment() (swapped bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	c.known, swapped, err = c.member.swap(c.key, c.known.revision, strconv.Itoa(n+1))
+	c.known, swapped, err = c.member.compareAndSwap(c.key, c.known.revision, strconv.Itoa(n+1))
 	return swapped, err
 }
 
-// watchEtcd writes to the leader and watches a follower.
-func watchEtcd(e *system) (watchPair, error) {
-	members, err := e.startEtcd()
+// startEtcdWatch starts an etcd cluster, and returns a writer connected to the leader and a watcher connected to a
+// follower.
+func startEtcdWatch(sys *systemUnderTest) (writerAndWatcher, error) {
+	members, err := sys.startEtcd()
 	if err != nil {
-		return watchPair{}, err
+		return writerAndWatcher{}, err
 	}
-	create := message{}.withBytes(1, []byte(watchedPrefix)).withBytes(2, []byte(watchedPrefix+"\xff")) // key, range_end
-	stream := members[1].open("/etcdserverpb.Watch/Watch", message{}.withBytes(1, create), false)
-	if first, err := stream.receive(time.After(requestTimeout)); first.number(3) != 1 { // created
-		return watchPair{}, errors.Join(errors.New("etcd did not create the watch"), err)
+	create := protoMessage{}.appendBytesField(1, []byte(watchedPrefix)).appendBytesField(2, []byte(watchedPrefix+"\xff")) // key, range_end
+	stream := members[1].openStream("/etcdserverpb.Watch/Watch", protoMessage{}.appendBytesField(1, create), false)
+	if first, err := stream.receive(time.After(requestTimeout)); first.varintField(3) != 1 { // created
+		return writerAndWatcher{}, errors.Join(errors.New("etcd did not create the watch"), err)
 	}
-	return watchPair{
+	return writerAndWatcher{
 		write: func(key string) error { return members[0].put(key, plainValue) },
 		event: func() ([]byte, error) { return stream.receive(nil) },
 	}, nil

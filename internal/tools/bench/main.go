@@ -32,7 +32,7 @@ type options struct {
 	roundTime   time.Duration // length of each round
 	only        string
 
-	// For the table.
+	// For the comparison table that "make bench" prints.
 	rows   []string // empty means all
 	rivals bool     // also measure etcd and Redis
 
@@ -41,11 +41,11 @@ type options struct {
 	rate   int           // requests per second
 	period time.Duration // length of each measured phase
 
-	base     string   // earlier commit to compare with
-	record   string   // directory for the nodes' recordings; if empty, none are made
-	security security // credentials of the nodes
-	picture  string   // output file for the charts of a soak test
-	scratch  string   // temporary directory, removed at the end
+	base     string      // earlier commit to compare with
+	record   string      // directory for the nodes' recordings; if empty, none are made
+	security credentials // credentials of the nodes
+	picture  string      // output file for the charts of a soak test
+	scratch  string      // temporary directory, removed at the end
 }
 
 const (
@@ -53,35 +53,35 @@ const (
 	tableCommand   = "table"
 )
 
-// errMissed is returned by a benchmark that missed a target.
-var errMissed = errors.New("a target was missed")
+// errTargetMissed is returned by a benchmark that missed a target.
+var errTargetMissed = errors.New("a target was missed")
 
-func missedIf(missed bool) error {
+func errIfTargetMissed(missed bool) error {
 	if missed {
-		return errMissed
+		return errTargetMissed
 	}
 	return nil
 }
 
-// choose declares the flags of the named benchmark and returns its function, or nil if there is none.
-func (o *options) choose(name string, flags *flag.FlagSet) func(options, io.Writer) error {
+// selectBenchmark declares the flags of the named benchmark and returns its function, or nil if there is none.
+func (o *options) selectBenchmark(name string, flags *flag.FlagSet) func(options, io.Writer) error {
 	keys := func() { flags.IntVar(&o.keys, "keys", 1_000_000, "number of keys in the cluster") }
 	rate := func(usual int) { flags.IntVar(&o.rate, "rate", usual, "requests per second") }
 	switch name {
 	case tableCommand:
-		o.roundFlags(flags, 5)
-		o.baseFlag(flags, lastRelease())
+		o.addRoundFlags(flags, 5)
+		o.addBaseFlag(flags, lastRelease())
 		flags.IntVar(&o.keys, "keys", 200_000, "number of keys for the memory row; GET and PUT use at most 1,000")
 		flags.BoolVar(&o.rivals, "rivals", true, "also measure etcd and Redis")
 		return printTable
 	case "":
-		o.loadFlags(flags)
+		o.addLoadFlags(flags)
 		flags.BoolVar(&o.durable, "durable", false, "store the nodes' data on disk, in a temporary directory")
 		flags.StringVar(&o.only, "only", "", "measure only the workload with this name")
-		return benchCeiling
+		return benchAgainstCeiling
 	case "durable":
 		o.durable = true
-		o.roundFlags(flags, 7)
+		o.addRoundFlags(flags, 7)
 		flags.IntVar(&o.rate, "rate", 1000, "requests per second while read latency is measured, half of them writes; a rate that saturates the CPUs measures only queueing")
 		flags.DurationVar(&o.period, "period", 2*time.Second, "duration of each measurement of read latency")
 		return benchDurable
@@ -105,22 +105,22 @@ func (o *options) choose(name string, flags *flag.FlagSet) func(options, io.Writ
 		keys()
 		return benchDeletions
 	case "recording":
-		o.loadFlags(flags)
+		o.addLoadFlags(flags)
 		return benchRecording
 	case "closed":
-		o.loadFlags(flags)
-		return benchSecured
+		o.addLoadFlags(flags)
+		return benchSecuredCluster
 	case "watchers":
-		o.loadFlags(flags)
+		o.addLoadFlags(flags)
 		flags.IntVar(&o.keys, "watchers", 10_000, "number of watchers")
 		return benchWatchers
 	case "earlier":
-		o.loadFlags(flags)
-		o.baseFlag(flags, lastRelease())
-		return benchEarlier
+		o.addLoadFlags(flags)
+		o.addBaseFlag(flags, lastRelease())
+		return benchAgainstEarlierCommit
 	case "simulator":
 		flags.IntVar(&o.rounds, "rounds", 7, "number of rounds; the median is reported")
-		o.baseFlag(flags, "")
+		o.addBaseFlag(flags, "")
 		return benchSimulator
 	case "soak":
 		o.durable = true
@@ -132,17 +132,17 @@ func (o *options) choose(name string, flags *flag.FlagSet) func(options, io.Writ
 	return nil
 }
 
-func (o *options) roundFlags(flags *flag.FlagSet, rounds int) {
+func (o *options) addRoundFlags(flags *flag.FlagSet, rounds int) {
 	flags.IntVar(&o.rounds, "rounds", rounds, "number of rounds; the median is reported")
 	flags.DurationVar(&o.roundTime, "turn", 700*time.Millisecond, "duration of each round")
 }
 
-func (o *options) loadFlags(flags *flag.FlagSet) {
-	o.roundFlags(flags, 7)
+func (o *options) addLoadFlags(flags *flag.FlagSet) {
+	o.addRoundFlags(flags, 7)
 	flags.IntVar(&o.connections, "connections", defaultClients, "number of concurrent connections")
 }
 
-func (o *options) baseFlag(flags *flag.FlagSet, base string) {
+func (o *options) addBaseFlag(flags *flag.FlagSet, base string) {
 	flags.StringVar(&o.base, "base", base, "release or commit to compare with")
 }
 
@@ -157,14 +157,14 @@ func main() {
 		name, args = args[0], args[1:]
 	}
 	if name == ceilingCommand && len(args) == 1 {
-		exit(serveCeiling(args[0]))
+		exit(runCeilingServer(args[0]))
 	}
 	var o options
 	flags := flag.NewFlagSet("bench", flag.ExitOnError)
 	flags.StringVar(&o.kvnode, "kvnode", "", "kvnode binary to measure (default: build it)")
 	flags.BoolVar(&o.strict, "strict", false, "exit with status 1 if a target is missed")
 	flags.StringVar(&o.profile, "profile", "", "write CPU profiles of the first node to this directory")
-	measured := o.choose(name, flags)
+	measured := o.selectBenchmark(name, flags)
 	if measured == nil {
 		exit(fmt.Errorf("unknown benchmark %q; make bench WHAT=help lists them", name))
 	}
@@ -178,7 +178,7 @@ func main() {
 		exit(errors.New("-rounds, -turn and -keys must be positive"))
 	}
 	o.ctx, _ = signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM) // active until the process exits
-	exit(run(o, measured, os.Stdout))
+	exit(runBenchmark(o, measured, os.Stdout))
 }
 
 func exit(err error) {
@@ -189,15 +189,15 @@ func exit(err error) {
 	os.Exit(0)
 }
 
-// run builds kvnode if necessary and runs a benchmark.
-func run(o options, measured func(options, io.Writer) error, w io.Writer) (err error) {
+// runBenchmark builds kvnode if necessary and runs a benchmark.
+func runBenchmark(o options, benchmark func(options, io.Writer) error, w io.Writer) (err error) {
 	if o.scratch, err = os.MkdirTemp("", "bench"); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(o.scratch)) }()
 	if o.kvnode == "" {
 		o.kvnode = filepath.Join(o.scratch, "kvnode")
-		if err := execute(o.ctx, "go", "build", "-o", o.kvnode, "github.com/sequitur-kv/sequitur/cmd/kvnode"); err != nil {
+		if err := runProgram(o.ctx, "go", "build", "-o", o.kvnode, "github.com/sequitur-kv/sequitur/cmd/kvnode"); err != nil {
 			return err
 		}
 	}
@@ -205,7 +205,7 @@ func run(o options, measured func(options, io.Writer) error, w io.Writer) (err e
 		o.data = o.scratch
 	}
 	ended := make(chan error, 1)
-	go func() { ended <- measured(o, w) }()
+	go func() { ended <- benchmark(o, w) }()
 	select {
 	case err = <-ended:
 	case <-o.ctx.Done(): // the child processes are being killed
@@ -217,7 +217,7 @@ func run(o options, measured func(options, io.Writer) error, w io.Writer) (err e
 	switch {
 	case o.ctx.Err() != nil:
 		return errors.New("interrupted")
-	case errors.Is(err, errMissed) && !o.strict:
+	case errors.Is(err, errTargetMissed) && !o.strict:
 		return nil
 	}
 	return err
@@ -232,12 +232,12 @@ const (
 	ceilingShards = 2
 )
 
-func benchCeiling(o options, w io.Writer) error {
+func benchAgainstCeiling(o options, w io.Writer) error {
 	return withCluster(o, ceilingNodes, ceilingShards, func(s *cluster) error {
-		results, err := measure(o, s)
+		results, err := measureAgainstCeiling(o, s)
 		if err != nil {
 			return err
 		}
-		return report(w, o, results)
+		return reportCeilingComparison(w, o, results)
 	})
 }

@@ -11,14 +11,14 @@ import (
 	"time"
 )
 
-// start starts a server, which is killed when ctx is done.
-func start(ctx context.Context, program string, args ...string) (*exec.Cmd, error) {
+// startServerProcess starts a server, which is killed when ctx is done.
+func startServerProcess(ctx context.Context, program string, args ...string) (*exec.Cmd, error) {
 	p := exec.CommandContext(ctx, program, args...)
 	p.Stderr = os.Stderr
 	return p, p.Start()
 }
 
-func kill(p *exec.Cmd) error {
+func killProcess(p *exec.Cmd) error {
 	if p.Process == nil || p.ProcessState != nil {
 		return nil // never started, or already exited
 	}
@@ -27,16 +27,16 @@ func kill(p *exec.Cmd) error {
 	return err
 }
 
-// command prepares a program that exits by itself. When ctx is done the program gets an interrupt, so that it can
-// stop its own children.
-func command(ctx context.Context, program string, args ...string) *exec.Cmd {
+// newInterruptibleCommand returns a command for a program that exits by itself, unlike a server. When ctx is done, the
+// program is interrupted rather than killed, so that it can stop its own child processes.
+func newInterruptibleCommand(ctx context.Context, program string, args ...string) *exec.Cmd {
 	c := exec.CommandContext(ctx, program, args...)
 	c.Cancel, c.WaitDelay = func() error { return c.Process.Signal(os.Interrupt) }, time.Second
 	return c
 }
 
-// output runs a command and returns its standard output. The error includes the command's output.
-func output(c *exec.Cmd) ([]byte, error) {
+// commandOutput runs a command and returns its standard output. The error includes the command's output.
+func commandOutput(c *exec.Cmd) ([]byte, error) {
 	var stderr bytes.Buffer
 	c.Stderr = &stderr
 	text, err := c.Output()
@@ -46,8 +46,8 @@ func output(c *exec.Cmd) ([]byte, error) {
 	return text, err
 }
 
-// execute runs a program and returns an error if it fails.
-func execute(ctx context.Context, program string, args ...string) error {
-	_, err := output(command(ctx, program, args...))
+// runProgram runs a program and returns an error if it fails.
+func runProgram(ctx context.Context, program string, args ...string) error {
+	_, err := commandOutput(newInterruptibleCommand(ctx, program, args...))
 	return err
 }

@@ -2,19 +2,19 @@ package main
 
 import "google.golang.org/protobuf/encoding/protowire"
 
-// message is an encoded Protocol Buffers message.
-type message []byte
+// protoMessage is an encoded Protocol Buffers message.
+type protoMessage []byte
 
-func (m message) withBytes(field protowire.Number, value []byte) message {
+func (m protoMessage) appendBytesField(field protowire.Number, value []byte) protoMessage {
 	return protowire.AppendBytes(protowire.AppendTag(m, field, protowire.BytesType), value)
 }
 
-func (m message) withNumber(field protowire.Number, value uint64) message {
+func (m protoMessage) appendVarintField(field protowire.Number, value uint64) protoMessage {
 	return protowire.AppendVarint(protowire.AppendTag(m, field, protowire.VarintType), value)
 }
 
-// find returns the encoded value of the first field with the given number, or nil.
-func (m message) find(field protowire.Number) []byte {
+// findField returns the encoded value of the first field with the given number, or nil.
+func (m protoMessage) findField(field protowire.Number) []byte {
 	for {
 		found, _, length := protowire.ConsumeField(m)
 		if length < 0 {
@@ -27,14 +27,14 @@ func (m message) find(field protowire.Number) []byte {
 	}
 }
 
-// bytes returns a string or message field, or nil if it is absent.
-func (m message) bytes(field protowire.Number) message {
-	value, _ := protowire.ConsumeBytes(m.find(field))
+// bytesField returns a string or message field, or nil if it is absent.
+func (m protoMessage) bytesField(field protowire.Number) protoMessage {
+	value, _ := protowire.ConsumeBytes(m.findField(field))
 	return value
 }
 
-// number returns an integer or Boolean field, or 0 if it is absent.
-func (m message) number(field protowire.Number) uint64 {
-	value, _ := protowire.ConsumeVarint(m.find(field))
+// varintField returns an integer or Boolean field, or 0 if it is absent.
+func (m protoMessage) varintField(field protowire.Number) uint64 {
+	value, _ := protowire.ConsumeVarint(m.findField(field))
 	return value
 }

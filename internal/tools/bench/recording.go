@@ -13,28 +13,29 @@ import (
 
 // Targets for a cluster with recording enabled.
 const (
-	minRecorded    = 0.85 // relative throughput
-	minReplaySpeed = 10   // relative to real time
+	minRecordingThroughput = 0.85 // relative throughput
+	minReplaySpeed         = 10   // relative to real time
 )
 
 // benchRecording compares clusters with and without recording, then replays the recording of one node.
 func benchRecording(o options, w io.Writer) error {
 	recorded := o
 	recorded.record = filepath.Join(o.scratch, "recordings")
-	p := pair{description: "records its inputs", names: [2]string{"unrecorded", "recorded"}, targets: [2]float64{minRecorded, minRecorded}}
-	return p.with(o, recorded, func() error {
-		missed, err := p.compare(o, w)
-		if err = cmp.Or(err, p.clusters[1].end(0, syscall.SIGTERM)); err != nil {
+	p := clusterComparison{description: "records its inputs", names: [2]string{"unrecorded", "recorded"}, targets: [2]float64{minRecordingThroughput, minRecordingThroughput}}
+	return p.withClusters(o, recorded, func() error {
+		missed, err := p.compareWorkloads(o, w)
+		if err = cmp.Or(err, p.clusters[1].signalAndWait(0, syscall.SIGTERM)); err != nil {
 			return err
 		}
-		slow, err := replayNode(o.ctx, filepath.Join(recorded.record, "0"), w)
-		return cmp.Or(err, missedIf(slow || missed))
+		slow, err := measureReplaySpeed(o.ctx, filepath.Join(recorded.record, "0"), w)
+		return cmp.Or(err, errIfTargetMissed(slow || missed))
 	})
 }
 
-// replayNode replays a node's recording and reports whether it missed minReplaySpeed.
-func replayNode(ctx context.Context, dir string, w io.Writer) (slow bool, err error) {
-	text, err := output(command(ctx, "go", "run", "github.com/sequitur-kv/sequitur/cmd/simulate", "replay-node", "--json", dir))
+// measureReplaySpeed replays the recording of a node, prints how fast that was, and reports whether it was slower than
+// minReplaySpeed.
+func measureReplaySpeed(ctx context.Context, dir string, w io.Writer) (tooSlow bool, err error) {
+	text, err := commandOutput(newInterruptibleCommand(ctx, "go", "run", "github.com/sequitur-kv/sequitur/cmd/simulate", "replay-node", "--json", dir))
 	if err != nil {
 		return false, err
 	}

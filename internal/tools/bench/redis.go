@@ -11,14 +11,14 @@ import (
 	"time"
 )
 
-// startRedis starts a Redis process and returns a connection to it. If durable is set, Redis syncs before it
-// responds.
-func (e *system) startRedis(durable bool, args ...string) (c *client, address string, err error) {
+// startRedis starts a Redis process and returns a connection to it. If durable is set, Redis syncs each write to disk
+// before it responds.
+func (sys *systemUnderTest) startRedis(durable bool, args ...string) (c *rawClient, address string, err error) {
 	addresses, err := freeAddresses(1)
 	if err != nil {
 		return nil, "", err
 	}
-	dir, err := os.MkdirTemp(e.scratch, "redis")
+	dir, err := os.MkdirTemp(sys.scratch, "redis")
 	if err != nil {
 		return nil, "", err
 	}
@@ -28,20 +28,20 @@ func (e *system) startRedis(durable bool, args ...string) (c *client, address st
 	if durable {
 		args = append(args, "--appendonly", "yes", "--appendfsync", "always")
 	}
-	if err := e.startProcess(competitorOf(colRedis).program, args...); err != nil {
+	if err := sys.startProcess(competitorOf(colRedis).program, args...); err != nil {
 		return nil, "", err
 	}
 	_, err = pollUntil(startTimeout, "Redis is not responding", func() (bool, error) {
-		if c, err = e.connect(address); err != nil {
-			return false, e.ctx.Err() // not listening yet
+		if c, err = sys.connect(address); err != nil {
+			return false, sys.ctx.Err() // not listening yet
 		}
-		c.readResponse = readRedis
-		return c.do(redisCommand("PING")) == nil, nil
+		c.readResponse = readRedisReply
+		return c.roundTripWithTimeout(encodeRedisCommand("PING")) == nil, nil
 	})
 	return c, address, err
 }
 
-func redisCommand(args ...string) []byte {
+func encodeRedisCommand(args ...string) []byte {
 	text := fmt.Appendf(nil, "*%d\r\n", len(args))
 	for _, arg := range args {
 		text = fmt.Appendf(text, "$%d\r\n%s\r\n", len(arg), arg)
@@ -49,8 +49,8 @@ func redisCommand(args ...string) []byte {
 	return text
 }
 
-// readRedis reads one reply into c.body. For an array, c.body holds the last element.
-func readRedis(c *client) error {
+// readRedisReply reads one reply into c.body. For an array, c.body holds the last element.
+func readRedisReply(c *rawClient) error {
 	line, err := c.reader.ReadSlice('\n')
 	if err != nil {
 		return err
@@ -68,42 +68,45 @@ func readRedis(c *client) error {
 		return err
 	case err == nil && n >= 0 && kind == '*':
 		for ; n > 0 && err == nil; n-- {
-			err = readRedis(c)
+			err = readRedisReply(c)
 		}
 		return err
 	}
 	return statusError(fmt.Sprintf("unexpected reply %q", line))
 }
 
-// watchRedis writes to a primary and subscribes to keyspace events on one of its replicas.
-func watchRedis(e *system) (watchPair, error) {
-	primary, address, err := e.startRedis(true, "--repl-diskless-sync-delay", "0")
+// startRedisWatch starts a Redis primary with replicas. It returns a writer connected to the primary, and a watcher
+// that subscribes to keyspace events on one replica.
+func startRedisWatch(sys *systemUnderTest) (writerAndWatcher, error) {
+	primary, address, err := sys.startRedis(true, "--repl-diskless-sync-delay", "0")
 	if err != nil {
-		return watchPair{}, err
+		return writerAndWatcher{}, err
 	}
 	host, port, _ := net.SplitHostPort(address) // a listener's address is valid
-	var replica *client
+	var replica *rawClient
 	for range replicas - 1 {
-		if replica, _, err = e.startRedis(true, "--replicaof", host, port, "--notify-keyspace-events", "E$"); err != nil {
-			return watchPair{}, err
+		if replica, _, err = sys.startRedis(true, "--replicaof", host, port, "--notify-keyspace-events", "E$"); err != nil {
+			return writerAndWatcher{}, err
 		}
 	}
 	if _, err := pollUntil(startTimeout, "the Redis replicas have not caught up", func() (bool, error) {
-		if err := primary.do(redisCommand("SET", "ready", "1")); err != nil {
+		if err := primary.roundTripWithTimeout(encodeRedisCommand("SET", "ready", "1")); err != nil {
 			return false, err
 		}
-		err := primary.do(redisCommand("WAIT", strconv.Itoa(replicas-1), "100"))
+		err := primary.roundTripWithTimeout(encodeRedisCommand("WAIT", strconv.Itoa(replicas-1), "100"))
 		return string(primary.body) == strconv.Itoa(replicas-1), err
 	}); err != nil {
-		return watchPair{}, err
+		return writerAndWatcher{}, err
 	}
-	if err := replica.do(redisCommand("SUBSCRIBE", "__keyevent@0__:set")); err != nil {
-		return watchPair{}, err
+	if err := replica.roundTripWithTimeout(encodeRedisCommand("SUBSCRIBE", "__keyevent@0__:set")); err != nil {
+		return writerAndWatcher{}, err
 	}
-	return watchPair{
-		write: func(key string) error { return primary.do(redisCommand("SET", key, plainValue)) },
+	return writerAndWatcher{
+		write: func(key string) error {
+			return primary.roundTripWithTimeout(encodeRedisCommand("SET", key, plainValue))
+		},
 		event: func() ([]byte, error) {
-			err := readRedis(replica)
+			err := readRedisReply(replica)
 			return replica.body, err
 		},
 	}, replica.conn.SetDeadline(time.Time{})

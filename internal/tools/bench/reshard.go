@@ -24,57 +24,57 @@ const (
 
 // Targets for resharding.
 const (
-	maxSlower = 3.0 // 99th percentile of reads, relative to before
-	maxMoved  = 1.1 // keys moved, relative to the minimum
+	maxReshardReadSlowdown = 3.0 // p99 read latency during the reshard, divided by that before it
+	maxMovedKeysRatio      = 1.1 // number of keys moved, divided by the minimum necessary
 )
 
 // reshardResult holds the measurements of a reshard.
 type reshardResult struct {
 	keys                int
-	samples             []sample
+	samples             []latencySample
 	began, responded    time.Duration // the reshard's request and response, from the start of the load
 	settled, over       time.Duration
 	failed, lost, moved int
-	cpu                 time.Duration // used by the nodes before the reshard
-	before, after       memory
+	cpu                 time.Duration // CPU time used by the nodes before the reshard
+	before, after       memoryUsage
 }
 
 func benchReshard(o options, w io.Writer) error {
-	return withKeys(o, reshardNodes, reshardFrom, func(s *cluster, keys *keyspace, clients []*client) error {
+	return withPopulatedCluster(o, reshardNodes, reshardFrom, func(s *cluster, keys *keyspace, clients []*rawClient) error {
 		r, err := measureReshard(o, s, keys, clients, w)
 		if err != nil {
 			return err
 		}
 		verdict := r.report(o, w)
-		if err = measureMembers(s, o.keys/reshardTo, w); errors.Is(err, errMissed) {
+		if err = measureJoinAndRecovery(s, o.keys/reshardTo, w); errors.Is(err, errTargetMissed) {
 			return cmp.Or(verdict, err) // a missed target must not hide lost keys
 		}
 		return cmp.Or(err, verdict)
 	})
 }
 
-func measureReshard(o options, s *cluster, keys *keyspace, clients []*client, w io.Writer) (r reshardResult, err error) {
-	r.before = s.memory()
+func measureReshard(o options, s *cluster, keys *keyspace, clients []*rawClient, w io.Writer) (r reshardResult, err error) {
+	r.before = s.memoryUsage()
 	shards := slices.Clone(keys.shards)
 
-	load := startSessions(keys, clients, o.rate, oneInFive, w)
+	load := startSessions(keys, clients, o.rate, writeOneRequestInFive, w)
 	time.Sleep(warmUp)
 	used := s.cpuTime()
 	time.Sleep(o.period)
-	r.began, r.cpu = load.now(), s.cpuTime()-used
-	if r.responded, r.settled, err = s.reshard(load.now); err == nil {
+	r.began, r.cpu = load.elapsed(), s.cpuTime()-used
+	if r.responded, r.settled, err = s.reshard(load.elapsed); err == nil {
 		time.Sleep(o.period)
 	}
-	r.over = load.now()
-	r.samples, r.failed, r.keys = load.end(), int(load.failed.Load()), o.keys
+	r.over = load.elapsed()
+	r.samples, r.failed, r.keys = load.stopAndCollectSamples(), int(load.failed.Load()), o.keys
 	if err != nil {
 		return r, err
 	}
-	r.after = s.memory()
-	if _, err := s.settle(); err != nil {
+	r.after = s.memoryUsage()
+	if _, err := s.waitForConvergence(); err != nil {
 		return r, err
 	}
-	if r.lost, err = keys.countLost(clients, load.tokens, w); err != nil {
+	if r.lost, err = keys.countLostKeys(clients, load.tokens, w); err != nil {
 		return r, err
 	}
 	for key := range shards {
@@ -88,24 +88,25 @@ func measureReshard(o options, s *cluster, keys *keyspace, clients []*client, w 
 // reshard changes the number of shards. It returns the times, according to now, when the response arrived and when
 // all remaining work was done.
 func (s *cluster) reshard(now func() time.Duration) (responded, settled time.Duration, err error) {
-	err = s.doJSON(nil, http.MethodPut, s.addresses[0], shardPath+"reshard", fmt.Sprintf(`{"shard-count":%d}`, reshardTo))
+	err = s.requestJSON(nil, http.MethodPut, s.addresses[0], shardPath+"reshard", fmt.Sprintf(`{"shard-count":%d}`, reshardTo))
 	if responded = now(); err != nil {
 		return responded, 0, err
 	}
 	_, err = pollUntil(reshardTimeout, "the reshard has not finished", func() (bool, error) {
 		var progress struct{ Phase string }
-		err := s.doJSON(&progress, http.MethodGet, s.addresses[0], shardPath+"reshard", "")
+		err := s.requestJSON(&progress, http.MethodGet, s.addresses[0], shardPath+"reshard", "")
 		return progress.Phase == "idle", err
 	})
 	return responded, now(), err
 }
 
-// checkKeyCount checks that the members of each shard hold equally many keys, and that the shards add up to keys.
+// checkKeyCount checks that all members of a shard hold the same number of keys, and that the total over all shards
+// equals keys.
 func (s *cluster) checkKeyCount(keys int) error {
 	held := make(map[string]uint64)
 	total := uint64(0)
 	for _, address := range s.addresses {
-		st, err := s.status(address)
+		st, err := s.fetchStatus(address)
 		if err != nil {
 			return err
 		}
@@ -140,23 +141,23 @@ func (r *reshardResult) report(o options, w io.Writer) error {
 			name     string
 			from, to time.Duration
 		}{{"before", warmUp, r.began}, {"until the response", r.began, r.responded}, {"until completion", r.responded, r.settled}, {"after", r.settled, r.over}} {
-			fmt.Fprintf(table, "%s\t%s\t%s\n", phase.name, name, between(r.samples, phase.from, phase.to, write).row())
+			fmt.Fprintf(table, "%s\t%s\t%s\n", phase.name, name, latenciesBetween(r.samples, phase.from, phase.to, write).formatTableCells())
 		}
 	}
 	if err := table.Flush(); err != nil {
 		return err
 	}
-	before, during := between(r.samples, warmUp, r.began, false), between(r.samples, r.began, r.settled, false)
+	before, during := latenciesBetween(r.samples, warmUp, r.began, false), latenciesBetween(r.samples, r.began, r.settled, false)
 	slower := float64(during.quantile(0.99)) / float64(max(1, before.quantile(0.99)))
 	least := float64(r.keys) / reshardTo
 	moved := float64(r.moved) / least
-	fmt.Fprintf(w, "\n99th percentile of GET: %.1f times that before the reshard (target %.1f)\n", slower, maxSlower)
-	fmt.Fprintf(w, "keys moved: %d, %.3f times the minimum (target %.1f)\n", r.moved, moved, maxMoved)
+	fmt.Fprintf(w, "\n99th percentile of GET: %.1f times that before the reshard (target %.1f)\n", slower, maxReshardReadSlowdown)
+	fmt.Fprintf(w, "keys moved: %d, %.3f times the minimum (target %.1f)\n", r.moved, moved, maxMovedKeysRatio)
 	fmt.Fprintf(w, "failed requests: %d; lost keys: %d (target 0)\n", r.failed, r.lost)
 	fmt.Fprintf(w, "CPUs used by the nodes before the reshard: %.2f of %d\n", r.cpu.Seconds()/o.period.Seconds(), runtime.NumCPU())
 	fmt.Fprintf(w, "memory of a node: after loading %v; after the reshard %v\n", r.before, r.after)
 	if r.failed > 0 || r.lost > 0 {
 		return fmt.Errorf("%d requests failed, %d keys are lost", r.failed, r.lost)
 	}
-	return missedIf(slower > maxSlower || moved > maxMoved)
+	return errIfTargetMissed(slower > maxReshardReadSlowdown || moved > maxMovedKeysRatio)
 }

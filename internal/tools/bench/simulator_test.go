@@ -6,10 +6,10 @@ import (
 )
 
 func TestReportOfSweeps(t *testing.T) {
-	now := &simulator{name: "this tree", took: map[string][]sweepSpeeds{"standard": {{90, 500_000}, {100, 550_000}, {30, 160_000}}}}
-	base := &simulator{name: "0.1.0", took: map[string][]sweepSpeeds{"standard": {{45, 250_000}, {40, 220_000}, {15, 80_000}}}}
+	now := &simulatorBinary{name: "this tree", took: map[string][]sweepSpeeds{"standard": {{90, 500_000}, {100, 550_000}, {30, 160_000}}}}
+	base := &simulatorBinary{name: "0.1.0", took: map[string][]sweepSpeeds{"standard": {{45, 250_000}, {40, 220_000}, {15, 80_000}}}}
 	var out strings.Builder
-	reportSweeps(&out, []*simulator{now, base}, []sweep{{"standard", 200}}, 500e6)
+	reportSweeps(&out, []*simulatorBinary{now, base}, []sweepSpec{{"standard", 200}}, 500e6)
 	const want = `on one core, which runs 500 million steps of the calibration loop per second; medians of 3 rounds
 
 scenario                   seeds/s   events/s    seeds/billion steps

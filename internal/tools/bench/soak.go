@@ -19,15 +19,15 @@ const (
 	soakSessions = 12
 )
 
-// soak is a long-running test of a cluster under load and faults.
-type soak struct {
+// soakTest is a long-running test of a cluster under load and faults.
+type soakTest struct {
 	*cluster
 	begin time.Time
 	log   io.Writer
 
 	mu          sync.Mutex
-	faults      []fault
-	measured    []measurement
+	faults      []faultRecord
+	measured    []intervalMetrics
 	violations  []string
 	stream      *checker.Stream // checks the operations on keys that all sessions share
 	shared      int             // operations on shared keys
@@ -36,7 +36,7 @@ type soak struct {
 }
 
 func benchSoak(o options, w io.Writer) (err error) {
-	s := &soak{log: w, begin: time.Now(), stream: checker.NewStream(checker.Options{
+	s := &soakTest{log: w, begin: time.Now(), stream: checker.NewStream(checker.Options{
 		Levels: []checker.Level{checker.CausalConvergence},
 	})}
 	s.stream.Exact = true // each value is written once, and shared keys are never deleted
@@ -56,12 +56,12 @@ func benchSoak(o options, w io.Writer) (err error) {
 		working.Go(func() { sessions[i].run(over, time.Second*soakSessions/time.Duration(o.rate)) })
 	}
 	ended := make(chan struct{})
-	watching.Go(func() { s.measure(ended) })
+	watching.Go(func() { s.sampleProcessMetrics(ended) })
 	failed := s.injectFaults(o.period)
 	close(over)
 	working.Wait()
 	if failed == nil {
-		failed = s.restAndRead(sessions)
+		failed = s.readSharedKeysAfterConvergence(sessions)
 	}
 	close(ended)
 	watching.Wait()
@@ -70,39 +70,39 @@ func benchSoak(o options, w io.Writer) (err error) {
 	} else {
 		fmt.Fprintf(w, "\ncharts written to %s\n", o.picture)
 	}
-	judged := s.check()
-	if failed != nil && errors.Is(judged, errMissed) {
-		return failed // an error even without -strict
+	judged := s.reportVerdict()
+	if failed != nil && errors.Is(judged, errTargetMissed) {
+		return failed // errTargetMissed would hide this error unless -strict is set
 	}
 	return errors.Join(failed, judged)
 }
 
-// restAndRead waits for the replicas to converge, then makes every session read all shared keys.
-func (s *soak) restAndRead(sessions []*soakSession) error {
-	if _, err := pollUntil(2*time.Minute, "the replicas have not converged", s.equal); err != nil {
+// readSharedKeysAfterConvergence waits for the replicas to converge, then makes every session read all shared keys.
+func (s *soakTest) readSharedKeysAfterConvergence(sessions []*soakSession) error {
+	if _, err := pollUntil(2*time.Minute, "the replicas have not converged", s.hasConverged); err != nil {
 		return err
 	}
 	for i, session := range sessions {
-		for key := range soakShared {
+		for key := range soakSharedKeys {
 			session.node = (i + key) % soakNodes
-			session.readShared(key)
+			session.readSharedKey(key)
 		}
 	}
 	return nil
 }
 
 // reportViolation records a violated guarantee, and prints the first few.
-func (s *soak) reportViolation(format string, args ...any) {
+func (s *soakTest) reportViolation(format string, args ...any) {
 	text := fmt.Sprintf("%v: ", time.Since(s.begin).Round(time.Millisecond)) + fmt.Sprintf(format, args...)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.violations = append(s.violations, text); len(s.violations) <= maxPrinted {
+	if s.violations = append(s.violations, text); len(s.violations) <= maxPrintedFailures {
 		fmt.Fprintln(s.log, "VIOLATION", text)
 	}
 }
 
-// check prints the verdict. It returns an error if a guarantee was violated or resource use grew.
-func (s *soak) check() error {
+// reportVerdict prints the verdict. It returns an error if a guarantee was violated or resource use grew.
+func (s *soakTest) reportVerdict() error {
 	fmt.Fprintf(s.log, "%d operations on shared keys, %d on private keys; %d failed\n", s.shared, s.owned, s.unavailable)
 	grown := s.reportGrowth()
 	report, history, err := s.stream.Close()
@@ -118,5 +118,5 @@ func (s *soak) check() error {
 		return fmt.Errorf("%d responses were incorrect", len(s.violations))
 	}
 	fmt.Fprintln(s.log, "no violation: the history is causally convergent, and every session read its own writes")
-	return missedIf(grown)
+	return errIfTargetMissed(grown)
 }

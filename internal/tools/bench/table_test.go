@@ -17,7 +17,7 @@ import (
 
 func TestMain(m *testing.M) {
 	if len(os.Args) == 3 && os.Args[1] == ceilingCommand {
-		exit(serveCeiling(os.Args[2]))
+		exit(runCeilingServer(os.Args[2]))
 	}
 	os.Exit(m.Run())
 }
@@ -51,14 +51,14 @@ func TestOtherRows(t *testing.T) {
 func checkRows(t *testing.T, o options) {
 	t.Helper()
 	var out strings.Builder
-	if err := run(o, printTable, &out); err != nil {
+	if err := runBenchmark(o, printTable, &out); err != nil {
 		t.Fatalf("%v\n%s", err, &out)
 	}
-	rows, _ := chooseRows(o.rows)
+	rows, _ := selectRows(o.rows)
 	for _, r := range rows {
 		for _, l := range r.lines {
-			if !regexp.MustCompile(`(?m)^\| ` + regexp.QuoteMeta(l.work) + ` \| -?\d`).MatchString(out.String()) {
-				t.Errorf("no figure of %q in\n%s", l.work, &out)
+			if !regexp.MustCompile(`(?m)^\| ` + regexp.QuoteMeta(l.label) + ` \| -?\d`).MatchString(out.String()) {
+				t.Errorf("no figure of %q in\n%s", l.label, &out)
 			}
 		}
 	}
@@ -66,18 +66,18 @@ func checkRows(t *testing.T, o options) {
 
 // fixedRow returns a row whose systems report the given values, one per round after the warm-up. A system fails when
 // it runs out of values.
-func fixedRow(l line, figures map[column][]float64) row {
-	r := row{name: l.work, lines: []line{l}}
+func fixedRow(l resultLine, figures map[systemColumn][]float64) benchmarkRow {
+	r := benchmarkRow{name: l.label, lines: []resultLine{l}}
 	for col := range figures {
 		r.columns = append(r.columns, col)
 	}
-	r.setup = func(e *system) (roundFunc, error) {
+	r.setup = func(e *systemUnderTest) (roundFunc, error) {
 		left := append([]float64{-1}, figures[e.column]...)
-		return func(time.Duration) (outcome, error) {
+		return func(time.Duration) (roundResult, error) {
 			if len(left) == 0 {
-				return outcome{}, errors.New("it broke")
+				return roundResult{}, errors.New("it broke")
 			}
-			out := outcome{values: left[:1]}
+			out := roundResult{values: left[:1]}
 			left = left[1:]
 			return out, nil
 		}, nil
@@ -93,18 +93,18 @@ func TestMarkdown(t *testing.T) {
 	t.Setenv("PATH", path)
 	o := tiny(t)
 	o.rounds, o.base, o.rivals = 3, "0.1.0", true
-	type turns = map[column][]float64
+	type turns = map[systemColumn][]float64
 	var out strings.Builder
-	err := (&table{options: o, progress: io.Discard}).print([]row{
-		fixedRow(line{"share", "/s", goal{bound: 0.9, of: colCeiling}},
+	err := (&comparisonTable{options: o, progress: io.Discard}).measureAndPrint([]benchmarkRow{
+		fixedRow(resultLine{"share", "/s", performanceGoal{bound: 0.9, relativeTo: colCeiling}},
 			turns{colCeiling: {20000, 10000, 40000}, colTree: {18000, 9900, 32400}, colBase: {10000, 5000, 20000}, colRedis: nil}),
-		fixedRow(line{"times", "/s", goal{bound: 3, of: colEtcd}}, turns{colTree: {290, 290, 290}, colBase: {300, 300, 300}, colEtcd: {100, 100, 100}}),
-		fixedRow(line{"delay", " ms", goal{bound: 1, atMost: true}}, turns{colTree: {0.5, 1, 1.5}, colBase: {6, 6, 6}}),
-		fixedRow(line{"late", " ms", goal{bound: 1, atMost: true}}, turns{colTree: {7, 7, 7}, colBase: {6, 6, 6}}),
-		fixedRow(line{"starved", "", goal{never: true}}, turns{colTree: {0.5, 0, 0.5}}),
-		fixedRow(line{"free", "/s", goal{}}, turns{colTree: {5, 5, 5}}),
-		fixedRow(line{"alone", "/s", goal{bound: 3, of: colEtcd}}, turns{colTree: {5, 5, 5}, colEtcd: {1}}),
-		fixedRow(line{"broken", "/s", goal{bound: 1}}, turns{colTree: {5, 5}, colBase: {5, 5, 5}}),
+		fixedRow(resultLine{"times", "/s", performanceGoal{bound: 3, relativeTo: colEtcd}}, turns{colTree: {290, 290, 290}, colBase: {300, 300, 300}, colEtcd: {100, 100, 100}}),
+		fixedRow(resultLine{"delay", " ms", performanceGoal{bound: 1, atMost: true}}, turns{colTree: {0.5, 1, 1.5}, colBase: {6, 6, 6}}),
+		fixedRow(resultLine{"late", " ms", performanceGoal{bound: 1, atMost: true}}, turns{colTree: {7, 7, 7}, colBase: {6, 6, 6}}),
+		fixedRow(resultLine{"starved", "", performanceGoal{everyRound: true}}, turns{colTree: {0.5, 0, 0.5}}),
+		fixedRow(resultLine{"free", "/s", performanceGoal{}}, turns{colTree: {5, 5, 5}}),
+		fixedRow(resultLine{"alone", "/s", performanceGoal{bound: 3, relativeTo: colEtcd}}, turns{colTree: {5, 5, 5}, colEtcd: {1}}),
+		fixedRow(resultLine{"broken", "/s", performanceGoal{bound: 1}}, turns{colTree: {5, 5}, colBase: {5, 5, 5}}),
 	}, &out)
 	const want = `| workload | this tree | 0.1.0 | etcd | Redis | goal | result |
 |---|---|---|---|---|---|---|
@@ -127,10 +127,10 @@ func TestMarkdown(t *testing.T) {
 }
 
 func TestChooseRows(t *testing.T) {
-	if rows, err := chooseRows([]string{"watch", "get"}); err != nil || len(rows) != 2 || rows[0].name != "get" || rows[1].name != "watch" {
+	if rows, err := selectRows([]string{"watch", "get"}); err != nil || len(rows) != 2 || rows[0].name != "get" || rows[1].name != "watch" {
 		t.Errorf("%d rows, %v", len(rows), err)
 	}
-	if _, err := chooseRows([]string{"get", "gte"}); err == nil || !strings.Contains(err.Error(), `"gte"; the rows are get, put,`) {
+	if _, err := selectRows([]string{"get", "gte"}); err == nil || !strings.Contains(err.Error(), `"gte"; the rows are get, put,`) {
 		t.Errorf("the error is %v", err)
 	}
 }
@@ -144,16 +144,18 @@ func TestInterrupt(t *testing.T) {
 	o.ctx, interrupt = context.WithCancel(o.ctx)
 	defer interrupt()
 	o.kvnode = "unused"
-	var started *system
-	r := row{name: "endless", columns: []column{colCeiling}, setup: func(e *system) (roundFunc, error) {
+	var started *systemUnderTest
+	r := benchmarkRow{name: "endless", columns: []systemColumn{colCeiling}, setup: func(e *systemUnderTest) (roundFunc, error) {
 		started = e
 		next, err := throughputBench{connections: 2}.setup(e)
-		return func(time.Duration) (outcome, error) {
+		return func(time.Duration) (roundResult, error) {
 			time.AfterFunc(time.Millisecond, interrupt)
 			return next(time.Hour)
 		}, err
 	}}
-	err := run(o, func(o options, w io.Writer) error { return (&table{options: o, progress: w}).print([]row{r}, w) }, io.Discard)
+	err := runBenchmark(o, func(o options, w io.Writer) error {
+		return (&comparisonTable{options: o, progress: w}).measureAndPrint([]benchmarkRow{r}, w)
+	}, io.Discard)
 	if err == nil || err.Error() != "interrupted" {
 		t.Errorf("the error is %v", err)
 	}
@@ -171,7 +173,7 @@ func TestInterruptBeforeStart(t *testing.T) {
 	var interrupt context.CancelFunc
 	o.ctx, interrupt = context.WithCancel(o.ctx)
 	interrupt()
-	if err := (&table{options: o, progress: io.Discard}).print(allRows(), io.Discard); !errors.Is(err, context.Canceled) {
+	if err := (&comparisonTable{options: o, progress: io.Discard}).measureAndPrint(allRows(), io.Discard); !errors.Is(err, context.Canceled) {
 		t.Errorf("the error is %v", err)
 	}
 }

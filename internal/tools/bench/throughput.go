@@ -6,119 +6,120 @@ import (
 	"time"
 )
 
-// throughputBench is a row in which connections to one process send one kind of request as fast as they can.
+// throughputBench is the benchmark in which many connections to one process send one kind of request as fast as they
+// can.
 type throughputBench struct {
 	workload    string
 	connections int
 	durable     bool
 }
 
-func (f throughputBench) writes() bool { return f.workload == "PUT" }
+func (b throughputBench) isWriteWorkload() bool { return b.workload == "PUT" }
 
-func (f throughputBench) setup(e *system) (roundFunc, error) {
-	switch e.column {
+func (b throughputBench) setup(sys *systemUnderTest) (roundFunc, error) {
+	switch sys.column {
 	case colCeiling:
-		s := &cluster{ctx: e.ctx}
-		e.onCleanup(func() { _ = s.stop() }) // fails only if the process has already exited
-		address, err := s.startCeiling()
+		s := &cluster{ctx: sys.ctx}
+		sys.onCleanup(func() { _ = s.stop() }) // fails only if the process has already exited
+		address, err := s.startCeilingServer()
 		if err != nil {
 			return nil, err
 		}
-		e.processes = append(e.processes, s.ceiling)
-		return f.newRound(e, address, [][]byte{rawRequest("GET", keysPath+"key", "", "")}, plainValue, nil)
+		sys.processes = append(sys.processes, s.ceiling)
+		return b.newRound(sys, address, [][]byte{rawRequest("GET", keysPath+"key", "", "")}, plainValue, nil)
 	case colEtcd:
-		return f.atEtcd(e)
+		return b.setupEtcd(sys)
 	case colRedis:
-		return f.atRedis(e)
+		return b.setupRedis(sys)
 	default:
-		return f.atStore(e)
+		return b.setupSequitur(sys)
 	}
 }
 
 // newRound returns a round that sends requests to address. Every response must contain want.
-func (f throughputBench) newRound(e *system, address string, requests [][]byte, want string, readResponse func(*client) error) (roundFunc, error) {
-	l, err := dial(address, f.connections, nil)
+func (b throughputBench) newRound(sys *systemUnderTest, address string, requests [][]byte, want string, readResponse func(*rawClient) error) (roundFunc, error) {
+	l, err := dialLoadGenerator(address, b.connections, nil)
 	if err != nil {
 		return nil, err
 	}
-	e.onCleanup(l.close)
+	sys.onCleanup(l.close)
 	l.want = []byte(want)
 	for _, c := range l.clients {
 		c.readResponse = readResponse
 	}
-	return func(length time.Duration) (outcome, error) {
-		t, err := l.count(requests, length)
-		return t.outcome(), err
+	return func(length time.Duration) (roundResult, error) {
+		t, err := l.countResponses(requests, length)
+		return t.toRoundResult(), err
 	}, nil
 }
 
-func (f throughputBench) atStore(e *system) (roundFunc, error) {
-	s, err := e.startCluster(ceilingNodes, ceilingShards, f.durable)
+func (b throughputBench) setupSequitur(sys *systemUnderTest) (roundFunc, error) {
+	s, err := sys.startCluster(ceilingNodes, ceilingShards, b.durable)
 	if err != nil {
 		return nil, err
 	}
-	all, err := workloads(s, min(keyCount, e.keys))
+	all, err := prepareWorkloads(s, min(keyCount, sys.keys))
 	if err != nil {
 		return nil, err
 	}
-	if _, err := s.settle(); err != nil { // any replica may serve a forwarded read
+	if _, err := s.waitForConvergence(); err != nil { // any replica may serve a forwarded read
 		return nil, err
 	}
-	requests := all[slices.IndexFunc(all, func(w workload) bool { return w.name == f.workload })].requests
-	if !f.writes() {
-		return f.newRound(e, s.addresses[0], requests, plainValue, nil)
+	requests := all[slices.IndexFunc(all, func(w workload) bool { return w.name == b.workload })].requests
+	if !b.isWriteWorkload() {
+		return b.newRound(sys, s.addresses[0], requests, plainValue, nil)
 	}
-	next, err := f.newRound(e, s.addresses[0], requests, `"replaced":true`, nil)
-	return s.checkReplicated(next), err
+	next, err := b.newRound(sys, s.addresses[0], requests, `"replaced":true`, nil)
+	return s.withReplicationCheck(next), err
 }
 
-// checkReplicated wraps a round so that it fails unless all replicas apply at least as many new writes as were
+// withReplicationCheck wraps a round so that it fails unless all replicas apply at least as many new writes as were
 // acknowledged.
-func (s *cluster) checkReplicated(next roundFunc) roundFunc {
-	return func(length time.Duration) (outcome, error) {
-		before, err := s.status(s.addresses[0])
+func (s *cluster) withReplicationCheck(next roundFunc) roundFunc {
+	return func(length time.Duration) (roundResult, error) {
+		before, err := s.fetchStatus(s.addresses[0])
 		if err != nil {
-			return outcome{}, err
+			return roundResult{}, err
 		}
 		out, err := next(length)
 		if err != nil {
 			return out, err
 		}
-		if _, err := s.settle(); err != nil {
+		if _, err := s.waitForConvergence(); err != nil {
 			return out, err
 		}
-		after, err := s.status(s.addresses[0])
-		if made := after.writes() - before.writes(); err == nil && made < uint64(out.done) {
+		after, err := s.fetchStatus(s.addresses[0])
+		if made := after.appliedWriteCount() - before.appliedWriteCount(); err == nil && made < uint64(out.done) {
 			err = fmt.Errorf("%d writes were acknowledged, but %d were applied", out.done, made)
 		}
 		return out, err
 	}
 }
 
-// atEtcd sends requests to the leader, because a follower would forward writes. Reads are serializable so that, like
-// Sequitur's, they need no quorum.
-func (f throughputBench) atEtcd(e *system) (roundFunc, error) {
-	members, err := e.startEtcd()
+// setupEtcd starts etcd and returns the function that runs a round. Requests go to the leader, because a follower would
+// forward writes. Reads are serializable so that, like Sequitur's, they need no quorum.
+func (b throughputBench) setupEtcd(sys *systemUnderTest) (roundFunc, error) {
+	members, err := sys.startEtcd()
 	if err != nil {
 		return nil, err
 	}
 	leader := members[0]
-	keys := make([]string, min(keyCount, e.keys))
+	keys := make([]string, min(keyCount, sys.keys))
 	for i := range keys {
 		keys[i] = fmt.Sprintf("key-%d", i)
 	}
-	if err := parallel(f.connections, func(client int) (err error) {
-		for i := client; i < len(keys) && err == nil; i += f.connections {
+	if err := runConcurrently(b.connections, func(client int) (err error) {
+		for i := client; i < len(keys) && err == nil; i += b.connections {
 			err = leader.put(keys[i], plainValue)
 		}
 		return err
 	}); err != nil {
 		return nil, err
 	}
-	return func(length time.Duration) (outcome, error) {
-		t, err := repeat(f.connections, length, func(client, n int) (bool, error) {
-			key := keys[(client*len(keys)/f.connections+n)%len(keys)]
-			if f.writes() {
+	return func(length time.Duration) (roundResult, error) {
+		t, err := repeatForDuration(b.connections, length, func(client, n int) (bool, error) {
+			key := keys[(client*len(keys)/b.connections+n)%len(keys)]
+			if b.isWriteWorkload() {
 				return true, leader.put(key, plainValue)
 			}
 			pair, err := leader.get(key, true)
@@ -127,28 +128,28 @@ func (f throughputBench) atEtcd(e *system) (roundFunc, error) {
 			}
 			return true, err
 		})
-		return t.outcome(), err
+		return t.toRoundResult(), err
 	}, nil
 }
 
-// atRedis sends requests to one process without replicas.
-func (f throughputBench) atRedis(e *system) (roundFunc, error) {
-	c, address, err := e.startRedis(f.durable)
+// setupRedis starts one Redis process without replicas, and returns the function that runs a round.
+func (b throughputBench) setupRedis(sys *systemUnderTest) (roundFunc, error) {
+	c, address, err := sys.startRedis(b.durable)
 	if err != nil {
 		return nil, err
 	}
 	var gets, sets [][]byte
-	for i := range min(keyCount, e.keys) {
+	for i := range min(keyCount, sys.keys) {
 		key := fmt.Sprintf("key-%d", i)
-		gets, sets = append(gets, redisCommand("GET", key)), append(sets, redisCommand("SET", key, plainValue))
+		gets, sets = append(gets, encodeRedisCommand("GET", key)), append(sets, encodeRedisCommand("SET", key, plainValue))
 	}
-	if f.writes() {
-		return f.newRound(e, address, sets, "OK", readRedis)
+	if b.isWriteWorkload() {
+		return b.newRound(sys, address, sets, "OK", readRedisReply)
 	}
 	for _, set := range sets {
-		if err := c.exchange(set); err != nil {
+		if err := c.roundTrip(set); err != nil {
 			return nil, err
 		}
 	}
-	return f.newRound(e, address, gets, plainValue, readRedis)
+	return b.newRound(sys, address, gets, plainValue, readRedisReply)
 }

@@ -18,14 +18,14 @@ import (
 )
 
 // serve starts a fake server, and returns a system that can connect to it.
-func serve(t *testing.T, handler http.HandlerFunc) (e *system, address string) {
+func serve(t *testing.T, handler http.HandlerFunc) (e *systemUnderTest, address string) {
 	server := httptest.NewUnstartedServer(handler)
 	server.Config.Protocols = new(http.Protocols)
 	server.Config.Protocols.SetHTTP1(true)
 	server.Config.Protocols.SetUnencryptedHTTP2(true)
 	server.Start()
 	t.Cleanup(server.Close)
-	e = &system{options: tiny(t)}
+	e = &systemUnderTest{options: tiny(t)}
 	t.Cleanup(e.cleanup)
 	return e, server.Listener.Addr().String()
 }
@@ -77,9 +77,9 @@ func TestAcknowledgedWritesMustBeApplied(t *testing.T) {
 			fmt.Fprintf(w, `{"have":{"1":%d,"2":50}}`, have.Load())
 		})
 		s := &cluster{ctx: e.ctx, addresses: []string{address}}
-		_, err := s.checkReplicated(func(time.Duration) (outcome, error) {
+		_, err := s.withReplicationCheck(func(time.Duration) (roundResult, error) {
 			have.Add(made)
-			return outcome{done: 10}, nil
+			return roundResult{done: 10}, nil
 		})(e.roundTime)
 		expect(t, err, want)
 	}
@@ -142,15 +142,15 @@ func TestCounterEqualsSuccesses(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			e, address := serve(t, test.fake.ServeHTTP)
-			var counters []counter
+			var counters []counterClient
 			for range 4 {
 				c, err := e.connect(address)
 				if err != nil {
 					t.Fatal(err)
 				}
-				counters = append(counters, &storeCounter{client: c, path: "/n"})
+				counters = append(counters, &sequiturCASCounter{rawClient: c, path: "/n"})
 			}
-			next, err := casBench{clients: 4, keys: 1}.newRound(counters, func() error { return nil })
+			next, err := compareAndSwapBench{clients: 4, keys: 1}.newRound(counters, func() error { return nil })
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -192,7 +192,7 @@ func TestWatcherMustReceiveEvent(t *testing.T) {
 					}
 				}
 			})
-			w, err := watchNodes(e, address, address)
+			w, err := connectWriterAndWatcher(e, address, address)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -223,29 +223,29 @@ func TestGRPCChannel(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ch := newChannel(c.conn)
-	expect(t, parallel(8, func(client int) error {
+	ch := newGRPCConn(c.conn)
+	expect(t, runConcurrently(8, func(client int) error {
 		for n := range uint64(20) {
-			got, err := ch.call("/echo", message{}.withBytes(1, []byte("x")).withNumber(2, n<<client))
-			if err != nil || got.number(2) != n<<client || string(got.bytes(1)) != "x" || got.bytes(3) != nil {
+			got, err := ch.callUnary("/echo", protoMessage{}.appendBytesField(1, []byte("x")).appendVarintField(2, n<<client))
+			if err != nil || got.varintField(2) != n<<client || string(got.bytesField(1)) != "x" || got.bytesField(3) != nil {
 				return fmt.Errorf("the echo is %x, %w", got, err)
 			}
 		}
 		return nil
 	}), "")
 	for _, method := range []string{"/nothing", "/abort"} {
-		_, err = ch.call(method, nil)
-		expect(t, err, method+": the call failed")
+		_, err = ch.callUnary(method, nil)
+		expect(t, err, method+": the gRPC call ended without a response message")
 	}
 	c.conn.Close()
-	_, err = ch.call("/echo", nil)
-	expect(t, err, "the call failed")
+	_, err = ch.callUnary("/echo", nil)
+	expect(t, err, "the gRPC call ended without a response message")
 }
 
 func TestRedisErrorReplies(t *testing.T) {
 	for reply, want := range map[string]string{"+OK\r\n": "", "*2\r\n:1\r\n$2\r\nOK\r\n": "", "-ERR OK\r\n": "-ERR", "$-1\r\n": "$-1"} {
-		c := &client{reader: bufio.NewReader(strings.NewReader(reply))}
-		if expect(t, readRedis(c), want); want == "" && string(c.body) != "OK" {
+		c := &rawClient{reader: bufio.NewReader(strings.NewReader(reply))}
+		if expect(t, readRedisReply(c), want); want == "" && string(c.body) != "OK" {
 			t.Errorf("%q is read as %q", reply, c.body)
 		}
 	}

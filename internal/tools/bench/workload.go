@@ -8,7 +8,7 @@ import (
 // workload is one kind of request. All requests go to the first node.
 type workload struct {
 	name     string
-	target   float64 // fraction of the ceiling, or 0 for none
+	target   float64 // minimum throughput as a fraction of the ceiling server's, or 0 for none
 	writes   bool
 	requests [][]byte
 }
@@ -18,22 +18,22 @@ const keyCount = 1000
 
 const (
 	plainValue = "0123456789"
-	value      = `{"value":"` + plainValue + `","causal-metadata":""}`
+	putBody    = `{"value":"` + plainValue + `","causal-metadata":""}`
 )
 
-// putTarget returns the throughput target for PUT, which is lower if writes wait for the disk.
-func (s *cluster) putTarget() float64 {
+// putThroughputTarget returns the throughput target for PUT, which is lower if writes wait for the disk.
+func (s *cluster) putThroughputTarget() float64 {
 	if s.data != "" {
 		return goalDurable
 	}
 	return goalPut
 }
 
-// workloads writes the given number of keys to each shard, and builds the requests for them.
-func workloads(s *cluster, keys int) ([]workload, error) {
+// prepareWorkloads writes the given number of keys to each shard, and builds the requests for them.
+func prepareWorkloads(s *cluster, keys int) ([]workload, error) {
 	own, other := make([]string, 0, keys), make([]string, 0, keys)
 	tokens := make(map[string]string)
-	home, err := s.status(s.addresses[0])
+	home, err := s.fetchStatus(s.addresses[0])
 	if err != nil {
 		return nil, err
 	}
@@ -43,7 +43,7 @@ func workloads(s *cluster, keys int) ([]workload, error) {
 			Shard string `json:"shard-id"`
 			Token string `json:"causal-metadata"`
 		}
-		if err := s.doJSON(&body, http.MethodPut, s.addresses[0], keysPath+key, value); err != nil {
+		if err := s.requestJSON(&body, http.MethodPut, s.addresses[0], keysPath+key, putBody); err != nil {
 			return nil, err
 		}
 		list := &own
@@ -56,15 +56,15 @@ func workloads(s *cluster, keys int) ([]workload, error) {
 		}
 	}
 	all := []workload{
-		{name: "GET", target: goalGet}, {name: "GET, with token", target: 0}, {name: "PUT", target: s.putTarget(), writes: true},
+		{name: "GET", target: goalGet}, {name: "GET, with token", target: 0}, {name: "PUT", target: s.putThroughputTarget(), writes: true},
 		{name: "GET, forwarded", target: goalForwarded}, {name: "PUT, forwarded", writes: true},
 	}
 	for i := range keys {
 		mine, theirs := keysPath+own[i], keysPath+other[i]
 		token := "X-Causal-Metadata: " + tokens[own[i]] + "\r\n"
 		for w, request := range [][]byte{
-			rawRequest("GET", mine, s.security.header, ""), rawRequest("GET", mine, s.security.header+token, ""), rawRequest("PUT", mine, s.security.header, value),
-			rawRequest("GET", theirs, s.security.header, ""), rawRequest("PUT", theirs, s.security.header, value),
+			rawRequest("GET", mine, s.security.header, ""), rawRequest("GET", mine, s.security.header+token, ""), rawRequest("PUT", mine, s.security.header, putBody),
+			rawRequest("GET", theirs, s.security.header, ""), rawRequest("PUT", theirs, s.security.header, putBody),
 		} {
 			all[w].requests = append(all[w].requests, request)
 		}

@@ -31,14 +31,15 @@ type Package struct {
 	IgnoredGoFiles, CgoFiles, SFiles, CFiles, SysoFiles []string
 }
 
-// fields lists the fields of Package. go list takes several times as long if it must compute all fields.
-const fields = "ImportPath,Dir,Export,DepOnly,Module,Imports,TestImports,XTestImports," +
+// goListFields names the fields of Package, which are the only ones requested from go list. It takes several times as
+// long if it must compute all fields.
+const goListFields = "ImportPath,Dir,Export,DepOnly,Module,Imports,TestImports,XTestImports," +
 	"GoFiles,TestGoFiles,XTestGoFiles,IgnoredGoFiles,CgoFiles,SFiles,CFiles,SysoFiles"
 
-// List runs go list in dir, with env added to its environment. It returns the packages and all their dependencies, in
-// dependency order. Errors within a package are left for Check to report.
-func List(ctx context.Context, dir string, env []string, args ...string) (list []*Package, err error) {
-	cmd := exec.CommandContext(ctx, "go", append([]string{"list", "-e", "-deps", "-json=" + fields}, args...)...)
+// ListPackages runs go list in dir, with env added to its environment. It returns the packages and all their
+// dependencies, in dependency order. Errors within a package are left for TypeCheck to report.
+func ListPackages(ctx context.Context, dir string, env []string, args ...string) (list []*Package, err error) {
+	cmd := exec.CommandContext(ctx, "go", append([]string{"list", "-e", "-deps", "-json=" + goListFields}, args...)...)
 	var stderr bytes.Buffer
 	// Without PWD, the go command would resolve symbolic links in dir.
 	cmd.Dir, cmd.Env, cmd.Stderr = dir, slices.Concat(os.Environ(), env, []string{"PWD=" + dir}), &stderr
@@ -53,8 +54,8 @@ func List(ctx context.Context, dir string, env []string, args ...string) (list [
 	return list, nil
 }
 
-// Checked is a package without its tests, after type-checking.
-type Checked struct {
+// CheckedPackage is a package without its tests, after type-checking.
+type CheckedPackage struct {
 	*Package
 	Fset   *token.FileSet
 	Files  []*ast.File
@@ -62,10 +63,10 @@ type Checked struct {
 	Errors []types.Error // type errors
 }
 
-// Check type-checks the packages that match patterns, for the architecture goarch. Imports are loaded from export
+// TypeCheck type-checks the packages that match patterns, for the architecture goarch. Imports are loaded from export
 // data in the build cache.
-func Check(ctx context.Context, dir, goarch string, patterns ...string) (all []*Checked, err error) {
-	list, err := List(ctx, dir, nil, append([]string{"-export"}, patterns...)...)
+func TypeCheck(ctx context.Context, dir, goarch string, patterns ...string) (all []*CheckedPackage, err error) {
+	list, err := ListPackages(ctx, dir, nil, append([]string{"-export"}, patterns...)...)
 	if err != nil {
 		return nil, err
 	}
@@ -81,7 +82,7 @@ func Check(ctx context.Context, dir, goarch string, patterns ...string) (all []*
 		if exports[p.ImportPath] = p.Export; p.DepOnly {
 			continue
 		}
-		c := &Checked{Package: p, Fset: fset, Info: &types.Info{
+		c := &CheckedPackage{Package: p, Fset: fset, Info: &types.Info{
 			Types: map[ast.Expr]types.TypeAndValue{}, Selections: map[*ast.SelectorExpr]*types.Selection{},
 			Defs: map[*ast.Ident]types.Object{}, Uses: map[*ast.Ident]types.Object{},
 		}}

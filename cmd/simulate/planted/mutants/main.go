@@ -67,7 +67,7 @@ func run(ctx context.Context, o options) error {
 	if err != nil {
 		return err
 	}
-	changed, err := plant(ctx, root, o.below)
+	changed, err := instrumentTree(ctx, root, o.below)
 	if err != nil {
 		return err
 	}
@@ -77,29 +77,30 @@ func run(ctx context.Context, o options) error {
 			return err
 		}
 	}
-	explained, err := readHarmless(filepath.Join(root, harmlessFile))
+	explained, err := readHarmlessMutants(filepath.Join(root, harmlessFile))
 	if err != nil {
 		return err
 	}
-	known, err := openRecord(o.record)
+	known, err := openResultLog(o.record)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = known.file.Close() }()
 	if !o.report {
-		if err := hunt(ctx, root, changed, order(changed.mutants, recent, explained, o.only), known, o); err != nil {
+		if err := testMutants(ctx, root, changed, prioritizeMutants(changed.mutants, recent, explained, o.only), known, o); err != nil {
 			return err
 		}
 	}
-	report(os.Stdout, changed.mutants, recent, known.outcomes, explained)
+	printReport(os.Stdout, changed.mutants, recent, known.outcomes, explained)
 	return nil
 }
 
-// order puts the mutants of recently changed lines first, and shuffles them deterministically so that any prefix is a
-// fair sample. It omits harmless mutants.
-func order(mutants []mutant, recent planted.Lines, explained harmlessList, only string) []mutant {
+// prioritizeMutants returns the mutants in the order in which to test them: those in recently changed lines come first.
+// Within each group, the order is a deterministic shuffle, so that any prefix is a fair sample. Mutants that are listed
+// as harmless are omitted.
+func prioritizeMutants(mutants []mutant, recent planted.Lines, harmlessList harmlessMutants, only string) []mutant {
 	mutants = slices.DeleteFunc(slices.Clone(mutants), func(m mutant) bool {
-		return !strings.Contains(m.name, only) || explained.contains(m.name)
+		return !strings.Contains(m.name, only) || harmlessList.contains(m.name)
 	})
 	key := func(m mutant) uint64 {
 		h := fnv.New64a()
@@ -118,32 +119,32 @@ func order(mutants []mutant, recent planted.Lines, explained harmlessList, only 
 	return mutants
 }
 
-// hunt tries the mutants that have no recorded outcome, until the time runs out.
-func hunt(ctx context.Context, root string, c *mutatedTree, mutants []mutant, known *record, o options) error {
+// testMutants tries the mutants that have no recorded outcome, until the time runs out.
+func testMutants(ctx context.Context, root string, c *mutatedTree, mutants []mutant, known *resultLog, o options) error {
 	dir, err := os.MkdirTemp("", "mutants")
 	if err != nil {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	h := &hunter{root: root, dir: dir, mutants: len(c.mutants), seconds: o.seconds, suites: c.suites}
+	h := &mutantDetector{root: root, dir: dir, mutants: len(c.mutants), seconds: o.seconds, suites: c.suites}
 	if h.overlay, err = planted.WriteOverlay(c.files, dir); err != nil {
 		return err
 	}
-	if err := h.build(ctx, searcher); err != nil {
+	if err := h.buildBinary(ctx, searchPackage); err != nil {
 		return err
 	}
-	defer func() { _ = h.stop() }()
+	defer func() { _ = h.stopSearchProcess() }()
 	if o.count > 0 && o.count < len(mutants) {
 		mutants = mutants[:o.count]
 	}
 	end := time.Now().Add(o.duration)
 	// Simulation is fast, so tests run only for the mutants that it misses.
 	for _, step := range []struct {
-		with func(context.Context, mutant) (outcome, error)
-		open func(f outcome, known bool) bool
+		with func(context.Context, mutant) (detectionResult, error)
+		open func(f detectionResult, known bool) bool
 	}{
-		{h.trySimulation, func(f outcome, known bool) bool { return !known || o.again && f.by != byRuns }},
-		{h.tryTests, func(f outcome, _ bool) bool { return f.by == "" }},
+		{h.detectBySimulation, func(f detectionResult, known bool) bool { return !known || o.again && f.by != byRuns }},
+		{h.detectByTests, func(f detectionResult, _ bool) bool { return f.by == "" }},
 	} {
 		for _, m := range mutants {
 			before, ok := known.outcomes[m.name]

@@ -9,16 +9,16 @@ import (
 	"github.com/sequitur-kv/sequitur/cmd/simulate/planted"
 )
 
-// tally counts the outcomes of mutants.
-type tally struct{ known, runs, tests, harmless int }
+// detectionCounts counts the outcomes of mutants.
+type detectionCounts struct{ known, runs, tests, harmless int }
 
-func (t *tally) add(f outcome, explained bool) {
-	if explained {
+func (t *detectionCounts) add(result detectionResult, isHarmless bool) {
+	if isHarmless {
 		t.harmless++
 		return
 	}
 	t.known++
-	switch f.by {
+	switch result.by {
 	case byRuns:
 		t.runs++
 	case byTests:
@@ -26,10 +26,10 @@ func (t *tally) add(f outcome, explained bool) {
 	}
 }
 
-// report prints the surviving mutants, and the detection rates by package and by age of the code.
-func report(out io.Writer, mutants []mutant, recent planted.Lines, outcomes map[string]outcome, explained harmlessList) {
-	var all, changed tally
-	packages, names := make(map[string]*tally), []string(nil)
+// printReport prints the surviving mutants, and the detection rates by package and by age of the code.
+func printReport(out io.Writer, mutants []mutant, recent planted.Lines, outcomes map[string]detectionResult, harmlessList harmlessMutants) {
+	var all, changed detectionCounts
+	packages, names := make(map[string]*detectionCounts), []string(nil)
 	missed := ""
 	for _, m := range mutants {
 		f, ok := outcomes[m.name]
@@ -38,9 +38,9 @@ func report(out io.Writer, mutants []mutant, recent planted.Lines, outcomes map[
 		}
 		pkgDir := path.Dir(m.file)
 		if packages[pkgDir] == nil {
-			packages[pkgDir], names = new(tally), append(names, pkgDir)
+			packages[pkgDir], names = new(detectionCounts), append(names, pkgDir)
 		}
-		harmless := explained.contains(m.name)
+		harmless := harmlessList.contains(m.name)
 		packages[pkgDir].add(f, harmless)
 		all.add(f, harmless)
 		if recent.Has(m.file, m.line) {
@@ -59,7 +59,7 @@ func report(out io.Writer, mutants []mutant, recent planted.Lines, outcomes map[
 	}
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintln(w, "mutants\tkilled by runs\tkilled by tests\tsurvived\tharmless (excluded)\t")
-	row := func(name string, t tally) {
+	row := func(name string, t detectionCounts) {
 		if t.known == 0 {
 			return
 		}

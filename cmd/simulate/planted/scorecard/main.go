@@ -32,8 +32,8 @@ const (
 	medianSeconds  = 10.0
 )
 
-// score is the result for one bug.
-type score struct {
+// bugScore is the result for one bug.
+type bugScore struct {
 	bug        planted.Bug
 	found      bool
 	by         string // the rule or script that detected it
@@ -57,7 +57,7 @@ func main() {
 	if *base != "" {
 		err = compareWithCommit(ctx, os.Stdout, *base, flag.Args())
 	} else {
-		ok, err = run(ctx, os.Stdout, *bugDir, flag.Args(), mode{write: *write, rows: *rows, blind: *blind})
+		ok, err = run(ctx, os.Stdout, *bugDir, flag.Args(), modeFlags{write: *write, rows: *rows, blind: *blind})
 	}
 	switch {
 	case err != nil:
@@ -68,17 +68,17 @@ func main() {
 	}
 }
 
-// mode holds the flags that select the measurement.
-type mode struct {
+// modeFlags holds the flags that select the measurement.
+type modeFlags struct {
 	write, rows bool
 	blind       uint64
 }
 
-// progress prints a line right away, because a whole scorecard takes long.
-func progress(line string) { fmt.Fprint(os.Stderr, line) }
+// printProgress prints a line to standard error right away, because scoring all bugs takes a long time.
+func printProgress(line string) { fmt.Fprint(os.Stderr, line) }
 
-// run measures the named bugs, or all.
-func run(ctx context.Context, out io.Writer, bugDir string, names []string, m mode) (bool, error) {
+// run scores the named bugs, or all bugs if names is empty, and reports whether the thresholds are met.
+func run(ctx context.Context, out io.Writer, bugDir string, names []string, m modeFlags) (bool, error) {
 	bugs, _, err := planted.List(bugDir)
 	if err != nil {
 		return false, err
@@ -99,39 +99,40 @@ func run(ctx context.Context, out io.Writer, bugDir string, names []string, m mo
 		return false, err
 	}
 	if m.blind > 0 {
-		return true, searchBlind(ctx, out, builder, bugs, m.blind, dir)
+		return true, searchWithRandomScenarios(ctx, out, builder, bugs, m.blind, dir)
 	}
 	if m.rows {
-		return true, reportRedundantRows(ctx, out, builder, bugs)
+		return true, reportRedundantScenarios(ctx, out, builder, bugs)
 	}
-	var scores []score
+	var scores []bugScore
 	for _, bug := range bugs {
-		s, err := measure(ctx, builder, bug, m.write)
+		s, err := scoreBug(ctx, builder, bug, m.write)
 		if err != nil {
 			return false, fmt.Errorf("%s: %w", bug.Name, err)
 		}
-		progress(fmt.Sprintf("%-30s %s\n", bug.Name, s.by))
+		printProgress(fmt.Sprintf("%-30s %s\n", bug.Name, s.by))
 		scores = append(scores, s)
 	}
-	ok := report(out, scores)
-	return ok, reportByCode(ctx, out, scores)
+	ok := reportScores(out, scores)
+	return ok, reportDetectionByCodeArea(ctx, out, scores)
 }
 
-// measure plants a bug and looks for it.
-func measure(ctx context.Context, builder *planted.Builder, bug planted.Bug, write bool) (score, error) {
-	s := score{bug: bug}
+// scoreBug plants a bug, measures how quickly the simulator finds it, and shrinks the failing run. If write is true, it
+// saves the shrunk run next to the bug's file.
+func scoreBug(ctx context.Context, builder *planted.Builder, bug planted.Bug, write bool) (bugScore, error) {
+	s := bugScore{bug: bug}
 	dir, err := os.MkdirTemp("", "scorecard")
 	if err != nil {
 		return s, err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	if what, aimed := bug.Aimed(); aimed {
+	if what, hasDedicatedTest := bug.Aimed(); hasDedicatedTest {
 		s.by = what
 		s.found, err = builder.AimedFails(ctx, &bug)
 		return s, err
 	}
 	begin := time.Now()
-	capsule, err := s.search(ctx, builder, dir, maxSeeds)
+	capsule, err := s.findFirstFailingSeed(ctx, builder, dir, maxSeeds)
 	if err != nil {
 		return s, err
 	}
@@ -147,7 +148,7 @@ func measure(ctx context.Context, builder *planted.Builder, bug planted.Bug, wri
 		Seconds            float64
 	}
 	small := filepath.Join(dir, "small.capsule")
-	if err := simulate(ctx, builder, &bug, &shrunk, "shrink", capsule, "-o", small); err != nil {
+	if err := runSimulatorJSON(ctx, builder, &bug, &shrunk, "shrink", capsule, "-o", small); err != nil {
 		return s, err
 	}
 	s.faults, s.operations, s.shrinking = shrunk.Faults, shrunk.Operations, shrunk.Seconds
@@ -161,14 +162,15 @@ func measure(ctx context.Context, builder *planted.Builder, bug planted.Bug, wri
 	return s, os.WriteFile(bug.Capsule(), text, 0o644)
 }
 
-// firstStage is the number of seeds after which a search first checks the effort. Each later stage ends at four times
-// as many.
-const firstStage = 100
+// firstStageSeeds is the number of seeds in the first stage of a search. Each later stage ends at four times as many
+// seeds. At the end of a stage, the simulator checks whether the nodes did too much work.
+const firstStageSeeds = 100
 
-// search finds the first seed that fails with the bug and passes without it, and returns its capsule. A bug that only
-// increases effort is found at the end of a stage, and has no capsule.
-func (s *score) search(ctx context.Context, builder *planted.Builder, dir string, most uint64) (capsule string, err error) {
-	for first, last := uint64(1), min(firstStage, most); first <= most; {
+// findFirstFailingSeed finds the first seed that fails with the bug and passes without it. It returns the path of the
+// capsule, the file that reproduces that run. A bug that only makes the nodes do more work is found at the end of a
+// stage (see firstStageSeeds), and has no capsule.
+func (s *bugScore) findFirstFailingSeed(ctx context.Context, builder *planted.Builder, dir string, seedLimit uint64) (capsule string, err error) {
+	for first, last := uint64(1), min(firstStageSeeds, seedLimit); first <= seedLimit; {
 		var sweep struct {
 			Verdict    string
 			Complaints []string
@@ -177,7 +179,7 @@ func (s *score) search(ctx context.Context, builder *planted.Builder, dir string
 				Name, Capsule string
 			}
 		}
-		err := simulate(ctx, builder, &s.bug, &sweep, "sweep", "--scenario", s.bug.Scenario, "--first-failure", "--capsules", dir,
+		err := runSimulatorJSON(ctx, builder, &s.bug, &sweep, "sweep", "--scenario", s.bug.Scenario, "--first-failure", "--capsules", dir,
 			"--seeds", fmt.Sprintf("%d..%d", first, last))
 		switch {
 		case err != nil:
@@ -190,7 +192,7 @@ func (s *score) search(ctx context.Context, builder *planted.Builder, dir string
 		default:
 			failure := sweep.Failures[0]
 			var without []struct{ Verdict string }
-			if err := simulate(ctx, builder, nil, &without, "replay", "--verdict-only", failure.Capsule); err != nil {
+			if err := runSimulatorJSON(ctx, builder, nil, &without, "replay", "--verdict-only", failure.Capsule); err != nil {
 				return "", err
 			}
 			if without[0].Verdict == "holds" {
@@ -200,14 +202,14 @@ func (s *score) search(ctx context.Context, builder *planted.Builder, dir string
 			first = failure.Seed + 1
 		}
 		if first > last {
-			last = min(4*last, most)
+			last = min(4*last, seedLimit)
 		}
 	}
 	return "", nil
 }
 
-// simulate runs the simulator and decodes its JSON output. A nonzero exit code is not an error.
-func simulate(ctx context.Context, builder *planted.Builder, bug *planted.Bug, into any, args ...string) error {
+// runSimulatorJSON runs the simulator and decodes its JSON output. A nonzero exit code is not an error.
+func runSimulatorJSON(ctx context.Context, builder *planted.Builder, bug *planted.Bug, into any, args ...string) error {
 	command, err := builder.Simulate(ctx, bug, append(args, "--json")...)
 	if err != nil {
 		return err
@@ -227,9 +229,9 @@ func simulate(ctx context.Context, builder *planted.Builder, bug *planted.Bug, i
 	return nil
 }
 
-// report prints a table for each layer and reports whether the thresholds are met.
-func report(out io.Writer, scores []score) bool {
-	var data, configuration []score
+// reportScores prints a table for each layer and reports whether the thresholds are met.
+func reportScores(out io.Writer, scores []bugScore) bool {
+	var data, configuration []bugScore
 	for _, s := range scores {
 		if s.bug.Configuration {
 			configuration = append(configuration, s)
@@ -239,24 +241,24 @@ func report(out io.Writer, scores []score) bool {
 	}
 	ok := true
 	if len(data) > 0 {
-		table(out, "data-plane", data)
-		ok = checkDataPlane(out, data)
+		printScoreTable(out, "data-plane", data)
+		ok = checkDataPlaneThresholds(out, data)
 	}
 	if len(configuration) > 0 {
-		table(out, "configuration", configuration)
-		ok = checkConfiguration(out, configuration) && ok
+		printScoreTable(out, "configuration", configuration)
+		ok = checkConfigurationThresholds(out, configuration) && ok
 	}
 	return ok
 }
 
-func table(out io.Writer, layer string, scores []score) {
+func printScoreTable(out io.Writer, layer string, scores []bugScore) {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight|tabwriter.DiscardEmptyColumns)
 	fmt.Fprintf(w, "seeds\tseconds\tfaults\toperations\tshrinking\t  %s bug, and the rule or test that detected it\n", layer)
 	for _, s := range scores {
 		what := fmt.Sprintf("  %s: %s", s.bug.Name, s.by)
-		_, aimed := s.bug.Aimed()
+		_, hasDedicatedTest := s.bug.Aimed()
 		switch {
-		case aimed:
+		case hasDedicatedTest:
 			if !s.found {
 				what += ", which DOES NOT find it"
 			}
@@ -274,19 +276,19 @@ func table(out io.Writer, layer string, scores []score) {
 	_ = w.Flush()
 }
 
-// sums holds the totals that are compared with the thresholds.
-type sums struct {
-	searched, found             int       // by simulated runs
-	aimed, silent               int       // bugs with a script or test; those that it misses
-	seeds, elements, shrinkings []float64 // seeds of all searched bugs; the others of found bugs only
+// scoreTotals holds the totals that are compared with the thresholds.
+type scoreTotals struct {
+	searched, found              int       // bugs searched for by simulation, and those of them that it found
+	dedicated, missedByDedicated int       // bugs that name a script or test, and those of them that it misses
+	seeds, elements, shrinkings  []float64 // seeds of all searched bugs; the others of found bugs only
 }
 
-func add(scores []score) (total sums) {
+func totalScores(scores []bugScore) (total scoreTotals) {
 	for _, s := range scores {
-		if _, aimed := s.bug.Aimed(); aimed {
-			total.aimed++
+		if _, hasDedicatedTest := s.bug.Aimed(); hasDedicatedTest {
+			total.dedicated++
 			if !s.found {
-				total.silent++
+				total.missedByDedicated++
 			}
 			continue
 		}
@@ -303,29 +305,29 @@ func add(scores []score) (total sums) {
 	return total
 }
 
-// checkDataPlane requires that simulation finds data-plane bugs quickly and shrinks them well. Bugs with a script or
-// test do not count toward those thresholds, but must be detected.
-func checkDataPlane(out io.Writer, scores []score) bool {
-	t := add(scores)
+// checkDataPlaneThresholds requires that simulation finds data-plane bugs quickly and shrinks them well. Bugs with a
+// script or test do not count toward those thresholds, but must be detected.
+func checkDataPlaneThresholds(out io.Writer, scores []bugScore) bool {
+	t := totalScores(scores)
 	ok := (t.searched-t.found)*maxMissedOneIn <= t.searched && median(t.seeds) <= medianSeeds && median(t.elements) <= medianElements &&
-		median(t.shrinkings) <= medianSeconds && t.silent == 0
+		median(t.shrinkings) <= medianSeconds && t.missedByDedicated == 0
 	fmt.Fprintf(out, "\n%d of %d found within %d seeds; medians: %.0f seeds (limit %d), shrunk to %.0f faults and operations (limit %d) in %.1f s (limit %.0f); %s\n\n",
-		t.found, t.searched, maxSeeds, median(t.seeds), medianSeeds, median(t.elements), medianElements, median(t.shrinkings), medianSeconds, verdict(ok))
+		t.found, t.searched, maxSeeds, median(t.seeds), medianSeeds, median(t.elements), medianElements, median(t.shrinkings), medianSeconds, formatVerdict(ok))
 	return ok
 }
 
-// checkConfiguration requires only that configuration bugs are detected, by the means that their files name. Many
-// need a sequence of events that only a script can arrange.
-func checkConfiguration(out io.Writer, scores []score) bool {
-	t := add(scores)
-	missed := t.searched - t.found + t.silent
+// checkConfigurationThresholds requires only that configuration bugs are detected, by the means that their files name.
+// Many need a sequence of events that only a script can arrange.
+func checkConfigurationThresholds(out io.Writer, scores []bugScore) bool {
+	t := totalScores(scores)
+	missed := t.searched - t.found + t.missedByDedicated
 	ok := missed*maxMissedOneIn <= len(scores)
 	fmt.Fprintf(out, "\n%d of %d found: %d by scripts and tests, %d within %d seeds; medians: %.0f seeds, shrunk to %.0f faults and operations in %.1f s; %s\n\n",
-		len(scores)-missed, len(scores), t.aimed-t.silent, t.found, maxSeeds, median(t.seeds), median(t.elements), median(t.shrinkings), verdict(ok))
+		len(scores)-missed, len(scores), t.dedicated-t.missedByDedicated, t.found, maxSeeds, median(t.seeds), median(t.elements), median(t.shrinkings), formatVerdict(ok))
 	return ok
 }
 
-func verdict(ok bool) string {
+func formatVerdict(ok bool) string {
 	if ok {
 		return "all thresholds met"
 	}

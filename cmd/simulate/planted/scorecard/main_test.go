@@ -11,25 +11,25 @@ import (
 )
 
 // found is the score of a bug that was found.
-func found(seeds uint64, elements int, shrinking float64) score {
-	return score{
+func found(seeds uint64, elements int, shrinking float64) bugScore {
+	return bugScore{
 		bug: planted.Bug{Name: "bug", Scenario: "standard"}, found: true, by: "rule", seeds: seeds,
 		seconds: 0.5, faults: 1, operations: elements - 1, shrinking: shrinking,
 	}
 }
 
 func TestThresholds(t *testing.T) {
-	missed := score{bug: planted.Bug{Name: "hidden", Scenario: "restarts"}, by: "not found"}
-	deaf := score{bug: planted.Bug{Name: "deaf", Script: "x.txt"}, by: "script x.txt"}
+	missed := bugScore{bug: planted.Bug{Name: "hidden", Scenario: "restarts"}, by: "not found"}
+	deaf := bugScore{bug: planted.Bug{Name: "deaf", Script: "x.txt"}, by: "script x.txt"}
 	heard := deaf
 	heard.found = true
-	configuration := func(list []score) []score {
+	configuration := func(list []bugScore) []bugScore {
 		for i := range list {
 			list[i].bug.Configuration = true
 		}
 		return list
 	}
-	many := func(n int, s score) (list []score) {
+	many := func(n int, s bugScore) (list []bugScore) {
 		for range n {
 			list = append(list, s)
 		}
@@ -37,7 +37,7 @@ func TestThresholds(t *testing.T) {
 	}
 	for _, test := range []struct {
 		name   string
-		scores []score
+		scores []bugScore
 		ok     bool
 	}{
 		{"all found", many(15, found(50, 15, 10)), true},
@@ -54,7 +54,7 @@ func TestThresholds(t *testing.T) {
 		{"no layer makes up for the other", append(configuration(many(15, heard)), append(many(13, found(1, 2, 0.1)), missed, missed)...), false},
 	} {
 		var out bytes.Buffer
-		if ok := report(&out, test.scores); ok != test.ok {
+		if ok := reportScores(&out, test.scores); ok != test.ok {
 			t.Errorf("%s: %t\n%s", test.name, ok, out.String())
 		}
 	}
@@ -67,14 +67,14 @@ func TestMeasure(t *testing.T) {
 	}
 	t.Chdir("../../../..")
 	var out bytes.Buffer
-	ok, err := run(context.Background(), &out, filepath.Join("cmd", "simulate", "planted", "testdata"), []string{"skip-read-check"}, mode{})
+	ok, err := run(context.Background(), &out, filepath.Join("cmd", "simulate", "planted", "testdata"), []string{"skip-read-check"}, modeFlags{})
 	if err != nil || !ok {
 		t.Fatalf("%t, %v\n%s", ok, err, out.String())
 	}
 	if !regexp.MustCompile(`(?m)^ +\d+ +\d+\.\d +\d+ +\d+ +\d+\.\d s +skip-read-check: \w`).Match(out.Bytes()) {
 		t.Errorf("no line of a bug:\n%s", out.String())
 	}
-	if _, err := run(context.Background(), &out, "cmd/simulate/planted/testdata", []string{"none"}, mode{}); err == nil {
+	if _, err := run(context.Background(), &out, "cmd/simulate/planted/testdata", []string{"none"}, modeFlags{}); err == nil {
 		t.Error("a bug that does not exist is measured")
 	}
 }

@@ -11,11 +11,12 @@ import (
 // Variable is the environment variable that holds the number of the initially active mutant.
 const Variable = "PLANTED_MUTANT"
 
-// Watching replaces the number of the active mutant while none is active and coverage is recorded for Reached.
+// Watching is the value of the active mutant's number after Watch. It means that no mutant is active, and that coverage
+// is being recorded for Reached.
 const Watching = -1
 
 var (
-	active, _ = strconv.Atoi(os.Getenv(Variable)) // 0 is none
+	active, _ = strconv.Atoi(os.Getenv(Variable)) // 0 means that no mutant is active
 	reached   []bool
 )
 
@@ -29,9 +30,9 @@ func Watch(mutants int) { active, reached = Watching, make([]bool, mutants+1) }
 func Reached() []bool { return reached }
 
 // Is reports whether a mutant is on.
-func Is(mutant int) bool { return active == mutant || active < 0 && note(mutant) }
+func Is(mutant int) bool { return active == mutant || active < 0 && markReached(mutant) }
 
-func note(mutant int) bool {
+func markReached(mutant int) bool {
 	reached[mutant] = true
 	return false
 }

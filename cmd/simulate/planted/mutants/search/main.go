@@ -27,15 +27,15 @@ import (
 )
 
 const (
-	baselineSeeds = 8       // seeds per scenario that are run to measure coverage
-	mixes         = 150     // of the swarm, each with its own seed
-	reviewSeeds   = 40      // seeds in a sweep whose effort is checked
-	maxSeconds    = 10      // of processor time for a run: the longest one without any mutant takes one
-	maxMemory     = 3 << 30 // bytes
+	baselineSeeds    = 8       // seeds per scenario that are run to measure coverage
+	randomScenarios  = 150     // number of randomly composed scenarios, each run with its own seed
+	effortCheckSeeds = 40      // seeds that are run to check how much work the nodes do
+	maxSeconds       = 10      // CPU time limit per run; without a mutant, the longest takes 1 s
+	maxMemory        = 3 << 30 // bytes
 )
 
-// Found is the result of the search for a mutant.
-type Found struct {
+// searchResult is the result of the search for a mutant.
+type searchResult struct {
 	Mutant   int
 	Met      bool   // some run reaches its code
 	Changes  bool   // it changes the digest of some run
@@ -66,54 +66,54 @@ func run(args []string) error {
 		return err
 	}
 	debug.SetGCPercent(400)
-	s, err := newSearcher(mutants, args[2])
+	s, err := newMutantSearcher(mutants, args[2])
 	if err != nil {
 		return err
 	}
-	go s.watchdog()
+	go s.exitIfRunExceedsLimits()
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 		mutant, err := strconv.Atoi(lines.Text())
 		if err != nil || mutant < 1 || mutant > mutants {
 			return fmt.Errorf("invalid mutant number %q", lines.Text())
 		}
-		s.report(s.search(mutant, seconds))
+		s.printResult(s.findFailingRun(mutant, seconds))
 	}
 	return nil
 }
 
-// searcher holds the scenarios to run: all named scenarios, and mixes from the swarm.
-type searcher struct {
+// mutantSearcher holds the scenarios to run: all named scenarios, and randomly composed ones.
+type mutantSearcher struct {
 	scenarios []scenario
 
 	mu    sync.Mutex
-	now   Found
+	now   searchResult
 	begun time.Duration // processor time at the start of the current run; zero if none
 }
 
 type scenario struct {
-	system lab.System
-	runner lab.Runner
-	first  uint64 // seed
-	bounds bool   // it has bounds on its effort
-	Plain  []baseline
+	system          lab.System
+	runner          lab.Runner
+	firstSeed       uint64 // seed
+	hasEffortBounds bool   // the scenario limits how much work, such as messages, its runs may take
+	Plain           []baselineRun
 }
 
-// baseline is a run without any mutant.
-type baseline struct {
-	Meets          []byte // a bit for each mutant
+// baselineRun is a run without any mutant.
+type baselineRun struct {
+	Meets          []byte // bit set of the mutants whose code the run reaches
 	Digest, Events uint64
 }
 
-func (p *baseline) covers(mutant int) bool { return p.Meets[mutant/8]&(1<<(mutant%8)) != 0 }
+func (p *baselineRun) covers(mutant int) bool { return p.Meets[mutant/8]&(1<<(mutant%8)) != 0 }
 
-func newSearcher(mutants int, file string) (*searcher, error) {
-	s := &searcher{}
+func newMutantSearcher(mutants int, file string) (*mutantSearcher, error) {
+	s := &mutantSearcher{}
 	for i, system := range kvsim.Systems() {
-		s.scenarios = append(s.scenarios, scenario{system, system.Runner(), 1, kvsim.Rows()[i].Seeds > 0, make([]baseline, baselineSeeds)})
+		s.scenarios = append(s.scenarios, scenario{system, system.Runner(), 1, kvsim.Rows()[i].Seeds > 0, make([]baselineRun, baselineSeeds)})
 	}
-	for seed := uint64(1); seed <= mixes; seed++ {
+	for seed := uint64(1); seed <= randomScenarios; seed++ {
 		system := lab.Drawn(kvsim.Swarm(), seed)
-		s.scenarios = append(s.scenarios, scenario{system, system.Runner(), seed, false, make([]baseline, 1)})
+		s.scenarios = append(s.scenarios, scenario{system, system.Runner(), seed, false, make([]baselineRun, 1)})
 	}
 	text, err := os.ReadFile(file)
 	if err == nil {
@@ -125,8 +125,8 @@ func newSearcher(mutants int, file string) (*searcher, error) {
 	for _, sc := range s.scenarios {
 		for i := range sc.Plain {
 			on.Watch(mutants)
-			result := sc.runner.Run(sc.first + uint64(i))
-			sc.Plain[i] = baseline{make([]byte, mutants/8+1), result.Digest, result.Events}
+			result := sc.runner.Run(sc.firstSeed + uint64(i))
+			sc.Plain[i] = baselineRun{make([]byte, mutants/8+1), result.Digest, result.Events}
 			for mutant, met := range on.Reached() {
 				if met {
 					sc.Plain[i].Meets[mutant/8] |= 1 << (mutant % 8)
@@ -140,8 +140,8 @@ func newSearcher(mutants int, file string) (*searcher, error) {
 	return s, os.WriteFile(file, text, 0o600)
 }
 
-// candidate is the search state of a scenario whose runs cover the mutant.
-type candidate struct {
+// candidateScenario is the search state of a scenario whose runs cover the mutant.
+type candidateScenario struct {
 	*scenario
 	runs    int
 	cost    float64 // time spent on it, discounted if the mutant changes its runs
@@ -149,27 +149,28 @@ type candidate struct {
 	growth  float64 // largest ratio of events to the baseline
 }
 
-// search runs seeds of the scenarios that cover a mutant, favoring those whose runs it changes.
-func (s *searcher) search(mutant int, seconds float64) Found {
-	found := Found{Mutant: mutant}
-	var leads []*candidate
+// findFailingRun runs seeds of the scenarios that cover a mutant, favoring those whose runs it changes.
+func (s *mutantSearcher) findFailingRun(mutant int, seconds float64) searchResult {
+	found := searchResult{Mutant: mutant}
+	var leads []*candidateScenario
 	for i := range s.scenarios {
-		if sc := &s.scenarios[i]; slices.ContainsFunc(sc.Plain, func(p baseline) bool { return p.covers(mutant) }) {
-			// Named scenarios come first. Mixes join gradually, so that even a short search runs many seeds of each.
-			leads = append(leads, &candidate{scenario: sc, cost: float64(i*i) / 3e5})
+		if sc := &s.scenarios[i]; slices.ContainsFunc(sc.Plain, func(p baselineRun) bool { return p.covers(mutant) }) {
+			// Named scenarios come first. Randomly composed ones join gradually, so that even a short search runs many
+			// seeds of each.
+			leads = append(leads, &candidateScenario{scenario: sc, cost: float64(i*i) / 3e5})
 		}
 	}
 	if found.Met = len(leads) > 0; !found.Met {
 		return found
 	}
 	for found.Seconds < seconds && found.Rule == "" {
-		l := slices.MinFunc(leads, func(a, b *candidate) int { return cmp.Compare(a.cost, b.cost) })
+		l := slices.MinFunc(leads, func(a, b *candidateScenario) int { return cmp.Compare(a.cost, b.cost) })
 		at := l.runs
 		if l.runs++; at < len(l.Plain) && !l.Plain[at].covers(mutant) {
 			continue
 		}
 		before := found.Seconds
-		result := s.try(&found, l.scenario, l.first+uint64(at))
+		result := s.runSeedWithMutant(&found, l.scenario, l.firstSeed+uint64(at))
 		if at < len(l.Plain) && result.Digest != l.Plain[at].Digest {
 			l.changed, found.Changes, l.growth = true, true, max(l.growth, float64(result.Events)/float64(l.Plain[at].Events))
 		}
@@ -179,27 +180,28 @@ func (s *searcher) search(mutant int, seconds float64) Found {
 			l.cost += found.Seconds - before
 		}
 	}
-	if leads = slices.DeleteFunc(leads, func(l *candidate) bool { return !l.bounds || l.growth < 1.05 }); found.Rule == "" && len(leads) > 0 {
-		s.review(&found, slices.MaxFunc(leads, func(a, b *candidate) int { return cmp.Compare(a.growth, b.growth) }).scenario)
+	if leads = slices.DeleteFunc(leads, func(l *candidateScenario) bool { return !l.hasEffortBounds || l.growth < 1.05 }); found.Rule == "" && len(leads) > 0 {
+		s.checkEffortBounds(&found, slices.MaxFunc(leads, func(a, b *candidateScenario) int { return cmp.Compare(a.growth, b.growth) }).scenario)
 	}
 	return found
 }
 
-// review runs a short sweep and checks its effort against the bounds.
-func (s *searcher) review(found *Found, sc *scenario) {
+// checkEffortBounds runs a few seeds of a scenario with the mutant, and checks that the work that the nodes do stays
+// within the scenario's bounds.
+func (s *mutantSearcher) checkEffortBounds(found *searchResult, sc *scenario) {
 	var tally lab.Tally
-	for seed := uint64(1); seed <= reviewSeeds && found.Rule == ""; seed++ {
-		tally.Add(s.try(found, sc, seed).Tally)
+	for seed := uint64(1); seed <= effortCheckSeeds && found.Rule == ""; seed++ {
+		tally.Add(s.runSeedWithMutant(found, sc, seed).Tally)
 	}
-	for _, chapter := range lab.ReviewOf(sc.system, reviewSeeds, tally) {
+	for _, chapter := range lab.ReviewOf(sc.system, effortCheckSeeds, tally) {
 		if found.Rule == "" && len(chapter.Broken) > 0 {
-			found.Rule, found.Scenario, found.Seed = chapter.Broken[0], sc.system.Name(), reviewSeeds
+			found.Rule, found.Scenario, found.Seed = chapter.Broken[0], sc.system.Name(), effortCheckSeeds
 		}
 	}
 }
 
-// try runs one seed with the mutant. A failure counts only if the seed passes without it.
-func (s *searcher) try(found *Found, sc *scenario, seed uint64) lab.Result {
+// runSeedWithMutant runs one seed with the mutant. A failure counts only if the seed passes without it.
+func (s *mutantSearcher) runSeedWithMutant(found *searchResult, sc *scenario, seed uint64) lab.Result {
 	begin := processorTime()
 	s.mu.Lock()
 	s.now, s.begun = *found, begin
@@ -217,8 +219,9 @@ func (s *searcher) try(found *Found, sc *scenario, seed uint64) lab.Result {
 	return result
 }
 
-// watchdog ends the process if a run hangs or uses too much memory. The parent process then starts a new one.
-func (s *searcher) watchdog() {
+// exitIfRunExceedsLimits ends the process if a run hangs or uses too much memory. The parent process then starts a new
+// one.
+func (s *mutantSearcher) exitIfRunExceedsLimits() {
 	memory := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
 	for range time.Tick(100 * time.Millisecond) {
 		metrics.Read(memory)
@@ -229,12 +232,12 @@ func (s *searcher) watchdog() {
 			continue
 		}
 		s.now.Rule, s.now.Seeds, s.now.Seconds = "the run hangs or exhausts memory", s.now.Seeds+1, s.now.Seconds+took
-		s.report(s.now)
+		s.printResult(s.now)
 		os.Exit(0)
 	}
 }
 
-func (*searcher) report(found Found) {
+func (*mutantSearcher) printResult(found searchResult) {
 	if err := json.NewEncoder(os.Stdout).Encode(found); err != nil {
 		fmt.Fprintln(os.Stderr, "search:", err)
 		os.Exit(2)

@@ -1,0 +1,83 @@
+package main
+
+import (
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/sequitur-kv/sequitur/internal/base/words"
+)
+
+func newRootCommand(env environment) *cobra.Command {
+	var local localClusterOptions
+	var version bool
+	root := &cobra.Command{
+		Use:   "kvnode",
+		Short: "Run a node of a sharded, causally consistent key-value store",
+		Long: `kvnode runs one node of a sharded, causally consistent key-value store.
+
+Settings can also come from the environment variables shown in brackets, which suits containers. A flag overrides its
+variable. Without SOCKET_ADDRESS, kvnode runs a single-node cluster on localhost:8085. Sizes can have a unit: 512M is
+512 million bytes, and 512Mi or 512MiB is 512 times 2^20.
+
+To try it out, kvnode --local 6 --shard-count 2 runs a whole cluster in one process. With --data-dir, each node is a
+separate process with its own data directory, which you can kill and restart.`,
+		Args:          checkNoArguments,
+		SilenceUsage:  true,
+		SilenceErrors: true,
+		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
+			return settingSource{cmd, env.getenv}.checkAliasConflicts()
+		},
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if version { // cobra's own --version would link in its templates, which add 4 MB to the binary
+				_, err := io.WriteString(env.stdout, versionText())
+				return err
+			}
+			if cmd.Flags().Changed("local") || cmd.Flags().Changed("port") {
+				return runLocalCluster(cmd, env, local)
+			}
+			return runNode(cmd, env)
+		},
+	}
+	root.SetOut(env.stdout)
+	root.SetErr(env.stderr)
+	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError{err} })
+	root.CompletionOptions.HiddenDefaultCmd = true
+	flags := root.Flags()
+	addSettingFlags(root, new(nodeOptions).settings())
+	flags.BoolVar(&version, "version", false, "print the version")
+	flags.IntVar(&local.nodes, "local", 0, "run a cluster of `N` nodes on 127.0.0.1: in this process, or one process each with --data-dir")
+	flags.IntVar(&local.port, "port", 8081, "`PORT` of the first node; the others use the following ports")
+	root.AddCommand(newVersionCommand(env), newHealthcheckCommand(env), newStatusCommand(env), newDemoCommand(env), newBackupCommand(env), newRestoreCommand(env),
+		newExportCommand(env), newImportCommand(env), newClientCommand(env), newCertsCommand(env), asHiddenAlias(newCertsCommand(env), "doors"))
+	groupFlagsInHelp(root)
+	return root
+}
+
+func checkNoArguments(_ *cobra.Command, args []string) error {
+	if len(args) > 0 {
+		return usagef("unknown command %q; run kvnode --help for a list", args[0])
+	}
+	return nil
+}
+
+// exactArgs returns a validator that requires exactly count arguments. Its error consists of usage and the actual
+// number of arguments.
+func exactArgs(count int, usage string) cobra.PositionalArgs {
+	return func(_ *cobra.Command, args []string) error {
+		if len(args) != count {
+			return usagef("%s; got %s", usage, words.Counted(len(args), "argument"))
+		}
+		return nil
+	}
+}
+
+// userMessage returns the text of err without package prefixes, which mean nothing to a user.
+func userMessage(err error) string {
+	text := err.Error()
+	for _, prefix := range []string{"httpnode: ", "disk: ", "core: "} {
+		text = strings.TrimPrefix(text, prefix)
+	}
+	return strings.ReplaceAll(text, ": backup: ", ": ") // this prefix follows a file name
+}

@@ -1,0 +1,70 @@
+package main
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// Names of the files in the security directory (--certs-dir).
+const (
+	clusterSecretName = "cluster-secret"
+	certName          = "tls.crt"
+	keyName           = "tls.key"
+	caName            = "ca.crt"
+	caKeyName         = "ca.key"
+	clientsName       = "clients"
+	clientSecretName  = "client-secret"
+)
+
+// securityFilePath returns the path given by flag. If the flag is not set, it returns the path of the named file in the
+// security directory, or "" if there is no such file.
+func (s settingSource) securityFilePath(flag, name string) (string, error) {
+	file, _ := s.lookup(flag)
+	return s.pathOrSecurityDirDefault(file, name)
+}
+
+func (s settingSource) pathOrSecurityDirDefault(file, name string) (string, error) {
+	dir, _ := s.lookup(certsDir)
+	if file != "" || dir == "" {
+		return file, nil
+	}
+	path := filepath.Join(dir, name)
+	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
+		return "", nil
+	} else if err != nil {
+		return "", usageError{err}
+	}
+	return path, nil
+}
+
+// resolveSecuritySettings fills in the TLS and authentication settings. Files that no setting names are taken from the
+// security directory.
+func (s settingSource) resolveSecuritySettings(o *nodeOptions) (err error) {
+	d := &o.Doors
+	d.Secret, _ = s.lookup("cluster-secret") // has no flag, which would show in the process list
+	files := map[string]*string{certName: &d.CertFile, keyName: &d.KeyFile, caName: &d.CAFile, clientsName: &d.ClientsFile}
+	if d.Secret == "" {
+		files[clusterSecretName] = &d.SecretFile
+	}
+	for name, file := range files {
+		if *file, err = s.pathOrSecurityDirDefault(*file, name); err != nil {
+			return err
+		}
+	}
+	if _, name := s.lookup(certsDir); o.securityDir != "" && d.IsOpen() {
+		return usagef("%s is %s, which contains no certificates or secrets; generate them with kvnode certs %[2]s HOST...", name, o.securityDir)
+	}
+	switch o.openPaths {
+	case "":
+	case "none":
+		d.OpenPaths = []string{}
+	default:
+		for path := range strings.SplitSeq(o.openPaths, ",") {
+			d.OpenPaths = append(d.OpenPaths, strings.TrimSpace(path))
+		}
+	}
+	return nil
+}

@@ -1,0 +1,71 @@
+package api
+
+// listingCases returns test cases that list keys from several shards, with values and with pagination.
+func listingCases() []Case {
+	const (
+		key   = KeysPath + "list-{node}-"
+		all   = ListingPath + "?prefix=list-{node}-"
+		token = "{l}"
+	)
+	page := func(query, members string) Case {
+		return Case{Method: "GET", Path: all + query, Token: token, Status: 200,
+			Want: `{"message":"Keys retrieved successfully","causal-metadata":"*",` + members + `}`}
+	}
+	other := func(query, members string) Case {
+		testCase := page("", members)
+		testCase.Path = ListingPath + query
+		return testCase
+	}
+	watch := func(query, entries string) Case {
+		return Case{Method: "GET", Path: all + query, Token: token, Header: "Accept: text/event-stream", Status: 200,
+			Want: `{"all":true,"entries":` + entries + `,"age-ms":"#","elapsed-ms":"#","causal-metadata":"*"}`}
+	}
+	cases := []Case{
+		{Method: "GET", Path: all, Status: 200, Want: `{"message":"Keys retrieved successfully","keys":[],"causal-metadata":"?"}`},
+		{Method: "PUT", Path: key + "%C3%A9", Body: `{"value":{"b":1.0,"a":[ ]}}`, Status: 201, Want: AddedBody, Save: "l"},
+	}
+	for _, name := range []string{"a", "b%2Fc", "b&c", "%FF"} {
+		cases = append(cases, Case{Method: "PUT", Path: key + name, Body: `{"value":null}`, Token: token, Status: 201, Want: AddedBody, Save: "l"})
+	}
+	cases = append(cases,
+		page("", `"keys":["list-{node}-a","list-{node}-b&c","list-{node}-b/c","list-{node}-é",{"url":"list-{node}-%FF"}]`),
+		page("&after=&limit=&values=false", `"keys":["list-{node}-a","list-{node}-b&c","list-{node}-b/c","list-{node}-é",{"url":"list-{node}-%FF"}]`),
+		page("&limit=2", `"keys":["list-{node}-a","list-{node}-b&c"],"next":"`+ListingPath+`?after-prefix=b%26c&limit=2&prefix=list-{node}-"`),
+		page("&limit=2&after=list-{node}-b%26c", `"keys":["list-{node}-b/c","list-{node}-é"],"next":"`+ListingPath+`?after-prefix=%C3%A9&limit=2&prefix=list-{node}-"`),
+		page("&limit=2&after=list-{node}-%C3%A9", `"keys":[{"url":"list-{node}-%FF"}]`),
+		page("&limit=2&after-prefix=%C3%A9", `"keys":[{"url":"list-{node}-%FF"}]`),
+		page("b&values=true&limit=10000", `"entries":[{"key":"list-{node}-b&c","value":null},{"key":"list-{node}-b/c","value":null}]`),
+		page("é&values=true", `"entries":[{"key":"list-{node}-é","value":{"b":1.0,"a":[]}}]`),
+		Case{Method: "GET", Path: all + "a", Body: `{"causal-metadata":"{l}"}`, Status: 200,
+			Want: `{"message":"Keys retrieved successfully","causal-metadata":"*","keys":["list-{node}-a"]}`},
+		Case{Method: "HEAD", Path: all, Token: token, Status: 200},
+		Case{Method: "HEAD", Path: ListingPath + "?limit=1", Token: token + ", " + token, Status: 200},
+		other("?after=%FF%FF&values=true", `"entries":[]`),
+		other("?key=list-{node}-a", `"entries":[{"key":"list-{node}-a","value":null}]`),
+		other("?key=list-{node}-%FF&key=list-{node}-a&key=list-{node}-none&key=&key=list-{node}-a",
+			`"entries":[{"key":"list-{node}-a","value":null},{"key":{"url":"list-{node}-%FF"},"value":null}]`),
+		watch("a", `[{"key":"list-{node}-a","value":null}]`),
+		watch("a&values=false", `[{"key":"list-{node}-a"}]`),
+	)
+	for _, name := range []string{"a", "b%2Fc", "b&c", "%FF", "%C3%A9"} {
+		cases = append(cases, Case{Method: "DELETE", Path: key + name, Token: token, Status: 200, Want: `{"message":"*","causal-metadata":"*","shard-id":"*","doesExist":true}`, Save: "l"})
+	}
+	return append(cases, page("", `"keys":[]`))
+}
+
+// badListingCases returns invalid listing requests.
+func badListingCases() []Case {
+	var cases []Case
+	for _, query := range []string{
+		"limit=0", "limit=-1", "limit=10001", "limit=x", "limit=1e2", "limit=99999999999999999999", "values=yes", "values=", "values",
+		"prefix=a&prefix=b", "perfix=a", "prefix=%zz", "prefix=a;b", "prefix=a&b", "after=a&after-prefix=b",
+	} {
+		cases = append(cases, errorCase("GET", ListingPath+"?"+query, ``, 400, "*"))
+	}
+	return append(cases,
+		errorCase("GET", ListingPath, `{"causal-metadata":7}`, 400, "*"),
+		errorCase("GET", ListingPath, `{"causal-metadata":"nonsense"}`, 400, "*"),
+		errorCase("GET", ListingPath+"/", ``, 404, "*"),
+		errorCase("DELETE", ListingPath, ``, 405, "*"),
+	)
+}

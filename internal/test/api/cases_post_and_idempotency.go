@@ -1,0 +1,138 @@
+package api
+
+import (
+	"slices"
+	"strings"
+)
+
+const (
+	transactionPath     = "/key-value-store-keys"
+	tokenAndShardFields = `"causal-metadata":"*","shard-id":"*"`
+)
+
+// postAndIdempotencyCases returns the test cases of one client session that uses every kind of POST and of idempotent
+// write.
+func postAndIdempotencyCases() []Case {
+	cases := slices.Concat(idempotentWriteCases(), counterAndSetCases(), leaseCases(), transactionCases())
+	for i := range cases {
+		if cases[i].Status != 422 {
+			cases[i].Save = "c"
+		}
+		if i > 0 {
+			cases[i].Token = "{c}"
+		}
+	}
+	return cases
+}
+
+// withIdempotentRetry returns two test cases: r with the idempotency key id, and a retry that expects the same response
+// to be replayed.
+func withIdempotentRetry(id string, r Case) []Case {
+	r.Header = "Idempotency-Key: " + id
+	again := r
+	again.Replayed = true
+	return []Case{r, again}
+}
+
+func successfulGetCase(key, value string) Case {
+	return Case{Method: "GET", Path: key, Status: 200, Want: `{"message":"Retrieved successfully","doesExist":true,"value":` + value + `,` + tokenAndShardFields + `}`}
+}
+
+func successfulDeleteCase(key string) Case {
+	return Case{Method: "DELETE", Path: key, Status: 200, Want: `{"message":"Deleted successfully","doesExist":true,` + tokenAndShardFields + `}`}
+}
+
+// postCase returns a test case that sends a POST to a key. extraFields holds further JSON fields that the response must
+// have, each followed by a comma.
+func postCase(key, body string, status int, extraFields string) Case {
+	begin := map[int]string{
+		200: `{"message":"Updated successfully","replaced":true,`, 201: `{"message":"Added successfully","replaced":false,`,
+		409: `{"code":"invalid","message":"Error in POST","doesExist":true,`, 412: `{"message":"Error in POST","doesExist":true,`,
+	}[status]
+	return Case{Method: "POST", Path: key, Body: body, Status: status, Want: begin + extraFields + tokenAndShardFields + `}`}
+}
+
+func idempotentWriteCases() []Case {
+	const key = KeysPath + "once-{node}"
+	put := withIdempotentRetry("put", Case{Method: "PUT", Path: key, Body: `{"value":1}`, Status: 201, Want: AddedBody})
+	alone := withIdempotentRetry("alone", Case{Method: "PUT", Path: key, Body: `{"value":3}`, Status: 201, Want: AddedBody})
+	alone[0].Path += "?w=1"
+	return slices.Concat(
+		withIdempotentRetry("nothing", Case{Method: "DELETE", Path: key, Status: 404, Want: MissingKeyBody("DELETE", "*")}), put,
+		[]Case{{Method: "PUT", Path: key, Body: `{"value":2}`, Header: `Idempotency-Key: "put"`, Status: 422, Want: ErrorBody("*", "PUT")}},
+		withIdempotentRetry("delete", successfulDeleteCase(key)), put[1:],
+		[]Case{{Method: "GET", Path: key, Status: 404, Want: MissingKeyBody("GET", "*")}},
+		alone, []Case{successfulDeleteCase(key)},
+	)
+}
+
+func counterAndSetCases() []Case {
+	const counter, set = KeysPath + "counter-{node}", KeysPath + "set-{node}"
+	return slices.Concat(
+		[]Case{postCase(counter, `{"add":5}`, 201, `"value":5,`)},
+		withIdempotentRetry("add", postCase(counter, `{"add":2,"max":7}`, 200, `"value":7,`)),
+		withIdempotentRetry("bound", postCase(counter, `{"add":-8,"min":0}`, 412, `"error":"Condition does not hold: the sum would be out of bounds","value":7,`)),
+		withIdempotentRetry("unfit", postCase(counter, `{"insert":[1]}`, 409, `"error":"*","value":7,`)),
+		[]Case{
+			postCase(counter, `{"add":9007199254740991}`, 409, `"error":"*","value":7,`),
+			successfulGetCase(counter, "7"), successfulDeleteCase(counter),
+			postCase(set, `{"insert":["tea", "milk", { "a": 1 }]}`, 201, ``),
+			postCase(set+"?w=all", `{"remove":["milk","tea"],"insert":["tea"]}`, 200, ``),
+			postCase(set, `{"add":1}`, 409, `"error":"*","value":["tea",{"a":1}],`),
+			successfulGetCase(set, `["tea",{"a":1}]`), successfulDeleteCase(set),
+		},
+	)
+}
+
+func leaseCases() []Case {
+	const key, take = KeysPath + "lease-{node}", `{"lease":"ada","ttl":600}`
+	return append(withIdempotentRetry("take", postCase(key, take, 201, `"value":"{}","expires":"*",`)),
+		postCase(key, take, 412, `"error":"Condition does not hold: the key exists","value":"{}","expires":"*",`),
+		Case{Method: "POST", Path: transactionPath, Body: `{"changes":[{"key":"lease-{node}","if-lease":1},{"key":"fenced-{node}","value":1}]}`, Status: 412,
+			Want: `{"error":"Condition does not hold: the key is not a lease with this fencing token","message":"Error in POST",` +
+				`"key":"lease-{node}","doesExist":true,"value":"{}","expires":"*","causal-metadata":"*"}`},
+		Case{Method: "GET", Path: KeysPath + "fenced-{node}", Status: 404, Want: MissingKeyBody("GET", "*")},
+		successfulDeleteCase(key),
+	)
+}
+
+func transactionCases() []Case {
+	// EIGHT, NINE and TEN stand for the ETags of the values 8, 9 and 10.
+	names := strings.NewReplacer("ADA", `"key":"ada-{node}"`, "BO", `"key":"bo-{node}"`, "NOBODY", `"key":{"url":"%FFnobody"}`,
+		"EIGHT", `"\"LGJCMs3SIXcSlN-7\""`, "NINE", `"\"GVgeJ9587QD_HOUL\""`, "TEN", `"\"SkTcFTZCBKgP6A6Q\""`)
+	several := func(changes string, status int, members string) Case {
+		begin := `{"message":"Error in POST","error":"*",`
+		if status == 200 {
+			begin = `{"message":"Written successfully",`
+		}
+		return Case{Method: "POST", Path: transactionPath, Body: names.Replace(`{"changes":[` + changes + `]}`), Status: status,
+			Want: names.Replace(begin + members + `,"causal-metadata":"*"}`)}
+	}
+	return slices.Concat(
+		[]Case{several(`{ADA,"value":10},{BO,"value":8}`, 200, `"results":[{ADA,"existed":false,"tag":TEN},{BO,"existed":false,"tag":EIGHT}]`)},
+		withIdempotentRetry("transfer", several(`{ADA,"add":-1,"min":0,"if-match":TEN},{BO,"add":1}`, 200,
+			`"results":[{ADA,"existed":true,"value":9,"tag":NINE},{BO,"existed":true,"value":9,"tag":NINE}]`)),
+		withIdempotentRetry("too much", several(`{ADA,"add":10},{BO,"add":-10,"min":0}`, 412, `BO,"doesExist":true,"value":9`)),
+		[]Case{
+			several(`{ADA,"delete":true},{BO,"insert":[1]}`, 409, `"code":"invalid",BO,"doesExist":true,"value":9`),
+			several(`{ADA,"delete":true},{NOBODY,"if-value":9}`, 412, `NOBODY,"doesExist":false`),
+			several(`{ADA,"if-value":9}`, 200, `"results":[{ADA,"existed":true}]`),
+			several(`{ADA,"delete":true},{BO,"delete":true,"if-value":9},{NOBODY,"if-none-match":"*"}`, 200,
+				`"results":[{ADA,"existed":true},{BO,"existed":true},{NOBODY,"existed":false}]`),
+			{Method: "GET", Path: KeysPath + "bo-{node}", Status: 404, Want: MissingKeyBody("GET", "*")},
+		},
+	)
+}
+
+// badPostCases returns invalid POST requests.
+func badPostCases(key string) []Case {
+	var cases []Case
+	for _, body := range []string{``, `{"value":1}`, `{"add":0.5}`, `{"add":1,"insert":[]}`, `{"add":1,"ttl":5}`, `{"lease":"ada"}`} {
+		cases = append(cases, errorCase("POST", key, body, 400, "*"))
+	}
+	change := `{"key":"` + strings.TrimPrefix(key, KeysPath) + `","value":1}`
+	for _, second := range []string{change, `{"key":"other","valeu":1}`} {
+		cases = append(cases, errorCase("POST", transactionPath, `{"changes":[`+change+`,`+second+`]}`, 400, "*"))
+	}
+	return cases
+}

@@ -1,0 +1,117 @@
+package api
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"strings"
+)
+
+// WriteTracker is a client session that checks that no acknowledged write is lost. It is the only writer of its keys,
+// so it knows which values they may have. An unacknowledged write may take effect at any time, even after later ones.
+// Create one with NewWriteTracker.
+type WriteTracker struct {
+	session int
+	padding int
+	token   string
+	keys    [keysPerTracker]trackedKey
+}
+
+// trackedKey is what a WriteTracker knows about one key. Values count up from 1; 0 means that there is no value.
+type trackedKey struct {
+	sent    int          // the last value that was sent
+	known   int          // the last value that was acknowledged, or read
+	unknown map[int]bool // unacknowledged values that have not been read yet
+}
+
+// keysPerTracker is the number of keys that each WriteTracker writes.
+const keysPerTracker = 8
+
+// NewWriteTracker returns a tracker for the session with the given number, which must be unique within the cluster.
+// Values are padded with padding extra bytes.
+func NewWriteTracker(session, padding int) *WriteTracker {
+	l := &WriteTracker{session: session, padding: padding}
+	for i := range l.keys {
+		l.keys[i].unknown = map[int]bool{}
+	}
+	return l
+}
+
+func (w *WriteTracker) keyPath(key int) string {
+	return fmt.Sprintf("/key-value-store/ledger-%d-%d", w.session, key)
+}
+
+// writeNextValue sends the next value of a key to a node. The node may be down, or the response may be lost.
+func (w *WriteTracker) writeNextValue(c Client, url string, key int) (acknowledged bool) {
+	e := &w.keys[key]
+	e.sent++
+	body := fmt.Sprintf(`{"value":"%d%*s","causal-metadata":"%s"}`, e.sent, w.padding, "", w.token)
+	a, err := c.Send(url, "PUT", w.keyPath(key), body)
+	if err != nil || a.Status != 200 && a.Status != 201 {
+		e.unknown[e.sent] = true
+		return false
+	}
+	e.known, w.token = e.sent, a.Token()
+	return true
+}
+
+// checkRead returns an error if the response to a GET has a value that the session's writes and earlier reads do not
+// allow.
+func (w *WriteTracker) checkRead(resp Response, key int) error {
+	e := &w.keys[key]
+	text, _ := resp.Members["value"].(string)
+	value, err := strconv.Atoi(strings.TrimRight(text, " "))
+	switch {
+	case resp.Status == 404 && e.known == 0:
+		return nil
+	case resp.Status != 200 || err != nil || value != e.known && !e.unknown[value]:
+		return fmt.Errorf("%s is %v; last acknowledged or read: %d, last sent: %d, unacknowledged: %v", w.keyPath(key), resp, e.known, e.sent, e.unknown)
+	}
+	delete(e.unknown, value)
+	e.known, w.token = value, resp.Token()
+	return nil
+}
+
+// RunRandomRequests writes and reads at random nodes until stop is closed. It returns an error if a response
+// contradicts an earlier one. Nodes may be down.
+func (w *WriteTracker) RunRandomRequests(c Client, urls []string, stop <-chan struct{}) (acknowledged int, err error) {
+	random := rand.New(rand.NewPCG(uint64(w.session), 2))
+	for {
+		select {
+		case <-stop:
+			return acknowledged, nil
+		default:
+		}
+		url, key := urls[random.IntN(len(urls))], random.IntN(keysPerTracker)
+		if random.IntN(2) == 0 {
+			if w.writeNextValue(c, url, key) {
+				acknowledged++
+			}
+			continue
+		}
+		a, err := c.Send(url, "GET", w.keyPath(key), "", TokenHeader, w.token)
+		if err != nil || a.Status == 503 {
+			continue
+		}
+		if err := w.checkRead(a, key); err != nil {
+			return acknowledged, fmt.Errorf("%s: %w", url, err)
+		}
+	}
+}
+
+// VerifyAllKeys reads every key at every node with the session's token. Every read must succeed.
+func (w *WriteTracker) VerifyAllKeys(c Client, urls []string) (err error) {
+	for _, url := range urls {
+		for key := range keysPerTracker {
+			a, failed := c.Send(url, "GET", w.keyPath(key), "", TokenHeader, w.token)
+			if failed == nil {
+				failed = w.checkRead(a, key)
+			}
+			if failed != nil {
+				err = errors.Join(err, fmt.Errorf("final check of %s: %w", url, failed))
+			}
+		}
+	}
+	return err
+}

@@ -1,0 +1,86 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"text/tabwriter"
+	"time"
+)
+
+// maxConvergenceTime is how long replicas may take to converge after the last write.
+const maxConvergenceTime = time.Second
+
+// reportCeilingComparison prints the results. It returns an error if the replicas converged too slowly or a target was
+// missed.
+func reportCeilingComparison(w io.Writer, o options, results []workloadResult) error {
+	where := "in memory"
+	if o.durable {
+		where = "on disk"
+	}
+	fmt.Fprintf(w, "%d processes, %d shards, %s; %d connections to one of them; %d rounds of %v, medians\n\n",
+		ceilingNodes, ceilingShards, where, o.connections, o.rounds, o.roundTime)
+	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "request\tper second\tceiling\tratio\ttarget\t\tCPU\tceiling's CPU\tconverged after")
+	var slow, missed bool
+	for _, r := range results {
+		share, settled := medianRatio(r.rates, r.ceilings), "–"
+		missed = missed || share < r.target
+		if r.writes {
+			worst := slices.Max(r.settled)
+			settled = fmt.Sprintf("%d ms at most", worst.Milliseconds())
+			slow = slow || worst > maxConvergenceTime
+		}
+		fmt.Fprintf(table, "%s\t%.0f\t%.0f\t%s\t%s\t%s\t%s\n", r.name, median(r.rates), median(r.ceilings), formatWithTarget(share, r.target),
+			formatCPUPerRequest(r.cpu, r.count*o.roundTime.Seconds()), formatCPUPerRequest(r.ceilingCPU, r.ceilingCount*o.roundTime.Seconds()), settled)
+	}
+	if err := table.Flush(); err != nil {
+		return err
+	}
+	if slow {
+		return fmt.Errorf("the replicas had not converged %v after the last write", maxConvergenceTime)
+	}
+	return errIfTargetMissed(missed)
+}
+
+// formatWithTarget returns three table cells: a value, its minimum target (0 for none), and whether the target was
+// met.
+func formatWithTarget(value, target float64) string {
+	if target == 0 {
+		return fmt.Sprintf("%.2f\t–\t", value)
+	}
+	return fmt.Sprintf("%.2f\t%.2f\t%s", value, target, formatVerdict(value < target))
+}
+
+func formatVerdict(missed bool) string {
+	if missed {
+		return "missed"
+	}
+	return "met"
+}
+
+// medianRatio returns the median of values[i]/others[i] over all rounds i.
+func medianRatio(values, others []float64) float64 {
+	return median(elementwiseRatios(values, others))
+}
+
+func elementwiseRatios(values, others []float64) []float64 {
+	ratios := make([]float64, len(values))
+	for i := range ratios {
+		ratios[i] = values[i] / max(others[i], 0.001)
+	}
+	return ratios
+}
+
+// formatCPUPerRequest formats the CPU time per request.
+func formatCPUPerRequest(used time.Duration, count float64) string {
+	if used == 0 {
+		return "–"
+	}
+	return fmt.Sprintf("%.1f µs", float64(used.Microseconds())/count)
+}
+
+func median(values []float64) float64 {
+	sorted := slices.Sorted(slices.Values(values))
+	return (sorted[(len(sorted)-1)/2] + sorted[len(sorted)/2]) / 2
+}

@@ -1,0 +1,24 @@
+package main
+
+import (
+	"net/http"
+	"time"
+
+	"github.com/julienschmidt/httprouter"
+)
+
+// runCeilingServer runs the baseline for throughput, called the ceiling: an HTTP server that responds to every GET
+// under keysPath with a constant body of the same size as a node's.
+func runCeilingServer(address string) error {
+	body := []byte(`{"message":"Retrieved successfully","doesExist":true,"value":"0123456789","shard-id":"1",` +
+		`"causal-metadata":"AaHy8VMGHuNlAYDwn8XgmGUCAQECBZDVfZh2l0Z_AgAAAQ"}`)
+	router := httprouter.New()
+	router.GET(keysPath+"*key", func(w http.ResponseWriter, _ *http.Request, _ httprouter.Params) {
+		w.Header().Set("Content-Type", "application/json")
+		if _, err := w.Write(body); err != nil {
+			return // the client is gone
+		}
+	})
+	server := &http.Server{Addr: address, Handler: router, ReadHeaderTimeout: time.Minute}
+	return server.ListenAndServe()
+}

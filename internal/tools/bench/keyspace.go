@@ -1,0 +1,122 @@
+package main
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"sync/atomic"
+	"time"
+)
+
+// keyspace tracks the expected value of every key in the cluster.
+type keyspace struct {
+	writes []uint32 // how often each key was overwritten; only the session that writes a key updates its count
+	shards []uint8  // the shard that last served each key
+}
+
+func newKeyspace(keys int) *keyspace {
+	return &keyspace{writes: make([]uint32, keys), shards: make([]uint8, keys)}
+}
+
+func keyPath(key int) string { return fmt.Sprintf("%skey-%d", keysPath, key) }
+
+// valueForWrite returns the JSON value for the given write of a key. The value identifies both the key and the write.
+func valueForWrite(key int, write uint32) string { return fmt.Sprintf(`"%d-%d"`, key, write) }
+
+func (k *keyspace) putRequest(key int, write uint32, token []byte) []byte {
+	return rawRequest("PUT", keyPath(key), tokenHeaderLine(token), `{"value":`+valueForWrite(key, write)+`}`)
+}
+
+func (k *keyspace) getRequest(key int, token []byte) []byte {
+	return rawRequest("GET", keyPath(key), tokenHeaderLine(token), "")
+}
+
+func tokenHeaderLine(token []byte) string {
+	if len(token) == 0 {
+		return ""
+	}
+	return string(tokenPrefix) + string(token) + "\r\n"
+}
+
+// hasLatestValue reports whether a response body contains the last value written to key.
+func (k *keyspace) hasLatestValue(key int, body []byte) bool {
+	return bytes.Contains(body, []byte(`"value":`+valueForWrite(key, k.writes[key])))
+}
+
+// recordShard records which shard served a key.
+func (k *keyspace) recordShard(key int, body []byte) {
+	if _, rest, ok := bytes.Cut(body, []byte(`"shard-id":"`)); ok {
+		id, _, _ := bytes.Cut(rest, []byte(`"`))
+		n, _ := strconv.Atoi(string(id))
+		k.shards[key] = uint8(n)
+	}
+}
+
+const (
+	pipelineDepth  = 64               // requests in flight per connection while keys are loaded or verified
+	requestTimeout = 30 * time.Second // for one response
+)
+
+// requestEveryKey sends one request for each key. With n clients, client i handles the keys i, i+n, i+2n and so on. It
+// calls handle with every response or error, and stops if handle returns an error.
+func (k *keyspace) requestEveryKey(clients []*rawClient, request func(key int) []byte, handle func(key int, c *rawClient, err error) error) error {
+	return runConcurrently(len(clients), func(i int) (err error) {
+		for first := i; first < len(k.writes) && err == nil; first += pipelineDepth * len(clients) {
+			last := min(len(k.writes), first+pipelineDepth*len(clients))
+			err = k.sendPipelinedBatch(clients[i], first, last, len(clients), request, handle)
+		}
+		return err
+	})
+}
+
+// sendPipelinedBatch pipelines the requests for every step-th key in [first, last).
+func (k *keyspace) sendPipelinedBatch(c *rawClient, first, last, step int, request func(key int) []byte, handle func(key int, c *rawClient, err error) error) error {
+	var requests []byte
+	for key := first; key < last; key += step {
+		requests = append(requests, request(key)...)
+	}
+	if err := c.conn.SetDeadline(time.Now().Add(requestTimeout)); err != nil {
+		return err
+	}
+	if _, err := c.conn.Write(requests); err != nil {
+		return err
+	}
+	for key := first; key < last; key += step {
+		err := c.readHTTPResponse()
+		k.recordShard(key, c.body)
+		if err := handle(key, c, err); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// writeAllKeys writes every key once.
+func (k *keyspace) writeAllKeys(clients []*rawClient) error {
+	put := func(key int) []byte { return k.putRequest(key, 0, nil) }
+	return k.requestEveryKey(clients, put, func(_ int, _ *rawClient, err error) error { return err })
+}
+
+// countLostKeys reads every key with the token of its last writer, and counts the keys whose value is wrong. It prints
+// the first few.
+func (k *keyspace) countLostKeys(clients []*rawClient, tokens [][]byte, w io.Writer) (int, error) {
+	var count atomic.Int64
+	get := func(key int) []byte { return k.getRequest(key, tokens[key%len(tokens)]) }
+	err := k.requestEveryKey(clients, get, func(key int, c *rawClient, err error) error {
+		if err != nil && !errors.As(err, new(statusError)) {
+			return err
+		}
+		if err != nil || !k.hasLatestValue(key, c.body) {
+			if count.Add(1) <= maxPrintedFailures {
+				fmt.Fprintf(w, "key-%d is lost: want %s, got %q, %v\n", key, valueForWrite(key, k.writes[key]), c.body, err)
+			}
+		}
+		return nil
+	})
+	return int(count.Load()), err
+}
+
+// maxPrintedFailures bounds how many failures of one kind are printed.
+const maxPrintedFailures = 5

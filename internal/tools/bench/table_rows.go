@@ -1,0 +1,106 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Throughput goals, as fractions of the throughput of the ceiling server, a trivial net/http handler.
+const (
+	goalGet       = 0.95
+	goalPut       = 0.90
+	goalForwarded = 0.75
+	goalDurable   = 0.60
+)
+
+// Numbers of clients.
+const (
+	defaultClients = 64
+	durableClients = 256
+)
+
+// replicas is the size of the etcd cluster, and of the clusters that are compared with it.
+const replicas = 3
+
+// resultLine describes one line of the printed table: its label, its unit and its goal.
+type resultLine struct {
+	label string
+	unit  string
+	goal  performanceGoal
+}
+
+// performanceGoal is a bound that the result of the current source tree should meet. The zero value means that there is
+// no goal.
+type performanceGoal struct {
+	bound      float64
+	relativeTo systemColumn // bound is a multiple of this column's result, or absolute for colNone
+	atMost     bool         // lower is better
+	everyRound bool         // every round must exceed bound, not just the median
+}
+
+// allRows returns the rows in the order of the table.
+func allRows() []benchmarkRow {
+	share := func(work string, bound float64) []resultLine {
+		return []resultLine{{work, "/s", performanceGoal{bound: bound, relativeTo: colCeiling}}}
+	}
+	ours := []systemColumn{colTree, colBase}
+	with := func(others ...systemColumn) []systemColumn { return slices.Concat(ours, others) }
+	return []benchmarkRow{
+		{"get", with(colCeiling, colEtcd, colRedis), normalRounds, throughputBench{"GET", defaultClients, false}.setup,
+			share("GET at an owner, 64 connections", goalGet)},
+		{"put", with(colCeiling, colRedis), normalRounds, throughputBench{"PUT", defaultClients, false}.setup,
+			share("PUT at an owner, in memory, 64 connections", goalPut)},
+		{"forwarded", with(colCeiling), normalRounds, throughputBench{"GET, forwarded", defaultClients, false}.setup,
+			share("forwarded GET, 64 connections", goalForwarded)},
+		{"durable", with(colCeiling, colEtcd, colRedis), normalRounds, throughputBench{"PUT", durableClients, true}.setup,
+			share("durable PUT, 256 connections", goalDurable)},
+		{"conditional", with(colEtcd), normalRounds, compareAndSwapBench{defaultClients, defaultClients}.setup, []resultLine{
+			{"conditional write, 64 clients with one key each", "/s", performanceGoal{bound: 3, relativeTo: colEtcd}},
+		}},
+		{"counter", with(colEtcd), longRounds, compareAndSwapBench{defaultClients, 1}.setup, []resultLine{
+			{"conditional write, 64 clients increment one key", "/s", performanceGoal{}},
+			{"… fairness: successes of the least successful client ÷ mean", "", performanceGoal{everyRound: true}},
+		}},
+		{"add", []systemColumn{colTree, colEtcd, colRedis}, longRounds, counterAddBench{defaultClients, true}.setup, []resultLine{
+			{"64 clients increment one counter, with idempotency keys", "/s", performanceGoal{bound: 3000}},
+		}},
+		{"add-no-id", []systemColumn{colTree, colRedis}, longRounds, counterAddBench{defaultClients, false}.setup, []resultLine{
+			{"64 clients increment one counter, without idempotency keys", "/s", performanceGoal{}},
+		}},
+		{"transfer", []systemColumn{colTree}, longRounds, setupTransfers, []resultLine{
+			{"transaction between two shards, 64 clients", "/s", performanceGoal{}},
+		}},
+		{"watch", with(colEtcd, colRedis), longRounds, setupWatchLatency, []resultLine{
+			{"latency from a write to its watch event, median", " ms", performanceGoal{bound: 1, atMost: true}},
+			{"… 99th percentile", " ms", performanceGoal{bound: 5, atMost: true}},
+		}},
+		{"simulator", ours, longRounds, setupSimulator, []resultLine{
+			{"simulator: seeds of `standard`, one core", "/s", performanceGoal{}},
+		}},
+		{"programs", ours, longRounds, setupSimulatedPrograms, []resultLine{
+			{"programs: runs of three HTTP nodes, 300 requests", "/s", performanceGoal{bound: 20}},
+		}},
+		{"start", ours, singleRound, setupFirstStart, []resultLine{
+			{"first simulated start of a program after an edit", " s", performanceGoal{bound: 5, atMost: true}},
+		}},
+		{"memory", with(colRedis), singleRound, setupMemoryPerKey, []resultLine{
+			{"memory per key, in addition to the key and its value", " bytes", performanceGoal{bound: 150, atMost: true}},
+		}},
+	}
+}
+
+// selectRows returns the named rows, or all rows if names is empty.
+func selectRows(names []string) ([]benchmarkRow, error) {
+	rows := allRows()
+	var known []string
+	for _, r := range rows {
+		known = append(known, r.name)
+	}
+	for _, name := range names {
+		if !slices.Contains(known, name) {
+			return nil, fmt.Errorf("unknown row %q; the rows are %s", name, strings.Join(known, ", "))
+		}
+	}
+	return slices.DeleteFunc(rows, func(r benchmarkRow) bool { return len(names) > 0 && !slices.Contains(names, r.name) }), nil
+}
