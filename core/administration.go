@@ -10,10 +10,10 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// administration handles the administrative requests (§23) that this node has received: membership changes and
+// adminHandler handles the administrative requests (§23) that this node has received: membership changes and
 // reshards.
-type administration struct {
-	*env
+type adminHandler struct {
+	*nodeEnv
 	*journal
 	*placement
 	raft      *configLog
@@ -28,102 +28,102 @@ type administration struct {
 // adminRequest is an administrative request in progress. It is proposed until the configuration log decides it, and
 // then waits until it has taken effect.
 type adminRequest struct {
-	request   RequestID // zero if the node made the request itself
-	op        Op
-	operation view.Operation
-	number    uint64 // request number in the log; zero if not assigned yet
-	proposed  bool   // some node's log may contain the entry
-	deadline  time.Duration
-	due       time.Duration // time of the next proposal; once decided, of the next proposal to expel a silent member
-	decided   bool
-	expels    bool // expelling the leaving member has been proposed and logged
-	outcome   view.Outcome
-	phase     view.Phase // phase of its reshard in the last configuration that mentioned it
-	served    bool       // the assignment that it created has served
-	skipped   bool       // that assignment may have served in a configuration that this node skipped
+	request       RequestID // zero if the node made the request itself
+	op            Op
+	operation     view.Operation
+	number        uint64 // request number in the log; zero if not assigned yet
+	proposed      bool   // some node's log may contain the entry
+	deadline      time.Duration
+	due           time.Duration // time of the next proposal; once decided, of the next proposal to expel a silent member
+	decided       bool
+	expelProposed bool // expelling the leaving member has been proposed and logged
+	outcome       view.Outcome
+	phase         view.Phase // phase of its reshard in the last configuration that mentioned it
+	served        bool       // the assignment that it created has served
+	skipped       bool       // that assignment may have served in a configuration that this node skipped
 }
 
-// request accepts an administrative request. A node proposes one request at a time. The entry carries this node's
+// handleRequest accepts an administrative request. A node proposes one request at a time. The entry carries this node's
 // view of which members are up; the effect is decided when the entry is applied.
-func (ad *administration) request(r *Request) {
-	p := &adminRequest{request: r.ID, op: r.Op, deadline: ad.mono + ad.config.AdministrationWait}
+func (ad *adminHandler) handleRequest(r *Request) {
+	req := &adminRequest{request: r.ID, op: r.Op, deadline: ad.mono + ad.config.AdministrationWait}
 	switch r.Op {
 	case wire.OpInvite:
-		p.operation = view.Invite{Address: r.Member}
+		req.operation = view.Invite{Address: r.Member}
 	case wire.OpRemove:
-		p.operation = view.Remove{Address: r.Member, Down: ad.down()}
+		req.operation = view.Remove{Address: r.Member, Down: ad.downIncarnations()}
 	case wire.OpAddMember:
-		p.operation = view.AddMember{Address: r.Member, Shard: r.Shard, Down: ad.down()}
+		req.operation = view.AddMember{Address: r.Member, Shard: r.Shard, Down: ad.downIncarnations()}
 	case wire.OpReshard:
-		p.operation = view.StartReshard{Count: r.Count, Up: ad.up()}
+		req.operation = view.StartReshard{Count: r.Count, Up: ad.upAddresses()}
 	default:
 	}
-	switch up, missing := ad.raft.majority(); {
+	switch up, missing := ad.raft.majorityStatus(); {
 	case ad.readOnly:
 		ad.probe(ProbeFullRefused)
-		ad.answer(p, Response{Status: wire.StatusFull, Reason: ad.describeFull(ad.self) + "; nothing was changed. Ask another node, or make room"})
+		ad.respond(req, Response{Status: wire.StatusFull, Reason: ad.describeOutOfSpace(ad.self) + "; nothing was changed. Ask another node, or make room"})
 		return
 	case len(ad.requests) >= ad.config.Limits.AdminRequests:
 		ad.probe(ProbeOverloaded)
-		ad.answer(p, Response{Status: wire.StatusOverloaded})
+		ad.respond(req, Response{Status: wire.StatusOverloaded})
 		return
 	case !up:
-		ad.noMajority(p, missing)
+		ad.rejectWithoutMajority(req, missing)
 		return
 	}
-	ad.requests = append(ad.requests, p)
-	ad.advance()
+	ad.requests = append(ad.requests, req)
+	ad.advanceRequests()
 }
 
-// advance proposes the first undecided request, and responds to the requests that have finished or timed out.
-func (ad *administration) advance() {
+// advanceRequests proposes the first undecided request, and responds to the requests that have finished or timed out.
+func (ad *adminHandler) advanceRequests() {
 	kept := ad.requests[:0]
 	undecided := false
-	for _, p := range ad.requests {
-		if !p.decided && !undecided {
-			undecided = !ad.decide(p)
+	for _, req := range ad.requests {
+		if !req.decided && !undecided {
+			undecided = !ad.proposeUntilDecided(req)
 		}
-		if p.decided && ad.respondIfFinished(p) || ad.mono >= p.deadline && ad.timeOut(p) {
+		if req.decided && ad.respondIfFinished(req) || ad.mono >= req.deadline && ad.respondAfterDeadline(req) {
 			continue
 		}
-		kept = append(kept, p)
+		kept = append(kept, req)
 	}
 	clear(ad.requests[len(kept):])
 	ad.requests = kept
 }
 
-// decide proposes p repeatedly until the configuration shows that it was applied, and reports whether it was.
-func (ad *administration) decide(p *adminRequest) bool {
+// proposeUntilDecided proposes p repeatedly until the configuration shows that it was applied, and reports whether it was.
+func (ad *adminHandler) proposeUntilDecided(req *adminRequest) bool {
 	own := &ad.configuration.Members[ad.self]
-	if p.proposed && own.LastRequest == p.number {
-		p.decided, p.outcome = true, own.LastOutcome
-		p.deadline = ad.mono + ad.config.ReshardPatience
+	if req.proposed && own.LastRequest == req.number {
+		req.decided, req.outcome = true, own.LastOutcome
+		req.deadline = ad.mono + ad.config.ReshardPatience
 		return true
 	}
-	if ad.mono < p.due || ad.readOnly {
+	if ad.mono < req.due || ad.readOnly {
 		return false
 	}
-	if p.number == 0 && ad.awaitsMember(p) {
-		p.due = ad.mono + ad.config.HeartbeatInterval/4
+	if req.number == 0 && ad.isWaitingForInvitedNode(req) {
+		req.due = ad.mono + ad.config.HeartbeatInterval/4
 		return false
 	}
-	if !p.proposed && p.number <= own.LastRequest { // no number yet, or one that was reused after the disk lost durable data
-		p.number = ad.counters.above(own.LastRequest)
+	if !req.proposed && req.number <= own.LastRequest { // no number yet, or one that was reused after the disk lost durable data
+		req.number = ad.counters.allocateAbove(own.LastRequest)
 	}
-	p.due = ad.mono + ad.config.RetryInterval/2
-	if ad.raft.propose(view.Request{By: ad.identity.Life, Number: p.number, Operation: p.operation}) {
-		p.proposed = true
+	req.due = ad.mono + ad.config.RetryInterval/2
+	if ad.raft.proposeEntry(view.Request{By: ad.identity.Life, Number: req.number, Operation: req.operation}) {
+		req.proposed = true
 	} else {
-		p.due = ad.mono + ad.config.HeartbeatInterval/4 // no leader: retry soon
+		req.due = ad.mono + ad.config.HeartbeatInterval/4 // no leader: retry soon
 	}
 	return false
 }
 
-// awaitsMember reports whether p assigns a shard to an invited node that has not joined yet. Clients often send both
+// isWaitingForInvitedNode reports whether p assigns a shard to an invited node that has not joined yet. Clients often send both
 // requests back to back, so p waits up to SuspectAfter for the node.
-func (ad *administration) awaitsMember(p *adminRequest) bool {
-	operation, ok := p.operation.(view.AddMember)
-	if !ok || ad.mono >= p.deadline-ad.config.AdministrationWait+ad.config.SuspectAfter {
+func (ad *adminHandler) isWaitingForInvitedNode(req *adminRequest) bool {
+	operation, ok := req.operation.(view.AddMember)
+	if !ok || ad.mono >= req.deadline-ad.config.AdministrationWait+ad.config.SuspectAfter {
 		return false
 	}
 	i := ad.configuration.MemberAt(operation.Address)
@@ -131,22 +131,22 @@ func (ad *administration) awaitsMember(p *adminRequest) bool {
 }
 
 // respondIfFinished responds to a decided request if it has finished, and reports whether it did.
-func (ad *administration) respondIfFinished(p *adminRequest) bool {
-	response := Response{Status: wire.StatusAnswered, Outcome: p.outcome}
-	switch p.outcome.Result {
+func (ad *adminHandler) respondIfFinished(req *adminRequest) bool {
+	response := Response{Status: wire.StatusAnswered, Outcome: req.outcome}
+	switch req.outcome.Result {
 	case view.Done:
-		if finished, status := ad.finished(p); !finished {
+		if finished, status := ad.operationStatus(req); !finished {
 			return false
 		} else if status != 0 {
 			response.Status = status
 		}
 		if response.Status == wire.StatusRolledBack {
-			response.Reason = ad.describeFullMembers()
+			response.Reason = ad.describeMembersWithFullDisk()
 		}
 		if response.Status == wire.StatusUnknown {
 			ad.probe(ProbeAdministrationUnknown)
 			response.Reason = "another reshard has begun since"
-			if p.op == wire.OpAddMember {
+			if req.op == wire.OpAddMember {
 				response.Reason = "the node's part in the shard has ended since"
 			}
 		}
@@ -154,105 +154,105 @@ func (ad *administration) respondIfFinished(p *adminRequest) bool {
 	default:
 		response.Status = wire.StatusDeclined
 	}
-	ad.answer(p, response)
+	ad.respond(req, response)
 	return true
 }
 
-// finished reports whether the operation that p started is over. status is nonzero if it did not end in success.
-func (ad *administration) finished(p *adminRequest) (over bool, status Status) {
-	switch operation := p.operation.(type) {
+// operationStatus reports whether the operation that p started is over. status is nonzero if it did not end in success.
+func (ad *adminHandler) operationStatus(req *adminRequest) (over bool, status Status) {
+	switch operation := req.operation.(type) {
 	case view.Remove:
 		at := ad.configuration.MemberAt(operation.Address)
 		return at < 0 || !ad.configuration.Members[at].Leaving, 0
 	case view.AddMember:
-		a := ad.configuration.Assignment(p.outcome.Replica)
+		a := ad.configuration.Assignment(req.outcome.Replica)
 		switch closed := a == nil || a.Stage == view.Closed; {
 		case !closed:
-			return a.Stage == view.Serving && ad.allHaveEpoch(), 0
-		case p.served || a != nil && (!a.Fixed || len(a.Finals) > 0): // only a replica that has served can have writes
+			return a.Stage == view.Serving && ad.allUpMembersHaveEpoch(), 0
+		case req.served || a != nil && (!a.Fixed || len(a.Finals) > 0): // only a replica that has served can have writes
 			return true, 0 // it served, and was closed later
-		case p.skipped && (a == nil || a.Claimed != 0): // a replica that never reported a full transfer cannot have served
+		case req.skipped && (a == nil || a.Claimed != 0): // a replica that never reported a full transfer cannot have served
 			return true, wire.StatusUnknown
 		}
 		return true, wire.StatusRolledBack
 	case view.StartReshard:
 		switch {
-		case p.phase == view.Aborted:
+		case req.phase == view.Aborted:
 			return true, wire.StatusRolledBack
-		case p.phase != view.Switched && ad.configuration.Reshard.Started != p.outcome.Index:
+		case req.phase != view.Switched && ad.configuration.Reshard.Started != req.outcome.Index:
 			return true, wire.StatusUnknown // it ended in a configuration that this node skipped
 		}
-		return p.phase == view.Switched && ad.allHaveEpoch(), 0
+		return req.phase == view.Switched && ad.allUpMembersHaveEpoch(), 0
 	default:
 		return true, 0
 	}
 }
 
-// noteProgress records the progress of the pending requests as of c, which is the configuration about to be adopted
+// updateRequestProgress records the progress of the pending requests as of c, which is the configuration about to be adopted
 // or one that leads to it. A later configuration may describe another reshard, or omit the assignment. maybeSkipped
 // is true if this node may have missed configurations before c.
 //
 // When a reshard switches, its deadline is reset. However long the state transfers took, all members then have time
 // to learn the new layout.
-func (ad *administration) noteProgress(c *view.Configuration, maybeSkipped bool) {
+func (ad *adminHandler) updateRequestProgress(c *view.Configuration, maybeSkipped bool) {
 	reshard := &c.Reshard
-	for _, p := range ad.requests {
-		if !p.proposed {
+	for _, req := range ad.requests {
+		if !req.proposed {
 			continue // an entry with this number belongs to another request
 		}
-		if reshard.By == ad.identity.Life && reshard.Number == p.number {
-			if p.phase == view.Copying && reshard.Phase == view.Switched {
-				p.deadline = ad.mono + ad.config.ReshardPatience
+		if reshard.By == ad.identity.Life && reshard.Number == req.number {
+			if req.phase == view.Copying && reshard.Phase == view.Switched {
+				req.deadline = ad.mono + ad.config.ReshardPatience
 			}
-			p.phase = reshard.Phase
+			req.phase = reshard.Phase
 		}
-		if p.op == wire.OpAddMember {
-			a := c.Assignment(ad.assignedBy(p, c))
-			p.served = p.served || a != nil && a.Stage == view.Serving
-			p.skipped = (p.skipped || maybeSkipped) && (a == nil || a.Stage != view.Learning) // stages only move forward
+		if req.op == wire.OpAddMember {
+			a := c.Assignment(ad.replicaIDCreatedBy(req, c))
+			req.served = req.served || a != nil && a.Stage == view.Serving
+			req.skipped = (req.skipped || maybeSkipped) && (a == nil || a.Stage != view.Learning) // stages only move forward
 		}
 	}
 }
 
-// assignedBy returns the replica id that p created, or zero if none is known.
-func (ad *administration) assignedBy(p *adminRequest, c *view.Configuration) causal.ReplicaID {
-	outcome := p.outcome
-	if i := c.MemberOf(ad.identity.Life); !p.decided && i >= 0 && c.Members[i].LastRequest == p.number {
+// replicaIDCreatedBy returns the replica id that p created, or zero if none is known.
+func (ad *adminHandler) replicaIDCreatedBy(req *adminRequest, c *view.Configuration) causal.ReplicaID {
+	outcome := req.outcome
+	if i := c.MemberOf(ad.identity.Life); !req.decided && i >= 0 && c.Members[i].LastRequest == req.number {
 		outcome = c.Members[i].LastOutcome
 	}
 	return outcome.Replica
 }
 
-// allHaveEpoch reports whether every member that is up has the current configuration or a newer one.
-func (ad *administration) allHaveEpoch() bool {
+// allUpMembersHaveEpoch reports whether every member that is up has the current configuration or a newer one.
+func (ad *adminHandler) allUpMembersHaveEpoch() bool {
 	return !slices.ContainsFunc(ad.others, func(i int) bool { return ad.detector.Up(i) && ad.peers[i].epoch < ad.configuration.Epoch })
 }
 
-// timeOut responds to a request whose deadline has passed, and reports whether it did.
-func (ad *administration) timeOut(p *adminRequest) bool {
-	up, missing := ad.raft.majority()
+// respondAfterDeadline responds to a request whose deadline has passed, and reports whether it did.
+func (ad *adminHandler) respondAfterDeadline(req *adminRequest) bool {
+	up, missing := ad.raft.majorityStatus()
 	if up {
 		missing = "" // the quorum does not need them
 	}
 	switch {
-	case p.decided && p.phase == view.Copying:
+	case req.decided && req.phase == view.Copying:
 		return false // the leader rolls the reshard back if it stalls
-	case p.decided:
-		ad.answer(p, Response{Status: wire.StatusUnfinished, Outcome: p.outcome, Reason: ad.delayReason(p)})
-	case p.proposed:
+	case req.decided:
+		ad.respond(req, Response{Status: wire.StatusUnfinished, Outcome: req.outcome, Reason: ad.describeRemovalDelay(req)})
+	case req.proposed:
 		reason := ""
 		if missing != "" {
 			reason = "missing " + missing
 		}
 		ad.probe(ProbeAdministrationUnknown)
-		ad.answer(p, Response{Status: wire.StatusUnknown, Reason: reason})
+		ad.respond(req, Response{Status: wire.StatusUnknown, Reason: reason})
 	default:
-		ad.noMajority(p, missing)
+		ad.rejectWithoutMajority(req, missing)
 	}
 	return true
 }
 
-func (ad *administration) noMajority(p *adminRequest, missing string) {
+func (ad *adminHandler) rejectWithoutMajority(req *adminRequest, missing string) {
 	ad.probe(ProbeNoMajority)
 	reason := "No majority of the voting members: nobody leads them at the moment"
 	switch {
@@ -261,28 +261,28 @@ func (ad *administration) noMajority(p *adminRequest, missing string) {
 	case missing != "":
 		reason = fmt.Sprintf("No majority of the voting members; missing %s", missing)
 	}
-	ad.answer(p, Response{Status: wire.StatusNoMajority, Reason: reason})
+	ad.respond(req, Response{Status: wire.StatusNoMajority, Reason: reason})
 }
 
-func (ad *administration) answer(p *adminRequest, response Response) {
-	if p.request == 0 {
+func (ad *adminHandler) respond(req *adminRequest, response Response) {
+	if req.request == 0 {
 		return // the node made the request itself
 	}
-	response.ID = p.request
-	response.After = ad.latest()
+	response.ID = req.request
+	response.After = ad.latestPosition()
 	ad.out.Replies = append(ad.out.Replies, response)
 }
 
-// abandon responds to all pending requests when this node has left the cluster. A request that removed this node
+// respondAllAfterLeaving responds to all pending requests when this node has left the cluster. A request that removed this node
 // succeeds; the outcome of the others is unknown.
-func (ad *administration) abandon() {
-	for _, p := range ad.requests {
+func (ad *adminHandler) respondAllAfterLeaving() {
+	for _, req := range ad.requests {
 		response := Response{Status: wire.StatusUnknown, Reason: ad.refusal}
-		removal, _ := p.operation.(view.Remove)
-		if p.decided && p.outcome.Result == view.Done && removal.Address == ad.identity.Address {
-			response = Response{Status: wire.StatusAnswered, Outcome: p.outcome}
+		removal, _ := req.operation.(view.Remove)
+		if req.decided && req.outcome.Result == view.Done && removal.Address == ad.identity.Address {
+			response = Response{Status: wire.StatusAnswered, Outcome: req.outcome}
 		}
-		ad.answer(p, response)
+		ad.respond(req, response)
 	}
 	ad.requests = nil
 }
@@ -290,14 +290,14 @@ func (ad *administration) abandon() {
 // abortStalledReshard proposes to roll back a reshard that makes no progress, if this node is the Raft leader. Log
 // entries count as progress only if they change the epoch or the number of prepared members. In particular, requests
 // that are declined because of the reshard do not count.
-func (ad *administration) abortStalledReshard() {
+func (ad *adminHandler) abortStalledReshard() {
 	reshard := &ad.configuration.Reshard
 	if reshard.Phase != view.Copying {
 		ad.lastProgress = reshardProgress{}
 		return
 	}
 	now := reshardProgress{
-		started: reshard.Started, epoch: ad.configuration.Epoch, prepared: ad.configuration.Prepared(), copied: ad.transfers.progress().Moved,
+		started: reshard.Started, epoch: ad.configuration.Epoch, prepared: ad.configuration.Prepared(), copied: ad.transfers.totalProgress().Moved,
 		since: ad.lastProgress.since,
 	}
 	if now != ad.lastProgress {
@@ -323,16 +323,16 @@ type reshardProgress struct {
 	since          time.Duration
 }
 
-// stop responds to all pending requests before the process exits. The operations continue without this node.
-func (ad *administration) stop() {
-	for _, p := range ad.requests {
+// respondAllBeforeExit responds to all pending requests before the process exits. The operations continue without this node.
+func (ad *adminHandler) respondAllBeforeExit() {
+	for _, req := range ad.requests {
 		response := Response{Status: wire.StatusForming, Reason: reasonStopping}
-		if p.decided {
-			response = Response{Status: wire.StatusUnfinished, Outcome: p.outcome, Reason: "this node stops"}
-		} else if p.proposed {
+		if req.decided {
+			response = Response{Status: wire.StatusUnfinished, Outcome: req.outcome, Reason: "this node stops"}
+		} else if req.proposed {
 			response = Response{Status: wire.StatusUnknown, Reason: "this node stops"}
 		}
-		ad.answer(p, response)
+		ad.respond(req, response)
 	}
 	ad.requests = nil
 }

@@ -14,13 +14,13 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// importMark marks the request ids of imports. The other bits hold the import's number.
-const importMark RequestID = 1 << 63
+// importIDFlag marks the request ids of imports. The other bits hold the import's number.
+const importIDFlag RequestID = 1 << 63
 
-// imports writes the keys of a restored backup into the cluster (§27). Each import is a separate write. An owner
+// backupImporter writes the keys of a restored backup into the cluster (§27). Each import is a separate write. An owner
 // applies it with its original timestamp, unless it has a version that is at least as new. So imports may run in any
 // order and more than once, and never overwrite newer data.
-type imports struct {
+type backupImporter struct {
 	*journal
 	submit func(RequestID, Saved) // starts a write; the result arrives at finish
 
@@ -31,7 +31,7 @@ type imports struct {
 	active     int             // number in flight
 	overloaded bool            // the last import was rejected as overloaded; start no more until one finishes
 	waitFor    Position        // start no more until this position is durable
-	resume     time.Duration   // when the failed imports are retried
+	retryAt    time.Duration   // when the failed imports are retried
 }
 
 // pendingImport is an import and its number.
@@ -40,95 +40,97 @@ type pendingImport struct {
 	Saved
 }
 
-// left returns the number of imports not known to be durable at an owner.
-func (i *imports) left() uint64 { return uint64(len(i.pending) + len(i.failed) + i.active) }
-
-func (i *imports) mayRun() bool {
-	return i.inProgress && i.stage == member && i.durable >= i.waitFor && !i.readOnly && !i.stopping
+// remainingCount returns the number of imports not known to be durable at an owner.
+func (i *backupImporter) remainingCount() uint64 {
+	return uint64(len(i.pending) + len(i.failed) + i.active)
 }
 
-// window returns how many imports may be in flight. It leaves about half of the limit on waiting requests to clients.
-func (i *imports) window() int {
+func (i *backupImporter) canStartImports() bool {
+	return i.inProgress && i.stage == stageMember && i.durable >= i.waitFor && !i.readOnly && !i.stopping
+}
+
+// maxInFlight returns how many imports may be in flight. It leaves about half of the limit on waiting requests to clients.
+func (i *backupImporter) maxInFlight() int {
 	if i.overloaded {
 		return 0
 	}
 	return min(i.config.Limits.ImportWindow, (i.config.MaxWaiting+1)/2)
 }
 
-// importSome starts a batch of imports, small enough not to disturb clients, once this node is a member.
-func (i *imports) importSome() {
-	if !i.mayRun() {
+// startImportBatch starts a batch of imports, small enough not to disturb clients, once this node is a member.
+func (i *backupImporter) startImportBatch() {
+	if !i.canStartImports() {
 		return
 	}
-	if len(i.pending) == 0 && len(i.failed) > 0 && i.mono >= i.resume {
+	if len(i.pending) == 0 && len(i.failed) > 0 && i.mono >= i.retryAt {
 		i.pending, i.failed = i.failed, nil
 	}
 	for range i.config.Limits.ImportBatch {
-		if len(i.pending) == 0 || i.active >= i.window() {
+		if len(i.pending) == 0 || i.active >= i.maxInFlight() {
 			break
 		}
 		next := i.pending[0]
 		i.pending[0] = pendingImport{}
 		i.pending = i.pending[1:]
 		i.active++
-		i.submit(importMark|RequestID(next.number), next.Saved)
+		i.submit(importIDFlag|RequestID(next.number), next.Saved)
 	}
-	i.waitFor = i.latest()
-	if i.left() == 0 {
-		i.record(recordImport, nil, nil)
+	i.waitFor = i.latestPosition()
+	if i.remainingCount() == 0 {
+		i.addRecord(recordImport, nil, nil)
 		i.log("restore complete: the cluster has all %d keys of the backup, or newer versions of them", i.total)
 		i.inProgress, i.total, i.pending, i.failed = false, 0, nil, nil
 	}
 }
 
-// due returns when importSome next needs a wake-up. ok is false if another input will trigger it.
-func (i *imports) due() (due time.Duration, ok bool) {
+// nextBatchTime returns when importSome next needs a wake-up. ok is false if another input will trigger it.
+func (i *backupImporter) nextBatchTime() (due time.Duration, ok bool) {
 	switch {
-	case !i.mayRun() || i.active >= i.window():
+	case !i.canStartImports() || i.active >= i.maxInFlight():
 		return 0, false
 	case len(i.pending) > 0:
 		return i.mono, true
 	case len(i.failed) > 0:
-		return i.resume, true
+		return i.retryAt, true
 	default:
 		return 0, false
 	}
 }
 
-// finish handles the result of an import. A failed import is retried, which is harmless if it did take effect.
-func (i *imports) finish(c *call, r result) {
-	number := uint64(c.request &^ importMark)
+// handleImportResult handles the result of an import. A failed import is retried, which is harmless if it did take effect.
+func (i *backupImporter) handleImportResult(c *call, r callResult) {
+	number := uint64(c.request &^ importIDFlag)
 	i.active--
 	i.overloaded = r.status == wire.StatusOverloaded && i.active > 0
 	if r.status.Succeeded() && !i.readOnly { // a read-only node cannot persist the completion
-		i.record(recordImport, codec.AppendFixed64(nil, number), nil)
+		i.addRecord(recordImport, codec.AppendFixed64(nil, number), nil)
 		return
 	}
 	i.probe(ProbeImportFailed)
-	i.resume = i.mono + i.config.RetryInterval
-	i.failed = append(i.failed, pendingImport{number, Saved{Key: c.key, Value: c.value, Deleted: c.op == wire.OpDelete, Time: c.time, TTL: c.ttl}})
+	i.retryAt = i.mono + i.config.RetryInterval
+	i.failed = append(i.failed, pendingImport{number, Saved{Key: c.key, Value: c.value, Deleted: c.op == wire.OpDelete, Time: c.importTime, TTL: c.ttl}})
 }
 
-// persist writes the records of the unfinished imports again, for a new incarnation.
-func (i *imports) persist() {
+// persistUnfinished writes the records of the unfinished imports again, for a new incarnation.
+func (i *backupImporter) persistUnfinished() {
 	if !i.inProgress {
 		return
 	}
 	for _, p := range slices.Concat(i.pending, i.failed) {
 		if p.TTL != 0 {
-			i.needSchema(expiringSchema)
+			i.requireSchema(expiringSchema)
 		}
 		r := ImportRecord(p.number, &p.Saved)
-		i.record(recordImport, r.Key[1:], r.Value)
+		i.addRecord(recordImport, r.Key[1:], r.Value)
 	}
-	i.record(recordImport, nil, codec.AppendUint(nil, i.total))
+	i.addRecord(recordImport, nil, codec.AppendUint(nil, i.total))
 }
 
-// check compares the number of active imports with the waiting calls.
-func (i *imports) check(calls []*call) error {
+// checkActiveCount compares the number of active imports with the waiting calls.
+func (i *backupImporter) checkActiveCount(calls []*call) error {
 	active := 0
 	for _, c := range calls {
-		if c.fromRestore() {
+		if c.isFromLocalRestore() {
 			active++
 		}
 	}
@@ -211,13 +213,13 @@ func ImportRecord(n uint64, s *Saved) Record {
 
 // ImportsEnd returns the records that must follow n import records. Without them a node treats the restore as
 // incomplete, and does not start.
-func ImportsEnd(n uint64) []Record { return importsEnd(n, firstSchema) }
+func ImportsEnd(n uint64) []Record { return importsEndRecords(n, firstSchema) }
 
 // ExpiringImportsEnd is like ImportsEnd, for imports of which some may have a TTL. Releases without expiry reject
 // these records.
-func ExpiringImportsEnd(n uint64) []Record { return importsEnd(n, expiringSchema) }
+func ExpiringImportsEnd(n uint64) []Record { return importsEndRecords(n, expiringSchema) }
 
-func importsEnd(n, schema uint64) []Record {
+func importsEndRecords(n, schema uint64) []Record {
 	return []Record{
 		{Key: []byte{recordFormat}, Value: codec.AppendUint(nil, schema)},
 		{Key: []byte{recordImport}, Value: codec.AppendUint(nil, n)},

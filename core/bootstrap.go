@@ -9,26 +9,26 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// seekCluster starts looking for a cluster to join or to bootstrap.
-func (m *Machine) seekCluster(pledged view.BootstrapProposal) {
-	m.stage, m.bootstrapper = seeking, forming.New(m.identity, m.config.View, m.config.ShardCount, pledged)
+// startSeekingCluster starts looking for a cluster to join or to bootstrap.
+func (m *Machine) startSeekingCluster(earlierVote view.BootstrapProposal) {
+	m.stage, m.bootstrapper = stageSeeking, forming.New(m.identity, m.config.View, m.config.ShardCount, earlierVote)
 }
 
-// notServing returns the status and reason with which this node rejects all requests, or zero if it is serving.
-func (m *Machine) notServing() (Status, string) {
+// notServingStatus returns the status and reason with which this node rejects all requests, or zero if it is serving.
+func (m *Machine) notServingStatus() (Status, string) {
 	switch {
-	case m.stage.refuses():
+	case m.stage.hasEnded():
 		return wire.StatusRefused, m.refusal
 	case m.stopRequested:
 		return wire.StatusForming, reasonStopping
 	case m.configuration != nil:
-		if elsewhere := m.discovery.wrongCluster(); elsewhere != "" {
+		if elsewhere := m.discovery.wrongClusterMessage(); elsewhere != "" {
 			return wire.StatusRefused, elsewhere
 		}
 		return 0, ""
 	case m.readOnly:
-		return wire.StatusForming, m.describeFull(m.self) + ": it takes part when there is room"
-	case m.stage == starting:
+		return wire.StatusForming, m.describeOutOfSpace(m.self) + ": it takes part when there is room"
+	case m.stage == stageStarting:
 		return wire.StatusForming, "Cluster is forming: this node is starting"
 	}
 	if reason := m.bootstrapper.NotServingReason(); reason != "" {
@@ -44,28 +44,28 @@ func (m *Machine) sendHellos() {
 		if address != m.identity.Address {
 			// Wait for the incarnation's record. Otherwise peers could vote for an incarnation that a crash then
 			// erases.
-			m.sendTo(address, 0, m.bornAt, m.bootstrapper.Ask(i, m.random.Uint64()|1))
+			m.sendToAddress(address, 0, m.incarnationSavedAt, m.bootstrapper.Ask(i, m.random.Uint64()|1))
 		}
 	}
-	outside := append(slices.Clone(m.discovery.joinTargets), m.discovery.callers...)
+	outside := append(slices.Clone(m.discovery.joinTargets), m.discovery.helloSenders...)
 	slices.Sort(outside)
 	for _, address := range slices.Compact(outside) {
 		if !slices.Contains(m.bootstrapper.Peers(), address) {
-			m.sendTo(address, 0, m.bornAt, m.discovery.greeting())
+			m.sendToAddress(address, 0, m.incarnationSavedAt, m.discovery.newHello())
 		}
 	}
-	m.voteBootstrap()
-	if status, reason := m.notServing(); reason != m.logged {
-		m.logged = reason
+	m.castBootstrapVote()
+	if status, reason := m.notServingStatus(); reason != m.loggedNotServingReason {
+		m.loggedNotServingReason = reason
 		if status != 0 {
 			m.log("%s", reason)
 		}
 	}
 }
 
-// voteBootstrap chooses, persists and sends this node's bootstrap vote. It bootstraps the cluster if all votes agree.
-func (m *Machine) voteBootstrap() {
-	if m.stage == deleted {
+// castBootstrapVote chooses, persists and sends this node's bootstrap vote. It bootstraps the cluster if all votes agree.
+func (m *Machine) castBootstrapVote() {
+	if m.stage == stageDeleted {
 		return
 	}
 	proposal, fresh, replaced, ok := m.bootstrapper.Vote()
@@ -76,59 +76,59 @@ func (m *Machine) voteBootstrap() {
 		m.probe(ProbeFormLifeChanged)
 	}
 	if fresh {
-		m.record(recordBootstrapVote, nil, view.AppendBootstrapProposal(nil, proposal))
+		m.addRecord(recordBootstrapVote, nil, view.AppendBootstrapProposal(nil, proposal))
 	}
 	body := &wire.BootstrapVote{Founding: proposal}
 	for _, f := range proposal.Founders {
 		if f.Address != m.identity.Address {
-			m.sendTo(f.Address, f.Life, m.latest(), body)
+			m.sendToAddress(f.Address, f.Life, m.latestPosition(), body)
 		}
 	}
 	if formed, ok := m.bootstrapper.Formed(); ok {
-		m.bootstrap(formed)
+		m.bootstrapCluster(formed)
 	}
 }
 
-func (m *Machine) answerHello(from view.IncarnationID, h *wire.Hello) {
-	w := forming.Answer(h, m.identity, m.config.View, m.config.ShardCount)
+func (m *Machine) respondToHello(from view.IncarnationID, hello *wire.Hello) {
+	w := forming.Answer(hello, m.identity, m.config.View, m.config.ShardCount)
 	message := &wire.Message{From: m.identity.Life, To: from, Body: w}
 	if m.configuration != nil {
 		message.Cluster, message.Epoch = m.configuration.Cluster, m.configuration.Epoch
 		w.Formed, w.Store = true, m.encoded
 		if len(m.raft.Status().Voters) > 0 {
-			w.Decides, w.Missing = m.raft.majority()
+			w.Decides, w.Missing = m.raft.majorityStatus()
 		}
 	}
-	m.out.Sends = append(m.out.Sends, Send{To: h.Address, After: max(m.bornAt, m.latest()), Message: message})
-	m.discovery.noteCaller(h.Address)
+	m.out.Sends = append(m.out.Sends, Send{To: hello.Address, After: max(m.incarnationSavedAt, m.latestPosition()), Message: message})
+	m.discovery.addHelloSender(hello.Address)
 }
 
-func (m *Machine) receiveWelcome(message *wire.Message, w *wire.Welcome) {
+func (m *Machine) receiveWelcome(message *wire.Message, welcome *wire.Welcome) {
 	switch {
 	case message.To != m.identity.Life:
-	case !m.stage.searches():
-		m.receiveGreeting(message, w)
-	case w.Challenge == m.discovery.challenge && slices.Contains(m.discovery.callers, w.Address):
-		m.receiveCallerWelcome(message, w)
-	case w.Challenge == m.discovery.challenge && slices.Contains(m.discovery.joinTargets, w.Address):
-		if w.Formed {
-			m.learnOfCluster(message, w)
+	case !m.stage.isSeekingCluster():
+		m.receiveWelcomeAsMember(message, welcome)
+	case welcome.Challenge == m.discovery.challenge && slices.Contains(m.discovery.helloSenders, welcome.Address):
+		m.receiveWelcomeFromHelloSender(message, welcome)
+	case welcome.Challenge == m.discovery.challenge && slices.Contains(m.discovery.joinTargets, welcome.Address):
+		if welcome.Formed {
+			m.handleWelcomeConfiguration(message, welcome)
 		}
-	case !m.bootstrapper.Welcomed(message.From, w):
-	case w.Formed:
-		m.learnOfCluster(message, w)
+	case !m.bootstrapper.Welcomed(message.From, welcome):
+	case welcome.Formed:
+		m.handleWelcomeConfiguration(message, welcome)
 	default:
-		m.voteBootstrap()
+		m.castBootstrapVote()
 	}
 }
 
-func (m *Machine) receiveBootstrapVote(message *wire.Message, p *wire.BootstrapVote) {
-	if !m.stage.searches() || message.To != m.identity.Life {
+func (m *Machine) receiveBootstrapVote(message *wire.Message, vote *wire.BootstrapVote) {
+	if !m.stage.isSeekingCluster() || message.To != m.identity.Life {
 		return // already bootstrapped; the sender learns that from the response to its next Hello
 	}
-	m.bootstrapper.ReceiveVote(message.From, p.Founding)
+	m.bootstrapper.ReceiveVote(message.From, vote.Founding)
 	if formed, ok := m.bootstrapper.Formed(); ok {
-		m.bootstrap(formed)
+		m.bootstrapCluster(formed)
 	}
 }
 
@@ -141,24 +141,24 @@ func (m *Machine) bootstrapFromForward(message *wire.Message) {
 		return
 	}
 	if view.InitialConfiguration(proposal).Cluster == message.Cluster {
-		m.bootstrap(proposal)
+		m.bootstrapCluster(proposal)
 	}
 }
 
-// bootstrap makes this node an initial member of the cluster.
-func (m *Machine) bootstrap(proposal view.BootstrapProposal) {
-	m.adopt(view.InitialConfiguration(proposal))
-	m.raft.begin(proposal.Founders)
+// bootstrapCluster makes this node an initial member of the cluster.
+func (m *Machine) bootstrapCluster(proposal view.BootstrapProposal) {
+	m.adoptConfiguration(view.InitialConfiguration(proposal))
+	m.raft.openEmpty(proposal.Founders)
 	m.log("cluster %016x bootstrapped with %s and %s; this node serves shard %v",
-		uint64(m.configuration.Cluster), pluralize(len(m.configuration.Members), "node"), pluralize(len(m.configuration.Shards), "shard"), m.home.ID)
+		uint64(m.configuration.Cluster), formatCount(len(m.configuration.Members), "node"), formatCount(len(m.configuration.Shards), "shard"), m.servedShard.ID)
 	m.nextHeartbeat = m.mono
 	m.sendHeartbeats()
 }
 
-// pluralize formats a count with a noun, such as "1 node" or "2 nodes".
-func pluralize(n int, thing string) string {
+// formatCount formats a count with a noun, such as "1 node" or "2 nodes".
+func formatCount(n int, noun string) string {
 	if n != 1 {
-		thing += "s"
+		noun += "s"
 	}
-	return fmt.Sprintf("%d %s", n, thing)
+	return fmt.Sprintf("%d %s", n, noun)
 }

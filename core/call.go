@@ -16,52 +16,52 @@ import (
 // call is a request in progress at this node. A call that finishes at once lives in Machine.current. A call that has
 // to wait is copied to the heap.
 type call struct {
-	op      Op
-	key     string
-	value   []byte
-	context causal.Context // the request's dependencies
-	ttl     uint32         // time to live of the written value; see store.Version
-	time    hlc.Time       // original timestamp of an import; otherwise zero
-	slot    shard.Slot     // the key's slot
-	shard   shard.ID       // the key's shard, or the shard that the request names
-	step    *hidden.Step   // OpStep
-	state   callState
+	op         Op
+	key        string
+	value      []byte
+	context    causal.Context // the request's dependencies
+	ttl        uint32         // importTime to live of the written value; see store.Version
+	importTime hlc.Time       // original timestamp of an import; otherwise zero
+	slot       shard.Slot     // the key's slot
+	shard      shard.ID       // the key's shard, or the shard that the request names
+	step       *hidden.Step   // OpStep
+	state      callState
 
 	// The origin of the call.
-	request RequestID          // id of a local request; zero for a forwarded call
-	life    view.IncarnationID // the member that forwarded the call
-	counter uint64
-	origin  uint64             // id of the request at the node that the client contacted
-	client  view.IncarnationID // that node, if it is not the forwarding member
-	noWait  bool               // respond from local data, without waiting
-	sent    wire.Stamp         // when a write was forwarded, by this node's clock; zero if unknown
-	copies  Copies             // write concern; local requests only
-	when    Condition          // precondition of a write; Asked also marks a step that the leaseholder decides
+	request   RequestID          // id of a local request; zero for a forwarded call
+	forwarder view.IncarnationID // the member that forwarded the call
+	counter   uint64
+	origin    uint64             // id of the request at the node that the client contacted
+	client    view.IncarnationID // that node, if it is not the forwarding member
+	noWait    bool               // respond from local data, without waiting
+	sent      wire.Stamp         // when a write was forwarded, by this node's clock; zero if unknown
+	copies    Copies             // write concern; local requests only
+	condition Condition          // precondition of a write; Asked also marks a step that the leaseholder decides
 
 	// State while the call waits.
-	deadline  time.Duration
-	limit     time.Duration      // upper bound on deadline, however often an owner extends it
-	due       time.Duration      // time of the next retry, or the deadline
-	timer     int                // index in waiting.timers, or -1
-	missing   causal.Dot         // the write that it is parked for; zero if it waits for something else, such as a configuration
-	waitIndex int                // index in the waitList of missing.Replica, or -1
-	listIndex int                // index in its callList
-	epoch     uint64             // lowest epoch in which it may run
-	attempts  []attempt          // forwards in flight; any of them may bring the reply
-	forward   *wire.Forward      // the latest forward
-	after     Position           // position that must be durable before the forward is sent
-	tries     int                // number of forwards so far
-	delayed   bool               // an owner has replied that the call is waiting there
-	result    result             // result of a write that waits for its write concern
-	since     time.Duration      // when that wait began
-	writer    view.IncarnationID // the incarnation that made the write
-	decided   bool               // a conditional write has been decided; see result
-	round     uint64             // first round of vote requests that can confirm the decision
-	marked    Position           // position of the forward's deduplication record; zero if it is persisted with the reply
-	hold      *hold              // nil unless the call has met an intent
-	locked    bool               // blocked by an intent at the leaseholder's last check
-	wasLocked bool               // has been blocked by an intent at some time
-	confirms  []byte             // idempotency records that become permanent once a quorum has the result
+	deadline        time.Duration
+	maxDeadline     time.Duration      // upper bound on deadline, however often an owner extends it
+	due             time.Duration      // time of the next retry, or the deadline
+	timerIndex      int                // index in waiting.timers, or -1
+	missing         causal.Dot         // the write that it is parked for; zero if it waits for something else, such as a configuration
+	waitIndex       int                // index in the waitList of missing.Replica, or -1
+	listIndex       int                // index in its callList
+	epoch           uint64             // lowest epoch in which it may run
+	attempts        []forwardAttempt   // forwards in flight; any of them may bring the reply
+	forward         *wire.Forward      // the latest forward
+	after           Position           // position that must be durable before the forward is sent
+	tries           int                // number of forwards so far
+	waitsAtOwner    bool               // an owner has replied that the call is waiting there
+	result          callResult         // result of a write that waits for its write concern
+	since           time.Duration      // when that wait began
+	writer          view.IncarnationID // the incarnation that made the write
+	decided         bool               // a conditional write has been decided; see result
+	round           uint64             // first round of vote requests that can confirm the decision
+	dedupRecordAt   Position           // position of the forward's deduplication record; zero if it is persisted with the reply
+	hold            *hold              // nil unless the call has met an intent
+	locked          bool               // blocked by an intent at the leaseholder's last check
+	wasLocked       bool               // has been blocked by an intent at some time
+	pendingReceipts []byte             // idempotency records that become permanent once a quorum has the result
 
 	// State of a conditional write to a contended key.
 	contest     *contest      // the contention queue that it is in, or nil
@@ -69,52 +69,52 @@ type call struct {
 	wasQueued   bool          // a call is queued at most once
 }
 
-// fromMember reports whether another member forwarded the call.
-func (c *call) fromMember() bool { return c.request == 0 }
+// isForwardedByMember reports whether another member forwarded the call.
+func (c *call) isForwardedByMember() bool { return c.request == 0 }
 
-// fromRestore reports whether this node made the call to import a key from a backup.
-func (c *call) fromRestore() bool { return c.request&internalMark == importMark }
+// isFromLocalRestore reports whether this node made the call to import a key from a backup.
+func (c *call) isFromLocalRestore() bool { return c.request&internalIDFlags == importIDFlag }
 
 // isInternal reports whether an internal task of this node made the call.
-func (c *call) isInternal() bool { return c.request&internalMark == internalMark }
+func (c *call) isInternal() bool { return c.request&internalIDFlags == internalIDFlags }
 
 // isImport reports whether the call imports a write from a backup under its original timestamp. The restore may run
 // on this node or on another member.
-func (c *call) isImport() bool { return c.time != 0 }
+func (c *call) isImport() bool { return c.importTime != 0 }
 
 // callState identifies the event that a call is waiting for.
 type callState uint8
 
 const (
-	callRunning    callState = iota // not waiting; the call is in Machine.current
-	callParked                      // waiting for its dependencies
-	callForwarded                   // waiting for a reply from another node
-	callConfirming                  // written, and waiting for its write concern
-	callWatching                    // waiting for a watch event
-	callDeciding                    // waiting for the votes of other owners
+	callRunning          callState = iota // not waiting; the call is in Machine.current
+	callParked                            // waiting for its dependencies
+	callForwarded                         // waiting for a reply from another node
+	callAwaitingReplicas                  // written, and waiting for its write concern
+	callWatching                          // waiting for a watch event
+	callAwaitingVotes                     // waiting for the votes of other owners
 )
 
-// attempt is one forward of a call.
-type attempt struct {
+// forwardAttempt is one forward of a call.
+type forwardAttempt struct {
 	counter uint64
 	target  view.IncarnationID // the receiver
 }
 
-// lastTarget returns the target of the call's latest forward, or zero if there is none.
-func (c *call) lastTarget() view.IncarnationID {
+// lastForwardTarget returns the target of the call's latest forward, or zero if there is none.
+func (c *call) lastForwardTarget() view.IncarnationID {
 	if len(c.attempts) == 0 {
 		return 0
 	}
 	return c.attempts[len(c.attempts)-1].target
 }
 
-func (c *call) size() int { return len(c.key) + len(c.value) }
+func (c *call) payloadBytes() int { return len(c.key) + len(c.value) }
 
-// waits reports whether the call is still waiting.
-func (c *call) waits() bool { return c.timer >= 0 }
+// isWaiting reports whether the call is still waiting.
+func (c *call) isWaiting() bool { return c.timerIndex >= 0 }
 
-// result is the outcome of a call.
-type result struct {
+// callResult is the outcome of a call.
+type callResult struct {
 	status  Status
 	value   []byte
 	context causal.Packed // context of the version read, written or deleted
@@ -129,13 +129,13 @@ type result struct {
 	reason  string
 }
 
-func (r *result) isWrite() bool {
+func (r *callResult) isWrite() bool {
 	return r.status >= wire.StatusCreated && r.status <= wire.StatusDeleted
 }
 
-// resultOf returns a result with the given status that describes v.
-func resultOf(status Status, v *store.Version, after Position) result {
-	r := result{status: status, context: v.Context, clock: v.Clock(), dot: v.Dot, after: after, joined: v.Merges()}
+// resultForVersion returns a result with the given status that describes v.
+func resultForVersion(status Status, v *store.Version, after Position) callResult {
+	r := callResult{status: status, context: v.Context, clock: v.Clock(), dot: v.Dot, after: after, joined: v.Merges()}
 	switch {
 	case v.TTL == 0:
 	case v.Deleted: // a session that sees an expiry must also learn the expiry time
@@ -151,98 +151,98 @@ func resultOf(status Status, v *store.Version, after Position) result {
 	return r
 }
 
-// found returns the result of a call that looked up v. v is nil if the key has neither a value nor a tombstone. The
+// resultForLookup returns the result of a call that looked up v. v is nil if the key has neither a value nor a tombstone. The
 // tombstone may then have been collected, while a deleted node that is unaware of its deletion still serves an older
 // version. So the result carries the watermark's epoch, which that node does not know (§29).
-func (m *Machine) found(status Status, v *store.Version, after Position) result {
+func (m *Machine) resultForLookup(status Status, v *store.Version, after Position) callResult {
 	if v == nil {
-		return result{status: status, context: m.collector.absence, after: after}
+		return callResult{status: status, context: m.collector.absence, after: after}
 	}
-	return resultOf(status, v, after)
+	return resultForVersion(status, v, after)
 }
 
-// suspend makes c wait in the given state for at most wait, with its first retry after next, and returns the call's
+// suspendCall makes c wait in the given state for at most wait, with its first retry after next, and returns the call's
 // copy on the heap. A call that was already waiting keeps its deadline. If too many calls are waiting, or c would
 // delay a shutdown, suspend responds to c and returns nil.
-func (m *Machine) suspend(c *call, state callState, wait, next time.Duration) *call {
-	if state == callParked && m.stopping && !c.fromRestore() {
-		m.rejectStopping(c)
+func (m *Machine) suspendCall(c *call, state callState, timeout, retryAfter time.Duration) *call {
+	if state == callParked && m.stopping && !c.isFromLocalRestore() {
+		m.rejectDuringShutdown(c)
 		return nil
 	}
-	if !m.hasRoom(c, state) {
+	if !m.hasRoomToWait(c, state) {
 		m.probe(ProbeOverloaded)
-		m.answer(c, result{status: wire.StatusOverloaded})
+		m.respond(c, callResult{status: wire.StatusOverloaded})
 		return nil
 	}
 	if c != &m.current {
-		m.waiting.change(c, state)
-		m.waiting.reschedule(c, m.mono+next)
+		m.waiting.changeState(c, state)
+		m.waiting.reschedule(c, m.mono+retryAfter)
 		return c
 	}
 	kept := new(call)
 	*kept = *c
 	kept.context = c.context.Clone()
 	kept.waitIndex, kept.state = -1, state
-	kept.limit = cmp.Or(c.limit, m.mono+m.config.DependencyWait+2*m.config.ForwardTimeout)
-	kept.deadline = min(m.mono+wait, kept.limit)
-	kept.due = min(m.mono+next, kept.deadline)
+	kept.maxDeadline = cmp.Or(c.maxDeadline, m.mono+m.config.DependencyWait+2*m.config.ForwardTimeout)
+	kept.deadline = min(m.mono+timeout, kept.maxDeadline)
+	kept.due = min(m.mono+retryAfter, kept.deadline)
 	m.waiting.add(kept)
 	return kept
 }
 
-// hasRoom reports whether c may wait in the given state. c may already be waiting in another state.
-func (m *Machine) hasRoom(c *call, state callState) bool {
-	load := m.waiting.loadOf(state)
-	return c != &m.current && load == m.waiting.loadOf(c.state) || load.has(c, &m.config)
+// hasRoomToWait reports whether c may wait in the given state. c may already be waiting in another state.
+func (m *Machine) hasRoomToWait(c *call, state callState) bool {
+	load := m.waiting.loadForState(state)
+	return c != &m.current && load == m.waiting.loadForState(c.state) || load.hasRoomFor(c, &m.config)
 }
 
-// release removes c from the waiting calls, if it is among them.
-func (m *Machine) release(c *call) {
+// removeWaitingCall removes c from the waiting calls, if it is among them.
+func (m *Machine) removeWaitingCall(c *call) {
 	if c != &m.current {
 		m.waiting.remove(c)
 	}
 }
 
-// cancel drops a request whose client is gone. A write that is still waiting at this node has not run and never will.
+// cancelRequest drops a request whose client is gone. A write that is still waiting at this node has not run and never will.
 // It gets a response, so that the shell need not treat its outcome as unknown.
-func (m *Machine) cancel(id RequestID) {
-	c := m.waiting.own[id]
+func (m *Machine) cancelRequest(id RequestID) {
+	c := m.waiting.byRequestID[id]
 	switch {
 	case c == nil:
-	case c.op.Writes() && (c.state == callParked || c.state == callDeciding && !c.made()):
-		m.answer(c, result{status: wire.StatusUnsatisfied})
+	case c.op.Writes() && (c.state == callParked || c.state == callAwaitingVotes && !c.made()):
+		m.respond(c, callResult{status: wire.StatusUnsatisfied})
 	default:
-		m.release(c)
+		m.removeWaitingCall(c)
 	}
 }
 
-// conclude handles the result of a call that has run. The response may have to wait: a conditional write waits for a
+// respondWhenConfirmed handles the result of a call that has run. The response may have to wait: a conditional write waits for a
 // quorum and for the contention queue, and any write waits for its write concern.
-func (m *Machine) conclude(c *call, r result) {
+func (m *Machine) respondWhenConfirmed(c *call, r callResult) {
 	if m.awaitsQuorum(c, &r) {
 		return
 	}
 	if c.decided {
 		m.confirmed(c, &r)
 	}
-	if !m.contests.queuesWinner(c) && !m.confirmer.awaits(c, &r) {
-		m.answer(c, r)
+	if !m.contests.queuesWinner(c) && !m.confirmer.holdResponseIfUnconfirmed(c, &r) {
+		m.respond(c, r)
 	}
 }
 
-// answer finishes c unconditionally, and delivers r to its origin.
-func (m *Machine) answer(c *call, r result) {
-	m.release(c)
+// respond finishes c unconditionally, and delivers r to its origin.
+func (m *Machine) respond(c *call, r callResult) {
+	m.removeWaitingCall(c)
 	r.after = max(r.after, m.adoptedAt)
 	switch {
-	case c.fromMember():
-		m.answerForward(c, r)
+	case c.isForwardedByMember():
+		m.replyToForwardedCall(c, r)
 		return
-	case c.fromRestore():
-		m.imports.finish(c, r)
+	case c.isFromLocalRestore():
+		m.imports.handleImportResult(c, r)
 		return
 	case c.isInternal():
-		m.tasks.finish(c, r)
+		m.tasks.deliverResult(c, r)
 		return
 	}
 	response := Response{
@@ -250,15 +250,15 @@ func (m *Machine) answer(c *call, r result) {
 		Dot: r.dot, Count: r.count, Reason: r.reason, Clock: r.clock, Expires: r.expires, Have: r.have,
 	}
 	if r.status.RevealsState() {
-		response.Token = m.token(c, r)
+		response.Token = m.responseToken(c, r)
 	}
 	m.out.Replies = append(m.out.Replies, response)
 }
 
-// token returns the token for the union of the request's context and the result's context.
-func (m *Machine) token(c *call, r result) []byte {
+// responseToken returns the token for the union of the request's context and the result's context.
+func (m *Machine) responseToken(c *call, r callResult) []byte {
 	start := len(m.out.text)
-	if r.isUnion(c) {
+	if r.includesContextOf(c) {
 		m.out.text, m.scratch = m.configuration.Tokens.AppendPacked(m.out.text, m.scratch, r.context)
 	} else {
 		m.mergeContexts(c, r)
@@ -267,77 +267,79 @@ func (m *Machine) token(c *call, r result) []byte {
 	return m.out.text[start:len(m.out.text):len(m.out.text)]
 }
 
-// isUnion reports whether r.context already includes the context of c, and is trimmed. That is so if the call was
+// includesContextOf reports whether r.context already includes the context of c, and is trimmed. That is so if the call was
 // forwarded to an owner, which may know a newer epoch than this node, or if c has no context to add to a single
 // write's.
-func (r *result) isUnion(c *call) bool { return r.merged || c.context.IsZero() && !r.joined }
+func (r *callResult) includesContextOf(c *call) bool {
+	return r.merged || c.context.IsZero() && !r.joined
+}
 
 // mergeContexts sets m.reply to the union of the contexts of c and r, without the replica ids that had retired at its
 // epoch. The owner does this because it knows that epoch; the forwarding node may not.
-func (m *Machine) mergeContexts(c *call, r result) {
+func (m *Machine) mergeContexts(c *call, r callResult) {
 	m.reply.Epoch, m.reply.Clock, m.reply.Vector = 0, 0, m.reply.Vector[:0]
 	m.reply.Merge(c.context)
 	r.context.MergeInto(&m.reply)
 	m.reply.Vector = m.configuration.Trim(m.reply.Vector, m.reply.Epoch)
 }
 
-// expireCalls retries or times out the calls that are due.
-func (m *Machine) expireCalls() {
-	for c := m.waiting.next(); c != nil && c.due <= m.mono; c = m.waiting.next() {
+// handleDueCalls retries or times out the calls that are due.
+func (m *Machine) handleDueCalls() {
+	for c := m.waiting.earliestDue(); c != nil && c.due <= m.mono; c = m.waiting.earliestDue() {
 		if m.mono >= c.deadline {
-			m.timeOut(c)
+			m.timeOutCall(c)
 		} else {
-			m.tryAgain(c)
+			m.retryCall(c)
 		}
 	}
 }
 
-// timeOut responds to a call whose deadline has passed. A parked call is removed in the same step, so it can never
+// timeOutCall responds to a call whose deadline has passed. A parked call is removed in the same step, so it can never
 // run.
-func (m *Machine) timeOut(c *call) {
+func (m *Machine) timeOutCall(c *call) {
 	switch {
-	case c.state == callConfirming:
-		m.confirmer.timeOut(c)
+	case c.state == callAwaitingReplicas:
+		m.confirmer.respondAfterDeadline(c)
 	case c.state == callWatching:
 		m.lister.pollWatch(c)
-	case c.state == callDeciding:
+	case c.state == callAwaitingVotes:
 		m.lease.giveUp(c)
 	case c.state == callParked:
 		m.probe(ProbeUnsatisfied)
-		m.answer(c, result{status: wire.StatusUnsatisfied})
+		m.respond(c, callResult{status: wire.StatusUnsatisfied})
 	case c.op.Writes():
 		m.probe(ProbeForwardUnknown)
-		m.answer(c, result{status: wire.StatusUnknown})
+		m.respond(c, callResult{status: wire.StatusUnknown})
 	default:
-		m.answer(c, result{status: wire.StatusNoAnswer})
+		m.respond(c, callResult{status: wire.StatusNoAnswer})
 	}
 }
 
-// tryAgain retries a waiting call. For a parked call it repeats the pull and the proxied read, and it sends a
+// retryCall retries a waiting call. For a parked call it repeats the pull and the proxied read, and it sends a
 // forwarded read to another owner. A forwarded write is never sent to another owner.
-func (m *Machine) tryAgain(c *call) {
+func (m *Machine) retryCall(c *call) {
 	m.waiting.reschedule(c, m.mono+m.config.RetryInterval)
 	switch {
-	case c.state == callConfirming:
+	case c.state == callAwaitingReplicas:
 		m.waiting.reschedule(c, m.mono+m.config.HeartbeatInterval/4)
 		m.confirmer.pollReplicas(c)
 	case c.contest != nil:
 		m.contests.look(c)
-	case c.state == callDeciding:
+	case c.state == callAwaitingVotes:
 		m.waiting.reschedule(c, m.mono+m.config.HeartbeatInterval/4)
 		if !c.decided {
-			m.route(c) // another owner may hold the leader lease by now
+			m.routeCall(c) // another owner may hold the leader lease by now
 		}
 		m.lease.countVotes()
 	case c.state == callParked && c.missing == causal.Dot{} && (c.ttl != 0 || c.hold != nil):
-		m.route(c)
+		m.routeCall(c)
 	case c.state == callParked && c.missing == causal.Dot{}: // heartbeats already show peers that this node needs a newer configuration
 	case c.state == callParked:
-		m.transfers.pull(c.missing, c.slot, -1)
-		m.proxy(c)
+		m.transfers.startRepair(c.missing, c.slot, -1)
+		m.proxyReadToSibling(c)
 	case !c.op.Writes():
-		m.forwardElsewhere(c)
+		m.retryReadAtNextOwner(c)
 	default:
-		m.resendWrite(c)
+		m.resendForwardedWrite(c)
 	}
 }

@@ -17,28 +17,28 @@ import (
 
 // beginCatchUp starts fetching the writes that this node missed while it was not running. Writes wait for the
 // catch-up, but not past the time by.
-func (m *Machine) beginCatchUp(by time.Duration) {
-	m.lagging, m.catchUpBy = len(m.sources) > 0, by
+func (m *Machine) beginCatchUp(deadline time.Duration) {
+	m.catchingUp, m.catchUpBy = len(m.sources) > 0, deadline
 	if m.serving != nil {
 		slot, _ := m.serving.Slots.First()
-		m.transfers.pull(causal.Dot{}, slot, -1)
+		m.transfers.startRepair(causal.Dot{}, slot, -1)
 	}
-	m.pollSiblings()
+	m.requestSiblingReports()
 }
 
-// pollSiblings requests a durability report from each sibling that has not sent a fresh one.
-func (m *Machine) pollSiblings() {
+// requestSiblingReports requests a durability report from each sibling that has not sent a fresh one.
+func (m *Machine) requestSiblingReports() {
 	for i := range m.sources {
-		if p := &m.peers[m.sources[i].member]; m.lagging && !p.hasFreshReport() && p.release != release.V010 {
-			m.collector.sendReport(m.sources[i].member, true)
+		if p := &m.peers[m.sources[i].member]; m.catchingUp && !p.hasFreshReport() && p.release != release.V010 {
+			m.collector.sendDurabilityReport(m.sources[i].member, true)
 		}
 	}
 }
 
-// endCatchUp ends the catch-up if this node has all the writes of the siblings that are up. For a sibling on release
+// endCatchUpIfComplete ends the catch-up if this node has all the writes of the siblings that are up. For a sibling on release
 // 0.1.0 it relies on heartbeats.
-func (m *Machine) endCatchUp() {
-	if !m.lagging || m.configuration == nil {
+func (m *Machine) endCatchUpIfComplete() {
+	if !m.catchingUp || m.configuration == nil {
 		return
 	}
 	for i := range m.sources {
@@ -52,21 +52,21 @@ func (m *Machine) endCatchUp() {
 		case p.release != release.V010:
 			return
 		}
-		if _, _, lacks := m.missingOf(peerHas); lacks || peerHas == nil {
+		if _, _, lacks := m.findMissingPeerWrite(peerHas); lacks || peerHas == nil {
 			return
 		}
 	}
-	m.lagging = false
+	m.catchingUp = false
 }
 
-// acceptsWrites reports whether writes and listings may run now. They wait during catch-up, until peers confirm the
+// canAcceptWrites reports whether writes and listings may run now. They wait during catch-up, until peers confirm the
 // clock, and briefly after a pause, to detect clients that have left.
-func (m *Machine) acceptsWrites() bool { return m.mono >= m.acceptsWritesAt() }
+func (m *Machine) canAcceptWrites() bool { return m.mono >= m.writesDelayedUntil() }
 
-// acceptsWritesAt returns the time until which writes and listings wait, or zero if they need not.
-func (m *Machine) acceptsWritesAt() time.Duration {
-	by := m.awakeAt
-	if m.lagging {
+// writesDelayedUntil returns the time until which writes and listings wait, or zero if they need not.
+func (m *Machine) writesDelayedUntil() time.Duration {
+	by := m.pauseDelayUntil
+	if m.catchingUp {
 		by = max(by, m.catchUpBy)
 	}
 	if m.configuration != nil && !m.clocks.confirmed {
@@ -75,21 +75,21 @@ func (m *Machine) acceptsWritesAt() time.Duration {
 	return by
 }
 
-// postpone parks c until this node accepts writes, with a retry after next.
-func (m *Machine) postpone(c *call, next time.Duration) {
-	if c = m.suspend(c, callParked, m.config.DependencyWait, next); c == nil {
+// postponeCall parks c until this node accepts writes, with a retry after next.
+func (m *Machine) postponeCall(c *call, retryAfter time.Duration) {
+	if c = m.suspendCall(c, callParked, m.config.DependencyWait, retryAfter); c == nil {
 		return
 	}
-	m.postponed = m.postponed || !m.acceptsWrites()
-	m.waiting.park(c, causal.Dot{})
-	m.replyWaiting(c)
+	m.postponed = m.postponed || !m.canAcceptWrites()
+	m.waiting.indexByMissingWrite(c, causal.Dot{})
+	m.sendWaitingReply(c)
 }
 
-// resume routes the postponed calls once this node accepts writes.
-func (m *Machine) resume() {
-	if m.postponed && m.acceptsWrites() && m.configuration != nil {
+// resumePostponedCalls routes the postponed calls once this node accepts writes.
+func (m *Machine) resumePostponedCalls() {
+	if m.postponed && m.canAcceptWrites() && m.configuration != nil {
 		m.postponed = false
-		m.reroute()
+		m.rerouteWaitingCalls()
 	}
 }
 
@@ -102,38 +102,38 @@ func (m *Machine) NotReadyReason() string {
 		return reason
 	}
 	switch {
-	case m.isLearning():
+	case m.isCopyingOwnShard():
 		return "This node is copying its shard from other nodes"
-	case m.hangs:
-		return m.describeFull(m.self)
+	case m.diskHangs:
+		return m.describeOutOfSpace(m.self)
 	case !m.clocks.confirmed:
 		return "This node is comparing its clock with the clocks of other nodes"
-	case m.lagging:
+	case m.catchingUp:
 		return "This node is catching up on the writes that it missed"
-	case !m.raft.hasVote():
+	case !m.raft.isVoterSetReady():
 		return "This node has no vote yet in the configuration log, which decides membership changes and reshards"
-	case !m.inQuorum:
+	case !m.votingReady:
 		return "This node cannot vote on conditional writes yet"
 	}
 	return ""
 }
 
-// updateInQuorum checks whether the shard can now decide conditional writes without one of its other owners. That
+// updateVotingReadiness checks whether the shard can now decide conditional writes without one of its other owners. That
 // requires that this node may vote, and that the members know it is back. It does not wait for members that are down
 // or run an older release.
-func (m *Machine) updateInQuorum() {
-	if m.inQuorum || m.configuration == nil || m.lagging || !m.clocks.confirmed || m.isLearning() {
+func (m *Machine) updateVotingReadiness() {
+	if m.votingReady || m.configuration == nil || m.catchingUp || !m.clocks.confirmed || m.isCopyingOwnShard() {
 		return
 	}
 	for _, i := range m.others {
-		if m.available(i) && !m.peers[i].knowsUs && m.mono-m.clocks.unconfirmedAt < m.config.SuspectAfter {
+		if m.isPeerAvailable(i) && !m.peers[i].knowsUs && m.mono-m.clocks.unconfirmedAt < m.config.SuspectAfter {
 			return
 		}
 	}
-	m.inQuorum = !m.lease.isSyncing()
+	m.votingReady = !m.lease.isSyncing()
 }
 
-// isLearning reports whether this node is still fetching its shard of the current layout.
-func (m *Machine) isLearning() bool {
+// isCopyingOwnShard reports whether this node is still fetching its shard of the current layout.
+func (m *Machine) isCopyingOwnShard() bool {
 	return slices.ContainsFunc(m.own, func(a *view.Assignment) bool { return a.Stage == view.Learning && !a.Target })
 }

@@ -18,13 +18,13 @@ import (
 const (
 	// maxClockSkew is the difference between two clocks at which one of them counts as wrong.
 	maxClockSkew = 10 * time.Second
-	// noticeEvery is the number of heartbeat intervals between notices in normal operation.
-	noticeEvery = 16
+	// heartbeatsPerNotice is the number of heartbeat intervals between notices in normal operation.
+	heartbeatsPerNotice = 16
 )
 
-// clocks tracks the wall clocks of the members. Each wall clock is stored as an offset in milliseconds from the local
+// clockTracker tracks the wall clocks of the members. Each wall clock is stored as an offset in milliseconds from the local
 // monotonic clock, which never jumps.
-type clocks struct {
+type clockTracker struct {
 	*replicaState
 	local         int64 // offset of this node's wall clock
 	agreed        int64 // offset in use; the earlier one if the clocks split into equal halves
@@ -40,47 +40,47 @@ type clocks struct {
 	leadReported bool
 }
 
-func skewed(a, b int64) bool { return max(a-b, b-a) >= maxClockSkew.Milliseconds() }
+func clocksDisagree(a, b int64) bool { return max(a-b, b-a) >= maxClockSkew.Milliseconds() }
 
-// read sets the wall time for this Step. It follows the local clock while that runs evenly. A jump needs confirmation
+// updateWallTime sets the wall time for this Step. It follows the local clock while that runs evenly. A jump needs confirmation
 // from other members, if any clock of theirs is known.
-func (c *clocks) read(wall int64) {
+func (c *clockTracker) updateWallTime(wall int64) {
 	before := c.local
 	c.local = wall - c.mono.Milliseconds()
-	if !c.begun || c.isWrong() && !c.othersAreKnown() {
+	if !c.begun || c.isLocalClockWrong() && !c.isAnyPeerClockKnown() {
 		c.agreed, c.begun = c.local, true
 	}
-	c.follow()
-	if c.isWrong() && skewed(c.local, before) {
+	c.useLocalClockIfClose()
+	if c.isLocalClockWrong() && clocksDisagree(c.local, before) {
 		c.unconfirmedAt, c.next, c.nextHeartbeat = c.mono, c.mono, c.mono // the clock has just jumped: check with the others now
 	}
 }
 
-// follow switches to the local clock if it is close to the agreed time, and updates wall.
-func (c *clocks) follow() {
-	if !skewed(c.local, c.agreed) {
+// useLocalClockIfClose switches to the local clock if it is close to the agreed time, and updates wall.
+func (c *clockTracker) useLocalClockIfClose() {
+	if !clocksDisagree(c.local, c.agreed) {
 		c.agreed = c.local
 	}
 	c.wall = c.agreed + c.mono.Milliseconds()
 }
 
-// isWrong reports whether the local clock is being overridden.
-func (c *clocks) isWrong() bool { return c.agreed != c.local }
+// isLocalClockWrong reports whether the local clock is being overridden.
+func (c *clockTracker) isLocalClockWrong() bool { return c.agreed != c.local }
 
-// othersAreKnown reports whether the clock of any other member is known.
-func (c *clocks) othersAreKnown() bool {
-	return c.configuration != nil && slices.ContainsFunc(c.peers, func(p peer) bool { return p.clockKnown })
+// isAnyPeerClockKnown reports whether the clock of any other member is known.
+func (c *clockTracker) isAnyPeerClockKnown() bool {
+	return c.configuration != nil && slices.ContainsFunc(c.peers, func(p peerState) bool { return p.clockKnown })
 }
 
 // requireConfirmation schedules a request for the other members' time, and treats the local time as unconfirmed until
 // they respond.
-func (c *clocks) requireConfirmation() {
+func (c *clockTracker) requireConfirmation() {
 	c.confirmed, c.unconfirmedAt, c.next = len(c.configuration.Members) == 1, c.mono, c.mono
 	c.waitUntil = c.mono + c.config.HeartbeatInterval
 }
 
-// compare sets the agreed time to the median of the members that are up.
-func (c *clocks) compare() {
+// agreeOnMedianTime sets the agreed time to the median of the members that are up.
+func (c *clockTracker) agreeOnMedianTime() {
 	known, absent := append(c.spare[:0], c.local), 0
 	for _, i := range c.others {
 		switch p := &c.peers[i]; {
@@ -95,37 +95,37 @@ func (c *clocks) compare() {
 	if others := known[1:]; !c.confirmed && len(others) > 0 { // a time that is too early can be corrected; one that is too late cannot
 		slices.Sort(others)
 		c.agreed = min(c.agreed, others[(len(others)-1)/2])
-		c.follow()
+		c.useLocalClockIfClose()
 	}
 	slices.Sort(known)
 	earlier, later := known[(len(known)-1)/2], known[len(known)/2]
-	if open := absent >= len(known) || absent > 0 && skewed(earlier, later); open && c.mono-c.unconfirmedAt < c.config.SuspectAfter {
+	if open := absent >= len(known) || absent > 0 && clocksDisagree(earlier, later); open && c.mono-c.unconfirmedAt < c.config.SuspectAfter {
 		return // wait at most SuspectAfter: the others may run an older release that sends no notices
 	}
 	c.confirmed, c.agreed = true, earlier
-	c.follow()
+	c.useLocalClockIfClose()
 }
 
-// noticesDue reports whether notices should be sent now, and whether the local time is in doubt.
-func (c *clocks) noticesDue() (due, doubtful bool) {
+// scheduleNotices reports whether notices should be sent now, and whether the local time is in doubt.
+func (c *clockTracker) scheduleNotices() (due, doubtful bool) {
 	if !c.confirmed {
-		c.compare()
+		c.agreeOnMedianTime()
 	}
-	c.reportOwn()
+	c.alarmIfLocalClockWrong()
 	if c.mono < c.next && !c.stopping {
 		return false, false
 	}
 	c.next = c.mono
-	if doubtful = !c.confirmed || c.isWrong(); !doubtful {
-		c.next += noticeEvery * c.config.HeartbeatInterval
+	if doubtful = !c.confirmed || c.isLocalClockWrong(); !doubtful {
+		c.next += heartbeatsPerNotice * c.config.HeartbeatInterval
 	}
 	return true, doubtful
 }
 
-// reportOwn raises an alarm, once, when the local clock is wrong.
-func (c *clocks) reportOwn() {
+// alarmIfLocalClockWrong raises an alarm, once, when the local clock is wrong.
+func (c *clockTracker) alarmIfLocalClockWrong() {
 	wasReported := c.reported
-	if c.reported = c.isWrong(); !c.reported || wasReported {
+	if c.reported = c.isLocalClockWrong(); !c.reported || wasReported {
 		return
 	}
 	off, which := time.Duration(c.local-c.agreed)*time.Millisecond, "ahead of"
@@ -137,9 +137,9 @@ func (c *clocks) reportOwn() {
 		c.identity.Address, formatDuration(off), which)
 }
 
-// now returns the time used for expiry. It ignores timestamps that are far ahead, and a clock that other members have
+// timeForExpiry returns the time used for expiry. It ignores timestamps that are far ahead, and a clock that other members have
 // not confirmed.
-func (c *clocks) now() hlc.Time {
+func (c *clockTracker) timeForExpiry() hlc.Time {
 	if !c.confirmed {
 		return min(hlc.At(c.wall), c.clock.Highest())
 	}
@@ -149,24 +149,24 @@ func (c *clocks) now() hlc.Time {
 // maxClockLead is how far a write's timestamp may be ahead of the wall clock before the node raises an alarm.
 const maxClockLead = time.Minute
 
-func (c *clocks) lead() time.Duration {
+func (c *clockTracker) hybridClockLead() time.Duration {
 	const most = int64(math.MaxInt64 / time.Millisecond) // about 292 years
 	return time.Duration(min(max(0, c.clock.Highest().Millis()-c.wall), most)) * time.Millisecond
 }
 
-// observe advances the hybrid clock past a sibling's write. If that puts the clock far ahead, it remembers the
+// observeWriteTimestamp advances the hybrid clock past a sibling's write. If that puts the clock far ahead, it remembers the
 // author.
-func (c *clocks) observe(v *store.Version) {
-	before := c.lead()
+func (c *clockTracker) observeWriteTimestamp(v *store.Version) {
+	before := c.hybridClockLead()
 	c.clock.Observe(v.Known())
-	if a := c.configuration.Assignment(v.Dot.Replica); a != nil && before < maxClockLead && c.lead() >= maxClockLead {
+	if a := c.configuration.Assignment(v.Dot.Replica); a != nil && before < maxClockLead && c.hybridClockLead() >= maxClockLead {
 		c.leadBy = a.Life
 	}
 }
 
-// reportLead raises an alarm, once, when the hybrid clock is far ahead of the wall clock.
-func (c *clocks) reportLead() {
-	lead := c.lead()
+// alarmIfHybridClockAhead raises an alarm, once, when the hybrid clock is far ahead of the wall clock.
+func (c *clockTracker) alarmIfHybridClockAhead() {
+	lead := c.hybridClockLead()
 	if wasReported := c.leadReported; lead < maxClockLead || wasReported {
 		c.leadReported = wasReported && lead >= maxClockLead/2
 		return

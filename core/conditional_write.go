@@ -26,26 +26,26 @@ func (m *Machine) forwardsToLeaseholder(c *call) bool {
 		return false
 	}
 	switch {
-	case waited && c.fromMember():
-		m.sendBack(c) // or its time there would be over before the answer comes
+	case waited && c.isForwardedByMember():
+		m.returnToForwarder(c) // or its time there would be over before the answer comes
 	case m.peers[target].release < release.V030:
 		return false // it may not run at all
 	default:
 		m.probe(ProbeConditionHandedOn)
-		m.forwardTo(c, target, true)
+		m.forwardToMember(c, target, true)
 	}
 	return true
 }
 
 // decideOn makes a conditional write, or finds that its condition does not hold. Without the lease the call waits.
 func (m *Machine) decideOn(c *call) {
-	if !m.hasRoom(c, callDeciding) {
+	if !m.hasRoomToWait(c, callAwaitingVotes) {
 		m.probe(ProbeOverloaded)
-		m.answer(c, result{status: wire.StatusOverloaded})
+		m.respond(c, callResult{status: wire.StatusOverloaded})
 		return
 	}
 	if reason := m.lease.obstacle(); reason != "" {
-		m.answer(c, result{status: wire.StatusNoMajority, reason: reason + nothingWritten})
+		m.respond(c, callResult{status: wire.StatusNoMajority, reason: reason + nothingWritten})
 		return
 	}
 	m.numberLease(c)
@@ -60,20 +60,20 @@ func (m *Machine) decideOn(c *call) {
 		m.runStep(c)
 		return
 	}
-	current, after := m.expirer.lookup(c)
+	current, after := m.expirer.lookupWithExpiry(c)
 	exists := current != nil && !current.Deleted
 	var value []byte
 	if exists {
 		value = current.Value
 	}
-	holds := c.when.Holds(exists, value)
+	holds := c.condition.Holds(exists, value)
 	if !holds && exists && m.contests.queuesLoser(c, current.Dot) {
 		return
 	}
 	writes := holds && (exists || c.op == wire.OpPut)
 	anew := !writes && m.mayNotLast(current)
 	if m.memory != MemoryFree && (writes && c.op == wire.OpPut || anew && exists) {
-		m.refuseValue(c)
+		m.rejectWriteLowMemory(c)
 		return
 	}
 	if anew {
@@ -82,15 +82,15 @@ func (m *Machine) decideOn(c *call) {
 	switch {
 	case !holds:
 		m.probe(ProbeConditionUnmet)
-		m.conclude(c, m.found(wire.StatusUnmet, current, after))
+		m.respondWhenConfirmed(c, m.resultForLookup(wire.StatusUnmet, current, after))
 	case !writes:
-		m.conclude(c, m.found(wire.StatusNotFound, current, after))
+		m.respondWhenConfirmed(c, m.resultForLookup(wire.StatusNotFound, current, after))
 	default:
 		if current != nil { // it follows what it takes the place of
 			c.follow(current.Context)
 		}
 		m.contests.noteWrite(c.key)
-		m.write(c, current)
+		m.executeWrite(c, current)
 	}
 }
 
@@ -131,12 +131,12 @@ func (m *Machine) writeAnew(c *call, v *store.Version) (*store.Version, Position
 		}
 	}
 	receipts := m.unrecorded(c, v)
-	again.Notes, c.confirms = store.Metadata{Receipts: receipts}.Encode(), receipts
+	again.Notes, c.pendingReceipts = store.Metadata{Receipts: receipts}.Encode(), receipts
 	if state, ok := m.stateToKeep(c, v); ok {
 		state.Touch(m.markOf(c))
 		again.SetState(&state, receipts)
 	}
-	again, position := m.mint(c, again)
+	again, position := m.createVersion(c, again)
 	c.context = context
 	m.out.Accepted = append(m.out.Accepted, Accepted{Dot: again.Dot, Life: m.identity.Life, Anew: &again})
 	return &again, position
@@ -156,34 +156,34 @@ const nothingWritten = ". Nothing was written"
 
 // awaitVotes has a call wait for what other owners say. It returns the call that waits, nil if there is no room.
 func (m *Machine) awaitVotes(c *call) *call {
-	if c.state == callDeciding {
+	if c.state == callAwaitingVotes {
 		return c
 	}
 	wait := mandate.WaitForLease(m.config.ForwardTimeout)
-	if c = m.suspend(c, callDeciding, wait, m.config.HeartbeatInterval/4); c != nil {
-		c.deadline = min(c.limit, m.mono+wait)
+	if c = m.suspendCall(c, callAwaitingVotes, wait, m.config.HeartbeatInterval/4); c != nil {
+		c.deadline = min(c.maxDeadline, m.mono+wait)
 		m.waiting.deciding.add(c)
 	}
 	return c
 }
 
 // awaitsQuorum holds the result of a conditional write back until enough owners vote for it. That it was made is on record with it.
-func (m *Machine) awaitsQuorum(c *call, r *result) bool {
-	if !c.when.Asked || c.decided || r.merged || !r.status.Succeeded() && r.status != wire.StatusUnmet {
+func (m *Machine) awaitsQuorum(c *call, r *callResult) bool {
+	if !c.condition.Asked || c.decided || r.merged || !r.status.Succeeded() && r.status != wire.StatusUnmet {
 		return false // another owner has decided, or nobody
 	}
 	c.decided, c.result, c.since = true, *r, m.mono
 	if !c.made() {
 		c.round = m.lease.nextRound() // a vote from before this moment says nothing of it
 	}
-	if c.fromMember() { // now, so that the answer needs no sync after the votes
-		c.marked = m.dedup.persist(c.life, c.counter)
+	if c.isForwardedByMember() { // now, so that the answer needs no sync after the votes
+		c.dedupRecordAt = m.dedup.persistAccepted(c.forwarder, c.counter)
 	}
 	if m.lease.hasQuorum(c) {
 		return false
 	}
-	if (c.made() || c.wasLocked) && c.state == callDeciding { // the wait for the lease, or for a lock, may have taken all its time
-		c.deadline = min(c.limit, c.deadline+mandate.WaitForVotes(m.config.ForwardTimeout))
+	if (c.made() || c.wasLocked) && c.state == callAwaitingVotes { // the wait for the lease, or for a lock, may have taken all its time
+		c.deadline = min(c.maxDeadline, c.deadline+mandate.WaitForVotes(m.config.ForwardTimeout))
 	}
 	m.awaitVotes(c)
 	m.lease.wantVotes()

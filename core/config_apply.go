@@ -10,36 +10,36 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// adopt makes next the current configuration. It recomputes all derived state in the same step, so that no component
+// adoptConfiguration makes next the current configuration. It recomputes all derived state in the same step, so that no component
 // ever acts on an older configuration.
-func (m *Machine) adopt(next *view.Configuration) {
+func (m *Machine) adoptConfiguration(next *view.Configuration) {
 	old := m.configuration
 	m.scratch = view.AppendConfiguration(m.scratch[:0], next)
 	if next != m.restored {
-		m.adoptedAt = m.record(recordConfiguration, nil, m.scratch)
+		m.adoptedAt = m.addRecord(recordConfiguration, nil, m.scratch)
 		if old == nil {
-			m.counters.reserve() // reserve now, in case the disk hangs later
+			m.counters.reserveBlock() // reserve now, in case the disk hangs later
 		}
 	}
 	m.restored = nil
 	if next.MemberOf(m.identity.Life) < 0 {
 		if next.MemberAt(m.identity.Address) >= 0 { // the address is still a member, so a new incarnation can join
-			m.startOver(next)
+			m.restartAsNewIncarnation(next)
 		} else {
-			m.exclude(next)
+			m.handleOwnDeletion(next)
 		}
 		return
 	}
-	if old != nil && !m.stage.refuses() && m.lostReport(old, next) {
+	if old != nil && !m.stage.hasEnded() && m.hasLostReportedState(old, next) {
 		m.endAfterDataLoss(causal.Dot{})
-		m.startOver(next)
+		m.restartAsNewIncarnation(next)
 		return
 	}
 	m.configuration, m.encoded, m.bootstrapper = next, bytes.Clone(m.scratch), nil
-	if m.stage.refuses() {
-		m.stage = ending // a deleted incarnation never serves again
+	if m.stage.hasEnded() {
+		m.stage = stageEnding // a deleted incarnation never serves again
 	} else {
-		m.stage = member
+		m.stage = stageMember
 	}
 	if old != nil {
 		for _, line := range view.DescribeChanges(old, next) {
@@ -47,49 +47,49 @@ func (m *Machine) adopt(next *view.Configuration) {
 		}
 	}
 	m.self = next.MemberOf(m.identity.Life)
-	m.discovery.notifyRemoved(old)
-	m.adoptPeers(old)
-	m.adoptAssignments()
-	m.adoptSlots(old)
-	m.adoptSiblings(m.store.Applied().Slots())
+	m.discovery.notifyRemovedMembers(old)
+	m.rebuildPeers(old)
+	m.updateOwnAssignments()
+	m.updateHeldSlots(old)
+	m.updateSiblings(m.store.Applied().Slots())
 	m.lease.adopt()
-	m.adoptStreams()
+	m.rebuildReplicationStreams()
 	if old == nil {
 		m.clocks.requireConfirmation()
 	}
 	if old == nil || old.Epoch != next.Epoch {
-		if m.transfers.repair.started() || m.transfers.full.started() {
+		if m.transfers.repair.hasReceivedVersions() || m.transfers.full.hasReceivedVersions() {
 			m.probe(ProbeCopyVoided)
 		}
-		m.transfers.abortAll() // a state transfer is valid only within one epoch
+		m.transfers.abortAllTransfers() // a state transfer is valid only within one epoch
 		m.collector.next, m.collector.ready = causal.Context{}, false
 	}
 	if old == nil || old.Reshard.Started != next.Reshard.Started {
 		m.transfers.copied, m.transfers.toCopy, m.transfers.abandoned = 0, 0, 0
 	}
-	m.raft.awaited, m.raft.nextReport = true, m.mono
-	m.raft.markEndedDead()
-	m.dedup.seen = slices.DeleteFunc(m.dedup.seen, func(e *dedupWindow) bool { return next.HasEnded(e.life) })
-	if m.lagging {
+	m.raft.reportAwaited, m.raft.nextReport = true, m.mono
+	m.raft.markEndedIncarnationsDead()
+	m.dedup.windows = slices.DeleteFunc(m.dedup.windows, func(e *dedupWindow) bool { return next.HasEnded(e.life) })
+	if m.catchingUp {
 		m.beginCatchUp(m.catchUpBy) // start again: transfers and durability reports are valid only within one epoch
 	}
-	m.reroute()
-	m.transfers.fetchMissing()
+	m.rerouteWaitingCalls()
+	m.transfers.fetchMissingData()
 }
 
-// lostReport reports whether next shows a report from this incarnation that the local disk has no trace of. Reports
+// hasLostReportedState reports whether next shows a report from this incarnation that the local disk has no trace of. Reports
 // state only durable facts, so the disk has lost durable data. Heartbeats cannot prove such a loss once the replica
 // ids of the lost writes have retired.
-func (m *Machine) lostReport(old, next *view.Configuration) bool {
+func (m *Machine) hasLostReportedState(old, next *view.Configuration) bool {
 	return next.ReportedIn(m.identity.Life) > old.Epoch || slices.ContainsFunc(next.Assignments, func(a view.Assignment) bool {
 		return a.Life == m.identity.Life && a.Claimed == old.Epoch && !m.complete.Contains(&a.Slots)
 	})
 }
 
-// adoptSlots makes the local store hold exactly the slots assigned to this node. It also removes retired replica ids
+// updateHeldSlots makes the local store hold exactly the slots assigned to this node. It also removes retired replica ids
 // from the applied vector, since serving and prepared replicas have all their writes. A learner restarts its full
 // transfer if the configuration has invalidated the previous one.
-func (m *Machine) adoptSlots(old *view.Configuration) {
+func (m *Machine) updateHeldSlots(old *view.Configuration) {
 	var held, kept, ready, stale shard.Set
 	m.active = shard.Set{}
 	for _, a := range m.own {
@@ -101,7 +101,7 @@ func (m *Machine) adoptSlots(old *view.Configuration) {
 		case view.Serving, view.Prepared:
 			ready = ready.Union(&a.Slots)
 		case view.Learning:
-			if old != nil && !sameTransferRequirement(old, a) {
+			if old != nil && !isTransferStillValid(old, a) {
 				stale = stale.Union(&a.Slots)
 			}
 		case view.Closed:
@@ -112,10 +112,10 @@ func (m *Machine) adoptSlots(old *view.Configuration) {
 	had, complete := m.store.Applied().Slots(), m.complete
 	if surplus := had.Minus(&kept); !surplus.IsEmpty() {
 		m.probe(ProbeSlotsDropped)
-		m.store.Drop(&surplus, m.dropper())
+		m.store.Drop(&surplus, m.keyRecordDeleter())
 		// Heartbeats and pulls of this epoch wait until this step is durable, and by then the data of these slots is
 		// gone.
-		m.advertised.drop(&surplus)
+		m.advertised.dropSlots(&surplus)
 	}
 	m.store.Hold(&held)
 	if old == nil || len(old.Retirements) != len(m.configuration.Retirements) {
@@ -127,32 +127,32 @@ func (m *Machine) adoptSlots(old *view.Configuration) {
 	m.complete = m.complete.Minus(&stale)
 	m.complete = m.complete.Intersect(&kept)
 	m.complete = m.complete.Union(&ready)
-	m.written = m.lastWrite()
+	m.lastWriteSeq = m.lastOwnWriteSeq()
 	if had != held || m.complete != complete || m.dirty {
-		m.recordState()
+		m.persistReplicaState()
 	}
 }
 
-// sameTransferRequirement reports whether old already had the learner a, with the same earliest valid epoch for its
+// isTransferStillValid reports whether old already had the learner a, with the same earliest valid epoch for its
 // full transfer.
-func sameTransferRequirement(old *view.Configuration, a *view.Assignment) bool {
+func isTransferStillValid(old *view.Configuration, a *view.Assignment) bool {
 	was := old.Assignment(a.Replica)
 	return was != nil && was.Since == a.Since
 }
 
-// adoptStreams rebuilds the list of replication streams, and keeps the buffered writes of those that continue.
+// rebuildReplicationStreams rebuilds the list of replication streams, and keeps the buffered writes of those that continue.
 // Streams of ended incarnations are dropped.
-func (m *Machine) adoptStreams() {
+func (m *Machine) rebuildReplicationStreams() {
 	before := m.streams
-	m.streams = make([]stream, 0, len(m.configuration.Assignments))
+	m.streams = make([]replicationStream, 0, len(m.configuration.Assignments))
 	held := m.store.Applied().Slots()
 	for i := range m.configuration.Assignments {
 		a := &m.configuration.Assignments[i]
 		if a.Life == m.identity.Life || a.Dead || !a.Slots.Intersects(&held) {
 			continue
 		}
-		s := stream{replica: a.Replica, life: a.Life}
-		if j := slices.IndexFunc(before, func(s stream) bool { return s.replica == a.Replica }); j >= 0 {
+		s := replicationStream{replica: a.Replica, life: a.Life}
+		if j := slices.IndexFunc(before, func(s replicationStream) bool { return s.replica == a.Replica }); j >= 0 {
 			s = before[j]
 		}
 		m.streams = append(m.streams, s)
@@ -161,59 +161,59 @@ func (m *Machine) adoptStreams() {
 		m.probe(ProbeStreamEnded)
 	}
 	for i := range before {
-		if len(before[i].held) > 0 && m.streamOf(before[i].replica) == nil {
+		if len(before[i].buffered) > 0 && m.replicationStreamOf(before[i].replica) == nil {
 			m.probe(ProbeHeldDropped)
 		}
 	}
-	m.drain()
+	m.applyBufferedBatches()
 }
 
-// reroute reconsiders every waiting call. A parked call may have to go to another node, or may run now because the
+// rerouteWaitingCalls reconsiders every waiting call. A parked call may have to go to another node, or may run now because the
 // write it waited for no longer counts. A call forwarded to an ended incarnation will get no reply.
-func (m *Machine) reroute() {
-	m.readdress()
+func (m *Machine) rerouteWaitingCalls() {
+	m.updateForwardedCallShards()
 	for _, c := range m.waiting.all() {
-		if !c.waits() {
+		if !c.isWaiting() {
 			continue // finished by an earlier iteration
 		}
-		if c.fromMember() && m.configuration.MemberOf(c.life) < 0 {
-			m.release(c) // the sender is gone, and the call has not run
+		if c.isForwardedByMember() && m.configuration.MemberOf(c.forwarder) < 0 {
+			m.removeWaitingCall(c) // the sender is gone, and the call has not run
 			continue
 		}
 		switch c.state {
 		case callParked:
-			m.waiting.unpark(c)
-			m.route(c)
+			m.waiting.removeFromStateIndex(c)
+			m.routeCall(c)
 		case callForwarded:
-			if life := c.lastTarget(); m.configuration.MemberOf(life) < 0 {
+			if life := c.lastForwardTarget(); m.configuration.MemberOf(life) < 0 {
 				m.failForwardsTo(life)
 			}
 		case callWatching:
 			if c.epoch != m.configuration.Epoch { // otherwise the owners are unchanged
-				m.answer(c, result{status: wire.StatusMoved})
+				m.respond(c, callResult{status: wire.StatusMoved})
 			}
-		case callDeciding:
+		case callAwaitingVotes:
 			if !c.decided && c.contest == nil { // a queued call continues when the leader lease ends
-				m.route(c)
+				m.routeCall(c)
 			}
-		case callRunning, callConfirming:
+		case callRunning, callAwaitingReplicas:
 		}
 	}
 	m.confirmer.recheck = true // the set of replicas may have changed
-	m.waiting.pruneLists()
+	m.waiting.pruneEmptyWaitLists()
 }
 
-// readdress updates the shard of every forwarded call. It must finish before any call is forwarded again.
-func (m *Machine) readdress() {
+// updateForwardedCallShards updates the shard of every forwarded call. It must finish before any call is forwarded again.
+func (m *Machine) updateForwardedCallShards() {
 	for _, c := range m.waiting.all() {
 		switch {
 		case c.state != callForwarded:
-		case c.op == wire.OpGet && m.serves(c.slot):
-			m.route(c) // this node is an owner now; the reply in flight may still win
+		case c.op == wire.OpGet && m.servesSlot(c.slot):
+			m.routeCall(c) // this node is an owner now; the reply in flight may still win
 		case c.op.OnKey():
 			c.shard = m.configuration.Layout.Owner(c.slot)
 		case m.configuration.Shard(c.shard) == nil:
-			m.answer(c, result{status: wire.StatusNoShard})
+			m.respond(c, callResult{status: wire.StatusNoShard})
 		}
 	}
 }

@@ -19,38 +19,38 @@ import (
 // configLog is this node's replica of the configuration log (§18).
 type configLog struct {
 	*replicaState
-	imports *imports
-	logState
+	imports *backupImporter
+	configLogState
 }
 
-// logState is the part of configLog that is discarded when the node leaves the cluster.
-type logState struct {
+// configLogState is the part of configLog that is discarded when the node leaves the cluster.
+type configLogState struct {
 	*consensus.Log // nil until this node belongs to a cluster
 	output         consensus.Output
 	committed      *view.Configuration // as of the applied entries; the current configuration may be newer; nil before the first snapshot
 	compactDue     bool                // the log has requested compaction
 
-	awaited    bool          // the configuration is waiting for a report from this node
-	nextReport time.Duration // earliest time of the next report
-	proposer   int           // the member last asked to propose an entry
-	nextUnseat time.Duration // earliest time of the next Unseat proposal
+	reportAwaited bool          // the configuration is waiting for a report from this node
+	nextReport    time.Duration // earliest time of the next report
+	proposer      int           // the member last asked to propose an entry
+	nextUnseat    time.Duration // earliest time of the next Unseat proposal
 }
 
 // open creates the log: from the records of an earlier boot, as one of the initial members, or empty, to wait for a
 // snapshot.
-func (l *configLog) open(founders []view.InitialMember, records []consensus.Record) error {
+func (l *configLog) open(initial []view.InitialMember, records []consensus.Record) error {
 	config := consensus.Config{
 		Self: consensus.ID(l.identity.Life), Random: rand.New(rand.NewPCG(l.random.Uint64(), l.random.Uint64())),
 		HeartbeatInterval: l.config.HeartbeatInterval,
 		ElectionTimeout:   max(l.config.SuspectAfter, 2*l.config.HeartbeatInterval),
 		CompactAfter:      l.config.Limits.Entries,
-		Limits:            l.config.Limits.ofLog(),
+		Limits:            l.config.Limits.configLogLimits(),
 	}
-	for _, f := range founders {
+	for _, f := range initial {
 		config.Founders = append(config.Founders, consensus.ID(f.Life))
 	}
 	slices.Sort(config.Founders)
-	if founders != nil {
+	if initial != nil {
 		config.Genesis = l.encoded
 	}
 	log, err := consensus.New(config, records)
@@ -61,9 +61,9 @@ func (l *configLog) open(founders []view.InitialMember, records []consensus.Reco
 	return nil
 }
 
-// begin calls open without records, which cannot fail.
-func (l *configLog) begin(founders []view.InitialMember) {
-	if err := l.open(founders, nil); err != nil {
+// openEmpty calls open without records, which cannot fail.
+func (l *configLog) openEmpty(initial []view.InitialMember) {
+	if err := l.open(initial, nil); err != nil {
 		panic(err)
 	}
 	l.Tick(l.mono)
@@ -80,13 +80,13 @@ func (m *Machine) receiveRaft(from view.IncarnationID, r *wire.Raft) {
 	}
 }
 
-// runLog processes the output of the configuration log and applies committed entries. Raft messages wait for all
+// processConfigLogOutput processes the output of the configuration log and applies committed entries. Raft messages wait for all
 // records of the step; see package consensus.
-func (m *Machine) runLog() {
+func (m *Machine) processConfigLogOutput() {
 	if m.raft.Log == nil || m.readOnly {
 		return
 	}
-	m.raft.compact()
+	m.raft.compactIfDue()
 	for m.raft.HasReady() {
 		out := &m.raft.output
 		out.Reset()
@@ -94,36 +94,36 @@ func (m *Machine) runLog() {
 		if len(out.Records)+len(out.Messages)+len(out.Committed) == 0 && out.Installed.Index == 0 && !out.Compact {
 			return
 		}
-		m.raft.persist(out.Records)
+		m.raft.persistRecords(out.Records)
 		for _, message := range out.Messages {
 			if to := m.configuration.MemberOf(view.IncarnationID(message.To)); to >= 0 && to != m.self {
-				m.send(to, m.latest(), &wire.Raft{Payload: message.Payload})
+				m.sendToMember(to, m.latestPosition(), &wire.Raft{Payload: message.Payload})
 			}
 		}
 		if out.Installed.Index > 0 {
 			m.raft.committed = m.configuration
-			if !m.inForce(out.Installed.Data) {
-				m.raft.committed = m.readConfiguration(out.Installed.Data)
+			if !m.isCurrentConfiguration(out.Installed.Data) {
+				m.raft.committed = m.decodeConfiguration(out.Installed.Data)
 			}
 			if m.raft.committed != nil && m.raft.committed.Index > m.configuration.Index {
-				m.adoptReceived(m.raft.committed)
+				m.adoptReceivedConfiguration(m.raft.committed)
 			}
 		}
-		m.applyEntries(out.Committed)
+		m.applyConfigLogEntries(out.Committed)
 		if m.raft.Log == nil {
 			return // the incarnation has ended
 		}
 		m.raft.compactDue = out.Compact
 		if m.raft.Leading() && len(out.Committed) > 0 {
-			m.raft.reconcile()
+			m.raft.reconcileVoters()
 		}
 	}
 }
 
-// compact replaces the older part of the log with a snapshot, if the log requested that in an earlier step. Deferring
+// compactIfDue replaces the older part of the log with a snapshot, if the log requested that in an earlier step. Deferring
 // it ensures that no message is sent before any record of its own step is durable. compact never waits for the log to
 // catch up with the current configuration, since that may depend on a follower that needs the snapshot.
-func (l *configLog) compact() {
+func (l *configLog) compactIfDue() {
 	if !l.compactDue || l.committed == nil {
 		return
 	}
@@ -134,12 +134,12 @@ func (l *configLog) compact() {
 		state = view.AppendConfiguration(nil, l.committed)
 	}
 	l.Compact(state, &l.output)
-	l.persist(l.output.Records)
+	l.persistRecords(l.output.Records)
 }
 
-// applyEntries applies committed entries. It adopts only the final result, and only if no peer has sent a newer
+// applyConfigLogEntries applies committed entries. It adopts only the final result, and only if no peer has sent a newer
 // configuration, so that the node never serves or writes under an outdated one.
-func (m *Machine) applyEntries(entries []consensus.Entry) {
+func (m *Machine) applyConfigLogEntries(entries []consensus.Entry) {
 	if m.raft.committed == nil {
 		return
 	}
@@ -148,33 +148,33 @@ func (m *Machine) applyEntries(entries []consensus.Entry) {
 		if entry := view.ReadEntry(&r); r.Close() == nil {
 			m.raft.committed, _ = m.raft.committed.Apply(entries[i].Index, entry)
 			if m.raft.committed.Index > m.configuration.Index {
-				m.administration.noteProgress(m.raft.committed, false)
+				m.administration.updateRequestProgress(m.raft.committed, false)
 			}
 		}
 	}
 	if m.raft.committed.Index > m.configuration.Index {
-		m.adopt(m.raft.committed)
+		m.adoptConfiguration(m.raft.committed)
 	}
 }
 
-// adoptEncoded adopts a configuration received from a peer, if it is newer.
-func (m *Machine) adoptEncoded(encoded []byte) {
-	if m.knows(encoded) {
+// adoptEncodedConfiguration adopts a configuration received from a peer, if it is newer.
+func (m *Machine) adoptEncodedConfiguration(encoded []byte) {
+	if m.isKnownConfiguration(encoded) {
 		return
 	}
-	if next := m.readConfiguration(encoded); next != nil {
-		m.adoptReceived(next)
+	if next := m.decodeConfiguration(encoded); next != nil {
+		m.adoptReceivedConfiguration(next)
 	}
 }
 
-// adoptReceived adopts a newer configuration that arrived whole, not as log entries.
-func (m *Machine) adoptReceived(next *view.Configuration) {
-	m.administration.noteProgress(next, true)
-	m.adopt(next)
+// adoptReceivedConfiguration adopts a newer configuration that arrived whole, not as log entries.
+func (m *Machine) adoptReceivedConfiguration(next *view.Configuration) {
+	m.administration.updateRequestProgress(next, true)
+	m.adoptConfiguration(next)
 }
 
-// readConfiguration decodes a configuration. It returns nil if the data is malformed or belongs to another cluster.
-func (m *Machine) readConfiguration(encoded []byte) *view.Configuration {
+// decodeConfiguration decodes a configuration. It returns nil if the data is malformed or belongs to another cluster.
+func (m *Machine) decodeConfiguration(encoded []byte) *view.Configuration {
 	r := codec.NewReader(encoded)
 	c := view.ReadConfiguration(&r)
 	if r.Close() != nil || c.Cluster != m.configuration.Cluster {
@@ -184,33 +184,33 @@ func (m *Machine) readConfiguration(encoded []byte) *view.Configuration {
 	return c
 }
 
-// inForce reports whether encoded is the current configuration.
-func (m *Machine) inForce(encoded []byte) bool {
+// isCurrentConfiguration reports whether encoded is the current configuration.
+func (m *Machine) isCurrentConfiguration(encoded []byte) bool {
 	r := codec.NewReader(encoded)
 	cluster, index := view.ReadHeading(&r)
 	return cluster == m.configuration.Cluster && index == m.configuration.Index
 }
 
-// knows reports whether encoded belongs to this cluster and is no newer than the current configuration, or than the
+// isKnownConfiguration reports whether encoded belongs to this cluster and is no newer than the current configuration, or than the
 // one that deleted this node. That is true of most received configurations, which then need no decoding.
-func (m *Machine) knows(encoded []byte) bool {
+func (m *Machine) isKnownConfiguration(encoded []byte) bool {
 	r := codec.NewReader(encoded)
 	cluster, index := view.ReadHeading(&r)
 	if m.configuration == nil {
-		return m.stage == deleted && cluster == m.deletion.Cluster && index <= m.deletion.Index
+		return m.stage == stageDeleted && cluster == m.deletion.Cluster && index <= m.deletion.Index
 	}
 	return cluster == m.configuration.Cluster && index <= m.configuration.Index
 }
 
-// propose sends an entry to the Raft leader. If it returns false, the entry was certainly not proposed.
-func (l *configLog) propose(entry view.Entry) bool {
+// proposeEntry sends an entry to the Raft leader. If it returns false, the entry was certainly not proposed.
+func (l *configLog) proposeEntry(entry view.Entry) bool {
 	l.scratch = view.AppendEntry(l.scratch[:0], entry)
 	return l.Propose(bytes.Clone(l.scratch))
 }
 
-// reconcile aligns the Raft membership with the cluster's members, if this node is the leader. A leaving member
+// reconcileVoters aligns the Raft membership with the cluster's members, if this node is the leader. A leaving member
 // leaves the Raft group first; see view.Unseat.
-func (l *configLog) reconcile() {
+func (l *configLog) reconcileVoters() {
 	if !l.Leading() {
 		return
 	}
@@ -231,29 +231,29 @@ func (l *configLog) reconcile() {
 	status := l.Status()
 	for i := range members {
 		life := members[i].Life
-		if members[i].Leaving && !members[i].Unseated && !slices.Contains(status.Voters, consensus.ID(life)) && !l.restores(life) {
-			l.propose(view.Unseat{Life: life})
+		if members[i].Leaving && !members[i].Unseated && !slices.Contains(status.Voters, consensus.ID(life)) && !l.mayBeRestoringBackup(life) {
+			l.proposeEntry(view.Unseat{Life: life})
 			l.nextUnseat = l.mono + l.config.HeartbeatInterval/2
 		}
 	}
 }
 
-// restores reports whether a member is still importing a backup, or has yet to report whether it is. A member does
+// mayBeRestoringBackup reports whether a member is still importing a backup, or has yet to report whether it is. A member does
 // not leave before its imports are done.
-func (l *configLog) restores(life view.IncarnationID) bool {
-	i := l.configuration.MemberOf(life)
+func (l *configLog) mayBeRestoringBackup(incarnation view.IncarnationID) bool {
+	i := l.configuration.MemberOf(incarnation)
 	if i == l.self {
 		return l.imports.inProgress
 	}
-	return l.peers[i].mayRestore(l.detector.Up(i))
+	return l.peers[i].mayBeRestoringBackup(l.detector.Up(i))
 }
 
-// majority reports whether enough voters appear to be up to commit an entry, and describes the missing voters.
-func (l *configLog) majority() (up bool, missing string) {
+// majorityStatus reports whether enough voters appear to be up to commit an entry, and describes the missing voters.
+func (l *configLog) majorityStatus() (up bool, missing string) {
 	var dead, away []string // dead: voters with data loss, if there are too many; away: all other missing voters
 	seen := func(id consensus.ID) bool {
 		i := l.configuration.MemberOf(view.IncarnationID(id))
-		return i >= 0 && l.detector.Up(i) && !l.peers[i].full
+		return i >= 0 && l.detector.Up(i) && !l.peers[i].diskFull
 	}
 	status := l.Status()
 	for _, id := range status.Voters {
@@ -264,7 +264,7 @@ func (l *configLog) majority() (up bool, missing string) {
 		switch {
 		case status.Lost && l.IsDead(id):
 			dead = append(dead, name)
-		case i >= 0 && l.peers[i].full:
+		case i >= 0 && l.peers[i].diskFull:
 			away = append(away, name+" (its disk is full)")
 		case l.IsDead(id) || !seen(id):
 			away = append(away, name)
@@ -283,9 +283,9 @@ func (l *configLog) majority() (up bool, missing string) {
 	return len(status.Voters) == 0 || l.HasQuorum(seen), missing
 }
 
-// report proposes the report that the configuration is waiting for, if any. Like every message, the proposal is held
+// proposeAwaitedReport proposes the report that the configuration is waiting for, if any. Like every message, the proposal is held
 // until the facts in it are durable.
-func (l *configLog) report(finishesWrites bool) {
+func (l *configLog) proposeAwaitedReport(writesUnfinished bool) {
 	l.nextReport = l.mono + l.config.HeartbeatInterval/8
 	have := l.store.Applied()
 	wanted := l.configuration.Awaits(l.identity.Life, have)
@@ -299,13 +299,13 @@ func (l *configLog) report(finishesWrites bool) {
 			r.Ready = append(r.Ready, replica)
 		}
 	}
-	l.awaited = wanted.Report || len(wanted.Seal) > 0 || len(wanted.Copy) > 0
-	if len(r.Sealed) == 0 && len(r.Ready) == 0 && !wanted.Report || len(r.Sealed) > 0 && finishesWrites {
+	l.reportAwaited = wanted.Report || len(wanted.Seal) > 0 || len(wanted.Copy) > 0
+	if len(r.Sealed) == 0 && len(r.Ready) == 0 && !wanted.Report || len(r.Sealed) > 0 && writesUnfinished {
 		return
 	}
 	r.Have = have.Clone()
 	l.nextReport = l.mono + l.config.HeartbeatInterval/2
-	if !l.propose(r) && !l.Leading() { // a leader is only waiting for a membership change
+	if !l.proposeEntry(r) && !l.Leading() { // a leader is only waiting for a membership change
 		l.proposeViaPeer(r)
 	}
 }
@@ -317,7 +317,7 @@ func (l *configLog) proposeViaPeer(entry view.Entry) {
 		l.proposer = (l.proposer + 1) % len(members)
 		if i := l.proposer; i != l.self && members[i].Life != 0 && l.detector.Up(i) {
 			l.probe(ProbeProposedByPeer)
-			l.send(i, l.latest(), &wire.Propose{Entry: view.AppendEntry(nil, entry)})
+			l.sendToMember(i, l.latestPosition(), &wire.Propose{Entry: view.AppendEntry(nil, entry)})
 			return
 		}
 	}
@@ -334,10 +334,10 @@ func (l *configLog) receivePropose(p *wire.Propose) {
 	l.Propose(p.Entry)
 }
 
-// hasVote reports whether this node's presence lets the log tolerate the loss of another voter: this node votes, and
+// isVoterSetReady reports whether this node's presence lets the log tolerate the loss of another voter: this node votes, and
 // no ended incarnation does. It need not vote if enough others do. With two voters, it must know that the last change
 // of voters is complete, or it could not decide alone.
-func (l *configLog) hasVote() bool {
+func (l *configLog) isVoterSetReady() bool {
 	status := l.Status()
 	voters := status.Voters
 	if len(voters) == 2 && !status.Settled {
@@ -348,9 +348,9 @@ func (l *configLog) hasVote() bool {
 	return !gone && (leaving || len(voters) >= consensus.MaxVoters || slices.Contains(voters, consensus.ID(l.identity.Life)))
 }
 
-// markEndedDead reports ended incarnations to the log, so that it does not wait for their votes. That is safe even if
+// markEndedIncarnationsDead reports ended incarnations to the log, so that it does not wait for their votes. That is safe even if
 // one of them is still running; see package consensus.
-func (l *configLog) markEndedDead() {
+func (l *configLog) markEndedIncarnationsDead() {
 	if l.Log == nil {
 		return
 	}
@@ -359,9 +359,9 @@ func (l *configLog) markEndedDead() {
 	}
 }
 
-// persist adds the records of the configuration log to this Step's records.
-func (l *configLog) persist(records []consensus.Record) {
+// persistRecords adds the records of the configuration log to this Step's records.
+func (l *configLog) persistRecords(records []consensus.Record) {
 	for _, r := range records {
-		l.record(recordLog, r.Key, r.Value)
+		l.addRecord(recordConfigLog, r.Key, r.Value)
 	}
 }

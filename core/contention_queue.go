@@ -15,14 +15,14 @@ import (
 
 // contests is the part that gives turns to the clients of contended keys.
 type contests struct {
-	*env
+	*nodeEnv
 	host interface {
-		route(*call)
-		conclude(*call, result)
+		routeCall(*call)
+		respondWhenConfirmed(*call, callResult)
 		awaitVotes(*call) *call
 	}
 	lease   *lease
-	waiting *waiting
+	waiting *waitingCalls
 
 	all   []*contest // of the keys on which a condition has failed lately
 	byKey map[string]*contest
@@ -54,7 +54,7 @@ func (d *contests) turnTime() time.Duration { return d.config.HeartbeatInterval 
 // queuesLoser tells whether a call whose condition fails on a version waits for its turn. The call
 // is judged anew then, so its answer has the value of that moment.
 func (d *contests) queuesLoser(c *call, met causal.Dot) bool {
-	if c.when.Not || len(c.when.Tags) == 0 {
+	if c.condition.Not || len(c.condition.Tags) == 0 {
 		return false // its client has no use for the value: it waits for a lock, say
 	}
 	k := d.byKey[c.key]
@@ -129,9 +129,9 @@ func (d *contests) dequeue(c *call) {
 	c.contest = nil
 	d.waiting.reschedule(c, d.mono+d.config.HeartbeatInterval/4)
 	if c.made() {
-		d.host.conclude(c, c.result)
+		d.host.respondWhenConfirmed(c, c.result)
 	} else {
-		d.host.route(c)
+		d.host.routeCall(c)
 	}
 }
 
@@ -195,7 +195,7 @@ func (d *contests) forget() {
 // check tells whether a call is queued where nobody looks for it.
 func (d *contests) check() error {
 	for _, c := range d.waiting.timers.Items() {
-		if c.contest != nil && (c.state != callDeciding || d.byKey[c.key] != c.contest || c.due > c.queuedUntil) {
+		if c.contest != nil && (c.state != callAwaitingVotes || d.byKey[c.key] != c.contest || c.due > c.queuedUntil) {
 			return errors.New("a conditional write is queued, and nothing would end its wait in time")
 		}
 	}

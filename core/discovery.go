@@ -11,10 +11,10 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// discovery tracks the addresses, besides the known members, that this node contacts to find its cluster or to spread
+// peerDiscovery tracks the addresses, besides the known members, that this node contacts to find its cluster or to spread
 // news of it.
-type discovery struct {
-	*env
+type peerDiscovery struct {
+	*nodeEnv
 	*journal
 	*placement
 
@@ -24,8 +24,8 @@ type discovery struct {
 
 	nextRegular time.Duration // next regular heartbeat during a shutdown
 
-	joinTargets []string // members of the cluster that this node is joining
-	callers     []string // senders of a Hello while this node has no cluster, most recent last
+	joinTargets  []string // members of the cluster that this node is joining
+	helloSenders []string // senders of a Hello while this node has no cluster, most recent last
 
 	foreignPeers  []foreignPeer
 	formerMembers []formerMember // removed members that may not know of their removal
@@ -37,12 +37,12 @@ type discovery struct {
 // the configuration (§18).
 
 const (
-	// searchEvery is the number of heartbeat intervals between Hello messages to former members. Most are gone
+	// heartbeatsPerSearch is the number of heartbeat intervals between Hello messages to former members. Most are gone
 	// permanently, and the shell should be able to close their connections in between.
-	searchEvery = 16
-	// eagerSearches is the number of Hello messages that an address gets at that interval. After that the interval
+	heartbeatsPerSearch = 16
+	// searchesBeforeBackoff is the number of Hello messages that an address gets at that interval. After that the interval
 	// doubles each time.
-	eagerSearches = 8
+	searchesBeforeBackoff = 8
 	// maxSearchBackoff caps the interval, as a multiple of the initial one.
 	maxSearchBackoff = 128
 )
@@ -53,83 +53,83 @@ type formerMember struct {
 	rounds  int // search rounds since it was added
 }
 
-// isDue reports whether f gets a Hello in this round. The search never ends, because a node may return at any time.
-func (f *formerMember) isDue() bool {
-	late := f.rounds - eagerSearches
+// isHelloDue reports whether f gets a Hello in this round. The search never ends, because a node may return at any time.
+func (f *formerMember) isHelloDue() bool {
+	late := f.rounds - searchesBeforeBackoff
 	return late <= 0 || late&(late-1) == 0 || late%maxSearchBackoff == 0
 }
 
-// noteFormer adds addresses at which a removed node may still believe that it is a member.
-func (d *discovery) noteFormer(addresses ...string) {
+// addFormerMembers adds addresses at which a removed node may still believe that it is a member.
+func (d *peerDiscovery) addFormerMembers(addresses ...string) {
 	for _, address := range addresses {
 		if address != d.identity.Address && d.configuration.MemberAt(address) < 0 {
-			d.endSearch(address)
+			d.stopSearchingAt(address)
 			d.formerMembers = append(d.formerMembers, formerMember{address: address})
 		}
 	}
 	d.formerMembers = slices.Delete(d.formerMembers, 0, max(0, len(d.formerMembers)-d.config.Limits.Formers))
 }
 
-// search sends Hello to the former members, with exponential backoff, until each confirms that it is no longer a
+// searchFormerMembers sends Hello to the former members, with exponential backoff, until each confirms that it is no longer a
 // member.
-func (d *discovery) search() {
+func (d *peerDiscovery) searchFormerMembers() {
 	if d.mono < d.nextSearch {
 		return
 	}
-	d.deferSearch()
+	d.scheduleNextSearch()
 	d.formerMembers = slices.DeleteFunc(d.formerMembers, func(f formerMember) bool { return d.configuration.MemberAt(f.address) >= 0 })
 	for i := range d.formerMembers {
 		f := &d.formerMembers[i]
-		if f.rounds++; f.isDue() {
-			d.sendTo(f.address, 0, d.adoptedAt, d.greeting())
+		if f.rounds++; f.isHelloDue() {
+			d.sendToAddress(f.address, 0, d.adoptedAt, d.newHello())
 		}
 	}
 }
 
-func (d *discovery) deferSearch() {
-	d.nextSearch = d.mono + searchEvery*d.config.HeartbeatInterval
+func (d *peerDiscovery) scheduleNextSearch() {
+	d.nextSearch = d.mono + heartbeatsPerSearch*d.config.HeartbeatInterval
 }
 
-// endSearch stops searching at an address.
-func (d *discovery) endSearch(address string) {
+// stopSearchingAt stops searching at an address.
+func (d *peerDiscovery) stopSearchingAt(address string) {
 	d.formerMembers = slices.DeleteFunc(d.formerMembers, func(f formerMember) bool { return f.address == address })
 }
 
-// updatePeer sends the configuration to a peer that responded with an older one of this cluster, or with none (epoch
+// sendConfigurationIfOutdated sends the configuration to a peer that responded with an older one of this cluster, or with none (epoch
 // 0) although it is a member.
-func (m *Machine) updatePeer(address string, life view.IncarnationID, epoch uint64) {
-	member := m.configuration.MemberOf(life)
+func (m *Machine) sendConfigurationIfOutdated(address string, incarnation view.IncarnationID, epoch uint64) {
+	member := m.configuration.MemberOf(incarnation)
 	switch {
 	case epoch >= m.configuration.Epoch || epoch == 0 && member < 0:
-		m.discovery.endSearch(address)
+		m.discovery.stopSearchingAt(address)
 	case member >= 0:
-		m.compareEpochs(member, epoch)
+		m.syncConfigurationWith(member, epoch)
 	default:
-		m.discovery.sendRemoval(address, life)
+		m.discovery.sendConfigurationToRemoved(address, incarnation)
 	}
 }
 
-// sendRemoval sends the configuration to an incarnation that is no longer a member.
-func (d *discovery) sendRemoval(address string, life view.IncarnationID) {
-	d.sendAs(d.configuration, address, life, d.latest(), &wire.Configuration{Encoded: d.encoded})
+// sendConfigurationToRemoved sends the configuration to an incarnation that is no longer a member.
+func (d *peerDiscovery) sendConfigurationToRemoved(address string, incarnation view.IncarnationID) {
+	d.sendWithClusterHeader(d.configuration, address, incarnation, d.latestPosition(), &wire.Configuration{Encoded: d.encoded})
 }
 
 // An initial member that has lost its data may belong to a cluster in which no node of its VIEW has survived. A
 // member that joined later still sends it Hello, because it sees it as down. So a node without a cluster sends Hello
 // back to every caller. Otherwise it could help to bootstrap a second cluster.
 
-// noteCaller remembers the sender of a Hello, so that the next round greets it even if VIEW omits it.
-func (d *discovery) noteCaller(address string) {
-	if !d.stage.searches() {
+// addHelloSender remembers the sender of a Hello, so that the next round greets it even if VIEW omits it.
+func (d *peerDiscovery) addHelloSender(address string) {
+	if !d.stage.isSeekingCluster() {
 		return
 	}
-	d.callers = append(slices.DeleteFunc(d.callers, func(a string) bool { return a == address }), address)
-	d.callers = slices.Delete(d.callers, 0, max(0, len(d.callers)-d.config.Limits.Callers))
+	d.helloSenders = append(slices.DeleteFunc(d.helloSenders, func(a string) bool { return a == address }), address)
+	d.helloSenders = slices.Delete(d.helloSenders, 0, max(0, len(d.helloSenders)-d.config.Limits.Callers))
 }
 
-// isRegularHeartbeat reports whether this heartbeat falls on the normal schedule. A node that is shutting down sends
+// advanceRegularHeartbeat reports whether this heartbeat falls on the normal schedule. A node that is shutting down sends
 // heartbeats more often, but only for its handover: greetings and catch-up requests keep their normal rate.
-func (d *discovery) isRegularHeartbeat() bool {
+func (d *peerDiscovery) advanceRegularHeartbeat() bool {
 	if d.stopping && !d.wasAway && d.mono < d.nextRegular {
 		return false
 	}
@@ -137,12 +137,12 @@ func (d *discovery) isRegularHeartbeat() bool {
 	return true
 }
 
-// greetSilent sends Hello to the members that are down. They may be ignoring this incarnation because it was removed,
+// sendHelloToSilentMembers sends Hello to the members that are down. They may be ignoring this incarnation because it was removed,
 // and it has no other way to find out. A node that has heard from no member greets all of VIEW; see wrongCluster.
 // After a restart or pause the node greets all members at once: if it was deleted meanwhile, it must learn that while
 // its first writes are still waiting.
-func (d *discovery) greetSilent() {
-	hello := d.greeting()
+func (d *peerDiscovery) sendHelloToSilentMembers() {
+	hello := d.newHello()
 	alone := !d.reached
 	for i := range d.configuration.Members {
 		if i == d.self {
@@ -152,36 +152,36 @@ func (d *discovery) greetSilent() {
 			alone = false // up, or not yet suspected
 		}
 		if !d.detector.Up(i) || d.peers[i].unverified || d.wasAway {
-			d.sendTo(d.addressOf(i), 0, d.adoptedAt, hello)
+			d.sendToAddress(d.addressOf(i), 0, d.adoptedAt, hello)
 		}
 	}
 	d.wasAway = false
 	if !alone {
-		d.search()
+		d.searchFormerMembers()
 		return
 	}
 	for _, address := range d.config.View {
 		if d.configuration.MemberAt(address) < 0 {
-			d.sendTo(address, 0, d.adoptedAt, hello)
+			d.sendToAddress(address, 0, d.adoptedAt, hello)
 		}
 	}
 }
 
-// greeting returns the Hello used outside bootstrap. The challenge can stay constant, because responses to it never
+// newHello returns the Hello used outside bootstrap. The challenge can stay constant, because responses to it never
 // make a node an initial member.
-func (d *discovery) greeting() *wire.Hello {
+func (d *peerDiscovery) newHello() *wire.Hello {
 	if d.challenge == 0 {
 		d.challenge = d.random.Uint64() | 1
 	}
 	return &wire.Hello{Address: d.identity.Address, Challenge: d.challenge, View: d.config.View, ShardCount: d.config.ShardCount}
 }
 
-// notifyRemoved sends the configuration to the incarnations that it removes, since they get no other messages from
+// notifyRemovedMembers sends the configuration to the incarnations that it removes, since they get no other messages from
 // now on. It also adds them to the search, in case this message is lost.
-func (d *discovery) notifyRemoved(old *view.Configuration) {
+func (d *peerDiscovery) notifyRemovedMembers(old *view.Configuration) {
 	if old == nil {
-		d.deferSearch()
-		d.noteFormer(d.config.View...)
+		d.scheduleNextSearch()
+		d.addFormerMembers(d.config.View...)
 		return
 	}
 	for i := range old.Members {
@@ -189,10 +189,10 @@ func (d *discovery) notifyRemoved(old *view.Configuration) {
 		if gone.Life == 0 || d.configuration.MemberOf(gone.Life) >= 0 {
 			continue
 		}
-		d.noteFormer(gone.Address)
-		d.deferSearch()
+		d.addFormerMembers(gone.Address)
+		d.scheduleNextSearch()
 		if d.detector.Up(i) {
-			d.sendRemoval(gone.Address, gone.Life)
+			d.sendConfigurationToRemoved(gone.Address, gone.Life)
 		}
 	}
 }
@@ -201,8 +201,8 @@ func (d *discovery) notifyRemoved(old *view.Configuration) {
 // that each learns that the previous incarnation has ended. If half of the voters have lost their data, the log
 // continues only once all others know that. The current incarnation at an address can always attest to this, since
 // incarnations at one address never overlap.
-func (d *discovery) addJoinTargets(c *view.Configuration) {
-	for _, address := range addressesOf(c) {
+func (d *peerDiscovery) addJoinTargets(c *view.Configuration) {
+	for _, address := range memberAddresses(c) {
 		if !slices.Contains(d.joinTargets, address) {
 			d.joinTargets = append(d.joinTargets, address)
 		}
@@ -215,52 +215,52 @@ func (d *discovery) addJoinTargets(c *view.Configuration) {
 
 // foreignPeer is a peer that responded as a member of another cluster.
 type foreignPeer struct {
-	address string
-	cluster token.ClusterID
-	claims  bool // that cluster has a member at this node's address
+	address         string
+	cluster         token.ClusterID
+	listsOurAddress bool // that cluster has a member at this node's address
 }
 
-// receiveGreeting handles the response to a greeting.
-func (m *Machine) receiveGreeting(message *wire.Message, w *wire.Welcome) {
+// receiveWelcomeAsMember handles the response to a greeting.
+func (m *Machine) receiveWelcomeAsMember(message *wire.Message, welcome *wire.Welcome) {
 	switch {
-	case w.Challenge != m.discovery.challenge || message.From == m.identity.Life:
-	case !w.Formed:
-		m.discovery.forgetForeignPeer(w.Address)
-		if m.configuration.HasEnded(message.From) && !slices.ContainsFunc(w.View, m.isUpAt) {
-			m.discovery.sendRemoval(w.Address, message.From) // no node in its VIEW could inform it of its deletion
+	case welcome.Challenge != m.discovery.challenge || message.From == m.identity.Life:
+	case !welcome.Formed:
+		m.discovery.forgetForeignPeer(welcome.Address)
+		if m.configuration.HasEnded(message.From) && !slices.ContainsFunc(welcome.View, m.isMemberUpAt) {
+			m.discovery.sendConfigurationToRemoved(welcome.Address, message.From) // no node in its VIEW could inform it of its deletion
 			return
 		}
-		m.updatePeer(w.Address, message.From, 0)
+		m.sendConfigurationIfOutdated(welcome.Address, message.From, 0)
 	case message.Cluster == m.configuration.Cluster:
-		m.discovery.noteReached(w.Address)
+		m.discovery.markClusterReached(welcome.Address)
 		if i := m.configuration.MemberOf(message.From); i >= 0 && m.peers[i].unverified {
 			m.peers[i].stopping, m.peers[i].unverified = false, false
 		}
-		m.learnOfCluster(message, w)
+		m.handleWelcomeConfiguration(message, welcome)
 		if m.configuration != nil {
-			m.updatePeer(w.Address, message.From, message.Epoch)
+			m.sendConfigurationIfOutdated(welcome.Address, message.From, message.Epoch)
 		}
-	case m.discovery.reached && m.configuration.MemberAt(w.Address) < 0:
-		m.discovery.endSearch(w.Address) // a former member that has joined another cluster
-	case !m.discovery.reached && m.isUpAt(w.Address): // the members of this cluster have not had time to respond yet
+	case m.discovery.reached && m.configuration.MemberAt(welcome.Address) < 0:
+		m.discovery.stopSearchingAt(welcome.Address) // a former member that has joined another cluster
+	case !m.discovery.reached && m.isMemberUpAt(welcome.Address): // the members of this cluster have not had time to respond yet
 	default:
-		m.learnOfCluster(message, w)
+		m.handleWelcomeConfiguration(message, welcome)
 	}
 }
 
-// noteForeignPeer records a peer of another cluster, if its address is a member or in VIEW. It raises an alarm,
+// addForeignPeer records a peer of another cluster, if its address is a member or in VIEW. It raises an alarm,
 // whichever side is misconfigured.
-func (d *discovery) noteForeignPeer(address string, c *view.Configuration) {
+func (d *peerDiscovery) addForeignPeer(address string, c *view.Configuration) {
 	met := foreignPeer{address, c.Cluster, c.MemberAt(d.identity.Address) >= 0}
 	asked := d.configuration.MemberAt(address) >= 0 || slices.Contains(d.config.View, address)
 	if address == d.identity.Address || !asked || slices.Contains(d.foreignPeers, met) {
 		return
 	}
-	before := d.wrongCluster()
+	before := d.wrongClusterMessage()
 	d.forgetForeignPeer(address)
 	d.foreignPeers = append(d.foreignPeers, met)
 	slices.SortFunc(d.foreignPeers, func(a, b foreignPeer) int { return strings.Compare(a.address, b.address) })
-	switch after := d.wrongCluster(); {
+	switch after := d.wrongClusterMessage(); {
 	case after == "":
 		d.alarm("%s belongs to cluster %016x, but this node belongs to cluster %016x, so they drop each other's messages. "+
 			"One of them was started with the --data-dir or VIEW of another cluster",
@@ -271,9 +271,9 @@ func (d *discovery) noteForeignPeer(address string, c *view.Configuration) {
 	}
 }
 
-// noteReached records that a member of this node's cluster has been heard from.
-func (d *discovery) noteReached(address string) {
-	if d.wrongCluster() != "" {
+// markClusterReached records that a member of this node's cluster has been heard from.
+func (d *peerDiscovery) markClusterReached(address string) {
+	if d.wrongClusterMessage() != "" {
 		d.log("reached %s, a member of this node's cluster %016x; this node is serving again", address, uint64(d.configuration.Cluster))
 	}
 	d.reached = true
@@ -281,21 +281,21 @@ func (d *discovery) noteReached(address string) {
 }
 
 // forgetForeignPeer removes an address from the foreign peers.
-func (d *discovery) forgetForeignPeer(address string) {
+func (d *peerDiscovery) forgetForeignPeer(address string) {
 	d.foreignPeers = slices.DeleteFunc(d.foreignPeers, func(s foreignPeer) bool { return s.address == address })
 }
 
-// wrongCluster returns a message if this node's records appear to belong to a different cluster than its peers, and
+// wrongClusterMessage returns a message if this node's records appear to belong to a different cluster than its peers, and
 // "" otherwise. It returns "" if the node has heard from its own cluster since this boot, or is its only member.
 // Otherwise one foreign peer suffices if its cluster has a member at this node's address. Without that, most of VIEW
 // must be foreign, so that one stray address cannot stop a partitioned node.
-func (d *discovery) wrongCluster() string {
+func (d *peerDiscovery) wrongClusterMessage() string {
 	if len(d.foreignPeers) == 0 || d.reached || len(d.configuration.Members) == 1 {
 		return ""
 	}
 	claimed, inView := false, 0
 	for i := range d.foreignPeers {
-		claimed = claimed || d.foreignPeers[i].claims
+		claimed = claimed || d.foreignPeers[i].listsOurAddress
 		if slices.Contains(d.config.View, d.foreignPeers[i].address) {
 			inView++
 		}
@@ -311,7 +311,7 @@ func (d *discovery) wrongCluster() string {
 }
 
 // describeForeignPeers lists the peers of a cluster, followed by "is" or "are".
-func (d *discovery) describeForeignPeers(cluster token.ClusterID) string {
+func (d *peerDiscovery) describeForeignPeers(cluster token.ClusterID) string {
 	var addresses []string
 	for _, s := range d.foreignPeers {
 		if s.cluster == cluster {

@@ -11,24 +11,24 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// owner picks another member that serves the call's shard and is up. The choice is stable for a key while that member
+// pickOwner picks another member that serves the call's shard and is up. The choice is stable for a key while that member
 // stays up, and rotates with tries. A member with a full disk gets no writes. Since it may lag, it gets reads only if
 // no other owner is up.
 //
 // The result owner is -1 if all owners are down or, for a write, if none has disk space. full is an owner that was
 // skipped for its full disk, or -1.
-func (pl *placement) owner(c *call, tries int) (owner, full int) {
+func (pl *placement) pickOwner(c *call, tries int) (owner, full int) {
 	members := pl.configuration.Shard(c.shard).Serving
 	start := int(c.slot) + tries
-	if c.when.Asked || c.step != nil && c.step.Kind == hidden.Settle && c.step.Attempt.Arbiter == 0 {
+	if c.condition.Asked || c.step != nil && c.step.Kind == hidden.Settle && c.step.Attempt.Arbiter == 0 {
 		start = 0 // one owner decides for all keys
 	}
 	full = -1
 	for i := range members {
 		member := members[(start+i)%len(members)]
 		switch {
-		case !pl.available(member):
-		case !pl.peers[member].full:
+		case !pl.isPeerAvailable(member):
+		case !pl.peers[member].diskFull:
 			return member, full
 		case full < 0:
 			full = member
@@ -40,99 +40,99 @@ func (pl *placement) owner(c *call, tries int) (owner, full int) {
 	return full, full
 }
 
-// forward sends a call to an owner of its key.
-func (m *Machine) forward(c *call) {
-	target, full := m.owner(c, 0)
-	if m.serves(c.slot) {
+// forwardToOwner sends a call to an owner of its key.
+func (m *Machine) forwardToOwner(c *call) {
+	target, full := m.pickOwner(c, 0)
+	if m.servesSlot(c.slot) {
 		full = m.self // an owner forwards a write only if its disk is full
 	}
 	if full >= 0 && c.op.Writes() {
 		if target < 0 {
-			m.refuseFull(c, full)
+			m.rejectWriteDiskFull(c, full)
 			return
 		}
 		m.probe(ProbeFullAvoided)
 	}
 	if target < 0 {
 		m.probe(ProbeShardDown)
-		m.answer(c, result{status: wire.StatusShardDown})
+		m.respond(c, callResult{status: wire.StatusShardDown})
 		return
 	}
-	if c.when.Asked && m.peers[target].release < release.V030 {
-		m.answer(c, result{status: wire.StatusNoMajority, reason: m.olderAt(target) + nothingWritten})
+	if c.condition.Asked && m.peers[target].release < release.V030 {
+		m.respond(c, callResult{status: wire.StatusNoMajority, reason: m.olderAt(target) + nothingWritten})
 		return
 	}
-	m.forwardTo(c, target, false)
+	m.forwardToMember(c, target, false)
 }
 
-// forwardTo forwards c to target and makes it wait for the reply. A write always gets a full ForwardTimeout, however
+// forwardToMember forwards c to target and makes it wait for the reply. A write always gets a full ForwardTimeout, however
 // long it has already waited. If less time is left it is not sent, since its outcome could end up unknown.
-func (m *Machine) forwardTo(c *call, target int, final bool) {
+func (m *Machine) forwardToMember(c *call, target int, final bool) {
 	if c.op.Writes() && c != &m.current {
-		if m.mono+m.config.ForwardTimeout > c.limit {
-			m.answer(c, result{status: wire.StatusUnsatisfied})
+		if m.mono+m.config.ForwardTimeout > c.maxDeadline {
+			m.respond(c, callResult{status: wire.StatusUnsatisfied})
 			return
 		}
 		c.deadline = m.mono + m.config.ForwardTimeout
 	}
-	if c = m.suspend(c, callForwarded, m.config.ForwardTimeout, m.config.RetryInterval); c != nil {
-		m.dispatch(c, target, final)
+	if c = m.suspendCall(c, callForwarded, m.config.ForwardTimeout, m.config.RetryInterval); c != nil {
+		m.sendForward(c, target, final)
 	}
 }
 
-// dispatch sends a forward for c to target. If final is set, the target must not forward it again, and answers a read
+// sendForward sends a forward for c to target. If final is set, the target must not forward it again, and answers a read
 // from local data only.
-func (m *Machine) dispatch(c *call, target int, final bool) {
-	counter, after := m.counters.nextFor(c.op)
-	m.waiting.forward(c, attempt{counter: counter, target: m.incarnationOf(target)})
+func (m *Machine) sendForward(c *call, target int, final bool) {
+	counter, after := m.counters.allocateForForward(c.op)
+	m.waiting.addForward(c, forwardAttempt{counter: counter, target: m.incarnationOf(target)})
 	origin, client := uint64(c.request), view.IncarnationID(0)
-	if c.fromMember() {
-		origin, client = c.origin, c.life
+	if c.isForwardedByMember() {
+		origin, client = c.origin, c.forwarder
 	}
-	if c.fromMember() && c.op.Writes() { // otherwise a duplicate could be passed on or rejected after a crash
-		after = m.dedup.persist(c.life, c.counter)
+	if c.isForwardedByMember() && c.op.Writes() { // otherwise a duplicate could be passed on or rejected after a crash
+		after = m.dedup.persistAccepted(c.forwarder, c.counter)
 	}
 	if c.isInternal() { // its context may name local writes that are not durable yet
 		after = max(after, c.after)
 	}
 	c.after, c.forward = after, &wire.Forward{
-		Counter: counter, Request: origin, Final: final, Op: c.op, Key: c.key, Value: c.value, Shard: c.shard, Context: c.context, Time: c.time, TTL: c.ttl,
-		Sent: m.stampFor(c, target), If: c.when, Client: client,
+		Counter: counter, Request: origin, Final: final, Op: c.op, Key: c.key, Value: c.value, Shard: c.shard, Context: c.context, Time: c.importTime, TTL: c.ttl,
+		Sent: m.stampForForward(c, target), If: c.condition, Client: client,
 	}
 	if c.step != nil {
 		c.forward.Value = c.step.Encode()
 	}
-	m.send(target, after, c.forward)
+	m.sendToMember(target, after, c.forward)
 }
 
-// resendWrite sends a forwarded write a second time, to the same incarnation and with the same counter, so it still
+// resendForwardedWrite sends a forwarded write a second time, to the same incarnation and with the same counter, so it still
 // runs at most once. The first attempt may have gone to a process that was not listening yet.
-func (m *Machine) resendWrite(c *call) {
+func (m *Machine) resendForwardedWrite(c *call) {
 	m.waiting.reschedule(c, c.deadline)
-	if c.fromRestore() || c.when.Asked && !c.forward.Final {
+	if c.isFromLocalRestore() || c.condition.Asked && !c.forward.Final {
 		return // imports have their own retries; an older release passes a conditional write on without a deduplication record
 	}
-	if target := m.configuration.MemberOf(c.lastTarget()); target >= 0 && m.detector.Up(target) && m.isAwake() {
-		m.send(target, c.after, c.forward)
+	if target := m.configuration.MemberOf(c.lastForwardTarget()); target >= 0 && m.detector.Up(target) && m.isPauseDelayOver() {
+		m.sendToMember(target, c.after, c.forward)
 	}
 }
 
-// forwardElsewhere retries a read at another owner. Earlier targets may still reply: on slow links only the first
+// retryReadAtNextOwner retries a read at another owner. Earlier targets may still reply: on slow links only the first
 // attempt gets its reply in time.
-func (m *Machine) forwardElsewhere(c *call) {
-	target, _ := m.owner(c, c.tries)
+func (m *Machine) retryReadAtNextOwner(c *call) {
+	target, _ := m.pickOwner(c, c.tries)
 	if target < 0 {
 		m.probe(ProbeShardDown)
-		m.answer(c, result{status: wire.StatusShardDown})
+		m.respond(c, callResult{status: wire.StatusShardDown})
 		return
 	}
 	m.probe(ProbeForwardRetried)
-	m.dispatch(c, target, false)
+	m.sendForward(c, target, false)
 }
 
-// proxy sends a parked read to a sibling as well. It prefers a sibling known to cover the read's context, and falls
+// proxyReadToSibling sends a parked read to a sibling as well. It prefers a sibling known to cover the read's context, and falls
 // back to the author of the missing write.
-func (m *Machine) proxy(c *call) {
+func (m *Machine) proxyReadToSibling(c *call) {
 	if c.op != wire.OpGet {
 		return
 	}
@@ -146,31 +146,31 @@ func (m *Machine) proxy(c *call) {
 			target = s.member
 			break
 		}
-		if m.ownsReplica(s.member, c.missing.Replica) {
+		if m.memberOwnsReplicaID(s.member, c.missing.Replica) {
 			target = s.member
 		}
 	}
 	if target >= 0 {
 		m.probe(ProbeProxied)
-		m.dispatch(c, target, true)
+		m.sendForward(c, target, true)
 	}
 }
 
 // failForwardsTo handles the calls forwarded to an incarnation that is down or has ended. The outcome of a write is
 // unknown, and a read goes to another owner.
-func (m *Machine) failForwardsTo(life view.IncarnationID) {
+func (m *Machine) failForwardsTo(target view.IncarnationID) {
 	var affected []*call
 	for _, c := range m.waiting.timers.Items() {
-		if c.state == callForwarded && c.lastTarget() == life {
+		if c.state == callForwarded && c.lastForwardTarget() == target {
 			affected = append(affected, c)
 		}
 	}
 	for _, c := range affected {
 		if c.op.Writes() {
 			m.probe(ProbeForwardUnknown)
-			m.answer(c, result{status: wire.StatusUnknown})
+			m.respond(c, callResult{status: wire.StatusUnknown})
 		} else {
-			m.forwardElsewhere(c)
+			m.retryReadAtNextOwner(c)
 		}
 	}
 }
@@ -180,20 +180,20 @@ func (m *Machine) failForwardsTo(life view.IncarnationID) {
 func (m *Machine) receiveForward(from int, epoch uint64, f *wire.Forward) {
 	life := m.incarnationOf(from)
 	if f.Op.Writes() {
-		taken := m.dedup.of(life)
+		taken := m.dedup.windowFor(life)
 		switch {
-		case taken.tooOld(f.Counter):
+		case taken.isTooOld(f.Counter):
 			m.probe(ProbeForwardTooOld)
 			return
-		case taken.has(f.Counter):
+		case taken.wasAccepted(f.Counter):
 			m.probe(ProbeForwardDuplicate)
 			return
 		}
-		taken.mark(f.Counter) // persisted with the write, or with its rejection
+		taken.markAccepted(f.Counter) // persisted with the write, or with its rejection
 	}
 	m.current = call{
-		op: f.Op, key: f.Key, value: f.Value, ttl: f.TTL, context: f.Context, time: f.Time, shard: f.Shard, epoch: epoch,
-		life: life, counter: f.Counter, origin: f.Request, noWait: f.Final, sent: f.Sent, when: f.If, client: f.Client, timer: -1, waitIndex: -1,
+		op: f.Op, key: f.Key, value: f.Value, ttl: f.TTL, context: f.Context, importTime: f.Time, shard: f.Shard, epoch: epoch,
+		forwarder: life, counter: f.Counter, origin: f.Request, noWait: f.Final, sent: f.Sent, condition: f.If, client: f.Client, timerIndex: -1, waitIndex: -1,
 	}
 	c := &m.current
 	var err error
@@ -202,35 +202,35 @@ func (m *Machine) receiveForward(from int, epoch uint64, f *wire.Forward) {
 	}
 	switch {
 	case err != nil:
-		m.answer(c, result{status: wire.StatusInvalid, reason: "The step is malformed"})
-	case m.declines(c):
-		m.sendBack(c)
-	case m.stage == ending:
-		m.answer(c, result{status: wire.StatusRefused, reason: m.refusal})
+		m.respond(c, callResult{status: wire.StatusInvalid, reason: "The step is malformed"})
+	case m.shouldReturnForShutdown(c):
+		m.returnToForwarder(c)
+	case m.stage == stageEnding:
+		m.respond(c, callResult{status: wire.StatusRefused, reason: m.refusal})
 	case f.Time != 0 && m.peers[from].ready: // a late import: the sender has finished its restore, so it was written elsewhere
-		m.answer(c, result{status: wire.StatusAnswered}) // unless the sender's disk has lost that fact
+		m.respond(c, callResult{status: wire.StatusAnswered}) // unless the sender's disk has lost that fact
 	case f.Op.OnKey():
 		c.slot = shard.SlotOf(c.key)
-		m.route(c)
+		m.routeCall(c)
 	case f.Op == wire.OpList:
-		m.route(c)
-	case m.home != nil && m.home.ID == f.Shard:
-		m.answer(c, result{status: wire.StatusAnswered, count: m.store.LiveIn(&m.home.Slots), after: m.latest()})
+		m.routeCall(c)
+	case m.servedShard != nil && m.servedShard.ID == f.Shard:
+		m.respond(c, callResult{status: wire.StatusAnswered, count: m.store.LiveIn(&m.servedShard.Slots), after: m.latestPosition()})
 	default:
-		m.answer(c, result{status: wire.StatusMoved})
+		m.respond(c, callResult{status: wire.StatusMoved})
 	}
 }
 
-// answerForward sends the result of a call to the member that forwarded it.
-func (m *Machine) answerForward(c *call, r result) {
+// replyToForwardedCall sends the result of a call to the member that forwarded it.
+func (m *Machine) replyToForwardedCall(c *call, r callResult) {
 	switch {
 	case c.op.Writes() && m.readOnly: // a rejection cannot be persisted, so it cannot be definitive
 		m.probe(ProbeFullForwarded)
-		r = result{status: wire.StatusFull}
-	case c.marked != 0:
-		r.after = max(r.after, c.marked)
+		r = callResult{status: wire.StatusFull}
+	case c.dedupRecordAt != 0:
+		r.after = max(r.after, c.dedupRecordAt)
 	case c.op.Writes():
-		r.after = max(r.after, m.dedup.persist(c.life, c.counter))
+		r.after = max(r.after, m.dedup.persistAccepted(c.forwarder, c.counter))
 	}
 	reply := &wire.Reply{
 		Counter: c.counter, Status: r.status, Value: r.value, Clock: r.clock, Dot: r.dot, Count: r.count, Reason: r.reason, Have: r.have,
@@ -238,26 +238,26 @@ func (m *Machine) answerForward(c *call, r result) {
 	}
 	switch {
 	case !r.status.RevealsState():
-	case r.isUnion(c):
+	case r.includesContextOf(c):
 		reply.Context = r.context
 	default:
 		m.mergeContexts(c, r)
 		reply.Context = causal.Pack(m.reply)
 	}
-	m.replyTo(c, reply, r.after)
+	m.sendReplyToForwarder(c, reply, r.after)
 }
 
-// replyTo sends reply to the member that forwarded c, if it is still a member.
-func (pl *placement) replyTo(c *call, reply *wire.Reply, after Position) {
-	if member := pl.configuration.MemberOf(c.life); member >= 0 {
-		pl.send(member, after, reply)
+// sendReplyToForwarder sends reply to the member that forwarded c, if it is still a member.
+func (pl *placement) sendReplyToForwarder(c *call, reply *wire.Reply, after Position) {
+	if member := pl.configuration.MemberOf(c.forwarder); member >= 0 {
+		pl.sendToMember(member, after, reply)
 	}
 }
 
-// replyWaiting notifies the sender of a forwarded call that the call is waiting.
-func (pl *placement) replyWaiting(c *call) {
-	if c.fromMember() {
-		pl.replyTo(c, &wire.Reply{Counter: c.counter, Status: wire.StatusWaiting}, 0)
+// sendWaitingReply notifies the sender of a forwarded call that the call is waiting.
+func (pl *placement) sendWaitingReply(c *call) {
+	if c.isForwardedByMember() {
+		pl.sendReplyToForwarder(c, &wire.Reply{Counter: c.counter, Status: wire.StatusWaiting}, 0)
 	}
 }
 
@@ -265,62 +265,62 @@ func (pl *placement) replyWaiting(c *call) {
 // the forward.
 func (m *Machine) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 	c := m.waiting.forwarded[reply.Counter]
-	if c == nil || !slices.Contains(c.attempts, attempt{counter: reply.Counter, target: m.incarnationOf(from)}) {
+	if c == nil || !slices.Contains(c.attempts, forwardAttempt{counter: reply.Counter, target: m.incarnationOf(from)}) {
 		m.probe(ProbeReplyUnexpected)
 		return
 	}
 	switch {
 	case reply.Status == wire.StatusWaiting && c.state == callParked: // the call is also parked here, with its own deadline
 	case reply.Status == wire.StatusWaiting:
-		c.deadline = min(m.mono+m.config.DependencyWait+m.config.ForwardTimeout, c.limit)
+		c.deadline = min(m.mono+m.config.DependencyWait+m.config.ForwardTimeout, c.maxDeadline)
 		m.waiting.reschedule(c, c.deadline)
-		c.delayed = true
+		c.waitsAtOwner = true
 		if m.stopping && c.blocksShutdown() {
-			m.rejectStopping(c)
+			m.rejectDuringShutdown(c)
 		}
 	case c.state == callParked && !reply.Status.Succeeded(), c.op == wire.OpGet && reply.Status == wire.StatusUncovered:
 		m.probe(ProbeProxyUncovered)
-		m.waiting.drop(c, reply.Counter)
-	case c.op == wire.OpList && m.cannotList(c, epoch, reply):
-		m.waiting.drop(c, reply.Counter)
-		m.retryListing(c, from)
+		m.waiting.dropForward(c, reply.Counter)
+	case c.op == wire.OpList && m.isListingUnsupported(c, epoch, reply):
+		m.waiting.dropForward(c, reply.Counter)
+		m.retryListingAtNextOwner(c, from)
 	case reply.Status == wire.StatusMoved:
-		m.waiting.drop(c, reply.Counter)
-		m.followMove(c, epoch)
+		m.waiting.dropForward(c, reply.Counter)
+		m.retryAfterMovedReply(c, epoch)
 	case reply.Status == wire.StatusRefused && c.op.Writes():
 		// The target's disk lost data, perhaps including the record that a duplicate of this forward has run.
-		m.answer(c, result{status: wire.StatusUnknown})
+		m.respond(c, callResult{status: wire.StatusUnknown})
 	case reply.Status == wire.StatusFull && c.op.Writes() && reply.Reason == "": // a full disk, not full memory
-		m.noteFull(from, true)
-		m.answer(c, result{status: wire.StatusUnknown}) // a duplicate of the forward may run once there is space
+		m.setPeerDiskFull(from, true)
+		m.respond(c, callResult{status: wire.StatusUnknown}) // a duplicate of the forward may run once there is space
 	case reply.Status == wire.StatusRefused && (m.peers[from].stopping || c.tries < len(m.configuration.Shard(c.shard).Serving)):
-		m.waiting.drop(c, reply.Counter)
-		m.forwardElsewhere(c)
+		m.waiting.dropForward(c, reply.Counter)
+		m.retryReadAtNextOwner(c)
 	default:
-		r := result{
+		r := callResult{
 			status: reply.Status, value: reply.Value, context: reply.Context, merged: true, clock: reply.Clock,
 			dot: reply.Dot, reason: reply.Reason, have: reply.Have, expires: reply.Expires,
 		}
 		if r.status == wire.StatusAnswered {
 			r.count = reply.Count
 		}
-		if r.isWrite() && !c.when.Asked { // a conditional write may have been passed to the leaseholder
+		if r.isWrite() && !c.condition.Asked { // a conditional write may have been passed to the leaseholder
 			c.writer = m.incarnationOf(from) // its replica id may have retired by now
 		}
-		m.conclude(c, r)
+		m.respondWhenConfirmed(c, r)
 	}
 }
 
-// followMove continues a call that the target did not run because it is not an owner in the given epoch.
-func (m *Machine) followMove(c *call, epoch uint64) {
+// retryAfterMovedReply continues a call that the target did not run because it is not an owner in the given epoch.
+func (m *Machine) retryAfterMovedReply(c *call, epoch uint64) {
 	if c.epoch = max(c.epoch, epoch); c.epoch > m.configuration.Epoch { // the call has to wait for that configuration
-		c.deadline = min(m.mono+m.config.DependencyWait, c.limit)
+		c.deadline = min(m.mono+m.config.DependencyWait, c.maxDeadline)
 	}
 	switch {
 	case c.op.OnKey():
-		m.route(c)
+		m.routeCall(c)
 	case c.op == wire.OpList:
-		m.answer(c, result{status: wire.StatusMoved})
+		m.respond(c, callResult{status: wire.StatusMoved})
 	default:
 		m.waiting.reschedule(c, m.mono+m.config.RetryInterval)
 	}

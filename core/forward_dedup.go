@@ -10,78 +10,78 @@ import (
 // dedupWindow remembers which forwarded writes from one incarnation have been accepted. A forward that is a whole
 // window behind the highest counter is silently dropped, since its sender will have given up.
 type dedupWindow struct {
-	life    view.IncarnationID
-	highest uint64
-	window  uint64   // number of counters tracked, up to highest
-	taken   []uint64 // bit ring indexed by counter modulo window; grows on demand
+	life         view.IncarnationID
+	highest      uint64
+	window       uint64   // number of counters tracked, up to highest
+	acceptedBits []uint64 // bit ring indexed by counter modulo window; grows on demand
 }
 
-// dedup holds a dedupWindow for each incarnation that forwards writes to this node.
-type dedup struct {
+// forwardDeduplicator holds a dedupWindow for each incarnation that forwards writes to this node.
+type forwardDeduplicator struct {
 	*journal
-	seen []*dedupWindow
+	windows []*dedupWindow
 }
 
 func newDedupWindow(life view.IncarnationID, window int) *dedupWindow {
 	return &dedupWindow{life: life, window: uint64(window)}
 }
 
-// of returns the window of an incarnation, creating it if necessary.
-func (d *dedup) of(life view.IncarnationID) *dedupWindow {
-	for _, e := range d.seen {
-		if e.life == life {
+// windowFor returns the window of an incarnation, creating it if necessary.
+func (d *forwardDeduplicator) windowFor(sender view.IncarnationID) *dedupWindow {
+	for _, e := range d.windows {
+		if e.life == sender {
 			return e
 		}
 	}
-	e := newDedupWindow(life, d.config.Limits.Executed)
-	d.seen = append(d.seen, e)
+	e := newDedupWindow(sender, d.config.Limits.Executed)
+	d.windows = append(d.windows, e)
 	return e
 }
 
-// bit returns the word and mask of a counter in the ring.
-func (e *dedupWindow) bit(counter uint64) (word *uint64, bit uint64) {
-	place := counter % e.window
-	if lacks := int(place/64) + 1 - len(e.taken); lacks > 0 {
-		e.taken = append(e.taken, make([]uint64, lacks)...)
+// bitForCounter returns the word and mask of a counter in the ring.
+func (w *dedupWindow) bitForCounter(counter uint64) (word *uint64, bit uint64) {
+	place := counter % w.window
+	if lacks := int(place/64) + 1 - len(w.acceptedBits); lacks > 0 {
+		w.acceptedBits = append(w.acceptedBits, make([]uint64, lacks)...)
 	}
-	return &e.taken[place/64], 1 << (place % 64)
+	return &w.acceptedBits[place/64], 1 << (place % 64)
 }
 
-func (e *dedupWindow) tooOld(counter uint64) bool { return counter+e.window <= e.highest }
+func (w *dedupWindow) isTooOld(counter uint64) bool { return counter+w.window <= w.highest }
 
-// has reports whether counter was accepted. The counter must not be too old.
-func (e *dedupWindow) has(counter uint64) bool {
-	word, bit := e.bit(counter)
-	return counter <= e.highest && *word&bit != 0
+// wasAccepted reports whether counter was accepted. The counter must not be too old.
+func (w *dedupWindow) wasAccepted(counter uint64) bool {
+	word, bit := w.bitForCounter(counter)
+	return counter <= w.highest && *word&bit != 0
 }
 
-// mark records that counter was accepted. It ignores a counter that is too old.
-func (e *dedupWindow) mark(counter uint64) {
-	if e.tooOld(counter) {
+// markAccepted records that counter was accepted. It ignores a counter that is too old.
+func (w *dedupWindow) markAccepted(counter uint64) {
+	if w.isTooOld(counter) {
 		return
 	}
 	// Clear the bits of the counters that leave the window.
-	for next := e.highest + 1; next <= min(counter, e.highest+e.window); next++ {
-		word, bit := e.bit(next)
+	for next := w.highest + 1; next <= min(counter, w.highest+w.window); next++ {
+		word, bit := w.bitForCounter(next)
 		*word &^= bit
 	}
-	e.highest = max(e.highest, counter)
-	word, bit := e.bit(counter)
+	w.highest = max(w.highest, counter)
+	word, bit := w.bitForCounter(counter)
 	*word |= bit
 }
 
-// persist records on disk that a forward was accepted. It overwrites the record of the older counter with the same
+// persistAccepted records on disk that a forward was accepted. It overwrites the record of the older counter with the same
 // index in the window. If the forward has itself become too old while it waited, its record would replace a newer
 // one. In that case persist records the highest counter instead, which also prevents the forward from running again.
-func (d *dedup) persist(life view.IncarnationID, counter uint64) Position {
+func (d *forwardDeduplicator) persistAccepted(sender view.IncarnationID, counter uint64) Position {
 	if d.config.Volatile {
 		return d.markDirty()
 	}
-	if taken := d.of(life); taken.tooOld(counter) {
+	if taken := d.windowFor(sender); taken.isTooOld(counter) {
 		counter = taken.highest
 	}
-	id := codec.AppendUint(codec.AppendFixed64(nil, uint64(life)), counter%uint64(d.config.Limits.Executed))
-	return d.record(recordExecuted, id, codec.AppendUint(nil, counter))
+	id := codec.AppendUint(codec.AppendFixed64(nil, uint64(sender)), counter%uint64(d.config.Limits.Executed))
+	return d.addRecord(recordExecutedForward, id, codec.AppendUint(nil, counter))
 }
 
 // counterAllocator allocates the numbers of this incarnation's forwards, vote requests and administrative requests.
@@ -96,12 +96,12 @@ type counterAllocator struct {
 	unreserved     uint64   // count of reads forwarded without a reservation, while read-only
 }
 
-// next returns an unused number, and the position that must be durable before the number is revealed. It reserves the
+// allocate returns an unused number, and the position that must be durable before the number is revealed. It reserves the
 // next block when half of the current one is left, in case the disk hangs later.
-func (n *counterAllocator) next() (counter uint64, after Position) {
+func (n *counterAllocator) allocate() (counter uint64, after Position) {
 	n.last++
 	if left := n.reserved - min(n.last, n.reserved); n.last > n.reserved || !n.readOnly && left < uint64(n.config.Limits.Counters)/2 {
-		n.reserve()
+		n.reserveBlock()
 	}
 	if n.last <= n.prevReserved {
 		return n.last, n.prevReservedAt
@@ -109,38 +109,38 @@ func (n *counterAllocator) next() (counter uint64, after Position) {
 	return n.last, n.reservedAt
 }
 
-// above is like next, but returns a number greater than used, which peers have seen from this incarnation. A disk
+// allocateAbove is like next, but returns a number greater than used, which peers have seen from this incarnation. A disk
 // that lost durable data may have lost the reservation.
-func (n *counterAllocator) above(used uint64) uint64 {
+func (n *counterAllocator) allocateAbove(used uint64) uint64 {
 	n.last = max(n.last, used)
-	number, _ := n.next()
+	number, _ := n.allocate()
 	return number
 }
 
-// reserve persists a reservation for the next block of numbers.
-func (n *counterAllocator) reserve() {
+// reserveBlock persists a reservation for the next block of numbers.
+func (n *counterAllocator) reserveBlock() {
 	more := uint64(n.config.Limits.Counters)
 	if n.readOnly {
 		more = uint64(n.config.Limits.ReadOnlyCounters)
 	}
 	n.prevReserved, n.prevReservedAt = n.reserved, n.reservedAt
 	n.reserved = max(n.last, n.reserved) + more
-	n.reservedAt = n.record(recordCounters, nil, codec.AppendUint(nil, n.reserved))
+	n.reservedAt = n.addRecord(recordCounters, nil, codec.AppendUint(nil, n.reserved))
 }
 
-// nextFor is like next, for a forward of op. On a read-only node, a read gets an unreserved number derived from the
+// allocateForForward is like next, for a forward of op. On a read-only node, a read gets an unreserved number derived from the
 // boot id. That is safe because owners do not deduplicate reads, and a collision with a reply to an earlier boot is
 // as unlikely as two equal incarnation ids.
-func (n *counterAllocator) nextFor(op Op) (counter uint64, after Position) {
+func (n *counterAllocator) allocateForForward(op Op) (counter uint64, after Position) {
 	if !n.readOnly || op.Writes() {
-		return n.next()
+		return n.allocate()
 	}
 	n.unreserved++
 	return 1<<63 | (n.boot + n.unreserved), 0
 }
 
-// check returns an error if a restart could reuse a number.
-func (n *counterAllocator) check() error {
+// checkReservations returns an error if a restart could reuse a number.
+func (n *counterAllocator) checkReservations() error {
 	if n.last > n.reserved || n.prevReserved > n.reserved || n.prevReservedAt > n.reservedAt {
 		return fmt.Errorf("inconsistent forward counters: last used %d, reserved %d, previously reserved %d", n.last, n.reserved, n.prevReserved)
 	}

@@ -38,7 +38,7 @@ func (m *Machine) replays(c *call, current *store.Version, after Position) bool 
 		return false
 	}
 	if receipt.Print != c.step.Print {
-		m.answer(c, result{status: wire.StatusReused, reason: reused})
+		m.respond(c, callResult{status: wire.StatusReused, reason: reused})
 		return true
 	}
 	m.probe(ProbeWriteReplayed)
@@ -51,17 +51,17 @@ func (m *Machine) replays(c *call, current *store.Version, after Position) bool 
 		return true
 	}
 	if rides {
-		if c.when.Asked && m.mayBeOvertaken(current) {
+		if c.condition.Asked && m.mayBeOvertaken(current) {
 			current, after = m.writeAnew(c, current)
 		}
-		if kept, position = current, uint64(after); c.when.Asked {
-			c.confirms = current.Metadata().Receipts
+		if kept, position = current, uint64(after); c.condition.Asked {
+			c.pendingReceipts = current.Metadata().Receipts
 		}
 	}
 	c.round = m.lease.nextRound() // a vote from before this moment says nothing of it
 	r := stepResult(receipt.Effect.Status, kept, Position(position), &receipt.Effect, true)
 	r.clock = receipt.Clock
-	m.conclude(c, r)
+	m.respondWhenConfirmed(c, r)
 	return true
 }
 
@@ -79,7 +79,7 @@ func (m *Machine) recorded(slot shard.Slot, id hidden.ID) *store.Version {
 
 // isStale tells whether a receipt is older than anybody may ask for.
 func (m *Machine) isStale(receipt []byte) bool {
-	return m.clocks.now().Millis()-hidden.ReadReceipt(receipt).Clock.Millis() > m.config.RepeatWindow.Milliseconds()
+	return m.clocks.timeForExpiry().Millis()-hidden.ReadReceipt(receipt).Clock.Millis() > m.config.RepeatWindow.Milliseconds()
 }
 
 // unrecorded are the receipts of a version that the next one has to carry. The call follows the records of the others, so
@@ -102,7 +102,7 @@ func (m *Machine) unrecorded(c *call, v *store.Version) []byte {
 
 // recordReceipts gives the receipts of a version that will last their own keys.
 func (m *Machine) recordReceipts(slot shard.Slot, list []byte, context causal.Packed) {
-	if !m.serves(slot) || m.readOnly || m.stage != member {
+	if !m.servesSlot(slot) || m.readOnly || m.stage != stageMember {
 		return
 	}
 	receipts := m.receipts[:0]
@@ -130,13 +130,15 @@ func (m *Machine) keepReceipt(slot shard.Slot, r *hidden.Receipt, follows causal
 	return m.mintMade(&c, store.Version{Key: hidden.ReceiptKey(slot, r.ID), Value: hidden.AppendReceipt(nil, r), TTL: secondsOf(window)})
 }
 
-func secondsOf(d time.Duration) uint32 { return uint32((d + time.Second - 1) / time.Second) }
+func secondsOf(d time.Duration) uint32 {
+	return uint32((d + time.Second - 1) / time.Second)
+}
 
 // confirmed does what follows once a quorum has the result of a call.
-func (m *Machine) confirmed(c *call, r *result) {
-	if len(c.confirms) > 0 {
-		m.recordReceipts(c.slot, c.confirms, r.context)
-		c.confirms = nil
+func (m *Machine) confirmed(c *call, r *callResult) {
+	if len(c.pendingReceipts) > 0 {
+		m.recordReceipts(c.slot, c.pendingReceipts, r.context)
+		c.pendingReceipts = nil
 	}
 	if c.step != nil && c.step.Kind == hidden.Decide {
 		m.finalize(c, r)
@@ -145,8 +147,8 @@ func (m *Machine) confirmed(c *call, r *result) {
 
 // rescueReceipts records those of the tombstones that were just dropped. All replicas had these tombstones.
 func (m *Machine) rescueReceipts() {
-	for _, v := range m.collector.carriers {
+	for _, v := range m.collector.droppedWithMetadata {
 		m.recordReceipts(shard.SlotOf(v.Key), v.Metadata().Receipts, v.Context)
 	}
-	m.collector.carriers = nil
+	m.collector.droppedWithMetadata = nil
 }

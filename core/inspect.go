@@ -42,7 +42,7 @@ func (m *Machine) LogEntry(index uint64) (view.Entry, bool) {
 }
 
 // Copied returns the number of keys that members have transferred for the last reshard, as far as this node knows.
-func (m *Machine) Copied() uint64 { return m.transfers.progress().Moved }
+func (m *Machine) Copied() uint64 { return m.transfers.totalProgress().Moved }
 
 // Wall returns the wall time that the last Step used, in milliseconds. That is the local clock, unless other members
 // contradict it.
@@ -62,10 +62,10 @@ func (m *Machine) LeaderLease() (owners uint64, b mandate.Ballot) {
 
 // Shard returns the shard that the node serves, or zero.
 func (m *Machine) Shard() shard.ID {
-	if m.home == nil {
+	if m.servedShard == nil {
 		return 0
 	}
-	return m.home.ID
+	return m.servedShard.ID
 }
 
 // Applied returns the applied vector. The caller must not modify or retain it.
@@ -97,7 +97,7 @@ func (m *Machine) Waiting() int { return m.waiting.len() }
 // NotServingReason returns the reason why the node rejects requests with 503, temporarily or permanently. It returns ""
 // if the node is serving.
 func (m *Machine) NotServingReason() string {
-	_, reason := m.notServing()
+	_, reason := m.notServingStatus()
 	return reason
 }
 
@@ -132,14 +132,14 @@ func (m *Machine) Stats() Stats {
 		Keys: m.store.Live(), Tombstones: m.store.Tombstones(), Waiting: m.waiting.len(), WaitingBytes: m.waiting.parked.size + m.waiting.elsewhere.size,
 		Outstanding: len(m.waiting.forwarded), Copying: m.transfers.repair != nil || m.transfers.full != nil,
 		Expiring:  m.schema >= expiringSchema,
-		ClockLead: m.clocks.lead(),
+		ClockLead: m.clocks.hybridClockLead(),
 	}
 	if m.imports.inProgress {
-		f.Restored, f.ToRestore = m.imports.total-m.imports.left(), m.imports.total
+		f.Restored, f.ToRestore = m.imports.total-m.imports.remainingCount(), m.imports.total
 	}
 	if m.configuration != nil {
 		m.addLogStats(&f)
-		f.KeptFor, f.KeptWhy = m.collector.delay()
+		f.KeptFor, f.KeptWhy = m.collector.findDelayingMember()
 	}
 	for _, list := range m.waiting.missing {
 		f.Parked += len(list.calls.Items())
@@ -151,7 +151,7 @@ func (m *Machine) Stats() Stats {
 }
 
 func (m *Machine) addLogStats(f *Stats) {
-	f.Progress = m.transfers.progressOfReshard()
+	f.Progress = m.transfers.reshardStatus()
 	status := m.raft.Status()
 	if leader := m.configuration.MemberOf(view.IncarnationID(status.Leader)); status.Leader != 0 && leader >= 0 {
 		f.Leader = m.addressOf(leader)
@@ -170,7 +170,7 @@ func (m *Machine) Up(member int) bool { return m.detector.Up(member) && !m.peers
 
 // Silent returns how long a member has been silent as of the last Step, or zero for this node. The node must belong
 // to a cluster.
-func (m *Machine) Silent(member int) time.Duration { return m.silence(member) }
+func (m *Machine) Silent(member int) time.Duration { return m.timeSinceHeardFrom(member) }
 
 // Unconfirmed returns the number of this node's writes that a member has not reported as durable. It returns zero for
 // this node, for members that share no slots with it, and before bootstrap.
@@ -178,7 +178,7 @@ func (m *Machine) Unconfirmed(member int) uint64 {
 	for i := range m.recipients {
 		if a := &m.recipients[i]; a.member == member {
 			peerHas := m.peers[member].have.Least(&a.slots)
-			return m.written - min(m.written, peerHas.Get(m.replica))
+			return m.lastWriteSeq - min(m.lastWriteSeq, peerHas.Get(m.replica))
 		}
 	}
 	return 0
@@ -192,8 +192,8 @@ type Wait struct {
 
 // WaitsFor returns what a local client's request is waiting for.
 func (m *Machine) WaitsFor(id RequestID) Wait {
-	if c := m.waiting.own[id]; c != nil {
-		w := Wait{Why: m.waitsFor(c)}
+	if c := m.waiting.byRequestID[id]; c != nil {
+		w := Wait{Why: m.describeWait(c)}
 		if c.state == callParked {
 			w.Write = c.missing
 		}
@@ -211,17 +211,17 @@ func (m *Machine) WaitsFor(id RequestID) Wait {
 	return Wait{}
 }
 
-func (m *Machine) waitsFor(c *call) string {
-	asked := m.describeTargets(c)
+func (m *Machine) describeWait(c *call) string {
+	asked := m.describeForwardTargets(c)
 	switch {
-	case c.state == callConfirming:
+	case c.state == callAwaitingReplicas:
 		have, want := m.confirmer.countReplicas(c, &c.result)
-		return fmt.Sprintf("the write is applied, and %d of the %s required have confirmed it", have, pluralize(want, "replica"))
+		return fmt.Sprintf("the write is applied, and %d of the %s required have confirmed it", have, formatCount(want, "replica"))
 	case c.contest != nil:
 		return "the key is contended, and the request is queued"
 	case c.made():
 		return "the write is applied, but a quorum has not confirmed it yet"
-	case c.state == callDeciding:
+	case c.state == callAwaitingVotes:
 		return "the request needs the votes of a quorum of replicas"
 	case c.state == callForwarded:
 		return "the request was forwarded to " + asked
@@ -238,8 +238,8 @@ func (m *Machine) waitsFor(c *call) string {
 	}
 }
 
-// describeTargets lists the members that c has been forwarded to.
-func (m *Machine) describeTargets(c *call) string {
+// describeForwardTargets lists the members that c has been forwarded to.
+func (m *Machine) describeForwardTargets(c *call) string {
 	var addresses []string
 	for _, a := range c.attempts {
 		if i := m.configuration.MemberOf(a.target); i >= 0 {
@@ -262,13 +262,13 @@ func (m *Machine) describeWrite(dot causal.Dot) string {
 
 // CollectionDelay returns the member that has been delaying tombstone collection, and the reason. Both are "" if there
 // is none.
-func (m *Machine) CollectionDelay() (address, reason string) { return m.collector.delay() }
+func (m *Machine) CollectionDelay() (address, reason string) { return m.collector.findDelayingMember() }
 
 // Full reports whether the member with the given index in the configuration has reported a full disk. The node must
 // belong to a cluster.
-func (m *Machine) Full(member int) bool { return m.isFull(member) }
+func (m *Machine) Full(member int) bool { return m.isDiskFull(member) }
 
 // ClockLead returns how far the newest write that this node has seen is ahead of its wall clock, as of the last Step.
 // Every later write gets a higher timestamp, so a clock that was once ahead affects the cluster until real time
 // catches up.
-func (m *Machine) ClockLead() time.Duration { return m.clocks.lead() }
+func (m *Machine) ClockLead() time.Duration { return m.clocks.hybridClockLead() }

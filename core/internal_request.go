@@ -14,16 +14,16 @@ import (
 // coordinator failed. The node runs these as internal tasks, which issue requests as if they were a local client.
 // Tasks are not persisted. If the node fails, the owners resolve its open transactions (transaction_recovery.go).
 
-// internalMark marks the ids of internal requests, which never collide with the ids of clients or imports.
-const internalMark RequestID = 3 << 62
+// internalIDFlags marks the ids of internal requests, which never collide with the ids of clients or imports.
+const internalIDFlags RequestID = 3 << 62
 
 // taskRunner runs the callbacks of internal tasks, one at a time, at the end of a Step.
 type taskRunner struct {
-	*env
+	*nodeEnv
 	submit func(call) // routes a call; the result arrives at finish
 
 	last      RequestID
-	callbacks map[RequestID]func(result) // by pending request
+	callbacks map[RequestID]func(callResult) // by pending request
 	ready     []func()
 	delayed   heap.Heap[*delayedFunc]
 	abandoned bool // the incarnation has ended: requests fail, and delayed functions run at once
@@ -35,13 +35,13 @@ type delayedFunc struct {
 	index int
 }
 
-func newTaskRunner(e *env, submit func(call)) taskRunner {
+func newTaskRunner(e *nodeEnv, submit func(call)) taskRunner {
 	pauses := heap.New(func(a, b *delayedFunc) bool { return a.due < b.due }, func(p *delayedFunc) *int { return &p.index })
-	return taskRunner{env: e, submit: submit, callbacks: make(map[RequestID]func(result)), delayed: pauses}
+	return taskRunner{nodeEnv: e, submit: submit, callbacks: make(map[RequestID]func(callResult)), delayed: pauses}
 }
 
 // enqueue runs then later in this Step.
-func (tr *taskRunner) enqueue(then func()) { tr.ready = append(tr.ready, then) }
+func (tr *taskRunner) enqueue(callback func()) { tr.ready = append(tr.ready, callback) }
 
 // schedule runs then after the delay d.
 func (tr *taskRunner) schedule(d time.Duration, then func()) *delayedFunc {
@@ -58,8 +58,8 @@ func (tr *taskRunner) unschedule(p *delayedFunc) {
 	}
 }
 
-// run runs all functions that are due, and reports whether there were any.
-func (tr *taskRunner) run() (some bool) {
+// runDueCallbacks runs all functions that are due, and reports whether there were any.
+func (tr *taskRunner) runDueCallbacks() (ranAny bool) {
 	for items := tr.delayed.Items(); len(items) > 0 && (items[0].due <= tr.mono || tr.abandoned); items = tr.delayed.Items() {
 		tr.enqueue(items[0].then)
 		tr.unschedule(items[0])
@@ -67,20 +67,20 @@ func (tr *taskRunner) run() (some bool) {
 	for i := 0; i < len(tr.ready); i++ { // the functions may append to ready
 		tr.ready[i]()
 	}
-	some = len(tr.ready) > 0
+	ranAny = len(tr.ready) > 0
 	clear(tr.ready)
 	tr.ready = tr.ready[:0]
-	return some
+	return ranAny
 }
 
-// abandon runs all tasks to completion. Their pending requests must have finished already.
-func (tr *taskRunner) abandon() {
-	for tr.abandoned = true; tr.run(); {
+// abandonTasks runs all tasks to completion. Their pending requests must have finished already.
+func (tr *taskRunner) abandonTasks() {
+	for tr.abandoned = true; tr.runDueCallbacks(); {
 	}
 }
 
-// due returns when run next has work, or latest if that is earlier.
-func (tr *taskRunner) due(latest time.Duration) time.Duration {
+// nextRunTime returns when run next has work, or latest if that is earlier.
+func (tr *taskRunner) nextRunTime(latest time.Duration) time.Duration {
 	if len(tr.ready) > 0 {
 		return tr.mono
 	}
@@ -90,8 +90,8 @@ func (tr *taskRunner) due(latest time.Duration) time.Duration {
 	return latest
 }
 
-// finish enqueues the callback of c with the result r.
-func (tr *taskRunner) finish(c *call, r result) {
+// deliverResult enqueues the callback of c with the result r.
+func (tr *taskRunner) deliverResult(c *call, r callResult) {
 	if then := tr.callbacks[c.request]; then != nil {
 		delete(tr.callbacks, c.request)
 		tr.enqueue(func() { then(r) })
@@ -116,36 +116,36 @@ type internalRequest struct {
 	copies  Copies
 }
 
-// issue makes a request, and later calls then with the result. It must be called from a function that the taskRunner
+// sendRequest makes a request, and later calls then with the result. It must be called from a function that the taskRunner
 // runs.
-func (e *internalTask) issue(q internalRequest, then func(result)) RequestID {
+func (e *internalTask) sendRequest(q internalRequest, then func(callResult)) RequestID {
 	e.last++
 	c := call{
 		op: wire.OpGet, key: q.key, slot: shard.SlotOf(q.key), context: q.context.Clone(), step: q.step, copies: q.copies,
-		request: internalMark | e.last, after: e.after, limit: e.limit, timer: -1, waitIndex: -1,
+		request: internalIDFlags | e.last, after: e.after, maxDeadline: e.limit, timerIndex: -1, waitIndex: -1,
 	}
 	if q.step != nil {
 		c.op, c.value = wire.OpStep, q.step.Change.Value // counts toward the waiting limit; a forward carries the whole step
 	}
-	if c.when.Asked = q.decided; q.decided && q.step.Kind == hidden.Apply && q.step.Change.If.Asked {
-		c.when = q.step.Change.If // so that it takes part in the contention queue
+	if c.condition.Asked = q.decided; q.decided && q.step.Kind == hidden.Apply && q.step.Change.If.Asked {
+		c.condition = q.step.Change.If // so that it takes part in the contention queue
 	}
-	e.callbacks[c.request] = func(r result) {
+	e.callbacks[c.request] = func(r callResult) {
 		if e.after = max(e.after, r.after); r.status.RevealsState() {
 			r.context.MergeInto(&e.seen)
 		}
 		then(r)
 	}
 	if e.abandoned {
-		e.finish(&c, result{status: wire.StatusRefused, reason: e.refusal})
+		e.deliverResult(&c, callResult{status: wire.StatusRefused, reason: e.refusal})
 	} else {
 		e.submit(c)
 	}
 	return c.request
 }
 
-// retry schedules again after a short delay. It returns false if it is too late to retry.
-func (e *internalTask) retry(again func()) bool {
+// scheduleRetry schedules again after a short delay. It returns false if it is too late to retry.
+func (e *internalTask) scheduleRetry(again func()) bool {
 	if e.mono >= e.until || e.abandoned {
 		return false
 	}
@@ -153,21 +153,21 @@ func (e *internalTask) retry(again func()) bool {
 	return true
 }
 
-// submit routes an internal request.
-func (m *Machine) submit(c call) {
+// submitInternalCall routes an internal request.
+func (m *Machine) submitInternalCall(c call) {
 	m.current = c
-	if status, reason := m.notServing(); status != 0 {
-		m.answer(&m.current, result{status: status, reason: reason})
+	if status, reason := m.notServingStatus(); status != 0 {
+		m.respond(&m.current, callResult{status: status, reason: reason})
 		return
 	}
-	m.route(&m.current)
+	m.routeCall(&m.current)
 }
 
-// runTasks runs the internal tasks at the end of a Step. It loops because tasks can unblock other calls, whose
+// runInternalTasks runs the internal tasks at the end of a Step. It loops because tasks can unblock other calls, whose
 // results can in turn resume tasks.
-func (m *Machine) runTasks() {
-	for m.releaseHeld() || m.tasks.run() {
+func (m *Machine) runInternalTasks() {
+	for m.releaseHeld() || m.tasks.runDueCallbacks() {
 		m.contests.advance()
-		m.lister.notify()
+		m.lister.pollWatchesIfChanged()
 	}
 }

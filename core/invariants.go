@@ -21,25 +21,25 @@ func (m *Machine) Check() error {
 	if m.configuration != nil {
 		gone = m.isRetired
 	}
-	err := cmp.Or(m.store.Check(gone), m.waiting.check(), m.transfers.check(), m.imports.check(m.waiting.timers.Items()))
+	err := cmp.Or(m.store.Check(gone), m.waiting.checkIndexes(), m.transfers.checkProgress(), m.imports.checkActiveCount(m.waiting.timers.Items()))
 	for i := range m.streams {
-		err = cmp.Or(err, m.streams[i].check())
+		err = cmp.Or(err, m.streams[i].checkBuffer())
 	}
 	if err != nil || m.configuration == nil {
 		return err
 	}
 	return cmp.Or(
-		m.checkPlacement(), m.checkStreams(), m.checkParked(), m.confirmer.check(), m.lease.check(), m.contests.check(),
-		m.lister.checkWatching(), m.lister.checkOrder(),
-		m.checkWritten(), m.collector.check(), m.checkUnreplicated(), m.counters.check(),
-		m.advertised.check(m.store.Applied(), m.position, m.durable, m.isRetired),
+		m.checkPlacement(), m.checkStreams(), m.checkParkedCalls(), m.confirmer.checkWaitingWrites(), m.lease.check(), m.contests.check(),
+		m.lister.checkWaitingWatches(), m.lister.checkIdleIndexReleased(),
+		m.checkLastWriteSeq(), m.collector.checkWatermarkState(), m.checkUnreplicated(), m.counters.checkReservations(),
+		m.advertised.checkAgainstApplied(m.store.Applied(), m.position, m.durable, m.isRetired),
 	)
 }
 
-// checkWritten compares the sequence number of this node's last write with the applied vector.
-func (m *Machine) checkWritten() error {
-	if last := m.lastWrite(); m.written != last {
-		return fmt.Errorf("cached sequence number of the last local write is %d, want %d", m.written, last)
+// checkLastWriteSeq compares the sequence number of this node's last write with the applied vector.
+func (m *Machine) checkLastWriteSeq() error {
+	if last := m.lastOwnWriteSeq(); m.lastWriteSeq != last {
+		return fmt.Errorf("cached sequence number of the last local write is %d, want %d", m.lastWriteSeq, last)
 	}
 	return nil
 }
@@ -73,13 +73,13 @@ func (m *Machine) CheckAgain(next *Machine) error {
 	return cmp.Or(m.checkRestoredVersions(next), m.checkRestoredPlacement(next), m.checkRestoredDedup(next), m.checkRestoredImports(next))
 }
 
-func (m *Machine) checkRestoredVersions(next *Machine) (err error) {
-	if m.store.Len() != next.store.Len() {
-		return fmt.Errorf("restart changes the number of keys from %d to %d", m.store.Len(), next.store.Len())
+func (m *Machine) checkRestoredVersions(restarted *Machine) (err error) {
+	if m.store.Len() != restarted.store.Len() {
+		return fmt.Errorf("restart changes the number of keys from %d to %d", m.store.Len(), restarted.store.Len())
 	}
 	var here, there []byte
 	m.store.Versions(func(v *store.Version) bool {
-		again, _ := next.store.Lookup(v.Key)
+		again, _ := restarted.store.Lookup(v.Key)
 		if again == nil {
 			err = fmt.Errorf("restart loses the key %q", v.Key)
 			return false
@@ -93,27 +93,27 @@ func (m *Machine) checkRestoredVersions(next *Machine) (err error) {
 }
 
 // checkRestoredPlacement compares the configurations and the configuration logs.
-func (m *Machine) checkRestoredPlacement(next *Machine) error {
+func (m *Machine) checkRestoredPlacement(restarted *Machine) error {
 	if m.configuration == nil {
 		return nil
 	}
-	if next.restored == nil || !bytes.Equal(m.encoded, view.AppendConfiguration(nil, next.restored)) {
+	if restarted.restored == nil || !bytes.Equal(m.encoded, view.AppendConfiguration(nil, restarted.restored)) {
 		return errors.New("restart changes the configuration")
 	}
-	return m.raft.CheckAgain(next.raft.Log)
+	return m.raft.CheckAgain(restarted.raft.Log)
 }
 
 // checkRestoredDedup compares the deduplication windows. A forward may be marked in memory but not on disk, if it is
 // still waiting or was rejected because the disk was full.
-func (m *Machine) checkRestoredDedup(next *Machine) error {
+func (m *Machine) checkRestoredDedup(restarted *Machine) error {
 	if m.configuration == nil {
 		return nil
 	}
 	for i := range m.configuration.Members {
 		life := m.incarnationOf(i)
-		here, there := m.dedup.of(life), next.dedup.of(life)
+		here, there := m.dedup.windowFor(life), restarted.dedup.windowFor(life)
 		for counter := max(there.highest, there.window) - there.window + 1; counter <= there.highest; counter++ {
-			if there.has(counter) && !here.tooOld(counter) && !here.has(counter) {
+			if there.wasAccepted(counter) && !here.isTooOld(counter) && !here.wasAccepted(counter) {
 				return fmt.Errorf("forward %d of incarnation %s is recorded as executed on disk, but not in memory", counter, life)
 			}
 		}
@@ -121,8 +121,8 @@ func (m *Machine) checkRestoredDedup(next *Machine) error {
 	return nil
 }
 
-func (m *Machine) checkRestoredImports(next *Machine) error {
-	if here, there := m.imports.left(), next.imports.left(); m.imports.inProgress != next.imports.inProgress || here != there {
+func (m *Machine) checkRestoredImports(restarted *Machine) error {
+	if here, there := m.imports.remainingCount(), restarted.imports.remainingCount(); m.imports.inProgress != restarted.imports.inProgress || here != there {
 		return fmt.Errorf("restart changes the pending imports (%d before, %d after)", here, there)
 	}
 	return nil

@@ -11,18 +11,18 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// learnOfCluster handles the configuration in a peer's Welcome. If this incarnation is a member, the node adopts the
+// handleWelcomeConfiguration handles the configuration in a peer's Welcome. If this incarnation is a member, the node adopts the
 // configuration. Otherwise it requests to join, replacing the incarnation that the cluster knows at its address.
-func (m *Machine) learnOfCluster(message *wire.Message, w *wire.Welcome) {
-	if m.knows(w.Store) {
-		if c := m.deletion; m.stage == deleted && message.Epoch < c.Epoch && !w.Decides && w.Missing != "" {
+func (m *Machine) handleWelcomeConfiguration(message *wire.Message, welcome *wire.Welcome) {
+	if m.isKnownConfiguration(welcome.Store) {
+		if c := m.deletion; m.stage == stageDeleted && message.Epoch < c.Epoch && !welcome.Decides && welcome.Missing != "" {
 			// The member is waiting for this incarnation's vote, and all others that knew of the deletion may have
 			// lost their disks.
-			m.sendAs(c, w.Address, message.From, m.latest(), &wire.Configuration{Encoded: view.AppendConfiguration(nil, c)})
+			m.sendWithClusterHeader(c, welcome.Address, message.From, m.latestPosition(), &wire.Configuration{Encoded: view.AppendConfiguration(nil, c)})
 		}
 		return
 	}
-	r := codec.NewReader(w.Store)
+	r := codec.NewReader(welcome.Store)
 	c := view.ReadConfiguration(&r)
 	if r.Close() != nil || c == nil || c.Cluster != message.Cluster {
 		m.probe(ProbeForeignMessage)
@@ -30,33 +30,33 @@ func (m *Machine) learnOfCluster(message *wire.Message, w *wire.Welcome) {
 	}
 	switch {
 	case m.configuration != nil && m.configuration.Cluster != c.Cluster:
-		m.discovery.noteForeignPeer(w.Address, c)
-	case m.isKnownIn(c):
+		m.discovery.addForeignPeer(welcome.Address, c)
+	case m.adoptIfListedIn(c):
 	case m.configuration == nil:
 		instead := view.IncarnationID(0)
 		if at := c.MemberAt(m.identity.Address); at >= 0 {
 			instead = c.Members[at].Life
 		}
-		m.sendAs(c, w.Address, message.From, m.bornAt, &wire.Enter{Address: m.identity.Address, Instead: instead})
+		m.sendWithClusterHeader(c, welcome.Address, message.From, m.incarnationSavedAt, &wire.Enter{Address: m.identity.Address, Instead: instead})
 		m.discovery.addJoinTargets(c)
 	}
 }
 
-// isKnownIn reports whether c knows this incarnation. If so, the node either becomes a member or learns that it has
+// adoptIfListedIn reports whether c knows this incarnation. If so, the node either becomes a member or learns that it has
 // ended.
-func (m *Machine) isKnownIn(c *view.Configuration) bool {
+func (m *Machine) adoptIfListedIn(c *view.Configuration) bool {
 	switch {
 	case c.MemberOf(m.identity.Life) >= 0:
-		m.enter(c)
+		m.joinCluster(c)
 	case c.HasEnded(m.identity.Life):
-		m.adoptReceived(c) // persist it, or a restart would bring back the membership or the bootstrap vote
+		m.adoptReceivedConfiguration(c) // persist it, or a restart would bring back the membership or the bootstrap vote
 	default:
 		return false
 	}
 	return true
 }
 
-func addressesOf(c *view.Configuration) []string {
+func memberAddresses(c *view.Configuration) []string {
 	addresses := make([]string, len(c.Members))
 	for i := range c.Members {
 		addresses[i] = c.Members[i].Address
@@ -64,24 +64,24 @@ func addressesOf(c *view.Configuration) []string {
 	return addresses
 }
 
-// enter makes this node a member of an existing cluster. If the node has no configuration although the cluster has
+// joinCluster makes this node a member of an existing cluster. If the node has no configuration although the cluster has
 // had a report from this incarnation, the disk has lost durable data, and the node starts over.
-func (m *Machine) enter(c *view.Configuration) {
+func (m *Machine) joinCluster(c *view.Configuration) {
 	joined := m.configuration == nil
 	if joined && c.HasReported(m.identity.Life) {
 		m.probe(ProbeRollback)
-		m.alarm("%s", m.lostLogReason())
-		m.startOver(c)
+		m.alarm("%s", m.describeLostConfigLog())
+		m.restartAsNewIncarnation(c)
 		return
 	}
-	m.discovery.reached, m.discovery.joinTargets, m.discovery.callers = true, nil, nil
-	m.administration.noteProgress(c, true)
-	m.adopt(c)
+	m.discovery.reached, m.discovery.joinTargets, m.discovery.helloSenders = true, nil, nil
+	m.administration.updateRequestProgress(c, true)
+	m.adoptConfiguration(c)
 	if !joined || m.configuration == nil {
 		return
 	}
 	m.probe(ProbeJoined)
-	m.raft.begin(initialMembers(c))
+	m.raft.openEmpty(initialMembers(c))
 	home := "no shard"
 	if own := m.configuration.Members[m.self].Shard; own != 0 {
 		home = "shard " + own.String()
@@ -104,111 +104,111 @@ func initialMembers(c *view.Configuration) (founders []view.InitialMember) {
 	return founders
 }
 
-// receiveEnter proposes to admit an incarnation. The incarnation that it replaces has ended, however old the message
+// receiveJoinRequest proposes to admit an incarnation. The incarnation that it replaces has ended, however old the message
 // is, so the log need not wait for its vote.
-func (m *Machine) receiveEnter(life view.IncarnationID, e *wire.Enter) {
-	if m.configuration.MemberOf(life) < 0 {
+func (m *Machine) receiveJoinRequest(joiner view.IncarnationID, e *wire.Enter) {
+	if m.configuration.MemberOf(joiner) < 0 {
 		if at := m.configuration.MemberAt(e.Address); at >= 0 && m.incarnationOf(at) == e.Instead {
 			m.raft.MarkDead(consensus.ID(e.Instead))
 		}
 		if slices.Contains(m.raft.Status().Voters, consensus.ID(e.Instead)) {
 			m.probe(ProbeAmnesiacVoter)
 		}
-		m.raft.propose(view.Enter{Address: e.Address, Life: life, Instead: e.Instead})
+		m.raft.proposeEntry(view.Enter{Address: e.Address, Life: joiner, Instead: e.Instead})
 	}
 }
 
-// exclude handles the deletion of this incarnation from the cluster. The node keeps sending Hello, so that it learns
+// handleOwnDeletion handles the deletion of this incarnation from the cluster. The node keeps sending Hello, so that it learns
 // of a new invitation.
-func (m *Machine) exclude(c *view.Configuration) {
-	again := m.stage == deleted
-	m.stage, m.deletion = deleted, c
+func (m *Machine) handleOwnDeletion(c *view.Configuration) {
+	again := m.stage == stageDeleted
+	m.stage, m.deletion = stageDeleted, c
 	if again {
 		return
 	}
 	m.probe(ProbeExcluded)
 	m.refusal = fmt.Sprintf("%s was deleted from the view of the store; put it back with PUT /key-value-store-view at one of its members", m.identity.Address)
 	m.log("%s", m.refusal)
-	m.logged = m.refusal
-	m.abandonAll()
-	if left := m.imports.left(); left > 0 {
+	m.loggedNotServingReason = m.refusal
+	m.abandonWaitingRequests()
+	if left := m.imports.remainingCount(); left > 0 {
 		m.log("restore incomplete: %d keys remain on this node's disk, and will be imported once it is added to the view again", left)
 	}
-	m.config.addToView(addressesOf(c)) // it must rejoin this cluster and never bootstrap another, regardless of its VIEW
+	m.config.addToView(memberAddresses(c)) // it must rejoin this cluster and never bootstrap another, regardless of its VIEW
 	m.bootstrapper = forming.New(m.identity, m.config.View, m.config.ShardCount, view.BootstrapProposal{})
 	m.configuration, m.discovery.foreignPeers = nil, nil
-	m.raft.logState, m.transfers.transferState = logState{}, transferState{lastID: m.transfers.lastID}
+	m.raft.configLogState, m.transfers.incomingTransfers = configLogState{}, incomingTransfers{lastID: m.transfers.lastID}
 	m.nextHeartbeat = m.mono
 }
 
-// abandonAll finishes all waiting requests when this node has left the cluster.
-func (m *Machine) abandonAll() {
+// abandonWaitingRequests finishes all waiting requests when this node has left the cluster.
+func (m *Machine) abandonWaitingRequests() {
 	for _, c := range m.waiting.all() {
 		switch {
-		case c.fromMember():
-			m.release(c) // the sender would drop a reply
-		case c.state == callConfirming:
+		case c.isForwardedByMember():
+			m.removeWaitingCall(c) // the sender would drop a reply
+		case c.state == callAwaitingReplicas:
 			r := c.result
-			m.confirmer.unconfirmed(c, &r)
+			m.confirmer.markUnconfirmed(c, &r)
 			if have, _ := m.confirmer.countReplicas(c, &r); have <= 1 && c.writer == m.identity.Life {
 				r.reason = reasonMayBeLost // no other node has the write, and this incarnation no longer replicates
 			}
-			m.answer(c, r)
+			m.respond(c, r)
 		case c.made(), c.op.Writes() && len(c.attempts) > 0:
-			m.answer(c, result{status: wire.StatusUnknown})
+			m.respond(c, callResult{status: wire.StatusUnknown})
 		default:
-			m.answer(c, result{status: wire.StatusRefused, reason: m.refusal})
+			m.respond(c, callResult{status: wire.StatusRefused, reason: m.refusal})
 		}
 	}
-	m.tasks.abandon()
-	m.administration.abandon()
+	m.tasks.abandonTasks()
+	m.administration.respondAllAfterLeaving()
 }
 
-// startOver begins a new incarnation. In the configuration c the old one has ended or must end, but the node's
+// restartAsNewIncarnation begins a new incarnation. In the configuration c the old one has ended or must end, but the node's
 // address is still a member. Only the members' addresses and the unfinished imports carry over.
-func (m *Machine) startOver(c *view.Configuration) {
-	if !m.stage.refuses() {
+func (m *Machine) restartAsNewIncarnation(c *view.Configuration) {
+	if !m.stage.hasEnded() {
 		m.refusal = fmt.Sprintf("%s starts over with an empty memory: try again", m.identity.Address)
 	}
-	m.abandonAll()
-	m.config.addToView(addressesOf(c))
+	m.abandonWaitingRequests()
+	m.config.addToView(memberAddresses(c))
 	position, dirty, imports := m.position, m.dirty, m.imports
-	m.reset(m.env)
+	m.reset(m.nodeEnv)
 	m.position, m.dirty, m.imports = position, dirty, imports
 	m.nextHeartbeat, m.imports.waitFor = m.mono, 0
-	m.newIncarnation()
+	m.generateIncarnation()
 	m.probe(ProbeStartedOver)
 	m.out.Forget = true
 	m.out.Records = m.out.Records[:0]
-	m.recordIncarnation()
-	m.recordAddresses()
-	m.imports.persist()
-	m.seekCluster(view.BootstrapProposal{})
+	m.persistIncarnation()
+	m.persistMemberAddresses()
+	m.imports.persistUnfinished()
+	m.startSeekingCluster(view.BootstrapProposal{})
 	m.log("%s discarded its data and is rejoining as a new incarnation", m.identity.Address)
 }
 
-// receiveAdmission handles a configuration sent to a node that has none. The incarnation may be or have been a member
+// receiveFirstConfiguration handles a configuration sent to a node that has none. The incarnation may be or have been a member
 // without knowing it: it cast a bootstrap vote or sent an Enter, and all nodes that it contacted may be gone.
-func (m *Machine) receiveAdmission(message *wire.Message) {
+func (m *Machine) receiveFirstConfiguration(message *wire.Message) {
 	handed, ok := message.Body.(*wire.Configuration)
-	if !ok || message.To != m.identity.Life || m.knows(handed.Encoded) {
+	if !ok || message.To != m.identity.Life || m.isKnownConfiguration(handed.Encoded) {
 		return
 	}
 	r := codec.NewReader(handed.Encoded)
 	if c := view.ReadConfiguration(&r); r.Close() == nil && c != nil {
-		m.isKnownIn(c)
+		m.adoptIfListedIn(c)
 	}
 }
 
-// receiveCallerWelcome handles the Welcome of a node that greeted this one. It ignores clusters that have no member
+// receiveWelcomeFromHelloSender handles the Welcome of a node that greeted this one. It ignores clusters that have no member
 // at this node's address.
-func (m *Machine) receiveCallerWelcome(message *wire.Message, w *wire.Welcome) {
-	r := codec.NewReader(w.Store)
+func (m *Machine) receiveWelcomeFromHelloSender(message *wire.Message, welcome *wire.Welcome) {
+	r := codec.NewReader(welcome.Store)
 	c := view.ReadConfiguration(&r)
-	if !w.Formed || r.Close() != nil || c == nil || c.MemberAt(m.identity.Address) < 0 {
-		m.discovery.callers = slices.DeleteFunc(m.discovery.callers, func(a string) bool { return a == w.Address })
+	if !welcome.Formed || r.Close() != nil || c == nil || c.MemberAt(m.identity.Address) < 0 {
+		m.discovery.helloSenders = slices.DeleteFunc(m.discovery.helloSenders, func(a string) bool { return a == welcome.Address })
 		return
 	}
-	m.bootstrapper.Met(w)
-	m.learnOfCluster(message, w)
+	m.bootstrapper.Met(welcome)
+	m.handleWelcomeConfiguration(message, welcome)
 }

@@ -7,7 +7,7 @@ import (
 
 // journal collects the records of a Step and tracks the log position.
 type journal struct {
-	*env
+	*nodeEnv
 	position Position // position before the current Step
 	dirty    bool     // this Step changed durable state
 	schema   uint64   // format number of the records; 0 if none is persisted
@@ -21,16 +21,16 @@ func (j *journal) markDirty() Position {
 	return j.position + 1
 }
 
-// latest returns the position of all changes so far, including this Step's.
-func (j *journal) latest() Position {
+// latestPosition returns the position of all changes so far, including this Step's.
+func (j *journal) latestPosition() Position {
 	if j.dirty {
 		return j.position + 1
 	}
 	return j.position
 }
 
-// record adds a record to this Step, and returns its position. It copies id and value.
-func (j *journal) record(kind byte, id []byte, value []byte) Position {
+// addRecord adds a record to this Step, and returns its position. It copies id and value.
+func (j *journal) addRecord(kind byte, id []byte, value []byte) Position {
 	position := j.markDirty()
 	if !j.config.Volatile {
 		n := 1 + len(id)
@@ -40,40 +40,40 @@ func (j *journal) record(kind byte, id []byte, value []byte) Position {
 	return position
 }
 
-// needSchema raises the persisted format number to version, so that older releases reject the records that follow.
-func (j *journal) needSchema(version uint64) {
+// requireSchema raises the persisted format number to version, so that older releases reject the records that follow.
+func (j *journal) requireSchema(version uint64) {
 	if j.schema < version {
 		j.schema = version
-		j.record(recordFormat, nil, codec.AppendUint(nil, version))
+		j.addRecord(recordFormat, nil, codec.AppendUint(nil, version))
 	}
 }
 
-func (j *journal) recordVersion(v *store.Version) {
+func (j *journal) persistVersion(v *store.Version) {
 	if j.config.Volatile {
 		j.markDirty()
 		return
 	}
 	if v.IsNoted() {
-		j.needSchema(metadataSchema)
+		j.requireSchema(metadataSchema)
 	} else if v.TTL != 0 {
-		j.needSchema(expiringSchema)
+		j.requireSchema(expiringSchema)
 	}
 	j.scratch = store.AppendVersion(j.scratch[:0], v)
-	j.record(recordVersion, []byte(v.Key), j.scratch)
+	j.addRecord(recordVersion, []byte(v.Key), j.scratch)
 }
 
-// recorder returns a function that persists a version. For a volatile machine it returns nil, which lets bulk
+// versionPersister returns a function that persists a version. For a volatile machine it returns nil, which lets bulk
 // operations skip the work per key.
-func (j *journal) recorder() func(*store.Version) {
+func (j *journal) versionPersister() func(*store.Version) {
 	if j.config.Volatile {
 		return nil
 	}
-	return j.recordVersion
+	return j.persistVersion
 }
 
-// dropper returns a function that deletes the record of a key, for dropping many keys. For a volatile machine it
+// keyRecordDeleter returns a function that deletes the record of a key, for dropping many keys. For a volatile machine it
 // returns nil.
-func (j *journal) dropper() func(key string) {
+func (j *journal) keyRecordDeleter() func(key string) {
 	if j.config.Volatile {
 		return nil
 	}

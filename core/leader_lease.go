@@ -24,15 +24,15 @@ import (
 type lease struct {
 	*replicaState
 	host interface {
-		serve(*call)
-		conclude(*call, result)
-		answer(*call, result)
+		serveWhenCovered(*call)
+		respondWhenConfirmed(*call, callResult)
+		respond(*call, callResult)
 	}
 	deciding  *callList // conditional writes that wait for the lease, or for votes
 	numbers   *counterAllocator
 	copier    *transferManager
-	collector *collector
-	confirmer *confirmer
+	collector *tombstoneCollector
+	confirmer *writeConcernTracker
 
 	mandate.Voter          // on record
 	voted         uint64   // the owners that it is about, as a hash; zero: it has granted nothing
@@ -56,7 +56,7 @@ func (l *lease) adopt() {
 		l.supersede()
 	}
 	closed := func(r causal.ReplicaID) bool { return l.configuration.Assignment(r).Stage == view.Closed }
-	if l.open = owners != 0 && !slices.ContainsFunc(l.home.Replicas, closed); !l.open {
+	if l.open = owners != 0 && !slices.ContainsFunc(l.servedShard.Replicas, closed); !l.open {
 		l.inSync = false // more is to come
 		l.handover = handover{}
 		l.supersede()
@@ -66,7 +66,7 @@ func (l *lease) adopt() {
 // ownersOf is a hash of the replica ids that serve the shard of this node. None of them comes back once it is gone.
 func (l *lease) ownersOf() uint64 {
 	l.scratch = l.scratch[:0]
-	for _, member := range l.home.Serving {
+	for _, member := range l.servedShard.Serving {
 		l.scratch = binary.BigEndian.AppendUint32(l.scratch, uint32(l.configuration.Members[member].Replica))
 	}
 	return xxhash.Sum64(l.scratch) | 1
@@ -84,19 +84,19 @@ func (l *lease) isInSync() bool {
 		return l.inSync && l.open
 	}
 	inSync := true
-	for _, member := range l.home.Serving {
+	for _, member := range l.servedShard.Serving {
 		if member == l.self {
 			continue
 		}
 		p := &l.peers[member]
 		if p.report == nil {
 			inSync = false
-			if !p.requestedWithin(l.mono, l.config.RetryInterval/4) {
-				l.collector.requestReport(member)
+			if !p.wasReportRequestedWithin(l.mono, l.config.RetryInterval/4) {
+				l.collector.requestDurabilityReport(member)
 			}
-		} else if missing, slot, lacks := l.missingOf(p.report.Have); lacks {
+		} else if missing, slot, lacks := l.findMissingPeerWrite(p.report.Have); lacks {
 			inSync = false
-			l.copier.pull(missing, slot, member)
+			l.copier.startRepair(missing, slot, member)
 		}
 	}
 	if inSync {
@@ -112,12 +112,12 @@ func (l *lease) leaseholder() int {
 		return successor
 	}
 	if a := l.configuration.Assignment(l.Ballot.Replica); a != nil && a.Stage == view.Serving && l.voted == l.owners {
-		if member := l.configuration.MemberOf(a.Life); member == l.self || l.takesWrites(member) {
+		if member := l.configuration.MemberOf(a.Life); member == l.self || l.canPeerAcceptWrites(member) {
 			return member
 		}
 	}
-	for _, member := range l.home.Serving {
-		if member == l.self || l.takesWrites(member) {
+	for _, member := range l.servedShard.Serving {
+		if member == l.self || l.canPeerAcceptWrites(member) {
 			return member
 		}
 	}
@@ -140,7 +140,7 @@ func (l *lease) grant(b mandate.Ballot, until hlc.Time) bool {
 // receive takes a question of an owner that decides, or an answer to one.
 func (l *lease) receive(from int, epoch uint64, said *wire.LeaderLease) {
 	switch {
-	case l.stage != member || said.Owners == 0:
+	case l.stage != stageMember || said.Owners == 0:
 		l.probe(ProbeMandateForeign)
 	case said.Answer && said.Owners == l.holder.owners:
 		l.receiveVote(from, epoch, said)
@@ -165,18 +165,18 @@ func (l *lease) receive(from int, epoch uint64, said *wire.LeaderLease) {
 
 // sendVote answers a question with what this node has granted among some owners, and with what it has.
 func (l *lease) sendVote(member int, owners, round uint64, granted mandate.Voter) {
-	l.send(member, l.latest(), &wire.LeaderLease{
+	l.sendToMember(member, l.latestPosition(), &wire.LeaderLease{
 		Owners: owners, Round: round, Ballot: granted.Ballot, Until: granted.Until, Answer: true, Before: granted.Before, Have: l.store.Applied().Clone(),
 	})
 }
 
 func (l *lease) persist() {
-	l.needSchema(conditionalSchema)
+	l.requireSchema(conditionalSchema)
 	l.scratch = codec.AppendFixed64(l.scratch[:0], l.voted)
 	l.scratch = wire.AppendBallot(l.scratch, l.Ballot)
 	l.scratch = codec.AppendUint(l.scratch, uint64(l.Until))
 	l.scratch = codec.AppendUint(l.scratch, uint64(l.Before))
-	l.record(recordLease, nil, l.scratch)
+	l.addRecord(recordLeaseVote, nil, l.scratch)
 }
 
 func (l *lease) restore(r *codec.Reader) {
@@ -191,8 +191,8 @@ func (l *lease) isSyncing() bool {
 	}
 	for i := range l.peers {
 		// A replica id may wait for any member before it retires.
-		needed := slices.Contains(l.home.Serving, i) || !l.open && l.incarnationOf(i) != 0
-		if p := &l.peers[i]; needed && (!l.detector.Up(i) || p.release == release.V010 || p.full) {
+		needed := slices.Contains(l.servedShard.Serving, i) || !l.open && l.incarnationOf(i) != 0
+		if p := &l.peers[i]; needed && (!l.detector.Up(i) || p.release == release.V010 || p.diskFull) {
 			return false
 		}
 	}
@@ -202,15 +202,15 @@ func (l *lease) isSyncing() bool {
 // obstacle says why no lease can be had, "" if one may.
 func (l *lease) obstacle() string {
 	up := 0
-	for _, member := range l.home.Serving {
-		if member == l.self || l.available(member) {
+	for _, member := range l.servedShard.Serving {
+		if member == l.self || l.isPeerAvailable(member) {
 			up++
 		}
 		if member != l.self && l.detector.Up(member) && l.peers[member].release < release.V030 {
 			return l.olderAt(member)
 		}
 	}
-	if 2*up <= len(l.home.Serving) {
+	if 2*up <= len(l.servedShard.Serving) {
 		return l.noQuorum()
 	}
 	return l.blockedBy()
@@ -224,7 +224,7 @@ func (l *lease) blockedBy() string {
 			continue
 		}
 		for _, a := range l.configuration.AssignmentsOf(life) {
-			if a.Slots.Intersects(&l.home.Slots) && (a.Stage == view.Closed || a.Stage == view.Serving) {
+			if a.Slots.Intersects(&l.servedShard.Slots) && (a.Stage == view.Closed || a.Stage == view.Serving) {
 				return fmt.Sprintf("The replicas of the key have changed, and %s, which is down, may have writes that the others lack: bring it back, or delete it",
 					l.addressOf(i))
 			}
@@ -241,13 +241,13 @@ func (pl *placement) olderAt(member int) string {
 
 // noQuorum names the owners that do not vote.
 func (l *lease) noQuorum() string {
-	if l.home == nil || !l.open || !l.inSync {
+	if l.servedShard == nil || !l.open || !l.inSync {
 		return "The replicas of the key are changing"
 	}
 	names := ""
-	for _, member := range l.home.Serving {
+	for _, member := range l.servedShard.Serving {
 		answered := func(v vote) bool { return v.life == l.incarnationOf(member) && !v.unanswered }
-		if member != l.self && (!l.available(member) || !slices.ContainsFunc(l.holder.votes, answered)) {
+		if member != l.self && (!l.isPeerAvailable(member) || !slices.ContainsFunc(l.holder.votes, answered)) {
 			names += ", " + l.addressOf(member)
 		}
 	}
@@ -255,5 +255,5 @@ func (l *lease) noQuorum() string {
 		return "Another replica of the key could decide until a moment ago, and its time is not over yet"
 	}
 	return fmt.Sprintf("A conditional write takes more than half of the %s of its key; no answer came from %s",
-		pluralize(len(l.home.Serving), "replica"), names[2:])
+		formatCount(len(l.servedShard.Serving), "replica"), names[2:])
 }

@@ -31,16 +31,16 @@ func (l *lease) othersYielded() bool {
 	s := &l.handover
 	if s.round == 0 || l.mono-s.asked > l.config.RetryInterval { // no call has needed the lease since the last announcement
 		*s = handover{since: l.mono}
-		s.round, _ = l.numbers.next()
+		s.round, _ = l.numbers.allocate()
 	}
 	due, all := s.asked == 0 || l.mono-s.asked >= l.config.RetryInterval/4, true
-	for _, member := range l.home.Serving {
-		if !l.takesWrites(member) || slices.Contains(s.answered, l.incarnationOf(member)) {
+	for _, member := range l.servedShard.Serving {
+		if !l.canPeerAcceptWrites(member) || slices.Contains(s.answered, l.incarnationOf(member)) {
 			continue
 		}
 		if all = false; due {
 			s.asked = l.mono
-			l.send(member, l.latest(), &wire.LeaderLease{Owners: l.owners, Round: s.round})
+			l.sendToMember(member, l.latestPosition(), &wire.LeaderLease{Owners: l.owners, Round: s.round})
 		}
 	}
 	return all || l.mono-s.since >= l.config.RetryInterval
@@ -84,7 +84,7 @@ func (l *lease) receiveYield(from int, said *wire.LeaderLease) {
 // successor returns the member that is about to get the leader lease, or -1.
 func (l *lease) successor() int {
 	if s := &l.handover; s.owed != 0 || l.mono < s.successorUntil {
-		if member := l.configuration.MemberOf(s.successor); member >= 0 && l.takesWrites(member) {
+		if member := l.configuration.MemberOf(s.successor); member >= 0 && l.canPeerAcceptWrites(member) {
 			return member
 		}
 	}
@@ -104,7 +104,7 @@ func (l *lease) supersede() {
 func (l *lease) forgetFindings() {
 	for _, c := range l.deciding.all() {
 		if !c.made() {
-			c.decided, c.result, c.round = false, result{}, 0
+			c.decided, c.result, c.round = false, callResult{}, 0
 		}
 	}
 }

@@ -127,7 +127,7 @@ func (l *lease) mayHaveMissed(after hlc.Time) bool {
 		return false
 	}
 	h.knowsAll = h.knowsAll || !slices.ContainsFunc(h.votes, func(v vote) bool {
-		_, _, lacks := l.missingOf(v.first)
+		_, _, lacks := l.findMissingPeerWrite(v.first)
 		return v.round == 0 || lacks
 	})
 	return !h.knowsAll
@@ -145,8 +145,8 @@ func (l *lease) hasQuorumState() bool {
 		if v.round == 0 {
 			continue
 		}
-		if missing, slot, lacks := l.missingOf(v.first); lacks {
-			l.copier.pull(missing, slot, l.configuration.MemberOf(v.life))
+		if missing, slot, lacks := l.findMissingPeerWrite(v.first); lacks {
+			l.copier.startRepair(missing, slot, l.configuration.MemberOf(v.life))
 		} else {
 			know++
 		}
@@ -170,14 +170,14 @@ func (l *lease) campaign() {
 			ballot: mandate.Ballot{Time: l.clock.Next(l.wall, max(l.Ballot.Time, l.holder.floor)), Replica: l.replica},
 			owners: l.owners, round: l.holder.round, wants: l.holder.wants,
 		}
-		for _, member := range l.home.Serving {
+		for _, member := range l.servedShard.Serving {
 			if member != l.self {
 				h.votes = append(h.votes, vote{replica: l.configuration.Members[member].Replica, life: l.incarnationOf(member)})
 			}
 		}
 		l.holder = h
 		l.probe(ProbeMandateSought)
-		l.recordState()
+		l.persistReplicaState()
 	}
 	l.askVoters()
 }
@@ -202,13 +202,13 @@ func (l *lease) askVoters() {
 		}
 		l.grant(h.ballot, until)
 	}
-	h.round, _ = l.numbers.next() // an answer to a process before this one is an answer to nothing that this one asks
+	h.round, _ = l.numbers.allocate() // an answer to a process before this one is an answer to nothing that this one asks
 	question := &wire.LeaderLease{Owners: h.owners, Round: h.round, Ballot: h.ballot, Until: l.Until}
 	for i := range h.votes {
 		if v := &h.votes[i]; l.isDue(*v) {
 			v.asked, v.unanswered, v.wants = l.mono, true, h.wants
 			if member := l.configuration.MemberOf(v.life); member >= 0 {
-				l.send(member, l.latest(), question)
+				l.sendToMember(member, l.latestPosition(), question)
 			}
 		}
 	}
@@ -252,7 +252,7 @@ func (l *lease) askOnceMore() {
 	h := &l.holder
 	awaited := func(v vote) bool {
 		member := l.configuration.MemberOf(v.life)
-		return v.unanswered && member >= 0 && l.available(member)
+		return v.unanswered && member >= 0 && l.isPeerAvailable(member)
 	}
 	if h.repeated == h.wants || !l.hasUnconfirmed() || slices.ContainsFunc(h.votes, awaited) {
 		return
@@ -299,20 +299,20 @@ func (l *lease) hasQuorum(c *call) bool {
 // isInherited tells whether more than half of the replicas of now are known to have what a call has made.
 func (l *lease) isInherited(c *call) bool {
 	have, _ := l.confirmer.countReplicas(c, &c.result)
-	return 2*have > len(l.replicasOf(c))
+	return 2*have > len(l.replicaMembersFor(c))
 }
 
 // countVotes answers the calls that have enough votes, and decides on those that have waited for the lease.
 func (l *lease) countVotes() {
 	for _, c := range l.deciding.all() {
 		switch {
-		case !c.waits() || c.contest != nil:
+		case !c.isWaiting() || c.contest != nil:
 		case !c.decided:
 			if l.mayDecide(c) {
-				l.host.serve(c)
+				l.host.serveWhenCovered(c)
 			}
 		case l.hasQuorum(c):
-			l.host.conclude(c, c.result)
+			l.host.respondWhenConfirmed(c, c.result)
 		}
 	}
 	if l.deciding.len() > 0 {
@@ -324,19 +324,19 @@ func (l *lease) countVotes() {
 func (l *lease) giveUp(c *call) {
 	if c.made() && c.contest != nil { // it has its votes
 		c.contest = nil
-		l.host.conclude(c, c.result)
+		l.host.respondWhenConfirmed(c, c.result)
 		return
 	}
 	if c.made() {
 		l.probe(ProbeConditionUnknown)
-		l.host.answer(c, result{status: wire.StatusUnknown})
+		l.host.respond(c, callResult{status: wire.StatusUnknown})
 		return
 	}
 	if c.locked {
-		l.host.answer(c, result{status: wire.StatusBusy, reason: keyLocked})
+		l.host.respond(c, callResult{status: wire.StatusBusy, reason: keyLocked})
 		return
 	}
-	l.host.answer(c, result{status: wire.StatusNoMajority, reason: cmp.Or(l.earlierLease(c), l.noQuorum()) + nothingWritten})
+	l.host.respond(c, callResult{status: wire.StatusNoMajority, reason: cmp.Or(l.earlierLease(c), l.noQuorum()) + nothingWritten})
 }
 
 // earlierLease says that a call has a quorum and waits for the end of an earlier lease, "" if that is not so.
@@ -352,7 +352,7 @@ func (l *lease) earlierLease(c *call) string {
 // check tells whether a call waits though enough owners have voted for its result.
 func (l *lease) check() error {
 	for _, c := range l.deciding.all() {
-		if c.waits() && c.decided && c.contest == nil && l.hasQuorum(c) {
+		if c.isWaiting() && c.decided && c.contest == nil && l.hasQuorum(c) {
 			return fmt.Errorf("a call for %q waits for votes, and has enough", c.key)
 		}
 	}

@@ -81,11 +81,11 @@ func (l Limits) WithDefaults() Limits {
 	return l
 }
 
-func (l *Limits) ofStore() store.Limits {
+func (l *Limits) storeLimits() store.Limits {
 	return store.Limits{Growth: l.Growth, Sorted: l.Sorted, Listed: l.Listed, Lapses: l.Lapses}
 }
 
-func (l *Limits) ofLog() consensus.Limits {
+func (l *Limits) configLogLimits() consensus.Limits {
 	return consensus.Limits{
 		CompactBytes: l.LogBytes, MessageBytes: l.LogMessageBytes, UncommittedBytes: l.LogUncommittedBytes, Inflight: l.LogInflight,
 	}

@@ -15,39 +15,39 @@ import (
 // Keys are listed in parts. An owner of a shard produces each part in one short step. It keeps no state about the
 // client, since each part has the cursor for the next. The shell merges the parts of all shards of one epoch (§28).
 
-// lister produces the parts of listings, and of the changes that watchers request.
-type lister struct {
+// keyLister produces the parts of listings, and of the changes that watchers request.
+type keyLister struct {
 	*replicaState
 	host interface {
-		suspend(c *call, state callState, wait, next time.Duration) *call
-		answer(*call, result)
+		suspendCall(c *call, state callState, wait, next time.Duration) *call
+		respond(*call, callResult)
 	}
-	waiting   *waiting
-	collector *collector
-	clocks    *clocks
+	waiting   *waitingCalls
+	collector *tombstoneCollector
+	clocks    *clockTracker
 
-	listed      time.Duration  // time of the last listing; zero if no sorted index is kept
-	changed     uint64         // value of store.Arrived when the watchers were last polled
-	mayLackKeys bool           // replicated writes were dropped while out of space, and may still be missing
-	missed      causal.Context // writes that other nodes were known to have in that time
-	spare       causal.Vector  // reusable buffer
+	lastListedAt time.Duration  // time of the last listing; zero if no sorted index is kept
+	changed      uint64         // value of store.Arrived when the watchers were last polled
+	mayLackKeys  bool           // replicated writes were dropped while out of space, and may still be missing
+	missed       causal.Context // writes that other nodes were known to have in that time
+	spare        causal.Vector  // reusable buffer
 }
 
 // releaseIdleIndex frees the indexes for listings and watches when they have been unused for Limits.OrderKept.
-func (l *lister) releaseIdleIndex() {
-	if l.listed != 0 && l.mono-l.listed > l.config.Limits.OrderKept {
-		l.listed = 0
+func (l *keyLister) releaseIdleIndex() {
+	if l.lastListedAt != 0 && l.mono-l.lastListedAt > l.config.Limits.OrderKept {
+		l.lastListedAt = 0
 		l.store.Unlist()
 		l.store.Unwatch()
 	}
 }
 
-// checkOrder returns an error if the indexes are kept although they are unused.
-func (l *lister) checkOrder() error {
+// checkIdleIndexReleased returns an error if the indexes are kept although they are unused.
+func (l *keyLister) checkIdleIndexReleased() error {
 	switch {
-	case l.listed == 0 && l.store.IsFollowed():
+	case l.lastListedAt == 0 && l.store.IsFollowed():
 		return errors.New("the key index is maintained although no listing is active")
-	case l.listed != 0 && l.mono-l.listed > l.config.Limits.OrderKept+2*l.config.HeartbeatInterval:
+	case l.lastListedAt != 0 && l.mono-l.lastListedAt > l.config.Limits.OrderKept+2*l.config.HeartbeatInterval:
 		return errors.New("the key index was not released after Limits.OrderKept without a listing")
 	}
 	return nil
@@ -57,42 +57,42 @@ func (l *lister) checkOrder() error {
 func (m *Machine) routeListing(c *call) {
 	switch {
 	case max(c.epoch, c.context.Epoch) > m.configuration.Epoch:
-		m.park(c, causal.Dot{})
-	case m.home != nil && m.home.ID == c.shard:
-		m.list(c)
-	case c.fromMember():
-		m.answer(c, result{status: wire.StatusMoved})
+		m.parkForDependency(c, causal.Dot{})
+	case m.servedShard != nil && m.servedShard.ID == c.shard:
+		m.serveListing(c)
+	case c.isForwardedByMember():
+		m.respond(c, callResult{status: wire.StatusMoved})
 	case m.configuration.Shard(c.shard) == nil:
-		m.answer(c, result{status: wire.StatusNoShard})
+		m.respond(c, callResult{status: wire.StatusNoShard})
 	default:
-		m.forward(c)
+		m.forwardToOwner(c)
 	}
 }
 
-// list responds with a part once the call's dependencies are covered in every slot of the shard. It requires the
+// serveListing responds with a part once the call's dependencies are covered in every slot of the shard. It requires the
 // query's epoch, because parts of different configurations do not fit together.
-func (m *Machine) list(c *call) {
+func (m *Machine) serveListing(c *call) {
 	q, err := wire.ReadListing(c.value)
-	if err != nil || m.home == nil || m.home.ID != c.shard || q.Epoch != m.configuration.Epoch {
-		m.answer(c, result{status: wire.StatusMoved})
+	if err != nil || m.servedShard == nil || m.servedShard.ID != c.shard || q.Epoch != m.configuration.Epoch {
+		m.respond(c, callResult{status: wire.StatusMoved})
 		return
 	}
 	if q.Since != nil && q.Since.Epoch > q.Epoch { // writes of replica ids retired by then would look like changes
 		c.epoch = q.Since.Epoch
-		m.park(c, causal.Dot{})
+		m.parkForDependency(c, causal.Dot{})
 		return
 	}
-	if !m.acceptsWrites() { // even old keys may still be missing here
-		m.postpone(c, m.config.RetryInterval)
+	if !m.canAcceptWrites() { // even old keys may still be missing here
+		m.postponeCall(c, m.config.RetryInterval)
 		return
 	}
-	if m.lister.lacksKeys(c) {
-		m.listElsewhere(c)
+	if m.lister.mayBeMissingKeys(c) {
+		m.forwardIncompleteListing(c)
 		return
 	}
-	if slot, missing, waits := m.missingAnywhere(&m.home.Slots, c.context.Vector); waits {
+	if slot, missing, waits := m.findMissingDependency(&m.servedShard.Slots, c.context.Vector); waits {
 		c.slot = slot
-		m.park(c, missing)
+		m.parkForDependency(c, missing)
 		return
 	}
 	switch {
@@ -101,21 +101,21 @@ func (m *Machine) list(c *call) {
 			m.lister.decisions(c, &q)
 		}
 	case q.Since != nil:
-		m.lister.changes(c, &q)
+		m.lister.respondWithChanges(c, &q)
 	default:
-		m.lister.keys(c, &q)
+		m.lister.respondWithKeys(c, &q)
 	}
 }
 
-// keys responds with one part of the keys in this node's shard.
-func (l *lister) keys(c *call, q *wire.Listing) {
-	l.listed = max(l.mono, 1)
-	met := causal.Context{Epoch: l.collector.absence.Epoch(), Vector: l.spare[:0]}
+// respondWithKeys responds with one part of the keys in this node's shard.
+func (l *keyLister) respondWithKeys(c *call, q *wire.Listing) {
+	l.lastListedAt = max(l.mono, 1)
+	observed := causal.Context{Epoch: l.collector.absence.Epoch(), Vector: l.spare[:0]}
 	// The buffer is retained until it is sent. Its capacity fits a full part of short keys.
 	part := make([]byte, 0, min(l.config.ChunkBytes, 32*q.Limit)+64)
 	count, after := 0, Position(0)
-	now, expired := max(l.clocks.now(), c.context.Clock), hlc.Time(0)
-	up, last := l.listIn(q, func(v *store.Version, position uint64) bool {
+	now, expired := max(l.clocks.timeForExpiry(), c.context.Clock), hlc.Time(0)
+	up, last := l.forEachSelectedKey(q, func(v *store.Version, position uint64) bool {
 		switch {
 		case v.Deleted || v.ExpiredBy(now):
 			if v.TTL != 0 {
@@ -133,63 +133,63 @@ func (l *lister) keys(c *call, q *wire.Listing) {
 			count++
 		}
 		// The session observes deletions too.
-		v.Context.MergeInto(&met)
+		v.Context.MergeInto(&observed)
 		after = max(after, Position(position))
 		return true
 	})
-	part, pending := l.appendPending(part, func(key string) bool { return q.Asks(key) && key > q.After && (last || key <= up) }, &met)
+	part, pending := l.appendPending(part, func(key string) bool { return q.Asks(key) && key > q.After && (last || key <= up) }, &observed)
 	if pending {
-		after = l.latest()
+		after = l.latestPosition()
 	}
-	l.answer(c, result{value: wire.AppendEnd(part, up, last), after: after, clock: now}, met, expired)
+	l.respondWithPart(c, callResult{value: wire.AppendEnd(part, up, last), after: after, clock: now}, observed, expired)
 }
 
-// answer sends a part. Its token covers every version examined, and the latest expiry observed.
-func (l *lister) answer(c *call, r result, met causal.Context, expired hlc.Time) {
+// respondWithPart sends a part. Its token covers every version examined, and the latest expiry observed.
+func (l *keyLister) respondWithPart(c *call, r callResult, observed causal.Context, expired hlc.Time) {
 	if expired != 0 {
-		met.Clock, r.after = max(met.Clock, expired), l.advanceClock(expired)
+		observed.Clock, r.after = max(observed.Clock, expired), l.advanceClock(expired)
 	}
-	met.Merge(c.context)
-	met.Vector = l.configuration.Trim(met.Vector, met.Epoch)
-	r.status, r.context, r.merged, r.have = wire.StatusAnswered, causal.Pack(met), true, l.coverage()
-	l.host.answer(c, r)
-	l.spare = met.Vector
+	observed.Merge(c.context)
+	observed.Vector = l.configuration.Trim(observed.Vector, observed.Epoch)
+	r.status, r.context, r.merged, r.have = wire.StatusAnswered, causal.Pack(observed), true, l.encodeShardVector()
+	l.host.respond(c, r)
+	l.spare = observed.Vector
 }
 
-// listIn iterates over the keys that q selects.
-func (l *lister) listIn(q *wire.Listing, yield func(*store.Version, uint64) bool) (up string, last bool) {
+// forEachSelectedKey iterates over the keys that q selects.
+func (l *keyLister) forEachSelectedKey(q *wire.Listing, yield func(*store.Version, uint64) bool) (lastKey string, last bool) {
 	if len(q.Keys) == 0 {
-		return l.store.List(&l.home.Slots, q.Prefix, q.After, yield)
+		return l.store.List(&l.servedShard.Slots, q.Prefix, q.After, yield)
 	}
-	up = q.After
+	lastKey = q.After
 	for _, key := range q.Keys {
-		if key <= q.After || shard.IsHidden(key) || !l.home.Slots.Has(shard.SlotOf(key)) {
+		if key <= q.After || shard.IsHidden(key) || !l.servedShard.Slots.Has(shard.SlotOf(key)) {
 			continue
 		}
 		if v, position := l.store.Lookup(key); v != nil && !yield(v, position) {
-			return up, false
+			return lastKey, false
 		}
-		up = key
+		lastKey = key
 	}
-	return up, true
+	return lastKey, true
 }
 
 // rerouteListings does nothing unless this node is out of space. It then reroutes parked listings, since the writes
 // that they wait for will be dropped.
 func (m *Machine) rerouteListings() {
-	if !m.outOfSpace() {
+	if !m.isOutOfSpace() {
 		return
 	}
 	m.lister.mayLackKeys = true
 	for _, c := range m.waiting.all() {
-		if c.op == wire.OpList && c.state == callParked && c.waits() {
-			m.route(c)
+		if c.op == wire.OpList && c.state == callParked && c.isWaiting() {
+			m.routeCall(c)
 		}
 	}
 }
 
-// noteMissed records the writes in a message that was dropped while out of space.
-func (l *lister) noteMissed(message *wire.Message) {
+// trackDroppedWrites records the writes in a message that was dropped while out of space.
+func (l *keyLister) trackDroppedWrites(message *wire.Message) {
 	l.mayLackKeys = true
 	b, ok := message.Body.(*wire.Batch)
 	if ok && l.configuration != nil && message.Cluster == l.configuration.Cluster && message.To == l.identity.Life {
@@ -198,10 +198,10 @@ func (l *lister) noteMissed(message *wire.Message) {
 	}
 }
 
-// lacksKeys reports whether a part could be incomplete because this node dropped writes while it was out of space. It
+// mayBeMissingKeys reports whether a part could be incomplete because this node dropped writes while it was out of space. It
 // checks for every write that the client or another owner is known to have. An owner that has sent no heartbeat since
 // this node started could have any write.
-func (l *lister) lacksKeys(c *call) bool {
+func (l *keyLister) mayBeMissingKeys(c *call) bool {
 	if !l.mayLackKeys { // the common case
 		return false
 	}
@@ -217,31 +217,31 @@ func (l *lister) lacksKeys(c *call) bool {
 			l.missed.Vector = l.missed.Vector.RaiseAll(p.have[j].Vector)
 		}
 	}
-	if _, _, lacks := l.missingAnywhere(&l.home.Slots, l.missed.Vector); lacks || l.missed.Epoch > l.configuration.Epoch {
+	if _, _, lacks := l.findMissingDependency(&l.servedShard.Slots, l.missed.Vector); lacks || l.missed.Epoch > l.configuration.Epoch {
 		return true
 	}
 	l.mayLackKeys, l.missed = false, causal.Context{}
 	return false
 }
 
-// listElsewhere forwards a listing that would be incomplete here to another owner. It rejects a listing that was
+// forwardIncompleteListing forwards a listing that would be incomplete here to another owner. It rejects a listing that was
 // itself forwarded, so that the sender tries the next owner.
-func (m *Machine) listElsewhere(c *call) {
-	if target, _ := m.owner(c, 0); target >= 0 && !c.fromMember() {
-		m.forward(c)
+func (m *Machine) forwardIncompleteListing(c *call) {
+	if target, _ := m.pickOwner(c, 0); target >= 0 && !c.isForwardedByMember() {
+		m.forwardToOwner(c)
 		return
 	}
 	reason := m.addressOf(m.self) + " may lack keys that it had no room for"
-	if m.outOfSpace() {
-		reason = m.describeFull(m.self)
+	if m.isOutOfSpace() {
+		reason = m.describeOutOfSpace(m.self)
 	}
-	m.answer(c, result{status: wire.StatusRefused, reason: fmt.Sprintf(
+	m.respond(c, callResult{status: wire.StatusRefused, reason: fmt.Sprintf(
 		"%s, and no other node can list all keys of shard %v", reason, c.shard)})
 }
 
-// cannotList reports whether reply shows that the owner's release does not support the query. Such an owner replies
+// isListingUnsupported reports whether reply shows that the owner's release does not support the query. Such an owner replies
 // without a part, or with "moved" although it has the query's epoch.
-func (m *Machine) cannotList(c *call, epoch uint64, reply *wire.Reply) bool {
+func (m *Machine) isListingUnsupported(c *call, epoch uint64, reply *wire.Reply) bool {
 	if reply.Status != wire.StatusMoved {
 		return reply.Status == wire.StatusAnswered && len(reply.Value) == 0
 	}
@@ -249,12 +249,12 @@ func (m *Machine) cannotList(c *call, epoch uint64, reply *wire.Reply) bool {
 	return err == nil && q.Epoch == epoch && epoch == m.configuration.Epoch
 }
 
-// retryListing sends a listing that one owner does not support to the next owner, which may run a newer release.
-func (m *Machine) retryListing(c *call, from int) {
+// retryListingAtNextOwner sends a listing that one owner does not support to the next owner, which may run a newer release.
+func (m *Machine) retryListingAtNextOwner(c *call, from int) {
 	if c.tries < len(m.configuration.Shard(c.shard).Serving) {
-		m.forwardElsewhere(c)
+		m.retryReadAtNextOwner(c)
 		return
 	}
-	m.answer(c, result{status: wire.StatusRefused, reason: fmt.Sprintf(
+	m.respond(c, callResult{status: wire.StatusRefused, reason: fmt.Sprintf(
 		"Shard %v cannot list its keys: %s runs an earlier release; update it", c.shard, m.addressOf(from))})
 }

@@ -26,63 +26,63 @@ var (
 // Machine is the state machine of one node. Create one with New. It is not safe for concurrent use.
 type Machine struct {
 	// Shared state, which the components build on. It never calls a component.
-	env
+	nodeEnv
 	journal
 	placement
 	replicaState
 
 	// Components. Each has access to the shared state, and to the components that reset gives it.
 	raft           configLog
-	administration administration
-	discovery      discovery
-	clocks         clocks
+	administration adminHandler
+	discovery      peerDiscovery
+	clocks         clockTracker
 	lease          lease
 	contests       contests
-	confirmer      confirmer
-	lister         lister
+	confirmer      writeConcernTracker
+	lister         keyLister
 	transfers      transferManager
-	collector      collector
-	expirer        expirer
-	imports        imports
+	collector      tombstoneCollector
+	expirer        keyExpirer
+	imports        backupImporter
 	tasks          taskRunner
 	changer        changer
 	recoverer      recoverer
 	counters       counterAllocator
-	dedup          dedup
+	dedup          forwardDeduplicator
 
 	// Finding the cluster; see bootstrap.go and join.go.
-	bootstrapper      *forming.Former
-	newborn           bool                   // the incarnation is not persisted yet
-	bornAt            Position               // position of the incarnation's record
-	restoredVote      view.BootstrapProposal // bootstrap vote of an earlier boot
-	restored          *view.Configuration    // configuration of an earlier boot, until the first Step
-	deletion          *view.Configuration    // newest known configuration in which this node is deleted
-	logged            string                 // the last logged reason for not serving
-	nextConfigRequest time.Duration          // earliest time to request a newer configuration again
+	bootstrapper           *forming.Former
+	incarnationUnsaved     bool                   // the incarnation is not persisted yet
+	incarnationSavedAt     Position               // position of the incarnation's record
+	restoredVote           view.BootstrapProposal // bootstrap vote of an earlier boot
+	restored               *view.Configuration    // configuration of an earlier boot, until the first Step
+	deletion               *view.Configuration    // newest known configuration in which this node is deleted
+	loggedNotServingReason string                 // the last logged reason for not serving
+	nextConfigRequest      time.Duration          // earliest time to request a newer configuration again
 
-	waiting waiting
-	streams []stream // incoming replication streams, by replica id
-	turns   uint64   // store.Turns when the calls blocked by intents were last checked
-	unheld  bool     // one of those calls has made progress since
+	waiting              waitingCalls
+	streams              []replicationStream // incoming replication streams, by replica id
+	seenIntentChanges    uint64              // store.Turns when the calls blocked by intents were last checked
+	intentWaitProgressed bool                // one of those calls has made progress since
 
 	// Pauses, restarts and shutdown; see pause.go, catchup.go and shutdown.go.
-	disk      diskWatch
-	dueAt     time.Duration // the last Output.WakeAt; zero before the first step
-	awakeAt   time.Duration // client writes wait until then after a pause
-	lagging   bool          // this node was away, and may have missed writes
-	catchUpBy time.Duration // writes wait for the catch-up until then
-	postponed bool          // some calls are waiting until this node accepts writes
-	inQuorum  bool          // this node has been able to vote on conditional writes during this boot
-	releaseBy time.Duration // a shutdown waits until then for members that send no notices
-	stoppedAt time.Duration // when this node announced its shutdown
+	disk              diskHangDetector
+	dueAt             time.Duration // the last Output.WakeAt; zero before the first step
+	pauseDelayUntil   time.Duration // client writes wait until then after a pause
+	catchingUp        bool          // this node was away, and may have missed writes
+	catchUpBy         time.Duration // writes wait for the catch-up until then
+	postponed         bool          // some calls are waiting until this node accepts writes
+	votingReady       bool          // this node has been able to vote on conditional writes during this boot
+	oldPeersWaitUntil time.Duration // a shutdown waits until then for members that send no notices
+	stoppedAt         time.Duration // when this node announced its shutdown
 
 	// Buffers that are reused between steps.
-	current       call // the call being handled, unless it has been suspended
-	reply, minted causal.Context
-	spare, vector causal.Vector
-	expired       []int
-	receipts      [][]byte
-	group         []store.Version // writes collected by inOneBatch; nil outside it
+	current                  call // the call being handled, unless it has been suspended
+	reply, newVersionContext causal.Context
+	spare, vector            causal.Vector
+	expired                  []int
+	receipts                 [][]byte
+	batchedWrites            []store.Version // writes collected by inOneBatch; nil outside it
 }
 
 // New creates a machine from the records that were durable at the end of the last boot, and their position. The
@@ -97,59 +97,59 @@ func New(config Config, records []Record, position Position) (*Machine, error) {
 	}
 	config.addToView([]string{config.Address})
 	if n := config.ShardCount; n < 0 || n > shard.MaxShards || n > 0 && 2*n > len(config.View) && (n > 1 || len(config.View) > 1) {
-		return nil, fmt.Errorf("%w: %s over %s", ErrShardCount, pluralize(n, "shard"), pluralize(len(config.View), "node"))
+		return nil, fmt.Errorf("%w: %s over %s", ErrShardCount, formatCount(n, "shard"), formatCount(len(config.View), "node"))
 	}
 	config.setDefaults()
 	m := new(Machine)
-	m.reset(env{config: config, random: rand.NewChaCha8(config.Entropy)})
+	m.reset(nodeEnv{config: config, random: rand.NewChaCha8(config.Entropy)})
 	m.position = position
-	if err := m.restore(records); err != nil {
+	if err := m.restoreFromRecords(records); err != nil {
 		return nil, err
 	}
-	if m.newborn {
-		m.newIncarnation()
+	if m.incarnationUnsaved {
+		m.generateIncarnation()
 	}
 	return m, nil
 }
 
 // reset reinitializes m without an incarnation. It works in place because the components point to each other. It
 // keeps the fields of e that belong to the process.
-func (m *Machine) reset(e env) {
-	e.identity, e.stage, e.refusal = view.InitialMember{Address: e.config.Address}, starting, ""
+func (m *Machine) reset(e nodeEnv) {
+	e.identity, e.stage, e.refusal = view.InitialMember{Address: e.config.Address}, stageStarting, ""
 	e.boot = e.random.Uint64() | 1
-	env, journal, placement, state := &m.env, &m.journal, &m.placement, &m.replicaState
+	env, journal, placement, state := &m.nodeEnv, &m.journal, &m.placement, &m.replicaState
 	*m = Machine{
-		env:            e,
+		nodeEnv:        e,
 		raft:           configLog{replicaState: state, imports: &m.imports},
-		administration: administration{env: env, journal: journal, placement: placement, raft: &m.raft, transfers: &m.transfers, counters: &m.counters},
-		discovery:      discovery{env: env, journal: journal, placement: placement},
-		clocks:         clocks{replicaState: state},
+		administration: adminHandler{nodeEnv: env, journal: journal, placement: placement, raft: &m.raft, transfers: &m.transfers, counters: &m.counters},
+		discovery:      peerDiscovery{nodeEnv: env, journal: journal, placement: placement},
+		clocks:         clockTracker{replicaState: state},
 		lease: lease{
 			replicaState: state, host: m, deciding: &m.waiting.deciding,
 			numbers: &m.counters, copier: &m.transfers, collector: &m.collector, confirmer: &m.confirmer,
 		},
-		contests:  contests{env: env, host: m, lease: &m.lease, waiting: &m.waiting, byKey: make(map[string]*contest)},
-		confirmer: confirmer{replicaState: state, host: m, waiting: &m.waiting, collector: &m.collector},
-		lister:    lister{replicaState: state, host: m, waiting: &m.waiting, collector: &m.collector, clocks: &m.clocks},
+		contests:  contests{nodeEnv: env, host: m, lease: &m.lease, waiting: &m.waiting, byKey: make(map[string]*contest)},
+		confirmer: writeConcernTracker{replicaState: state, host: m, waiting: &m.waiting, collector: &m.collector},
+		lister:    keyLister{replicaState: state, host: m, waiting: &m.waiting, collector: &m.collector, clocks: &m.clocks},
 		transfers: transferManager{replicaState: state, host: m, collector: &m.collector},
-		collector: collector{replicaState: state, imports: &m.imports},
-		expirer:   expirer{replicaState: state, collector: &m.collector, clocks: &m.clocks},
-		imports:   imports{journal: journal, submit: m.importKey},
-		tasks:     newTaskRunner(env, m.submit),
+		collector: tombstoneCollector{replicaState: state, imports: &m.imports},
+		expirer:   keyExpirer{replicaState: state, collector: &m.collector, clocks: &m.clocks},
+		imports:   backupImporter{journal: journal, submit: m.importKey},
+		tasks:     newTaskRunner(env, m.submitInternalCall),
 		changer:   changer{replicaState: state, host: m, errands: &m.tasks, running: make(map[RequestID]*writing)},
 		recoverer: recoverer{replicaState: state, errands: &m.tasks, running: make(map[string]bool)},
 		counters:  counterAllocator{journal: journal},
-		dedup:     dedup{journal: journal},
-		waiting:   newWaiting(),
+		dedup:     forwardDeduplicator{journal: journal},
+		waiting:   newWaitingCalls(),
 	}
-	journal.env, placement.env = env, env
-	state.env, state.journal, state.placement, state.store = env, journal, placement, store.New()
-	m.store.SetLimits(m.config.Limits.ofStore())
+	journal.nodeEnv, placement.nodeEnv = env, env
+	state.nodeEnv, state.journal, state.placement, state.store = env, journal, placement, store.New()
+	m.store.SetLimits(m.config.Limits.storeLimits())
 	m.transfers.lastID = m.boot >> 1 // responses to an earlier boot's pulls must match no transfer: that boot's data may be lost
 }
 
-// newIncarnation picks a random incarnation id and share of the cluster secret.
-func (m *Machine) newIncarnation() {
+// generateIncarnation picks a random incarnation id and share of the cluster secret.
+func (m *Machine) generateIncarnation() {
 	m.identity.Life = view.IncarnationID(m.random.Uint64()>>1 | 1) // the configuration log reserves the two highest ids
 	for i := range m.identity.Key {
 		m.identity.Key[i] = byte(m.random.Uint64())
@@ -163,48 +163,48 @@ func (m *Machine) Step(input Input, output *Output) {
 	m.out = output
 	m.mono, m.durable, m.memory = input.Mono, input.Durable, input.Memory
 	m.detectPause(input.Wall)
-	m.clocks.read(input.Wall)
-	m.checkDisk(input.Full)
-	if m.newborn && !m.readOnly {
-		m.recordIncarnation()
+	m.clocks.updateWallTime(input.Wall)
+	m.updateReadOnlyState(input.Full)
+	if m.incarnationUnsaved && !m.readOnly {
+		m.persistIncarnation()
 	}
 	m.confirmer.recheck = m.advertised.update(m.store.Applied(), m.position, m.durable) || m.confirmer.recheck
-	m.tick()
-	m.expirer.expireSome()
+	m.runDueTimers()
+	m.expirer.expireKeyBatch()
 	switch input.Kind {
 	case InputWake:
 	case InputRequest:
-		m.request(&input.Request)
+		m.handleClientRequest(&input.Request)
 	case InputCancel:
-		m.cancel(input.Request.ID)
+		m.cancelRequest(input.Request.ID)
 		m.changer.cancel(input.Request.ID)
 	case InputMessage:
-		m.receive(input.Message)
+		m.receiveMessage(input.Message)
 	case InputStop:
 		m.stopRequested = true
 		m.lease.supersede()
 	}
 	m.contests.advance()
-	m.stop()
-	if m.stage == ending && !m.readOnly {
-		m.startOver(m.configuration)
+	m.beginShutdownIfRequested()
+	if m.stage == stageEnding && !m.readOnly {
+		m.restartAsNewIncarnation(m.configuration)
 	}
-	m.endCatchUp()
-	m.resume()
-	m.confirmer.answerConfirmed()
-	m.lister.notify()
-	m.imports.importSome()
-	m.collector.dropSome()
+	m.endCatchUpIfComplete()
+	m.resumePostponedCalls()
+	m.confirmer.respondToConfirmedWrites()
+	m.lister.pollWatchesIfChanged()
+	m.imports.startImportBatch()
+	m.collector.dropTombstoneBatch()
 	m.rescueReceipts()
-	m.runLog()
-	m.runTasks()
+	m.processConfigLogOutput()
+	m.runInternalTasks()
 	m.lease.finish()
 	m.lease.campaignOnceInSync()
 	m.lease.askWanted()
 	m.lease.yield()
-	m.updateInQuorum()
+	m.updateVotingReadiness()
 	if len(m.administration.requests) > 0 && m.CanExit() {
-		m.administration.stop()
+		m.administration.respondAllBeforeExit()
 	}
 	m.lastStepAt = m.mono
 	if m.dirty {
@@ -212,6 +212,6 @@ func (m *Machine) Step(input Input, output *Output) {
 		m.dirty = false
 	}
 	output.Position = m.position
-	m.dueAt = max(m.nextWake(), Immediately)
+	m.dueAt = max(m.nextWakeTime(), Immediately)
 	output.WakeAt = m.dueAt
 }

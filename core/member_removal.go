@@ -15,21 +15,21 @@ import (
 // node has been removed.
 const reasonLeaving = "This node is being deleted from the view; retry at another node. Nothing was done"
 
-// finishesWrites reports whether some writes would end with an unknown outcome if this incarnation's closed replica
+// hasUnfinishedWrites reports whether some writes would end with an unknown outcome if this incarnation's closed replica
 // ids retired now. These are conditional writes waiting for the votes of former owners, and all writes that a leaving
 // member has forwarded.
-func (m *Machine) finishesWrites() bool {
+func (m *Machine) hasUnfinishedWrites() bool {
 	return m.lease.holder.superseded || m.configuration.Members[m.self].Leaving &&
 		slices.ContainsFunc(m.waiting.timers.Items(), func(c *call) bool { return c.op.Writes() && !c.isImport() })
 }
 
-// downBlockers returns the members that a leaving member is waiting for, if all of them have been down for
+// downMembersBlockingRemoval returns the members that a leaving member is waiting for, if all of them have been down for
 // ForwardTimeout. Otherwise it returns nothing: either no member is blocking, or one will report soon.
-func (ad *administration) downBlockers(leaver view.IncarnationID) (down []view.IncarnationID, addresses []string) {
+func (ad *adminHandler) downMembersBlockingRemoval(leaver view.IncarnationID) (down []view.IncarnationID, addresses []string) {
 	down = ad.configuration.WaitsFor(leaver)
 	for _, life := range down {
 		i := ad.configuration.MemberOf(life)
-		if ad.detector.Up(i) || ad.silence(i) < ad.config.ForwardTimeout {
+		if ad.detector.Up(i) || ad.timeSinceHeardFrom(i) < ad.config.ForwardTimeout {
 			return nil, nil
 		}
 		addresses = append(addresses, ad.addressOf(i))
@@ -37,9 +37,9 @@ func (ad *administration) downBlockers(leaver view.IncarnationID) (down []view.I
 	return down, addresses
 }
 
-// expelRedundantLeavers proposes to remove leaving members that are waiting only for members that are down, if this
+// expelRedundantLeavingMembers proposes to remove leaving members that are waiting only for members that are down, if this
 // node is the Raft leader.
-func (ad *administration) expelRedundantLeavers() {
+func (ad *adminHandler) expelRedundantLeavingMembers() {
 	if !ad.raft.Leading() {
 		return
 	}
@@ -48,8 +48,8 @@ func (ad *administration) expelRedundantLeavers() {
 		if !leaver.Leaving || !leaver.Unseated {
 			continue
 		}
-		down, addresses := ad.downBlockers(leaver.Life)
-		if len(down) == 0 || !ad.configuration.Redundant(leaver.Life, down) || !ad.raft.propose(view.Expel{Life: leaver.Life}) {
+		down, addresses := ad.downMembersBlockingRemoval(leaver.Life)
+		if len(down) == 0 || !ad.configuration.Redundant(leaver.Life, down) || !ad.raft.proposeEntry(view.Expel{Life: leaver.Life}) {
 			continue
 		}
 		ad.probe(ProbeLeaverRedundant)
@@ -61,15 +61,15 @@ func (ad *administration) expelRedundantLeavers() {
 	}
 }
 
-// delayReason describes what a decided request is waiting for. It returns "" if that is unknown.
-func (ad *administration) delayReason(p *adminRequest) string {
-	removal, _ := p.operation.(view.Remove)
+// describeRemovalDelay describes what a decided request is waiting for. It returns "" if that is unknown.
+func (ad *adminHandler) describeRemovalDelay(req *adminRequest) string {
+	removal, _ := req.operation.(view.Remove)
 	at := ad.configuration.MemberAt(removal.Address)
 	if at < 0 {
 		return ""
 	}
 	leaver := ad.incarnationOf(at)
-	down, addresses := ad.downBlockers(leaver)
+	down, addresses := ad.downMembersBlockingRemoval(leaver)
 	if len(addresses) == 0 {
 		return ""
 	}
@@ -84,27 +84,27 @@ func (ad *administration) delayReason(p *adminRequest) string {
 	return text
 }
 
-// expelSilentLeavers proposes to remove leaving members that have gone silent, if this node received the request to
+// expelSilentLeavingMembers proposes to remove leaving members that have gone silent, if this node received the request to
 // delete them. They may have failed just before the request, and will never hand over their data. It first waits for
 // ForwardTimeout, to protect writes that only they hold.
-func (ad *administration) expelSilentLeavers() {
-	for _, p := range ad.requests {
-		removal, ok := p.operation.(view.Remove)
-		if !ok || !p.decided || ad.mono < p.due {
+func (ad *adminHandler) expelSilentLeavingMembers() {
+	for _, req := range ad.requests {
+		removal, ok := req.operation.(view.Remove)
+		if !ok || !req.decided || ad.mono < req.due {
 			continue
 		}
 		at := ad.configuration.MemberAt(removal.Address)
-		if at < 0 || ad.detector.Up(at) || ad.silence(at) < ad.config.ForwardTimeout {
+		if at < 0 || ad.detector.Up(at) || ad.timeSinceHeardFrom(at) < ad.config.ForwardTimeout {
 			continue
 		}
-		if !ad.raft.propose(view.Expel{Life: ad.incarnationOf(at)}) {
+		if !ad.raft.proposeEntry(view.Expel{Life: ad.incarnationOf(at)}) {
 			continue
 		}
-		p.due = ad.mono + ad.config.RetryInterval
+		req.due = ad.mono + ad.config.RetryInterval
 		ad.probe(ProbeLeaverSilent)
-		if !p.expels {
+		if !req.expelProposed {
 			ad.log("removing %s without handover because it went down while leaving; writes that only it had are lost", removal.Address)
 		}
-		p.expels = true
+		req.expelProposed = true
 	}
 }

@@ -17,14 +17,16 @@ const pauseThreshold = 250 * time.Millisecond
 // it forever.
 const maxStampedForwards = 3
 
-// stamp returns the current time in the form that peers echo in their messages. Its origin is random in each boot, so
+// currentStamp returns the current time in the form that peers echo in their messages. Its origin is random in each boot, so
 // a forward addressed to an earlier boot looks old.
-func (e *env) stamp() wire.Stamp { return wire.StampAt(e.boot + uint64(e.mono.Milliseconds())) }
+func (e *nodeEnv) currentStamp() wire.Stamp {
+	return wire.StampAt(e.boot + uint64(e.mono.Milliseconds()))
+}
 
-// stampFor returns the current time by the clock of the member that c is forwarded to. It returns zero if the forward
+// stampForForward returns the current time by the clock of the member that c is forwarded to. It returns zero if the forward
 // should carry no time.
-func (m *Machine) stampFor(c *call, member int) wire.Stamp {
-	if c.fromMember() && c.sent == 0 {
+func (m *Machine) stampForForward(c *call, member int) wire.Stamp {
+	if c.isForwardedByMember() && c.sent == 0 {
 		return 0 // the original sender, which counts the attempts, has omitted the time
 	}
 	if !c.op.Writes() || c.isImport() || c.tries > maxStampedForwards {
@@ -33,46 +35,46 @@ func (m *Machine) stampFor(c *call, member int) wire.Stamp {
 	return m.peers[member].stampAt(m.mono)
 }
 
-// isOld reports whether a message sent at the given local stamp was in flight for too long. A stamp in the future
+// isStampTooOld reports whether a message sent at the given local stamp was in flight for too long. A stamp in the future
 // means that the message was sent while this node and its clock were suspended, or to an earlier boot.
-func (e *env) isOld(sent wire.Stamp) bool {
-	age := time.Duration(e.stamp().Since(sent)) * time.Millisecond
+func (e *nodeEnv) isStampTooOld(sent wire.Stamp) bool {
+	age := time.Duration(e.currentStamp().Since(sent)) * time.Millisecond
 	return age < -pauseThreshold || age > e.config.RetryInterval
 }
 
-// isOfThisBoot reports whether a stamp echoed by a peer comes from this process.
-func (e *env) isOfThisBoot(sent wire.Stamp) bool {
-	age := time.Duration(e.stamp().Since(sent)) * time.Millisecond
+// isStampFromThisBoot reports whether a stamp echoed by a peer comes from this process.
+func (e *nodeEnv) isStampFromThisBoot(sent wire.Stamp) bool {
+	age := time.Duration(e.currentStamp().Since(sent)) * time.Millisecond
 	return sent != 0 && age >= -pauseThreshold && age <= maxClockSkew
 }
 
-// isSince reports whether a stamp echoed by a peer comes from this process and is not before moment.
-func (e *env) isSince(sent wire.Stamp, moment time.Duration) bool {
-	age := e.stamp().Since(sent)
+// isStampAtOrAfter reports whether a stamp echoed by a peer comes from this process and is not before moment.
+func (e *nodeEnv) isStampAtOrAfter(sent wire.Stamp, moment time.Duration) bool {
+	age := e.currentStamp().Since(sent)
 	return sent != 0 && age >= -pauseThreshold.Milliseconds() && age <= e.mono.Milliseconds()-moment.Milliseconds()
 }
 
 // rejectIfLate returns a forwarded write to its sender if it was in flight or waiting for too long, and reports
 // whether it did.
 func (m *Machine) rejectIfLate(c *call) bool {
-	if c.sent == 0 || c.state == callDeciding || !m.isOld(c.sent) { // a call that waits for votes arrived in time
+	if c.sent == 0 || c.state == callAwaitingVotes || !m.isStampTooOld(c.sent) { // a call that waits for votes arrived in time
 		return false
 	}
 	m.probe(ProbeForwardLate)
-	m.sendBack(c)
+	m.returnToForwarder(c)
 	return true
 }
 
-// sendBack returns a call to the member that forwarded it. That member routes it again if the client is still
+// returnToForwarder returns a call to the member that forwarded it. That member routes it again if the client is still
 // waiting.
-func (m *Machine) sendBack(c *call) {
-	if from := m.configuration.MemberOf(c.life); from >= 0 {
+func (m *Machine) returnToForwarder(c *call) {
+	if from := m.configuration.MemberOf(c.forwarder); from >= 0 {
 		// The member corrects its estimate of this node's clock from the notice, but only if the notice echoes the
 		// member's own time. If that is unknown, request it.
 		p := &m.peers[from]
-		m.sendNotice(from, p.stampAt(m.mono), !p.clockKnown && p.mayRequestTime(m.mono, m.config.HeartbeatInterval))
+		m.sendNotice(from, p.stampAt(m.mono), !p.clockKnown && p.allowTimeRequest(m.mono, m.config.HeartbeatInterval))
 	}
-	m.answer(c, result{status: wire.StatusMoved})
+	m.respond(c, callResult{status: wire.StatusMoved})
 }
 
 // detectPause checks whether this node was paused: the wake-up is late, or the wall clock has advanced without the
@@ -84,7 +86,7 @@ func (m *Machine) detectPause(wall int64) {
 	if m.dueAt == 0 || late <= pauseThreshold && gap <= time.Second {
 		return
 	}
-	m.awakeAt = m.mono + m.config.HeartbeatInterval/4
+	m.pauseDelayUntil = m.mono + m.config.HeartbeatInterval/4
 	m.disk.since = 0 // the disk may have caught up during the pause
 	if max(late, gap) > m.config.SuspectAfter && m.configuration != nil {
 		// The other members have treated this node as down.
@@ -92,9 +94,9 @@ func (m *Machine) detectPause(wall int64) {
 		for i := range m.peers {
 			m.peers[i].stale = true
 		}
-		m.beginCatchUp(m.awakeAt)
+		m.beginCatchUp(m.pauseDelayUntil)
 	}
 }
 
-// isAwake reports whether the wait after a pause is over.
-func (m *Machine) isAwake() bool { return m.mono >= m.awakeAt }
+// isPauseDelayOver reports whether the wait after a pause is over.
+func (m *Machine) isPauseDelayOver() bool { return m.mono >= m.pauseDelayUntil }

@@ -11,8 +11,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// peer is this node's knowledge of another member.
-type peer struct {
+// peerState is this node's knowledge of another member.
+type peerState struct {
 	epoch        uint64        // highest epoch that it is known to have
 	nextConfigAt time.Duration // earliest time to send it the configuration again
 	transferred  shard.Set     // slots for which it has sent all its data in this epoch
@@ -24,29 +24,29 @@ type peer struct {
 	releaseDoubted time.Duration // when the first of these requests was sent
 
 	// From its heartbeats.
-	have, lastHave causal.Coverage // durable applied vectors in the last two heartbeats
-	copied, toCopy uint64          // keys of its full transfers since the last reshard began
-	full           bool            // its disk is full, so it accepts no writes
-	heard          bool            // restores is known
-	restores       bool            // it is still importing a backup
+	have, lastHave    causal.Coverage // durable applied vectors in the last two heartbeats
+	copied, toCopy    uint64          // keys of its full transfers since the last reshard began
+	diskFull          bool            // its disk is full, so it accepts no writes
+	restoreStateKnown bool            // restoring is known
+	restoring         bool            // it is still importing a backup
 
 	// From its notices.
-	latest            wire.Stamp    // stamp of the last notice
-	latestWall        uint64        // wall clock in the last notice
-	final             wire.Stamp    // last stamp of a stopped process, once a new process has been seen
-	followedAt        wire.Stamp    // local stamp at which the new process was seen
-	stopping          bool          // it is shutting down, and accepts no new requests
-	stopsAt           time.Duration // when its shutdown notice arrived
-	unverified        bool          // heard from again after a shutdown, but has sent no notice since
-	ackedStop         bool          // it knows that this node is shutting down, and awaits no reply
-	knowsUs           bool          // it has received a notice from this process
-	clockKnown        bool          // clock and stamp are known
-	clock             int64         // offset of its wall clock from the local monotonic clock, in milliseconds
-	stamp             wire.Stamp    // offset of its stamps, likewise
-	timeRequests      int           // responses that requested its time, in the interval ending at timeRequestsUntil
-	timeRequestsUntil time.Duration
-	timed             wire.Stamp    // stamp of the notice that set clock and stamp
-	nextResync        time.Duration // earliest time to respond to an old-looking notice again
+	latest              wire.Stamp    // stamp of the last notice
+	latestWall          uint64        // wall clock in the last notice
+	stoppedProcessStamp wire.Stamp    // last stamp of a stopped process, once a new process has been seen
+	newProcessSeenAt    wire.Stamp    // local stamp at which the new process was seen
+	stopping            bool          // it is shutting down, and accepts no new requests
+	stopsAt             time.Duration // when its shutdown notice arrived
+	unverified          bool          // heard from again after a shutdown, but has sent no notice since
+	ackedStop           bool          // it knows that this node is shutting down, and awaits no reply
+	knowsUs             bool          // it has received a notice from this process
+	clockKnown          bool          // clock and stamp are known
+	clock               int64         // offset of its wall clock from the local monotonic clock, in milliseconds
+	stamp               wire.Stamp    // offset of its stamps, likewise
+	timeRequests        int           // responses that requested its time, in the interval ending at timeRequestsUntil
+	timeRequestsUntil   time.Duration
+	clockNoticeStamp    wire.Stamp    // stamp of the notice that set clock and stamp
+	nextResync          time.Duration // earliest time to respond to an old-looking notice again
 
 	// From its durability reports.
 	report            *wire.DurabilityReport // its last report in this epoch, or nil
@@ -61,13 +61,13 @@ type peer struct {
 	withheldUntil time.Duration // earliest time to send that watermark again
 }
 
-// holds reports whether the peer has reported the write as durable.
-func (p *peer) holds(slot shard.Slot, dot causal.Dot) bool {
+// hasDurableWrite reports whether the peer has reported the write as durable.
+func (p *peerState) hasDurableWrite(slot shard.Slot, dot causal.Dot) bool {
 	return p.have.At(slot).Covers(dot) || p.report != nil && p.report.Have.At(slot).Covers(dot)
 }
 
-// coverage returns everything that the peer has reported as durable. A slot may appear in two parts.
-func (p *peer) coverage() causal.Coverage {
+// durableCoverage returns everything that the peer has reported as durable. A slot may appear in two parts.
+func (p *peerState) durableCoverage() causal.Coverage {
 	if p.report == nil {
 		return p.have
 	}
@@ -76,48 +76,50 @@ func (p *peer) coverage() causal.Coverage {
 
 // hasFreshReport reports whether the peer's durability report is from this epoch, and from after this node's last
 // pause.
-func (p *peer) hasFreshReport() bool { return p.report != nil && !p.stale }
+func (p *peerState) hasFreshReport() bool { return p.report != nil && !p.stale }
 
-func (p *peer) hasWatermark(t hlc.Time) bool {
+func (p *peerState) hasWatermarkAtLeast(t hlc.Time) bool {
 	return p.report != nil && p.report.Watermark.Clock >= t
 }
 
-func (p *peer) reportedWithin(now, d time.Duration) bool {
+func (p *peerState) hasReportedWithin(now, d time.Duration) bool {
 	return p.reportAt != 0 && now-p.reportAt < d
 }
 
-func (p *peer) requestedWithin(now, d time.Duration) bool {
+func (p *peerState) wasReportRequestedWithin(now, d time.Duration) bool {
 	return p.reportRequestedAt != 0 && now-p.reportRequestedAt < d
 }
 
-// mayRestore reports whether the peer is importing a backup, or is up and has yet to report on that.
-func (p *peer) mayRestore(up bool) bool { return p.restores || !p.heard && up }
+// mayBeRestoringBackup reports whether the peer is importing a backup, or is up and has yet to report on that.
+func (p *peerState) mayBeRestoringBackup(up bool) bool {
+	return p.restoring || !p.restoreStateKnown && up
+}
 
 // stampAt converts a local monotonic time to the peer's stamp. It returns zero if the peer's clock is unknown.
-func (p *peer) stampAt(now time.Duration) wire.Stamp {
+func (p *peerState) stampAt(now time.Duration) wire.Stamp {
 	if !p.clockKnown {
 		return 0
 	}
 	return wire.StampAt(uint64(p.stamp + wire.Stamp(now.Milliseconds())))
 }
 
-// isOfStoppedProcess reports whether n is a delayed shutdown notice from the peer's previous process. A very old
+// isNoticeFromStoppedProcess reports whether n is a delayed shutdown notice from the peer's previous process. A very old
 // notice can itself be mistaken for a new process's first, so a shutdown counts again if it was announced after the
 // supposed new process was seen.
-func (p *peer) isOfStoppedProcess(n *wire.Notice, now wire.Stamp) bool {
-	sentSince := n.Sent != 0 && n.Sent.Since(p.followedAt) > 0 && now.Since(n.Sent) >= -pauseThreshold.Milliseconds()
-	return n.Stopping && p.final != 0 && !skewed(p.final.Since(n.Stamp), 0) && !sentSince
+func (p *peerState) isNoticeFromStoppedProcess(n *wire.Notice, now wire.Stamp) bool {
+	sentSince := n.Sent != 0 && n.Sent.Since(p.newProcessSeenAt) > 0 && now.Since(n.Sent) >= -pauseThreshold.Milliseconds()
+	return n.Stopping && p.stoppedProcessStamp != 0 && !clocksDisagree(p.stoppedProcessStamp.Since(n.Stamp), 0) && !sentSince
 }
 
-// isOfAnotherProcess reports whether n comes from a different process than the last notice.
-func (p *peer) isOfAnotherProcess(n *wire.Notice) bool {
-	return p.latest != 0 && skewed(p.latest.Since(n.Stamp), 0)
+// isNoticeFromOtherProcess reports whether n comes from a different process than the last notice.
+func (p *peerState) isNoticeFromOtherProcess(n *wire.Notice) bool {
+	return p.latest != 0 && clocksDisagree(p.latest.Since(n.Stamp), 0)
 }
 
-// mayRequestTime reports whether a response to a notice may itself request the time, and counts that request. On a
+// allowTimeRequest reports whether a response to a notice may itself request the time, and counts that request. On a
 // slow link no response arrives in time to be used. Without this rate limit two nodes would query each other as fast
 // as they can, with one more exchange for each delayed message.
-func (p *peer) mayRequestTime(now, interval time.Duration) bool {
+func (p *peerState) allowTimeRequest(now, interval time.Duration) bool {
 	const most = 8 // per interval
 	if now >= p.timeRequestsUntil {
 		p.timeRequestsUntil, p.timeRequests = now+interval, 0
@@ -126,11 +128,11 @@ func (p *peer) mayRequestTime(now, interval time.Duration) bool {
 	return p.timeRequests <= most
 }
 
-// mayResyncClock reports whether to request the time in response to a notice that looks old, which happens at most
+// allowClockResync reports whether to request the time in response to a notice that looks old, which happens at most
 // once per interval. The notice may look old only because the peer misjudges this node's clock. If both sides
 // misjudge, neither would ever accept another notice. A response echoes the stamp exactly, and so corrects the
 // estimate.
-func (p *peer) mayResyncClock(now, interval time.Duration) bool {
+func (p *peerState) allowClockResync(now, interval time.Duration) bool {
 	if !p.clockKnown || now < p.nextResync {
 		return false
 	}
@@ -138,48 +140,48 @@ func (p *peer) mayResyncClock(now, interval time.Duration) bool {
 	return true
 }
 
-func (p *peer) applyHeartbeat(b *wire.Heartbeat) {
+func (p *peerState) applyHeartbeat(b *wire.Heartbeat) {
 	p.lastHave, p.have, p.copied, p.toCopy = p.have, b.Have, b.Copied, b.ToCopy
 	if !b.Full {
-		p.heard, p.restores = true, b.Restoring
+		p.restoreStateKnown, p.restoring = true, b.Restoring
 	}
 }
 
-// applyReport stores a durability report. After a pause it stays stale until this node is awake, since the message
+// applyDurabilityReport stores a durability report. After a pause it stays stale until this node is awake, since the message
 // may have been queued during the pause.
-func (p *peer) applyReport(report *wire.DurabilityReport, now time.Duration, awake bool) {
+func (p *peerState) applyDurabilityReport(report *wire.DurabilityReport, now time.Duration, awake bool) {
 	p.report, p.ready, p.stale = report, p.ready || report.Ready, p.stale && !awake
 	p.reportAt, p.release, p.reportPending = now, max(p.release, release.V020), false
 }
 
 // applyNotice records whether the peer is shutting down. It returns false if a newer notice has already arrived.
-func (p *peer) applyNotice(n *wire.Notice, now wire.Stamp) bool {
+func (p *peerState) applyNotice(n *wire.Notice, now wire.Stamp) bool {
 	older := p.latest.Since(n.Stamp)
-	if p.latest != 0 && older > 0 && !skewed(older, 0) {
+	if p.latest != 0 && older > 0 && !clocksDisagree(older, 0) {
 		return false
 	}
-	if p.stopping && !n.Stopping && skewed(older, 0) {
-		p.final, p.followedAt = p.latest, now
-	} else if n.Stopping && !skewed(p.final.Since(n.Stamp), 0) {
-		p.final = 0 // there was no new process after all
+	if p.stopping && !n.Stopping && clocksDisagree(older, 0) {
+		p.stoppedProcessStamp, p.newProcessSeenAt = p.latest, now
+	} else if n.Stopping && !clocksDisagree(p.stoppedProcessStamp.Since(n.Stamp), 0) {
+		p.stoppedProcessStamp = 0 // there was no new process after all
 	}
 	p.stopping = n.Stopping || older == 0 && p.stopping
 	p.release, p.latest, p.latestWall, p.unverified = release.V030, n.Stamp, n.Wall, false
 	return true
 }
 
-// applyClock records the peer's clocks from a notice that arrived promptly.
-func (p *peer) applyClock(n *wire.Notice, now time.Duration) {
-	if p.clockKnown && n.Stamp == p.timed {
+// updateClockOffsets records the peer's clocks from a notice that arrived promptly.
+func (p *peerState) updateClockOffsets(n *wire.Notice, now time.Duration) {
+	if p.clockKnown && n.Stamp == p.clockNoticeStamp {
 		return // a duplicate, which was in flight for longer
 	}
-	p.clockKnown, p.timed = true, n.Stamp
+	p.clockKnown, p.clockNoticeStamp = true, n.Stamp
 	p.clock = int64(min(n.Wall, 1<<48)) - now.Milliseconds()
 	p.stamp = n.Stamp - wire.Stamp(now.Milliseconds())
 }
 
-// sibling is a member that holds some of the same slots.
-type sibling struct {
+// siblingReplica is a member that holds some of the same slots.
+type siblingReplica struct {
 	member int
 	slots  shard.Set // slots in common
 	serves shard.Set // the subset of slots that it serves

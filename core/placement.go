@@ -15,20 +15,20 @@ import (
 
 // placement is the current configuration, and this node's role in it. Only adopt and exclude change it.
 type placement struct {
-	*env
+	*nodeEnv
 	configuration *view.Configuration // nil until this node belongs to a cluster
 	encoded       []byte
 	adoptedAt     Position           // log position of the configuration
 	self          int                // index in configuration.Members
 	own           []*view.Assignment // this incarnation's assignments
 	serving       *view.Assignment   // the assignment that it serves and writes under, or nil
-	home          *view.Shard        // the shard that it serves, or nil
+	servedShard   *view.Shard        // the shard that it serves, or nil
 	replica       causal.ReplicaID   // replica id of serving, or zero
 	active        shard.Set          // slots of the assignments that are not closed
-	recipients    []sibling          // members that receive this node's writes
-	sources       []sibling          // other members that hold some of this node's slots
+	recipients    []siblingReplica   // members that receive this node's writes
+	sources       []siblingReplica   // other members that hold some of this node's slots
 	others        []int              // other members that have an incarnation
-	peers         []peer             // by member index
+	peers         []peerState        // by member index
 	detector      *view.Detector
 }
 
@@ -38,33 +38,33 @@ func (pl *placement) incarnationOf(member int) view.IncarnationID {
 	return pl.configuration.Members[member].Life
 }
 
-// serves reports whether this node is an owner of slot.
-func (pl *placement) serves(slot shard.Slot) bool {
+// servesSlot reports whether this node is an owner of slot.
+func (pl *placement) servesSlot(slot shard.Slot) bool {
 	return pl.serving != nil && pl.serving.Slots.Has(slot)
 }
 
-// available reports whether member is another node that is up and not shutting down.
-func (pl *placement) available(member int) bool {
+// isPeerAvailable reports whether member is another node that is up and not shutting down.
+func (pl *placement) isPeerAvailable(member int) bool {
 	return member != pl.self && pl.detector.Up(member) && !pl.peers[member].stopping
 }
 
-func (pl *placement) takesWrites(member int) bool {
-	return pl.available(member) && !pl.peers[member].full
+func (pl *placement) canPeerAcceptWrites(member int) bool {
+	return pl.isPeerAvailable(member) && !pl.peers[member].diskFull
 }
 
-// adoptAssignments derives this node's assignments from the configuration.
-func (pl *placement) adoptAssignments() {
+// updateOwnAssignments derives this node's assignments from the configuration.
+func (pl *placement) updateOwnAssignments() {
 	pl.own = pl.configuration.AssignmentsOf(pl.identity.Life)
-	pl.serving, pl.home, pl.replica = nil, nil, 0
+	pl.serving, pl.servedShard, pl.replica = nil, nil, 0
 	for _, a := range pl.own {
 		if a.Stage == view.Serving {
-			pl.serving, pl.home, pl.replica = a, pl.configuration.Shard(a.Shard), a.Replica
+			pl.serving, pl.servedShard, pl.replica = a, pl.configuration.Shard(a.Shard), a.Replica
 		}
 	}
 }
 
-// adoptSiblings derives the members that share slots with this node.
-func (pl *placement) adoptSiblings(held shard.Set) {
+// updateSiblings derives the members that share slots with this node.
+func (pl *placement) updateSiblings(held shard.Set) {
 	pl.others, pl.recipients, pl.sources = pl.others[:0], pl.recipients[:0], pl.sources[:0]
 	for i := range pl.configuration.Members {
 		life := pl.incarnationOf(i)
@@ -72,7 +72,7 @@ func (pl *placement) adoptSiblings(held shard.Set) {
 			continue
 		}
 		pl.others = append(pl.others, i)
-		source, listener := sibling{member: i}, sibling{member: i}
+		source, listener := siblingReplica{member: i}, siblingReplica{member: i}
 		for k := range pl.configuration.Assignments {
 			a := &pl.configuration.Assignments[k]
 			if a.Life != life {
@@ -97,10 +97,10 @@ func (pl *placement) adoptSiblings(held shard.Set) {
 	}
 }
 
-// adoptPeers rebuilds peers, keeping the state of the incarnations that were already members.
-func (pl *placement) adoptPeers(old *view.Configuration) {
+// rebuildPeers rebuilds peers, keeping the state of the incarnations that were already members.
+func (pl *placement) rebuildPeers(old *view.Configuration) {
 	members := pl.configuration.Members
-	peers := make([]peer, len(members))
+	peers := make([]peerState, len(members))
 	before := make([]int, len(members))
 	for i := range members {
 		before[i] = -1
@@ -118,27 +118,27 @@ func (pl *placement) adoptPeers(old *view.Configuration) {
 	pl.detector = view.NewDetector(len(members), pl.config.SuspectAfter, pl.mono).Following(pl.detector, before)
 }
 
-// send queues a message for a member. The shell holds it until the log is durable up to after.
-func (pl *placement) send(member int, after Position, body wire.Body) {
-	pl.sendIn(new(wire.Message), member, after, body)
+// sendToMember queues a message for a member. The shell holds it until the log is durable up to after.
+func (pl *placement) sendToMember(member int, after Position, body wire.Body) {
+	pl.fillAndSendMessage(new(wire.Message), member, after, body)
 }
 
 // broadcast sends body to all other members, with one allocation for all messages.
 func (pl *placement) broadcast(body wire.Body) {
 	messages := make([]wire.Message, len(pl.others))
 	for i, member := range pl.others {
-		pl.sendIn(&messages[i], member, 0, body)
+		pl.fillAndSendMessage(&messages[i], member, 0, body)
 	}
 }
 
-func (pl *placement) sendIn(m *wire.Message, member int, after Position, body wire.Body) {
+func (pl *placement) fillAndSendMessage(m *wire.Message, member int, after Position, body wire.Body) {
 	to := &pl.configuration.Members[member]
 	*m = wire.Message{Cluster: pl.configuration.Cluster, Epoch: pl.configuration.Epoch, From: pl.identity.Life, To: to.Life, Body: body}
 	pl.out.Sends = append(pl.out.Sends, Send{To: to.Address, After: max(after, pl.adoptedAt), Message: m})
 }
 
-// up returns the sorted addresses of the members that are up.
-func (pl *placement) up() (addresses []string) {
+// upAddresses returns the sorted addresses of the members that are up.
+func (pl *placement) upAddresses() (addresses []string) {
 	for i := range pl.configuration.Members {
 		if pl.detector.Up(i) {
 			addresses = append(addresses, pl.addressOf(i))
@@ -147,36 +147,36 @@ func (pl *placement) up() (addresses []string) {
 	return addresses
 }
 
-// down returns the sorted incarnations of the members that are down. Naming incarnations keeps a later one at the
+// downIncarnations returns the sorted incarnations of the members that are down. Naming incarnations keeps a later one at the
 // same address from counting as down.
-func (pl *placement) down() (lives []view.IncarnationID) {
+func (pl *placement) downIncarnations() (incarnations []view.IncarnationID) {
 	for i := range pl.configuration.Members {
 		if life := pl.incarnationOf(i); life != 0 && !pl.detector.Up(i) {
-			lives = append(lives, life)
+			incarnations = append(incarnations, life)
 		}
 	}
-	slices.Sort(lives)
-	return lives
+	slices.Sort(incarnations)
+	return incarnations
 }
 
-// isUpAt reports whether address belongs to a member that is up.
-func (pl *placement) isUpAt(address string) bool {
+// isMemberUpAt reports whether address belongs to a member that is up.
+func (pl *placement) isMemberUpAt(address string) bool {
 	i := pl.configuration.MemberAt(address)
 	return i >= 0 && pl.detector.Up(i)
 }
 
-func (pl *placement) silence(member int) time.Duration {
+func (pl *placement) timeSinceHeardFrom(member int) time.Duration {
 	if member == pl.self {
 		return 0
 	}
 	return max(0, pl.mono-pl.detector.LastHeard(member))
 }
 
-func (pl *placement) isFull(member int) bool {
+func (pl *placement) isDiskFull(member int) bool {
 	if member == pl.self {
 		return pl.readOnly
 	}
-	return pl.peers[member].full
+	return pl.peers[member].diskFull
 }
 
 // isRetired reports whether a replica id has retired, which means that every replica of its slots has all its writes
@@ -185,14 +185,14 @@ func (pl *placement) isRetired(replica causal.ReplicaID) bool {
 	return pl.configuration.Assignment(replica) == nil
 }
 
-// ownsReplica reports whether the replica id belongs to member.
-func (pl *placement) ownsReplica(member int, replica causal.ReplicaID) bool {
+// memberOwnsReplicaID reports whether the replica id belongs to member.
+func (pl *placement) memberOwnsReplicaID(member int, replica causal.ReplicaID) bool {
 	a := pl.configuration.Assignment(replica)
 	return a != nil && a.Life == pl.incarnationOf(member)
 }
 
-// siblingAt returns the entry of member in sources if it is up and holds slot, and nil otherwise.
-func (pl *placement) siblingAt(member int, slot shard.Slot) *sibling {
+// upSiblingWithSlot returns the entry of member in sources if it is up and holds slot, and nil otherwise.
+func (pl *placement) upSiblingWithSlot(member int, slot shard.Slot) *siblingReplica {
 	for i := range pl.sources {
 		if s := &pl.sources[i]; s.member == member && pl.detector.Up(member) && s.slots.Has(slot) {
 			return s
@@ -201,20 +201,20 @@ func (pl *placement) siblingAt(member int, slot shard.Slot) *sibling {
 	return nil
 }
 
-// replicasOf returns the indexes of the owners and learners of the call's key.
-func (pl *placement) replicasOf(c *call) []int {
+// replicaMembersFor returns the indexes of the owners and learners of the call's key.
+func (pl *placement) replicaMembersFor(c *call) []int {
 	return pl.configuration.Shard(pl.configuration.Layout.Owner(c.slot)).Members
 }
 
-// missingIn is like view.Configuration.Missing, for a set of slots with the same applied vector. If open is set, a
+// findMissingInSlots is like view.Configuration.Missing, for a set of slots with the same applied vector. If open is set, a
 // write of a dead replica id counts as missing while its final is unknown.
-func (pl *placement) missingIn(slots *shard.Set, have, need causal.Vector, open bool) (missing causal.Dot, ok bool) {
+func (pl *placement) findMissingInSlots(slots *shard.Set, have, need causal.Vector, includeUnsettled bool) (missing causal.Dot, ok bool) {
 	for _, dot := range need {
 		a := pl.configuration.Assignment(dot.Replica)
 		if a == nil || have.Covers(dot) {
 			continue
 		}
-		if !a.Fixed && (open || !a.Dead) && a.Slots.Intersects(slots) {
+		if !a.Fixed && (includeUnsettled || !a.Dead) && a.Slots.Intersects(slots) {
 			return dot, true
 		}
 		for i := range a.Finals {
@@ -230,10 +230,10 @@ func (pl *placement) missingIn(slots *shard.Set, have, need causal.Vector, open 
 // checkPlacement recomputes the placement from the configuration and compares the two.
 func (m *Machine) checkPlacement() error {
 	has := m.store.Applied().Slots()
-	again := placement{env: &m.env, configuration: m.configuration, self: m.configuration.MemberOf(m.identity.Life)}
-	again.others, again.recipients, again.sources = make([]int, 0, len(m.others)), make([]sibling, 0, len(m.recipients)), make([]sibling, 0, len(m.sources))
-	again.adoptAssignments()
-	again.adoptSiblings(has)
+	again := placement{nodeEnv: &m.nodeEnv, configuration: m.configuration, self: m.configuration.MemberOf(m.identity.Life)}
+	again.others, again.recipients, again.sources = make([]int, 0, len(m.others)), make([]siblingReplica, 0, len(m.recipients)), make([]siblingReplica, 0, len(m.sources))
+	again.updateOwnAssignments()
+	again.updateSiblings(has)
 	var held, growing shard.Set
 	for _, a := range again.own {
 		held = held.Union(&a.Slots)
@@ -246,7 +246,7 @@ func (m *Machine) checkPlacement() error {
 		return errors.New("cached encoding of the configuration is stale")
 	case m.self != again.self || !slices.Equal(m.others, again.others) || len(m.peers) != len(m.configuration.Members):
 		return fmt.Errorf("cached membership is stale: member %d of %d, want %d of %d", m.self, len(m.peers), again.self, len(m.configuration.Members))
-	case !slices.Equal(m.own, again.own) || m.serving != again.serving || m.home != again.home || m.replica != again.replica:
+	case !slices.Equal(m.own, again.own) || m.serving != again.serving || m.servedShard != again.servedShard || m.replica != again.replica:
 		return fmt.Errorf("cached assignments or shard are stale: replica id %d, want %d", m.replica, again.replica)
 	case has != held:
 		return fmt.Errorf("held slots differ from assigned slots (%d held, %d assigned)", has.Len(), held.Len())

@@ -6,17 +6,17 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// receive handles a message from a peer. It drops messages from other clusters, ended incarnations and non-members.
+// receiveMessage handles a message from a peer. It drops messages from other clusters, ended incarnations and non-members.
 // Such a sender learns its status from the response to its next Hello.
-func (m *Machine) receive(message *wire.Message) {
-	if m.readOnly && m.needsDisk(message.Body) || m.memory == MemoryFull && needsMemory(message.Body) {
-		m.noteDropped(message)
-		m.lister.noteMissed(message)
+func (m *Machine) receiveMessage(message *wire.Message) {
+	if m.readOnly && m.needsWritableDisk(message.Body) || m.memory == MemoryFull && carriesValues(message.Body) {
+		m.handleDroppedMessage(message)
+		m.lister.trackDroppedWrites(message)
 		return
 	}
 	switch body := message.Body.(type) {
 	case *wire.Hello:
-		m.answerHello(message.From, body)
+		m.respondToHello(message.From, body)
 		return
 	case *wire.Welcome:
 		m.receiveWelcome(message, body)
@@ -25,15 +25,15 @@ func (m *Machine) receive(message *wire.Message) {
 		m.receiveBootstrapVote(message, body)
 		return
 	}
-	if _, ok := message.Body.(*wire.Forward); ok && m.stage == seeking {
+	if _, ok := message.Body.(*wire.Forward); ok && m.stage == stageSeeking {
 		m.bootstrapFromForward(message)
 	}
 	if m.configuration == nil {
-		m.receiveAdmission(message) // other messages come from a peer that bootstrapped a moment earlier
+		m.receiveFirstConfiguration(message) // other messages come from a peer that bootstrapped a moment earlier
 		return
 	}
 	if handed, ok := message.Body.(*wire.Configuration); ok && message.Cluster == m.configuration.Cluster && message.To == m.identity.Life {
-		m.adoptEncoded(handed.Encoded)
+		m.adoptEncodedConfiguration(handed.Encoded)
 		return
 	}
 	if message.Cluster != m.configuration.Cluster || message.To != m.identity.Life {
@@ -45,7 +45,7 @@ func (m *Machine) receive(message *wire.Message) {
 	}
 	from := m.configuration.MemberOf(message.From)
 	if enter, ok := message.Body.(*wire.Enter); ok {
-		m.receiveEnter(message.From, enter)
+		m.receiveJoinRequest(message.From, enter)
 		return
 	}
 	if from < 0 || from == m.self {
@@ -55,19 +55,19 @@ func (m *Machine) receive(message *wire.Message) {
 		}
 		return
 	}
-	m.heard(from)
-	caughtUp := m.compareEpochs(from, message.Epoch)
+	m.markHeardFrom(from)
+	caughtUp := m.syncConfigurationWith(from, message.Epoch)
 	m.dispatchMessage(from, message)
 	if caughtUp {
 		m.transfers.resendPulls(from)
 	}
 }
 
-// heard records that a message arrived from a member. After the member's shutdown the message may be a delayed one,
+// markHeardFrom records that a message arrived from a member. After the member's shutdown the message may be a delayed one,
 // so the member gets no requests until a notice or a Welcome shows a new process.
-func (m *Machine) heard(from int) {
+func (m *Machine) markHeardFrom(from int) {
 	if !m.discovery.reached || len(m.discovery.foreignPeers) > 0 {
-		m.discovery.noteReached(m.addressOf(from))
+		m.discovery.markClusterReached(m.addressOf(from))
 	}
 	p := &m.peers[from]
 	if m.detector.Heard(from, m.mono) {
@@ -87,13 +87,13 @@ func (m *Machine) dispatchMessage(from int, message *wire.Message) {
 	case *wire.Batch:
 		m.receiveBatch(from, body)
 	case *wire.Pull:
-		m.transfers.answerPull(from, message.Epoch, body)
+		m.transfers.respondToPull(from, message.Epoch, body)
 	case *wire.State:
-		m.transfers.receiveState(from, message.Epoch, body)
+		m.transfers.receiveTransferPart(from, message.Epoch, body)
 	case *wire.Forward:
 		m.receiveForward(from, message.Epoch, body)
 	case *wire.DurabilityReport:
-		m.receiveReport(from, message.Epoch, body)
+		m.receiveDurabilityReport(from, message.Epoch, body)
 	case *wire.NotUnderstood:
 		m.receiveNotUnderstood(from)
 	case *wire.Reply:
@@ -113,23 +113,23 @@ func (m *Machine) dispatchMessage(from int, message *wire.Message) {
 
 // receiveHeartbeat handles a peer's heartbeat. If two consecutive heartbeats cover a write that this node lacks, the
 // stream has lost it, and a repair starts.
-func (m *Machine) receiveHeartbeat(from int, b *wire.Heartbeat) {
+func (m *Machine) receiveHeartbeat(from int, heartbeat *wire.Heartbeat) {
 	p := &m.peers[from]
-	p.applyHeartbeat(b)
+	p.applyHeartbeat(heartbeat)
 	m.confirmer.recheck = true
-	m.noteFull(from, b.Full)
+	m.setPeerDiskFull(from, heartbeat.Full)
 	m.raft.UnmarkDead(consensus.ID(m.incarnationOf(from)))
-	if m.detectDataLoss(b.Have) {
+	if m.detectDataLoss(heartbeat.Have) {
 		return
 	}
-	if missing, slot, ok := m.missingOf(p.lastHave); ok && p.have.At(slot).Covers(missing) {
-		m.transfers.pull(missing, slot, from)
+	if missing, slot, ok := m.findMissingPeerWrite(p.lastHave); ok && p.have.At(slot).Covers(missing) {
+		m.transfers.startRepair(missing, slot, from)
 	}
 }
 
-// compareEpochs sends the configuration to a member with an older epoch, and requests it if the member has a newer
+// syncConfigurationWith sends the configuration to a member with an older epoch, and requests it if the member has a newer
 // one. It reports whether the member has just caught up with this node's epoch.
-func (m *Machine) compareEpochs(from int, epoch uint64) (caughtUp bool) {
+func (m *Machine) syncConfigurationWith(from int, epoch uint64) (caughtUp bool) {
 	p := &m.peers[from]
 	caughtUp = p.epoch != 0 && p.epoch < epoch && epoch == m.configuration.Epoch
 	p.epoch = max(p.epoch, epoch)
@@ -150,10 +150,10 @@ func (m *Machine) requestConfiguration() {
 		return
 	}
 	m.nextConfigRequest = m.mono + m.config.HeartbeatInterval/8
-	b := m.heartbeat()
+	b := m.newHeartbeat()
 	for _, i := range m.others {
 		if m.detector.Up(i) {
-			m.send(i, 0, b)
+			m.sendToMember(i, 0, b)
 		}
 	}
 }
@@ -161,16 +161,16 @@ func (m *Machine) requestConfiguration() {
 // sendConfiguration sends the configuration to a member that has an older one.
 func (m *Machine) sendConfiguration(member int) {
 	m.probe(ProbeConfigurationHanded)
-	m.send(member, m.latest(), &wire.Configuration{Encoded: m.encoded})
+	m.sendToMember(member, m.latestPosition(), &wire.Configuration{Encoded: m.encoded})
 }
 
 // sendNotices sends the periodic notices. They request the members' time if the local time is in doubt.
 func (m *Machine) sendNotices() {
-	due, doubtful := m.clocks.noticesDue()
+	due, doubtful := m.clocks.scheduleNotices()
 	for _, i := range m.others {
 		p := &m.peers[i]
 		// Conditional writes wait for a member's first notice, and the first request for it may have been lost.
-		if due || p.heard && m.detector.Up(i) && p.release != release.V010 && p.release < release.V030 {
+		if due || p.restoreStateKnown && m.detector.Up(i) && p.release != release.V010 && p.release < release.V030 {
 			m.sendNotice(i, p.stampAt(m.mono), doubtful || m.stopping || !p.clockKnown)
 		}
 	}
@@ -178,61 +178,61 @@ func (m *Machine) sendNotices() {
 
 // sendNotice sends a notice to a member. now is the current time by that member's clock. The notice carries the local
 // wall clock uncorrected, since it is one vote among the members' clocks.
-func (m *Machine) sendNotice(member int, now wire.Stamp, asks bool) {
-	m.send(member, 0, &wire.Notice{
-		Wall: uint64(max(0, m.clocks.local+m.mono.Milliseconds())), Stamp: m.stamp(), Sent: now, Asked: asks, Stopping: m.stopping,
-		Parted: m.peers[member].stopping && !m.stillNeeds(member),
+func (m *Machine) sendNotice(member int, peerTime wire.Stamp, wantReply bool) {
+	m.sendToMember(member, 0, &wire.Notice{
+		Wall: uint64(max(0, m.clocks.local+m.mono.Milliseconds())), Stamp: m.currentStamp(), Sent: peerTime, Asked: wantReply, Stopping: m.stopping,
+		Parted: m.peers[member].stopping && !m.needsStoppingMember(member),
 	})
 }
 
-// isOfEarlierStop reports whether n appears to announce the shutdown of a process that is gone: a new process has
+// isStaleShutdownNotice reports whether n appears to announce the shutdown of a process that is gone: a new process has
 // been seen since, or n is addressed to an earlier process of this node.
-func (m *Machine) isOfEarlierStop(p *peer, n *wire.Notice) bool {
-	return p.isOfStoppedProcess(n, m.stamp()) || n.Stopping && p.isOfAnotherProcess(n) && n.Sent != 0 && !m.isOfThisBoot(n.Sent)
+func (m *Machine) isStaleShutdownNotice(p *peerState, n *wire.Notice) bool {
+	return p.isNoticeFromStoppedProcess(n, m.currentStamp()) || n.Stopping && p.isNoticeFromOtherProcess(n) && n.Sent != 0 && !m.isStampFromThisBoot(n.Sent)
 }
 
-// isFromBeforeStop reports whether n appears to predate its sender's shutdown, although its stamp suggests a new
+// isNoticeFromBeforeShutdown reports whether n appears to predate its sender's shutdown, although its stamp suggests a new
 // process. Either it echoes a local time before the shutdown or, if it echoes none, its wall clock is earlier.
-func (m *Machine) isFromBeforeStop(p *peer, n *wire.Notice) bool {
+func (m *Machine) isNoticeFromBeforeShutdown(p *peerState, n *wire.Notice) bool {
 	switch {
-	case !p.stopping || n.Stopping || !p.isOfAnotherProcess(n):
+	case !p.stopping || n.Stopping || !p.isNoticeFromOtherProcess(n):
 		return false
 	case n.Sent == 0:
 		return n.Wall < p.latestWall
 	default:
-		return !m.isSince(n.Sent, p.stopsAt)
+		return !m.isStampAtOrAfter(n.Sent, p.stopsAt)
 	}
 }
 
 // receiveNotice handles a member's notice. The member's clock is recorded only if the notice arrived promptly.
 func (m *Machine) receiveNotice(from int, n *wire.Notice) {
 	p := &m.peers[from]
-	if m.isOfEarlierStop(p, n) || m.isFromBeforeStop(p, n) {
+	if m.isStaleShutdownNotice(p, n) || m.isNoticeFromBeforeShutdown(p, n) {
 		// The sender may just misjudge this node's clock. Its response will echo the stamp exactly.
-		if p.mayRequestTime(m.mono, m.config.HeartbeatInterval) {
+		if p.allowTimeRequest(m.mono, m.config.HeartbeatInterval) {
 			m.sendNotice(from, n.Stamp, true)
 		}
 		return
 	}
 	wasStopping := p.stopping
-	overtaken := !p.applyNotice(n, m.stamp())
+	overtaken := !p.applyNotice(n, m.currentStamp())
 	if !overtaken {
-		p.ackedStop = n.Parted && (p.ackedStop || m.isSinceStop(n.Sent))
+		p.ackedStop = n.Parted && (p.ackedStop || m.isStampAfterShutdownBegan(n.Sent))
 	}
 	if p.stopping && !wasStopping {
 		p.stopsAt = m.mono
 		m.raft.ExpectShutdown(consensus.ID(m.incarnationOf(from)))
 	}
-	p.knowsUs = p.knowsUs || m.isOfThisBoot(n.Sent)
+	p.knowsUs = p.knowsUs || m.isStampFromThisBoot(n.Sent)
 	if n.Asked {
-		m.sendNotice(from, n.Stamp, !p.clockKnown && p.mayRequestTime(m.mono, m.config.HeartbeatInterval))
+		m.sendNotice(from, n.Stamp, !p.clockKnown && p.allowTimeRequest(m.mono, m.config.HeartbeatInterval))
 	}
-	if !overtaken && !n.Asked && n.Sent != 0 && m.isOld(n.Sent) && p.mayResyncClock(m.mono, m.config.HeartbeatInterval) {
+	if !overtaken && !n.Asked && n.Sent != 0 && m.isStampTooOld(n.Sent) && p.allowClockResync(m.mono, m.config.HeartbeatInterval) {
 		m.sendNotice(from, n.Stamp, true)
 	}
-	if overtaken || n.Sent == 0 || m.isOld(n.Sent) {
+	if overtaken || n.Sent == 0 || m.isStampTooOld(n.Sent) {
 		return
 	}
-	p.applyClock(n, m.mono)
-	m.clocks.compare()
+	p.updateClockOffsets(n, m.mono)
+	m.clocks.agreeOnMedianTime()
 }

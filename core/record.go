@@ -18,19 +18,19 @@ import (
 
 // The first byte of a record's key is its kind (§10).
 const (
-	recordFormat        = 'a' // the format number
-	recordIncarnation   = 'l' // this node's incarnation id and share of the cluster secret
-	recordAddresses     = 'm' // the members that the previous incarnation knew, after starting over
-	recordBootstrapVote = 'p' // the bootstrap vote
-	recordConfiguration = 'g' // the current configuration
-	recordLog           = 'r' // + key: a record of the configuration log
-	recordState         = 's' // the applied vector, the complete slots, and the highest hybrid time seen
-	recordCounters      = 'c' // forward counters below this value may have been used
-	recordExecuted      = 'x' // + incarnation + index in the window: the counter of a forward that must not run again
-	recordVersion       = 'v' // + key: the current version of a key
-	recordWatermark     = 'w' // the tombstone watermark
-	recordLease         = 'q' // this node's vote for a leader lease
-	recordImport        = 'i' // + number: a key to import from a backup; without a number: the count of imports
+	recordFormat          = 'a' // the format number
+	recordIncarnation     = 'l' // this node's incarnation id and share of the cluster secret
+	recordAddresses       = 'm' // the members that the previous incarnation knew, after starting over
+	recordBootstrapVote   = 'p' // the bootstrap vote
+	recordConfiguration   = 'g' // the current configuration
+	recordConfigLog       = 'r' // + key: a record of the configuration log
+	recordReplicaState    = 's' // the applied vector, the complete slots, and the highest hybrid time seen
+	recordCounters        = 'c' // forward counters below this value may have been used
+	recordExecutedForward = 'x' // + incarnation + index in the window: the counter of a forward that must not run again
+	recordVersion         = 'v' // + key: the current version of a key
+	recordWatermark       = 'w' // the tombstone watermark
+	recordLeaseVote       = 'q' // this node's vote for a leader lease
+	recordImport          = 'i' // + number: a key to import from a backup; without a number: the count of imports
 )
 
 // Format numbers. A release rejects records with a number that it does not know, so a node persists the lowest number
@@ -42,33 +42,33 @@ const (
 	// Conditional writes: an older release would forget its node's vote for a leader lease.
 	conditionalSchema = 4
 	metadataSchema    = 5 // system keys or version metadata
-	recordSchema      = metadataSchema
+	newestSchema      = metadataSchema
 )
 
-func (m *Machine) recordIncarnation() {
-	m.newborn = false
-	m.needSchema(firstSchema)
-	m.bornAt = m.record(recordIncarnation, nil, append(codec.AppendFixed64(nil, uint64(m.identity.Life)), m.identity.Key[:]...))
+func (m *Machine) persistIncarnation() {
+	m.incarnationUnsaved = false
+	m.requireSchema(firstSchema)
+	m.incarnationSavedAt = m.addRecord(recordIncarnation, nil, append(codec.AppendFixed64(nil, uint64(m.identity.Life)), m.identity.Key[:]...))
 }
 
-func (m *Machine) recordAddresses() {
+func (m *Machine) persistMemberAddresses() {
 	value := codec.AppendUint(nil, uint64(len(m.config.View)))
 	for _, address := range m.config.View {
 		value = codec.AppendString(value, address)
 	}
-	m.record(recordAddresses, nil, value)
+	m.addRecord(recordAddresses, nil, value)
 }
 
-// restore applies the records of earlier boots.
-func (m *Machine) restore(records []Record) error {
-	m.newborn = len(records) == 0
-	if m.newborn != (m.position == 0) {
+// restoreFromRecords applies the records of earlier boots.
+func (m *Machine) restoreFromRecords(records []Record) error {
+	m.incarnationUnsaved = len(records) == 0
+	if m.incarnationUnsaved != (m.position == 0) {
 		return fmt.Errorf("%w: %d records at position %d", ErrDamaged, len(records), m.position)
 	}
-	if m.newborn {
+	if m.incarnationUnsaved {
 		return nil
 	}
-	last := lastOfKeys(records)
+	last := lastRecordIndexByKey(records)
 	versions := 0
 	for i := range records {
 		if len(records[i].Key) > 0 && records[i].Key[0] == recordVersion {
@@ -77,7 +77,7 @@ func (m *Machine) restore(records []Record) error {
 	}
 	var have causal.Coverage
 	var log []consensus.Record
-	m.newborn = true // stays true if there are only imports
+	m.incarnationUnsaved = true // stays true if there are only imports
 	for i, record := range records {
 		if last != nil && last[string(record.Key)] != i || len(record.Value) == 0 && len(record.Key) > 0 {
 			continue // replaced or removed later
@@ -85,26 +85,26 @@ func (m *Machine) restore(records []Record) error {
 		if err := m.restoreRecord(&record, &have, &log); err != nil {
 			return err
 		}
-		records[i] = Record{}             // otherwise all data would be in memory twice
-		if record.Key[0] == recordState { // in key order, this precedes all versions
+		records[i] = Record{}                    // otherwise all data would be in memory twice
+		if record.Key[0] == recordReplicaState { // in key order, this precedes all versions
 			held := have.Slots()
 			m.store.Expect(versions / max(held.Len(), 1))
 		}
-		m.newborn = m.newborn && (record.Key[0] == recordFormat || record.Key[0] == recordImport)
+		m.incarnationUnsaved = m.incarnationUnsaved && (record.Key[0] == recordFormat || record.Key[0] == recordImport)
 	}
-	m.newborn = m.newborn && m.imports.inProgress
+	m.incarnationUnsaved = m.incarnationUnsaved && m.imports.inProgress
 	m.store.Restored(have)
 	m.advertised.have, m.advertised.at = have.Clone(), m.position
 	m.counters.last = m.counters.reserved
-	if err := m.checkRestored(); err != nil || m.restored == nil {
+	if err := m.validateRestoredState(); err != nil || m.restored == nil {
 		return err
 	}
 	return m.raft.open(nil, log)
 }
 
-// lastOfKeys returns the index of the last record of each key. It returns nil if the keys are sorted and distinct, as
+// lastRecordIndexByKey returns the index of the last record of each key. It returns nil if the keys are sorted and distinct, as
 // they are when read from a disk.
-func lastOfKeys(records []Record) map[string]int {
+func lastRecordIndexByKey(records []Record) map[string]int {
 	distinct := 1
 	for distinct < len(records) && bytes.Compare(records[distinct-1].Key, records[distinct].Key) < 0 {
 		distinct++
@@ -119,16 +119,16 @@ func lastOfKeys(records []Record) map[string]int {
 	return last
 }
 
-// checkRestored checks the restored state against the node's Config.
-func (m *Machine) checkRestored() error {
+// validateRestoredState checks the restored state against the node's Config.
+func (m *Machine) validateRestoredState() error {
 	own := view.InitialMember{Address: m.config.Address, Life: m.identity.Life, Key: m.identity.Key}
 	switch {
 	case len(m.imports.pending) > 0 && !m.imports.inProgress:
 		return fmt.Errorf("%w: the restore that wrote them was interrupted; restore again into an empty directory", ErrRecords)
-	case m.newborn:
+	case m.incarnationUnsaved:
 	case m.identity.Life == 0:
 		return fmt.Errorf("%w: the incarnation record is missing", ErrDamaged)
-	case m.restored != nil && !m.ownAddress(m.restored):
+	case m.restored != nil && !m.hasMatchingAddress(m.restored):
 		return fmt.Errorf("%w: they belong to %s in cluster %016x, but this node is %s; give it its own data directory, or start it at that address",
 			ErrRecords, m.recordedAddress(), uint64(m.restored.Cluster), m.config.Address)
 	case m.restored == nil && len(m.restoredVote.Founders) > 0:
@@ -141,14 +141,14 @@ func (m *Machine) checkRestored() error {
 		if !forming.SameView(addresses, m.config.View) || !slices.Contains(m.restoredVote.Founders, own) ||
 			m.config.ShardCount != 0 && m.config.ShardCount != count {
 			return fmt.Errorf("%w: this node, %s, has already voted to bootstrap a cluster of %s with VIEW=%s; start it with those settings, or with an empty data directory",
-				ErrRecords, m.config.Address, pluralize(count, "shard"), strings.Join(addresses, ","))
+				ErrRecords, m.config.Address, formatCount(count, "shard"), strings.Join(addresses, ","))
 		}
 	}
 	return nil
 }
 
-// ownAddress reports whether c has this incarnation at its configured address, or lists it as ended.
-func (m *Machine) ownAddress(c *view.Configuration) bool {
+// hasMatchingAddress reports whether c has this incarnation at its configured address, or lists it as ended.
+func (m *Machine) hasMatchingAddress(c *view.Configuration) bool {
 	i := c.MemberOf(m.identity.Life)
 	return i < 0 && c.HasEnded(m.identity.Life) || i >= 0 && c.Members[i].Address == m.config.Address
 }
@@ -169,8 +169,8 @@ func (m *Machine) restoreRecord(record *Record, have *causal.Coverage, log *[]co
 	r := codec.NewReader(record.Value)
 	switch record.Key[0] {
 	case recordFormat:
-		if m.schema = r.Uint(); m.schema < firstSchema || m.schema > recordSchema {
-			return fmt.Errorf("%w: written in format %d, this release reads format %d", ErrRecords, m.schema, recordSchema)
+		if m.schema = r.Uint(); m.schema < firstSchema || m.schema > newestSchema {
+			return fmt.Errorf("%w: written in format %d, this release reads format %d", ErrRecords, m.schema, newestSchema)
 		}
 	case recordIncarnation:
 		m.identity.Life = view.IncarnationID(r.Fixed64())
@@ -185,24 +185,24 @@ func (m *Machine) restoreRecord(record *Record, have *causal.Coverage, log *[]co
 		m.restoredVote = view.ReadBootstrapProposal(&r)
 	case recordConfiguration:
 		m.restored, m.adoptedAt = view.ReadConfiguration(&r), m.position
-	case recordLog:
+	case recordConfigLog:
 		*log = append(*log, consensus.Record{Key: record.Key[1:], Value: record.Value})
 		r, id = codec.NewReader(nil), codec.NewReader(nil)
-	case recordState:
+	case recordReplicaState:
 		m.clock.Observe(hlc.Time(r.Uint()))
 		m.complete = shard.ReadSet(&r)
 		*have = causal.ReadCoverage(&r)
 	case recordWatermark:
 		m.collector.setWatermark(causal.ReadContext(&r, nil))
 		m.collector.expiredUpTo = m.collector.watermark.Clock
-	case recordLease:
+	case recordLeaseVote:
 		m.lease.restore(&r)
 	case recordCounters:
 		m.counters.reserved = r.Uint()
-	case recordExecuted:
+	case recordExecutedForward:
 		life := view.IncarnationID(id.Fixed64())
 		id.Uint() // the index in the window
-		m.dedup.of(life).mark(r.Uint())
+		m.dedup.windowFor(life).markAccepted(r.Uint())
 	case recordImport:
 		if len(record.Key) == 1 {
 			m.imports.inProgress, m.imports.total = true, r.Uint()

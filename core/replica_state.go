@@ -12,19 +12,19 @@ import (
 
 // replicaState is a node's data, and the durable part of it that the node advertises to peers.
 type replicaState struct {
-	*env
+	*nodeEnv
 	*journal
 	*placement
-	clock      hlc.Clock
-	store      *store.Store
-	written    uint64    // sequence number of the last write under this node's replica id
-	complete   shard.Set // slots that this node has fully transferred or has served
-	advertised advertisedVector
+	clock        hlc.Clock
+	store        *store.Store
+	lastWriteSeq uint64    // sequence number of the last write under this node's replica id
+	complete     shard.Set // slots that this node has fully transferred or has served
+	advertised   advertisedVector
 }
 
-// recordState persists the applied vector, the complete slots and the highest hybrid time seen. Without the last, a
+// persistReplicaState persists the applied vector, the complete slots and the highest hybrid time seen. Without the last, a
 // node that restarts with a slow clock could write below a version that another node holds.
-func (rs *replicaState) recordState() {
+func (rs *replicaState) persistReplicaState() {
 	if rs.config.Volatile {
 		rs.markDirty()
 		return
@@ -32,7 +32,7 @@ func (rs *replicaState) recordState() {
 	rs.scratch = codec.AppendUint(rs.scratch[:0], uint64(rs.clock.Highest()))
 	rs.scratch = shard.AppendSet(rs.scratch, &rs.complete)
 	rs.scratch = causal.AppendCoverage(rs.scratch, rs.store.Applied())
-	rs.record(recordState, nil, rs.scratch)
+	rs.addRecord(recordReplicaState, nil, rs.scratch)
 }
 
 // advanceClock advances the hybrid clock to at least t, unless the node is read-only. The advance survives a restart
@@ -40,9 +40,9 @@ func (rs *replicaState) recordState() {
 func (rs *replicaState) advanceClock(t hlc.Time) Position {
 	if t > rs.clock.Highest() && !rs.readOnly {
 		rs.clock.Observe(t)
-		rs.recordState()
+		rs.persistReplicaState()
 	}
-	return rs.latest()
+	return rs.latestPosition()
 }
 
 // minTimestamp returns a lower bound on the timestamp of a write for c.
@@ -50,8 +50,8 @@ func (rs *replicaState) minTimestamp(c *call) hlc.Time {
 	return max(hlc.At(rs.wall), rs.clock.Highest()+1, c.context.Clock+1)
 }
 
-// lastWrite returns the sequence number of this node's last write, according to the applied vector.
-func (rs *replicaState) lastWrite() uint64 {
+// lastOwnWriteSeq returns the sequence number of this node's last write, according to the applied vector.
+func (rs *replicaState) lastOwnWriteSeq() uint64 {
 	if rs.serving == nil {
 		return 0
 	}
@@ -59,11 +59,11 @@ func (rs *replicaState) lastWrite() uint64 {
 	return rs.store.Applied().At(slot).Get(rs.replica)
 }
 
-// missingOf returns a write that othersHave covers and that is missing here, in a slot that is active and complete
+// findMissingPeerWrite returns a write that othersHave covers and that is missing here, in a slot that is active and complete
 // here.
-func (rs *replicaState) missingOf(othersHave causal.Coverage) (missing causal.Dot, slot shard.Slot, ok bool) {
-	for i := range othersHave {
-		theirs := &othersHave[i]
+func (rs *replicaState) findMissingPeerWrite(peerApplied causal.Coverage) (missing causal.Dot, slot shard.Slot, ok bool) {
+	for i := range peerApplied {
+		theirs := &peerApplied[i]
 		for j := range rs.store.Applied() {
 			ours := &rs.store.Applied()[j]
 			if ours.Vector.CoversAll(theirs.Vector) || !ours.Slots.Intersects(&theirs.Slots) { // the common case
@@ -83,14 +83,14 @@ func (rs *replicaState) missingOf(othersHave causal.Coverage) (missing causal.Do
 	return causal.Dot{}, 0, false
 }
 
-// missingAnywhere returns a write in needs that is missing here in one of the slots, and that slot.
-func (rs *replicaState) missingAnywhere(slots *shard.Set, needs causal.Vector) (slot shard.Slot, missing causal.Dot, waits bool) {
+// findMissingDependency returns a write in needs that is missing here in one of the slots, and that slot.
+func (rs *replicaState) findMissingDependency(slots *shard.Set, needs causal.Vector) (slot shard.Slot, missing causal.Dot, found bool) {
 	if len(needs) == 0 {
 		return 0, causal.Dot{}, false
 	}
 	for slot := range shard.Slot(shard.Slots) {
 		if slots.Has(slot) {
-			if missing, waits = rs.configuration.Missing(slot, rs.store.Applied().At(slot), needs); waits {
+			if missing, found = rs.configuration.Missing(slot, rs.store.Applied().At(slot), needs); found {
 				return slot, missing, true
 			}
 		}
@@ -109,39 +109,39 @@ type advertisedVector struct {
 
 // update advertises the current vector if it is durable, or else the pending snapshot once that is durable. It
 // reports whether the advertised vector was updated.
-func (c *advertisedVector) update(have causal.Coverage, position, durable Position) (news bool) {
-	if c.nextAt != 0 && c.nextAt <= durable {
-		c.have, c.next = c.next, c.have
-		c.at, c.nextAt = c.nextAt, 0
-		news = true
+func (av *advertisedVector) update(have causal.Coverage, position, durable Position) (updated bool) {
+	if av.nextAt != 0 && av.nextAt <= durable {
+		av.have, av.next = av.next, av.have
+		av.at, av.nextAt = av.nextAt, 0
+		updated = true
 	}
 	switch {
-	case c.at == position:
+	case av.at == position:
 	case position <= durable:
-		c.have = have.CopyInto(c.have)
-		c.at, c.nextAt = position, 0
-		news = true
-	case c.nextAt == 0:
-		c.next = have.CopyInto(c.next)
-		c.nextAt = position
+		av.have = have.CopyInto(av.have)
+		av.at, av.nextAt = position, 0
+		updated = true
+	case av.nextAt == 0:
+		av.next = have.CopyInto(av.next)
+		av.nextAt = position
 	}
-	return news
+	return updated
 }
 
-// drop removes slots that this node no longer holds.
-func (c *advertisedVector) drop(slots *shard.Set) {
-	c.have, c.next = c.have.Drop(slots), c.next.Drop(slots)
+// dropSlots removes slots that this node no longer holds.
+func (av *advertisedVector) dropSlots(slots *shard.Set) {
+	av.have, av.next = av.have.Drop(slots), av.next.Drop(slots)
 }
 
-// check verifies that the advertised vector is durable and not ahead of the current one.
-func (c *advertisedVector) check(have causal.Coverage, position, durable Position, gone func(causal.ReplicaID) bool) error {
+// checkAgainstApplied verifies that the advertised vector is durable and not ahead of the current one.
+func (av *advertisedVector) checkAgainstApplied(have causal.Coverage, position, durable Position, isRetired func(causal.ReplicaID) bool) error {
 	switch {
-	case c.at > durable:
-		return fmt.Errorf("advertised state is at log position %d, beyond the durable position %d", c.at, durable)
-	case c.at == position && !c.have.Equal(have) || c.nextAt == position && position != 0 && !c.next.Equal(have):
-		return fmt.Errorf("applied vector %v differs from the advertised %v or the pending %v", have, c.have, c.next)
-	case !have.CoversAll(c.have.Clone().Forget(gone)):
-		return fmt.Errorf("applied vector %v does not cover the advertised %v", have, c.have)
+	case av.at > durable:
+		return fmt.Errorf("advertised state is at log position %d, beyond the durable position %d", av.at, durable)
+	case av.at == position && !av.have.Equal(have) || av.nextAt == position && position != 0 && !av.next.Equal(have):
+		return fmt.Errorf("applied vector %v differs from the advertised %v or the pending %v", have, av.have, av.next)
+	case !have.CoversAll(av.have.Clone().Forget(isRetired)):
+		return fmt.Errorf("applied vector %v does not cover the advertised %v", have, av.have)
 	}
 	return nil
 }

@@ -12,24 +12,24 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// stream buffers the batches from another replica that cannot be applied yet, because an earlier batch or a
+// replicationStream buffers the batches from another replica that cannot be applied yet, because an earlier batch or a
 // dependency from a third replica is missing.
-type stream struct {
-	replica causal.ReplicaID
-	life    view.IncarnationID
-	held    []*wire.Batch // sorted by From
-	count   int           // number of buffered writes
-	size    int           // bytes of their keys and values
+type replicationStream struct {
+	replica  causal.ReplicaID
+	life     view.IncarnationID
+	buffered []*wire.Batch // sorted by From
+	count    int           // number of buffered writes
+	size     int           // bytes of their keys and values
 }
 
-func sizeOf(b *wire.Batch) (size int) {
+func batchBytes(b *wire.Batch) (size int) {
 	for i := range b.Writes {
 		size += len(b.Writes[i].Key) + len(b.Writes[i].Value) + len(b.Writes[i].Notes)
 	}
 	return size
 }
 
-func (m *Machine) streamOf(replica causal.ReplicaID) *stream {
+func (m *Machine) replicationStreamOf(replica causal.ReplicaID) *replicationStream {
 	for i := range m.streams {
 		if m.streams[i].replica == replica {
 			return &m.streams[i]
@@ -38,10 +38,10 @@ func (m *Machine) streamOf(replica causal.ReplicaID) *stream {
 	return nil
 }
 
-// replicate sends this node's new writes to the siblings that are up; the others catch up when they return. The
+// replicateWrites sends this node's new writes to the siblings that are up; the others catch up when they return. The
 // writes must be in one slot, and the slice is not retained. A sibling without that slot gets an empty batch, so that
 // its stream has no gaps.
-func (m *Machine) replicate(writes []store.Version, position Position) {
+func (m *Machine) replicateWrites(writes []store.Version, position Position) {
 	slot, first, last := shard.SlotOf(writes[0].Key), writes[0].Dot, writes[len(writes)-1].Dot
 	var whole *wire.Batch
 	for i := range m.recipients {
@@ -57,54 +57,54 @@ func (m *Machine) replicate(writes []store.Version, position Position) {
 			}
 			whole = b
 		}
-		m.send(a.member, position, b)
+		m.sendToMember(a.member, position, b)
 	}
 }
 
 // receiveBatch handles a batch of a replication stream. Batches are never resent, so a gap triggers a repair.
 func (m *Machine) receiveBatch(from int, b *wire.Batch) {
-	s := m.streamOf(b.Replica)
+	s := m.replicationStreamOf(b.Replica)
 	if s == nil || m.incarnationOf(from) != s.life {
 		m.probe(ProbeForeignMessage)
 		return
 	}
 	b = m.trimBatch(b)
-	switch m.progress(b) {
-	case otherSlots:
+	switch m.classifyBatch(b) {
+	case batchForOtherSlots:
 		m.probe(ProbeSlotSet) // the batch names none of this node's slots, so it must not advance the applied vector
 		return
-	case applied:
+	case batchApplied:
 		m.probe(ProbeStreamRepeated)
 		return
-	case gap, inOrder:
+	case batchAfterGap, batchInOrder:
 	}
 	if m.configuration.Assignment(b.Replica).Stage == view.Closed {
 		m.probe(ProbeUnawareOwner) // the writer's final will include this write
 	}
 	if s.count+len(b.Writes) > m.config.MaxBuffered || s.size > m.config.MaxBufferedSize {
 		m.probe(ProbeStreamOverflow)
-		m.pullBatch(b, from)
+		m.startRepairForBatch(b, from)
 		return
 	}
-	at, _ := slices.BinarySearchFunc(s.held, b.From, func(h *wire.Batch, start uint64) int {
+	at, _ := slices.BinarySearchFunc(s.buffered, b.From, func(h *wire.Batch, start uint64) int {
 		return cmp.Compare(h.From, start)
 	})
-	if at < len(s.held) && s.held[at].From == b.From && s.held[at].To >= b.To && s.held[at].Slots.Contains(&b.Slots) {
+	if at < len(s.buffered) && s.buffered[at].From == b.From && s.buffered[at].To >= b.To && s.buffered[at].Slots.Contains(&b.Slots) {
 		m.probe(ProbeStreamRepeated)
 		return
 	}
-	s.held = slices.Insert(s.held, at, b)
+	s.buffered = slices.Insert(s.buffered, at, b)
 	s.count += len(b.Writes)
-	s.size += sizeOf(b)
-	m.drain()
+	s.size += batchBytes(b)
+	m.applyBufferedBatches()
 	switch {
-	case len(s.held) == 0 && m.progress(b) == gap: // it was in order in only some slots
+	case len(s.buffered) == 0 && m.classifyBatch(b) == batchAfterGap: // it was in order in only some slots
 		m.probe(ProbeStreamGap)
-		m.pullBatch(b, from)
-	case len(s.held) == 0:
-	case m.progress(s.held[0]) == gap:
+		m.startRepairForBatch(b, from)
+	case len(s.buffered) == 0:
+	case m.classifyBatch(s.buffered[0]) == batchAfterGap:
 		m.probe(ProbeStreamGap)
-		m.pullBatch(s.held[0], from)
+		m.startRepairForBatch(s.buffered[0], from)
 	default:
 		m.probe(ProbeStreamHeld)
 	}
@@ -127,33 +127,33 @@ func (m *Machine) trimBatch(b *wire.Batch) *wire.Batch {
 	return &cut
 }
 
-// pullBatch starts a repair for b and the writes before it, in the slots where they are missing.
-func (m *Machine) pullBatch(b *wire.Batch, from int) {
+// startRepairForBatch starts a repair for b and the writes before it, in the slots where they are missing.
+func (m *Machine) startRepairForBatch(b *wire.Batch, from int) {
 	for i := range m.store.Applied() {
 		p := &m.store.Applied()[i]
 		common := p.Slots.Intersect(&b.Slots)
 		if p.Vector.Get(b.Replica) < b.To && common.Intersects(&m.complete) {
 			slot, _ := common.First()
-			m.transfers.pull(causal.Dot{Replica: b.Replica, Seq: max(b.From, 1)}, slot, from)
+			m.transfers.startRepair(causal.Dot{Replica: b.Replica, Seq: max(b.From, 1)}, slot, from)
 			return
 		}
 	}
 }
 
-// progress is the position of a batch relative to the applied vector.
-type progress uint8
+// batchOrder is the position of a batch relative to the applied vector.
+type batchOrder uint8
 
 const (
-	otherSlots progress = iota // it names none of this node's slots
-	applied                    // all its writes are applied
-	gap                        // an earlier batch is missing
-	inOrder                    // it is next in at least one slot
+	batchForOtherSlots batchOrder = iota // it names none of this node's slots
+	batchApplied                         // all its writes are applied
+	batchAfterGap                        // an earlier batch is missing
+	batchInOrder                         // it is next in at least one slot
 )
 
-// progress compares b with the applied vector. Slots that await a full transfer never have a gap, since the transfer
+// classifyBatch compares b with the applied vector. Slots that await a full transfer never have a gap, since the transfer
 // will bring the missing writes.
-func (m *Machine) progress(b *wire.Batch) progress {
-	place := otherSlots
+func (m *Machine) classifyBatch(b *wire.Batch) batchOrder {
+	place := batchForOtherSlots
 	for i := range m.store.Applied() {
 		p := &m.store.Applied()[i]
 		if !p.Slots.Intersects(&b.Slots) {
@@ -161,35 +161,35 @@ func (m *Machine) progress(b *wire.Batch) progress {
 		}
 		switch have := p.Vector.Get(b.Replica); {
 		case have >= b.To:
-			place = max(place, applied)
+			place = max(place, batchApplied)
 		case have >= b.From:
-			return inOrder
+			return batchInOrder
 		case p.Slots.Intersects(&m.complete):
-			place = max(place, gap)
+			place = max(place, batchAfterGap)
 		}
 	}
 	return place
 }
 
-// drain applies all buffered writes whose dependencies are satisfied. It loops because a write of one stream can
+// applyBufferedBatches applies all buffered writes whose dependencies are satisfied. It loops because a write of one stream can
 // unblock another stream.
-func (m *Machine) drain() {
+func (m *Machine) applyBufferedBatches() {
 	for progress := true; progress; {
 		progress = false
 		for i := range m.streams {
-			progress = m.drainStream(&m.streams[i]) || progress
+			progress = m.applyStreamBuffer(&m.streams[i]) || progress
 		}
 	}
 }
 
-func (m *Machine) drainStream(s *stream) (moved bool) {
-	for len(s.held) > 0 {
-		b := m.trimBatch(s.held[0])
-		place := m.progress(b)
-		if place == gap {
+func (m *Machine) applyStreamBuffer(s *replicationStream) (moved bool) {
+	for len(s.buffered) > 0 {
+		b := m.trimBatch(s.buffered[0])
+		place := m.classifyBatch(b)
+		if place == batchAfterGap {
 			break
 		}
-		if place == inOrder {
+		if place == batchInOrder {
 			done, changed := m.applyBatch(b)
 			moved = moved || changed
 			if !done {
@@ -197,61 +197,61 @@ func (m *Machine) drainStream(s *stream) (moved bool) {
 			}
 		}
 		s.count -= len(b.Writes)
-		s.size -= sizeOf(b)
-		s.held[0] = nil
-		s.held = s.held[1:]
+		s.size -= batchBytes(b)
+		s.buffered[0] = nil
+		s.buffered = s.buffered[1:]
 	}
 	if moved {
-		m.recordState()
-		m.wake(s.replica)
+		m.persistReplicaState()
+		m.wakeCallsWaitingFor(s.replica)
 	}
 	return moved
 }
 
 // applyBatch applies the writes of b until one has to wait. done is true if none had to.
-func (m *Machine) applyBatch(b *wire.Batch) (done, changed bool) {
-	from := b.From
-	for i := range b.Writes {
-		v := &b.Writes[i]
+func (m *Machine) applyBatch(batch *wire.Batch) (done, changed bool) {
+	from := batch.From
+	for i := range batch.Writes {
+		v := &batch.Writes[i]
 		slot := shard.SlotOf(v.Key)
-		have, to := m.store.Applied().At(slot), causal.Dot{Replica: b.Replica, Seq: v.Dot.Seq}
-		if have.Covers(to) || have.Get(b.Replica) < b.From || !b.Slots.Has(slot) {
+		have, to := m.store.Applied().At(slot), causal.Dot{Replica: batch.Replica, Seq: v.Dot.Seq}
+		if have.Covers(to) || have.Get(batch.Replica) < batch.From || !batch.Slots.Has(slot) {
 			continue // already applied, or left to a transfer
 		}
 		if v.Context.Epoch() > m.configuration.Epoch {
 			return false, changed // a replica that serves it must know which replica ids had retired at its epoch
 		}
 		for dot := range v.Context.Dots {
-			if dot.Replica != b.Replica && m.configuration.Need(slot, dot) > have.Get(dot.Replica) {
-				m.lostOwnWrite(dot)
+			if dot.Replica != batch.Replica && m.configuration.Need(slot, dot) > have.Get(dot.Replica) {
+				m.detectLostOwnWrite(dot)
 				return false, changed
 			}
 		}
-		changed = m.store.Cover(&b.Slots, from, to) || changed
+		changed = m.store.Cover(&batch.Slots, from, to) || changed
 		from = to.Seq
-		m.apply(v)
+		m.applyReplicatedWrite(v)
 	}
-	changed = m.store.Cover(&b.Slots, from, causal.Dot{Replica: b.Replica, Seq: b.To}) || changed
+	changed = m.store.Cover(&batch.Slots, from, causal.Dot{Replica: batch.Replica, Seq: batch.To}) || changed
 	if changed {
 		m.markDirty()
 	}
 	return true, changed
 }
 
-// apply applies a sibling's write to the local store.
-func (m *Machine) apply(v *store.Version) {
-	m.clocks.observe(v)
-	m.offer(v, m.markDirty())
+// applyReplicatedWrite applies a sibling's write to the local store.
+func (m *Machine) applyReplicatedWrite(v *store.Version) {
+	m.clocks.observeWriteTimestamp(v)
+	m.mergeVersion(v, m.markDirty())
 }
 
-// offer merges v into the local store, and persists the key's version if it changed.
-func (m *Machine) offer(v *store.Version, position Position) {
+// mergeVersion merges v into the local store, and persists the key's version if it changed.
+func (m *Machine) mergeVersion(v *store.Version, position Position) {
 	switch m.store.Offer(v, uint64(position)) {
 	case store.Stored:
-		m.recordVersion(v)
+		m.persistVersion(v)
 	case store.Joined:
 		joined, _ := m.store.Lookup(v.Key)
-		m.recordVersion(joined)
+		m.persistVersion(joined)
 	case store.Loser:
 		m.probe(ProbeConcurrentResolved)
 	case store.Present:
@@ -267,7 +267,7 @@ func (m *Machine) checkStreams() error {
 			continue
 		}
 		followed++
-		if s := m.streamOf(a.Replica); s == nil || s.life != a.Life {
+		if s := m.replicationStreamOf(a.Replica); s == nil || s.life != a.Life {
 			return fmt.Errorf("no replication stream for replica id %d, which may write to this node's slots", a.Replica)
 		}
 	}
@@ -277,14 +277,14 @@ func (m *Machine) checkStreams() error {
 	return nil
 }
 
-// check verifies the order of the buffer and its counters.
-func (s *stream) check() error {
+// checkBuffer verifies the order of the buffer and its counters.
+func (s *replicationStream) checkBuffer() error {
 	count, size := 0, 0
-	for i, b := range s.held {
+	for i, b := range s.buffered {
 		count += len(b.Writes)
-		size += sizeOf(b)
-		if i > 0 && b.From < s.held[i-1].From {
-			return fmt.Errorf("stream of replica id %d: the batch from %d is buffered after the batch from %d", s.replica, b.From, s.held[i-1].From)
+		size += batchBytes(b)
+		if i > 0 && b.From < s.buffered[i-1].From {
+			return fmt.Errorf("stream of replica id %d: the batch from %d is buffered after the batch from %d", s.replica, b.From, s.buffered[i-1].From)
 		}
 	}
 	if s.count != count || s.size != size {

@@ -11,29 +11,29 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// request handles a request from a local client.
-func (m *Machine) request(r *Request) {
-	m.current = call{op: r.Op, key: r.Key, value: r.Value, ttl: r.TTL, request: r.ID, copies: r.Copies, when: r.If, timer: -1, waitIndex: -1}
+// handleClientRequest handles a request from a local client.
+func (m *Machine) handleClientRequest(r *Request) {
+	m.current = call{op: r.Op, key: r.Key, value: r.Value, ttl: r.TTL, request: r.ID, copies: r.Copies, condition: r.If, timerIndex: -1, waitIndex: -1}
 	c := &m.current
-	if status, reason := m.notServing(); status != 0 {
-		m.answer(c, result{status: status, reason: reason})
+	if status, reason := m.notServingStatus(); status != 0 {
+		m.respond(c, callResult{status: status, reason: reason})
 		return
 	}
 	c.slot = shard.SlotOf(c.key)
 	if r.Op.Administers() {
-		m.administration.request(r)
+		m.administration.handleRequest(r)
 		return
 	}
 	if r.Op == wire.OpStep || r.Op.OnKey() && shard.IsHidden(r.Key) {
-		m.answer(c, result{status: wire.StatusInvalid, reason: reservedKey})
+		m.respond(c, callResult{status: wire.StatusInvalid, reason: reservedKey})
 		return
 	}
 	if !r.Op.Follows() {
-		m.answerQuery(c, r.Shard)
+		m.respondToClusterQuery(c, r.Shard)
 		return
 	}
 	if r.Op.Writes() && m.configuration.Members[m.self].Leaving {
-		m.answer(c, result{status: wire.StatusForming, reason: reasonLeaving})
+		m.respond(c, callResult{status: wire.StatusForming, reason: reasonLeaving})
 		return
 	}
 	c.shard = r.Shard               // for OpList; other operations derive the shard from the key
@@ -45,27 +45,27 @@ func (m *Machine) request(r *Request) {
 		if errors.Is(err, token.ErrMAC) {
 			m.probe(ProbeBadMAC)
 		}
-		m.answer(c, result{status: wire.StatusBadToken, reason: err.Error()})
+		m.respond(c, callResult{status: wire.StatusBadToken, reason: err.Error()})
 		return
 	}
 	if r.Op == wire.OpChange {
 		m.changer.begin(c)
 		return
 	}
-	m.route(c)
+	m.routeCall(c)
 }
 
 // importKey starts the write of one key from a backup.
 func (m *Machine) importKey(id RequestID, s Saved) {
-	m.current = call{op: wire.OpPut, key: s.Key, value: s.Value, time: s.Time, ttl: s.TTL, request: id, slot: shard.SlotOf(s.Key), timer: -1, waitIndex: -1}
+	m.current = call{op: wire.OpPut, key: s.Key, value: s.Value, importTime: s.Time, ttl: s.TTL, request: id, slot: shard.SlotOf(s.Key), timerIndex: -1, waitIndex: -1}
 	if s.Deleted {
 		m.current.op = wire.OpDelete
 	}
-	m.route(&m.current)
+	m.routeCall(&m.current)
 }
 
-// route sends a call to a node that can serve it in the current configuration.
-func (m *Machine) route(c *call) {
+// routeCall sends a call to a node that can serve it in the current configuration.
+func (m *Machine) routeCall(c *call) {
 	if c.hold != nil {
 		c.hold.waits = false
 	}
@@ -73,7 +73,7 @@ func (m *Machine) route(c *call) {
 		m.routeListing(c)
 		return
 	}
-	if c.ttl != 0 && !c.fromMember() && !m.checkTTLSupport(c) {
+	if c.ttl != 0 && !c.isForwardedByMember() && !m.checkTTLSupport(c) {
 		return
 	}
 	c.shard = m.configuration.Layout.Owner(c.slot)
@@ -81,57 +81,57 @@ func (m *Machine) route(c *call) {
 		return
 	}
 	switch {
-	case m.stopping && c.when.Asked && c.isInternal():
-		m.delegateStep(c)
-	case m.stopping && c.when.Asked:
-		m.rejectStopping(c)
-	case !c.fromMember() && c.op.Writes() && !c.isImport() && !m.isAwake():
-		m.postpone(c, m.config.RetryInterval)
+	case m.stopping && c.condition.Asked && c.isInternal():
+		m.forwardStepDuringShutdown(c)
+	case m.stopping && c.condition.Asked:
+		m.rejectDuringShutdown(c)
+	case !c.isForwardedByMember() && c.op.Writes() && !c.isImport() && !m.isPauseDelayOver():
+		m.postponeCall(c, m.config.RetryInterval)
 	case m.readOnly && c.op.Writes():
-		m.forwardFull(c)
+		m.routeWriteWhileReadOnly(c)
 	case max(c.epoch, c.context.Epoch) > m.configuration.Epoch:
-		if m.serves(c.slot) {
+		if m.servesSlot(c.slot) {
 			m.probe(ProbeTokenNewerAtOwner)
 		}
-		m.park(c, causal.Dot{})
-	case m.serves(c.slot):
-		if c.op.Writes() && !c.isImport() && !m.acceptsWrites() {
-			m.postpone(c, m.config.RetryInterval)
+		m.parkForDependency(c, causal.Dot{})
+	case m.servesSlot(c.slot):
+		if c.op.Writes() && !c.isImport() && !m.canAcceptWrites() {
+			m.postponeCall(c, m.config.RetryInterval)
 			return
 		}
-		if c.step != nil && m.forwardsStep(c) || c.when.Asked && m.forwardsToLeaseholder(c) {
+		if c.step != nil && m.forwardsStep(c) || c.condition.Asked && m.forwardsToLeaseholder(c) {
 			return
 		}
-		m.serve(c)
-	case c.fromMember():
+		m.serveWhenCovered(c)
+	case c.isForwardedByMember():
 		m.probe(ProbeForwardMoved)
-		m.answer(c, result{status: wire.StatusMoved})
+		m.respond(c, callResult{status: wire.StatusMoved})
 	default:
-		m.forward(c)
+		m.forwardToOwner(c)
 	}
 }
 
-// serve runs a call on a key of this shard once its dependencies are covered. This check, made by each owner at the
+// serveWhenCovered runs a call on a key of this shard once its dependencies are covered. This check, made by each owner at the
 // time of the request, is all that causal consistency across shards requires.
-func (m *Machine) serve(c *call) {
+func (m *Machine) serveWhenCovered(c *call) {
 	if c.op == wire.OpList {
-		m.list(c)
+		m.serveListing(c)
 		return
 	}
 	if missing, waits := m.configuration.Missing(c.slot, m.store.Applied().At(c.slot), c.context.Vector); waits {
-		m.park(c, missing)
+		m.parkForDependency(c, missing)
 		return
 	}
 	if !m.isHeld(c) {
-		m.execute(c)
+		m.executeCall(c)
 	}
 }
 
-func (m *Machine) execute(c *call) {
+func (m *Machine) executeCall(c *call) {
 	if m.rejectIfLate(c) {
 		return
 	}
-	if c.when.Asked {
+	if c.condition.Asked {
 		m.decideOn(c)
 		return
 	}
@@ -139,27 +139,27 @@ func (m *Machine) execute(c *call) {
 		m.runStep(c)
 		return
 	}
-	current, after := m.expirer.lookup(c)
+	current, after := m.expirer.lookupWithExpiry(c)
 	switch {
-	case c.isImport() && current != nil && current.Clock() >= c.time:
+	case c.isImport() && current != nil && current.Clock() >= c.importTime:
 		m.probe(ProbeImportSuperseded)
-		m.conclude(c, resultOf(wire.StatusAnswered, current, after))
+		m.respondWhenConfirmed(c, resultForVersion(wire.StatusAnswered, current, after))
 	case c.op == wire.OpPut && m.memory != MemoryFree:
-		m.refuseValue(c)
+		m.rejectWriteLowMemory(c)
 	case c.op == wire.OpPut:
-		m.write(c, current)
+		m.executeWrite(c, current)
 	case !c.isImport() && (current == nil || current.Deleted): // an import writes its tombstone regardless, since an older value may still arrive
-		m.conclude(c, m.found(wire.StatusNotFound, current, after))
+		m.respondWhenConfirmed(c, m.resultForLookup(wire.StatusNotFound, current, after))
 	case c.op == wire.OpDelete:
-		m.write(c, current)
+		m.executeWrite(c, current)
 	default:
-		m.conclude(c, resultOf(wire.StatusFound, current, after))
+		m.respondWhenConfirmed(c, resultForVersion(wire.StatusFound, current, after))
 	}
 }
 
-// write creates a version for c under this replica's next dot. Its timestamp exceeds everything that this node has
+// executeWrite creates a version for c under this replica's next dot. Its timestamp exceeds everything that this node has
 // seen and that c depends on. An import instead has no dependencies and keeps its original timestamp.
-func (m *Machine) write(c *call, current *store.Version) {
+func (m *Machine) executeWrite(c *call, current *store.Version) {
 	status := wire.StatusReplaced
 	if c.op == wire.OpDelete {
 		status = wire.StatusDeleted
@@ -167,33 +167,33 @@ func (m *Machine) write(c *call, current *store.Version) {
 		status = wire.StatusCreated
 	}
 	receipts := m.unrecorded(c, current)
-	if c.when.Asked {
-		c.confirms = receipts
+	if c.condition.Asked {
+		c.pendingReceipts = receipts
 	}
-	v, position := m.mint(c, store.Version{
+	v, position := m.createVersion(c, store.Version{
 		Key: c.key, Value: c.value, Deleted: c.op == wire.OpDelete, TTL: c.ttl, Notes: store.Metadata{Receipts: receipts}.Encode(),
 	})
 	accepted := Accepted{Dot: v.Dot, Life: m.identity.Life, Request: c.request}
-	if c.fromMember() {
-		accepted.Life, accepted.Request = c.life, RequestID(c.origin)
+	if c.isForwardedByMember() {
+		accepted.Life, accepted.Request = c.forwarder, RequestID(c.origin)
 		if c.client != 0 {
 			accepted.Life = c.client
 		}
 	}
 	m.out.Accepted = append(m.out.Accepted, accepted)
-	m.conclude(c, resultOf(status, &v, position))
+	m.respondWhenConfirmed(c, resultForVersion(status, &v, position))
 }
 
-// mint gives v the next dot and the context of c, stores it and replicates it.
-func (m *Machine) mint(c *call, v store.Version) (store.Version, Position) {
-	m.written++
-	dot := causal.Dot{Replica: m.replica, Seq: m.written}
+// createVersion gives v the next dot and the context of c, stores it and replicates it.
+func (m *Machine) createVersion(c *call, v store.Version) (store.Version, Position) {
+	m.lastWriteSeq++
+	dot := causal.Dot{Replica: m.replica, Seq: m.lastWriteSeq}
 	floor := max(m.clock.Highest(), c.context.Clock)
-	context := &m.minted
+	context := &m.newVersionContext
 	context.Epoch, context.Vector = m.configuration.Epoch, append(context.Vector[:0], c.context.Vector...)
 	if c.isImport() {
-		context.Clock = c.time
-		m.clock.Observe(c.time)
+		context.Clock = c.importTime
+		m.clock.Observe(c.importTime)
 	} else {
 		context.Clock = m.clock.Next(m.wall, c.context.Clock)
 	}
@@ -204,107 +204,107 @@ func (m *Machine) mint(c *call, v store.Version) (store.Version, Position) {
 	v.Dot, v.Context = dot, causal.Pack(*context)
 	position := m.markDirty()
 	m.store.Cover(&m.serving.Slots, dot.Seq-1, dot)
-	m.offer(&v, position)
-	if m.group != nil {
-		m.group = append(m.group, v)
+	m.mergeVersion(&v, position)
+	if m.batchedWrites != nil {
+		m.batchedWrites = append(m.batchedWrites, v)
 		return v, position
 	}
-	m.recordState()
-	m.replicate([]store.Version{v}, position)
+	m.persistReplicaState()
+	m.replicateWrites([]store.Version{v}, position)
 	return v, position
 }
 
-// inOneBatch calls write, and replicates the resulting writes in one batch, so that no replica has only some of them.
+// writeInOneBatch calls write, and replicates the resulting writes in one batch, so that no replica has only some of them.
 // They must be in one slot, and the first must have all dependencies of the others.
-func (m *Machine) inOneBatch(write func()) {
-	m.group = make([]store.Version, 0, 2)
+func (m *Machine) writeInOneBatch(write func()) {
+	m.batchedWrites = make([]store.Version, 0, 2)
 	write()
-	m.recordState()
-	m.replicate(m.group, m.latest())
-	m.group = nil
+	m.persistReplicaState()
+	m.replicateWrites(m.batchedWrites, m.latestPosition())
+	m.batchedWrites = nil
 }
 
-// park makes c wait for the missing write, or for a newer configuration if missing is zero, and starts fetching it. A
+// parkForDependency makes c wait for the missing write, or for a newer configuration if missing is zero, and starts fetching it. A
 // sibling may answer a read in the meantime.
-func (m *Machine) park(c *call, missing causal.Dot) {
-	if m.lostOwnWrite(missing) { // the token proves the loss, since tokens cannot be forged
+func (m *Machine) parkForDependency(c *call, missing causal.Dot) {
+	if m.detectLostOwnWrite(missing) { // the token proves the loss, since tokens cannot be forged
 		if c == &m.current { // a parked call has been rejected already
-			m.answer(c, result{status: wire.StatusRefused, reason: m.refusal})
+			m.respond(c, callResult{status: wire.StatusRefused, reason: m.refusal})
 		}
 		return
 	}
 	if c.noWait && !c.op.Writes() {
-		m.answer(c, result{status: wire.StatusUncovered})
+		m.respond(c, callResult{status: wire.StatusUncovered})
 		return
 	}
 	again := c != &m.current
 	if again {
 		m.probe(ProbeParkedTwice)
 	}
-	if c = m.suspend(c, callParked, m.config.DependencyWait, m.config.RetryInterval); c == nil {
+	if c = m.suspendCall(c, callParked, m.config.DependencyWait, m.config.RetryInterval); c == nil {
 		return
 	}
-	m.waiting.park(c, missing)
+	m.waiting.indexByMissingWrite(c, missing)
 	if missing == (causal.Dot{}) {
 		m.probe(ProbeTokenNewer)
 		m.requestConfiguration()
 	} else {
-		m.transfers.pull(missing, c.slot, -1)
+		m.transfers.startRepair(missing, c.slot, -1)
 	}
 	if again {
 		return
 	}
 	m.probe(ProbeParked)
-	if c.fromMember() {
+	if c.isForwardedByMember() {
 		m.probe(ProbeForwardWaiting)
-		m.replyWaiting(c)
+		m.sendWaitingReply(c)
 	}
 	if missing != (causal.Dot{}) {
-		m.proxy(c)
+		m.proxyReadToSibling(c)
 	}
 }
 
-// wake runs the calls that were waiting for writes of replica that have now arrived.
-func (m *Machine) wake(replica causal.ReplicaID) {
-	list := m.waiting.listOf(replica)
+// wakeCallsWaitingFor runs the calls that were waiting for writes of replica that have now arrived.
+func (m *Machine) wakeCallsWaitingFor(replica causal.ReplicaID) {
+	list := m.waiting.waitListFor(replica)
 	if len(m.store.Applied()) == 1 { // the common case: one vector for all slots, so heap order suffices
 		for len(list.calls.Items()) > 0 && m.store.Applied().At(list.calls.Items()[0].slot).Covers(list.calls.Items()[0].missing) {
 			c := list.calls.Items()[0]
 			list.calls.Remove(0)
-			m.proceed(c)
+			m.resumeParkedCall(c)
 		}
 		return
 	}
 	for _, c := range slices.Clone(list.calls.Items()) {
 		if c.waitIndex >= 0 && c.missing.Replica == replica && m.store.Applied().At(c.slot).Covers(c.missing) {
-			m.proceed(c)
+			m.resumeParkedCall(c)
 		}
 	}
 }
 
-// proceed serves a call that was parked. It routes the call again instead if the key has moved, since a new
+// resumeParkedCall serves a call that was parked. It routes the call again instead if the key has moved, since a new
 // configuration may have ended the wait. It also does so just after a pause, when the client may be gone.
-func (m *Machine) proceed(c *call) {
-	if m.isAwake() && m.serves(c.slot) {
-		m.serve(c)
+func (m *Machine) resumeParkedCall(c *call) {
+	if m.isPauseDelayOver() && m.servesSlot(c.slot) {
+		m.serveWhenCovered(c)
 	} else {
-		m.route(c)
+		m.routeCall(c)
 	}
 }
 
-// answerQuery responds to a request that is not about a key.
-func (m *Machine) answerQuery(c *call, id shard.ID) {
+// respondToClusterQuery responds to a request that is not about a key.
+func (m *Machine) respondToClusterQuery(c *call, id shard.ID) {
 	response := Response{ID: c.request, Status: wire.StatusAnswered, After: m.adoptedAt}
 	members := m.configuration.Members
 	switch c.op {
 	case wire.OpView:
-		response.Members = m.up()
+		response.Members = m.upAddresses()
 	case wire.OpShardIDs:
 		for i := range m.configuration.Shards {
 			response.Members = append(response.Members, m.configuration.Shards[i].ID.String())
 		}
 	case wire.OpProgress:
-		response.Progress = m.transfers.progressOfReshard()
+		response.Progress = m.transfers.reshardStatus()
 	case wire.OpNodeShard:
 		if response.Shard = members[m.self].Shard; response.Shard == 0 {
 			response.Status = wire.StatusNoShard
@@ -318,11 +318,11 @@ func (m *Machine) answerQuery(c *call, id shard.ID) {
 			for _, i := range asked.Members {
 				response.Members = append(response.Members, members[i].Address)
 			}
-		case asked == m.home:
-			response.Count, response.After = m.store.LiveIn(&asked.Slots), m.latest()
+		case asked == m.servedShard:
+			response.Count, response.After = m.store.LiveIn(&asked.Slots), m.latestPosition()
 		default:
 			c.shard, c.key, c.value = id, "", nil // older releases would misread a count request that has a key or value
-			m.forward(c)
+			m.forwardToOwner(c)
 			return
 		}
 		response.Shard = id

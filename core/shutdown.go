@@ -16,66 +16,66 @@ import (
 // A rolling restart stops each node once the previous one is ready. It loses no data, even if disks are lost, because
 // a node is ready only when it has its data, and exits only when other nodes have its writes (§32).
 
-// stop begins a requested graceful shutdown. Peers stop forwarding to this node, and waiting calls that have not run
+// beginShutdownIfRequested begins a requested graceful shutdown. Peers stop forwarding to this node, and waiting calls that have not run
 // are sent back. A peer would take over the leader lease at once, so stop first waits until this node's conditional
 // writes have their votes.
-func (m *Machine) stop() {
+func (m *Machine) beginShutdownIfRequested() {
 	if !m.stopRequested || m.stopping || m.lease.hasUnconfirmed() {
 		return
 	}
-	m.stopping, m.nextHeartbeat, m.releaseBy = true, m.mono, m.mono+m.config.HeartbeatInterval/2
+	m.stopping, m.nextHeartbeat, m.oldPeersWaitUntil = true, m.mono, m.mono+m.config.HeartbeatInterval/2
 	m.stoppedAt = m.mono
 	if m.configuration != nil {
 		m.sendNotices() // at once: the process may exit after this step
 	}
 	m.lister.pollWatches()
 	for _, c := range m.waiting.all() {
-		if c.waits() && c.blocksShutdown() {
-			m.rejectStopping(c)
+		if c.isWaiting() && c.blocksShutdown() {
+			m.rejectDuringShutdown(c)
 		}
 	}
 }
 
-// isSinceStop reports whether a stamp echoed by a peer is from after the announcement of this shutdown. An
+// isStampAfterShutdownBegan reports whether a stamp echoed by a peer is from after the announcement of this shutdown. An
 // acknowledgment of an earlier shutdown does not cover the requests that the peer has forwarded since.
-func (m *Machine) isSinceStop(sent wire.Stamp) bool {
-	return m.stopping && m.isSince(sent, m.stoppedAt)
+func (m *Machine) isStampAfterShutdownBegan(sent wire.Stamp) bool {
+	return m.stopping && m.isStampAtOrAfter(sent, m.stoppedAt)
 }
 
 // blocksShutdown reports whether c may wait for a long time, here or at an owner, and has had no effect. A write that
 // is waiting at an owner may still run there, so the shutdown waits for its reply.
 func (c *call) blocksShutdown() bool {
-	return !c.fromRestore() && (c.state == callParked || c.state == callDeciding || c.watches() || c.delayed && !c.op.Writes())
+	return !c.isFromLocalRestore() && (c.state == callParked || c.state == callAwaitingVotes || c.isBlockingWatch() || c.waitsAtOwner && !c.op.Writes())
 }
 
-// rejectStopping rejects a call that has not run, so that it is retried at another node.
-func (m *Machine) rejectStopping(c *call) {
+// rejectDuringShutdown rejects a call that has not run, so that it is retried at another node.
+func (m *Machine) rejectDuringShutdown(c *call) {
 	switch {
-	case !c.fromMember():
-		m.answer(c, result{status: wire.StatusForming, reason: reasonStopping})
+	case !c.isForwardedByMember():
+		m.respond(c, callResult{status: wire.StatusForming, reason: reasonStopping})
 	case c.op == wire.OpList: // "moved" would be mistaken for a new layout or an older release
-		m.answer(c, result{status: wire.StatusRefused, reason: reasonStopping})
+		m.respond(c, callResult{status: wire.StatusRefused, reason: reasonStopping})
 	default:
-		m.sendBack(c)
+		m.returnToForwarder(c)
 	}
 }
 
-// delegateStep forwards the decided step of an internal task to another owner. This node finishes the task before it
+// forwardStepDuringShutdown forwards the decided step of an internal task to another owner. This node finishes the task before it
 // exits.
-func (m *Machine) delegateStep(c *call) {
-	if target, _ := m.owner(c, 0); target >= 0 {
-		m.forwardTo(c, target, false)
+func (m *Machine) forwardStepDuringShutdown(c *call) {
+	if target, _ := m.pickOwner(c, 0); target >= 0 {
+		m.forwardToMember(c, target, false)
 		return
 	}
-	m.rejectStopping(c)
+	m.rejectDuringShutdown(c)
 }
 
 const reasonStopping = "This node stops; ask another one. Nothing was done"
 
-// declines reports whether a forwarded call should be sent back because this node is shutting down. Calls from older
+// shouldReturnForShutdown reports whether a forwarded call should be sent back because this node is shutting down. Calls from older
 // releases are served, since those would retry at this node.
-func (m *Machine) declines(c *call) bool {
-	from := m.configuration.MemberOf(c.life)
+func (m *Machine) shouldReturnForShutdown(c *call) bool {
+	from := m.configuration.MemberOf(c.forwarder)
 	return m.stopping && c.op.OnKey() && from >= 0 && m.peers[from].release >= release.V030
 }
 
@@ -85,7 +85,7 @@ func (m *Machine) CanExit() bool {
 		return m.stopping
 	}
 	for i := range m.peers {
-		if p := &m.peers[i]; m.available(i) && !p.ackedStop && (p.release >= release.V030 || m.mono < m.releaseBy) {
+		if p := &m.peers[i]; m.isPeerAvailable(i) && !p.ackedStop && (p.release >= release.V030 || m.mono < m.oldPeersWaitUntil) {
 			return false // a forward from that member may still be in flight
 		}
 	}
@@ -93,12 +93,12 @@ func (m *Machine) CanExit() bool {
 	return m.waiting.len() == 0 && len(m.changer.running) == 0 && m.position <= m.durable && (slots.IsEmpty() || !taken)
 }
 
-// stillNeeds reports whether this node needs a member that is shutting down to stay: to reply to a call, to vote on a
+// needsStoppingMember reports whether this node needs a member that is shutting down to stay: to reply to a call, to vote on a
 // decision made before its announcement, or to report its applied vector after a change of owners.
-func (m *Machine) stillNeeds(member int) bool {
+func (m *Machine) needsStoppingMember(member int) bool {
 	life, since := m.incarnationOf(member), m.peers[member].stopsAt
 	waits := func(c *call) bool {
-		return c.lastTarget() == life || c.state == callDeciding && c.decided && c.since <= since
+		return c.lastForwardTarget() == life || c.state == callAwaitingVotes && c.decided && c.since <= since
 	}
 	return slices.ContainsFunc(m.waiting.timers.Items(), waits) || m.mono-since < m.config.ForwardTimeout && m.lease.isSyncing()
 }
@@ -117,7 +117,7 @@ func (m *Machine) UnreplicatedWarning() string {
 		s := &m.sources[i]
 		switch address := m.addressOf(s.member); {
 		case !s.slots.Intersects(&slots):
-		case m.available(s.member):
+		case m.isPeerAvailable(s.member):
 			behind = append(behind, address)
 		default:
 			away = append(away, address)
@@ -142,10 +142,10 @@ func (m *Machine) RejoinWarning() string {
 	var away []string
 	up := func(id consensus.ID) bool {
 		i := m.configuration.MemberOf(view.IncarnationID(id))
-		if i >= 0 && !m.available(i) {
+		if i >= 0 && !m.isPeerAvailable(i) {
 			away = append(away, m.addressOf(i))
 		}
-		return i >= 0 && m.available(i)
+		return i >= 0 && m.isPeerAvailable(i)
 	}
 	if m.raft.CanSpare(self, up) {
 		return ""
@@ -159,17 +159,17 @@ func (m *Machine) RejoinWarning() string {
 
 // unreplicatedSlots returns the slots in which no other node serves all of this node's writes, and whether a sibling
 // that could take them is up.
-func (m *Machine) unreplicatedSlots() (alone shard.Set, taken bool) {
+func (m *Machine) unreplicatedSlots() (unreplicated shard.Set, siblingAvailable bool) {
 	for i := range m.store.Applied() {
 		p := &m.store.Applied()[i]
 		if left := m.uncoveredSlots(&p.Slots, p.Vector); len(p.Vector) > 0 || m.store.LiveIn(&left) > 0 {
-			alone = alone.Union(&left)
+			unreplicated = unreplicated.Union(&left)
 		}
 	}
 	for i := range m.sources {
-		taken = taken || m.available(m.sources[i].member) && m.sources[i].slots.Intersects(&alone)
+		siblingAvailable = siblingAvailable || m.isPeerAvailable(m.sources[i].member) && m.sources[i].slots.Intersects(&unreplicated)
 	}
-	return alone, taken
+	return unreplicated, siblingAvailable
 }
 
 // checkUnreplicated returns an error if unreplicatedSlots finds slots although nothing was written.
@@ -179,7 +179,7 @@ func (m *Machine) checkUnreplicated() error {
 		written = written || len(p.Vector) > 0
 	}
 	if alone, _ := m.unreplicatedSlots(); !written && !alone.IsEmpty() {
-		return fmt.Errorf("this node has no writes, but reports unreplicated writes in %s", pluralize(alone.Len(), "slot"))
+		return fmt.Errorf("this node has no writes, but reports unreplicated writes in %s", formatCount(alone.Len(), "slot"))
 	}
 	return nil
 }
@@ -189,10 +189,10 @@ func (m *Machine) uncoveredSlots(slots *shard.Set, have causal.Vector) shard.Set
 	left := *slots
 	for i := range m.sources {
 		s := &m.sources[i]
-		if !m.available(s.member) {
+		if !m.isPeerAvailable(s.member) {
 			continue
 		}
-		peerHas := m.peers[s.member].coverage()
+		peerHas := m.peers[s.member].durableCoverage()
 		for j := range peerHas {
 			common := peerHas[j].Slots.Intersect(&left)
 			common = common.Intersect(&s.serves)
@@ -211,8 +211,8 @@ func (m *Machine) uncoveredSlots(slots *shard.Set, have causal.Vector) shard.Set
 func (m *Machine) pollLaggingSiblings() {
 	alone, _ := m.unreplicatedSlots()
 	for i := range m.sources {
-		if s := &m.sources[i]; m.available(s.member) && s.slots.Intersects(&alone) {
-			m.collector.sendReport(s.member, true)
+		if s := &m.sources[i]; m.isPeerAvailable(s.member) && s.slots.Intersects(&alone) {
+			m.collector.sendDurabilityReport(s.member, true)
 		}
 	}
 }

@@ -17,18 +17,18 @@ type transferManager struct {
 	*replicaState
 	host interface {
 		detectDataLoss(causal.Coverage) bool
-		installed()
+		resumeAfterTransfer()
 	}
-	collector *collector
+	collector *tombstoneCollector
 	logged    string // the last alarm about ownerless slots
-	transferState
+	incomingTransfers
 }
 
-// transferState is the state of this node's incoming transfers. It is discarded when the node leaves the cluster.
-type transferState struct {
-	lastID uint64    // id of the last transfer; distinct from the ids of earlier boots
-	repair *transfer // the incremental transfer in progress, or nil
-	full   *transfer // the full transfer of new slots in progress, or nil
+// incomingTransfers is the state of this node's incoming transfers. It is discarded when the node leaves the cluster.
+type incomingTransfers struct {
+	lastID uint64         // id of the last transfer; distinct from the ids of earlier boots
+	repair *stateTransfer // the incremental transfer in progress, or nil
+	full   *stateTransfer // the full transfer of new slots in progress, or nil
 
 	installed Position // position of the last installed transfer, or zero
 
@@ -42,10 +42,10 @@ type transferState struct {
 	abandoned      uint64 // keys in toCopy whose transfers were abandoned and not yet restarted
 }
 
-// transfer is a state transfer in progress. It stages the versions and applied vector of one boot of one source until
+// stateTransfer is a state transfer in progress. It stages the versions and applied vector of one boot of one source until
 // they are complete. Mixing two sources, or installing half a transfer, would make the applied vector claim writes
 // that were never received.
-type transfer struct {
+type stateTransfer struct {
 	id         uint64
 	full       bool // a full transfer, including writes of retired replica ids; otherwise a repair
 	forReshard bool // a full transfer of slots gained through a reshard
@@ -68,28 +68,28 @@ type transfer struct {
 	split        bool   // keys includes slots that were left to a later transfer
 }
 
-// check verifies the progress counters: the keys left must be the sum of the current transfer's and the abandoned
+// checkProgress verifies the progress counters: the keys left must be the sum of the current transfer's and the abandoned
 // ones. It also verifies that a repair includes the slot that triggered it.
-func (c *transferState) check() error {
-	left := c.abandoned
-	if t := c.full; t != nil {
+func (ts *incomingTransfers) checkProgress() error {
+	left := ts.abandoned
+	if t := ts.full; t != nil {
 		left += t.keys - t.copied
 		if came := t.staged; came != nil && t.forReshard && !t.catchingUp && t.copied != uint64(came.Len()) {
 			return fmt.Errorf("state transfer counts %d keys, but %d are staged", t.copied, came.Len())
 		}
 	}
-	if c.toCopy-c.copied != left {
-		return fmt.Errorf("reshard progress is %d of %d keys, but %d remain", c.copied, c.toCopy, int64(left))
+	if ts.toCopy-ts.copied != left {
+		return fmt.Errorf("reshard progress is %d of %d keys, but %d remain", ts.copied, ts.toCopy, int64(left))
 	}
-	if t := c.repair; t != nil && !t.slots.Has(t.wantSlot) {
+	if t := ts.repair; t != nil && !t.slots.Has(t.wantSlot) {
 		return fmt.Errorf("the state transfer for write %s does not include its slot", t.want)
 	}
 	return nil
 }
 
-// find returns the transfer in progress with the given id, or nil.
-func (c *transferManager) find(id uint64) *transfer {
-	for _, t := range []*transfer{c.repair, c.full} {
+// transferByID returns the transfer in progress with the given id, or nil.
+func (tm *transferManager) transferByID(id uint64) *stateTransfer {
+	for _, t := range []*stateTransfer{tm.repair, tm.full} {
 		if t != nil && t.id == id {
 			return t
 		}
@@ -97,206 +97,208 @@ func (c *transferManager) find(id uint64) *transfer {
 	return nil
 }
 
-// started reports whether any versions have arrived.
-func (t *transfer) started() bool { return t != nil && t.staged != nil && t.staged.Len() > 0 }
+// hasReceivedVersions reports whether any versions have arrived.
+func (t *stateTransfer) hasReceivedVersions() bool {
+	return t != nil && t.staged != nil && t.staged.Len() > 0
+}
 
 // maxPullAttempts is how often a part is requested from one source. A response to any attempt is accepted, so a
 // transfer makes progress even on a link that is slower than the retry interval.
 const maxPullAttempts = 4
 
-// pull starts a repair to fetch a write that is missing in slot. The source is preferred, unless that is -1.
+// startRepair starts a repair to fetch a write that is missing in slot. The source is preferred, unless that is -1.
 // Otherwise it is a sibling that has reported the write, the write's author, or any sibling, in that order. Only one
 // repair runs at a time; callers that still lack a write afterwards call pull again.
-func (c *transferManager) pull(missing causal.Dot, slot shard.Slot, preferred int) {
-	if c.readOnly || c.repair != nil || !c.complete.Has(slot) || !c.active.Has(slot) {
+func (tm *transferManager) startRepair(missing causal.Dot, slot shard.Slot, preferred int) {
+	if tm.readOnly || tm.repair != nil || !tm.complete.Has(slot) || !tm.active.Has(slot) {
 		return // a new slot gets a full transfer, and a slot being given up gets nothing
 	}
-	if preferred < 0 && c.emptyRepairs >= len(c.sources) && c.mono < c.backoffUntil {
+	if preferred < 0 && tm.emptyRepairs >= len(tm.sources) && tm.mono < tm.backoffUntil {
 		return
 	}
-	source := c.siblingAt(preferred, slot)
+	source := tm.upSiblingWithSlot(preferred, slot)
 	if source == nil {
-		source = c.sourceFor(missing, slot)
+		source = tm.pickRepairSource(missing, slot)
 	}
 	if source == nil {
 		return
 	}
-	t := &transfer{source: source.member, want: missing, wantSlot: slot}
-	for i := range c.store.Applied() {
-		if p := &c.store.Applied()[i]; p.Slots.Has(slot) {
+	t := &stateTransfer{source: source.member, want: missing, wantSlot: slot}
+	for i := range tm.store.Applied() {
+		if p := &tm.store.Applied()[i]; p.Slots.Has(slot) {
 			t.slots = p.Slots.Intersect(&source.slots)
-			t.slots = t.slots.Intersect(&c.complete) // a repair omits writes of retired replica ids, which new slots need
+			t.slots = t.slots.Intersect(&tm.complete) // a repair omits writes of retired replica ids, which new slots need
 		}
 	}
 	// The pull states the durable vector, so it can be sent at once. The exception is a transfer that was just
 	// installed: waiting for the sync is cheaper than fetching its data again.
-	t.have = c.advertised.have.Least(&t.slots)
-	if c.installed > c.advertised.at {
-		t.have, t.after = c.store.Applied().Least(&t.slots), c.latest()
+	t.have = tm.advertised.have.Least(&t.slots)
+	if tm.installed > tm.advertised.at {
+		t.have, t.after = tm.store.Applied().Least(&t.slots), tm.latestPosition()
 	}
-	c.repair = t
-	c.begin(t)
+	tm.repair = t
+	tm.beginTransfer(t)
 }
 
-// begin requests the first part of a transfer.
-func (c *transferManager) begin(t *transfer) {
-	c.lastID++
-	t.id = c.lastID
-	c.pullPart(t)
+// beginTransfer requests the first part of a transfer.
+func (tm *transferManager) beginTransfer(t *stateTransfer) {
+	tm.lastID++
+	t.id = tm.lastID
+	tm.requestNextPart(t)
 }
 
-// sourceFor picks a source that is up, or returns nil. The search starts at a different sibling for each transfer, so
+// pickRepairSource picks a source that is up, or returns nil. The search starts at a different sibling for each transfer, so
 // that a bad choice is not repeated.
-func (c *transferManager) sourceFor(missing causal.Dot, slot shard.Slot) *sibling {
-	var found *sibling
-	for i := range c.sources {
-		s := &c.sources[(i+int(c.lastID%uint64(len(c.sources))))%len(c.sources)]
+func (tm *transferManager) pickRepairSource(missing causal.Dot, slot shard.Slot) *siblingReplica {
+	var found *siblingReplica
+	for i := range tm.sources {
+		s := &tm.sources[(i+int(tm.lastID%uint64(len(tm.sources))))%len(tm.sources)]
 		switch {
-		case !c.detector.Up(s.member) || !s.slots.Has(slot):
-		case c.peers[s.member].have.At(slot).Covers(missing):
+		case !tm.detector.Up(s.member) || !s.slots.Has(slot):
+		case tm.peers[s.member].have.At(slot).Covers(missing):
 			return s
-		case found == nil || c.ownsReplica(s.member, missing.Replica):
+		case found == nil || tm.memberOwnsReplicaID(s.member, missing.Replica):
 			found = s
 		}
 	}
 	return found
 }
 
-// pullPart requests the next part of a transfer.
-func (c *transferManager) pullPart(t *transfer) {
+// requestNextPart requests the next part of a transfer.
+func (tm *transferManager) requestNextPart(t *stateTransfer) {
 	t.attempts++
-	t.due = c.mono + c.config.RetryInterval
+	t.due = tm.mono + tm.config.RetryInterval
 	pull := &wire.Pull{Transfer: t.id, Full: t.full && !t.catchingUp, Slots: t.slots, Have: t.have, Boot: t.boot, Cursor: t.cursor}
 	if pull.Full && pull.Cursor == 0 {
-		pull.Watermark, t.after = max(c.collector.watermark.Clock, 1), c.collector.raised
+		pull.Watermark, t.after = max(tm.collector.watermark.Clock, 1), tm.collector.watermarkSavedAt
 	}
-	c.send(t.source, t.after, pull)
+	tm.sendToMember(t.source, t.after, pull)
 }
 
 // resendPulls repeats first pulls that source may have ignored because its configuration was older.
-func (c *transferManager) resendPulls(source int) {
-	for _, t := range []*transfer{c.repair, c.full} {
+func (tm *transferManager) resendPulls(source int) {
+	for _, t := range []*stateTransfer{tm.repair, tm.full} {
 		if t != nil && t.source == source && t.boot == 0 && t.attempts < maxPullAttempts {
-			c.pullPart(t)
+			tm.requestNextPart(t)
 		}
 	}
 }
 
-// isOutdated reports whether the watermark has passed the vector of a repair, while this node now has the writes
+// isRepairOutdated reports whether the watermark has passed the vector of a repair, while this node now has the writes
 // below the watermark. No source responds to such a vector, because it looks like data loss.
-func (c *transferManager) isOutdated(t *transfer) bool {
+func (tm *transferManager) isRepairOutdated(t *stateTransfer) bool {
 	lacks := func(have causal.Vector) bool {
-		_, lacks := c.missingIn(&t.slots, have, c.collector.watermark.Vector, true)
+		_, lacks := tm.findMissingInSlots(&t.slots, have, tm.collector.watermark.Vector, true)
 		return lacks
 	}
-	return t.boot == 0 && lacks(t.have) && !lacks(c.advertised.have.Least(&t.slots))
+	return t.boot == 0 && lacks(t.have) && !lacks(tm.advertised.have.Least(&t.slots))
 }
 
 // alternativeSource returns another member that has the write wanted by the current repair, if the repair's source
 // has announced its shutdown and stopped responding. Otherwise it returns -1. Without the switch, requests would wait
 // until that source counts as down.
-func (c *transferManager) alternativeSource() int {
-	t := c.repair
-	if t == nil || !c.peers[t.source].stopping || c.mono < t.due-c.config.RetryInterval*3/4 {
+func (tm *transferManager) alternativeSource() int {
+	t := tm.repair
+	if t == nil || !tm.peers[t.source].stopping || tm.mono < t.due-tm.config.RetryInterval*3/4 {
 		return -1
 	}
-	for i := range c.sources {
-		if s := &c.sources[i]; c.available(s.member) && s.slots.Has(t.wantSlot) && c.peers[s.member].holds(t.wantSlot, t.want) {
+	for i := range tm.sources {
+		if s := &tm.sources[i]; tm.isPeerAvailable(s.member) && s.slots.Has(t.wantSlot) && tm.peers[s.member].hasDurableWrite(t.wantSlot, t.want) {
 			return s.member
 		}
 	}
 	return -1
 }
 
-// retry repeats unanswered pulls, and eventually switches to another source.
-func (c *transferManager) retry() {
-	if other := c.alternativeSource(); other >= 0 {
-		t := c.repair
-		c.repair = nil
-		c.probe(ProbePullOtherSource)
-		c.pull(t.want, t.wantSlot, other)
+// retryPulls repeats unanswered pulls, and eventually switches to another source.
+func (tm *transferManager) retryPulls() {
+	if other := tm.alternativeSource(); other >= 0 {
+		t := tm.repair
+		tm.repair = nil
+		tm.probe(ProbePullOtherSource)
+		tm.startRepair(t.want, t.wantSlot, other)
 	}
-	if t := c.repair; t != nil && c.mono >= t.due {
+	if t := tm.repair; t != nil && tm.mono >= t.due {
 		switch {
-		case c.isOutdated(t):
-			c.repair = nil
-			c.pull(t.want, t.wantSlot, -1)
-		case c.detector.Up(t.source) && t.attempts < maxPullAttempts:
-			c.pullPart(t)
+		case tm.isRepairOutdated(t):
+			tm.repair = nil
+			tm.startRepair(t.want, t.wantSlot, -1)
+		case tm.detector.Up(t.source) && t.attempts < maxPullAttempts:
+			tm.requestNextPart(t)
 		default:
-			c.repair = nil
-			if c.store.Applied().At(t.wantSlot).Covers(t.want) {
+			tm.repair = nil
+			if tm.store.Applied().At(t.wantSlot).Covers(t.want) {
 				break
 			}
-			if source := c.sourceFor(t.want, t.wantSlot); source != nil && source.member != t.source {
-				c.probe(ProbePullOtherSource)
+			if source := tm.pickRepairSource(t.want, t.wantSlot); source != nil && source.member != t.source {
+				tm.probe(ProbePullOtherSource)
 			}
-			c.pull(t.want, t.wantSlot, -1)
+			tm.startRepair(t.want, t.wantSlot, -1)
 		}
 	}
-	if t := c.full; t != nil && c.mono >= t.due {
-		if c.detector.Up(t.source) && t.attempts < maxPullAttempts {
-			c.pullPart(t)
+	if t := tm.full; t != nil && tm.mono >= t.due {
+		if tm.detector.Up(t.source) && t.attempts < maxPullAttempts {
+			tm.requestNextPart(t)
 			return
 		}
-		c.abortFull()
-		c.fetchMissing()
+		tm.abortFullTransfer()
+		tm.fetchMissingData()
 	}
 }
 
-// answerPull sends one part of a transfer. The source keeps no state about the requester: the cursor marks where to
+// respondToPull sends one part of a transfer. The source keeps no state about the requester: the cursor marks where to
 // continue, and a cursor from an earlier boot restarts the transfer. Both sides must be in the same epoch, since
 // otherwise one may have retired a replica id that the other's vector names.
-func (c *transferManager) answerPull(from int, epoch uint64, p *wire.Pull) {
-	held := c.store.Applied().Slots()
-	if epoch != c.configuration.Epoch || p.Slots.IsEmpty() || !held.Contains(&p.Slots) {
-		c.probe(ProbeSlotSet)
+func (tm *transferManager) respondToPull(from int, epoch uint64, p *wire.Pull) {
+	held := tm.store.Applied().Slots()
+	if epoch != tm.configuration.Epoch || p.Slots.IsEmpty() || !held.Contains(&p.Slots) {
+		tm.probe(ProbeSlotSet)
 		return
 	}
-	if c.collector.withholds(from, p) {
+	if tm.collector.withholdTransferIfBehind(from, p) {
 		return
 	}
 	request := store.Request{Slots: p.Slots, Have: p.Have}
 	if !p.Full {
-		request.Gone = c.isRetired
+		request.Gone = tm.isRetired
 	}
-	state := &wire.State{Transfer: p.Transfer, Asked: p.Cursor, Boot: c.boot}
+	state := &wire.State{Transfer: p.Transfer, Asked: p.Cursor, Boot: tm.boot}
 	cursor := p.Cursor
-	if p.Boot != c.boot || cursor == 0 {
+	if p.Boot != tm.boot || cursor == 0 {
 		state.First = true
-		state.To = c.store.Applied().Within(&p.Slots)
-		state.Keys = c.store.LiveIn(&p.Slots)
+		state.To = tm.store.Applied().Within(&p.Slots)
+		state.Keys = tm.store.LiveIn(&p.Slots)
 		if p.Full {
-			state.Whole = c.complete.Intersect(&p.Slots)
+			state.Whole = tm.complete.Intersect(&p.Slots)
 		}
 		cursor = 0
 		if p.Cursor != 0 {
-			c.probe(ProbePullRestarted)
+			tm.probe(ProbePullRestarted)
 		}
 	}
-	state.Versions, state.Cursor, state.Last = c.store.Part(cursor, &request, c.config.ChunkBytes)
-	c.send(from, c.latest(), state)
+	state.Versions, state.Cursor, state.Last = tm.store.Part(cursor, &request, tm.config.ChunkBytes)
+	tm.sendToMember(from, tm.latestPosition(), state)
 }
 
-// progress sums the transfer progress that all members have reported.
-func (c *transferManager) progress() Progress {
-	p := Progress{Moved: c.copied, ToMove: c.toCopy}
-	for i := range c.peers {
-		p.Moved += c.peers[i].copied
-		p.ToMove += c.peers[i].toCopy
+// totalProgress sums the transfer progress that all members have reported.
+func (tm *transferManager) totalProgress() Progress {
+	p := Progress{Moved: tm.copied, ToMove: tm.toCopy}
+	for i := range tm.peers {
+		p.Moved += tm.peers[i].copied
+		p.ToMove += tm.peers[i].toCopy
 	}
 	return p
 }
 
-// progressOfReshard returns the phase and progress of the last reshard.
-func (c *transferManager) progressOfReshard() Progress {
-	p := c.progress()
-	switch c.configuration.Reshard.Phase {
+// reshardStatus returns the phase and progress of the last reshard.
+func (tm *transferManager) reshardStatus() Progress {
+	p := tm.totalProgress()
+	switch tm.configuration.Reshard.Phase {
 	case view.Copying:
 		p.Phase = PhaseCopying
 	case view.Switched:
-		for i := range c.configuration.Assignments {
-			if c.configuration.Assignments[i].Stage == view.Closed {
+		for i := range tm.configuration.Assignments {
+			if tm.configuration.Assignments[i].Stage == view.Closed {
 				p.Phase = PhaseSwitched
 			}
 		}

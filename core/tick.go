@@ -8,16 +8,16 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// tick runs the timers that are due.
-func (m *Machine) tick() {
-	if m.stage == starting {
+// runDueTimers runs the timers that are due.
+func (m *Machine) runDueTimers() {
+	if m.stage == stageStarting {
 		m.nextHeartbeat = m.mono
 		if m.restored != nil {
 			m.discovery.wasAway = true
-			m.adopt(m.restored)
+			m.adoptConfiguration(m.restored)
 			m.beginCatchUp(m.mono + m.config.HeartbeatInterval)
 		} else {
-			m.seekCluster(m.restoredVote)
+			m.startSeekingCluster(m.restoredVote)
 		}
 	}
 	if m.configuration != nil {
@@ -32,13 +32,13 @@ func (m *Machine) tick() {
 	if m.configuration == nil {
 		return
 	}
-	m.transfers.retry()
-	m.expireCalls()
-	if m.raft.awaited && m.mono >= m.raft.nextReport && !m.readOnly {
-		m.raft.report(m.finishesWrites())
+	m.transfers.retryPulls()
+	m.handleDueCalls()
+	if m.raft.reportAwaited && m.mono >= m.raft.nextReport && !m.readOnly {
+		m.raft.proposeAwaitedReport(m.hasUnfinishedWrites())
 	}
 	if len(m.administration.requests) > 0 {
-		m.administration.advance()
+		m.administration.advanceRequests()
 	}
 }
 
@@ -71,57 +71,57 @@ func (m *Machine) sendHeartbeats() {
 		}
 		return
 	}
-	m.broadcast(m.heartbeat())
+	m.broadcast(m.newHeartbeat())
 	m.sendNotices()
-	m.clocks.reportLead()
+	m.clocks.alarmIfHybridClockAhead()
 	m.lister.releaseIdleIndex()
 	m.contests.forget()
 	m.rerouteListings()
 	if m.readOnly {
 		return
 	}
-	m.collector.announce()
+	m.collector.broadcastDurabilityReport()
 	m.recoverer.look()
-	usual := m.discovery.isRegularHeartbeat()
+	usual := m.discovery.advanceRegularHeartbeat()
 	if usual {
-		m.pollSiblings()
+		m.requestSiblingReports()
 	}
 	if m.stopping {
 		m.pollLaggingSiblings()
 	}
 	if usual {
-		m.discovery.greetSilent()
+		m.discovery.sendHelloToSilentMembers()
 	}
-	m.transfers.fetchMissing() // data of new slots
+	m.transfers.fetchMissingData() // data of new slots
 	if usual || m.mono >= m.raft.nextReport {
-		m.raft.report(m.finishesWrites()) // the report that the configuration is waiting for
+		m.raft.proposeAwaitedReport(m.hasUnfinishedWrites()) // the report that the configuration is waiting for
 	}
-	m.raft.reconcile() // the Raft membership with the cluster's members
-	m.administration.expelRedundantLeavers()
+	m.raft.reconcileVoters() // the Raft membership with the cluster's members
+	m.administration.expelRedundantLeavingMembers()
 	m.administration.abortStalledReshard()
-	m.administration.expelSilentLeavers()
+	m.administration.expelSilentLeavingMembers()
 }
 
-// heartbeat returns this node's heartbeat. Its vector is already durable, so the message need not wait for the disk.
-func (m *Machine) heartbeat() *wire.Heartbeat {
+// newHeartbeat returns this node's heartbeat. Its vector is already durable, so the message need not wait for the disk.
+func (m *Machine) newHeartbeat() *wire.Heartbeat {
 	return &wire.Heartbeat{Have: m.advertised.have.Clone(), Copied: m.transfers.copied, ToCopy: m.transfers.toCopy, Full: m.readOnly, Restoring: m.imports.inProgress}
 }
 
 // detectDataLoss reports whether peerHas proves that this node has lost some of its own writes. If so, the node stops
 // serving.
-func (m *Machine) detectDataLoss(peerHas causal.Coverage) bool {
-	for i := range peerHas {
-		if m.lostOwnWrite(causal.Dot{Replica: m.replica, Seq: peerHas[i].Vector.Get(m.replica)}) {
+func (m *Machine) detectDataLoss(peerApplied causal.Coverage) bool {
+	for i := range peerApplied {
+		if m.detectLostOwnWrite(causal.Dot{Replica: m.replica, Seq: peerApplied[i].Vector.Get(m.replica)}) {
 			return true
 		}
 	}
 	return false
 }
 
-// lostOwnWrite reports whether known, a dot that another node has seen, is a write of this node that it no longer
+// detectLostOwnWrite reports whether known, a dot that another node has seen, is a write of this node that it no longer
 // has. If so, the node stops serving.
-func (m *Machine) lostOwnWrite(known causal.Dot) bool {
-	if known.Replica != m.replica || known.Seq <= m.written {
+func (m *Machine) detectLostOwnWrite(known causal.Dot) bool {
+	if known.Replica != m.replica || known.Seq <= m.lastWriteSeq {
 		return false
 	}
 	m.endAfterDataLoss(known)
@@ -131,36 +131,36 @@ func (m *Machine) lostOwnWrite(known causal.Dot) bool {
 // endAfterDataLoss ends the incarnation of a node whose disk lost durable data. Its next write would otherwise reuse
 // a dot that other nodes have. The node serves nothing for the rest of the step, and then starts over.
 func (m *Machine) endAfterDataLoss(known causal.Dot) {
-	if m.stage.refuses() {
+	if m.stage.hasEnded() {
 		return
 	}
-	m.stage = ending
+	m.stage = stageEnding
 	m.probe(ProbeRollback)
-	own := causal.Dot{Replica: m.replica, Seq: m.written}
+	own := causal.Dot{Replica: m.replica, Seq: m.lastWriteSeq}
 	m.refusal = fmt.Sprintf("The disk of %s lost writes that it had called durable: its last one is %v, others have %v; "+
 		"it returns with an empty memory: try again", m.identity.Address, own, known)
 	if known == (causal.Dot{}) {
-		m.refusal = m.lostLogReason()
+		m.refusal = m.describeLostConfigLog()
 	}
 	m.alarm("%s", m.refusal)
 	for _, c := range m.waiting.all() {
-		if c.state == callParked && c.waits() {
-			m.answer(c, result{status: wire.StatusRefused, reason: m.refusal})
+		if c.state == callParked && c.isWaiting() {
+			m.respond(c, callResult{status: wire.StatusRefused, reason: m.refusal})
 		}
 	}
 }
 
-func (m *Machine) lostLogReason() string {
+func (m *Machine) describeLostConfigLog() string {
 	return fmt.Sprintf("The disk of %s lost entries of the configuration log that it had called durable; "+
 		"it returns with an empty memory: try again", m.identity.Address)
 }
 
-// nextWake returns the time at which the machine next needs a Step.
-func (m *Machine) nextWake() time.Duration {
+// nextWakeTime returns the time at which the machine next needs a Step.
+func (m *Machine) nextWakeTime() time.Duration {
 	next := m.nextHeartbeat
 	if m.raft.Log != nil && !m.readOnly && !m.stopping {
 		next = min(next, m.raft.Due())
-		if m.raft.awaited {
+		if m.raft.reportAwaited {
 			next = min(next, m.raft.nextReport)
 		}
 		for _, p := range m.administration.requests {
@@ -173,7 +173,7 @@ func (m *Machine) nextWake() time.Duration {
 	for _, p := range m.administration.requests {
 		next = min(next, max(p.deadline, m.mono+m.config.HeartbeatInterval/4))
 	}
-	if c := m.waiting.next(); c != nil {
+	if c := m.waiting.earliestDue(); c != nil {
 		next = min(next, c.due)
 	}
 	if m.transfers.repair != nil {
@@ -182,17 +182,17 @@ func (m *Machine) nextWake() time.Duration {
 	if m.transfers.full != nil {
 		next = min(next, m.transfers.full.due)
 	}
-	if by := m.acceptsWritesAt(); by > m.mono && m.postponed {
+	if by := m.writesDelayedUntil(); by > m.mono && m.postponed {
 		next = min(next, by)
 	}
 	if m.confirmer.recheck && len(m.waiting.confirming) > 0 {
 		next = min(next, m.confirmer.due)
 	}
-	next = m.tasks.due(min(next, m.expirer.due()))
-	if m.collector.mayDrop() {
+	next = m.tasks.nextRunTime(min(next, m.expirer.nextExpiryTime()))
+	if m.collector.canDropTombstones() {
 		next = min(next, m.collector.due)
 	}
-	if due, ok := m.imports.due(); ok {
+	if due, ok := m.imports.nextBatchTime(); ok {
 		next = min(next, due)
 	}
 	return next

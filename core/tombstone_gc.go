@@ -18,89 +18,93 @@ import (
 // every replica and no more can be created, the tombstone can be dropped. The watermark is the time up to which that
 // holds (§29).
 
-// collector advances the watermark and garbage collects tombstones.
-type collector struct {
+// tombstoneCollector advances the watermark and garbage collects tombstones.
+type tombstoneCollector struct {
 	*replicaState
-	imports *imports
+	imports *backupImporter
 
-	watermark     causal.Context // persisted; all replicas durably cover its vector; zero if none yet
-	raised        Position       // position of the watermark's record
-	absence       causal.Packed  // context for a read that finds nothing
-	next          causal.Context // candidate watermark, adopted once all members cover its vector; zero if none
-	ready         bool           // no member imports writes with old timestamps any more
-	announceUntil time.Duration  // durability reports stop then, unless some member still has tombstones
+	watermark        causal.Context // persisted; all replicas durably cover its vector; zero if none yet
+	watermarkSavedAt Position       // position of the watermark's record
+	absence          causal.Packed  // context for a read that finds nothing
+	next             causal.Context // candidate watermark, adopted once all members cover its vector; zero if none
+	ready            bool           // no member imports writes with old timestamps any more
+	announceUntil    time.Duration  // durability reports stop then, unless some member still has tombstones
 
 	// A tombstone may be dropped when all members know that it is below the watermark, and this node has everything
 	// that they had written by then. The second condition is needed because a key of a transaction has an earlier
 	// timestamp, and a counter increment may build on a value from before the deletion.
-	agreed      causal.Context // that watermark, with the vector of those writes; zero if none is pending
-	epoch       uint64
-	below       hlc.Time
-	dropping    bool
-	rescan      bool          // scan again from the start: there are new tombstones under below
-	from        shard.Slot    // slot at which the scan continues
-	due         time.Duration // when the scan continues
-	progressAt  time.Duration // last time there was progress, or nothing to do
-	expiredUpTo hlc.Time      // keys that expired up to this time may have left no tombstone
+	agreed       causal.Context // that watermark, with the vector of those writes; zero if none is pending
+	epoch        uint64
+	dropBelow    hlc.Time
+	dropping     bool
+	rescan       bool          // scan again from the start: there are new tombstones under below
+	nextScanSlot shard.Slot    // slot at which the scan continues
+	due          time.Duration // when the scan continues
+	progressAt   time.Duration // last time there was progress, or nothing to do
+	expiredUpTo  hlc.Time      // keys that expired up to this time may have left no tombstone
 
-	carriers []*store.Version // tombstones with version metadata that this Step dropped
+	droppedWithMetadata []*store.Version // tombstones with version metadata that this Step dropped
 }
 
 // hasTombstones reports whether this node has tombstones that it should collect.
-func (c *collector) hasTombstones() bool {
+func (c *tombstoneCollector) hasTombstones() bool {
 	return !c.config.KeepTombstones && c.store.Tombstones() > 0
 }
 
-// isReady reports whether this node permits collection: KeepTombstones is off, and no import is in progress.
-func (c *collector) isReady() bool { return !c.config.KeepTombstones && !c.imports.inProgress }
+// allowsCollection reports whether this node permits collection: KeepTombstones is off, and no import is in progress.
+func (c *tombstoneCollector) allowsCollection() bool {
+	return !c.config.KeepTombstones && !c.imports.inProgress
+}
 
-// promises reports whether this node's durability report includes a promise: a time that all its later writes will
+// canPromiseTimestamp reports whether this node's durability report includes a promise: a time that all its later writes will
 // exceed.
-func (c *collector) promises() bool { return c.ready && c.configuration.Settled() }
+func (c *tombstoneCollector) canPromiseTimestamp() bool { return c.ready && c.configuration.Settled() }
 
-// promise returns the promised time. It stays below every intent, because an intent's key will be written with a
+// promisedTimestamp returns the promised time. It stays below every intent, because an intent's key will be written with a
 // timestamp just after the intent's.
-func (c *collector) promise() hlc.Time {
+func (c *tombstoneCollector) promisedTimestamp() hlc.Time {
 	if first := c.firstIntent(); first != 0 {
 		return first - 1
 	}
 	return c.clock.Highest()
 }
 
-// moveWatermark raises the watermark if possible, and starts dropping the tombstones below it.
-func (c *collector) moveWatermark() {
+// advanceWatermark raises the watermark if possible, and starts dropping the tombstones below it.
+func (c *tombstoneCollector) advanceWatermark() {
 	if c.readOnly {
 		return
 	}
-	if c.awaitsOwnDisk() {
+	if c.isWaitingForOwnSync() {
 		return
 	}
 	if len(c.others) == 0 {
-		c.agreeOnWatermark() // use the durable watermark before it rises again
+		c.updateAgreedWatermark() // use the durable watermark before it rises again
 	}
 	if c.next.Clock == 0 {
 		c.next = c.nextWatermark()
 	}
-	if c.next.Clock != 0 && c.allCover(c.next.Vector) {
+	if c.next.Clock != 0 && c.allMembersCover(c.next.Vector) {
 		c.raiseWatermark(c.next)
 		c.next = causal.Context{}
 	}
-	c.agreeOnWatermark()
+	c.updateAgreedWatermark()
 }
 
-// awaitsOwnDisk reports whether this node is the only member and its watermark is not durable yet. The tombstones
+// isWaitingForOwnSync reports whether this node is the only member and its watermark is not durable yet. The tombstones
 // below the watermark may not be durable either, and a read that finds nothing does not wait for a sync. With other
 // members the problem does not arise: they learn only of durable state, so their watermarks prove durability.
-func (c *collector) awaitsOwnDisk() bool { return len(c.others) == 0 && c.raised > c.durable }
+func (c *tombstoneCollector) isWaitingForOwnSync() bool {
+	return len(c.others) == 0 && c.watermarkSavedAt > c.durable
+}
 
 // nextWatermark returns the lowest promise of all members, with the vector of the writes that they had made when they
 // promised. It returns the zero value if a member has made no promise, or if the result would not exceed the current
 // watermark.
-func (c *collector) nextWatermark() causal.Context {
-	if !c.promises() {
+func (c *tombstoneCollector) nextWatermark() causal.Context {
+	if !c.canPromiseTimestamp() {
 		return causal.Context{}
 	}
-	next := causal.Context{Epoch: c.configuration.Epoch, Clock: c.promise()}
+	next := causal.Context{Epoch: c.configuration.Epoch, Clock: c.promisedTimestamp()}
 	for i := range c.configuration.Members {
 		member, have := &c.configuration.Members[i], c.store.Applied()
 		if member.Life == 0 {
@@ -124,12 +128,12 @@ func (c *collector) nextWatermark() causal.Context {
 	return next
 }
 
-// allCover reports whether every member durably holds the writes of vector in its slots.
-func (c *collector) allCover(vector causal.Vector) bool {
+// allMembersCover reports whether every member durably holds the writes of vector in its slots.
+func (c *tombstoneCollector) allMembersCover(vector causal.Vector) bool {
 	return c.memberCovers(c.self, vector) && !slices.ContainsFunc(c.others, func(i int) bool { return !c.memberCovers(i, vector) })
 }
 
-func (c *collector) memberCovers(member int, vector causal.Vector) bool {
+func (c *tombstoneCollector) memberCovers(member int, vector causal.Vector) bool {
 	have := c.store.Applied() // the watermark is persisted after these writes
 	if member != c.self {
 		have = c.peers[member].report.Have
@@ -144,19 +148,19 @@ func (c *collector) memberCovers(member int, vector causal.Vector) bool {
 }
 
 // raiseWatermark adopts and persists to if it is higher than the current watermark, and reports whether it did.
-func (c *collector) raiseWatermark(to causal.Context) bool {
+func (c *tombstoneCollector) raiseWatermark(to causal.Context) bool {
 	if to.Clock <= c.watermark.Clock || c.readOnly {
 		return false
 	}
-	c.needSchema(watermarkSchema)
+	c.requireSchema(watermarkSchema)
 	c.scratch = causal.AppendContext(c.scratch[:0], to)
-	c.record(recordWatermark, nil, c.scratch)
+	c.addRecord(recordWatermark, nil, c.scratch)
 	c.setWatermark(to)
-	c.raised = c.advanceClock(to.Clock)
+	c.watermarkSavedAt = c.advanceClock(to.Clock)
 	return true
 }
 
-func (c *collector) setWatermark(to causal.Context) {
+func (c *tombstoneCollector) setWatermark(to causal.Context) {
 	c.watermark = to
 	if to.Epoch > 1 { // no member can have been deleted in epoch 1
 		c.absence = causal.Pack(causal.Context{Epoch: to.Epoch})
@@ -164,10 +168,10 @@ func (c *collector) setWatermark(to causal.Context) {
 	c.store.SetWatermark(to.Epoch, to.Clock)
 }
 
-// agreeOnWatermark finds the lowest watermark that any member has persisted. Tombstones below it may be dropped,
+// updateAgreedWatermark finds the lowest watermark that any member has persisted. Tombstones below it may be dropped,
 // because a replica that still has one knows that it no longer counts.
-func (c *collector) agreeOnWatermark() {
-	if c.awaitsOwnDisk() {
+func (c *tombstoneCollector) updateAgreedWatermark() {
+	if c.isWaitingForOwnSync() {
 		return
 	}
 	lowest := c.watermark
@@ -180,59 +184,61 @@ func (c *collector) agreeOnWatermark() {
 			lowest = report.Watermark
 		}
 	}
-	c.dropAgreed()
-	if lowest.Clock > c.below && c.agreed.Clock == 0 && !c.config.KeepTombstones {
+	c.startDroppingIfCovered()
+	if lowest.Clock > c.dropBelow && c.agreed.Clock == 0 && !c.config.KeepTombstones {
 		c.agreed = causal.Context{Epoch: lowest.Epoch, Clock: lowest.Clock}
 		for _, i := range c.others {
 			for _, part := range c.peers[i].report.Have {
 				c.agreed.Vector = c.agreed.Vector.RaiseAll(part.Vector)
 			}
 		}
-		c.dropAgreed()
+		c.startDroppingIfCovered()
 	}
 }
 
-// dropAgreed starts dropping tombstones if this node covers the agreed vector.
-func (c *collector) dropAgreed() {
+// startDroppingIfCovered starts dropping tombstones if this node covers the agreed vector.
+func (c *tombstoneCollector) startDroppingIfCovered() {
 	if c.agreed.Clock != 0 && c.memberCovers(c.self, c.agreed.Vector) {
-		c.epoch, c.below, c.agreed = c.agreed.Epoch, c.agreed.Clock, causal.Context{}
-		c.dropping, c.from, c.due, c.progressAt = true, 0, c.mono, c.mono
+		c.epoch, c.dropBelow, c.agreed = c.agreed.Epoch, c.agreed.Clock, causal.Context{}
+		c.dropping, c.nextScanSlot, c.due, c.progressAt = true, 0, c.mono, c.mono
 	}
 }
 
-// mayDrop reports whether dropSome will have work when it is due.
-func (c *collector) mayDrop() bool { return c.dropping && !c.readOnly && c.configuration != nil }
+// canDropTombstones reports whether dropSome will have work when it is due.
+func (c *tombstoneCollector) canDropTombstones() bool {
+	return c.dropping && !c.readOnly && c.configuration != nil
+}
 
-// dropSome drops a bounded number of collectable tombstones.
-func (c *collector) dropSome() {
+// dropTombstoneBatch drops a bounded number of collectable tombstones.
+func (c *tombstoneCollector) dropTombstoneBatch() {
 	if !c.dropping && c.rescan {
-		c.dropping, c.rescan, c.from = true, false, 0
+		c.dropping, c.rescan, c.nextScanSlot = true, false, 0
 	}
-	if !c.mayDrop() || c.mono < c.due {
+	if !c.canDropTombstones() || c.mono < c.due {
 		return
 	}
 	before := len(c.out.Collected)
-	c.from, c.dropping = c.store.Collect(c.epoch, c.below, c.from, c.config.Limits.Tombstones, c.dropTombstone)
+	c.nextScanSlot, c.dropping = c.store.Collect(c.epoch, c.dropBelow, c.nextScanSlot, c.config.Limits.Tombstones, c.dropTombstone)
 	c.due = c.mono + c.config.CopyPause
 	if len(c.out.Collected) > before {
 		c.probe(ProbeCollected)
 	}
 }
 
-func (c *collector) dropTombstone(v *store.Version) {
-	c.record(recordVersion, []byte(v.Key), nil)
+func (c *tombstoneCollector) dropTombstone(v *store.Version) {
+	c.addRecord(recordVersion, []byte(v.Key), nil)
 	if shard.IsHidden(v.Key) {
 		return
 	}
 	c.expiredUpTo = max(c.expiredUpTo, v.Expires())
 	c.out.Collected = append(c.out.Collected, Collected{Key: v.Key, Dot: v.Dot, Clock: v.Clock()})
 	if len(v.Notes) > 0 {
-		c.carriers = append(c.carriers, v)
+		c.droppedWithMetadata = append(c.droppedWithMetadata, v)
 	}
 }
 
-// check verifies the state derived from the watermark.
-func (c *collector) check() error {
+// checkWatermarkState verifies the state derived from the watermark.
+func (c *tombstoneCollector) checkWatermarkState() error {
 	absence := causal.Context{}
 	if c.watermark.Epoch > 1 {
 		absence.Epoch = c.watermark.Epoch
@@ -242,13 +248,13 @@ func (c *collector) check() error {
 		return fmt.Errorf("watermark is %s in epoch %d, but the store has %s in epoch %d", c.watermark.Clock, c.watermark.Epoch, clock, epoch)
 	case c.absence.Epoch() != absence.Epoch:
 		return fmt.Errorf("context for missing keys must have epoch %d, got %d", absence.Epoch, c.absence.Epoch())
-	case c.below > c.watermark.Clock:
-		return fmt.Errorf("tombstones are dropped up to %s, beyond the watermark %s", c.below, c.watermark.Clock)
+	case c.dropBelow > c.watermark.Clock:
+		return fmt.Errorf("tombstones are dropped up to %s, beyond the watermark %s", c.dropBelow, c.watermark.Clock)
 	}
 	return nil
 }
 
-func (c *collector) delay() (address, reason string) {
+func (c *tombstoneCollector) findDelayingMember() (address, reason string) {
 	if c.configuration == nil || c.store.Tombstones() == 0 {
 		return "", ""
 	}
@@ -263,14 +269,14 @@ func (c *collector) delay() (address, reason string) {
 		p := &c.peers[i]
 		switch {
 		case members[i].Life == 0:
-		case c.isFull(i):
+		case c.isDiskFull(i):
 			return members[i].Address, "has no room for writes"
 		case i == c.self:
 		case !c.detector.Up(i):
 			return members[i].Address, "is down"
 		case p.release == release.V010:
 			return members[i].Address, "runs an earlier release"
-		case p.restores:
+		case p.restoring:
 			return members[i].Address, "restores a backup"
 		case p.report != nil && !p.report.Ready:
 			return members[i].Address, "is to keep them"
@@ -297,7 +303,7 @@ func (c *collector) delay() (address, reason string) {
 // mayMissDeletions reports whether tombstones that a watcher has not seen may have been dropped. The watermark of a
 // later epoch omits replica ids that have retired since the watcher's epoch, so their deletions count as possibly
 // missed.
-func (c *collector) mayMissDeletions(since *wire.Since) bool {
+func (c *tombstoneCollector) mayMissDeletions(since *wire.Since) bool {
 	w := &c.watermark
 	if w.Clock == 0 {
 		return false
@@ -310,6 +316,6 @@ func (c *collector) mayMissDeletions(since *wire.Since) bool {
 			return true
 		}
 	}
-	_, lacks := c.missingIn(&c.home.Slots, since.Vector, w.Vector, true)
+	_, lacks := c.findMissingInSlots(&c.servedShard.Slots, since.Vector, w.Vector, true)
 	return lacks
 }

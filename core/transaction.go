@@ -21,7 +21,7 @@ type joint struct {
 	*writing
 	tries    int
 	try      hidden.Attempt // the current one
-	prepared []result       // of its intents, by change; the zero value: not asked
+	prepared []callResult   // of its intents, by change; the zero value: not asked
 	fence    hlc.Time       // up to which attempts are known to be in vain
 }
 
@@ -32,7 +32,7 @@ func newJoint(w *writing) *joint { return &joint{writing: w} }
 func (j *joint) attempt() {
 	ch := j.changer
 	if j.gone || j.abandoned {
-		j.answer(result{status: wire.StatusUnsatisfied})
+		j.answer(callResult{status: wire.StatusUnsatisfied})
 		return
 	}
 	j.tries++
@@ -46,11 +46,11 @@ func (j *joint) attempt() {
 	j.try.Decision = hidden.DecisionKey(j.Changes[0].Key, id)
 	if j.Alone {
 		if j.try.Arbiter = ch.arbiterOf(shard.SlotOf(j.try.Decision)); j.try.Arbiter == 0 {
-			j.answer(result{status: wire.StatusShardDown})
+			j.answer(callResult{status: wire.StatusShardDown})
 			return
 		}
 	}
-	j.prepared = make([]result, len(j.Changes))
+	j.prepared = make([]callResult, len(j.Changes))
 	order := make([]int, len(j.Changes))
 	for i := range order {
 		order[i] = i
@@ -72,8 +72,8 @@ func (j *joint) attempt() {
 
 // arbiterOf picks a replica of a slot that can write; zero: none is up.
 func (pl *placement) arbiterOf(slot shard.Slot) causal.ReplicaID {
-	owner, _ := pl.owner(&call{op: wire.OpStep, slot: slot, shard: pl.configuration.Layout.Owner(slot)}, 0)
-	if pl.serves(slot) && !pl.readOnly {
+	owner, _ := pl.pickOwner(&call{op: wire.OpStep, slot: slot, shard: pl.configuration.Layout.Owner(slot)}, 0)
+	if pl.servesSlot(slot) && !pl.readOnly {
 		owner = pl.self
 	}
 	if owner < 0 {
@@ -89,7 +89,7 @@ func (j *joint) prepare(i int, waits bool, then func()) {
 		context.Epoch = max(context.Epoch, j.changer.epoch())
 	}
 	step := &hidden.Step{Kind: hidden.Prepare, Change: j.Changes[i], Attempt: j.try, Waits: waits}
-	j.issue(internalRequest{key: step.Change.Key, step: step, context: context, decided: !j.Alone}, func(r result) {
+	j.sendRequest(internalRequest{key: step.Change.Key, step: step, context: context, decided: !j.Alone}, func(r callResult) {
 		j.prepared[i] = r
 		then()
 	})
@@ -114,8 +114,8 @@ func (j *joint) prepareInTurn(order []int) {
 
 // judge goes on once no intent is under way.
 func (j *joint) judge() {
-	failed := slices.IndexFunc(j.prepared, func(r result) bool { return r.status == wire.StatusUnmet })
-	refused := slices.IndexFunc(j.prepared, func(r result) bool { return r.status != 0 && !r.isWrite() })
+	failed := slices.IndexFunc(j.prepared, func(r callResult) bool { return r.status == wire.StatusUnmet })
+	refused := slices.IndexFunc(j.prepared, func(r callResult) bool { return r.status != 0 && !r.isWrite() })
 	switch {
 	case failed >= 0:
 		j.undo()
@@ -123,7 +123,7 @@ func (j *joint) judge() {
 	case refused >= 0:
 		j.giveWay(j.prepared[refused])
 	case j.gone:
-		j.giveWay(result{status: wire.StatusUnsatisfied})
+		j.giveWay(callResult{status: wire.StatusUnsatisfied})
 	default:
 		proposal := hidden.Decision{Verdict: hidden.Committed, Attempt: j.try, Print: j.print}
 		var outcome wire.Outcome
@@ -136,7 +136,7 @@ func (j *joint) judge() {
 	}
 }
 
-func effectOf(r *result) wire.Effect {
+func effectOf(r *callResult) wire.Effect {
 	if outcome, _ := wire.ReadOutcome(r.value); len(outcome.Effects) > 0 {
 		return outcome.Effects[0]
 	}
@@ -147,13 +147,13 @@ func effectOf(r *result) wire.Effect {
 func (j *joint) undo() {
 	for i := range j.prepared {
 		if r := &j.prepared[i]; r.isWrite() || r.status == wire.StatusUnknown {
-			j.settle(j.Changes[i].Key, j.try, 0, r.context.Unpack(), CopiesOne, func(result) {})
+			j.settle(j.Changes[i].Key, j.try, 0, r.context.Unpack(), CopiesOne, func(callResult) {})
 		}
 	}
 }
 
 // giveWay ends an attempt that was refused, and makes another one if that may go better.
-func (j *joint) giveWay(r result) {
+func (j *joint) giveWay(r callResult) {
 	j.undo()
 	again := r.status == wire.StatusBusy || r.status == wire.StatusUnknown || r.status == wire.StatusForming
 	if r.status == wire.StatusNoMajority && !j.Alone && !j.NeedsQuorum() {
@@ -164,9 +164,9 @@ func (j *joint) giveWay(r result) {
 	case again && j.tries == 1 && j.mono < j.until:
 		j.probe(ProbeJointAgain)
 		j.attempt()
-	case again && j.retry(j.attempt):
+	case again && j.scheduleRetry(j.attempt):
 	case r.status == wire.StatusUnknown: // an intent is no write
-		j.answer(result{status: wire.StatusBusy, reason: "A replica of one of the transaction's keys did not respond in time" + nothingWritten})
+		j.answer(callResult{status: wire.StatusBusy, reason: "A replica of one of the transaction's keys did not respond in time" + nothingWritten})
 	default:
 		j.answer(r)
 	}
@@ -178,7 +178,7 @@ func (j *joint) fail(i int) {
 	outcome := wire.Outcome{Failed: i, Effects: []wire.Effect{effectOf(&j.prepared[i])}}
 	whole := wire.AppendOutcome(nil, &outcome)
 	if j.prepared = nil; j.ID == "" {
-		j.tell(result{value: whole})
+		j.tell(callResult{value: whole})
 		return
 	}
 	proposal := hidden.Decision{Verdict: hidden.Failed, Attempt: j.try, Print: j.print, Outcome: whole}
@@ -191,23 +191,23 @@ func (j *joint) fail(i int) {
 
 // propose asks for the decision until it is known. whole is the outcome of a failure, with its value however large.
 func (j *joint) propose(proposal *hidden.Decision, whole []byte) {
-	j.decide(proposal, j.seen, func(d *hidden.Decision, r result) {
+	j.decide(proposal, j.seen, func(d *hidden.Decision, r callResult) {
 		j.doubt = j.doubt || r.status == wire.StatusUnknown
 		switch {
 		case d == nil && !j.doubt:
 			j.giveWay(r)
-		case d == nil && j.retry(func() { j.propose(proposal, whole) }):
+		case d == nil && j.scheduleRetry(func() { j.propose(proposal, whole) }):
 			j.probe(ProbeWriteRepeated)
 		case d == nil:
-			j.answer(result{status: wire.StatusUnknown})
+			j.answer(callResult{status: wire.StatusUnknown})
 		case d.Verdict == hidden.Undecided:
 			j.probe(ProbeJointFenced)
 			j.fence, j.doubt = d.Fence, false
-			j.giveWay(result{status: wire.StatusBusy, reason: "The transaction took too long and was aborted" + nothingWritten})
+			j.giveWay(callResult{status: wire.StatusBusy, reason: "The transaction took too long and was aborted" + nothingWritten})
 		case d.Commits(&j.try):
 			j.complete(d, r, j.resultOf(d, r, false))
 		case d.Attempt.Nonce == j.try.Nonce:
-			j.tell(result{value: whole})
+			j.tell(callResult{value: whole})
 		default:
 			j.undo()
 			j.repeat(d, r)
@@ -217,7 +217,7 @@ func (j *joint) propose(proposal *hidden.Decision, whole []byte) {
 
 // complete writes the keys of a commit. The answer waits for that, so that readers without a token find them too; but not for
 // long, unless the client has asked for more replicas than the commit has.
-func (j *joint) complete(d *hidden.Decision, commit, answer result) {
+func (j *joint) complete(d *hidden.Decision, commit, answer callResult) {
 	needed := j.copies == CopiesAll || j.Alone && j.copies == CopiesMajority
 	var impatient *delayedFunc
 	if !needed {
@@ -233,9 +233,9 @@ func (j *joint) complete(d *hidden.Decision, commit, answer result) {
 }
 
 // repeat gives the answer of an earlier request with the same id.
-func (j *joint) repeat(d *hidden.Decision, r result) {
+func (j *joint) repeat(d *hidden.Decision, r callResult) {
 	if d.Print != j.print {
-		j.answer(result{status: wire.StatusReused, reason: reused})
+		j.answer(callResult{status: wire.StatusReused, reason: reused})
 		return
 	}
 	j.probe(ProbeWriteReplayed)
@@ -244,7 +244,7 @@ func (j *joint) repeat(d *hidden.Decision, r result) {
 	case d.Verdict == hidden.Committed: // the node of that request may be gone
 		j.complete(d, r, answer)
 	case d.Large && outcome.Failed < len(j.Changes):
-		j.issue(internalRequest{key: j.Changes[outcome.Failed].Key, context: j.seen}, func(now result) {
+		j.sendRequest(internalRequest{key: j.Changes[outcome.Failed].Key, context: j.seen}, func(now callResult) {
 			outcome.Effects[0].Value = now.value
 			answer.value = wire.AppendOutcome(nil, &outcome)
 			j.tell(answer)
@@ -255,7 +255,7 @@ func (j *joint) repeat(d *hidden.Decision, r result) {
 }
 
 // resultOf is the answer that a decision stands for.
-func (j *joint) resultOf(d *hidden.Decision, r result, repeated bool) result {
+func (j *joint) resultOf(d *hidden.Decision, r callResult, repeated bool) callResult {
 	outcome, _ := wire.ReadOutcome(d.Outcome)
 	outcome.Repeated = repeated
 	for i := range min(len(outcome.Effects), len(j.Changes)) {
@@ -263,13 +263,13 @@ func (j *joint) resultOf(d *hidden.Decision, r result, repeated bool) result {
 			outcome.Effects[i].Expires = d.Context.Clock + hlc.At(int64(ttl)*1000)
 		}
 	}
-	return result{value: wire.AppendOutcome(nil, &outcome), dot: r.dot, clock: d.Context.Clock}
+	return callResult{value: wire.AppendOutcome(nil, &outcome), dot: r.dot, clock: d.Context.Clock}
 }
 
 // decide asks for the decision on a proposal. then gets nil if the answer tells none.
-func (e *internalTask) decide(proposal *hidden.Decision, context causal.Context, then func(*hidden.Decision, result)) {
+func (e *internalTask) decide(proposal *hidden.Decision, context causal.Context, then func(*hidden.Decision, callResult)) {
 	step := &hidden.Step{Kind: hidden.Decide, Proposal: *proposal}
-	e.issue(internalRequest{key: proposal.Attempt.Decision, step: step, context: context, decided: proposal.Attempt.Arbiter == 0}, func(r result) {
+	e.sendRequest(internalRequest{key: proposal.Attempt.Decision, step: step, context: context, decided: proposal.Attempt.Arbiter == 0}, func(r callResult) {
 		if !r.status.Succeeded() {
 			then(nil, r)
 			return
@@ -280,10 +280,10 @@ func (e *internalTask) decide(proposal *hidden.Decision, context causal.Context,
 }
 
 // settle ends the intent of an attempt on a key: by the commit at a time, or without one if that is zero.
-func (e *internalTask) settle(key string, a hidden.Attempt, at hlc.Time, context causal.Context, copies Copies, then func(result)) {
+func (e *internalTask) settle(key string, a hidden.Attempt, at hlc.Time, context causal.Context, copies Copies, then func(callResult)) {
 	step := &hidden.Step{Kind: hidden.Settle, Attempt: a, At: at}
-	e.issue(internalRequest{key: key, step: step, context: context, copies: copies}, func(r result) {
-		if r.status.RevealsState() || !e.retry(func() { e.settle(key, a, at, context, copies, then) }) {
+	e.sendRequest(internalRequest{key: key, step: step, context: context, copies: copies}, func(r callResult) {
+		if r.status.RevealsState() || !e.scheduleRetry(func() { e.settle(key, a, at, context, copies, then) }) {
 			then(r)
 		}
 	})
@@ -298,7 +298,7 @@ func (e *internalTask) settleAll(d *hidden.Decision, context causal.Context, cop
 	}
 	left, done, ends := len(d.Keys), true, context.Clone()
 	for _, key := range d.Keys {
-		e.settle(key, d.Attempt, d.Context.Clock, context, copies, func(r result) {
+		e.settle(key, d.Attempt, d.Context.Clock, context, copies, func(r callResult) {
 			if done = done && r.status.Succeeded(); done {
 				r.context.MergeInto(&ends)
 			}
@@ -306,7 +306,7 @@ func (e *internalTask) settleAll(d *hidden.Decision, context causal.Context, cop
 				return
 			}
 			if then(done); done {
-				e.issue(internalRequest{key: d.Attempt.Decision, step: &hidden.Step{Kind: hidden.Finish}, context: ends}, func(result) {})
+				e.sendRequest(internalRequest{key: d.Attempt.Decision, step: &hidden.Step{Kind: hidden.Finish}, context: ends}, func(callResult) {})
 			}
 		})
 	}

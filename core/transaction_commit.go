@@ -28,7 +28,7 @@ func (m *Machine) answersDecided(c *call) bool {
 	if !d.Final || !d.Settles(&c.step.Proposal) {
 		return false
 	}
-	m.answer(c, resultOf(wire.StatusFound, v, position))
+	m.respond(c, resultForVersion(wire.StatusFound, v, position))
 	return true
 }
 
@@ -47,12 +47,12 @@ func (m *Machine) forwardsStep(c *call) bool {
 		return false
 	}
 	if a := m.configuration.Assignment(arbiter); a != nil && a.Stage == view.Serving && !c.noWait {
-		if member := m.configuration.MemberOf(a.Life); member >= 0 && m.takesWrites(member) {
-			m.forwardTo(c, member, true)
+		if member := m.configuration.MemberOf(a.Life); member >= 0 && m.canPeerAcceptWrites(member) {
+			m.forwardToMember(c, member, true)
 			return true
 		}
 	}
-	m.answer(c, result{status: wire.StatusBusy, reason: "The replica that decides on the write is away" + nothingWritten})
+	m.respond(c, callResult{status: wire.StatusBusy, reason: "The replica that decides on the write is away" + nothingWritten})
 	return true
 }
 
@@ -65,14 +65,14 @@ func (m *Machine) decide(c *call) {
 	proposal := &c.step.Proposal
 	d, current, after := m.decisionAt(c.key)
 	if current != nil && current.Deleted && proposal.Verdict == hidden.Undecided && proposal.Attempt.Time <= current.Clock() {
-		m.conclude(c, resultOf(wire.StatusNotFound, current, after)) // a fence would tell readers that it was no commit
+		m.respondWhenConfirmed(c, resultForVersion(wire.StatusNotFound, current, after)) // a fence would tell readers that it was no commit
 		return
 	}
 	if current != nil {
 		c.follow(current.Context)
 	}
-	if current != nil && !current.Deleted && c.when.Asked && d.Settles(proposal) && !m.mayBeOvertaken(current) {
-		m.confirmDecision(c, &d, resultOf(wire.StatusFound, current, after))
+	if current != nil && !current.Deleted && c.condition.Asked && d.Settles(proposal) && !m.mayBeOvertaken(current) {
+		m.confirmDecision(c, &d, resultForVersion(wire.StatusFound, current, after))
 		return
 	}
 	arbiter, date := proposal.Attempt.Arbiter, m.minTimestamp(c)
@@ -87,25 +87,25 @@ func (m *Machine) decide(c *call) {
 	default:
 		d = *proposal
 		d.Context = causal.Context{Epoch: m.configuration.Epoch, Clock: date, Vector: c.context.Vector.Clone()}
-		d.Context.Vector = m.configuration.Trim(d.Context.Vector.Raise(causal.Dot{Replica: m.replica, Seq: m.written + 1}), d.Context.Epoch)
+		d.Context.Vector = m.configuration.Trim(d.Context.Vector.Raise(causal.Dot{Replica: m.replica, Seq: m.lastWriteSeq + 1}), d.Context.Epoch)
 	}
 	d.Final = arbiter != 0
 	v, position := m.keepDecision(c, &d, false)
-	r := resultOf(wire.StatusReplaced, &v, position)
+	r := resultForVersion(wire.StatusReplaced, &v, position)
 	r.value = v.Value
-	m.conclude(c, r)
+	m.respondWhenConfirmed(c, r)
 }
 
 // confirmDecision answers with a decision of the present lease. Another version would need a quorum of its own, so that owners
 // who keep asking could keep the decision from ever being final.
-func (m *Machine) confirmDecision(c *call, d *hidden.Decision, r result) {
+func (m *Machine) confirmDecision(c *call, d *hidden.Decision, r callResult) {
 	if c.result = r; !m.lease.hasQuorum(c) {
-		m.conclude(c, r)
+		m.respondWhenConfirmed(c, r)
 		return
 	}
 	d.Final = true
 	v, position := m.keepDecision(c, d, false)
-	m.answer(c, resultOf(wire.StatusFound, &v, position))
+	m.respond(c, resultForVersion(wire.StatusFound, &v, position))
 }
 
 // keepDecision writes a decision. A commit stays until it is finished.
@@ -118,9 +118,9 @@ func (m *Machine) keepDecision(c *call, d *hidden.Decision, finished bool) (stor
 }
 
 // finalize notes that a quorum has a decision. Beyond its lease this node could overwrite what the next leaseholder decides.
-func (m *Machine) finalize(c *call, r *result) {
+func (m *Machine) finalize(c *call, r *callResult) {
 	d, current, _ := m.decisionAt(c.key)
-	if current == nil || current.Deleted || current.Dot != r.dot || d.Final || !m.serves(c.slot) {
+	if current == nil || current.Deleted || current.Dot != r.dot || d.Final || !m.servesSlot(c.slot) {
 		return
 	}
 	if final := (call{key: c.key, context: current.Context.Unpack()}); m.lease.mayDecide(&final) {
@@ -133,13 +133,13 @@ func (m *Machine) finalize(c *call, r *result) {
 func (m *Machine) finish(c *call) {
 	d, current, position := m.decisionAt(c.key)
 	if d.Verdict != hidden.Committed || current.TTL != 0 {
-		m.answer(c, m.found(wire.StatusNotFound, current, position))
+		m.respond(c, m.resultForLookup(wire.StatusNotFound, current, position))
 		return
 	}
 	c.follow(current.Context)
 	d.Final = true
 	v, position := m.keepDecision(c, &d, true)
-	m.answer(c, resultOf(wire.StatusReplaced, &v, position))
+	m.respond(c, resultForVersion(wire.StatusReplaced, &v, position))
 }
 
 // settle ends an intent. Any owner may do that, and several may: they all write the same, under the same time.
@@ -147,30 +147,30 @@ func (m *Machine) settle(c *call) {
 	key := hidden.IntentKey(c.key, c.step.Attempt.Nonce)
 	held, position := m.store.Lookup(key)
 	if held == nil || held.Deleted {
-		m.conclude(c, m.found(wire.StatusNotFound, held, Position(position)))
+		m.respondWhenConfirmed(c, m.resultForLookup(wire.StatusNotFound, held, Position(position)))
 		return
 	}
 	c.follow(held.Context)
 	var end store.Version
 	var after Position
-	m.inOneBatch(func() {
+	m.writeInOneBatch(func() {
 		if intent := hidden.IntentOf(held); c.step.At != 0 && intent.Writes {
 			m.writePart(c, intent.Next, c.step.At)
 		}
 		end, after = m.mintMade(c, store.Version{Key: key, Deleted: true})
 	})
-	m.conclude(c, resultOf(wire.StatusDeleted, &end, after))
+	m.respondWhenConfirmed(c, resultForVersion(wire.StatusDeleted, &end, after))
 }
 
 // writePart writes one key of a commit, unless the key has a later write. Then the call follows that write: no replica may
 // lose the intent and keep the value from before.
 func (m *Machine) writePart(c *call, next store.Version, at hlc.Time) {
-	next.Dot, next.Context = causal.Dot{Replica: m.replica, Seq: m.written + 1}, causal.Pack(causal.Context{Clock: at})
+	next.Dot, next.Context = causal.Dot{Replica: m.replica, Seq: m.lastWriteSeq + 1}, causal.Pack(causal.Context{Clock: at})
 	if current, _ := m.store.Lookup(c.key); current != nil && store.Join(current, &next) == current {
 		c.follow(current.Context)
 		return
 	}
-	m.mintMade(&call{context: c.context, time: at}, next)
+	m.mintMade(&call{context: c.context, importTime: at}, next)
 }
 
 // intentsOn returns the intents on the key of a call.
@@ -188,8 +188,8 @@ func (m *Machine) isLocked(c *call) bool {
 	switch {
 	case !c.locked:
 	case c.step != nil && c.step.Kind == hidden.Prepare && !c.step.Waits:
-		m.answer(c, result{status: wire.StatusBusy, reason: keyLocked})
-	case c.state != callDeciding:
+		m.respond(c, callResult{status: wire.StatusBusy, reason: keyLocked})
+	case c.state != callAwaitingVotes:
 		m.probe(ProbeKeyLocked)
 		m.awaitVotes(c)
 		return true

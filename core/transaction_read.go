@@ -31,14 +31,14 @@ func (m *Machine) isHeld(c *call) bool {
 	case !held:
 		return false
 	case c.noWait && !c.op.Writes():
-		m.answer(c, result{status: wire.StatusUncovered})
+		m.respond(c, callResult{status: wire.StatusUncovered})
 		return true
 	case c.hold == nil:
 		c.hold = new(hold)
 	}
 	h, context := c.hold, c.context.Clone()
 	m.probe(ProbeIntentMet)
-	m.postpone(c, m.config.RetryInterval)
+	m.postponeCall(c, m.config.RetryInterval)
 	if h.waits = true; intent != nil && !h.asks {
 		h.asks = true
 		m.tasks.enqueue(func() { m.lookUp(intent, context, h) })
@@ -59,7 +59,7 @@ func (m *Machine) holdsUp(c *call) (*hidden.Intent, bool) {
 	}
 	for _, v := range m.intentsOn(c) {
 		intent := hidden.IntentOf(v)
-		locks := c.when.Asked && intent.Arbiter == 0
+		locks := c.condition.Asked && intent.Arbiter == 0
 		if intent.Writes && !locks && hidden.Within(m.configuration, &c.context, v.Dot) && (c.hold == nil || !slices.Contains(c.hold.ignores, intent.Nonce)) {
 			return &intent, true
 		}
@@ -70,7 +70,7 @@ func (m *Machine) holdsUp(c *call) (*hidden.Intent, bool) {
 // readsKey tells whether a call depends on what its key has. A plain write of a value is later than all that its client has seen.
 func (c *call) readsKey() bool {
 	switch {
-	case c.when.Asked:
+	case c.condition.Asked:
 		return true
 	case c.step != nil:
 		return c.step.Kind == hidden.Apply && c.step.Change.Action != wire.Put
@@ -89,7 +89,7 @@ func (m *Machine) isInDoubt(key string, seen *causal.Context) bool {
 // lookUp reads the decision on an intent for a reader, and writes the key if the reader has seen the commit.
 func (m *Machine) lookUp(intent *hidden.Intent, seen causal.Context, h *hold) {
 	e := &internalTask{taskRunner: &m.tasks}
-	e.issue(internalRequest{key: intent.Decision, context: seen}, func(r result) {
+	e.sendRequest(internalRequest{key: intent.Decision, context: seen}, func(r callResult) {
 		d := hidden.DecisionOf(r.value)
 		switch {
 		case !r.status.Succeeded() || e.abandoned, r.status == wire.StatusNotFound && r.dot.Seq != 0: // or it has just expired
@@ -97,41 +97,41 @@ func (m *Machine) lookUp(intent *hidden.Intent, seen causal.Context, h *hold) {
 		case d.Final && d.Commits(&intent.Attempt) && hidden.Includes(m.configuration, &seen, &d.Context):
 			m.probe(ProbeIntentHelped)
 			step := &hidden.Step{Kind: hidden.Settle, Attempt: intent.Attempt, At: d.Context.Clock, Here: true}
-			e.issue(internalRequest{key: intent.Next.Key, step: step, context: d.Context}, func(r result) {
-				h.asks, m.unheld = false, m.unheld || r.status.Succeeded()
+			e.sendRequest(internalRequest{key: intent.Next.Key, step: step, context: d.Context}, func(r callResult) {
+				h.asks, m.intentWaitProgressed = false, m.intentWaitProgressed || r.status.Succeeded()
 			})
 		default:
-			h.asks, h.ignores, m.unheld = false, append(h.ignores, intent.Nonce), true
+			h.asks, h.ignores, m.intentWaitProgressed = false, append(h.ignores, intent.Nonce), true
 		}
 	})
 }
 
 // releaseHeld goes on with the calls that have waited for an intent or a decision, and tells whether any of these has changed.
 func (m *Machine) releaseHeld() bool {
-	if m.configuration == nil || m.turns == m.store.Turns() && !m.unheld {
+	if m.configuration == nil || m.seenIntentChanges == m.store.Turns() && !m.intentWaitProgressed {
 		return false
 	}
-	m.turns, m.unheld = m.store.Turns(), false
+	m.seenIntentChanges, m.intentWaitProgressed = m.store.Turns(), false
 	for _, c := range m.waiting.ahead.all() {
-		if !c.waits() || c.hold == nil || !c.hold.waits {
+		if !c.isWaiting() || c.hold == nil || !c.hold.waits {
 			continue
 		}
 		if intent, held := m.holdsUp(c); !held || intent != nil && !c.hold.asks && !m.readOnly {
-			m.route(c)
+			m.routeCall(c)
 		}
 	}
 	for _, c := range m.waiting.deciding.all() {
-		if c.waits() && c.locked && !c.decided && c.contest == nil && m.serves(c.slot) && m.lease.mayDecide(c) {
-			m.serve(c)
+		if c.isWaiting() && c.locked && !c.decided && c.contest == nil && m.servesSlot(c.slot) && m.lease.mayDecide(c) {
+			m.serveWhenCovered(c)
 		}
 	}
 	return true
 }
 
 // appendPending appends to a part the intents on the keys that a question is about. Whoever reads the part has met what these keys have.
-func (l *lister) appendPending(part []byte, asks func(key string) bool, met *causal.Context) ([]byte, bool) {
+func (l *keyLister) appendPending(part []byte, asks func(key string) bool, met *causal.Context) ([]byte, bool) {
 	some := false
-	for _, v := range l.store.Open(&l.home.Slots) {
+	for _, v := range l.store.Open(&l.servedShard.Slots) {
 		if key, ok := hidden.KeyOf(v.Key); ok && asks(key) && hidden.IntentOf(v).Writes {
 			p := hidden.Pending{Intent: *v}
 			if p.Current, _ = l.store.Lookup(key); p.Current != nil {
@@ -144,7 +144,7 @@ func (l *lister) appendPending(part []byte, asks func(key string) bool, met *cau
 }
 
 // decisions answers with those of some decisions that are commits. The reader's token does not grow by that.
-func (l *lister) decisions(c *call, q *wire.Listing) {
+func (l *keyLister) decisions(c *call, q *wire.Listing) {
 	var part []byte
 	after := Position(0)
 	for _, key := range q.Keys {
@@ -153,5 +153,5 @@ func (l *lister) decisions(c *call, q *wire.Listing) {
 			part, after = wire.AppendEntry(part, key, hidden.AppendDecision(nil, &commit), 0), max(after, position)
 		}
 	}
-	l.answer(c, result{value: wire.AppendEnd(part, "", true), after: after}, causal.Context{Vector: l.spare[:0]}, 0)
+	l.respondWithPart(c, callResult{value: wire.AppendEnd(part, "", true), after: after}, causal.Context{Vector: l.spare[:0]}, 0)
 }

@@ -48,7 +48,7 @@ func (rc *recoverer) patienceWith(v *store.Version) time.Duration {
 	} else if d := hidden.DecisionOf(v.Value); d.Final {
 		attempt = d.Attempt
 	}
-	if member := rc.configuration.MemberOf(attempt.Life); attempt.Life != 0 && member >= 0 && (member == rc.self || rc.available(member)) {
+	if member := rc.configuration.MemberOf(attempt.Life); attempt.Life != 0 && member >= 0 && (member == rc.self || rc.isPeerAvailable(member)) {
 		return rc.config.ForwardTimeout
 	}
 	return rc.config.HeartbeatInterval
@@ -57,7 +57,7 @@ func (rc *recoverer) patienceWith(v *store.Version) time.Duration {
 // recover brings an intent or a decision to its end, or tries to.
 func (rc *recoverer) recover(v *store.Version) {
 	rc.probe(ProbeJointRecovered)
-	e := &internalTask{taskRunner: rc.errands, after: rc.latest()}
+	e := &internalTask{taskRunner: rc.errands, after: rc.latestPosition()}
 	done := func() { delete(rc.running, v.Key) }
 	context, isIntent := v.Context.Unpack(), store.KindOf(v.Key) == store.KindIntent
 	intent, known := hidden.Intent{}, context
@@ -66,15 +66,15 @@ func (rc *recoverer) recover(v *store.Version) {
 	} else {
 		intent.Attempt = hidden.Attempt{Decision: v.Key, Arbiter: hidden.DecisionOf(v.Value).Attempt.Arbiter}
 	}
-	e.decide(&hidden.Decision{Attempt: intent.Attempt}, known, func(d *hidden.Decision, r result) {
+	e.decide(&hidden.Decision{Attempt: intent.Attempt}, known, func(d *hidden.Decision, r callResult) {
 		switch {
 		case d == nil:
 			done()
 		case isIntent && d.Commits(&intent.Attempt):
-			e.settle(intent.Next.Key, intent.Attempt, d.Context.Clock, r.context.Unpack(), CopiesOne, func(result) { done() })
+			e.settle(intent.Next.Key, intent.Attempt, d.Context.Clock, r.context.Unpack(), CopiesOne, func(callResult) { done() })
 		case isIntent:
 			r.context.MergeInto(&context) // the decision may be a commit that has expired
-			e.settle(intent.Next.Key, intent.Attempt, 0, context, CopiesOne, func(result) { done() })
+			e.settle(intent.Next.Key, intent.Attempt, 0, context, CopiesOne, func(callResult) { done() })
 		case d.Verdict == hidden.Committed:
 			e.settleAll(d, r.context.Unpack(), CopiesOne, func(bool) { done() })
 		default:

@@ -14,58 +14,58 @@ import (
 // Expiry needs no messages. A session that observes an expiry also gets the expiry time in its token, so the key
 // never reappears for it or for any session that depends on it (§30).
 
-// expirer turns expired keys into tombstones.
-type expirer struct {
+// keyExpirer turns expired keys into tombstones.
+type keyExpirer struct {
 	*replicaState
-	collector *collector
-	clocks    *clocks
+	collector *tombstoneCollector
+	clocks    *clockTracker
 	resume    time.Duration // earliest time of the next batch
 }
 
-// lookup returns the version of the call's key, as a tombstone if it has expired, and the position at which that is
+// lookupWithExpiry returns the version of the call's key, as a tombstone if it has expired, and the position at which that is
 // durable.
-func (e *expirer) lookup(c *call) (*store.Version, Position) {
-	return e.lookupInto(c, new(store.Version)) // inlined, so the Version is on the caller's stack
+func (e *keyExpirer) lookupWithExpiry(c *call) (*store.Version, Position) {
+	return e.lookupWithExpiryInto(c, new(store.Version)) // inlined, so the Version is on the caller's stack
 }
 
-func (e *expirer) lookupInto(c *call, into *store.Version) (*store.Version, Position) {
+func (e *keyExpirer) lookupWithExpiryInto(c *call, into *store.Version) (*store.Version, Position) {
 	v, position := e.store.LookupInto(c.key, into)
-	if v == nil || !v.ExpiredBy(max(e.clocks.now(), c.context.Clock)) {
+	if v == nil || !v.ExpiredBy(max(e.clocks.timeForExpiry(), c.context.Clock)) {
 		return v, Position(position)
 	}
 	return v.Expired(), e.advanceClock(v.Expires())
 }
 
-// expireSome removes a bounded number of expired values.
-func (e *expirer) expireSome() {
-	if due := e.store.Due(); due == 0 || due > e.clocks.now() || e.mono < e.resume || e.readOnly {
+// expireKeyBatch removes a bounded number of expired values.
+func (e *keyExpirer) expireKeyBatch() {
+	if due := e.store.Due(); due == 0 || due > e.clocks.timeForExpiry() || e.mono < e.resume || e.readOnly {
 		return
 	}
 	e.resume = e.mono + e.config.CopyPause
 	last := hlc.Time(0)
-	e.store.Expire(e.clocks.now(), e.config.Limits.Expired, uint64(e.position+1), func(v *store.Version) {
+	e.store.Expire(e.clocks.timeForExpiry(), e.config.Limits.Expired, uint64(e.position+1), func(v *store.Version) {
 		last = max(last, v.Known())
-		e.collector.rescan = e.collector.rescan || v.Known() <= e.collector.below
+		e.collector.rescan = e.collector.rescan || v.Known() <= e.collector.dropBelow
 		if kept, _ := e.store.Lookup(v.Key); kept != nil {
-			e.recordVersion(v)
+			e.persistVersion(v)
 		} else { // an idempotency record, which leaves no tombstone
-			e.record(recordVersion, []byte(v.Key), nil)
+			e.addRecord(recordVersion, []byte(v.Key), nil)
 		}
 	})
 	if last != 0 {
 		e.probe(ProbeExpired)
 		e.clock.Observe(last)
-		e.recordState()
+		e.persistReplicaState()
 	}
 }
 
-// due returns when expireSome next has work. If that is not known, it returns the time of the next heartbeat.
-func (e *expirer) due() time.Duration {
+// nextExpiryTime returns when expireSome next has work. If that is not known, it returns the time of the next heartbeat.
+func (e *keyExpirer) nextExpiryTime() time.Duration {
 	due := e.store.Due()
 	if due == 0 || e.readOnly {
 		return e.nextHeartbeat
 	}
-	if due <= e.clocks.now() {
+	if due <= e.clocks.timeForExpiry() {
 		return e.resume
 	}
 	left := due.Millis() + 1 - e.wall
@@ -85,23 +85,23 @@ func (m *Machine) checkTTLSupport(c *call) bool {
 	waits := false
 	for _, i := range m.others {
 		p := &m.peers[i]
-		if p.reportedWithin(c.since, m.config.SuspectAfter) { // measured from the call's arrival; otherwise each round trip could require another
+		if p.hasReportedWithin(c.since, m.config.SuspectAfter) { // measured from the call's arrival; otherwise each round trip could require another
 			continue
 		}
-		if m.detector.Up(i) && !p.requestedWithin(m.mono, m.config.RetryInterval) {
-			m.collector.requestReport(i)
+		if m.detector.Up(i) && !p.wasReportRequestedWithin(m.mono, m.config.RetryInterval) {
+			m.collector.requestDurabilityReport(i)
 		}
 		switch {
 		case p.reportPending && m.detector.Up(i) && m.mono-c.since < m.config.RetryInterval:
 			waits = true
 		case p.release == release.V010:
-			m.answer(c, result{status: wire.StatusRefused, reason: fmt.Sprintf(
+			m.respond(c, callResult{status: wire.StatusRefused, reason: fmt.Sprintf(
 				"No key can expire yet: %s runs an earlier release, which would keep it; update it. Nothing was written", m.addressOf(i))})
 			return false
 		}
 	}
 	if waits {
-		m.postpone(c, c.since+m.config.RetryInterval-m.mono)
+		m.postponeCall(c, c.since+m.config.RetryInterval-m.mono)
 	}
 	return !waits
 }
@@ -109,8 +109,8 @@ func (m *Machine) checkTTLSupport(c *call) bool {
 // resumeTTLWrites routes the calls that checkTTLSupport has postponed.
 func (m *Machine) resumeTTLWrites() {
 	for _, c := range m.waiting.ahead.all() {
-		if c.ttl != 0 && c.timer >= 0 {
-			m.route(c)
+		if c.ttl != 0 && c.timerIndex >= 0 {
+			m.routeCall(c)
 		}
 	}
 }

@@ -10,118 +10,118 @@ import (
 	"github.com/sequitur-kv/sequitur/core/heap"
 )
 
-// waiting holds all waiting calls, indexed by each event that can end a wait. Calls enter only through add and leave
+// waitingCalls holds all waiting calls, indexed by each event that can end a wait. Calls enter only through add and leave
 // only through remove.
-type waiting struct {
-	own        map[RequestID]*call // local requests
-	forwarded  map[uint64]*call    // by forward counter
-	timers     heap.Heap[*call]    // all calls, by due time
-	missing    []*waitList         // calls waiting for a write, by its replica id
-	ahead      callList            // calls waiting for a newer configuration, or postponed
-	confirming []*call             // writes waiting for their write concern; may include finished calls
-	deciding   callList            // conditional writes waiting for the votes of other owners
-	watching   callList            // watch queries waiting for a change
-	parked     load                // load of the calls waiting for dependencies
-	elsewhere  load                // load of the calls waiting for other nodes
+type waitingCalls struct {
+	byRequestID map[RequestID]*call // local requests
+	forwarded   map[uint64]*call    // by forward counter
+	timers      heap.Heap[*call]    // all calls, by due time
+	missing     []*replicaWaitList  // calls waiting for a write, by its replica id
+	ahead       callList            // calls waiting for a newer configuration, or postponed
+	confirming  []*call             // writes waiting for their write concern; may include finished calls
+	deciding    callList            // conditional writes waiting for the votes of other owners
+	watching    callList            // watch queries waiting for a change
+	parked      waitingLoad         // load of the calls waiting for dependencies
+	elsewhere   waitingLoad         // load of the calls waiting for other nodes
 }
 
-func newWaiting() waiting {
-	timers := heap.New(func(a, b *call) bool { return a.due < b.due }, func(c *call) *int { return &c.timer })
-	return waiting{own: make(map[RequestID]*call), forwarded: make(map[uint64]*call), timers: timers}
+func newWaitingCalls() waitingCalls {
+	timers := heap.New(func(a, b *call) bool { return a.due < b.due }, func(c *call) *int { return &c.timerIndex })
+	return waitingCalls{byRequestID: make(map[RequestID]*call), forwarded: make(map[uint64]*call), timers: timers}
 }
 
-// load counts waiting calls and the bytes of their keys and values.
-type load struct{ calls, size int }
+// waitingLoad counts waiting calls and the bytes of their keys and values.
+type waitingLoad struct{ calls, size int }
 
-// has reports whether there is room for c.
-func (l *load) has(c *call, config *Config) bool {
-	return l.calls < config.MaxWaiting && l.size+c.size() <= config.MaxWaitingBytes
+// hasRoomFor reports whether there is room for c.
+func (l *waitingLoad) hasRoomFor(c *call, config *Config) bool {
+	return l.calls < config.MaxWaiting && l.size+c.payloadBytes() <= config.MaxWaitingBytes
 }
 
-// loadOf returns the load that a state counts toward. Calls waiting for dependencies and calls waiting for other
+// loadForState returns the load that a state counts toward. Calls waiting for dependencies and calls waiting for other
 // nodes have separate limits.
-func (w *waiting) loadOf(state callState) *load {
+func (w *waitingCalls) loadForState(state callState) *waitingLoad {
 	if state == callParked {
 		return &w.parked
 	}
 	return &w.elsewhere
 }
 
-// count adds c to the load of its state, or subtracts it if change is -1.
-func (w *waiting) count(c *call, change int) {
-	load := w.loadOf(c.state)
-	load.calls += change
-	load.size += change * c.size()
+// adjustLoad adds c to the load of its state, or subtracts it if change is -1.
+func (w *waitingCalls) adjustLoad(c *call, delta int) {
+	load := w.loadForState(c.state)
+	load.calls += delta
+	load.size += delta * c.payloadBytes()
 }
 
-// all returns the calls in a new slice. Calls may finish while the caller iterates; check c.waits().
-func (w *waiting) all() []*call { return slices.Clone(w.timers.Items()) }
+// all returns the calls in a new slice. Calls may finish while the caller iterates; check c.isWaiting().
+func (w *waitingCalls) all() []*call { return slices.Clone(w.timers.Items()) }
 
 // len returns the number of waiting calls.
-func (w *waiting) len() int { return len(w.timers.Items()) }
+func (w *waitingCalls) len() int { return len(w.timers.Items()) }
 
 // add registers a waiting call.
-func (w *waiting) add(c *call) {
+func (w *waitingCalls) add(c *call) {
 	w.timers.Push(c)
-	w.count(c, 1)
-	if !c.fromMember() {
-		w.own[c.request] = c
+	w.adjustLoad(c, 1)
+	if !c.isForwardedByMember() {
+		w.byRequestID[c.request] = c
 	}
 }
 
 // remove removes c from all indexes.
-func (w *waiting) remove(c *call) {
-	if c.waits() {
-		w.timers.Remove(c.timer)
-		w.count(c, -1)
+func (w *waitingCalls) remove(c *call) {
+	if c.isWaiting() {
+		w.timers.Remove(c.timerIndex)
+		w.adjustLoad(c, -1)
 	}
-	w.unpark(c)
+	w.removeFromStateIndex(c)
 	w.dropForwards(c)
-	if !c.fromMember() {
-		delete(w.own, c.request)
+	if !c.isForwardedByMember() {
+		delete(w.byRequestID, c.request)
 	}
 }
 
-// change moves c to another state.
-func (w *waiting) change(c *call, state callState) {
-	w.unpark(c)
-	w.count(c, -1)
+// changeState moves c to another state.
+func (w *waitingCalls) changeState(c *call, state callState) {
+	w.removeFromStateIndex(c)
+	w.adjustLoad(c, -1)
 	c.state = state
-	w.count(c, 1)
+	w.adjustLoad(c, 1)
 }
 
 // reschedule sets when c is next due, capped at its deadline.
-func (w *waiting) reschedule(c *call, due time.Duration) {
+func (w *waitingCalls) reschedule(c *call, due time.Duration) {
 	c.due = min(due, c.deadline)
-	w.timers.Fix(c.timer)
+	w.timers.Fix(c.timerIndex)
 }
 
-// next returns the call that is due first, or nil.
-func (w *waiting) next() *call {
+// earliestDue returns the call that is due first, or nil.
+func (w *waitingCalls) earliestDue() *call {
 	if items := w.timers.Items(); len(items) > 0 {
 		return items[0]
 	}
 	return nil
 }
 
-// park indexes c by the missing write, or adds it to ahead if missing is zero.
-func (w *waiting) park(c *call, missing causal.Dot) {
+// indexByMissingWrite indexes c by the missing write, or adds it to ahead if missing is zero.
+func (w *waitingCalls) indexByMissingWrite(c *call, missing causal.Dot) {
 	c.missing = missing
 	if missing == (causal.Dot{}) {
 		w.ahead.add(c)
 	} else {
-		w.listOf(missing.Replica).calls.Push(c)
+		w.waitListFor(missing.Replica).calls.Push(c)
 	}
 }
 
-// unpark removes c from the list of its state.
-func (w *waiting) unpark(c *call) {
+// removeFromStateIndex removes c from the list of its state.
+func (w *waitingCalls) removeFromStateIndex(c *call) {
 	switch {
 	case c.waitIndex >= 0:
-		w.listOf(c.missing.Replica).calls.Remove(c.waitIndex)
+		w.waitListFor(c.missing.Replica).calls.Remove(c.waitIndex)
 	case c.state == callParked:
 		w.ahead.remove(c)
-	case c.state == callDeciding:
+	case c.state == callAwaitingVotes:
 		w.deciding.remove(c)
 		c.contest = nil
 	case c.state == callWatching:
@@ -129,21 +129,21 @@ func (w *waiting) unpark(c *call) {
 	}
 }
 
-// forward registers a forward of c.
-func (w *waiting) forward(c *call, a attempt) {
+// addForward registers a forward of c.
+func (w *waitingCalls) addForward(c *call, a forwardAttempt) {
 	c.attempts = append(c.attempts, a)
 	c.tries++
 	w.forwarded[a.counter] = c
 }
 
-// drop unregisters one forward of c.
-func (w *waiting) drop(c *call, counter uint64) {
+// dropForward unregisters one forward of c.
+func (w *waitingCalls) dropForward(c *call, counter uint64) {
 	delete(w.forwarded, counter)
-	c.attempts = slices.DeleteFunc(c.attempts, func(a attempt) bool { return a.counter == counter })
+	c.attempts = slices.DeleteFunc(c.attempts, func(a forwardAttempt) bool { return a.counter == counter })
 }
 
 // dropForwards unregisters all forwards of c, so that late replies are ignored.
-func (w *waiting) dropForwards(c *call) {
+func (w *waitingCalls) dropForwards(c *call) {
 	for _, a := range c.attempts {
 		delete(w.forwarded, a.counter)
 	}
@@ -153,8 +153,8 @@ func (w *waiting) dropForwards(c *call) {
 // callList holds calls in order of arrival. Its slice is empty when no call is waiting. The zero value is an empty
 // list.
 type callList struct {
-	calls []*call // nil where a call was removed
-	gone  int
+	calls   []*call // nil where a call was removed
+	removed int
 }
 
 func (l *callList) add(c *call) {
@@ -164,11 +164,11 @@ func (l *callList) add(c *call) {
 
 // remove removes c if it is in the list.
 func (l *callList) remove(c *call) {
-	if !l.has(c) {
+	if !l.contains(c) {
 		return
 	}
 	l.calls[c.listIndex] = nil
-	if l.gone++; 2*l.gone > len(l.calls) {
+	if l.removed++; 2*l.removed > len(l.calls) {
 		kept := l.calls[:0]
 		for _, c := range l.calls {
 			if c != nil {
@@ -177,71 +177,73 @@ func (l *callList) remove(c *call) {
 			}
 		}
 		clear(l.calls[len(kept):])
-		l.calls, l.gone = kept, 0
+		l.calls, l.removed = kept, 0
 	}
 }
 
-func (l *callList) len() int { return len(l.calls) - l.gone }
+func (l *callList) len() int { return len(l.calls) - l.removed }
 
-func (l *callList) has(c *call) bool { return c.listIndex < len(l.calls) && l.calls[c.listIndex] == c }
+func (l *callList) contains(c *call) bool {
+	return c.listIndex < len(l.calls) && l.calls[c.listIndex] == c
+}
 
-func (l *callList) isCounted() bool { return l.len() == len(l.all()) }
+func (l *callList) isCountConsistent() bool { return l.len() == len(l.all()) }
 
 // all returns the calls in a new slice, since calls may be removed while the caller iterates.
 func (l *callList) all() []*call {
 	return slices.DeleteFunc(slices.Clone(l.calls), func(c *call) bool { return c == nil })
 }
 
-// waitList holds the calls waiting for writes of one replica, lowest sequence number first.
-type waitList struct {
+// replicaWaitList holds the calls waiting for writes of one replica, lowest sequence number first.
+type replicaWaitList struct {
 	replica causal.ReplicaID
 	calls   heap.Heap[*call]
 }
 
-func (w *waiting) listOf(replica causal.ReplicaID) *waitList {
+func (w *waitingCalls) waitListFor(replica causal.ReplicaID) *replicaWaitList {
 	for _, list := range w.missing {
 		if list.replica == replica {
 			return list
 		}
 	}
 	calls := heap.New(func(a, b *call) bool { return a.missing.Seq < b.missing.Seq }, func(c *call) *int { return &c.waitIndex })
-	w.missing = append(w.missing, &waitList{replica: replica, calls: calls})
+	w.missing = append(w.missing, &replicaWaitList{replica: replica, calls: calls})
 	return w.missing[len(w.missing)-1]
 }
 
-// pruneLists removes the empty wait lists.
-func (w *waiting) pruneLists() {
-	w.missing = slices.DeleteFunc(w.missing, func(list *waitList) bool { return len(list.calls.Items()) == 0 })
+// pruneEmptyWaitLists removes the empty wait lists.
+func (w *waitingCalls) pruneEmptyWaitLists() {
+	w.missing = slices.DeleteFunc(w.missing, func(list *replicaWaitList) bool { return len(list.calls.Items()) == 0 })
 }
 
-// check verifies the indexes and counters against the calls.
-func (w *waiting) check() error {
+// checkIndexes verifies the indexes and counters against the calls.
+func (w *waitingCalls) checkIndexes() error {
 	own, forwarded, parked, ahead := 0, 0, 0, 0
-	loads := map[*load]load{}
+	loads := map[*waitingLoad]waitingLoad{}
 	for _, c := range w.timers.Items() {
-		l := loads[w.loadOf(c.state)]
-		loads[w.loadOf(c.state)] = load{calls: l.calls + 1, size: l.size + c.size()}
-		if !c.fromMember() {
+		l := loads[w.loadForState(c.state)]
+		loads[w.loadForState(c.state)] = waitingLoad{calls: l.calls + 1, size: l.size + c.payloadBytes()}
+		if !c.isForwardedByMember() {
 			own++
 		}
 		forwarded += len(c.attempts)
 		switch {
-		case !c.fromMember() && w.own[c.request] != c:
+		case !c.isForwardedByMember() && w.byRequestID[c.request] != c:
 			return fmt.Errorf("waiting request %d is not indexed by its id", c.request)
-		case slices.ContainsFunc(c.attempts, func(a attempt) bool { return w.forwarded[a.counter] != c }):
+		case slices.ContainsFunc(c.attempts, func(a forwardAttempt) bool { return w.forwarded[a.counter] != c }):
 			return fmt.Errorf("forwarded call for %q is not indexed by its counter", c.key)
-		case c.state == callConfirming && !slices.Contains(w.confirming, c):
+		case c.state == callAwaitingReplicas && !slices.Contains(w.confirming, c):
 			return fmt.Errorf("write of %q is waiting for replicas, but is not in the confirming list", c.key)
 		case c.state == callParked && c.waitIndex >= 0:
 			parked++
 		case c.state == callParked:
 			ahead++
-			if !w.ahead.has(c) {
+			if !w.ahead.contains(c) {
 				return fmt.Errorf("call for %q is waiting for a newer configuration, but is not in the ahead list", c.key)
 			}
-		case c.state == callDeciding && !w.deciding.has(c):
+		case c.state == callAwaitingVotes && !w.deciding.contains(c):
 			return fmt.Errorf("conditional write of %q is waiting for votes, but is not in the deciding list", c.key)
-		case c.state == callWatching && !w.watching.has(c):
+		case c.state == callWatching && !w.watching.contains(c):
 			return fmt.Errorf("a watch is waiting, but is not in the watching list")
 		case c.waitIndex >= 0:
 			return fmt.Errorf("call for %q is not parked, but is indexed as waiting for write %s", c.key, c.missing)
@@ -249,7 +251,7 @@ func (w *waiting) check() error {
 	}
 	for _, list := range w.missing {
 		for _, c := range list.calls.Items() {
-			if !c.waits() || c.state != callParked || c.missing.Replica != list.replica {
+			if !c.isWaiting() || c.state != callParked || c.missing.Replica != list.replica {
 				return fmt.Errorf("call for %q is indexed under replica id %d, but is not waiting for its writes", c.key, list.replica)
 			}
 		}
@@ -259,10 +261,10 @@ func (w *waiting) check() error {
 		}
 	}
 	switch {
-	case !w.ahead.isCounted() || !w.deciding.isCounted() || !w.watching.isCounted():
+	case !w.ahead.isCountConsistent() || !w.deciding.isCountConsistent() || !w.watching.isCountConsistent():
 		return errors.New("a call list has a wrong count of removed calls")
-	case len(w.own) != own:
-		return fmt.Errorf("index of local requests has %d entries, want %d", len(w.own), own)
+	case len(w.byRequestID) != own:
+		return fmt.Errorf("index of local requests has %d entries, want %d", len(w.byRequestID), own)
 	case len(w.forwarded) != forwarded:
 		return fmt.Errorf("index of forwards has %d entries, want %d", len(w.forwarded), forwarded)
 	case parked != 0:
@@ -276,16 +278,16 @@ func (w *waiting) check() error {
 	return w.timers.Check()
 }
 
-// checkParked returns an error if a call is parked although it could proceed.
-func (m *Machine) checkParked() error {
+// checkParkedCalls returns an error if a call is parked although it could proceed.
+func (m *Machine) checkParkedCalls() error {
 	for _, c := range m.waiting.timers.Items() {
 		switch {
 		case c.state != callParked:
-		case m.stopping && !c.fromRestore():
+		case m.stopping && !c.isFromLocalRestore():
 			return fmt.Errorf("call for %q is still parked during shutdown", c.key)
 		case c.waitIndex >= 0 && m.store.Applied().At(c.slot).Covers(c.missing):
 			return fmt.Errorf("call for %q is waiting for write %s, which is already applied", c.key, c.missing)
-		case c.waitIndex < 0 && (!m.postponed || m.acceptsWrites()) && c.ttl == 0 && c.hold == nil && max(c.epoch, c.context.Epoch) <= m.configuration.Epoch:
+		case c.waitIndex < 0 && (!m.postponed || m.canAcceptWrites()) && c.ttl == 0 && c.hold == nil && max(c.epoch, c.context.Epoch) <= m.configuration.Epoch:
 			return fmt.Errorf("call for %q is parked without cause: this node has caught up, and the call needs epoch %d of the current %d",
 				c.key, max(c.epoch, c.context.Epoch), m.configuration.Epoch)
 		}

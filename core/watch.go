@@ -16,18 +16,18 @@ import (
 // A watcher repeatedly queries an owner of each shard for the changes since a version vector (§35). The owner keeps
 // no state about the watcher, except for a query that is waiting for the next change.
 
-// changes responds with one part of the changes in this node's shard.
-func (l *lister) changes(c *call, q *wire.Listing) {
+// respondWithChanges responds with one part of the changes in this node's shard.
+func (l *keyLister) respondWithChanges(c *call, q *wire.Listing) {
 	since := q.Since
-	cursor, goesOn := l.cursorOf(q.After)
-	if since.Epoch != 0 && l.collector.mayMissDeletions(since) || since.Epoch == 0 && !goesOn { // an earlier part may hold keys whose tombstones are gone by now
-		l.host.answer(c, result{status: wire.StatusUncovered})
+	cursor, cursorValid := l.decodeChangesCursor(q.After)
+	if since.Epoch != 0 && l.collector.mayMissDeletions(since) || since.Epoch == 0 && !cursorValid { // an earlier part may hold keys whose tombstones are gone by now
+		l.host.respond(c, callResult{status: wire.StatusUncovered})
 		return
 	}
 	// The watcher's time may come from a clock that has since been set back. New writes are not ordered after that
 	// time, so it must not expire them.
-	now := max(l.clocks.now(), c.context.Clock, min(since.Expired, l.clock.Highest()))
-	a := changesPart{limit: l.config.ChunkBytes, q: q, now: now, context: causal.Context{Vector: l.spare[:0]}}
+	now := max(l.clocks.timeForExpiry(), c.context.Clock, min(since.Expired, l.clock.Highest()))
+	a := changesPartBuilder{limit: l.config.ChunkBytes, q: q, now: now, context: causal.Context{Vector: l.spare[:0]}}
 	from := uint64(1)
 	retired := func(r causal.ReplicaID) bool { return l.configuration.Retired(r, since.Epoch) }
 	if since.Epoch != 0 && since.Epoch == l.configuration.Epoch {
@@ -36,28 +36,28 @@ func (l *lister) changes(c *call, q *wire.Listing) {
 	isNew := func(dot causal.Dot) bool {
 		return !since.Vector.Covers(dot) && (since.Epoch == 0 || !retired(dot.Replica))
 	}
-	look := func(v *store.Version) bool { return !v.HasWrite(isNew) || a.add(v) }
+	look := func(v *store.Version) bool { return !v.HasWrite(isNew) || a.addVersion(v) }
 	next, last := cursor, true
 	if a.unlimited = len(q.Keys) > 0; !a.unlimited {
-		next, last = l.store.Changes(cursor, &l.home.Slots, from, l.config.Limits.Changes, look)
+		next, last = l.store.Changes(cursor, &l.servedShard.Slots, from, l.config.Limits.Changes, look)
 	} else {
 		a.context.Clock = l.clock.Highest() // covers the other keys, which are not examined
 	}
 	for _, key := range q.Keys {
-		if v, _ := l.store.Lookup(key); v != nil && l.home.Slots.Has(shard.SlotOf(key)) {
+		if v, _ := l.store.Lookup(key); v != nil && l.servedShard.Slots.Has(shard.SlotOf(key)) {
 			look(v)
 		}
 	}
 	if last && since.Epoch != 0 {
 		a.unlimited = true
-		l.store.Lapsed(&l.home.Slots, since.Expired, now, func(v *store.Version) {
+		l.store.Lapsed(&l.servedShard.Slots, since.Expired, now, func(v *store.Version) {
 			if since.Vector.Covers(v.Dot) || retired(v.Dot.Replica) {
-				a.add(v) // no size limit: no other part will include them
+				a.addVersion(v) // no size limit: no other part will include them
 			}
 		})
 	}
-	l.listed = max(l.mono, 1)
-	if a.count == 0 && last && cursor == 0 && since.Wait && l.awaitChange(c) {
+	l.lastListedAt = max(l.mono, 1)
+	if a.count == 0 && last && cursor == 0 && since.Wait && l.suspendUntilChange(c) {
 		return
 	}
 	a.part, _ = l.appendPending(a.part, q.Asks, &a.context)
@@ -65,20 +65,20 @@ func (l *lister) changes(c *call, q *wire.Listing) {
 		a.part = wire.AppendTraces(a.part, byte(traces))
 	}
 	up := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, l.boot), next)
-	l.answer(c, result{value: wire.AppendEnd(a.part, string(up), last), after: l.latest(), clock: now}, a.context, a.expired)
+	l.respondWithPart(c, callResult{value: wire.AppendEnd(a.part, string(up), last), after: l.latestPosition(), clock: now}, a.context, a.expired)
 }
 
-// cursorOf decodes the position at which the next part of changes starts. If the cursor is from another node or an
+// decodeChangesCursor decodes the position at which the next part of changes starts. If the cursor is from another node or an
 // earlier boot, it returns the beginning and goesOn is false.
-func (l *lister) cursorOf(after string) (cursor uint64, goesOn bool) {
+func (l *keyLister) decodeChangesCursor(after string) (cursor uint64, valid bool) {
 	if len(after) != 16 || binary.BigEndian.Uint64([]byte(after)) != l.boot {
 		return 0, after == ""
 	}
 	return binary.BigEndian.Uint64([]byte(after[8:])), true
 }
 
-// changesPart is a part of changes under construction.
-type changesPart struct {
+// changesPartBuilder is a part of changes under construction.
+type changesPartBuilder struct {
 	limit     int // maximum size of part, in bytes
 	q         *wire.Listing
 	now       hlc.Time
@@ -89,8 +89,8 @@ type changesPart struct {
 	unlimited bool // ignore limit
 }
 
-// add appends v to the part if the query selects its key. It returns false if the part is full.
-func (a *changesPart) add(v *store.Version) bool {
+// addVersion appends v to the part if the query selects its key. It returns false if the part is full.
+func (a *changesPartBuilder) addVersion(v *store.Version) bool {
 	gone := v.Deleted || v.ExpiredBy(a.now)
 	if !a.q.Asks(v.Key) {
 		a.context.Clock = max(a.context.Clock, v.Clock()) // the watcher's token covers this write too
@@ -119,12 +119,12 @@ func (a *changesPart) add(v *store.Version) bool {
 	return true
 }
 
-// coverage returns the encoded vector that this node covers in all relevant slots of its shard.
-func (l *lister) coverage() []byte {
+// encodeShardVector returns the encoded vector that this node covers in all relevant slots of its shard.
+func (l *keyLister) encodeShardVector() []byte {
 	var least causal.Vector
 	have := l.store.Applied()
 	for i := range have {
-		if !have[i].Slots.Intersects(&l.home.Slots) {
+		if !have[i].Slots.Intersects(&l.servedShard.Slots) {
 			continue
 		}
 		for _, dot := range have[i].Vector {
@@ -133,7 +133,7 @@ func (l *lister) coverage() []byte {
 				continue
 			}
 			for j := range have {
-				if common := have[j].Slots.Intersect(&l.home.Slots); common.Intersects(&a.Slots) {
+				if common := have[j].Slots.Intersect(&l.servedShard.Slots); common.Intersects(&a.Slots) {
 					dot.Seq = min(dot.Seq, have[j].Vector.Get(dot.Replica))
 				}
 			}
@@ -143,9 +143,9 @@ func (l *lister) coverage() []byte {
 	return causal.AppendVector(nil, least)
 }
 
-// awaitChange makes the query c wait for the next change. It returns false if c has waited long enough or the node is
+// suspendUntilChange makes the query c wait for the next change. It returns false if c has waited long enough or the node is
 // shutting down.
-func (l *lister) awaitChange(c *call) bool {
+func (l *keyLister) suspendUntilChange(c *call) bool {
 	if l.stopping {
 		return false
 	}
@@ -153,7 +153,7 @@ func (l *lister) awaitChange(c *call) bool {
 		return l.mono < c.deadline
 	}
 	wait := l.config.DependencyWait / 2
-	if c = l.host.suspend(c, callWatching, wait, wait); c == nil {
+	if c = l.host.suspendCall(c, callWatching, wait, wait); c == nil {
 		return true // rejected by suspend
 	}
 	c.deadline, c.epoch = l.mono+wait, l.configuration.Epoch
@@ -162,12 +162,12 @@ func (l *lister) awaitChange(c *call) bool {
 		l.changed = l.store.Arrived() // only for the first query: others have not yet seen the writes of this step
 	}
 	l.waiting.watching.add(c)
-	l.replyWaiting(c)
+	l.sendWaitingReply(c)
 	return true
 }
 
-// watches reports whether c is a query that waits for the next change.
-func (c *call) watches() bool {
+// isBlockingWatch reports whether c is a query that waits for the next change.
+func (c *call) isBlockingWatch() bool {
 	if c.op != wire.OpList {
 		return false
 	}
@@ -175,8 +175,8 @@ func (c *call) watches() bool {
 	return err == nil && q.Since != nil && q.Since.Wait
 }
 
-// notify polls the waiting queries if the local store has changed.
-func (l *lister) notify() {
+// pollWatchesIfChanged polls the waiting queries if the local store has changed.
+func (l *keyLister) pollWatchesIfChanged() {
 	if l.waiting.watching.len() == 0 || l.store.Arrived() == l.changed {
 		return
 	}
@@ -184,9 +184,9 @@ func (l *lister) notify() {
 	l.pollWatches()
 }
 
-// checkWatching returns an error if a query is waiting although it has a change to report.
-func (l *lister) checkWatching() (err error) {
-	if l.stopping && slices.ContainsFunc(l.waiting.timers.Items(), (*call).watches) {
+// checkWaitingWatches returns an error if a query is waiting although it has a change to report.
+func (l *keyLister) checkWaitingWatches() (err error) {
+	if l.stopping && slices.ContainsFunc(l.waiting.timers.Items(), (*call).isBlockingWatch) {
 		return errors.New("a watch is still waiting during shutdown")
 	}
 	for _, c := range l.waiting.watching.all() {
@@ -194,7 +194,7 @@ func (l *lister) checkWatching() (err error) {
 		since := q.Since
 		l.store.Versions(func(v *store.Version) bool {
 			known := since.Vector.Covers(v.Dot) || since.Epoch != 0 && l.configuration.Retired(v.Dot.Replica, since.Epoch)
-			if !known && q.Asks(v.Key) && l.home.Slots.Has(shard.SlotOf(v.Key)) && (since.Epoch != 0 || !v.Deleted && v.TTL == 0) {
+			if !known && q.Asks(v.Key) && l.servedShard.Slots.Has(shard.SlotOf(v.Key)) && (since.Epoch != 0 || !v.Deleted && v.TTL == 0) {
 				err = fmt.Errorf("a watch is still waiting although write %s of %s matches it", v.Dot, v.Key)
 			}
 			return err == nil
@@ -204,7 +204,7 @@ func (l *lister) checkWatching() (err error) {
 }
 
 // pollWatches calls pollWatch for each waiting query.
-func (l *lister) pollWatches() {
+func (l *keyLister) pollWatches() {
 	for _, c := range l.waiting.watching.all() {
 		l.pollWatch(c)
 	}
@@ -212,7 +212,7 @@ func (l *lister) pollWatches() {
 
 // pollWatch responds to a waiting query if there is a change or its deadline has passed. Its dependencies are covered
 // and this node still owns its shard, or the call would have finished already.
-func (l *lister) pollWatch(c *call) {
+func (l *keyLister) pollWatch(c *call) {
 	q, _ := wire.ReadListing(c.value) // decoded successfully before
-	l.changes(c, &q)
+	l.respondWithChanges(c, &q)
 }

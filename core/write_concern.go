@@ -23,38 +23,38 @@ const (
 	CopiesAll             // every replica, including those that are down
 )
 
-// confirmer holds responses until their write concern is met.
-type confirmer struct {
+// writeConcernTracker holds responses until their write concern is met.
+type writeConcernTracker struct {
 	*replicaState
 	host interface {
-		hasRoom(*call, callState) bool
-		suspend(c *call, state callState, wait, next time.Duration) *call
-		answer(*call, result)
+		hasRoomToWait(*call, callState) bool
+		suspendCall(c *call, state callState, wait, next time.Duration) *call
+		respond(*call, callResult)
 	}
-	waiting   *waiting
-	collector *collector
+	waiting   *waitingCalls
+	collector *tombstoneCollector
 
 	recheck bool          // more writes may have become durable since the last scan
 	due     time.Duration // earliest time of the next scan
 }
 
-// awaits takes the result of a completed write and reports whether the response must wait for other replicas. That
+// holdResponseIfUnconfirmed takes the result of a completed write and reports whether the response must wait for other replicas. That
 // includes a deletion that found nothing: a client that retries a deletion needs to know that the key will stay
 // deleted.
-func (cf *confirmer) awaits(c *call, r *result) (waits bool) {
-	if c.copies == CopiesOne || c.state == callConfirming || r.status > wire.StatusDeleted {
+func (cf *writeConcernTracker) holdResponseIfUnconfirmed(c *call, r *callResult) (waits bool) {
+	if c.copies == CopiesOne || c.state == callAwaitingReplicas || r.status > wire.StatusDeleted {
 		return false
 	}
 	if have, want := cf.countReplicas(c, r); have >= want {
 		return false
 	}
-	if !cf.host.hasRoom(c, callConfirming) {
-		cf.unconfirmed(c, r)
+	if !cf.host.hasRoomToWait(c, callAwaitingReplicas) {
+		cf.markUnconfirmed(c, r)
 		return false
 	}
 	c.result, c.since = *r, cf.mono
 	cf.waiting.dropForwards(c)
-	c = cf.host.suspend(c, callConfirming, cf.config.ForwardTimeout, cf.config.HeartbeatInterval/4)
+	c = cf.host.suspendCall(c, callAwaitingReplicas, cf.config.ForwardTimeout, cf.config.HeartbeatInterval/4)
 	c.deadline = cf.mono + cf.config.ForwardTimeout // the full timeout, even if the call has already waited for its owner
 	cf.waiting.confirming = append(cf.waiting.confirming, c)
 	cf.probe(ProbeConfirming)
@@ -65,8 +65,8 @@ func (cf *confirmer) awaits(c *call, r *result) (waits bool) {
 // countReplicas returns the number of replicas known to hold the write durably, and the number that c requires. A
 // write of a retired replica id is on all replicas, unless the writer's incarnation ended before the response, in
 // which case it may be lost.
-func (cf *confirmer) countReplicas(c *call, r *result) (have, want int) {
-	replicas := cf.replicasOf(c)
+func (cf *writeConcernTracker) countReplicas(c *call, r *callResult) (have, want int) {
+	replicas := cf.replicaMembersFor(c)
 	writer := cf.configuration.Assignment(r.dot.Replica)
 	if writer != nil {
 		c.writer = writer.Life
@@ -75,7 +75,7 @@ func (cf *confirmer) countReplicas(c *call, r *result) (have, want int) {
 	retired := writer == nil && r.dot.Replica < cf.configuration.NextReplica
 	everywhere := retired && (found || c.writer != 0 && !cf.configuration.HasEnded(c.writer))
 	for _, i := range replicas {
-		if everywhere || writer != nil && (cf.incarnationOf(i) == writer.Life || cf.holdsDurably(i, c, r.dot)) {
+		if everywhere || writer != nil && (cf.incarnationOf(i) == writer.Life || cf.isWriteDurableAt(i, c, r.dot)) {
 			have++
 		}
 	}
@@ -86,34 +86,34 @@ func (cf *confirmer) countReplicas(c *call, r *result) (have, want int) {
 	return have, want
 }
 
-// holdsDurably reports whether a member is known to hold the write durably. This node may have applied another node's
+// isWriteDurableAt reports whether a member is known to hold the write durably. This node may have applied another node's
 // write without having synced it.
-func (cf *confirmer) holdsDurably(member int, c *call, dot causal.Dot) bool {
+func (cf *writeConcernTracker) isWriteDurableAt(member int, c *call, dot causal.Dot) bool {
 	if member == cf.self {
 		return cf.advertised.have.At(c.slot).Covers(dot)
 	}
-	return cf.peers[member].holds(c.slot, dot)
+	return cf.peers[member].hasDurableWrite(c.slot, dot)
 }
 
 // pollReplicas requests durability reports from the replicas that have not confirmed the write. Each replica gets one
 // request at a time, which serves all waiting writes; writes that arrive meanwhile trigger the next request as soon
 // as it responds. A replica that lacks the write when it responds, or runs an older release, confirms it in a later
 // heartbeat.
-func (cf *confirmer) pollReplicas(c *call) {
-	for _, i := range cf.replicasOf(c) {
+func (cf *writeConcernTracker) pollReplicas(c *call) {
+	for _, i := range cf.replicaMembersFor(c) {
 		p := &cf.peers[i]
-		if i == cf.self || p.release == release.V010 || cf.holdsDurably(i, c, c.result.dot) {
+		if i == cf.self || p.release == release.V010 || cf.isWriteDurableAt(i, c, c.result.dot) {
 			continue
 		}
 		again := cf.mono - p.reportRequestedAt
 		if again >= cf.config.RetryInterval || !p.reportPending && (c.since > p.reportRequestedAt || again >= cf.config.HeartbeatInterval/4) {
-			cf.collector.requestReport(i)
+			cf.collector.requestDurabilityReport(i)
 		}
 	}
 }
 
-// answerConfirmed responds to the writes whose write concern is met, and keeps polling for the others.
-func (cf *confirmer) answerConfirmed() {
+// respondToConfirmedWrites responds to the writes whose write concern is met, and keeps polling for the others.
+func (cf *writeConcernTracker) respondToConfirmedWrites() {
 	if !cf.recheck || len(cf.waiting.confirming) == 0 || cf.mono < cf.due {
 		return
 	}
@@ -121,11 +121,11 @@ func (cf *confirmer) answerConfirmed() {
 	waiting := cf.waiting.confirming
 	cf.waiting.confirming = nil
 	for _, c := range waiting {
-		if c.state != callConfirming || !c.waits() {
+		if c.state != callAwaitingReplicas || !c.isWaiting() {
 			continue // already finished or canceled
 		}
 		if have, want := cf.countReplicas(c, &c.result); have >= want {
-			cf.host.answer(c, c.result)
+			cf.host.respond(c, c.result)
 			continue
 		}
 		cf.waiting.confirming = append(cf.waiting.confirming, c)
@@ -136,10 +136,10 @@ func (cf *confirmer) answerConfirmed() {
 	}
 }
 
-// check returns an error if a write is waiting although its write concern is met.
-func (cf *confirmer) check() error {
+// checkWaitingWrites returns an error if a write is waiting although its write concern is met.
+func (cf *writeConcernTracker) checkWaitingWrites() error {
 	for _, c := range cf.waiting.confirming {
-		if c.state != callConfirming || !c.waits() || cf.recheck {
+		if c.state != callAwaitingReplicas || !c.isWaiting() || cf.recheck {
 			continue
 		}
 		if have, want := cf.countReplicas(c, &c.result); have >= want {
@@ -149,13 +149,13 @@ func (cf *confirmer) check() error {
 	return nil
 }
 
-// unconfirmed changes r to StatusUnconfirmed, with the number of replicas known to have the write.
-func (cf *confirmer) unconfirmed(c *call, r *result) {
+// markUnconfirmed changes r to StatusUnconfirmed, with the number of replicas known to have the write.
+func (cf *writeConcernTracker) markUnconfirmed(c *call, r *callResult) {
 	have, want := cf.countReplicas(c, r)
 	cf.probe(ProbeUnconfirmed)
 	r.status = wire.StatusUnconfirmed
 	r.reason = fmt.Sprintf("The write took effect, but only %d of its %s confirmed it; %d were requested. It may still reach the others",
-		have, replicasHave(len(cf.replicasOf(c))), want)
+		have, formatReplicasHave(len(cf.replicaMembersFor(c))), want)
 	if have == 0 && cf.configuration.HasEnded(c.writer) {
 		r.reason = reasonMayBeLost
 	}
@@ -163,16 +163,16 @@ func (cf *confirmer) unconfirmed(c *call, r *result) {
 
 const reasonMayBeLost = "The write took effect, but the replica that accepted it is gone, so it may be lost"
 
-// timeOut responds to a write whose deadline has passed. The last replica may have confirmed it in this same Step.
-func (cf *confirmer) timeOut(c *call) {
+// respondAfterDeadline responds to a write whose deadline has passed. The last replica may have confirmed it in this same Step.
+func (cf *writeConcernTracker) respondAfterDeadline(c *call) {
 	r := c.result
 	if have, want := cf.countReplicas(c, &r); have < want {
-		cf.unconfirmed(c, &r)
+		cf.markUnconfirmed(c, &r)
 	}
-	cf.host.answer(c, r)
+	cf.host.respond(c, r)
 }
 
-func replicasHave(n int) string {
+func formatReplicasHave(n int) string {
 	if n == 1 {
 		return "1 replica has"
 	}

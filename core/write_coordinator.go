@@ -18,8 +18,8 @@ import (
 type changer struct {
 	*replicaState
 	host interface {
-		answer(*call, result)
-		cancel(RequestID)
+		respond(*call, callResult)
+		cancelRequest(RequestID)
 	}
 	errands *taskRunner
 
@@ -48,16 +48,16 @@ type writing struct {
 func (ch *changer) begin(c *call) {
 	write, err := wire.ReadWrite(c.value)
 	if problem := problemOf(&write, err); problem != "" {
-		ch.host.answer(c, result{status: wire.StatusInvalid, reason: problem})
+		ch.host.respond(c, callResult{status: wire.StatusInvalid, reason: problem})
 		return
 	}
 	if ch.stopRequested && (len(write.Changes) > 1 || !write.Alone) {
-		ch.host.answer(c, result{status: wire.StatusForming, reason: reasonStopping})
+		ch.host.respond(c, callResult{status: wire.StatusForming, reason: reasonStopping})
 		return
 	}
 	if len(ch.running) >= ch.config.MaxWaiting {
 		ch.probe(ProbeOverloaded)
-		ch.host.answer(c, result{status: wire.StatusOverloaded})
+		ch.host.respond(c, callResult{status: wire.StatusOverloaded})
 		return
 	}
 	w := &writing{changer: ch, Write: write, request: c.request, follows: c.context.Clone(), copies: c.copies}
@@ -99,9 +99,9 @@ func (w *writing) start() {
 	old, waits := w.changer.findEarlier()
 	switch {
 	case w.gone:
-		w.answer(result{status: wire.StatusUnsatisfied})
+		w.answer(callResult{status: wire.StatusUnsatisfied})
 	case old != "":
-		w.answer(result{status: wire.StatusTooOld, reason: old + " runs an earlier release, which does not support this kind of write; update it" + nothingWritten})
+		w.answer(callResult{status: wire.StatusTooOld, reason: old + " runs an earlier release, which does not support this kind of write; update it" + nothingWritten})
 	case waits:
 		w.changer.awaits(w.schedule(w.config.RetryInterval/4, w.start))
 	case len(w.Changes) == 1:
@@ -119,7 +119,7 @@ func (ch *changer) findEarlier() (address string, waits bool) {
 	}
 	for _, i := range ch.others {
 		p := &ch.peers[i]
-		if !ch.available(i) || ch.incarnationOf(i) == 0 || p.release >= release.V040 {
+		if !ch.isPeerAvailable(i) || ch.incarnationOf(i) == 0 || p.release >= release.V040 {
 			p.releaseAsked = 0
 			continue
 		}
@@ -132,7 +132,7 @@ func (ch *changer) findEarlier() (address string, waits bool) {
 		}
 		if p.releaseAsked == 0 || ch.mono-p.releaseAsked >= ch.config.RetryInterval/4 {
 			p.releaseAsked = max(ch.mono, 1)
-			ch.send(i, 0, &wire.Release{Number: release.Current, Asked: true})
+			ch.sendToMember(i, 0, &wire.Release{Number: release.Current, Asked: true})
 		}
 		if waits = true; ch.mono-p.releaseDoubted > timeout {
 			address = ch.addressOf(i)
@@ -147,7 +147,7 @@ func (ch *changer) receiveRelease(from int, said *wire.Release) {
 	p := &ch.peers[from]
 	p.release, p.releaseAsked = max(p.release, said.Number), 0 // a notice lowers it again, and the next question begins anew
 	if said.Asked {
-		ch.send(from, 0, &wire.Release{Number: release.Current})
+		ch.sendToMember(from, 0, &wire.Release{Number: release.Current})
 	}
 	for _, start := range ch.starts {
 		if start.then != nil {
@@ -171,29 +171,29 @@ func (w *writing) apply() {
 		step.ID = hidden.IDOf(change.Key, w.ID)
 	}
 	if w.gone { // a late repetition could undo what its client has written since
-		w.answer(result{status: wire.StatusUnknown})
+		w.answer(callResult{status: wire.StatusUnknown})
 		return
 	}
 	decided := change.NeedsQuorum() || w.ID != "" && (!w.Alone || w.doubt)
-	w.pending = w.issue(internalRequest{key: change.Key, step: step, context: w.follows, decided: decided, copies: w.copies}, w.applied)
+	w.pending = w.sendRequest(internalRequest{key: change.Key, step: step, context: w.follows, decided: decided, copies: w.copies}, w.applied)
 }
 
-func (w *writing) applied(r result) {
+func (w *writing) applied(r callResult) {
 	w.pending, w.doubt = 0, w.doubt || r.status == wire.StatusUnknown
 	switch {
 	case r.status.RevealsState():
 		w.tell(r)
 	case r.status == wire.StatusReused || !w.doubt:
 		w.answer(r)
-	case w.ID != "" && w.retry(w.apply):
+	case w.ID != "" && w.scheduleRetry(w.apply):
 		w.probe(ProbeWriteRepeated)
 	default:
-		w.answer(result{status: wire.StatusUnknown})
+		w.answer(callResult{status: wire.StatusUnknown})
 	}
 }
 
 // tell answers with a result whose value is a wire.Outcome.
-func (w *writing) tell(r result) {
+func (w *writing) tell(r callResult) {
 	outcome, _ := wire.ReadOutcome(r.value)
 	switch {
 	case len(outcome.Effects) > 0 && outcome.Effects[0].Failed():
@@ -219,19 +219,19 @@ func unfitFor(c *wire.Change) string {
 }
 
 // answer ends the write for its client.
-func (w *writing) answer(r result) {
+func (w *writing) answer(r callResult) {
 	ch := w.changer
 	if ch.running[w.request] != w {
 		return
 	}
 	delete(ch.running, w.request)
 	c := &ch.answered
-	*c = call{op: wire.OpChange, request: w.request, timer: -1, waitIndex: -1}
+	*c = call{op: wire.OpChange, request: w.request, timerIndex: -1, waitIndex: -1}
 	if len(w.Changes) == 1 && ch.configuration != nil {
 		c.shard = ch.configuration.Layout.Owner(shard.SlotOf(w.Changes[0].Key))
 	}
 	r.after = max(r.after, w.after)
-	ch.host.answer(c, r)
+	ch.host.respond(c, r)
 }
 
 // cancel notes that a client is gone. Its write is not made any more, unless it is under way.
@@ -243,7 +243,7 @@ func (ch *changer) cancel(id RequestID) {
 	if w.gone = true; w.pending == 0 {
 		return
 	}
-	if ch.host.cancel(w.pending); w.callbacks[w.pending] != nil { // else the step has been answered
+	if ch.host.cancelRequest(w.pending); w.callbacks[w.pending] != nil { // else the step has been answered
 		delete(w.callbacks, w.pending)
 		delete(ch.running, id)
 	}

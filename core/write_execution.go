@@ -38,7 +38,7 @@ func (m *Machine) numberLease(c *call) {
 
 func (m *Machine) runChange(c *call) {
 	change := &c.step.Change
-	current, after := m.expirer.lookup(c)
+	current, after := m.expirer.lookupWithExpiry(c)
 	if c.step.ID != (hidden.ID{}) && m.replays(c, current, after) {
 		return
 	}
@@ -52,7 +52,7 @@ func (m *Machine) runChange(c *call) {
 		return
 	}
 	context := c.context
-	if current != nil && (c.when.Asked || change.Action == wire.Add || change.Action == wire.Amend) {
+	if current != nil && (c.condition.Asked || change.Action == wire.Add || change.Action == wire.Amend) {
 		c.follow(current.Context) // what it takes the place of
 	}
 	next, effect := store.Version{}, wire.Effect{Status: wire.StatusUnmet}
@@ -65,7 +65,7 @@ func (m *Machine) runChange(c *call) {
 	writes := effect.Status >= wire.StatusCreated && effect.Status <= wire.StatusDeleted
 	switch {
 	case writes && !next.Deleted && m.memory != MemoryFree:
-		m.refuseValue(c)
+		m.rejectWriteLowMemory(c)
 	case c.step.Kind == hidden.Prepare && !effect.Failed():
 		m.prepare(c, current, next, effect)
 	case writes:
@@ -168,10 +168,10 @@ func (m *Machine) stateOf(v *store.Version) (state merge.State, ok bool) {
 
 // markOf names the change that a call is about to make.
 func (m *Machine) markOf(c *call) merge.Mark {
-	if c.when.Asked {
+	if c.condition.Asked {
 		return merge.Mark{Author: merge.Decided, Seq: uint64(m.minTimestamp(c))}
 	}
-	return merge.Mark{Author: m.replica, Seq: m.written + 1}
+	return merge.Mark{Author: m.replica, Seq: m.lastWriteSeq + 1}
 }
 
 // applyChange writes the key of a call, and keeps the answer if the call has an id.
@@ -179,21 +179,21 @@ func (m *Machine) applyChange(c *call, current *store.Version, next store.Versio
 	receipt := hidden.Receipt{ID: c.step.ID, Print: c.step.Print, Clock: m.minTimestamp(c), Effect: effect}
 	notes, hasID := next.Metadata(), receipt.ID != hidden.ID{}
 	notes.Receipts = m.unrecorded(c, current)
-	if hasID && c.when.Asked {
+	if hasID && c.condition.Asked {
 		notes.Receipts = hidden.AppendReceipt(notes.Receipts[:len(notes.Receipts):len(notes.Receipts)], &receipt)
 	}
 	next.Notes = notes.Encode()
-	if c.when.Asked {
+	if c.condition.Asked {
 		m.contests.noteWrite(c.key)
-		c.confirms = notes.Receipts
+		c.pendingReceipts = notes.Receipts
 	}
 	var position Position
-	m.inOneBatch(func() {
-		if next, position = m.mintMade(c, next); hasID && !c.when.Asked {
+	m.writeInOneBatch(func() {
+		if next, position = m.mintMade(c, next); hasID && !c.condition.Asked {
 			m.keepReceipt(c.slot, &receipt, next.Context, min(m.config.RepeatWindow, aloneWindow))
 		}
 	})
-	m.conclude(c, stepResult(effect.Status, &next, position, &effect, false))
+	m.respondWhenConfirmed(c, stepResult(effect.Status, &next, position, &effect, false))
 }
 
 // prepare keeps what a change will make of its key in an intent.
@@ -205,22 +205,22 @@ func (m *Machine) prepare(c *call, current *store.Version, next store.Version, e
 	}
 	notes := next.Metadata()
 	notes.Joint, notes.Receipts = intent.Nonce, m.unrecorded(c, current)
-	if c.when.Asked && !m.mayBeOvertaken(current) {
-		c.confirms = notes.Receipts
+	if c.condition.Asked && !m.mayBeOvertaken(current) {
+		c.pendingReceipts = notes.Receipts
 	}
 	if intent.Writes {
 		intent.Next = next
 		intent.Next.Notes = notes.Encode()
 	}
 	v, position := m.mintMade(c, store.Version{Key: hidden.IntentKey(c.key, intent.Nonce), Value: intent.Encode()})
-	m.conclude(c, stepResult(wire.StatusCreated, &v, position, &effect, false))
+	m.respondWhenConfirmed(c, stepResult(wire.StatusCreated, &v, position, &effect, false))
 }
 
 // leaveKey answers a call that does not write its key. With an id that answer is kept: a late copy of the request must not write.
 func (m *Machine) leaveKey(c *call, current *store.Version, after Position, receipt *hidden.Receipt, repeated bool) {
-	if c.when.Asked && m.mayNotLast(current) {
+	if c.condition.Asked && m.mayNotLast(current) {
 		if m.memory != MemoryFree && current != nil && !current.Deleted {
-			m.refuseValue(c)
+			m.rejectWriteLowMemory(c)
 			return
 		}
 		current, after = m.writeAnew(c, current)
@@ -230,21 +230,21 @@ func (m *Machine) leaveKey(c *call, current *store.Version, after Position, rece
 		m.probe(ProbeConditionUnmet)
 		status = wire.StatusUnmet
 	}
-	r := m.found(status, current, after)
+	r := m.resultForLookup(status, current, after)
 	if receipt.ID, receipt.Print = c.step.ID, c.step.Print; receipt.ID != (hidden.ID{}) {
 		if receipt.Clock = m.minTimestamp(c); len(effect.Value) > hidden.MaxShown || receipt.Large {
 			receipt.Effect.Value, receipt.Large = nil, true
 		}
 		c.follow(r.context)
 		window := m.config.RepeatWindow
-		if !c.when.Asked {
+		if !c.condition.Asked {
 			window = min(window, aloneWindow)
 		}
 		kept, position := m.keepReceipt(c.slot, receipt, causal.Pack(c.context), window)
-		r = resultOf(status, &kept, position)
+		r = resultForVersion(status, &kept, position)
 	}
 	r.value, r.expires = outcomeOf(&effect, repeated), 0
-	m.conclude(c, r)
+	m.respondWhenConfirmed(c, r)
 }
 
 func outcomeOf(effect *wire.Effect, repeated bool) []byte {
@@ -252,13 +252,13 @@ func outcomeOf(effect *wire.Effect, repeated bool) []byte {
 }
 
 // stepResult describes the version that an answer rests on, with the effect of a change.
-func stepResult(status Status, v *store.Version, after Position, effect *wire.Effect, repeated bool) result {
-	return result{status: status, context: v.Context, clock: v.Clock(), dot: v.Dot, after: after, value: outcomeOf(effect, repeated)}
+func stepResult(status Status, v *store.Version, after Position, effect *wire.Effect, repeated bool) callResult {
+	return callResult{status: status, context: v.Context, clock: v.Clock(), dot: v.Dot, after: after, value: outcomeOf(effect, repeated)}
 }
 
 // mintMade is mint for a version that a step makes.
 func (m *Machine) mintMade(c *call, v store.Version) (store.Version, Position) {
-	v, position := m.mint(c, v)
+	v, position := m.createVersion(c, v)
 	m.out.Accepted = append(m.out.Accepted, Accepted{Dot: v.Dot, Life: m.identity.Life, Made: &v})
 	return v, position
 }
