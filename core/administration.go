@@ -25,8 +25,8 @@ type adminHandler struct {
 	lastExpelled view.IncarnationID // the last leaving member whose removal as redundant was logged
 }
 
-// adminRequest is an administrative request in progress. It is proposed until the configuration log decides it, and
-// then waits until it has taken effect.
+// adminRequest is an administrative request in progress. This node proposes it to the Raft configuration log until the
+// log commits it, and then waits until it has taken effect.
 type adminRequest struct {
 	request       RequestID // zero if the node made the request itself
 	op            Op
@@ -39,12 +39,12 @@ type adminRequest struct {
 	expelProposed bool // expelling the leaving member has been proposed and logged
 	outcome       view.Outcome
 	phase         view.Phase // phase of its reshard in the last configuration that mentioned it
-	served        bool       // the assignment that it created has served
-	skipped       bool       // that assignment may have served in a configuration that this node skipped
+	served        bool       // the replica that it created has begun to serve
+	skipped       bool       // that replica may have served in a configuration that this node skipped
 }
 
-// handleRequest accepts an administrative request. A node proposes one request at a time. The entry carries this node's
-// view of which members are up; the effect is decided when the entry is applied.
+// handleRequest accepts an administrative request and queues it, since a node proposes one request at a time. The log
+// entry lists the members that this node considers up or down. Its effect is decided when the entry is applied.
 func (ad *adminHandler) handleRequest(r *Request) {
 	req := &adminRequest{request: r.ID, op: r.Op, deadline: ad.mono + ad.config.AdministrationWait}
 	switch r.Op {
@@ -92,7 +92,8 @@ func (ad *adminHandler) advanceRequests() {
 	ad.requests = kept
 }
 
-// proposeUntilDecided proposes p repeatedly until the configuration shows that it was applied, and reports whether it was.
+// proposeUntilDecided proposes req to the configuration log, again if a retry is due, until the configuration shows
+// that req was applied. It reports whether req was applied.
 func (ad *adminHandler) proposeUntilDecided(req *adminRequest) bool {
 	own := &ad.configuration.Members[ad.self]
 	if req.proposed && own.LastRequest == req.number {
@@ -119,8 +120,8 @@ func (ad *adminHandler) proposeUntilDecided(req *adminRequest) bool {
 	return false
 }
 
-// isWaitingForInvitedNode reports whether p assigns a shard to an invited node that has not joined yet. Clients often send both
-// requests back to back, so p waits up to SuspectAfter for the node.
+// isWaitingForInvitedNode reports whether req assigns a shard to an invited node that has not joined yet. Clients often
+// send the invitation and the assignment back to back, so req waits up to SuspectAfter for the node.
 func (ad *adminHandler) isWaitingForInvitedNode(req *adminRequest) bool {
 	operation, ok := req.operation.(view.AddMember)
 	if !ok || ad.mono >= req.deadline-ad.config.AdministrationWait+ad.config.SuspectAfter {
@@ -158,7 +159,8 @@ func (ad *adminHandler) respondIfFinished(req *adminRequest) bool {
 	return true
 }
 
-// operationStatus reports whether the operation that p started is over. status is nonzero if it did not end in success.
+// operationStatus reports whether the membership change or reshard that req started is over. status is nonzero if it
+// did not end in success.
 func (ad *adminHandler) operationStatus(req *adminRequest) (over bool, status Status) {
 	switch operation := req.operation.(type) {
 	case view.Remove:
@@ -188,9 +190,9 @@ func (ad *adminHandler) operationStatus(req *adminRequest) (over bool, status St
 	}
 }
 
-// updateRequestProgress records the progress of the pending requests as of c, which is the configuration about to be adopted
-// or one that leads to it. A later configuration may describe another reshard, or omit the assignment. maybeSkipped
-// is true if this node may have missed configurations before c.
+// updateRequestProgress records the progress of the pending requests as of the configuration c, which is the
+// configuration about to be adopted or one that leads to it. A later configuration may describe another reshard, or
+// omit the assignment. maybeSkipped is true if this node may have missed configurations before c.
 //
 // When a reshard switches, its deadline is reset. However long the state transfers took, all members then have time
 // to learn the new layout.
@@ -214,7 +216,7 @@ func (ad *adminHandler) updateRequestProgress(c *view.Configuration, maybeSkippe
 	}
 }
 
-// replicaIDCreatedBy returns the replica id that p created, or zero if none is known.
+// replicaIDCreatedBy returns the replica id that req created, or zero if none is known.
 func (ad *adminHandler) replicaIDCreatedBy(req *adminRequest, c *view.Configuration) causal.ReplicaID {
 	outcome := req.outcome
 	if i := c.MemberOf(ad.identity.Life); !req.decided && i >= 0 && c.Members[i].LastRequest == req.number {
@@ -252,6 +254,8 @@ func (ad *adminHandler) respondAfterDeadline(req *adminRequest) bool {
 	return true
 }
 
+// rejectWithoutMajority responds that req failed because the configuration log has no quorum. missing describes the
+// voters that are unavailable.
 func (ad *adminHandler) rejectWithoutMajority(req *adminRequest, missing string) {
 	ad.probe(ProbeNoMajority)
 	reason := "No majority of the voting members: nobody leads them at the moment"
@@ -273,8 +277,8 @@ func (ad *adminHandler) respond(req *adminRequest, response Response) {
 	ad.out.Replies = append(ad.out.Replies, response)
 }
 
-// respondAllAfterLeaving responds to all pending requests when this node has left the cluster. A request that removed this node
-// succeeds; the outcome of the others is unknown.
+// respondAllAfterLeaving responds to all pending requests when this node has left the cluster. A request that removed
+// this node succeeds; the outcome of the others is unknown.
 func (ad *adminHandler) respondAllAfterLeaving() {
 	for _, req := range ad.requests {
 		response := Response{Status: wire.StatusUnknown, Reason: ad.refusal}
@@ -323,7 +327,8 @@ type reshardProgress struct {
 	since          time.Duration
 }
 
-// respondAllBeforeExit responds to all pending requests before the process exits. The operations continue without this node.
+// respondAllBeforeExit responds to all pending requests before the process exits. The operations continue without this
+// node.
 func (ad *adminHandler) respondAllBeforeExit() {
 	for _, req := range ad.requests {
 		response := Response{Status: wire.StatusForming, Reason: reasonStopping}

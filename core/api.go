@@ -169,8 +169,8 @@ type Send struct {
 // Step must be written atomically.
 type Record struct{ Key, Value []byte }
 
-// Accepted maps a new dot to the request that caused it. It serves logs, and histories that must identify writes
-// whose outcome the client never learned.
+// Accepted maps the dot (replica id and sequence number) of a new write to the request that caused it. It is used for
+// logging, and by history checkers to identify writes whose outcome the client never learned.
 type Accepted struct {
 	Dot     causal.Dot
 	Life    view.IncarnationID // incarnation of the node that received the request from the client

@@ -14,7 +14,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// importIDFlag marks the request ids of imports. The other bits hold the import's number.
+// importIDFlag is the bit that is set in the request ids of backup imports. The other bits hold the import's number.
 const importIDFlag RequestID = 1 << 63
 
 // backupImporter writes the keys of a restored backup into the cluster (§27). Each import is a separate write. An owner
@@ -22,7 +22,7 @@ const importIDFlag RequestID = 1 << 63
 // order and more than once, and never overwrite newer data.
 type backupImporter struct {
 	*journal
-	submit func(RequestID, Saved) // starts a write; the result arrives at finish
+	submit func(RequestID, Saved) // starts a write; the result is delivered later
 
 	inProgress bool   // all import records were written, and some imports are not done
 	total      uint64 // number of imports in the restore
@@ -30,7 +30,7 @@ type backupImporter struct {
 	failed     []pendingImport // to be retried
 	active     int             // number in flight
 	overloaded bool            // the last import was rejected as overloaded; start no more until one finishes
-	waitFor    Position        // start no more until this position is durable
+	waitFor    Position        // start no more imports until this position is durable
 	retryAt    time.Duration   // when the failed imports are retried
 }
 
@@ -45,11 +45,13 @@ func (i *backupImporter) remainingCount() uint64 {
 	return uint64(len(i.pending) + len(i.failed) + i.active)
 }
 
+// canStartImports reports whether a restore is in progress, and this node may start more of its imports now.
 func (i *backupImporter) canStartImports() bool {
 	return i.inProgress && i.stage == stageMember && i.durable >= i.waitFor && !i.readOnly && !i.stopping
 }
 
-// maxInFlight returns how many imports may be in flight. It leaves about half of the limit on waiting requests to clients.
+// maxInFlight returns how many imports may be in flight. It leaves about half of the limit on waiting requests to
+// clients.
 func (i *backupImporter) maxInFlight() int {
 	if i.overloaded {
 		return 0
@@ -83,7 +85,7 @@ func (i *backupImporter) startImportBatch() {
 	}
 }
 
-// nextBatchTime returns when importSome next needs a wake-up. ok is false if another input will trigger it.
+// nextBatchTime returns when startImportBatch next needs a wake-up. ok is false if another input will trigger it.
 func (i *backupImporter) nextBatchTime() (due time.Duration, ok bool) {
 	switch {
 	case !i.canStartImports() || i.active >= i.maxInFlight():
@@ -97,7 +99,8 @@ func (i *backupImporter) nextBatchTime() (due time.Duration, ok bool) {
 	}
 }
 
-// handleImportResult handles the result of an import. A failed import is retried, which is harmless if it did take effect.
+// handleImportResult handles the result of an import. A failed import is retried, which is harmless if it did take
+// effect.
 func (i *backupImporter) handleImportResult(c *call, r callResult) {
 	number := uint64(c.request &^ importIDFlag)
 	i.active--
@@ -126,7 +129,7 @@ func (i *backupImporter) persistUnfinished() {
 	i.addRecord(recordImport, nil, codec.AppendUint(nil, i.total))
 }
 
-// checkActiveCount compares the number of active imports with the waiting calls.
+// checkActiveCount returns an error if the count of imports in flight differs from the number of imports among calls.
 func (i *backupImporter) checkActiveCount(calls []*call) error {
 	active := 0
 	for _, c := range calls {
@@ -211,8 +214,8 @@ func ImportRecord(n uint64, s *Saved) Record {
 	return Record{Key: codec.AppendFixed64([]byte{recordImport}, n), Value: AppendSaved(nil, s)}
 }
 
-// ImportsEnd returns the records that must follow n import records. Without them a node treats the restore as
-// incomplete, and does not start.
+// ImportsEnd returns the records that must follow n records made by ImportRecord. Without them a node treats the
+// restore as incomplete, and does not start.
 func ImportsEnd(n uint64) []Record { return importsEndRecords(n, firstSchema) }
 
 // ExpiringImportsEnd is like ImportsEnd, for imports of which some may have a TTL. Releases without expiry reject

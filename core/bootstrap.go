@@ -37,8 +37,8 @@ func (m *Machine) notServingStatus() (Status, string) {
 	return wire.StatusForming, m.bootstrapper.Waiting()
 }
 
-// sendHellos sends Hello to the other initial members, and repeats the bootstrap vote if there is one. It logs the
-// reason for not serving whenever that changes.
+// sendHellos sends Hello to the other initial members, and repeats this node's bootstrap vote if it has cast one. It
+// logs the reason for not serving whenever that reason changes.
 func (m *Machine) sendHellos() {
 	for i, address := range m.bootstrapper.Peers() {
 		if address != m.identity.Address {
@@ -63,7 +63,8 @@ func (m *Machine) sendHellos() {
 	}
 }
 
-// castBootstrapVote chooses, persists and sends this node's bootstrap vote. It bootstraps the cluster if all votes agree.
+// castBootstrapVote chooses, persists and sends this node's bootstrap vote. It bootstraps the cluster if all votes
+// agree.
 func (m *Machine) castBootstrapVote() {
 	if m.stage == stageDeleted {
 		return
@@ -89,6 +90,8 @@ func (m *Machine) castBootstrapVote() {
 	}
 }
 
+// respondToHello responds to a Hello with a Welcome, which includes the configuration if this node belongs to a
+// cluster.
 func (m *Machine) respondToHello(from view.IncarnationID, hello *wire.Hello) {
 	w := forming.Answer(hello, m.identity, m.config.View, m.config.ShardCount)
 	message := &wire.Message{From: m.identity.Life, To: from, Body: w}
@@ -103,6 +106,7 @@ func (m *Machine) respondToHello(from view.IncarnationID, hello *wire.Hello) {
 	m.discovery.addHelloSender(hello.Address)
 }
 
+// receiveWelcome handles a Welcome, the response to a Hello of this node.
 func (m *Machine) receiveWelcome(message *wire.Message, welcome *wire.Welcome) {
 	switch {
 	case message.To != m.identity.Life:
@@ -132,9 +136,9 @@ func (m *Machine) receiveBootstrapVote(message *wire.Message, vote *wire.Bootstr
 	}
 }
 
-// bootstrapFromForward bootstraps the cluster that message names, if this node has voted for it. The sender can know
-// that cluster id only if it has the votes of all initial members. A process that restored its vote from disk waits
-// for a configuration instead, because the disk may have lost its membership; see enter.
+// bootstrapFromForward bootstraps the cluster named in a forwarded request, if this node has voted for that cluster.
+// The sender can know the cluster id only if it has the votes of all initial members. A process that restored its vote
+// from disk waits for a configuration instead, because the disk may have lost its membership; see joinCluster.
 func (m *Machine) bootstrapFromForward(message *wire.Message) {
 	proposal := m.bootstrapper.LastVote()
 	if m.readOnly || message.To != m.identity.Life || len(proposal.Founders) == 0 || len(m.restoredVote.Founders) > 0 {

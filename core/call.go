@@ -13,8 +13,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// call is a request in progress at this node. A call that finishes at once lives in Machine.current. A call that has
-// to wait is copied to the heap.
+// call is a request in progress at this node. It comes from a local client, another member or an internal task. A call
+// that finishes within one step lives in Machine.current. A call that has to wait is copied to the heap.
 type call struct {
 	op         Op
 	key        string
@@ -34,7 +34,7 @@ type call struct {
 	origin    uint64             // id of the request at the node that the client contacted
 	client    view.IncarnationID // that node, if it is not the forwarding member
 	noWait    bool               // respond from local data, without waiting
-	sent      wire.Stamp         // when a write was forwarded, by this node's clock; zero if unknown
+	sent      wire.Stamp         // send time of a forwarded write, by this node's clock; zero if unknown
 	copies    Copies             // write concern; local requests only
 	condition Condition          // precondition of a write; Asked also marks a step that the leaseholder decides
 
@@ -42,23 +42,23 @@ type call struct {
 	deadline        time.Duration
 	maxDeadline     time.Duration      // upper bound on deadline, however often an owner extends it
 	due             time.Duration      // time of the next retry, or the deadline
-	timerIndex      int                // index in waiting.timers, or -1
+	timerIndex      int                // index in waitingCalls.timers, or -1
 	missing         causal.Dot         // the write that it is parked for; zero if it waits for something else, such as a configuration
-	waitIndex       int                // index in the waitList of missing.Replica, or -1
+	waitIndex       int                // index in the replicaWaitList of missing.Replica, or -1
 	listIndex       int                // index in its callList
 	epoch           uint64             // lowest epoch in which it may run
-	attempts        []forwardAttempt   // forwards in flight; any of them may bring the reply
-	forward         *wire.Forward      // the latest forward
-	after           Position           // position that must be durable before the forward is sent
-	tries           int                // number of forwards so far
+	attempts        []forwardAttempt   // forwarded copies in flight; any of them may bring the reply
+	forward         *wire.Forward      // the last message that forwarded the call
+	after           Position           // position that must be durable before that message is sent
+	tries           int                // number of times that the call has been forwarded
 	waitsAtOwner    bool               // an owner has replied that the call is waiting there
 	result          callResult         // result of a write that waits for its write concern
 	since           time.Duration      // when that wait began
 	writer          view.IncarnationID // the incarnation that made the write
 	decided         bool               // a conditional write has been decided; see result
 	round           uint64             // first round of vote requests that can confirm the decision
-	dedupRecordAt   Position           // position of the forward's deduplication record; zero if it is persisted with the reply
-	hold            *hold              // nil unless the call has met an intent
+	dedupRecordAt   Position           // position of its deduplication record; zero if that is persisted with the reply
+	hold            *hold              // nil unless the call has waited for a transaction's intent
 	locked          bool               // blocked by an intent at the leaseholder's last check
 	wasLocked       bool               // has been blocked by an intent at some time
 	pendingReceipts []byte             // idempotency records that become permanent once a quorum has the result
@@ -94,13 +94,14 @@ const (
 	callAwaitingVotes                     // waiting for the votes of other owners
 )
 
-// forwardAttempt is one forward of a call.
+// forwardAttempt identifies one message in which a call was forwarded to another member.
 type forwardAttempt struct {
 	counter uint64
 	target  view.IncarnationID // the receiver
 }
 
-// lastForwardTarget returns the target of the call's latest forward, or zero if there is none.
+// lastForwardTarget returns the incarnation to which the call was last forwarded, or zero if no forwarded request is in
+// flight.
 func (c *call) lastForwardTarget() view.IncarnationID {
 	if len(c.attempts) == 0 {
 		return 0
@@ -118,13 +119,13 @@ type callResult struct {
 	status  Status
 	value   []byte
 	context causal.Packed // context of the version read, written or deleted
-	joined  bool          // context is a union, and may name replica ids that had retired at its epoch
+	joined  bool          // context combines several writes, and may name retired replica ids
 	merged  bool          // context already includes the request's context
 	clock   hlc.Time      // timestamp of the version
 	expires hlc.Time      // expiry time of a value; zero means never
 	dot     causal.Dot    // dot of the version
 	count   uint64
-	have    []byte   // for a listing: the encoded vector that the part covers
+	have    []byte   // for a listing: the encoded version vector of the shard
 	after   Position // position of all state that the result reveals
 	reason  string
 }
@@ -151,9 +152,10 @@ func resultForVersion(status Status, v *store.Version, after Position) callResul
 	return r
 }
 
-// resultForLookup returns the result of a call that looked up v. v is nil if the key has neither a value nor a tombstone. The
-// tombstone may then have been collected, while a deleted node that is unaware of its deletion still serves an older
-// version. So the result carries the watermark's epoch, which that node does not know (§29).
+// resultForLookup returns the result of a call that looked up the version v. v is nil if the key has neither a value
+// nor a tombstone. Its tombstone may then have been garbage collected, while a removed node that is unaware of its
+// removal still serves an older version. So the result carries the epoch of the tombstone watermark, which that node
+// does not know and must wait for (§29).
 func (m *Machine) resultForLookup(status Status, v *store.Version, after Position) callResult {
 	if v == nil {
 		return callResult{status: status, context: m.collector.absence, after: after}
@@ -161,9 +163,9 @@ func (m *Machine) resultForLookup(status Status, v *store.Version, after Positio
 	return resultForVersion(status, v, after)
 }
 
-// suspendCall makes c wait in the given state for at most wait, with its first retry after next, and returns the call's
-// copy on the heap. A call that was already waiting keeps its deadline. If too many calls are waiting, or c would
-// delay a shutdown, suspend responds to c and returns nil.
+// suspendCall makes c wait in the given state until timeout has passed, schedules its first retry, and returns the
+// call's copy on the heap. A call that was already waiting keeps its deadline. If too many calls are waiting, or c
+// would delay a shutdown, suspendCall rejects c and returns nil.
 func (m *Machine) suspendCall(c *call, state callState, timeout, retryAfter time.Duration) *call {
 	if state == callParked && m.stopping && !c.isFromLocalRestore() {
 		m.rejectDuringShutdown(c)
@@ -190,7 +192,8 @@ func (m *Machine) suspendCall(c *call, state callState, timeout, retryAfter time
 	return kept
 }
 
-// hasRoomToWait reports whether c may wait in the given state. c may already be waiting in another state.
+// hasRoomToWait reports whether the limits on waiting calls allow c to wait in the given state. c may already be
+// waiting in another state.
 func (m *Machine) hasRoomToWait(c *call, state callState) bool {
 	load := m.waiting.loadForState(state)
 	return c != &m.current && load == m.waiting.loadForState(c.state) || load.hasRoomFor(c, &m.config)
@@ -203,8 +206,8 @@ func (m *Machine) removeWaitingCall(c *call) {
 	}
 }
 
-// cancelRequest drops a request whose client is gone. A write that is still waiting at this node has not run and never will.
-// It gets a response, so that the shell need not treat its outcome as unknown.
+// cancelRequest drops a request whose client is gone. A write that is still waiting at this node has not run and never
+// will. It gets a response, so that the shell need not treat its outcome as unknown.
 func (m *Machine) cancelRequest(id RequestID) {
 	c := m.waiting.byRequestID[id]
 	switch {
@@ -216,8 +219,8 @@ func (m *Machine) cancelRequest(id RequestID) {
 	}
 }
 
-// respondWhenConfirmed handles the result of a call that has run. The response may have to wait: a conditional write waits for a
-// quorum and for the contention queue, and any write waits for its write concern.
+// respondWhenConfirmed handles the result of a call that has run. The response may have to wait: a conditional write
+// waits for a quorum and for the contention queue, and any write waits for its write concern.
 func (m *Machine) respondWhenConfirmed(c *call, r callResult) {
 	if m.awaitsQuorum(c, &r) {
 		return
@@ -230,7 +233,7 @@ func (m *Machine) respondWhenConfirmed(c *call, r callResult) {
 	}
 }
 
-// respond finishes c unconditionally, and delivers r to its origin.
+// respond finishes c without further waiting, and delivers r to the client, member or internal task that made it.
 func (m *Machine) respond(c *call, r callResult) {
 	m.removeWaitingCall(c)
 	r.after = max(r.after, m.adoptedAt)
@@ -255,7 +258,8 @@ func (m *Machine) respond(c *call, r callResult) {
 	m.out.Replies = append(m.out.Replies, response)
 }
 
-// responseToken returns the token for the union of the request's context and the result's context.
+// responseToken returns the causal-metadata token for the response to c. The token covers both the request's context
+// and the result's context.
 func (m *Machine) responseToken(c *call, r callResult) []byte {
 	start := len(m.out.text)
 	if r.includesContextOf(c) {
@@ -267,15 +271,15 @@ func (m *Machine) responseToken(c *call, r callResult) []byte {
 	return m.out.text[start:len(m.out.text):len(m.out.text)]
 }
 
-// includesContextOf reports whether r.context already includes the context of c, and is trimmed. That is so if the call was
-// forwarded to an owner, which may know a newer epoch than this node, or if c has no context to add to a single
-// write's.
+// includesContextOf reports whether r.context can be returned as it is: it already includes the context of c, and names
+// no retired replica ids. That is so if the call was forwarded to an owner, which may know a newer epoch than this
+// node. It is also so if c has no context, and r.context comes from a single write.
 func (r *callResult) includesContextOf(c *call) bool {
 	return r.merged || c.context.IsZero() && !r.joined
 }
 
-// mergeContexts sets m.reply to the union of the contexts of c and r, without the replica ids that had retired at its
-// epoch. The owner does this because it knows that epoch; the forwarding node may not.
+// mergeContexts sets m.reply to the union of the causal contexts of c and r, without the replica ids that had retired
+// at the union's epoch. The key's owner does this because it knows that epoch; the forwarding node may not.
 func (m *Machine) mergeContexts(c *call, r callResult) {
 	m.reply.Epoch, m.reply.Clock, m.reply.Vector = 0, 0, m.reply.Vector[:0]
 	m.reply.Merge(c.context)
@@ -294,8 +298,8 @@ func (m *Machine) handleDueCalls() {
 	}
 }
 
-// timeOutCall responds to a call whose deadline has passed. A parked call is removed in the same step, so it can never
-// run.
+// timeOutCall responds to a call whose deadline has passed. A call that is waiting for its dependencies is removed in
+// the same step, so it can never run later.
 func (m *Machine) timeOutCall(c *call) {
 	switch {
 	case c.state == callAwaitingReplicas:
@@ -315,8 +319,9 @@ func (m *Machine) timeOutCall(c *call) {
 	}
 }
 
-// retryCall retries a waiting call. For a parked call it repeats the pull and the proxied read, and it sends a
-// forwarded read to another owner. A forwarded write is never sent to another owner.
+// retryCall retries a waiting call. If the call is waiting for a missing write, retryCall requests that write again
+// and, for a read, also tries another replica. A forwarded read is sent to another owner, but a forwarded write never
+// is.
 func (m *Machine) retryCall(c *call) {
 	m.waiting.reschedule(c, m.mono+m.config.RetryInterval)
 	switch {

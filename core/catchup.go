@@ -10,13 +10,13 @@ import (
 )
 
 // A restarted node may have missed writes, and could give its own writes earlier timestamps, by any amount if some
-// clock was ahead. Its disk may also have lost durable data: its last write may survive on only one other node, and
-// its next write would reuse that dot. So the node requests a durability report from every sibling, and delays its
-// first writes until it has caught up. The delay is bounded, because no sibling may be up. The node is not ready
-// until it has caught up (§8, §32).
+// clock was ahead. Its disk may also have lost durable data: its last write may survive on only one other node, and its
+// next write would reuse that sequence number. So the node requests a durability report from every other replica, and
+// delays its first writes until it has caught up. The delay is bounded, because all other replicas may be down. The
+// node is not ready until it has caught up (§8, §32).
 
-// beginCatchUp starts fetching the writes that this node missed while it was not running. Writes wait for the
-// catch-up, but not past the time by.
+// beginCatchUp starts fetching the writes that this node missed while it was not running. Client writes wait for the
+// catch-up, but not past deadline.
 func (m *Machine) beginCatchUp(deadline time.Duration) {
 	m.catchingUp, m.catchUpBy = len(m.sources) > 0, deadline
 	if m.serving != nil {
@@ -26,7 +26,8 @@ func (m *Machine) beginCatchUp(deadline time.Duration) {
 	m.requestSiblingReports()
 }
 
-// requestSiblingReports requests a durability report from each sibling that has not sent a fresh one.
+// requestSiblingReports requests a durability report from each other replica that has not sent a fresh one, while this
+// node is catching up.
 func (m *Machine) requestSiblingReports() {
 	for i := range m.sources {
 		if p := &m.peers[m.sources[i].member]; m.catchingUp && !p.hasFreshReport() && p.release != release.V010 {
@@ -35,8 +36,8 @@ func (m *Machine) requestSiblingReports() {
 	}
 }
 
-// endCatchUpIfComplete ends the catch-up if this node has all the writes of the siblings that are up. For a sibling on release
-// 0.1.0 it relies on heartbeats.
+// endCatchUpIfComplete ends the catch-up if this node has all the writes of the other replicas that are up. A replica
+// on release 0.1.0 sends no durability reports, so its heartbeats are used instead.
 func (m *Machine) endCatchUpIfComplete() {
 	if !m.catchingUp || m.configuration == nil {
 		return
@@ -59,8 +60,9 @@ func (m *Machine) endCatchUpIfComplete() {
 	m.catchingUp = false
 }
 
-// canAcceptWrites reports whether writes and listings may run now. They wait during catch-up, until peers confirm the
-// clock, and briefly after a pause, to detect clients that have left.
+// canAcceptWrites reports whether writes and listings may run now. They wait while this node is catching up, and until
+// peers have confirmed its clock. They also wait briefly after the process was paused, to detect clients that have
+// disconnected.
 func (m *Machine) canAcceptWrites() bool { return m.mono >= m.writesDelayedUntil() }
 
 // writesDelayedUntil returns the time until which writes and listings wait, or zero if they need not.
@@ -75,7 +77,7 @@ func (m *Machine) writesDelayedUntil() time.Duration {
 	return by
 }
 
-// postponeCall parks c until this node accepts writes, with a retry after next.
+// postponeCall makes c wait until this node accepts writes, or until its retry is due.
 func (m *Machine) postponeCall(c *call, retryAfter time.Duration) {
 	if c = m.suspendCall(c, callParked, m.config.DependencyWait, retryAfter); c == nil {
 		return
@@ -118,9 +120,9 @@ func (m *Machine) NotReadyReason() string {
 	return ""
 }
 
-// updateVotingReadiness checks whether the shard can now decide conditional writes without one of its other owners. That
-// requires that this node may vote, and that the members know it is back. It does not wait for members that are down
-// or run an older release.
+// updateVotingReadiness sets votingReady once this node can vote on conditional writes, so that its shard could decide
+// them without one of the other owners. That also requires that the members know that this node is back. It does not
+// wait for members that are down or run an older release.
 func (m *Machine) updateVotingReadiness() {
 	if m.votingReady || m.configuration == nil || m.catchingUp || !m.clocks.confirmed || m.isCopyingOwnShard() {
 		return
@@ -133,7 +135,8 @@ func (m *Machine) updateVotingReadiness() {
 	m.votingReady = !m.lease.isSyncing()
 }
 
-// isCopyingOwnShard reports whether this node is still fetching its shard of the current layout.
+// isCopyingOwnShard reports whether this node is still fetching the data of the shard that it is assigned to. Slots
+// that it gains through a reshard do not count.
 func (m *Machine) isCopyingOwnShard() bool {
 	return slices.ContainsFunc(m.own, func(a *view.Assignment) bool { return a.Stage == view.Learning && !a.Target })
 }

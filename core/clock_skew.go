@@ -18,16 +18,17 @@ import (
 const (
 	// maxClockSkew is the difference between two clocks at which one of them counts as wrong.
 	maxClockSkew = 10 * time.Second
-	// heartbeatsPerNotice is the number of heartbeat intervals between notices in normal operation.
+	// heartbeatsPerNotice is the number of heartbeat intervals between the messages in which a node reports its clock,
+	// in normal operation.
 	heartbeatsPerNotice = 16
 )
 
-// clockTracker tracks the wall clocks of the members. Each wall clock is stored as an offset in milliseconds from the local
-// monotonic clock, which never jumps.
+// clockTracker tracks the wall clocks of the members. Each wall clock is stored as an offset in milliseconds from the
+// local monotonic clock, which never jumps.
 type clockTracker struct {
 	*replicaState
 	local         int64 // offset of this node's wall clock
-	agreed        int64 // offset in use; the earlier one if the clocks split into equal halves
+	agreed        int64 // offset in use: the median, or the lower of the two middle values
 	begun         bool
 	confirmed     bool          // no reachable member contradicts agreed
 	unconfirmedAt time.Duration // when confirmed became false, or the local clock last jumped
@@ -40,10 +41,11 @@ type clockTracker struct {
 	leadReported bool
 }
 
+// clocksDisagree reports whether two clock readings, in milliseconds, differ by maxClockSkew or more.
 func clocksDisagree(a, b int64) bool { return max(a-b, b-a) >= maxClockSkew.Milliseconds() }
 
-// updateWallTime sets the wall time for this Step. It follows the local clock while that runs evenly. A jump needs confirmation
-// from other members, if any clock of theirs is known.
+// updateWallTime sets the wall time for this Step from a reading of the local clock. It follows the local clock as long
+// as that does not jump. A jump must be confirmed by other members, if any of their clocks is known.
 func (c *clockTracker) updateWallTime(wall int64) {
 	before := c.local
 	c.local = wall - c.mono.Milliseconds()
@@ -64,7 +66,7 @@ func (c *clockTracker) useLocalClockIfClose() {
 	c.wall = c.agreed + c.mono.Milliseconds()
 }
 
-// isLocalClockWrong reports whether the local clock is being overridden.
+// isLocalClockWrong reports whether this node uses the time agreed with other members instead of its own wall clock.
 func (c *clockTracker) isLocalClockWrong() bool { return c.agreed != c.local }
 
 // isAnyPeerClockKnown reports whether the clock of any other member is known.
@@ -79,7 +81,7 @@ func (c *clockTracker) requireConfirmation() {
 	c.waitUntil = c.mono + c.config.HeartbeatInterval
 }
 
-// agreeOnMedianTime sets the agreed time to the median of the members that are up.
+// agreeOnMedianTime sets the agreed time to the median of the wall clocks of the members that are up.
 func (c *clockTracker) agreeOnMedianTime() {
 	known, absent := append(c.spare[:0], c.local), 0
 	for _, i := range c.others {
@@ -92,7 +94,7 @@ func (c *clockTracker) agreeOnMedianTime() {
 		}
 	}
 	c.spare = known
-	if others := known[1:]; !c.confirmed && len(others) > 0 { // a time that is too early can be corrected; one that is too late cannot
+	if others := known[1:]; !c.confirmed && len(others) > 0 { // prefer the earlier time: timestamps cannot be taken back
 		slices.Sort(others)
 		c.agreed = min(c.agreed, others[(len(others)-1)/2])
 		c.useLocalClockIfClose()
@@ -106,7 +108,8 @@ func (c *clockTracker) agreeOnMedianTime() {
 	c.useLocalClockIfClose()
 }
 
-// scheduleNotices reports whether notices should be sent now, and whether the local time is in doubt.
+// scheduleNotices reports whether this node should send its clock to the other members now, and if so schedules the
+// next time. doubtful is true if the local clock is wrong or unconfirmed.
 func (c *clockTracker) scheduleNotices() (due, doubtful bool) {
 	if !c.confirmed {
 		c.agreeOnMedianTime()
@@ -137,8 +140,8 @@ func (c *clockTracker) alarmIfLocalClockWrong() {
 		c.identity.Address, formatDuration(off), which)
 }
 
-// timeForExpiry returns the time used for expiry. It ignores timestamps that are far ahead, and a clock that other members have
-// not confirmed.
+// timeForExpiry returns the time that decides whether a key has expired. It does not follow write timestamps that are
+// far ahead of the wall clock, nor a wall clock that other members have not confirmed.
 func (c *clockTracker) timeForExpiry() hlc.Time {
 	if !c.confirmed {
 		return min(hlc.At(c.wall), c.clock.Highest())
@@ -149,13 +152,14 @@ func (c *clockTracker) timeForExpiry() hlc.Time {
 // maxClockLead is how far a write's timestamp may be ahead of the wall clock before the node raises an alarm.
 const maxClockLead = time.Minute
 
+// hybridClockLead returns how far the hybrid clock is ahead of the wall clock, or zero if it is not ahead.
 func (c *clockTracker) hybridClockLead() time.Duration {
 	const most = int64(math.MaxInt64 / time.Millisecond) // about 292 years
 	return time.Duration(min(max(0, c.clock.Highest().Millis()-c.wall), most)) * time.Millisecond
 }
 
-// observeWriteTimestamp advances the hybrid clock past a sibling's write. If that puts the clock far ahead, it remembers the
-// author.
+// observeWriteTimestamp advances the hybrid clock past the timestamp of a replicated write. If that puts the clock far
+// ahead of the wall clock, it remembers the write's author for the alarm.
 func (c *clockTracker) observeWriteTimestamp(v *store.Version) {
 	before := c.hybridClockLead()
 	c.clock.Observe(v.Known())

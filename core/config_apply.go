@@ -10,15 +10,15 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// adoptConfiguration makes next the current configuration. It recomputes all derived state in the same step, so that no component
-// ever acts on an older configuration.
+// adoptConfiguration makes next the current configuration. It recomputes all derived state in the same step, so that no
+// component ever acts on an older configuration.
 func (m *Machine) adoptConfiguration(next *view.Configuration) {
 	old := m.configuration
 	m.scratch = view.AppendConfiguration(m.scratch[:0], next)
 	if next != m.restored {
 		m.adoptedAt = m.addRecord(recordConfiguration, nil, m.scratch)
 		if old == nil {
-			m.counters.reserveBlock() // reserve now, in case the disk hangs later
+			m.counters.reserveBlock() // reserve request numbers now, in case the disk hangs later
 		}
 	}
 	m.restored = nil
@@ -77,25 +77,25 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 	m.transfers.fetchMissingData()
 }
 
-// hasLostReportedState reports whether next shows a report from this incarnation that the local disk has no trace of. Reports
-// state only durable facts, so the disk has lost durable data. Heartbeats cannot prove such a loss once the replica
-// ids of the lost writes have retired.
+// hasLostReportedState reports whether the configuration next contains a progress report from this incarnation of which
+// the local disk has no trace. A node reports only what is durable, so the disk must have lost durable data. Heartbeats
+// cannot prove such a loss once the replica ids of the lost writes have retired.
 func (m *Machine) hasLostReportedState(old, next *view.Configuration) bool {
 	return next.ReportedIn(m.identity.Life) > old.Epoch || slices.ContainsFunc(next.Assignments, func(a view.Assignment) bool {
 		return a.Life == m.identity.Life && a.Claimed == old.Epoch && !m.complete.Contains(&a.Slots)
 	})
 }
 
-// updateHeldSlots makes the local store hold exactly the slots assigned to this node. It also removes retired replica ids
-// from the applied vector, since serving and prepared replicas have all their writes. A learner restarts its full
-// transfer if the configuration has invalidated the previous one.
+// updateHeldSlots makes the local store hold exactly the slots assigned to this node. It also removes retired replica
+// ids from the applied vector, since serving and prepared replicas have all their writes. A node that is still copying
+// slots restarts its full state transfer if the new configuration has invalidated the previous one.
 func (m *Machine) updateHeldSlots(old *view.Configuration) {
 	var held, kept, ready, stale shard.Set
 	m.active = shard.Set{}
 	for _, a := range m.own {
 		held = held.Union(&a.Slots)
 		if old == nil || a.Born <= old.Epoch {
-			kept = kept.Union(&a.Slots) // held without interruption; a newer assignment may have regained a lost slot
+			kept = kept.Union(&a.Slots) // slots held without interruption; a newer assignment may regain a lost slot
 		}
 		switch a.Stage {
 		case view.Serving, view.Prepared:
@@ -133,15 +133,15 @@ func (m *Machine) updateHeldSlots(old *view.Configuration) {
 	}
 }
 
-// isTransferStillValid reports whether old already had the learner a, with the same earliest valid epoch for its
-// full transfer.
+// isTransferStillValid reports whether a full state transfer made under the configuration old still counts for the
+// assignment a. It does if old already had a, with the same earliest valid epoch for the transfer.
 func isTransferStillValid(old *view.Configuration, a *view.Assignment) bool {
 	was := old.Assignment(a.Replica)
 	return was != nil && was.Since == a.Since
 }
 
-// rebuildReplicationStreams rebuilds the list of replication streams, and keeps the buffered writes of those that continue.
-// Streams of ended incarnations are dropped.
+// rebuildReplicationStreams rebuilds the list of replication streams, and keeps the buffered writes of those that
+// continue. Streams of ended incarnations are dropped.
 func (m *Machine) rebuildReplicationStreams() {
 	before := m.streams
 	m.streams = make([]replicationStream, 0, len(m.configuration.Assignments))
@@ -168,8 +168,9 @@ func (m *Machine) rebuildReplicationStreams() {
 	m.applyBufferedBatches()
 }
 
-// rerouteWaitingCalls reconsiders every waiting call. A parked call may have to go to another node, or may run now because the
-// write it waited for no longer counts. A call forwarded to an ended incarnation will get no reply.
+// rerouteWaitingCalls reconsiders every waiting call, for example after the configuration has changed. A call that is
+// waiting for a dependency may have to go to another node, or may run now because the missing write no longer counts. A
+// call that was forwarded to an ended incarnation will get no reply.
 func (m *Machine) rerouteWaitingCalls() {
 	m.updateForwardedCallShards()
 	for _, c := range m.waiting.all() {
@@ -203,7 +204,8 @@ func (m *Machine) rerouteWaitingCalls() {
 	m.waiting.pruneEmptyWaitLists()
 }
 
-// updateForwardedCallShards updates the shard of every forwarded call. It must finish before any call is forwarded again.
+// updateForwardedCallShards updates the shard of every forwarded call. It must finish before any call is forwarded
+// again.
 func (m *Machine) updateForwardedCallShards() {
 	for _, c := range m.waiting.all() {
 		switch {

@@ -16,7 +16,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// configLog is this node's replica of the configuration log (§18).
+// configLog is this node's replica of the configuration log, the Raft log that decides membership and slot ownership
+// (§18).
 type configLog struct {
 	*replicaState
 	imports *backupImporter
@@ -30,10 +31,10 @@ type configLogState struct {
 	committed      *view.Configuration // as of the applied entries; the current configuration may be newer; nil before the first snapshot
 	compactDue     bool                // the log has requested compaction
 
-	reportAwaited bool          // the configuration is waiting for a report from this node
+	reportAwaited bool          // the configuration needs a progress report from this node
 	nextReport    time.Duration // earliest time of the next report
 	proposer      int           // the member last asked to propose an entry
-	nextUnseat    time.Duration // earliest time of the next Unseat proposal
+	nextUnseat    time.Duration // earliest time to propose view.Unseat again
 }
 
 // open creates the log: from the records of an earlier boot, as one of the initial members, or empty, to wait for a
@@ -61,7 +62,7 @@ func (l *configLog) open(initial []view.InitialMember, records []consensus.Recor
 	return nil
 }
 
-// openEmpty calls open without records, which cannot fail.
+// openEmpty creates a log without records, which cannot fail, and starts its timers.
 func (l *configLog) openEmpty(initial []view.InitialMember) {
 	if err := l.open(initial, nil); err != nil {
 		panic(err)
@@ -80,8 +81,8 @@ func (m *Machine) receiveRaft(from view.IncarnationID, r *wire.Raft) {
 	}
 }
 
-// processConfigLogOutput processes the output of the configuration log and applies committed entries. Raft messages wait for all
-// records of the step; see package consensus.
+// processConfigLogOutput processes the output of the configuration log and applies committed entries. Raft messages
+// wait for all records of the step; see package consensus.
 func (m *Machine) processConfigLogOutput() {
 	if m.raft.Log == nil || m.readOnly {
 		return
@@ -120,9 +121,9 @@ func (m *Machine) processConfigLogOutput() {
 	}
 }
 
-// compactIfDue replaces the older part of the log with a snapshot, if the log requested that in an earlier step. Deferring
-// it ensures that no message is sent before any record of its own step is durable. compact never waits for the log to
-// catch up with the current configuration, since that may depend on a follower that needs the snapshot.
+// compactIfDue replaces the older part of the log with a snapshot, if the log requested that in an earlier step.
+// Deferring it ensures that no message is sent before any record of its own step is durable. compact never waits for
+// the log to catch up with the current configuration, since that may depend on a follower that needs the snapshot.
 func (l *configLog) compactIfDue() {
 	if !l.compactDue || l.committed == nil {
 		return
@@ -137,8 +138,8 @@ func (l *configLog) compactIfDue() {
 	l.persistRecords(l.output.Records)
 }
 
-// applyConfigLogEntries applies committed entries. It adopts only the final result, and only if no peer has sent a newer
-// configuration, so that the node never serves or writes under an outdated one.
+// applyConfigLogEntries applies committed entries. It adopts only the final result, and only if no peer has sent a
+// newer configuration, so that the node never serves or writes under an outdated one.
 func (m *Machine) applyConfigLogEntries(entries []consensus.Entry) {
 	if m.raft.committed == nil {
 		return
@@ -191,8 +192,8 @@ func (m *Machine) isCurrentConfiguration(encoded []byte) bool {
 	return cluster == m.configuration.Cluster && index == m.configuration.Index
 }
 
-// isKnownConfiguration reports whether encoded belongs to this cluster and is no newer than the current configuration, or than the
-// one that deleted this node. That is true of most received configurations, which then need no decoding.
+// isKnownConfiguration reports whether encoded belongs to this cluster and is no newer than the current configuration,
+// or than the one that removed this node. That is true of most received configurations, which then need no decoding.
 func (m *Machine) isKnownConfiguration(encoded []byte) bool {
 	r := codec.NewReader(encoded)
 	cluster, index := view.ReadHeading(&r)
@@ -238,8 +239,8 @@ func (l *configLog) reconcileVoters() {
 	}
 }
 
-// mayBeRestoringBackup reports whether a member is still importing a backup, or has yet to report whether it is. A member does
-// not leave before its imports are done.
+// mayBeRestoringBackup reports whether a member is still importing a backup, or has yet to report whether it is. A
+// member does not leave before its imports are done.
 func (l *configLog) mayBeRestoringBackup(incarnation view.IncarnationID) bool {
 	i := l.configuration.MemberOf(incarnation)
 	if i == l.self {
@@ -248,7 +249,8 @@ func (l *configLog) mayBeRestoringBackup(incarnation view.IncarnationID) bool {
 	return l.peers[i].mayBeRestoringBackup(l.detector.Up(i))
 }
 
-// majorityStatus reports whether enough voters appear to be up to commit an entry, and describes the missing voters.
+// majorityStatus reports whether enough Raft voters appear to be up to commit an entry. missing lists the unavailable
+// voters, for error messages.
 func (l *configLog) majorityStatus() (up bool, missing string) {
 	var dead, away []string // dead: voters with data loss, if there are too many; away: all other missing voters
 	seen := func(id consensus.ID) bool {
@@ -283,8 +285,9 @@ func (l *configLog) majorityStatus() (up bool, missing string) {
 	return len(status.Voters) == 0 || l.HasQuorum(seen), missing
 }
 
-// proposeAwaitedReport proposes the report that the configuration is waiting for, if any. Like every message, the proposal is held
-// until the facts in it are durable.
+// proposeAwaitedReport proposes the progress report that the configuration needs from this node, if any: which slots it
+// has copied, and the last writes of its closed replica ids. Like every message, the proposal is sent only once the
+// state that it reports is durable.
 func (l *configLog) proposeAwaitedReport(writesUnfinished bool) {
 	l.nextReport = l.mono + l.config.HeartbeatInterval/8
 	have := l.store.Applied()
@@ -305,7 +308,7 @@ func (l *configLog) proposeAwaitedReport(writesUnfinished bool) {
 	}
 	r.Have = have.Clone()
 	l.nextReport = l.mono + l.config.HeartbeatInterval/2
-	if !l.proposeEntry(r) && !l.Leading() { // a leader is only waiting for a membership change
+	if !l.proposeEntry(r) && !l.Leading() { // a leader rejects it only until a membership change completes
 		l.proposeViaPeer(r)
 	}
 }
@@ -334,9 +337,9 @@ func (l *configLog) receivePropose(p *wire.Propose) {
 	l.Propose(p.Entry)
 }
 
-// isVoterSetReady reports whether this node's presence lets the log tolerate the loss of another voter: this node votes, and
-// no ended incarnation does. It need not vote if enough others do. With two voters, it must know that the last change
-// of voters is complete, or it could not decide alone.
+// isVoterSetReady reports whether, as far as this node is concerned, the Raft group can tolerate the loss of another
+// voter: this node is a voter, and no ended incarnation is. This node need not be a voter if there are enough others.
+// With two voters, it must also know that the last change of voters is complete, or it could not commit entries alone.
 func (l *configLog) isVoterSetReady() bool {
 	status := l.Status()
 	voters := status.Voters
@@ -348,8 +351,8 @@ func (l *configLog) isVoterSetReady() bool {
 	return !gone && (leaving || len(voters) >= consensus.MaxVoters || slices.Contains(voters, consensus.ID(l.identity.Life)))
 }
 
-// markEndedIncarnationsDead reports ended incarnations to the log, so that it does not wait for their votes. That is safe even if
-// one of them is still running; see package consensus.
+// markEndedIncarnationsDead reports ended incarnations to the log, so that it does not wait for their votes. That is
+// safe even if one of them is still running; see package consensus.
 func (l *configLog) markEndedIncarnationsDead() {
 	if l.Log == nil {
 		return

@@ -11,16 +11,16 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// peerDiscovery tracks the addresses, besides the known members, that this node contacts to find its cluster or to spread
-// news of it.
+// peerDiscovery tracks the addresses, besides the known members, to which this node sends Hello, either to find its
+// cluster or to inform former members of their removal.
 type peerDiscovery struct {
 	*nodeEnv
 	*journal
 	*placement
 
-	challenge uint64 // challenge of the Hello messages that greeting returns
+	challenge uint64 // challenge of the Hello messages that newHello returns
 	reached   bool   // a member of the cluster has been heard from since this boot
-	wasAway   bool   // this node has restarted or was paused, and has not greeted the members since
+	wasAway   bool   // this node has restarted or was paused, and has not sent Hello to the members since
 
 	nextRegular time.Duration // next regular heartbeat during a shutdown
 
@@ -40,10 +40,11 @@ const (
 	// heartbeatsPerSearch is the number of heartbeat intervals between Hello messages to former members. Most are gone
 	// permanently, and the shell should be able to close their connections in between.
 	heartbeatsPerSearch = 16
-	// searchesBeforeBackoff is the number of Hello messages that an address gets at that interval. After that the interval
-	// doubles each time.
+	// searchesBeforeBackoff is the number of Hello messages sent to a former member at the initial interval. After that
+	// the interval doubles each time.
 	searchesBeforeBackoff = 8
-	// maxSearchBackoff caps the interval, as a multiple of the initial one.
+	// maxSearchBackoff is the longest interval between Hello messages to a former member, as a multiple of the initial
+	// interval.
 	maxSearchBackoff = 128
 )
 
@@ -53,7 +54,8 @@ type formerMember struct {
 	rounds  int // search rounds since it was added
 }
 
-// isHelloDue reports whether f gets a Hello in this round. The search never ends, because a node may return at any time.
+// isHelloDue reports whether f gets a Hello in this round. The search never ends, because a node may return at any
+// time.
 func (f *formerMember) isHelloDue() bool {
 	late := f.rounds - searchesBeforeBackoff
 	return late <= 0 || late&(late-1) == 0 || late%maxSearchBackoff == 0
@@ -70,8 +72,8 @@ func (d *peerDiscovery) addFormerMembers(addresses ...string) {
 	d.formerMembers = slices.Delete(d.formerMembers, 0, max(0, len(d.formerMembers)-d.config.Limits.Formers))
 }
 
-// searchFormerMembers sends Hello to the former members, with exponential backoff, until each confirms that it is no longer a
-// member.
+// searchFormerMembers sends Hello to the former members, with exponential backoff, until each confirms that it is no
+// longer a member.
 func (d *peerDiscovery) searchFormerMembers() {
 	if d.mono < d.nextSearch {
 		return
@@ -95,8 +97,8 @@ func (d *peerDiscovery) stopSearchingAt(address string) {
 	d.formerMembers = slices.DeleteFunc(d.formerMembers, func(f formerMember) bool { return f.address == address })
 }
 
-// sendConfigurationIfOutdated sends the configuration to a peer that responded with an older one of this cluster, or with none (epoch
-// 0) although it is a member.
+// sendConfigurationIfOutdated sends the configuration to a peer whose Welcome showed an older epoch of this cluster, or
+// no configuration (epoch 0) although the peer is a member.
 func (m *Machine) sendConfigurationIfOutdated(address string, incarnation view.IncarnationID, epoch uint64) {
 	member := m.configuration.MemberOf(incarnation)
 	switch {
@@ -114,11 +116,12 @@ func (d *peerDiscovery) sendConfigurationToRemoved(address string, incarnation v
 	d.sendWithClusterHeader(d.configuration, address, incarnation, d.latestPosition(), &wire.Configuration{Encoded: d.encoded})
 }
 
-// An initial member that has lost its data may belong to a cluster in which no node of its VIEW has survived. A
-// member that joined later still sends it Hello, because it sees it as down. So a node without a cluster sends Hello
-// back to every caller. Otherwise it could help to bootstrap a second cluster.
+// An initial member that has lost its data may belong to a cluster in which no node of its VIEW has survived. A member
+// that joined later still sends it Hello, because it sees it as down. So a node without a cluster sends Hello back to
+// every node that has sent it one. Otherwise it could help to bootstrap a second cluster.
 
-// addHelloSender remembers the sender of a Hello, so that the next round greets it even if VIEW omits it.
+// addHelloSender remembers the sender of a Hello while this node has no cluster, so that the next round of Hello
+// messages includes it even if VIEW does not.
 func (d *peerDiscovery) addHelloSender(address string) {
 	if !d.stage.isSeekingCluster() {
 		return
@@ -127,8 +130,9 @@ func (d *peerDiscovery) addHelloSender(address string) {
 	d.helloSenders = slices.Delete(d.helloSenders, 0, max(0, len(d.helloSenders)-d.config.Limits.Callers))
 }
 
-// advanceRegularHeartbeat reports whether this heartbeat falls on the normal schedule. A node that is shutting down sends
-// heartbeats more often, but only for its handover: greetings and catch-up requests keep their normal rate.
+// advanceRegularHeartbeat reports whether this heartbeat falls on the normal schedule, and if so schedules the next
+// such heartbeat. A node that is shutting down sends heartbeats more often, but only to hand over its writes: Hello
+// messages and catch-up requests keep their normal rate.
 func (d *peerDiscovery) advanceRegularHeartbeat() bool {
 	if d.stopping && !d.wasAway && d.mono < d.nextRegular {
 		return false
@@ -137,10 +141,10 @@ func (d *peerDiscovery) advanceRegularHeartbeat() bool {
 	return true
 }
 
-// sendHelloToSilentMembers sends Hello to the members that are down. They may be ignoring this incarnation because it was removed,
-// and it has no other way to find out. A node that has heard from no member greets all of VIEW; see wrongCluster.
-// After a restart or pause the node greets all members at once: if it was deleted meanwhile, it must learn that while
-// its first writes are still waiting.
+// sendHelloToSilentMembers sends Hello to the members that are down. They may be ignoring this incarnation because it
+// was removed, and it has no other way to find out. A node that has heard from no member sends Hello to all of VIEW;
+// see wrongClusterMessage. After a restart or pause the node sends Hello to all members at once: if it was deleted
+// meanwhile, it must learn that while its first writes are still waiting.
 func (d *peerDiscovery) sendHelloToSilentMembers() {
 	hello := d.newHello()
 	alone := !d.reached
@@ -167,8 +171,8 @@ func (d *peerDiscovery) sendHelloToSilentMembers() {
 	}
 }
 
-// newHello returns the Hello used outside bootstrap. The challenge can stay constant, because responses to it never
-// make a node an initial member.
+// newHello returns the Hello message used outside bootstrap. Its challenge can stay constant, because responses to it
+// never make a node an initial member.
 func (d *peerDiscovery) newHello() *wire.Hello {
 	if d.challenge == 0 {
 		d.challenge = d.random.Uint64() | 1
@@ -176,8 +180,8 @@ func (d *peerDiscovery) newHello() *wire.Hello {
 	return &wire.Hello{Address: d.identity.Address, Challenge: d.challenge, View: d.config.View, ShardCount: d.config.ShardCount}
 }
 
-// notifyRemovedMembers sends the configuration to the incarnations that it removes, since they get no other messages from
-// now on. It also adds them to the search, in case this message is lost.
+// notifyRemovedMembers sends the configuration to the incarnations that it removes, since they get no other messages
+// from now on. It also adds them to the search, in case this message is lost.
 func (d *peerDiscovery) notifyRemovedMembers(old *view.Configuration) {
 	if old == nil {
 		d.scheduleNextSearch()
@@ -220,7 +224,7 @@ type foreignPeer struct {
 	listsOurAddress bool // that cluster has a member at this node's address
 }
 
-// receiveWelcomeAsMember handles the response to a greeting.
+// receiveWelcomeAsMember handles the response to a Hello that this node sent while it belongs to a cluster.
 func (m *Machine) receiveWelcomeAsMember(message *wire.Message, welcome *wire.Welcome) {
 	switch {
 	case welcome.Challenge != m.discovery.challenge || message.From == m.identity.Life:
@@ -285,8 +289,8 @@ func (d *peerDiscovery) forgetForeignPeer(address string) {
 	d.foreignPeers = slices.DeleteFunc(d.foreignPeers, func(s foreignPeer) bool { return s.address == address })
 }
 
-// wrongClusterMessage returns a message if this node's records appear to belong to a different cluster than its peers, and
-// "" otherwise. It returns "" if the node has heard from its own cluster since this boot, or is its only member.
+// wrongClusterMessage returns a message if this node's records appear to belong to a different cluster than its peers,
+// and "" otherwise. It returns "" if the node has heard from its own cluster since this boot, or is its only member.
 // Otherwise one foreign peer suffices if its cluster has a member at this node's address. Without that, most of VIEW
 // must be foreign, so that one stray address cannot stop a partitioned node.
 func (d *peerDiscovery) wrongClusterMessage() string {
@@ -310,7 +314,8 @@ func (d *peerDiscovery) wrongClusterMessage() string {
 		d.identity.Address, uint64(d.configuration.Cluster), d.describeForeignPeers(other), uint64(other))
 }
 
-// describeForeignPeers lists the peers of a cluster, followed by "is" or "are".
+// describeForeignPeers lists the addresses of the peers that belong to the given cluster, followed by "is" or "are",
+// for use in a message.
 func (d *peerDiscovery) describeForeignPeers(cluster token.ClusterID) string {
 	var addresses []string
 	for _, s := range d.foreignPeers {

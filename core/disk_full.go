@@ -10,9 +10,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A node whose disk is full or hangs is read-only (§3). It serves reads, sends heartbeats and forwards writes, for
-// which it reserves counters a million at a time. It catches up afterwards, as after any gap. It takes no part in the
-// configuration log, so the others elect another leader.
+// A node whose disk is full or hangs is read-only (§3). It serves reads, sends heartbeats and forwards writes. To write
+// as little as possible, it reserves the numbers of forwarded requests a million at a time. Once the disk recovers, it
+// fetches the writes that it missed. It takes no part in the configuration log, so the others elect another leader.
 
 // updateReadOnlyState makes this node read-only while its disk is full or hangs. A change triggers a heartbeat at once.
 func (m *Machine) updateReadOnlyState(full bool) {
@@ -31,8 +31,8 @@ func (m *Machine) updateReadOnlyState(full bool) {
 	}
 }
 
-// needsWritableDisk reports whether a message is useless to a read-only node, because it could only change durable state.
-// Such a message is dropped, as the network may drop any message.
+// needsWritableDisk reports whether a message is useless to a read-only node, because it could only change durable
+// state. Such a message is dropped, as the network may drop any message.
 func (m *Machine) needsWritableDisk(body wire.Body) bool {
 	switch body.(type) {
 	case *wire.Heartbeat, *wire.Pull, *wire.Forward, *wire.Reply, *wire.Notice, *wire.Release, *wire.NotUnderstood:
@@ -56,8 +56,8 @@ func carriesValues(body wire.Body) bool {
 	return slices.ContainsFunc(versions, func(v store.Version) bool { return !v.Deleted })
 }
 
-// handleDroppedMessage treats a dropped message as evidence that its sender is up. It still responds to a request for a
-// durability report, which needs no record.
+// handleDroppedMessage handles a message that this node drops for lack of disk space or memory. The message still shows
+// that its sender is up. A request for a durability report still gets a response, which needs no disk write.
 func (m *Machine) handleDroppedMessage(message *wire.Message) {
 	if m.configuration == nil || message.Cluster != m.configuration.Cluster || message.To != m.identity.Life {
 		return
@@ -84,8 +84,8 @@ func (m *Machine) setPeerDiskFull(from int, full bool) {
 	}
 }
 
-// routeWriteWhileReadOnly routes a write at a read-only node to another owner. If that owner replies that the key has moved, the
-// write is rejected: finding the new owner takes a newer configuration, which this node cannot persist.
+// routeWriteWhileReadOnly routes a write at a read-only node to another owner. If that owner replies that the key has
+// moved, the write is rejected: finding the new owner takes a newer configuration, which this node cannot persist.
 func (m *Machine) routeWriteWhileReadOnly(c *call) {
 	switch {
 	case c.isForwardedByMember():
@@ -113,8 +113,8 @@ func (m *Machine) rejectWriteLowMemory(c *call) {
 	m.respond(c, callResult{status: wire.StatusFull, reason: reason})
 }
 
-// describeOutOfSpace returns a message that a member's disk is full or hangs. Only for this node can the cause be memory. A
-// node without a cluster always describes itself.
+// describeOutOfSpace returns a message saying that a member's disk is full or hangs. If the member is this node, the
+// message may name its memory instead. A node that belongs to no cluster always describes itself.
 func (pl *placement) describeOutOfSpace(member int) string {
 	address, what, state := pl.config.Address, "disk", "is full"
 	if pl.configuration != nil {
@@ -148,8 +148,8 @@ type diskHangDetector struct {
 	since   time.Duration // time of the last progress, or when the work began; zero if idle
 }
 
-// detectHang reports whether records are pending and none has become durable within timeout. Responses that already wait
-// for the disk keep waiting; new writes are better served by other nodes.
+// detectHang reports whether records are waiting to be synced and none has become durable within timeout. Responses
+// that already wait for the disk keep waiting; new writes are better served by other nodes.
 func (d *diskHangDetector) detectHang(position, durable Position, now, timeout time.Duration) bool {
 	if durable > d.durable || d.since == 0 {
 		d.durable, d.since = durable, now

@@ -8,13 +8,14 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// updateAllMembersReady checks whether all members have reported that they no longer import writes with old timestamps.
+// updateAllMembersReady records whether every member allows tombstone collection. A member does not while it imports a
+// backup, whose writes have old timestamps.
 func (c *tombstoneCollector) updateAllMembersReady() {
 	c.ready = c.allowsCollection() && !slices.ContainsFunc(c.others, func(i int) bool { return !c.peers[i].ready })
 }
 
-// broadcastDurabilityReport sends this node's durability report to all members, while any member has tombstones. The reports advance
-// the watermark.
+// broadcastDurabilityReport sends this node's durability report to all members, while any member has tombstones. The
+// reports advance the watermark.
 func (c *tombstoneCollector) broadcastDurabilityReport() {
 	if c.hasTombstones() {
 		c.announceUntil = c.mono + 4*c.config.HeartbeatInterval
@@ -44,19 +45,21 @@ func (c *tombstoneCollector) newDurabilityReport(wantReply bool) *wire.Durabilit
 	return report
 }
 
-// sendDurabilityReport sends this node's durability report to a member. If asks is set, it requests the member's report in
-// return.
+// sendDurabilityReport sends this node's durability report to a member. If wantReply is set, it requests the member's
+// report in return.
 func (c *tombstoneCollector) sendDurabilityReport(member int, wantReply bool) {
 	c.sendToMember(member, c.latestPosition(), c.newDurabilityReport(wantReply))
 }
 
-// requestDurabilityReport is like sendReport with asks set, and marks the request as pending until the member responds.
+// requestDurabilityReport exchanges durability reports with a member, and marks the request as pending until the member
+// responds.
 func (c *tombstoneCollector) requestDurabilityReport(member int) {
 	c.peers[member].reportRequestedAt, c.peers[member].reportPending = c.mono, true
 	c.sendDurabilityReport(member, true)
 }
 
-// applyReportedWatermark applies the watermark fields of a member's report, and reports whether the watermark rose.
+// applyReportedWatermark adopts the tombstone watermark from a member's durability report if it is higher, and reports
+// whether it was.
 func (c *tombstoneCollector) applyReportedWatermark(report *wire.DurabilityReport) (raised bool) {
 	if report.Wanted {
 		c.announceUntil = c.mono + 4*c.config.HeartbeatInterval
@@ -81,7 +84,7 @@ func (m *Machine) receiveDurabilityReport(from int, epoch uint64, report *wire.D
 		m.endAfterDataLoss(missing)
 		return
 	}
-	m.advanceClock(report.Promise) // a slow clock would hold the watermark back
+	m.advanceClock(report.Promise) // a node with a slow clock would otherwise delay the watermark
 	if report.Asked {
 		m.collector.sendDurabilityReport(from, false)
 	}
@@ -91,9 +94,10 @@ func (m *Machine) receiveDurabilityReport(from int, epoch uint64, report *wire.D
 	m.collector.advanceWatermark()
 }
 
-// findLostDurableWrite returns a write in vector that this node must have reported as durable, but does not have. Such a write
-// proves that the disk lost durable data. If all owners of a slot lost their data, this node may have started with
-// less than they held, so a write of a dead replica id proves nothing until its final is known.
+// findLostDurableWrite returns a write in vector that this node must have reported as durable, but does not have. Such
+// a write proves that the disk lost durable data. If all owners of a slot lost their data, this node may have started
+// with less than they held. So a write of a dead replica id proves nothing until that id's last sequence number is
+// known.
 func (m *Machine) findLostDurableWrite(vector causal.Vector) (missing causal.Dot, ok bool) {
 	complete := m.complete.Intersect(&m.active)
 	for i := range m.store.Applied() {
@@ -106,16 +110,18 @@ func (m *Machine) findLostDurableWrite(vector causal.Vector) (missing causal.Dot
 	return causal.Dot{}, false
 }
 
-// receiveNotUnderstood records that a member runs release 0.1.0, which has no durability reports.
+// receiveNotUnderstood handles a member's reply that it did not understand a message. That shows that the member runs
+// release 0.1.0, which has no durability reports.
 func (m *Machine) receiveNotUnderstood(from int) {
 	p := &m.peers[from]
 	p.release, p.reportAt, p.reportPending = release.V010, 0, false
 	m.resumeTTLWrites()
 }
 
-// withholdTransferIfBehind reports whether a pull must go unanswered, and sends the watermark instead. A new replica must first know
-// up to which time tombstones are omitted from the transfer. A replica that has lost writes below the watermark must
-// learn of that loss, because the transfer would not reveal it. Only the first pull of a transfer is checked.
+// withholdTransferIfBehind checks whether the sender of a pull is behind the tombstone watermark. If so, it sends the
+// watermark instead of the data, and returns true. A new replica must first know up to which time tombstones are
+// omitted from the state transfer. A replica that has lost writes below the watermark must learn of that loss, because
+// the transfer would not reveal it. Only the first pull of a transfer is checked.
 func (c *tombstoneCollector) withholdTransferIfBehind(from int, pull *wire.Pull) bool {
 	p := &c.peers[from]
 	switch {
@@ -125,7 +131,7 @@ func (c *tombstoneCollector) withholdTransferIfBehind(from int, pull *wire.Pull)
 		if pull.Watermark >= c.watermark.Clock {
 			return false
 		}
-	case pull.Full: // pulls have no watermark before 0.3.0
+	case pull.Full: // releases before 0.3.0 send no watermark in a pull
 		if p.hasWatermarkAtLeast(c.watermark.Clock) {
 			return false
 		}

@@ -23,7 +23,7 @@ type nodeEnv struct {
 	stage    lifecycleStage
 	refusal  string // message for clients while the stage rejects requests
 
-	wall      int64 // wall time for timestamps; see clocks
+	wall      int64 // wall time for timestamps; see clockTracker
 	mono      time.Duration
 	durable   Position
 	readOnly  bool // no records may be written: the disk is full (see Input.Full) or hangs
@@ -32,6 +32,7 @@ type nodeEnv struct {
 	out       *Output
 }
 
+// probe counts a coverage probe: it adds p to the output of this Step.
 func (e *nodeEnv) probe(p Probe) { e.out.Probes = append(e.out.Probes, p) }
 
 func (e *nodeEnv) log(format string, args ...any) {
@@ -43,13 +44,14 @@ func (e *nodeEnv) alarm(format string, args ...any) {
 	e.out.Alarms = append(e.out.Alarms, fmt.Sprintf(format, args...))
 }
 
-// sendToAddress queues a message to an address, without a cluster id. life is zero if the receiver's incarnation is unknown.
+// sendToAddress queues a message to an address, without a cluster id. life is zero if the receiver's incarnation is
+// unknown.
 func (e *nodeEnv) sendToAddress(address string, receiver view.IncarnationID, after Position, body wire.Body) {
 	e.out.Sends = append(e.out.Sends, Send{To: address, After: after, Message: &wire.Message{From: e.identity.Life, To: receiver, Body: body}})
 }
 
-// sendWithClusterHeader is like sendTo, with the cluster id and epoch of c. It is used when the sender or the receiver is not a
-// member.
+// sendWithClusterHeader is like sendToAddress, but puts the cluster id and epoch of c in the message. It is used when
+// the sender or the receiver is not a member.
 func (e *nodeEnv) sendWithClusterHeader(c *view.Configuration, address string, receiver view.IncarnationID, after Position, body wire.Body) {
 	e.sendToAddress(address, receiver, after, body)
 	message := e.out.Sends[len(e.out.Sends)-1].Message
@@ -74,7 +76,8 @@ const (
 	stageDeleted                        // deleted from the cluster, and waiting for an invitation
 )
 
-// hasEnded reports whether this incarnation permanently rejects requests. env.refusal holds the reason.
+// hasEnded reports whether the incarnation has ended, and so permanently rejects requests. nodeEnv.refusal holds the
+// reason.
 func (s lifecycleStage) hasEnded() bool { return s == stageEnding || s == stageDeleted }
 
 // isSeekingCluster reports whether the node is looking for a cluster.

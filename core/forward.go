@@ -11,9 +11,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// pickOwner picks another member that serves the call's shard and is up. The choice is stable for a key while that member
-// stays up, and rotates with tries. A member with a full disk gets no writes. Since it may lag, it gets reads only if
-// no other owner is up.
+// pickOwner picks another member that serves the call's shard and is up. The choice is stable for a key while that
+// member stays up, and rotates with tries. A member with a full disk gets no writes. Since it may lag, it gets reads
+// only if no other owner is up.
 //
 // The result owner is -1 if all owners are down or, for a write, if none has disk space. full is an owner that was
 // skipped for its full disk, or -1.
@@ -65,8 +65,8 @@ func (m *Machine) forwardToOwner(c *call) {
 	m.forwardToMember(c, target, false)
 }
 
-// forwardToMember forwards c to target and makes it wait for the reply. A write always gets a full ForwardTimeout, however
-// long it has already waited. If less time is left it is not sent, since its outcome could end up unknown.
+// forwardToMember forwards c to target and makes it wait for the reply. A write always gets a full ForwardTimeout,
+// however long it has already waited. If less time is left it is not sent, since its outcome could end up unknown.
 func (m *Machine) forwardToMember(c *call, target int, final bool) {
 	if c.op.Writes() && c != &m.current {
 		if m.mono+m.config.ForwardTimeout > c.maxDeadline {
@@ -80,8 +80,8 @@ func (m *Machine) forwardToMember(c *call, target int, final bool) {
 	}
 }
 
-// sendForward sends a forward for c to target. If final is set, the target must not forward it again, and answers a read
-// from local data only.
+// sendForward sends c to the member target in a Forward message. If final is set, the target must not forward the call
+// again, and serves a read from local data only.
 func (m *Machine) sendForward(c *call, target int, final bool) {
 	counter, after := m.counters.allocateForForward(c.op)
 	m.waiting.addForward(c, forwardAttempt{counter: counter, target: m.incarnationOf(target)})
@@ -89,7 +89,7 @@ func (m *Machine) sendForward(c *call, target int, final bool) {
 	if c.isForwardedByMember() {
 		origin, client = c.origin, c.forwarder
 	}
-	if c.isForwardedByMember() && c.op.Writes() { // otherwise a duplicate could be passed on or rejected after a crash
+	if c.isForwardedByMember() && c.op.Writes() { // persist first, or a duplicate could be forwarded or rejected after a crash
 		after = m.dedup.persistAccepted(c.forwarder, c.counter)
 	}
 	if c.isInternal() { // its context may name local writes that are not durable yet
@@ -105,8 +105,8 @@ func (m *Machine) sendForward(c *call, target int, final bool) {
 	m.sendToMember(target, after, c.forward)
 }
 
-// resendForwardedWrite sends a forwarded write a second time, to the same incarnation and with the same counter, so it still
-// runs at most once. The first attempt may have gone to a process that was not listening yet.
+// resendForwardedWrite sends a forwarded write a second time, to the same incarnation and with the same counter, so it
+// still runs at most once. The first attempt may have gone to a process that was not listening yet.
 func (m *Machine) resendForwardedWrite(c *call) {
 	m.waiting.reschedule(c, c.deadline)
 	if c.isFromLocalRestore() || c.condition.Asked && !c.forward.Final {
@@ -130,8 +130,9 @@ func (m *Machine) retryReadAtNextOwner(c *call) {
 	m.sendForward(c, target, false)
 }
 
-// proxyReadToSibling sends a parked read to a sibling as well. It prefers a sibling known to cover the read's context, and falls
-// back to the author of the missing write.
+// proxyReadToSibling also sends a read that is waiting for a missing write to another replica, which may be able to
+// serve it sooner. It prefers a replica known to have all of the read's dependencies, and falls back to the author of
+// the missing write.
 func (m *Machine) proxyReadToSibling(c *call) {
 	if c.op != wire.OpGet {
 		return
@@ -208,7 +209,7 @@ func (m *Machine) receiveForward(from int, epoch uint64, f *wire.Forward) {
 	case m.stage == stageEnding:
 		m.respond(c, callResult{status: wire.StatusRefused, reason: m.refusal})
 	case f.Time != 0 && m.peers[from].ready: // a late import: the sender has finished its restore, so it was written elsewhere
-		m.respond(c, callResult{status: wire.StatusAnswered}) // unless the sender's disk has lost that fact
+		m.respond(c, callResult{status: wire.StatusAnswered}) // unless the sender's disk has lost the record of that
 	case f.Op.OnKey():
 		c.slot = shard.SlotOf(c.key)
 		m.routeCall(c)
@@ -224,7 +225,7 @@ func (m *Machine) receiveForward(from int, epoch uint64, f *wire.Forward) {
 // replyToForwardedCall sends the result of a call to the member that forwarded it.
 func (m *Machine) replyToForwardedCall(c *call, r callResult) {
 	switch {
-	case c.op.Writes() && m.readOnly: // a rejection cannot be persisted, so it cannot be definitive
+	case c.op.Writes() && m.readOnly: // the rejection cannot be persisted, so a duplicate might still run
 		m.probe(ProbeFullForwarded)
 		r = callResult{status: wire.StatusFull}
 	case c.dedupRecordAt != 0:
@@ -261,8 +262,8 @@ func (pl *placement) sendWaitingReply(c *call) {
 	}
 }
 
-// receiveReply handles the reply to a forward. The incarnations in the header and the counter in the body identify
-// the forward.
+// receiveReply handles the reply to a request that this node forwarded. The incarnations in the header and the counter
+// in the body identify the request.
 func (m *Machine) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 	c := m.waiting.forwarded[reply.Counter]
 	if c == nil || !slices.Contains(c.attempts, forwardAttempt{counter: reply.Counter, target: m.incarnationOf(from)}) {
@@ -311,7 +312,8 @@ func (m *Machine) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 	}
 }
 
-// retryAfterMovedReply continues a call that the target did not run because it is not an owner in the given epoch.
+// retryAfterMovedReply continues a forwarded call that its target did not run, because the target does not own the key
+// in the given epoch.
 func (m *Machine) retryAfterMovedReply(c *call, epoch uint64) {
 	if c.epoch = max(c.epoch, epoch); c.epoch > m.configuration.Epoch { // the call has to wait for that configuration
 		c.deadline = min(m.mono+m.config.DependencyWait, c.maxDeadline)

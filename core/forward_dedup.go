@@ -7,8 +7,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// dedupWindow remembers which forwarded writes from one incarnation have been accepted. A forward that is a whole
-// window behind the highest counter is silently dropped, since its sender will have given up.
+// dedupWindow remembers which forwarded writes from one incarnation have been accepted, so that none runs twice. A
+// write whose counter is a whole window behind the highest one is silently dropped, since its sender will have given
+// up.
 type dedupWindow struct {
 	life         view.IncarnationID
 	highest      uint64
@@ -38,7 +39,7 @@ func (d *forwardDeduplicator) windowFor(sender view.IncarnationID) *dedupWindow 
 	return e
 }
 
-// bitForCounter returns the word and mask of a counter in the ring.
+// bitForCounter returns the word of acceptedBits that holds the bit for counter, and the mask of that bit.
 func (w *dedupWindow) bitForCounter(counter uint64) (word *uint64, bit uint64) {
 	place := counter % w.window
 	if lacks := int(place/64) + 1 - len(w.acceptedBits); lacks > 0 {
@@ -70,9 +71,10 @@ func (w *dedupWindow) markAccepted(counter uint64) {
 	*word |= bit
 }
 
-// persistAccepted records on disk that a forward was accepted. It overwrites the record of the older counter with the same
-// index in the window. If the forward has itself become too old while it waited, its record would replace a newer
-// one. In that case persist records the highest counter instead, which also prevents the forward from running again.
+// persistAccepted records on disk that a forwarded write was accepted. It overwrites the record of the older counter
+// with the same index in the window. If the write's counter has left the window while the write was waiting, its record
+// would replace a newer one. In that case persistAccepted records the highest counter instead, which also prevents the
+// write from running again.
 func (d *forwardDeduplicator) persistAccepted(sender view.IncarnationID, counter uint64) Position {
 	if d.config.Volatile {
 		return d.markDirty()
@@ -84,8 +86,8 @@ func (d *forwardDeduplicator) persistAccepted(sender view.IncarnationID, counter
 	return d.addRecord(recordExecutedForward, id, codec.AppendUint(nil, counter))
 }
 
-// counterAllocator allocates the numbers of this incarnation's forwards, vote requests and administrative requests.
-// It never returns a number twice, even across crashes.
+// counterAllocator allocates the numbers of this incarnation's forwarded requests, vote requests and administrative
+// requests. It never returns a number twice, even across crashes, because it reserves blocks of numbers on disk.
 type counterAllocator struct {
 	*journal
 	last           uint64
@@ -96,8 +98,8 @@ type counterAllocator struct {
 	unreserved     uint64   // count of reads forwarded without a reservation, while read-only
 }
 
-// allocate returns an unused number, and the position that must be durable before the number is revealed. It reserves the
-// next block when half of the current one is left, in case the disk hangs later.
+// allocate returns an unused number, and the position that must be durable before the number is revealed. It reserves
+// the next block when half of the current one is left, in case the disk hangs later.
 func (n *counterAllocator) allocate() (counter uint64, after Position) {
 	n.last++
 	if left := n.reserved - min(n.last, n.reserved); n.last > n.reserved || !n.readOnly && left < uint64(n.config.Limits.Counters)/2 {
@@ -109,8 +111,8 @@ func (n *counterAllocator) allocate() (counter uint64, after Position) {
 	return n.last, n.reservedAt
 }
 
-// allocateAbove is like next, but returns a number greater than used, which peers have seen from this incarnation. A disk
-// that lost durable data may have lost the reservation.
+// allocateAbove is like allocate, but returns a number greater than used, which peers have already seen from this
+// incarnation. A disk that lost durable data may have lost the reservation of that number.
 func (n *counterAllocator) allocateAbove(used uint64) uint64 {
 	n.last = max(n.last, used)
 	number, _ := n.allocate()
@@ -128,9 +130,9 @@ func (n *counterAllocator) reserveBlock() {
 	n.reservedAt = n.addRecord(recordCounters, nil, codec.AppendUint(nil, n.reserved))
 }
 
-// allocateForForward is like next, for a forward of op. On a read-only node, a read gets an unreserved number derived from the
-// boot id. That is safe because owners do not deduplicate reads, and a collision with a reply to an earlier boot is
-// as unlikely as two equal incarnation ids.
+// allocateForForward is like allocate, for a forwarded request with the operation op. On a read-only node, a read gets
+// an unreserved number derived from the boot id. That is safe because owners do not deduplicate reads, and a collision
+// with a reply to an earlier boot is as unlikely as two equal incarnation ids.
 func (n *counterAllocator) allocateForForward(op Op) (counter uint64, after Position) {
 	if !n.readOnly || op.Writes() {
 		return n.allocate()
@@ -142,7 +144,7 @@ func (n *counterAllocator) allocateForForward(op Op) (counter uint64, after Posi
 // checkReservations returns an error if a restart could reuse a number.
 func (n *counterAllocator) checkReservations() error {
 	if n.last > n.reserved || n.prevReserved > n.reserved || n.prevReservedAt > n.reservedAt {
-		return fmt.Errorf("inconsistent forward counters: last used %d, reserved %d, previously reserved %d", n.last, n.reserved, n.prevReserved)
+		return fmt.Errorf("inconsistent counters for forwarded requests: last used %d, reserved %d, previously reserved %d", n.last, n.reserved, n.prevReserved)
 	}
 	return nil
 }

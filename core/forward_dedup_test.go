@@ -22,20 +22,20 @@ func TestExecutedIsASet(t *testing.T) {
 				rapid.Uint64Range(1, 5*executedWindow),
 			).Draw(t, "counter")
 			tooOld := highest >= executedWindow && counter <= highest-executedWindow
-			if e.tooOld(counter) != tooOld {
+			if e.isTooOld(counter) != tooOld {
 				t.Fatalf("%d is too old below %d: %t", counter, highest, !tooOld)
 			}
-			if !tooOld && e.has(counter) != taken[counter] {
+			if !tooOld && e.wasAccepted(counter) != taken[counter] {
 				t.Fatalf("%d was taken: %t", counter, !taken[counter])
 			}
-			e.mark(counter)
+			e.markAccepted(counter)
 			if !tooOld {
 				taken[counter] = true
 				highest = max(highest, counter)
 			}
 		}
 		for counter := range taken {
-			if !e.tooOld(counter) && !e.has(counter) {
+			if !e.isTooOld(counter) && !e.wasAccepted(counter) {
 				t.Fatalf("%d is forgotten", counter)
 			}
 		}

@@ -54,8 +54,8 @@ func (m *Machine) Incarnation() view.IncarnationID { return m.identity.Life }
 // Replica returns the replica id that the node writes under, or zero if it serves no shard.
 func (m *Machine) Replica() causal.ReplicaID { return m.replica }
 
-// LeaderLease identifies this node's leader lease by the hash of the owners and the ballot. The ballot is zero if the
-// node has no leader lease.
+// LeaderLease identifies the leader lease that this node holds or is requesting, by a hash of the shard's owners and
+// the ballot. The ballot is zero if there is no such lease.
 func (m *Machine) LeaderLease() (owners uint64, b mandate.Ballot) {
 	return m.lease.owners, m.lease.holder.ballot
 }
@@ -71,11 +71,12 @@ func (m *Machine) Shard() shard.ID {
 // Applied returns the applied vector. The caller must not modify or retain it.
 func (m *Machine) Applied() causal.Coverage { return m.store.Applied() }
 
-// Complete returns the slots that this node has fully transferred or has served.
+// Complete returns the slots of which this node has a complete copy, because it has received them in a full state
+// transfer or has served them.
 func (m *Machine) Complete() shard.Set { return m.complete }
 
-// Watermark returns the time up to which tombstones may have been dropped, with the vector that all members held at
-// that time. It is zero if there is no watermark yet.
+// Watermark returns the tombstone watermark: the time up to which tombstones may have been dropped, and the version
+// vector that all members held at that time. It is zero if there is no watermark yet.
 func (m *Machine) Watermark() causal.Context { return m.collector.watermark }
 
 // Lookup returns the local version or tombstone of key, or nil if there is none.
@@ -84,8 +85,8 @@ func (m *Machine) Lookup(key string) *store.Version {
 	return v
 }
 
-// Versions calls yield for each local version, tombstones included, until yield returns false. It goes slot by slot, and
-// within a slot in order of arrival.
+// Versions calls yield for each local version, tombstones included, until yield returns false. It goes slot by slot,
+// and within a slot in order of arrival.
 func (m *Machine) Versions(yield func(*store.Version) bool) { m.store.Versions(yield) }
 
 // LiveKeys returns the number of local keys that are not deleted.
@@ -111,9 +112,9 @@ type Stats struct {
 	Waiting      int           // requests waiting for dependencies or for other nodes
 	WaitingBytes int           // size of their keys and values
 	Parked       int           // requests waiting for dependencies
-	Outstanding  int           // forwards waiting for a reply
+	Outstanding  int           // forwarded requests waiting for a reply
 	Held         int           // replicated writes buffered until their dependencies arrive
-	Copying      bool          // a state transfer from a sibling is in progress
+	Copying      bool          // a state transfer from another replica is in progress
 	Restored     uint64        // keys of ToRestore that are durable at an owner
 	ToRestore    uint64        // keys to import from a backup; zero when all are done
 	Expiring     bool          // this node has or had keys with a TTL

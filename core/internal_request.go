@@ -14,13 +14,14 @@ import (
 // coordinator failed. The node runs these as internal tasks, which issue requests as if they were a local client.
 // Tasks are not persisted. If the node fails, the owners resolve its open transactions (transaction_recovery.go).
 
-// internalIDFlags marks the ids of internal requests, which never collide with the ids of clients or imports.
+// internalIDFlags holds the bits that are set in the ids of internal requests, so that these never collide with the ids
+// of client requests or imports.
 const internalIDFlags RequestID = 3 << 62
 
 // taskRunner runs the callbacks of internal tasks, one at a time, at the end of a Step.
 type taskRunner struct {
 	*nodeEnv
-	submit func(call) // routes a call; the result arrives at finish
+	submit func(call) // routes a call; the result is delivered later
 
 	last      RequestID
 	callbacks map[RequestID]func(callResult) // by pending request
@@ -40,10 +41,10 @@ func newTaskRunner(e *nodeEnv, submit func(call)) taskRunner {
 	return taskRunner{nodeEnv: e, submit: submit, callbacks: make(map[RequestID]func(callResult)), delayed: pauses}
 }
 
-// enqueue runs then later in this Step.
+// enqueue arranges for callback to run later in this Step.
 func (tr *taskRunner) enqueue(callback func()) { tr.ready = append(tr.ready, callback) }
 
-// schedule runs then after the delay d.
+// schedule arranges for the function then to run after the delay d.
 func (tr *taskRunner) schedule(d time.Duration, then func()) *delayedFunc {
 	p := &delayedFunc{due: tr.mono + d, then: then}
 	tr.delayed.Push(p)
@@ -79,7 +80,7 @@ func (tr *taskRunner) abandonTasks() {
 	}
 }
 
-// nextRunTime returns when run next has work, or latest if that is earlier.
+// nextRunTime returns the time at which the next callback is due, or latest if that is earlier.
 func (tr *taskRunner) nextRunTime(latest time.Duration) time.Duration {
 	if len(tr.ready) > 0 {
 		return tr.mono
@@ -103,8 +104,8 @@ type internalTask struct {
 	*taskRunner
 	seen  causal.Context // its dependencies, and everything that it has observed
 	after Position       // position of all state that its results have revealed
-	until time.Duration  // no retries after this time
-	limit time.Duration  // deadline for its requests; zero leaves each its own
+	until time.Duration  // the task makes no retries after this time
+	limit time.Duration  // deadline for all its requests; if zero, each has its own
 }
 
 // internalRequest is a request of an internal task.
@@ -116,8 +117,8 @@ type internalRequest struct {
 	copies  Copies
 }
 
-// sendRequest makes a request, and later calls then with the result. It must be called from a function that the taskRunner
-// runs.
+// sendRequest submits an internal request, and later passes its result to the function then. It must be called from a
+// callback that the taskRunner runs.
 func (e *internalTask) sendRequest(q internalRequest, then func(callResult)) RequestID {
 	e.last++
 	c := call{
@@ -128,7 +129,7 @@ func (e *internalTask) sendRequest(q internalRequest, then func(callResult)) Req
 		c.op, c.value = wire.OpStep, q.step.Change.Value // counts toward the waiting limit; a forward carries the whole step
 	}
 	if c.condition.Asked = q.decided; q.decided && q.step.Kind == hidden.Apply && q.step.Change.If.Asked {
-		c.condition = q.step.Change.If // so that it takes part in the contention queue
+		c.condition = q.step.Change.If // so that it can be queued if the key is contended
 	}
 	e.callbacks[c.request] = func(r callResult) {
 		if e.after = max(e.after, r.after); r.status.RevealsState() {
@@ -144,7 +145,8 @@ func (e *internalTask) sendRequest(q internalRequest, then func(callResult)) Req
 	return c.request
 }
 
-// scheduleRetry schedules again after a short delay. It returns false if it is too late to retry.
+// scheduleRetry arranges for the function again to run after a short delay. It returns false if it is too late to
+// retry.
 func (e *internalTask) scheduleRetry(again func()) bool {
 	if e.mono >= e.until || e.abandoned {
 		return false

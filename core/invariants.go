@@ -68,7 +68,7 @@ func (m *Machine) CheckAgain(next *Machine) error {
 	case m.lease.Voter != next.lease.Voter || m.lease.voted != next.lease.voted:
 		return fmt.Errorf("restart changes the leader lease vote from %+v to %+v", m.lease.Voter, next.lease.Voter)
 	case m.counters.reserved != next.counters.last:
-		return fmt.Errorf("forward counters are reserved up to %d, but a restart continues after %d", m.counters.reserved, next.counters.last)
+		return fmt.Errorf("counters for forwarded requests are reserved up to %d, but a restart continues after %d", m.counters.reserved, next.counters.last)
 	}
 	return cmp.Or(m.checkRestoredVersions(next), m.checkRestoredPlacement(next), m.checkRestoredDedup(next), m.checkRestoredImports(next))
 }
@@ -103,8 +103,8 @@ func (m *Machine) checkRestoredPlacement(restarted *Machine) error {
 	return m.raft.CheckAgain(restarted.raft.Log)
 }
 
-// checkRestoredDedup compares the deduplication windows. A forward may be marked in memory but not on disk, if it is
-// still waiting or was rejected because the disk was full.
+// checkRestoredDedup compares the deduplication windows of m with those of the restarted machine. A forwarded write may
+// be marked as accepted in memory but not on disk, if it is still waiting or was rejected because the disk was full.
 func (m *Machine) checkRestoredDedup(restarted *Machine) error {
 	if m.configuration == nil {
 		return nil
@@ -114,7 +114,7 @@ func (m *Machine) checkRestoredDedup(restarted *Machine) error {
 		here, there := m.dedup.windowFor(life), restarted.dedup.windowFor(life)
 		for counter := max(there.highest, there.window) - there.window + 1; counter <= there.highest; counter++ {
 			if there.wasAccepted(counter) && !here.isTooOld(counter) && !here.wasAccepted(counter) {
-				return fmt.Errorf("forward %d of incarnation %s is recorded as executed on disk, but not in memory", counter, life)
+				return fmt.Errorf("forwarded write %d from incarnation %s is recorded as executed on disk, but not in memory", counter, life)
 			}
 		}
 	}

@@ -11,8 +11,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// handleWelcomeConfiguration handles the configuration in a peer's Welcome. If this incarnation is a member, the node adopts the
-// configuration. Otherwise it requests to join, replacing the incarnation that the cluster knows at its address.
+// handleWelcomeConfiguration handles the configuration in a peer's Welcome. If this incarnation is a member, the node
+// adopts the configuration. Otherwise it requests to join, replacing the incarnation that the cluster knows at its
+// address.
 func (m *Machine) handleWelcomeConfiguration(message *wire.Message, welcome *wire.Welcome) {
 	if m.isKnownConfiguration(welcome.Store) {
 		if c := m.deletion; m.stage == stageDeleted && message.Epoch < c.Epoch && !welcome.Decides && welcome.Missing != "" {
@@ -42,8 +43,8 @@ func (m *Machine) handleWelcomeConfiguration(message *wire.Message, welcome *wir
 	}
 }
 
-// adoptIfListedIn reports whether c knows this incarnation. If so, the node either becomes a member or learns that it has
-// ended.
+// adoptIfListedIn adopts the configuration c if it lists this incarnation, either as a member or as ended, and reports
+// whether it does.
 func (m *Machine) adoptIfListedIn(c *view.Configuration) bool {
 	switch {
 	case c.MemberOf(m.identity.Life) >= 0:
@@ -64,8 +65,9 @@ func memberAddresses(c *view.Configuration) []string {
 	return addresses
 }
 
-// joinCluster makes this node a member of an existing cluster. If the node has no configuration although the cluster has
-// had a report from this incarnation, the disk has lost durable data, and the node starts over.
+// joinCluster makes this node a member of an existing cluster. If the node has no configuration although the cluster
+// has received a progress report from this incarnation, the disk has lost durable data. The node then restarts as a new
+// incarnation.
 func (m *Machine) joinCluster(c *view.Configuration) {
 	joined := m.configuration == nil
 	if joined && c.HasReported(m.identity.Life) {
@@ -104,8 +106,8 @@ func initialMembers(c *view.Configuration) (founders []view.InitialMember) {
 	return founders
 }
 
-// receiveJoinRequest proposes to admit an incarnation. The incarnation that it replaces has ended, however old the message
-// is, so the log need not wait for its vote.
+// receiveJoinRequest proposes to admit the incarnation joiner to the cluster. The incarnation that it replaces has
+// ended, however old the message is, so the configuration log need not wait for that incarnation's vote.
 func (m *Machine) receiveJoinRequest(joiner view.IncarnationID, e *wire.Enter) {
 	if m.configuration.MemberOf(joiner) < 0 {
 		if at := m.configuration.MemberAt(e.Address); at >= 0 && m.incarnationOf(at) == e.Instead {
@@ -118,8 +120,8 @@ func (m *Machine) receiveJoinRequest(joiner view.IncarnationID, e *wire.Enter) {
 	}
 }
 
-// handleOwnDeletion handles the deletion of this incarnation from the cluster. The node keeps sending Hello, so that it learns
-// of a new invitation.
+// handleOwnDeletion handles the deletion of this incarnation from the cluster. The node keeps sending Hello, so that it
+// learns of a new invitation.
 func (m *Machine) handleOwnDeletion(c *view.Configuration) {
 	again := m.stage == stageDeleted
 	m.stage, m.deletion = stageDeleted, c
@@ -164,8 +166,9 @@ func (m *Machine) abandonWaitingRequests() {
 	m.administration.respondAllAfterLeaving()
 }
 
-// restartAsNewIncarnation begins a new incarnation. In the configuration c the old one has ended or must end, but the node's
-// address is still a member. Only the members' addresses and the unfinished imports carry over.
+// restartAsNewIncarnation discards this node's data and begins a new incarnation. In the configuration c the old
+// incarnation has ended or must end, but the node's address is still a member. Only the members' addresses and the
+// unfinished backup imports carry over.
 func (m *Machine) restartAsNewIncarnation(c *view.Configuration) {
 	if !m.stage.hasEnded() {
 		m.refusal = fmt.Sprintf("%s starts over with an empty memory: try again", m.identity.Address)
@@ -187,8 +190,9 @@ func (m *Machine) restartAsNewIncarnation(c *view.Configuration) {
 	m.log("%s discarded its data and is rejoining as a new incarnation", m.identity.Address)
 }
 
-// receiveFirstConfiguration handles a configuration sent to a node that has none. The incarnation may be or have been a member
-// without knowing it: it cast a bootstrap vote or sent an Enter, and all nodes that it contacted may be gone.
+// receiveFirstConfiguration handles a configuration sent to a node that has none. This incarnation may be or have been
+// a member without knowing it: it cast a bootstrap vote or requested to join, and all nodes that it contacted may be
+// gone.
 func (m *Machine) receiveFirstConfiguration(message *wire.Message) {
 	handed, ok := message.Body.(*wire.Configuration)
 	if !ok || message.To != m.identity.Life || m.isKnownConfiguration(handed.Encoded) {
@@ -200,8 +204,8 @@ func (m *Machine) receiveFirstConfiguration(message *wire.Message) {
 	}
 }
 
-// receiveWelcomeFromHelloSender handles the Welcome of a node that greeted this one. It ignores clusters that have no member
-// at this node's address.
+// receiveWelcomeFromHelloSender handles the Welcome of a node that this node contacted only because it had sent a
+// Hello. It ignores clusters that have no member at this node's address.
 func (m *Machine) receiveWelcomeFromHelloSender(message *wire.Message, welcome *wire.Welcome) {
 	r := codec.NewReader(welcome.Store)
 	c := view.ReadConfiguration(&r)

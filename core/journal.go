@@ -5,7 +5,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/store"
 )
 
-// journal collects the records of a Step and tracks the log position.
+// journal collects the disk records that a Step produces, and tracks the log position.
 type journal struct {
 	*nodeEnv
 	position Position // position before the current Step
@@ -40,7 +40,8 @@ func (j *journal) addRecord(kind byte, id []byte, value []byte) Position {
 	return position
 }
 
-// requireSchema raises the persisted format number to version, so that older releases reject the records that follow.
+// requireSchema raises the persisted format number to at least version, so that older releases reject the records that
+// follow.
 func (j *journal) requireSchema(version uint64) {
 	if j.schema < version {
 		j.schema = version
@@ -62,8 +63,8 @@ func (j *journal) persistVersion(v *store.Version) {
 	j.addRecord(recordVersion, []byte(v.Key), j.scratch)
 }
 
-// versionPersister returns a function that persists a version. For a volatile machine it returns nil, which lets bulk
-// operations skip the work per key.
+// versionPersister returns a function that persists a version. If Config.Volatile is set it returns nil, which lets
+// bulk operations skip the work per key.
 func (j *journal) versionPersister() func(*store.Version) {
 	if j.config.Volatile {
 		return nil
@@ -71,8 +72,8 @@ func (j *journal) versionPersister() func(*store.Version) {
 	return j.persistVersion
 }
 
-// keyRecordDeleter returns a function that deletes the record of a key, for dropping many keys. For a volatile machine it
-// returns nil.
+// keyRecordDeleter returns a function that deletes the disk record of a key, and is cheap enough to call for many keys.
+// If Config.Volatile is set it returns nil.
 func (j *journal) keyRecordDeleter() func(key string) {
 	if j.config.Volatile {
 		return nil

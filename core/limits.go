@@ -8,12 +8,12 @@ import (
 )
 
 // Limits bounds a machine's memory and its work per step. These are not user settings: production nodes use the
-// defaults, which zero selects and which end each comment. Simulations lower the limits so that short runs reach
-// them.
+// defaults. A zero field selects its default, which is given at the end of the field's comment. Simulations lower the
+// limits so that short runs reach them.
 type Limits struct {
-	Growth        int // growth steps of the local store that are tracked individually, for transfers; 1,024
+	Growth        int // advances of the applied vector that are remembered, for state transfers; 1,024
 	Entries       int // configuration log entries that trigger compaction; 1,024
-	Counters      int // forward counters that one record reserves; 4,096
+	Counters      int // numbers for forwarded requests that one record reserves; 4,096
 	Executed      int // size of the deduplication window per incarnation; must be the same in all boots; 65,536
 	AdminRequests int // waiting administrative requests; 64
 	Changes       int // versions examined for a watcher in one step; 1,024
@@ -41,8 +41,8 @@ type Limits struct {
 	ImportBatch  int // imports started in one step; no more start until these are durable; 64
 	ImportWindow int // imports in flight; 64
 
-	Formers int // most recent addresses of former members that are searched; 64
-	Callers int // most recent callers that a node without a cluster greets back; 64
+	Formers int // most recent former members to which Hello is still sent; 64
+	Callers int // most recent Hello senders that a node without a cluster contacts; 64
 
 	LogBytes            int // size of configuration log entries that triggers compaction; 1 MiB
 	LogMessageBytes     int // size of the entries in one Raft message, which one entry may exceed; 256 KiB

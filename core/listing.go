@@ -12,10 +12,11 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// Keys are listed in parts. An owner of a shard produces each part in one short step. It keeps no state about the
-// client, since each part has the cursor for the next. The shell merges the parts of all shards of one epoch (§28).
+// A key listing is fetched in parts: each part is a page of the keys of one shard, which an owner produces in one short
+// step. The owner keeps no state about the client, since each part includes the cursor for the next. The shell merges
+// the parts of all shards, which must come from the same epoch (§28).
 
-// keyLister produces the parts of listings, and of the changes that watchers request.
+// keyLister serves key listings and watch queries for this node's shard, one part (a page of one shard) at a time.
 type keyLister struct {
 	*replicaState
 	host interface {
@@ -29,7 +30,7 @@ type keyLister struct {
 	lastListedAt time.Duration  // time of the last listing; zero if no sorted index is kept
 	changed      uint64         // value of store.Arrived when the watchers were last polled
 	mayLackKeys  bool           // replicated writes were dropped while out of space, and may still be missing
-	missed       causal.Context // writes that other nodes were known to have in that time
+	missed       causal.Context // writes that other nodes were known to have while out of space
 	spare        causal.Vector  // reusable buffer
 }
 
@@ -42,7 +43,7 @@ func (l *keyLister) releaseIdleIndex() {
 	}
 }
 
-// checkIdleIndexReleased returns an error if the indexes are kept although they are unused.
+// checkIdleIndexReleased returns an error if the indexes for listings and watches are kept although they are unused.
 func (l *keyLister) checkIdleIndexReleased() error {
 	switch {
 	case l.lastListedAt == 0 && l.store.IsFollowed():
@@ -53,7 +54,7 @@ func (l *keyLister) checkIdleIndexReleased() error {
 	return nil
 }
 
-// routeListing routes a request for a part to a node that can serve it.
+// routeListing routes a listing request to a node that can serve it.
 func (m *Machine) routeListing(c *call) {
 	switch {
 	case max(c.epoch, c.context.Epoch) > m.configuration.Epoch:
@@ -69,8 +70,8 @@ func (m *Machine) routeListing(c *call) {
 	}
 }
 
-// serveListing responds with a part once the call's dependencies are covered in every slot of the shard. It requires the
-// query's epoch, because parts of different configurations do not fit together.
+// serveListing responds with one part of a listing once this node has the call's dependencies in every slot of the
+// shard. The query must have the current epoch, because parts from different configurations cannot be merged.
 func (m *Machine) serveListing(c *call) {
 	q, err := wire.ReadListing(c.value)
 	if err != nil || m.servedShard == nil || m.servedShard.ID != c.shard || q.Epoch != m.configuration.Epoch {
@@ -132,7 +133,7 @@ func (l *keyLister) respondWithKeys(c *call, q *wire.Listing) {
 			part = wire.AppendEntry(part, v.Key, value, v.Expires())
 			count++
 		}
-		// The session observes deletions too.
+		// The client's token must cover the deleted keys too.
 		v.Context.MergeInto(&observed)
 		after = max(after, Position(position))
 		return true
@@ -144,7 +145,8 @@ func (l *keyLister) respondWithKeys(c *call, q *wire.Listing) {
 	l.respondWithPart(c, callResult{value: wire.AppendEnd(part, up, last), after: after, clock: now}, observed, expired)
 }
 
-// respondWithPart sends a part. Its token covers every version examined, and the latest expiry observed.
+// respondWithPart sends one part of a listing or of a watch's changes. The response's token covers every version
+// examined, and the latest expiry observed.
 func (l *keyLister) respondWithPart(c *call, r callResult, observed causal.Context, expired hlc.Time) {
 	if expired != 0 {
 		observed.Clock, r.after = max(observed.Clock, expired), l.advanceClock(expired)
@@ -198,9 +200,9 @@ func (l *keyLister) trackDroppedWrites(message *wire.Message) {
 	}
 }
 
-// mayBeMissingKeys reports whether a part could be incomplete because this node dropped writes while it was out of space. It
-// checks for every write that the client or another owner is known to have. An owner that has sent no heartbeat since
-// this node started could have any write.
+// mayBeMissingKeys reports whether a listing could be incomplete because this node dropped writes while it was out of
+// space. It checks that this node has every write that the client or another owner is known to have. An owner that has
+// sent no heartbeat since this node started could have any write.
 func (l *keyLister) mayBeMissingKeys(c *call) bool {
 	if !l.mayLackKeys { // the common case
 		return false
@@ -224,8 +226,8 @@ func (l *keyLister) mayBeMissingKeys(c *call) bool {
 	return false
 }
 
-// forwardIncompleteListing forwards a listing that would be incomplete here to another owner. It rejects a listing that was
-// itself forwarded, so that the sender tries the next owner.
+// forwardIncompleteListing forwards a listing that would be incomplete here to another owner. It rejects a listing that
+// was itself forwarded, so that the sender tries the next owner.
 func (m *Machine) forwardIncompleteListing(c *call) {
 	if target, _ := m.pickOwner(c, 0); target >= 0 && !c.isForwardedByMember() {
 		m.forwardToOwner(c)
@@ -239,8 +241,8 @@ func (m *Machine) forwardIncompleteListing(c *call) {
 		"%s, and no other node can list all keys of shard %v", reason, c.shard)})
 }
 
-// isListingUnsupported reports whether reply shows that the owner's release does not support the query. Such an owner replies
-// without a part, or with "moved" although it has the query's epoch.
+// isListingUnsupported reports whether reply shows that the owner runs a release that does not support the listing
+// query. Such an owner replies without data, or with StatusMoved although it has the query's epoch.
 func (m *Machine) isListingUnsupported(c *call, epoch uint64, reply *wire.Reply) bool {
 	if reply.Status != wire.StatusMoved {
 		return reply.Status == wire.StatusAnswered && len(reply.Value) == 0
@@ -249,7 +251,8 @@ func (m *Machine) isListingUnsupported(c *call, epoch uint64, reply *wire.Reply)
 	return err == nil && q.Epoch == epoch && epoch == m.configuration.Epoch
 }
 
-// retryListingAtNextOwner sends a listing that one owner does not support to the next owner, which may run a newer release.
+// retryListingAtNextOwner sends a listing that one owner does not support to the next owner, which may run a newer
+// release.
 func (m *Machine) retryListingAtNextOwner(c *call, from int) {
 	if c.tries < len(m.configuration.Shard(c.shard).Serving) {
 		m.retryReadAtNextOwner(c)

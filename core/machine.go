@@ -25,13 +25,13 @@ var (
 
 // Machine is the state machine of one node. Create one with New. It is not safe for concurrent use.
 type Machine struct {
-	// Shared state, which the components build on. It never calls a component.
+	// State that all components share. Its methods never call a component.
 	nodeEnv
 	journal
 	placement
 	replicaState
 
-	// Components. Each has access to the shared state, and to the components that reset gives it.
+	// Components. Each has access to the shared state, and to the other components that Machine.reset passes to it.
 	raft           configLog
 	administration adminHandler
 	discovery      peerDiscovery
@@ -82,7 +82,7 @@ type Machine struct {
 	spare, vector            causal.Vector
 	expired                  []int
 	receipts                 [][]byte
-	batchedWrites            []store.Version // writes collected by inOneBatch; nil outside it
+	batchedWrites            []store.Version // writes collected by writeInOneBatch; nil outside it
 }
 
 // New creates a machine from the records that were durable at the end of the last boot, and their position. The
@@ -145,7 +145,7 @@ func (m *Machine) reset(e nodeEnv) {
 	journal.nodeEnv, placement.nodeEnv = env, env
 	state.nodeEnv, state.journal, state.placement, state.store = env, journal, placement, store.New()
 	m.store.SetLimits(m.config.Limits.storeLimits())
-	m.transfers.lastID = m.boot >> 1 // responses to an earlier boot's pulls must match no transfer: that boot's data may be lost
+	m.transfers.lastID = m.boot >> 1 // responses to an earlier boot must match no transfer: that boot's data may be lost
 }
 
 // generateIncarnation picks a random incarnation id and share of the cluster secret.

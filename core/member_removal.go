@@ -11,20 +11,21 @@ import (
 // A leaving member is removed once all owners of its slots have its writes. An owner that is down does not delay the
 // removal if the other owners have them, since it can catch up from those when it returns (§19).
 
-// reasonLeaving is the message with which a leaving member rejects writes. The owner's reply might arrive after this
-// node has been removed.
+// reasonLeaving is the message with which a leaving member rejects writes. If it forwarded them, the owner's reply
+// might arrive after this node has been removed.
 const reasonLeaving = "This node is being deleted from the view; retry at another node. Nothing was done"
 
-// hasUnfinishedWrites reports whether some writes would end with an unknown outcome if this incarnation's closed replica
-// ids retired now. These are conditional writes waiting for the votes of former owners, and all writes that a leaving
-// member has forwarded.
+// hasUnfinishedWrites reports whether some writes would end with an unknown outcome if this incarnation's closed
+// replica ids retired now. These are conditional writes waiting for the votes of former owners, and all writes that a
+// leaving member has forwarded.
 func (m *Machine) hasUnfinishedWrites() bool {
 	return m.lease.holder.superseded || m.configuration.Members[m.self].Leaving &&
 		slices.ContainsFunc(m.waiting.timers.Items(), func(c *call) bool { return c.op.Writes() && !c.isImport() })
 }
 
-// downMembersBlockingRemoval returns the members that a leaving member is waiting for, if all of them have been down for
-// ForwardTimeout. Otherwise it returns nothing: either no member is blocking, or one will report soon.
+// downMembersBlockingRemoval returns the members whose reports the removal of leaver is waiting for, if all of them
+// have been down for ForwardTimeout. Otherwise it returns nil: either no member is blocking the removal, or one will
+// report soon.
 func (ad *adminHandler) downMembersBlockingRemoval(leaver view.IncarnationID) (down []view.IncarnationID, addresses []string) {
 	down = ad.configuration.WaitsFor(leaver)
 	for _, life := range down {
@@ -37,8 +38,8 @@ func (ad *adminHandler) downMembersBlockingRemoval(leaver view.IncarnationID) (d
 	return down, addresses
 }
 
-// expelRedundantLeavingMembers proposes to remove leaving members that are waiting only for members that are down, if this
-// node is the Raft leader.
+// expelRedundantLeavingMembers proposes to remove leaving members that are waiting only for members that are down, if
+// this node is the Raft leader.
 func (ad *adminHandler) expelRedundantLeavingMembers() {
 	if !ad.raft.Leading() {
 		return
@@ -61,7 +62,8 @@ func (ad *adminHandler) expelRedundantLeavingMembers() {
 	}
 }
 
-// describeRemovalDelay describes what a decided request is waiting for. It returns "" if that is unknown.
+// describeRemovalDelay explains which down members a committed request to remove a member is waiting for. It returns ""
+// if the cause of the delay is unknown.
 func (ad *adminHandler) describeRemovalDelay(req *adminRequest) string {
 	removal, _ := req.operation.(view.Remove)
 	at := ad.configuration.MemberAt(removal.Address)
@@ -84,8 +86,8 @@ func (ad *adminHandler) describeRemovalDelay(req *adminRequest) string {
 	return text
 }
 
-// expelSilentLeavingMembers proposes to remove leaving members that have gone silent, if this node received the request to
-// delete them. They may have failed just before the request, and will never hand over their data. It first waits for
+// expelSilentLeavingMembers proposes to remove leaving members that have gone silent, if this node received the request
+// to delete them. They may have failed just before the request, and will never hand over their data. It first waits for
 // ForwardTimeout, to protect writes that only they hold.
 func (ad *adminHandler) expelSilentLeavingMembers() {
 	for _, req := range ad.requests {

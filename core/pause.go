@@ -13,18 +13,18 @@ import (
 // pauseThreshold is how late a wake-up may be before the node considers itself paused.
 const pauseThreshold = 250 * time.Millisecond
 
-// maxStampedForwards is how often a forward can be rejected as late. Without a limit, a very slow link would reject
-// it forever.
+// maxStampedForwards is the number of times that a forwarded write carries a send time, and so can be rejected as late.
+// Without a limit, a write over a very slow link would be rejected forever.
 const maxStampedForwards = 3
 
-// currentStamp returns the current time in the form that peers echo in their messages. Its origin is random in each boot, so
-// a forward addressed to an earlier boot looks old.
+// currentStamp returns the current monotonic time as a wire.Stamp, which peers echo in their messages. The origin of
+// stamps is random in each boot, so a request that was forwarded to an earlier boot looks old.
 func (e *nodeEnv) currentStamp() wire.Stamp {
 	return wire.StampAt(e.boot + uint64(e.mono.Milliseconds()))
 }
 
-// stampForForward returns the current time by the clock of the member that c is forwarded to. It returns zero if the forward
-// should carry no time.
+// stampForForward returns the send time to put in the message that forwards c: the current time by the receiving
+// member's clock. It returns zero if the message should carry no time.
 func (m *Machine) stampForForward(c *call, member int) wire.Stamp {
 	if c.isForwardedByMember() && c.sent == 0 {
 		return 0 // the original sender, which counts the attempts, has omitted the time
@@ -35,8 +35,9 @@ func (m *Machine) stampForForward(c *call, member int) wire.Stamp {
 	return m.peers[member].stampAt(m.mono)
 }
 
-// isStampTooOld reports whether a message sent at the given local stamp was in flight for too long. A stamp in the future
-// means that the message was sent while this node and its clock were suspended, or to an earlier boot.
+// isStampTooOld reports whether a message was in flight for too long. sent is its send time by this node's clock. A
+// send time in the future means that the message was sent while this node and its clock were suspended, or to an
+// earlier boot.
 func (e *nodeEnv) isStampTooOld(sent wire.Stamp) bool {
 	age := time.Duration(e.currentStamp().Since(sent)) * time.Millisecond
 	return age < -pauseThreshold || age > e.config.RetryInterval
@@ -57,7 +58,7 @@ func (e *nodeEnv) isStampAtOrAfter(sent wire.Stamp, moment time.Duration) bool {
 // rejectIfLate returns a forwarded write to its sender if it was in flight or waiting for too long, and reports
 // whether it did.
 func (m *Machine) rejectIfLate(c *call) bool {
-	if c.sent == 0 || c.state == callAwaitingVotes || !m.isStampTooOld(c.sent) { // a call that waits for votes arrived in time
+	if c.sent == 0 || c.state == callAwaitingVotes || !m.isStampTooOld(c.sent) { // a call that is waiting for votes has already passed this check
 		return false
 	}
 	m.probe(ProbeForwardLate)
@@ -98,5 +99,5 @@ func (m *Machine) detectPause(wall int64) {
 	}
 }
 
-// isPauseDelayOver reports whether the wait after a pause is over.
+// isPauseDelayOver reports whether the short delay of client writes that follows a pause of the process has ended.
 func (m *Machine) isPauseDelayOver() bool { return m.mono >= m.pauseDelayUntil }

@@ -23,17 +23,17 @@ type peerState struct {
 	releaseAsked   time.Duration // when its release was last requested; 0 if never
 	releaseDoubted time.Duration // when the first of these requests was sent
 
-	// From its heartbeats.
+	// From the peer's heartbeats.
 	have, lastHave    causal.Coverage // durable applied vectors in the last two heartbeats
 	copied, toCopy    uint64          // keys of its full transfers since the last reshard began
 	diskFull          bool            // its disk is full, so it accepts no writes
-	restoreStateKnown bool            // restoring is known
+	restoreStateKnown bool            // a heartbeat has set restoring
 	restoring         bool            // it is still importing a backup
 
-	// From its notices.
+	// From the peer's notices, which report its clock and announce its shutdown.
 	latest              wire.Stamp    // stamp of the last notice
 	latestWall          uint64        // wall clock in the last notice
-	stoppedProcessStamp wire.Stamp    // last stamp of a stopped process, once a new process has been seen
+	stoppedProcessStamp wire.Stamp    // last stamp of its previous process, once a new process has been seen
 	newProcessSeenAt    wire.Stamp    // local stamp at which the new process was seen
 	stopping            bool          // it is shutting down, and accepts no new requests
 	stopsAt             time.Duration // when its shutdown notice arrived
@@ -42,13 +42,13 @@ type peerState struct {
 	knowsUs             bool          // it has received a notice from this process
 	clockKnown          bool          // clock and stamp are known
 	clock               int64         // offset of its wall clock from the local monotonic clock, in milliseconds
-	stamp               wire.Stamp    // offset of its stamps, likewise
+	stamp               wire.Stamp    // offset of its stamps from the local monotonic clock
 	timeRequests        int           // responses that requested its time, in the interval ending at timeRequestsUntil
 	timeRequestsUntil   time.Duration
 	clockNoticeStamp    wire.Stamp    // stamp of the notice that set clock and stamp
 	nextResync          time.Duration // earliest time to respond to an old-looking notice again
 
-	// From its durability reports.
+	// From the peer's durability reports.
 	report            *wire.DurabilityReport // its last report in this epoch, or nil
 	stale             bool                   // report predates a pause of this node
 	reportAt          time.Duration          // when the last report arrived, which shows its release; 0 if never
@@ -56,7 +56,7 @@ type peerState struct {
 	reportRequestedAt time.Duration          // when a report was last requested
 	reportPending     bool                   // that request is unanswered
 
-	// For its withheld pulls.
+	// For state transfers that are withheld until the peer has the tombstone watermark.
 	withheldFor   hlc.Time      // the watermark last sent to it
 	withheldUntil time.Duration // earliest time to send that watermark again
 }
@@ -66,7 +66,8 @@ func (p *peerState) hasDurableWrite(slot shard.Slot, dot causal.Dot) bool {
 	return p.have.At(slot).Covers(dot) || p.report != nil && p.report.Have.At(slot).Covers(dot)
 }
 
-// durableCoverage returns everything that the peer has reported as durable. A slot may appear in two parts.
+// durableCoverage returns all the writes that the peer has reported as durable, in heartbeats or in its durability
+// report. A slot may appear twice in the result.
 func (p *peerState) durableCoverage() causal.Coverage {
 	if p.report == nil {
 		return p.have
@@ -103,9 +104,9 @@ func (p *peerState) stampAt(now time.Duration) wire.Stamp {
 	return wire.StampAt(uint64(p.stamp + wire.Stamp(now.Milliseconds())))
 }
 
-// isNoticeFromStoppedProcess reports whether n is a delayed shutdown notice from the peer's previous process. A very old
-// notice can itself be mistaken for a new process's first, so a shutdown counts again if it was announced after the
-// supposed new process was seen.
+// isNoticeFromStoppedProcess reports whether n is a delayed shutdown notice from the peer's previous process. A very
+// old notice can itself be mistaken for the first notice of a new process. So a shutdown notice is accepted again if it
+// was sent after the supposed new process was seen.
 func (p *peerState) isNoticeFromStoppedProcess(n *wire.Notice, now wire.Stamp) bool {
 	sentSince := n.Sent != 0 && n.Sent.Since(p.newProcessSeenAt) > 0 && now.Since(n.Sent) >= -pauseThreshold.Milliseconds()
 	return n.Stopping && p.stoppedProcessStamp != 0 && !clocksDisagree(p.stoppedProcessStamp.Since(n.Stamp), 0) && !sentSince
@@ -116,9 +117,9 @@ func (p *peerState) isNoticeFromOtherProcess(n *wire.Notice) bool {
 	return p.latest != 0 && clocksDisagree(p.latest.Since(n.Stamp), 0)
 }
 
-// allowTimeRequest reports whether a response to a notice may itself request the time, and counts that request. On a
-// slow link no response arrives in time to be used. Without this rate limit two nodes would query each other as fast
-// as they can, with one more exchange for each delayed message.
+// allowTimeRequest reports whether a response to this peer's notice may itself request the peer's time, and counts that
+// request. On a slow link no response arrives in time to be used. Without this rate limit two nodes would query each
+// other as fast as they can, with one more exchange for each delayed message.
 func (p *peerState) allowTimeRequest(now, interval time.Duration) bool {
 	const most = 8 // per interval
 	if now >= p.timeRequestsUntil {
@@ -128,10 +129,10 @@ func (p *peerState) allowTimeRequest(now, interval time.Duration) bool {
 	return p.timeRequests <= most
 }
 
-// allowClockResync reports whether to request the time in response to a notice that looks old, which happens at most
-// once per interval. The notice may look old only because the peer misjudges this node's clock. If both sides
-// misjudge, neither would ever accept another notice. A response echoes the stamp exactly, and so corrects the
-// estimate.
+// allowClockResync reports whether to request the peer's time in response to a notice that looks old, and allows that
+// at most once per interval. The notice may look old only because the peer misjudges this node's clock. If both sides
+// misjudge, neither would ever accept another notice. A response echoes the request's stamp exactly, and so corrects
+// the estimate.
 func (p *peerState) allowClockResync(now, interval time.Duration) bool {
 	if !p.clockKnown || now < p.nextResync {
 		return false
@@ -147,8 +148,8 @@ func (p *peerState) applyHeartbeat(b *wire.Heartbeat) {
 	}
 }
 
-// applyDurabilityReport stores a durability report. After a pause it stays stale until this node is awake, since the message
-// may have been queued during the pause.
+// applyDurabilityReport stores the peer's durability report. After a pause of this node, reports count as stale until
+// awake is true, since they may have been queued during the pause.
 func (p *peerState) applyDurabilityReport(report *wire.DurabilityReport, now time.Duration, awake bool) {
 	p.report, p.ready, p.stale = report, p.ready || report.Ready, p.stale && !awake
 	p.reportAt, p.release, p.reportPending = now, max(p.release, release.V020), false
@@ -180,7 +181,7 @@ func (p *peerState) updateClockOffsets(n *wire.Notice, now time.Duration) {
 	p.stamp = n.Stamp - wire.Stamp(now.Milliseconds())
 }
 
-// siblingReplica is a member that holds some of the same slots.
+// siblingReplica is another member that holds some of the same slots as this node.
 type siblingReplica struct {
 	member int
 	slots  shard.Set // slots in common

@@ -13,7 +13,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// placement is the current configuration, and this node's role in it. Only adopt and exclude change it.
+// placement holds the current cluster configuration, and this node's role in it. Only adoptConfiguration and
+// handleOwnDeletion change it.
 type placement struct {
 	*nodeEnv
 	configuration *view.Configuration // nil until this node belongs to a cluster
@@ -147,8 +148,8 @@ func (pl *placement) upAddresses() (addresses []string) {
 	return addresses
 }
 
-// downIncarnations returns the sorted incarnations of the members that are down. Naming incarnations keeps a later one at the
-// same address from counting as down.
+// downIncarnations returns the sorted incarnation ids of the members that are down. It returns ids rather than
+// addresses, so that a later incarnation at the same address does not count as down.
 func (pl *placement) downIncarnations() (incarnations []view.IncarnationID) {
 	for i := range pl.configuration.Members {
 		if life := pl.incarnationOf(i); life != 0 && !pl.detector.Up(i) {
@@ -201,13 +202,15 @@ func (pl *placement) upSiblingWithSlot(member int, slot shard.Slot) *siblingRepl
 	return nil
 }
 
-// replicaMembersFor returns the indexes of the owners and learners of the call's key.
+// replicaMembersFor returns the indexes of the members that serve the call's key, or are copying its shard in order to
+// serve it.
 func (pl *placement) replicaMembersFor(c *call) []int {
 	return pl.configuration.Shard(pl.configuration.Layout.Owner(c.slot)).Members
 }
 
-// findMissingInSlots is like view.Configuration.Missing, for a set of slots with the same applied vector. If open is set, a
-// write of a dead replica id counts as missing while its final is unknown.
+// findMissingInSlots returns a write that the vector need includes and have does not. It is like
+// view.Configuration.Missing, for a set of slots with the same applied vector. If includeUnsettled is set, a write of a
+// dead replica id counts as missing while that id's last sequence number is unknown.
 func (pl *placement) findMissingInSlots(slots *shard.Set, have, need causal.Vector, includeUnsettled bool) (missing causal.Dot, ok bool) {
 	for _, dot := range need {
 		a := pl.configuration.Assignment(dot.Replica)
@@ -253,7 +256,7 @@ func (m *Machine) checkPlacement() error {
 	case m.active != growing:
 		return fmt.Errorf("active slots differ from the configuration (%d active, want %d)", m.active.Len(), growing.Len())
 	case !has.Contains(&m.complete):
-		return errors.New("slots are marked complete but are not held")
+		return errors.New("some slots are marked as completely copied, but the local store does not hold them")
 	case !slices.Equal(m.recipients, again.recipients):
 		return fmt.Errorf("replication recipients are %v, want %v", m.recipients, again.recipients)
 	case !slices.Equal(m.sources, again.sources):

@@ -1,27 +1,28 @@
 package core
 
 // Probe is a coverage probe: it names a rare event in the machine, and so shows which paths a run has exercised. The
-// comment on each constant describes the node's action. A section of SPEC.md applies until the next one is named.
+// comment on each constant describes what the node does. A reference to a section of SPEC.md, such as §6, also applies
+// to the following constants that have none.
 type Probe string
 
 // The probes of the data plane.
 const (
 	ProbeBadMAC             Probe = "token.bad_mac"                  // rejects a token that its cluster did not issue (§6)
 	ProbeFormLifeChanged    Probe = "form.life_changed_after_pledge" // casts a new bootstrap vote because a listed incarnation ended (§4)
-	ProbeForwardDuplicate   Probe = "forward.duplicate_rejected"     // ignores a forward that has already run (§9)
-	ProbeForwardTooOld      Probe = "forward.counter_too_old"        // ignores a forward that may have run
+	ProbeForwardDuplicate   Probe = "forward.duplicate_rejected"     // ignores a forwarded write that has already run (§9)
+	ProbeForwardTooOld      Probe = "forward.counter_too_old"        // ignores a forwarded write too old to deduplicate
 	ProbeReplyEarlierLife   Probe = "forward.reply_to_earlier_life"  // drops a reply addressed to an earlier incarnation
-	ProbeReplyUnexpected    Probe = "forward.reply_unexpected"       // drops a reply for which no forward is pending
+	ProbeReplyUnexpected    Probe = "forward.reply_unexpected"       // drops a reply that matches no forwarded request
 	ProbeForwardRetried     Probe = "forward.read_tried_elsewhere"   // retries a read at another owner
 	ProbeForwardUnknown     Probe = "forward.outcome_unknown"        // gives up on a forwarded write that may have run
-	ProbeForwardWaiting     Probe = "forward.waiting_notice"         // notifies the sender that a forward is waiting
+	ProbeForwardWaiting     Probe = "forward.waiting_notice"         // notifies the sender that its request is waiting
 	ProbeShardDown          Probe = "forward.shard_down"             // finds no owner that is up
 	ProbeParked             Probe = "wait.parked"                    // parks a request until a dependency arrives (§7)
 	ProbeParkedTwice        Probe = "wait.parked_for_another_dot"    // parks a request again, for its next dependency
 	ProbeUnsatisfied        Probe = "wait.unsatisfied"               // times out a parked request
 	ProbeOverloaded         Probe = "wait.overloaded"                // rejects a request because too many are waiting
-	ProbeProxied            Probe = "read.proxied"                   // proxies a parked read to a sibling
-	ProbeProxyUncovered     Probe = "read.proxy_uncovered"           // learns that the sibling is missing the dependency too
+	ProbeProxied            Probe = "read.proxied"                   // also sends a waiting read to another replica
+	ProbeProxyUncovered     Probe = "read.proxy_uncovered"           // learns that the other replica lacks the dependency too
 	ProbeStreamGap          Probe = "stream.gap"                     // receives a batch out of order (§8)
 	ProbeStreamRepeated     Probe = "stream.repeated"                // receives a duplicate batch
 	ProbeStreamHeld         Probe = "stream.held_for_context"        // receives a write before its dependencies
@@ -49,7 +50,7 @@ const (
 	ProbeForwardLate        Probe = "forward.late"                   // returns a late forwarded write to its sender (§9)
 	ProbeClockOff           Probe = "clock.wrong"                    // uses the time of the other members instead of its own (§31)
 	ProbeConditionUnmet     Probe = "condition.unmet"                // rejects a write because its condition fails (§34)
-	ProbeConditionAnew      Probe = "condition.written_anew"         // rewrites a key's version so that it lasts
+	ProbeConditionAnew      Probe = "condition.written_anew"         // rewrites a key so that no older write can replace it
 	ProbeConditionUnknown   Probe = "condition.outcome_unknown"      // has made a conditional write that no quorum confirmed
 	ProbeConditionHandedOn  Probe = "condition.handed_on"            // passes a conditional write to the leaseholder
 	ProbeConditionQueued    Probe = "condition.queued"               // puts a request in a key's contention queue
@@ -63,10 +64,10 @@ const (
 // The probes of the configuration: membership and slot ownership.
 const (
 	ProbeTokenNewer            Probe = "token.newer_epoch"                   // holds a request until it has a newer configuration (§22)
-	ProbeForwardMoved          Probe = "forward.moved"                       // does not run a forward for a slot that it does not own (§22)
+	ProbeForwardMoved          Probe = "forward.moved"                       // rejects a forwarded request for a slot that it does not own (§22)
 	ProbeSlotsDropped          Probe = "slot.dropped"                        // drops slots (§21)
 	ProbeStreamEnded           Probe = "stream.ended"                        // stops following a replication stream (§20)
-	ProbeStartedEmpty          Probe = "slot.started_from_what_is_left"      // starts slots that no node holds completely (§20)
+	ProbeStartedEmpty          Probe = "slot.started_from_what_is_left"      // serves slots of which no node has a complete copy (§20)
 	ProbeConfigurationHanded   Probe = "configuration.handed"                // sends its configuration to a member with an older one (§18)
 	ProbeJoined                Probe = "view.joined"                         // joins an existing cluster (§19)
 	ProbeExcluded              Probe = "view.deleted_node_knows"             // learns that it was deleted
@@ -84,7 +85,7 @@ const (
 	ProbeHeldDropped           Probe = "stream.held_writes_dropped"          // drops the buffered writes of a stream (§20)
 	ProbeCopyVoided            Probe = "copy.voided_by_epoch"                // restarts a transfer because the epoch changed
 	ProbeFinalRaised           Probe = "rid.final_raised_by_late_sibling"    // is missing a reported write of a dead replica id (§20)
-	ProbeAmnesiacVoter         Probe = "raft.amnesiac_voter"                 // receives an Enter from an incarnation that replaces a voter (§18)
+	ProbeAmnesiacVoter         Probe = "raft.amnesiac_voter"                 // receives a join request that replaces a Raft voter (§18)
 )
 
 // The probes of idempotent writes and transactions.

@@ -6,8 +6,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// receiveMessage handles a message from a peer. It drops messages from other clusters, ended incarnations and non-members.
-// Such a sender learns its status from the response to its next Hello.
+// receiveMessage handles a message from a peer. It drops messages from other clusters, ended incarnations and
+// non-members. Such a sender learns its status from the response to its next Hello.
 func (m *Machine) receiveMessage(message *wire.Message) {
 	if m.readOnly && m.needsWritableDisk(message.Body) || m.memory == MemoryFull && carriesValues(message.Body) {
 		m.handleDroppedMessage(message)
@@ -63,8 +63,8 @@ func (m *Machine) receiveMessage(message *wire.Message) {
 	}
 }
 
-// markHeardFrom records that a message arrived from a member. After the member's shutdown the message may be a delayed one,
-// so the member gets no requests until a notice or a Welcome shows a new process.
+// markHeardFrom records that a message arrived from a member. After the member's shutdown the message may be a delayed
+// one, so no requests are forwarded to the member until a notice or a Welcome shows that it has restarted.
 func (m *Machine) markHeardFrom(from int) {
 	if !m.discovery.reached || len(m.discovery.foreignPeers) > 0 {
 		m.discovery.markClusterReached(m.addressOf(from))
@@ -111,8 +111,8 @@ func (m *Machine) dispatchMessage(from int, message *wire.Message) {
 	}
 }
 
-// receiveHeartbeat handles a peer's heartbeat. If two consecutive heartbeats cover a write that this node lacks, the
-// stream has lost it, and a repair starts.
+// receiveHeartbeat handles a peer's heartbeat. If two consecutive heartbeats show a write that this node lacks,
+// replication has lost that write, and this node starts a state transfer to fetch it.
 func (m *Machine) receiveHeartbeat(from int, heartbeat *wire.Heartbeat) {
 	p := &m.peers[from]
 	p.applyHeartbeat(heartbeat)
@@ -127,8 +127,8 @@ func (m *Machine) receiveHeartbeat(from int, heartbeat *wire.Heartbeat) {
 	}
 }
 
-// syncConfigurationWith sends the configuration to a member with an older epoch, and requests it if the member has a newer
-// one. It reports whether the member has just caught up with this node's epoch.
+// syncConfigurationWith sends the configuration to a member with an older epoch, and requests it if the member has a
+// newer one. It reports whether the member has just caught up with this node's epoch.
 func (m *Machine) syncConfigurationWith(from int, epoch uint64) (caughtUp bool) {
 	p := &m.peers[from]
 	caughtUp = p.epoch != 0 && p.epoch < epoch && epoch == m.configuration.Epoch
@@ -164,7 +164,8 @@ func (m *Machine) sendConfiguration(member int) {
 	m.sendToMember(member, m.latestPosition(), &wire.Configuration{Encoded: m.encoded})
 }
 
-// sendNotices sends the periodic notices. They request the members' time if the local time is in doubt.
+// sendNotices sends the periodic notices, which report this node's clock and whether it is shutting down. They request
+// the members' time if the local time is in doubt.
 func (m *Machine) sendNotices() {
 	due, doubtful := m.clocks.scheduleNotices()
 	for _, i := range m.others {
@@ -176,8 +177,8 @@ func (m *Machine) sendNotices() {
 	}
 }
 
-// sendNotice sends a notice to a member. now is the current time by that member's clock. The notice carries the local
-// wall clock uncorrected, since it is one vote among the members' clocks.
+// sendNotice sends a notice to a member. peerTime is the current time by that member's clock. The notice carries the
+// local wall clock uncorrected, since the receiver takes the median of all members' own clocks.
 func (m *Machine) sendNotice(member int, peerTime wire.Stamp, wantReply bool) {
 	m.sendToMember(member, 0, &wire.Notice{
 		Wall: uint64(max(0, m.clocks.local+m.mono.Milliseconds())), Stamp: m.currentStamp(), Sent: peerTime, Asked: wantReply, Stopping: m.stopping,
@@ -191,8 +192,8 @@ func (m *Machine) isStaleShutdownNotice(p *peerState, n *wire.Notice) bool {
 	return p.isNoticeFromStoppedProcess(n, m.currentStamp()) || n.Stopping && p.isNoticeFromOtherProcess(n) && n.Sent != 0 && !m.isStampFromThisBoot(n.Sent)
 }
 
-// isNoticeFromBeforeShutdown reports whether n appears to predate its sender's shutdown, although its stamp suggests a new
-// process. Either it echoes a local time before the shutdown or, if it echoes none, its wall clock is earlier.
+// isNoticeFromBeforeShutdown reports whether n appears to predate its sender's shutdown, although its stamp suggests a
+// new process. Either it echoes a local time before the shutdown or, if it echoes none, its wall clock is earlier.
 func (m *Machine) isNoticeFromBeforeShutdown(p *peerState, n *wire.Notice) bool {
 	switch {
 	case !p.stopping || n.Stopping || !p.isNoticeFromOtherProcess(n):

@@ -25,16 +25,16 @@ const (
 	recordConfiguration   = 'g' // the current configuration
 	recordConfigLog       = 'r' // + key: a record of the configuration log
 	recordReplicaState    = 's' // the applied vector, the complete slots, and the highest hybrid time seen
-	recordCounters        = 'c' // forward counters below this value may have been used
-	recordExecutedForward = 'x' // + incarnation + index in the window: the counter of a forward that must not run again
+	recordCounters        = 'c' // request numbers up to this value may have been used
+	recordExecutedForward = 'x' // + incarnation + index in the window: the counter of a forwarded write that must not run again
 	recordVersion         = 'v' // + key: the current version of a key
 	recordWatermark       = 'w' // the tombstone watermark
 	recordLeaseVote       = 'q' // this node's vote for a leader lease
 	recordImport          = 'i' // + number: a key to import from a backup; without a number: the count of imports
 )
 
-// Format numbers. A release rejects records with a number that it does not know, so a node persists the lowest number
-// that suffices.
+// The format numbers of the disk records. A release rejects records with a number that it does not know, so a node
+// persists the lowest number that suffices.
 const (
 	firstSchema     = 1
 	watermarkSchema = 2 // tombstones are dropped
@@ -59,7 +59,7 @@ func (m *Machine) persistMemberAddresses() {
 	m.addRecord(recordAddresses, nil, value)
 }
 
-// restoreFromRecords applies the records of earlier boots.
+// restoreFromRecords rebuilds the machine's state from the disk records of earlier boots.
 func (m *Machine) restoreFromRecords(records []Record) error {
 	m.incarnationUnsaved = len(records) == 0
 	if m.incarnationUnsaved != (m.position == 0) {
@@ -102,8 +102,8 @@ func (m *Machine) restoreFromRecords(records []Record) error {
 	return m.raft.open(nil, log)
 }
 
-// lastRecordIndexByKey returns the index of the last record of each key. It returns nil if the keys are sorted and distinct, as
-// they are when read from a disk.
+// lastRecordIndexByKey returns the index of the last record of each key. It returns nil if the keys are sorted and
+// distinct, as they are when read from a disk.
 func lastRecordIndexByKey(records []Record) map[string]int {
 	distinct := 1
 	for distinct < len(records) && bytes.Compare(records[distinct-1].Key, records[distinct].Key) < 0 {
@@ -147,7 +147,8 @@ func (m *Machine) validateRestoredState() error {
 	return nil
 }
 
-// hasMatchingAddress reports whether c has this incarnation at its configured address, or lists it as ended.
+// hasMatchingAddress reports whether the configuration c lists this incarnation at Config.Address, or lists it as
+// ended.
 func (m *Machine) hasMatchingAddress(c *view.Configuration) bool {
 	i := c.MemberOf(m.identity.Life)
 	return i < 0 && c.HasEnded(m.identity.Life) || i >= 0 && c.Members[i].Address == m.config.Address

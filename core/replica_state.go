@@ -22,8 +22,9 @@ type replicaState struct {
 	advertised   advertisedVector
 }
 
-// persistReplicaState persists the applied vector, the complete slots and the highest hybrid time seen. Without the last, a
-// node that restarts with a slow clock could write below a version that another node holds.
+// persistReplicaState persists the applied vector, the set of completely copied slots, and the highest hybrid time
+// seen. Without that time, a node that restarts with a slow clock could give a write a lower timestamp than a version
+// that another node holds.
 func (rs *replicaState) persistReplicaState() {
 	if rs.config.Volatile {
 		rs.markDirty()
@@ -59,8 +60,8 @@ func (rs *replicaState) lastOwnWriteSeq() uint64 {
 	return rs.store.Applied().At(slot).Get(rs.replica)
 }
 
-// findMissingPeerWrite returns a write that othersHave covers and that is missing here, in a slot that is active and complete
-// here.
+// findMissingPeerWrite returns a write that a peer has applied and this node lacks. It considers only slots that are
+// assigned to this node and that it has copied completely.
 func (rs *replicaState) findMissingPeerWrite(peerApplied causal.Coverage) (missing causal.Dot, slot shard.Slot, ok bool) {
 	for i := range peerApplied {
 		theirs := &peerApplied[i]
@@ -83,7 +84,7 @@ func (rs *replicaState) findMissingPeerWrite(peerApplied causal.Coverage) (missi
 	return causal.Dot{}, 0, false
 }
 
-// findMissingDependency returns a write in needs that is missing here in one of the slots, and that slot.
+// findMissingDependency returns a write in needs that this node lacks in one of the given slots, and that slot.
 func (rs *replicaState) findMissingDependency(slots *shard.Set, needs causal.Vector) (slot shard.Slot, missing causal.Dot, found bool) {
 	if len(needs) == 0 {
 		return 0, causal.Dot{}, false
@@ -98,8 +99,8 @@ func (rs *replicaState) findMissingDependency(slots *shard.Set, needs causal.Vec
 	return 0, causal.Dot{}, false
 }
 
-// advertisedVector is the applied vector that this node may report to peers, which must be durable. It lags behind
-// the current one, because taking a snapshot at every position would cost too much.
+// advertisedVector is the durable part of the applied vector, which this node may report to peers. It lags behind the
+// current vector, because taking a snapshot at every log position would cost too much.
 type advertisedVector struct {
 	have   causal.Coverage
 	at     Position        // position of have

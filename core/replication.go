@@ -38,9 +38,9 @@ func (m *Machine) replicationStreamOf(replica causal.ReplicaID) *replicationStre
 	return nil
 }
 
-// replicateWrites sends this node's new writes to the siblings that are up; the others catch up when they return. The
-// writes must be in one slot, and the slice is not retained. A sibling without that slot gets an empty batch, so that
-// its stream has no gaps.
+// replicateWrites sends this node's new writes to the other replicas that are up; the rest catch up when they return.
+// The writes must be in one slot, and the slice is not retained. A replica that does not hold that slot gets an empty
+// batch, so that it sees no gap in the sequence numbers.
 func (m *Machine) replicateWrites(writes []store.Version, position Position) {
 	slot, first, last := shard.SlotOf(writes[0].Key), writes[0].Dot, writes[len(writes)-1].Dot
 	var whole *wire.Batch
@@ -61,7 +61,8 @@ func (m *Machine) replicateWrites(writes []store.Version, position Position) {
 	}
 }
 
-// receiveBatch handles a batch of a replication stream. Batches are never resent, so a gap triggers a repair.
+// receiveBatch handles a batch of replicated writes. Batches are never resent, so if an earlier one is missing, this
+// node starts a repair (an incremental state transfer).
 func (m *Machine) receiveBatch(from int, b *wire.Batch) {
 	s := m.replicationStreamOf(b.Replica)
 	if s == nil || m.incarnationOf(from) != s.life {
@@ -79,7 +80,7 @@ func (m *Machine) receiveBatch(from int, b *wire.Batch) {
 	case batchAfterGap, batchInOrder:
 	}
 	if m.configuration.Assignment(b.Replica).Stage == view.Closed {
-		m.probe(ProbeUnawareOwner) // the writer's final will include this write
+		m.probe(ProbeUnawareOwner) // the writer's last sequence number will include this write
 	}
 	if s.count+len(b.Writes) > m.config.MaxBuffered || s.size > m.config.MaxBufferedSize {
 		m.probe(ProbeStreamOverflow)
@@ -98,7 +99,7 @@ func (m *Machine) receiveBatch(from int, b *wire.Batch) {
 	s.size += batchBytes(b)
 	m.applyBufferedBatches()
 	switch {
-	case len(s.buffered) == 0 && m.classifyBatch(b) == batchAfterGap: // it was in order in only some slots
+	case len(s.buffered) == 0 && m.classifyBatch(b) == batchAfterGap: // the batch was in order in only some of its slots
 		m.probe(ProbeStreamGap)
 		m.startRepairForBatch(b, from)
 	case len(s.buffered) == 0:
@@ -110,9 +111,9 @@ func (m *Machine) receiveBatch(from int, b *wire.Batch) {
 	}
 }
 
-// trimBatch returns b without the slots that are not active here. If b begins below the watermark, it also removes
-// the slots that await a full transfer. Such a batch has been in flight since this node last held these slots, and
-// the tombstones for its keys may have been dropped.
+// trimBatch returns b restricted to the slots that are currently assigned to this node. If b begins below the tombstone
+// watermark, it also removes the slots that await a full state transfer. Such a batch has been in flight since this
+// node last held these slots, and the tombstones for its keys may have been dropped.
 func (m *Machine) trimBatch(b *wire.Batch) *wire.Batch {
 	slots := &m.active
 	if b.From < m.collector.watermark.Vector.Get(b.Replica) {
@@ -150,8 +151,8 @@ const (
 	batchInOrder                         // it is next in at least one slot
 )
 
-// classifyBatch compares b with the applied vector. Slots that await a full transfer never have a gap, since the transfer
-// will bring the missing writes.
+// classifyBatch compares b with the applied vector. Slots that await a full transfer never have a gap, since the
+// transfer will bring the missing writes.
 func (m *Machine) classifyBatch(b *wire.Batch) batchOrder {
 	place := batchForOtherSlots
 	for i := range m.store.Applied() {
@@ -171,8 +172,8 @@ func (m *Machine) classifyBatch(b *wire.Batch) batchOrder {
 	return place
 }
 
-// applyBufferedBatches applies all buffered writes whose dependencies are satisfied. It loops because a write of one stream can
-// unblock another stream.
+// applyBufferedBatches applies all buffered writes whose dependencies are satisfied. It loops because a write of one
+// stream can unblock another stream.
 func (m *Machine) applyBufferedBatches() {
 	for progress := true; progress; {
 		progress = false
@@ -238,7 +239,7 @@ func (m *Machine) applyBatch(batch *wire.Batch) (done, changed bool) {
 	return true, changed
 }
 
-// applyReplicatedWrite applies a sibling's write to the local store.
+// applyReplicatedWrite applies another replica's write to the local store.
 func (m *Machine) applyReplicatedWrite(v *store.Version) {
 	m.clocks.observeWriteTimestamp(v)
 	m.mergeVersion(v, m.markDirty())
@@ -272,7 +273,7 @@ func (m *Machine) checkStreams() error {
 		}
 	}
 	if len(m.streams) != followed {
-		return fmt.Errorf("%d replication streams, want %d", len(m.streams), followed)
+		return fmt.Errorf("this node has %d replication streams, want %d", len(m.streams), followed)
 	}
 	return nil
 }

@@ -111,8 +111,9 @@ func (m *Machine) routeCall(c *call) {
 	}
 }
 
-// serveWhenCovered runs a call on a key of this shard once its dependencies are covered. This check, made by each owner at the
-// time of the request, is all that causal consistency across shards requires.
+// serveWhenCovered runs a call on a key of this shard if this node has all the writes that the call depends on, and
+// otherwise makes it wait for them. This check, made by each owner at the time of the request, is all that causal
+// consistency across shards requires.
 func (m *Machine) serveWhenCovered(c *call) {
 	if c.op == wire.OpList {
 		m.serveListing(c)
@@ -127,6 +128,7 @@ func (m *Machine) serveWhenCovered(c *call) {
 	}
 }
 
+// executeCall reads or writes the key of a call whose dependencies are satisfied.
 func (m *Machine) executeCall(c *call) {
 	if m.rejectIfLate(c) {
 		return
@@ -157,8 +159,9 @@ func (m *Machine) executeCall(c *call) {
 	}
 }
 
-// executeWrite creates a version for c under this replica's next dot. Its timestamp exceeds everything that this node has
-// seen and that c depends on. An import instead has no dependencies and keeps its original timestamp.
+// executeWrite creates a new version of the call's key, and responds. The version's timestamp exceeds all that this
+// node has seen and all that c depends on. A backup import instead has no dependencies, and keeps its original
+// timestamp.
 func (m *Machine) executeWrite(c *call, current *store.Version) {
 	status := wire.StatusReplaced
 	if c.op == wire.OpDelete {
@@ -184,7 +187,8 @@ func (m *Machine) executeWrite(c *call, current *store.Version) {
 	m.respondWhenConfirmed(c, resultForVersion(status, &v, position))
 }
 
-// createVersion gives v the next dot and the context of c, stores it and replicates it.
+// createVersion gives v this replica's next dot (replica id and sequence number), a timestamp and the causal context of
+// c. It then stores v and replicates it.
 func (m *Machine) createVersion(c *call, v store.Version) (store.Version, Position) {
 	m.lastWriteSeq++
 	dot := causal.Dot{Replica: m.replica, Seq: m.lastWriteSeq}
@@ -214,8 +218,8 @@ func (m *Machine) createVersion(c *call, v store.Version) (store.Version, Positi
 	return v, position
 }
 
-// writeInOneBatch calls write, and replicates the resulting writes in one batch, so that no replica has only some of them.
-// They must be in one slot, and the first must have all dependencies of the others.
+// writeInOneBatch calls write, and replicates the resulting writes in one batch, so that no replica has only some of
+// them. They must be in one slot, and the first must have all dependencies of the others.
 func (m *Machine) writeInOneBatch(write func()) {
 	m.batchedWrites = make([]store.Version, 0, 2)
 	write()
@@ -224,8 +228,8 @@ func (m *Machine) writeInOneBatch(write func()) {
 	m.batchedWrites = nil
 }
 
-// parkForDependency makes c wait for the missing write, or for a newer configuration if missing is zero, and starts fetching it. A
-// sibling may answer a read in the meantime.
+// parkForDependency makes c wait for the missing write, or for a newer configuration if missing is zero, and starts
+// fetching it. Another replica may serve a read in the meantime.
 func (m *Machine) parkForDependency(c *call, missing causal.Dot) {
 	if m.detectLostOwnWrite(missing) { // the token proves the loss, since tokens cannot be forged
 		if c == &m.current { // a parked call has been rejected already
@@ -282,8 +286,9 @@ func (m *Machine) wakeCallsWaitingFor(replica causal.ReplicaID) {
 	}
 }
 
-// resumeParkedCall serves a call that was parked. It routes the call again instead if the key has moved, since a new
-// configuration may have ended the wait. It also does so just after a pause, when the client may be gone.
+// resumeParkedCall serves a call that was waiting for a dependency. It routes the call again instead if the key has
+// moved, since a new configuration may have ended the wait. It also does so just after a pause of the process, when the
+// client may be gone.
 func (m *Machine) resumeParkedCall(c *call) {
 	if m.isPauseDelayOver() && m.servesSlot(c.slot) {
 		m.serveWhenCovered(c)
@@ -292,7 +297,8 @@ func (m *Machine) resumeParkedCall(c *call) {
 	}
 }
 
-// respondToClusterQuery responds to a request that is not about a key.
+// respondToClusterQuery responds to a request for information about the cluster, such as its members, its shards or a
+// shard's key count.
 func (m *Machine) respondToClusterQuery(c *call, id shard.ID) {
 	response := Response{ID: c.request, Status: wire.StatusAnswered, After: m.adoptedAt}
 	members := m.configuration.Members

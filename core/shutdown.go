@@ -16,9 +16,9 @@ import (
 // A rolling restart stops each node once the previous one is ready. It loses no data, even if disks are lost, because
 // a node is ready only when it has its data, and exits only when other nodes have its writes (§32).
 
-// beginShutdownIfRequested begins a requested graceful shutdown. Peers stop forwarding to this node, and waiting calls that have not run
-// are sent back. A peer would take over the leader lease at once, so stop first waits until this node's conditional
-// writes have their votes.
+// beginShutdownIfRequested begins a graceful shutdown once it has been requested. Peers stop forwarding to this node,
+// and waiting calls that have not run are rejected so that they can be retried elsewhere. A peer would take over the
+// leader lease at once, so the shutdown first waits until a quorum has confirmed this node's conditional writes.
 func (m *Machine) beginShutdownIfRequested() {
 	if !m.stopRequested || m.stopping || m.lease.hasUnconfirmed() {
 		return
@@ -36,8 +36,8 @@ func (m *Machine) beginShutdownIfRequested() {
 	}
 }
 
-// isStampAfterShutdownBegan reports whether a stamp echoed by a peer is from after the announcement of this shutdown. An
-// acknowledgment of an earlier shutdown does not cover the requests that the peer has forwarded since.
+// isStampAfterShutdownBegan reports whether a stamp echoed by a peer is from after the announcement of this shutdown.
+// An acknowledgment of an earlier shutdown does not cover the requests that the peer has forwarded since.
 func (m *Machine) isStampAfterShutdownBegan(sent wire.Stamp) bool {
 	return m.stopping && m.isStampAtOrAfter(sent, m.stoppedAt)
 }
@@ -60,8 +60,8 @@ func (m *Machine) rejectDuringShutdown(c *call) {
 	}
 }
 
-// forwardStepDuringShutdown forwards the decided step of an internal task to another owner. This node finishes the task before it
-// exits.
+// forwardStepDuringShutdown forwards an internal task's request that needs the leader lease to another owner, because
+// this node is shutting down. This node finishes the task before it exits.
 func (m *Machine) forwardStepDuringShutdown(c *call) {
 	if target, _ := m.pickOwner(c, 0); target >= 0 {
 		m.forwardToMember(c, target, false)
@@ -72,8 +72,8 @@ func (m *Machine) forwardStepDuringShutdown(c *call) {
 
 const reasonStopping = "This node stops; ask another one. Nothing was done"
 
-// shouldReturnForShutdown reports whether a forwarded call should be sent back because this node is shutting down. Calls from older
-// releases are served, since those would retry at this node.
+// shouldReturnForShutdown reports whether a forwarded call should be sent back because this node is shutting down.
+// Calls from older releases are served, since those would retry at this node.
 func (m *Machine) shouldReturnForShutdown(c *call) bool {
 	from := m.configuration.MemberOf(c.forwarder)
 	return m.stopping && c.op.OnKey() && from >= 0 && m.peers[from].release >= release.V030
@@ -93,8 +93,9 @@ func (m *Machine) CanExit() bool {
 	return m.waiting.len() == 0 && len(m.changer.running) == 0 && m.position <= m.durable && (slots.IsEmpty() || !taken)
 }
 
-// needsStoppingMember reports whether this node needs a member that is shutting down to stay: to reply to a call, to vote on a
-// decision made before its announcement, or to report its applied vector after a change of owners.
+// needsStoppingMember reports whether this node needs a member that is shutting down to keep running: to reply to a
+// forwarded call, to vote on a conditional write decided before the shutdown was announced, or to report its applied
+// vector after a change of owners.
 func (m *Machine) needsStoppingMember(member int) bool {
 	life, since := m.incarnationOf(member), m.peers[member].stopsAt
 	waits := func(c *call) bool {
@@ -157,8 +158,8 @@ func (m *Machine) RejoinWarning() string {
 	return "Too few other voters are up to readmit this node if it loses its disk; down: " + strings.Join(away, ", ")
 }
 
-// unreplicatedSlots returns the slots in which no other node serves all of this node's writes, and whether a sibling
-// that could take them is up.
+// unreplicatedSlots returns the slots in which no other owner has all the writes that this node has. It also reports
+// whether another replica that could fetch these writes is up.
 func (m *Machine) unreplicatedSlots() (unreplicated shard.Set, siblingAvailable bool) {
 	for i := range m.store.Applied() {
 		p := &m.store.Applied()[i]
@@ -184,7 +185,8 @@ func (m *Machine) checkUnreplicated() error {
 	return nil
 }
 
-// uncoveredSlots returns the subset of slots in which no other available owner has reported that it covers have.
+// uncoveredSlots returns the subset of slots in which no other available owner has reported all the writes of the
+// vector have.
 func (m *Machine) uncoveredSlots(slots *shard.Set, have causal.Vector) shard.Set {
 	left := *slots
 	for i := range m.sources {
@@ -206,8 +208,8 @@ func (m *Machine) uncoveredSlots(slots *shard.Set, have causal.Vector) shard.Set
 	return left
 }
 
-// pollLaggingSiblings requests durability reports from the siblings that may be missing some of this node's writes.
-// The accompanying heartbeats make them pull those writes.
+// pollLaggingSiblings requests durability reports from the other replicas that may be missing some of this node's
+// writes. The heartbeats sent in the same step make them fetch those writes.
 func (m *Machine) pollLaggingSiblings() {
 	alone, _ := m.unreplicatedSlots()
 	for i := range m.sources {

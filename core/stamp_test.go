@@ -22,7 +22,7 @@ func TestEchoedStamps(t *testing.T) {
 		{time.Hour, false, false},
 	} {
 		sent := wire.StampAt(uint64((m.mono - test.age).Milliseconds()))
-		if ofBoot, ofStop := m.isOfThisBoot(sent), m.isSinceStop(sent); ofBoot != test.ofBoot || ofStop != test.ofStop {
+		if ofBoot, ofStop := m.isStampFromThisBoot(sent), m.isStampAfterShutdownBegan(sent); ofBoot != test.ofBoot || ofStop != test.ofStop {
 			t.Errorf("age %v: of this boot %t, of this stop %t", test.age, ofBoot, ofStop)
 		}
 	}
@@ -30,11 +30,11 @@ func TestEchoedStamps(t *testing.T) {
 
 // A node requests a member's time at most eight times per interval.
 func TestAsksBack(t *testing.T) {
-	var p peer
+	var p peerState
 	for _, now := range []time.Duration{time.Second, 2 * time.Second} {
 		asked := 0
 		for range 20 {
-			if p.mayRequestTime(now, time.Second) {
+			if p.allowTimeRequest(now, time.Second) {
 				asked++
 			}
 		}

@@ -11,8 +11,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// transferManager runs state transfers (§8): it fetches missing data from other replicas, and responds to their
-// pulls.
+// transferManager runs state transfers (§8): it fetches missing data from other replicas with Pull messages, and
+// responds to theirs. A repair is an incremental transfer of missed writes; a full transfer copies whole slots.
 type transferManager struct {
 	*replicaState
 	host interface {
@@ -32,8 +32,8 @@ type incomingTransfers struct {
 
 	installed Position // position of the last installed transfer, or zero
 
-	// Consecutive repairs that brought nothing; the replica with the write may be down. Each source is tried once
-	// without delay, and then the node backs off.
+	// The number of consecutive repairs that returned no new writes; the replica with the missing write may be down.
+	// Each source is tried once without delay, and then the node backs off.
 	emptyRepairs int
 	backoffUntil time.Duration
 
@@ -42,9 +42,9 @@ type incomingTransfers struct {
 	abandoned      uint64 // keys in toCopy whose transfers were abandoned and not yet restarted
 }
 
-// stateTransfer is a state transfer in progress. It stages the versions and applied vector of one boot of one source until
-// they are complete. Mixing two sources, or installing half a transfer, would make the applied vector claim writes
-// that were never received.
+// stateTransfer is an incoming state transfer in progress. It buffers the versions and the applied vector from one boot
+// of one source until all parts have arrived. Mixing two sources, or installing half a transfer, would make the applied
+// vector claim writes that were never received.
 type stateTransfer struct {
 	id         uint64
 	full       bool // a full transfer, including writes of retired replica ids; otherwise a repair
@@ -68,8 +68,9 @@ type stateTransfer struct {
 	split        bool   // keys includes slots that were left to a later transfer
 }
 
-// checkProgress verifies the progress counters: the keys left must be the sum of the current transfer's and the abandoned
-// ones. It also verifies that a repair includes the slot that triggered it.
+// checkProgress verifies the reshard progress counters: the number of keys left must equal the remaining keys of the
+// current transfer plus those of abandoned transfers. It also verifies that a repair includes the slot that triggered
+// it.
 func (ts *incomingTransfers) checkProgress() error {
 	left := ts.abandoned
 	if t := ts.full; t != nil {
@@ -102,13 +103,14 @@ func (t *stateTransfer) hasReceivedVersions() bool {
 	return t != nil && t.staged != nil && t.staged.Len() > 0
 }
 
-// maxPullAttempts is how often a part is requested from one source. A response to any attempt is accepted, so a
-// transfer makes progress even on a link that is slower than the retry interval.
+// maxPullAttempts is the number of times that a part of a state transfer is requested from one source. A response to
+// any attempt is accepted, so a transfer makes progress even on a link that is slower than the retry interval.
 const maxPullAttempts = 4
 
-// startRepair starts a repair to fetch a write that is missing in slot. The source is preferred, unless that is -1.
-// Otherwise it is a sibling that has reported the write, the write's author, or any sibling, in that order. Only one
-// repair runs at a time; callers that still lack a write afterwards call pull again.
+// startRepair starts an incremental state transfer to fetch a write that is missing in slot. It fetches from the member
+// preferred, unless that is -1. Otherwise it picks a replica that has reported the write, the write's author, or any
+// replica, in that order. Only one repair runs at a time; callers that still lack a write afterwards call startRepair
+// again.
 func (tm *transferManager) startRepair(missing causal.Dot, slot shard.Slot, preferred int) {
 	if tm.readOnly || tm.repair != nil || !tm.complete.Has(slot) || !tm.active.Has(slot) {
 		return // a new slot gets a full transfer, and a slot being given up gets nothing
@@ -147,8 +149,8 @@ func (tm *transferManager) beginTransfer(t *stateTransfer) {
 	tm.requestNextPart(t)
 }
 
-// pickRepairSource picks a source that is up, or returns nil. The search starts at a different sibling for each transfer, so
-// that a bad choice is not repeated.
+// pickRepairSource picks a replica that is up to fetch the missing write from, or returns nil. The search starts at a
+// different replica for each transfer, so that a bad choice is not repeated.
 func (tm *transferManager) pickRepairSource(missing causal.Dot, slot shard.Slot) *siblingReplica {
 	var found *siblingReplica
 	for i := range tm.sources {
@@ -175,7 +177,8 @@ func (tm *transferManager) requestNextPart(t *stateTransfer) {
 	tm.sendToMember(t.source, t.after, pull)
 }
 
-// resendPulls repeats first pulls that source may have ignored because its configuration was older.
+// resendPulls repeats the first request of each transfer from source, which may have ignored it because its
+// configuration was older.
 func (tm *transferManager) resendPulls(source int) {
 	for _, t := range []*stateTransfer{tm.repair, tm.full} {
 		if t != nil && t.source == source && t.boot == 0 && t.attempts < maxPullAttempts {
@@ -184,8 +187,9 @@ func (tm *transferManager) resendPulls(source int) {
 	}
 }
 
-// isRepairOutdated reports whether the watermark has passed the vector of a repair, while this node now has the writes
-// below the watermark. No source responds to such a vector, because it looks like data loss.
+// isRepairOutdated reports whether the repair t should be restarted with a newer vector: the vector in its request is
+// behind the tombstone watermark, but this node has caught up since. No source responds to such a request, because it
+// looks like data loss.
 func (tm *transferManager) isRepairOutdated(t *stateTransfer) bool {
 	lacks := func(have causal.Vector) bool {
 		_, lacks := tm.findMissingInSlots(&t.slots, have, tm.collector.watermark.Vector, true)
@@ -194,9 +198,9 @@ func (tm *transferManager) isRepairOutdated(t *stateTransfer) bool {
 	return t.boot == 0 && lacks(t.have) && !lacks(tm.advertised.have.Least(&t.slots))
 }
 
-// alternativeSource returns another member that has the write wanted by the current repair, if the repair's source
-// has announced its shutdown and stopped responding. Otherwise it returns -1. Without the switch, requests would wait
-// until that source counts as down.
+// alternativeSource returns another member that has the write wanted by the current repair, if the repair's source has
+// announced its shutdown and stopped responding. Otherwise it returns -1. Without switching sources, requests would
+// wait until that source counts as down.
 func (tm *transferManager) alternativeSource() int {
 	t := tm.repair
 	if t == nil || !tm.peers[t.source].stopping || tm.mono < t.due-tm.config.RetryInterval*3/4 {
@@ -210,7 +214,7 @@ func (tm *transferManager) alternativeSource() int {
 	return -1
 }
 
-// retryPulls repeats unanswered pulls, and eventually switches to another source.
+// retryPulls repeats the state transfer requests that got no response, and eventually switches to another source.
 func (tm *transferManager) retryPulls() {
 	if other := tm.alternativeSource(); other >= 0 {
 		t := tm.repair

@@ -12,9 +12,10 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A state transfer arrives in parts. It is staged, and installed in the local store once it is complete (§8).
+// A state transfer arrives in parts. The parts are buffered, and the transfer is installed in the local store once it
+// is complete (§8).
 
-// receiveTransferPart stages one part of a transfer, and installs the transfer after the last part.
+// receiveTransferPart buffers one part of an incoming state transfer, and installs the transfer after the last part.
 func (tm *transferManager) receiveTransferPart(from int, epoch uint64, s *wire.State) {
 	t := tm.transferByID(s.Transfer)
 	switch {
@@ -71,9 +72,9 @@ func (tm *transferManager) receiveTransferPart(from int, epoch uint64, s *wire.S
 	}
 }
 
-// splitLargeTransfer leaves the slots that a large transfer has not reached to a later transfer. Each transfer is persisted as one
-// unit, which costs memory and time. The source sends slots in order, so all slots up to the last version's have at
-// least been started.
+// splitLargeTransfer leaves the slots that a large transfer has not reached to a later transfer. Each transfer is
+// persisted as one unit, which costs memory and time. The source sends slots in order, so all slots up to the last
+// version's have at least been started.
 func (tm *transferManager) splitLargeTransfer(t *stateTransfer, last []store.Version) {
 	if len(last) == 0 {
 		return
@@ -89,7 +90,7 @@ func (tm *transferManager) splitLargeTransfer(t *stateTransfer, last []store.Ver
 	t.staged.Restrict(&slots)
 }
 
-// updateBackoff counts consecutive repairs that brought nothing.
+// updateBackoff counts consecutive repairs that returned no new writes, and delays the next repair after each of them.
 func (tm *transferManager) updateBackoff(t *stateTransfer) {
 	if t.staged.Len() > 0 || !tm.store.Applied().CoversAll(t.staged.To()) {
 		tm.emptyRepairs, tm.backoffUntil = 0, 0
@@ -124,25 +125,26 @@ func (tm *transferManager) updateProgress(t *stateTransfer, keys, copied uint64)
 	t.keys, t.copied, tm.abandoned = keys, copied, 0
 }
 
-// extendWithNewerWrites extends a transfer that contains versions newer than its vector, because the source received them
-// during the transfer. It continues until the vector covers everything that the source has at the last part.
+// extendWithNewerWrites extends a transfer that contains versions newer than its vector, because the source received
+// them during the transfer. It continues until the vector covers everything that the source has at the last part.
 // Installing the transfer earlier would expose versions that the applied vector does not cover. If their authors then
-// lost their data, these writes would be neither counted in a final nor sent to other replicas.
+// lost their data, these writes would be neither counted in the authors' last sequence numbers nor sent to other
+// replicas.
 func (tm *transferManager) extendWithNewerWrites(t *stateTransfer) {
 	tm.probe(ProbeInstallOvertaken)
 	t.catchingUp, t.have, t.cursor = true, t.staged.To().Least(&t.slots), 0
 	tm.beginTransfer(t)
 }
 
-// delayNextPart delays the next part of a full transfer, to leave time for requests; no request is waiting for the transfer.
-// The pause is proportional to the duration of the last part, so it grows when the nodes are busy.
+// delayNextPart delays the next part of a full transfer, to leave time for requests; no request is waiting for the
+// transfer. The pause is proportional to the duration of the last part, so it grows when the nodes are busy.
 func (tm *transferManager) delayNextPart(t *stateTransfer) {
 	const times = 8 // multiple of the last part's duration
 	took := tm.mono - (t.due - tm.config.RetryInterval)
 	t.due = tm.mono + min(times*took, tm.config.CopyPause)
 }
 
-// installTransfer applies a complete transfer to the local store, as one atomic unit of records.
+// installTransfer applies a complete transfer to the local store, and persists it atomically.
 func (tm *transferManager) installTransfer(t *stateTransfer) {
 	to := t.staged.To()
 	if tm.host.detectDataLoss(to) {
@@ -174,8 +176,8 @@ func (tm *transferManager) installTransfer(t *stateTransfer) {
 	tm.fetchMissingData()
 }
 
-// resumeAfterTransfer resumes everything that may have been waiting for a transfer: the report to the configuration log,
-// streams and calls.
+// resumeAfterTransfer resumes everything that may have been waiting for a transfer: the report to the configuration
+// log, streams and calls.
 func (m *Machine) resumeAfterTransfer() {
 	m.raft.nextReport = m.mono
 	m.applyBufferedBatches()
@@ -204,10 +206,10 @@ func (tm *transferManager) fetchMissingData() {
 	}
 }
 
-// startFullTransfer starts a full transfer of slots that are new to this node. The source is an owner. If a slot has
-// no owner, the node fetches it from each of its holders in turn, until one has the complete slot. If none has, the
-// node starts with the union of their data. It waits for a holder that is down, which may have the only copy of a
-// write of a retired replica id (§20).
+// startFullTransfer starts a full state transfer of slots that are new to this node. The source is an owner. If a slot
+// has no owner, the node fetches it in turn from each member that holds some of it, until one has the complete slot. If
+// none has, the node starts with the union of their data. It waits for such a member if it is down, since it may have
+// the only copy of a write of a retired replica id (§20).
 func (tm *transferManager) startFullTransfer() {
 	fresh := tm.active.Minus(&tm.complete)
 	if fresh.IsEmpty() { // the common case
@@ -249,7 +251,8 @@ func (tm *transferManager) startFullTransfer() {
 	}
 }
 
-// alarmAboutDownHolders raises an alarm that names the down members for which ownerless slots are waiting.
+// alarmAboutDownHolders raises an alarm that names the down members that may hold the remaining data of slots without
+// an owner.
 func (tm *transferManager) alarmAboutDownHolders(down []string, slots int) {
 	if len(down) == 0 {
 		return
@@ -263,8 +266,8 @@ func (tm *transferManager) alarmAboutDownHolders(down []string, slots int) {
 	}
 }
 
-// prioritizeTransferSlots restricts a full transfer to one kind of slot. Slots that this node needs in the current layout, for
-// example after data loss, come first. Slots that it gains only through a reshard come afterwards.
+// prioritizeTransferSlots restricts a full transfer to one kind of slot. Slots that this node needs in the current
+// layout, for example after data loss, come first. Slots that it gains only through a reshard come afterwards.
 func (tm *transferManager) prioritizeTransferSlots(t *stateTransfer) {
 	var brought shard.Set
 	for _, a := range tm.configuration.AssignmentsOf(tm.identity.Life) {
@@ -284,11 +287,12 @@ func (tm *transferManager) prioritizeTransferSlots(t *stateTransfer) {
 	t.forReshard = true
 }
 
-// findMissingClosedReplicaWrite returns a write of a closed replica id that is within its final, and that this node lacks.
+// findMissingClosedReplicaWrite returns the last write of a closed replica id, one that makes no more writes, if this
+// node should have that write but lacks it.
 func (tm *transferManager) findMissingClosedReplicaWrite() (missing causal.Dot, slot shard.Slot, ok bool) {
 	for i := range tm.configuration.Assignments {
 		a := &tm.configuration.Assignments[i]
-		for j := range a.Finals { // empty until the replica id is closed and its final is known
+		for j := range a.Finals { // empty until the replica id is closed and its last write is known
 			f := &a.Finals[j]
 			for k := range tm.store.Applied() {
 				p := &tm.store.Applied()[k]

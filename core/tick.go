@@ -92,11 +92,11 @@ func (m *Machine) sendHeartbeats() {
 	if usual {
 		m.discovery.sendHelloToSilentMembers()
 	}
-	m.transfers.fetchMissingData() // data of new slots
+	m.transfers.fetchMissingData() // fetch the data of newly assigned slots
 	if usual || m.mono >= m.raft.nextReport {
-		m.raft.proposeAwaitedReport(m.hasUnfinishedWrites()) // the report that the configuration is waiting for
+		m.raft.proposeAwaitedReport(m.hasUnfinishedWrites()) // if the configuration needs one
 	}
-	m.raft.reconcileVoters() // the Raft membership with the cluster's members
+	m.raft.reconcileVoters() // align the Raft voters with the cluster's members
 	m.administration.expelRedundantLeavingMembers()
 	m.administration.abortStalledReshard()
 	m.administration.expelSilentLeavingMembers()
@@ -107,8 +107,8 @@ func (m *Machine) newHeartbeat() *wire.Heartbeat {
 	return &wire.Heartbeat{Have: m.advertised.have.Clone(), Copied: m.transfers.copied, ToCopy: m.transfers.toCopy, Full: m.readOnly, Restoring: m.imports.inProgress}
 }
 
-// detectDataLoss reports whether peerHas proves that this node has lost some of its own writes. If so, the node stops
-// serving.
+// detectDataLoss reports whether a peer's applied vector proves that this node has lost some of its own writes. If so,
+// the node stops serving.
 func (m *Machine) detectDataLoss(peerApplied causal.Coverage) bool {
 	for i := range peerApplied {
 		if m.detectLostOwnWrite(causal.Dot{Replica: m.replica, Seq: peerApplied[i].Vector.Get(m.replica)}) {
@@ -129,7 +129,8 @@ func (m *Machine) detectLostOwnWrite(known causal.Dot) bool {
 }
 
 // endAfterDataLoss ends the incarnation of a node whose disk lost durable data. Its next write would otherwise reuse
-// a dot that other nodes have. The node serves nothing for the rest of the step, and then starts over.
+// the sequence number of a write that other nodes have. The node serves nothing for the rest of the step, and then
+// restarts as a new incarnation.
 func (m *Machine) endAfterDataLoss(known causal.Dot) {
 	if m.stage.hasEnded() {
 		return

@@ -31,13 +31,13 @@ type tombstoneCollector struct {
 	announceUntil    time.Duration  // durability reports stop then, unless some member still has tombstones
 
 	// A tombstone may be dropped when all members know that it is below the watermark, and this node has everything
-	// that they had written by then. The second condition is needed because a key of a transaction has an earlier
-	// timestamp, and a counter increment may build on a value from before the deletion.
+	// that they had written by then. The second condition is needed because a transaction writes its keys with the
+	// earlier timestamp of its commit, and a counter increment may build on a value from before the deletion.
 	agreed       causal.Context // that watermark, with the vector of those writes; zero if none is pending
 	epoch        uint64
 	dropBelow    hlc.Time
 	dropping     bool
-	rescan       bool          // scan again from the start: there are new tombstones under below
+	rescan       bool          // scan again from the start: there are new tombstones below dropBelow
 	nextScanSlot shard.Slot    // slot at which the scan continues
 	due          time.Duration // when the scan continues
 	progressAt   time.Duration // last time there was progress, or nothing to do
@@ -56,12 +56,12 @@ func (c *tombstoneCollector) allowsCollection() bool {
 	return !c.config.KeepTombstones && !c.imports.inProgress
 }
 
-// canPromiseTimestamp reports whether this node's durability report includes a promise: a time that all its later writes will
-// exceed.
+// canPromiseTimestamp reports whether this node's durability report may include a promise: a time that the timestamps
+// of all its later writes will exceed.
 func (c *tombstoneCollector) canPromiseTimestamp() bool { return c.ready && c.configuration.Settled() }
 
-// promisedTimestamp returns the promised time. It stays below every intent, because an intent's key will be written with a
-// timestamp just after the intent's.
+// promisedTimestamp returns a time that the timestamps of all later writes of this node will exceed. It stays below
+// every transaction intent, because an intent's key will be written with a timestamp just after the intent's.
 func (c *tombstoneCollector) promisedTimestamp() hlc.Time {
 	if first := c.firstIntent(); first != 0 {
 		return first - 1
@@ -78,7 +78,7 @@ func (c *tombstoneCollector) advanceWatermark() {
 		return
 	}
 	if len(c.others) == 0 {
-		c.updateAgreedWatermark() // use the durable watermark before it rises again
+		c.updateAgreedWatermark() // act on the durable watermark before raising it again
 	}
 	if c.next.Clock == 0 {
 		c.next = c.nextWatermark()
@@ -97,9 +97,9 @@ func (c *tombstoneCollector) isWaitingForOwnSync() bool {
 	return len(c.others) == 0 && c.watermarkSavedAt > c.durable
 }
 
-// nextWatermark returns the lowest promise of all members, with the vector of the writes that they had made when they
-// promised. It returns the zero value if a member has made no promise, or if the result would not exceed the current
-// watermark.
+// nextWatermark returns the next candidate for the watermark: the lowest timestamp that any member has promised to
+// exceed, with the vector of the writes that the members had made when they promised. It returns the zero value if a
+// member has made no promise, or if the result would not exceed the current watermark.
 func (c *tombstoneCollector) nextWatermark() causal.Context {
 	if !c.canPromiseTimestamp() {
 		return causal.Context{}
@@ -139,7 +139,7 @@ func (c *tombstoneCollector) memberCovers(member int, vector causal.Vector) bool
 		have = c.peers[member].report.Have
 	}
 	for i := range have {
-		slot, _ := have[i].Slots.First() // no slots are moving, so all slots of a part belong to one shard
+		slot, _ := have[i].Slots.First() // no slots are moving, so all slots with this vector belong to one shard
 		if _, lacks := c.configuration.Missing(slot, have[i].Vector, vector); lacks {
 			return false
 		}
@@ -147,7 +147,8 @@ func (c *tombstoneCollector) memberCovers(member int, vector causal.Vector) bool
 	return true
 }
 
-// raiseWatermark adopts and persists to if it is higher than the current watermark, and reports whether it did.
+// raiseWatermark adopts and persists the given watermark if it is higher than the current one, and reports whether it
+// was.
 func (c *tombstoneCollector) raiseWatermark(to causal.Context) bool {
 	if to.Clock <= c.watermark.Clock || c.readOnly {
 		return false
@@ -196,7 +197,8 @@ func (c *tombstoneCollector) updateAgreedWatermark() {
 	}
 }
 
-// startDroppingIfCovered starts dropping tombstones if this node covers the agreed vector.
+// startDroppingIfCovered starts dropping the tombstones below the agreed watermark, if this node has all the writes
+// that the members had when they reported that watermark.
 func (c *tombstoneCollector) startDroppingIfCovered() {
 	if c.agreed.Clock != 0 && c.memberCovers(c.self, c.agreed.Vector) {
 		c.epoch, c.dropBelow, c.agreed = c.agreed.Epoch, c.agreed.Clock, causal.Context{}
@@ -204,7 +206,7 @@ func (c *tombstoneCollector) startDroppingIfCovered() {
 	}
 }
 
-// canDropTombstones reports whether dropSome will have work when it is due.
+// canDropTombstones reports whether dropTombstoneBatch will have work when it is due.
 func (c *tombstoneCollector) canDropTombstones() bool {
 	return c.dropping && !c.readOnly && c.configuration != nil
 }
@@ -247,13 +249,15 @@ func (c *tombstoneCollector) checkWatermarkState() error {
 	case epoch != c.watermark.Epoch || clock != c.watermark.Clock:
 		return fmt.Errorf("watermark is %s in epoch %d, but the store has %s in epoch %d", c.watermark.Clock, c.watermark.Epoch, clock, epoch)
 	case c.absence.Epoch() != absence.Epoch:
-		return fmt.Errorf("context for missing keys must have epoch %d, got %d", absence.Epoch, c.absence.Epoch())
+		return fmt.Errorf("the causal context for reads of missing keys must have epoch %d, got %d", absence.Epoch, c.absence.Epoch())
 	case c.dropBelow > c.watermark.Clock:
 		return fmt.Errorf("tombstones are dropped up to %s, beyond the watermark %s", c.dropBelow, c.watermark.Clock)
 	}
 	return nil
 }
 
+// findDelayingMember returns the address of a member that is delaying tombstone collection, and the reason as a
+// predicate such as "is down". Both are "" if there is none.
 func (c *tombstoneCollector) findDelayingMember() (address, reason string) {
 	if c.configuration == nil || c.store.Tombstones() == 0 {
 		return "", ""

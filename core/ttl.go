@@ -22,8 +22,8 @@ type keyExpirer struct {
 	resume    time.Duration // earliest time of the next batch
 }
 
-// lookupWithExpiry returns the version of the call's key, as a tombstone if it has expired, and the position at which that is
-// durable.
+// lookupWithExpiry returns the version of the call's key, as a tombstone if it has expired, and the position at which
+// that is durable.
 func (e *keyExpirer) lookupWithExpiry(c *call) (*store.Version, Position) {
 	return e.lookupWithExpiryInto(c, new(store.Version)) // inlined, so the Version is on the caller's stack
 }
@@ -59,7 +59,8 @@ func (e *keyExpirer) expireKeyBatch() {
 	}
 }
 
-// nextExpiryTime returns when expireSome next has work. If that is not known, it returns the time of the next heartbeat.
+// nextExpiryTime returns when expireKeyBatch next has work. If that is not known, it returns the time of the next
+// heartbeat.
 func (e *keyExpirer) nextExpiryTime() time.Duration {
 	due := e.store.Due()
 	if due == 0 || e.readOnly {
@@ -85,7 +86,7 @@ func (m *Machine) checkTTLSupport(c *call) bool {
 	waits := false
 	for _, i := range m.others {
 		p := &m.peers[i]
-		if p.hasReportedWithin(c.since, m.config.SuspectAfter) { // measured from the call's arrival; otherwise each round trip could require another
+		if p.hasReportedWithin(c.since, m.config.SuspectAfter) { // measured from the call's arrival, or waiting could make reports too old again
 			continue
 		}
 		if m.detector.Up(i) && !p.wasReportRequestedWithin(m.mono, m.config.RetryInterval) {

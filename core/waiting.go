@@ -10,11 +10,11 @@ import (
 	"github.com/sequitur-kv/sequitur/core/heap"
 )
 
-// waitingCalls holds all waiting calls, indexed by each event that can end a wait. Calls enter only through add and leave
-// only through remove.
+// waitingCalls holds all waiting calls, indexed by each event that can end a wait. Only the methods add and remove
+// change the set of calls.
 type waitingCalls struct {
 	byRequestID map[RequestID]*call // local requests
-	forwarded   map[uint64]*call    // by forward counter
+	forwarded   map[uint64]*call    // forwarded calls, by the counter of each attempt
 	timers      heap.Heap[*call]    // all calls, by due time
 	missing     []*replicaWaitList  // calls waiting for a write, by its replica id
 	ahead       callList            // calls waiting for a newer configuration, or postponed
@@ -104,7 +104,8 @@ func (w *waitingCalls) earliestDue() *call {
 	return nil
 }
 
-// indexByMissingWrite indexes c by the missing write, or adds it to ahead if missing is zero.
+// indexByMissingWrite indexes c by the write that it is waiting for. If missing is zero, it adds c to the calls that
+// wait for a newer configuration or are postponed.
 func (w *waitingCalls) indexByMissingWrite(c *call, missing causal.Dot) {
 	c.missing = missing
 	if missing == (causal.Dot{}) {
@@ -129,20 +130,20 @@ func (w *waitingCalls) removeFromStateIndex(c *call) {
 	}
 }
 
-// addForward registers a forward of c.
+// addForward registers an attempt to forward c, so that the reply can be matched to c.
 func (w *waitingCalls) addForward(c *call, a forwardAttempt) {
 	c.attempts = append(c.attempts, a)
 	c.tries++
 	w.forwarded[a.counter] = c
 }
 
-// dropForward unregisters one forward of c.
+// dropForward unregisters the attempt to forward c that has the given counter.
 func (w *waitingCalls) dropForward(c *call, counter uint64) {
 	delete(w.forwarded, counter)
 	c.attempts = slices.DeleteFunc(c.attempts, func(a forwardAttempt) bool { return a.counter == counter })
 }
 
-// dropForwards unregisters all forwards of c, so that late replies are ignored.
+// dropForwards unregisters all attempts to forward c, so that late replies are ignored.
 func (w *waitingCalls) dropForwards(c *call) {
 	for _, a := range c.attempts {
 		delete(w.forwarded, a.counter)
@@ -233,18 +234,18 @@ func (w *waitingCalls) checkIndexes() error {
 		case slices.ContainsFunc(c.attempts, func(a forwardAttempt) bool { return w.forwarded[a.counter] != c }):
 			return fmt.Errorf("forwarded call for %q is not indexed by its counter", c.key)
 		case c.state == callAwaitingReplicas && !slices.Contains(w.confirming, c):
-			return fmt.Errorf("write of %q is waiting for replicas, but is not in the confirming list", c.key)
+			return fmt.Errorf("write of %q is waiting for replicas, but is missing from the list of such writes", c.key)
 		case c.state == callParked && c.waitIndex >= 0:
 			parked++
 		case c.state == callParked:
 			ahead++
 			if !w.ahead.contains(c) {
-				return fmt.Errorf("call for %q is waiting for a newer configuration, but is not in the ahead list", c.key)
+				return fmt.Errorf("call for %q is waiting for a newer configuration, but is missing from the list of such calls", c.key)
 			}
 		case c.state == callAwaitingVotes && !w.deciding.contains(c):
-			return fmt.Errorf("conditional write of %q is waiting for votes, but is not in the deciding list", c.key)
+			return fmt.Errorf("conditional write of %q is waiting for votes, but is missing from the list of such writes", c.key)
 		case c.state == callWatching && !w.watching.contains(c):
-			return fmt.Errorf("a watch is waiting, but is not in the watching list")
+			return fmt.Errorf("a watch is waiting, but is missing from the list of waiting watches")
 		case c.waitIndex >= 0:
 			return fmt.Errorf("call for %q is not parked, but is indexed as waiting for write %s", c.key, c.missing)
 		}
@@ -266,13 +267,13 @@ func (w *waitingCalls) checkIndexes() error {
 	case len(w.byRequestID) != own:
 		return fmt.Errorf("index of local requests has %d entries, want %d", len(w.byRequestID), own)
 	case len(w.forwarded) != forwarded:
-		return fmt.Errorf("index of forwards has %d entries, want %d", len(w.forwarded), forwarded)
+		return fmt.Errorf("index of forwarded requests has %d entries, want %d", len(w.forwarded), forwarded)
 	case parked != 0:
-		return fmt.Errorf("%d parked calls are not indexed", parked)
+		return fmt.Errorf("%d calls are waiting for a write, but are not indexed by that write", parked)
 	case w.ahead.len() != ahead:
-		return fmt.Errorf("%d calls are waiting for a newer configuration, but the ahead list has %d", ahead, w.ahead.len())
+		return fmt.Errorf("%d calls are waiting for a newer configuration, but the list of such calls has %d", ahead, w.ahead.len())
 	case w.parked != loads[&w.parked] || w.elsewhere != loads[&w.elsewhere]:
-		return fmt.Errorf("load is counted as %v parked and %v forwarded, want %v and %v",
+		return fmt.Errorf("counts and sizes of waiting calls are %v for dependencies and %v for other nodes, want %v and %v",
 			w.parked, w.elsewhere, loads[&w.parked], loads[&w.elsewhere])
 	}
 	return w.timers.Check()
@@ -284,11 +285,11 @@ func (m *Machine) checkParkedCalls() error {
 		switch {
 		case c.state != callParked:
 		case m.stopping && !c.isFromLocalRestore():
-			return fmt.Errorf("call for %q is still parked during shutdown", c.key)
+			return fmt.Errorf("call for %q is still waiting for its dependencies during shutdown", c.key)
 		case c.waitIndex >= 0 && m.store.Applied().At(c.slot).Covers(c.missing):
 			return fmt.Errorf("call for %q is waiting for write %s, which is already applied", c.key, c.missing)
 		case c.waitIndex < 0 && (!m.postponed || m.canAcceptWrites()) && c.ttl == 0 && c.hold == nil && max(c.epoch, c.context.Epoch) <= m.configuration.Epoch:
-			return fmt.Errorf("call for %q is parked without cause: this node has caught up, and the call needs epoch %d of the current %d",
+			return fmt.Errorf("call for %q is waiting although this node has caught up: the call needs epoch %d, and the current epoch is %d",
 				c.key, max(c.epoch, c.context.Epoch), m.configuration.Epoch)
 		}
 	}

@@ -16,7 +16,7 @@ import (
 // A watcher repeatedly queries an owner of each shard for the changes since a version vector (§35). The owner keeps
 // no state about the watcher, except for a query that is waiting for the next change.
 
-// respondWithChanges responds with one part of the changes in this node's shard.
+// respondWithChanges responds to a watch query with the next part of the changes in this node's shard.
 func (l *keyLister) respondWithChanges(c *call, q *wire.Listing) {
 	since := q.Since
 	cursor, cursorValid := l.decodeChangesCursor(q.After)
@@ -68,8 +68,8 @@ func (l *keyLister) respondWithChanges(c *call, q *wire.Listing) {
 	l.respondWithPart(c, callResult{value: wire.AppendEnd(a.part, string(up), last), after: l.latestPosition(), clock: now}, a.context, a.expired)
 }
 
-// decodeChangesCursor decodes the position at which the next part of changes starts. If the cursor is from another node or an
-// earlier boot, it returns the beginning and goesOn is false.
+// decodeChangesCursor decodes the position at which the next part of a watch's changes starts. If the cursor is from
+// another node or an earlier boot, it returns the beginning, and valid is false.
 func (l *keyLister) decodeChangesCursor(after string) (cursor uint64, valid bool) {
 	if len(after) != 16 || binary.BigEndian.Uint64([]byte(after)) != l.boot {
 		return 0, after == ""
@@ -77,7 +77,7 @@ func (l *keyLister) decodeChangesCursor(after string) (cursor uint64, valid bool
 	return binary.BigEndian.Uint64([]byte(after[8:])), true
 }
 
-// changesPartBuilder is a part of changes under construction.
+// changesPartBuilder builds one part of the response to a watch query.
 type changesPartBuilder struct {
 	limit     int // maximum size of part, in bytes
 	q         *wire.Listing
@@ -86,7 +86,7 @@ type changesPartBuilder struct {
 	count     int
 	context   causal.Context
 	expired   hlc.Time
-	unlimited bool // ignore limit
+	unlimited bool // the size limit does not apply
 }
 
 // addVersion appends v to the part if the query selects its key. It returns false if the part is full.
@@ -119,7 +119,8 @@ func (a *changesPartBuilder) addVersion(v *store.Version) bool {
 	return true
 }
 
-// encodeShardVector returns the encoded vector that this node covers in all relevant slots of its shard.
+// encodeShardVector returns the encoded version vector of this node's shard. For each replica id it holds the lowest
+// sequence number applied in any slot of the shard that the id writes to.
 func (l *keyLister) encodeShardVector() []byte {
 	var least causal.Vector
 	have := l.store.Applied()
@@ -143,8 +144,8 @@ func (l *keyLister) encodeShardVector() []byte {
 	return causal.AppendVector(nil, least)
 }
 
-// suspendUntilChange makes the query c wait for the next change. It returns false if c has waited long enough or the node is
-// shutting down.
+// suspendUntilChange makes the watch query c wait for the next change. It returns false if c has waited long enough or
+// the node is shutting down.
 func (l *keyLister) suspendUntilChange(c *call) bool {
 	if l.stopping {
 		return false
@@ -159,7 +160,7 @@ func (l *keyLister) suspendUntilChange(c *call) bool {
 	c.deadline, c.epoch = l.mono+wait, l.configuration.Epoch
 	l.waiting.reschedule(c, c.deadline)
 	if l.waiting.watching.len() == 0 {
-		l.changed = l.store.Arrived() // only for the first query: others have not yet seen the writes of this step
+		l.changed = l.store.Arrived() // only for the first query: earlier ones have not seen this step's writes yet
 	}
 	l.waiting.watching.add(c)
 	l.sendWaitingReply(c)
@@ -175,7 +176,7 @@ func (c *call) isBlockingWatch() bool {
 	return err == nil && q.Since != nil && q.Since.Wait
 }
 
-// pollWatchesIfChanged polls the waiting queries if the local store has changed.
+// pollWatchesIfChanged reevaluates the waiting watch queries if the local store has changed.
 func (l *keyLister) pollWatchesIfChanged() {
 	if l.waiting.watching.len() == 0 || l.store.Arrived() == l.changed {
 		return
@@ -210,8 +211,8 @@ func (l *keyLister) pollWatches() {
 	}
 }
 
-// pollWatch responds to a waiting query if there is a change or its deadline has passed. Its dependencies are covered
-// and this node still owns its shard, or the call would have finished already.
+// pollWatch responds to a waiting watch query if there is a change or its deadline has passed. This node still has the
+// query's dependencies and owns its shard, or the call would have finished already.
 func (l *keyLister) pollWatch(c *call) {
 	q, _ := wire.ReadListing(c.value) // decoded successfully before
 	l.respondWithChanges(c, &q)

@@ -38,9 +38,9 @@ type writeConcernTracker struct {
 	due     time.Duration // earliest time of the next scan
 }
 
-// holdResponseIfUnconfirmed takes the result of a completed write and reports whether the response must wait for other replicas. That
-// includes a deletion that found nothing: a client that retries a deletion needs to know that the key will stay
-// deleted.
+// holdResponseIfUnconfirmed takes the result of a completed write, and holds the response if too few replicas have the
+// write for its write concern. It reports whether it did. A deletion that found nothing waits too: a client that
+// retries a deletion needs to know that the key will stay deleted.
 func (cf *writeConcernTracker) holdResponseIfUnconfirmed(c *call, r *callResult) (waits bool) {
 	if c.copies == CopiesOne || c.state == callAwaitingReplicas || r.status > wire.StatusDeleted {
 		return false
@@ -86,8 +86,8 @@ func (cf *writeConcernTracker) countReplicas(c *call, r *callResult) (have, want
 	return have, want
 }
 
-// isWriteDurableAt reports whether a member is known to hold the write durably. This node may have applied another node's
-// write without having synced it.
+// isWriteDurableAt reports whether a member is known to hold the write durably. This node may have applied another
+// node's write without having synced it.
 func (cf *writeConcernTracker) isWriteDurableAt(member int, c *call, dot causal.Dot) bool {
 	if member == cf.self {
 		return cf.advertised.have.At(c.slot).Covers(dot)
@@ -163,7 +163,8 @@ func (cf *writeConcernTracker) markUnconfirmed(c *call, r *callResult) {
 
 const reasonMayBeLost = "The write took effect, but the replica that accepted it is gone, so it may be lost"
 
-// respondAfterDeadline responds to a write whose deadline has passed. The last replica may have confirmed it in this same Step.
+// respondAfterDeadline responds to a write whose deadline has passed. The last replica may have confirmed it in this
+// same Step.
 func (cf *writeConcernTracker) respondAfterDeadline(c *call) {
 	r := c.result
 	if have, want := cf.countReplicas(c, &r); have < want {

@@ -11,13 +11,13 @@ import (
 // primaryFields lists, by type, the fields of a machine that cannot be derived from other fields, because they record
 // events or information from peers. A new field needs either an entry here or a consistency check next to its type.
 var primaryFields = map[string][]string{
-	"placement":        {"env", "configuration", "adoptedAt", "detector"},
-	"waiting":          nil,
-	"advertisedVector": nil,
-	"transferState":    {"lastID", "repair", "installed", "emptyRepairs", "backoffUntil"},
-	"stream":           nil,
-	"Store":            {"next", "expected", "listing", "limits", "traces", "intentChanges"},
-	"slotTable":        {"floor", "gone"},
+	"placement":         {"nodeEnv", "configuration", "adoptedAt", "detector"},
+	"waitingCalls":      nil,
+	"advertisedVector":  nil,
+	"incomingTransfers": {"lastID", "repair", "installed", "emptyRepairs", "backoffUntil"},
+	"replicationStream": nil,
+	"Store":             {"next", "expected", "listing", "limits", "traces", "intentChanges"},
+	"slotTable":         {"floor", "gone"},
 }
 
 // disturb slightly changes v, or each of its parts in turn, and reports whether notices detects a change. It restores

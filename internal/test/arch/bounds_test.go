@@ -25,9 +25,9 @@ var fixedNumbers = []struct {
 	patterns []string
 }{
 	{"part of an encoding, which must be the same in all releases", []string{
-		"codec/codec.go *", "hlc/hlc.go *", "peer.go applyClock *", "record.go *Schema", "view/entry.go kind*", "view/bootstrap.go InitialConfiguration 16",
+		"codec/codec.go *", "hlc/hlc.go *", "peer.go updateClockOffsets *", "record.go *Schema", "view/entry.go kind*", "view/bootstrap.go InitialConfiguration 16",
 		"consensus/message.go minEntryBytes", "wire/replication.go minVersionSize", "wire/notice.go stampMark", "wire/request.go String *",
-		"token/token.go macLength", "token/token.go parse 17", "store/transfer_source.go cursorBits", "watch.go cursorOf *", "page/source.go boot",
+		"token/token.go macLength", "token/token.go parse 17", "store/transfer_source.go cursorBits", "watch.go decodeChangesCursor *", "page/source.go boot",
 		"hidden/intent.go *", "write_execution.go leaseBits",
 	}},
 	{"a limit of a format, which decoders enforce", []string{
@@ -42,10 +42,10 @@ var fixedNumbers = []struct {
 	{"the size of an index, which does not affect lookup results", []string{"view/configuration.go maxSpan", "store/hash_table.go *"}},
 	{"the memory layout of versions, which runs cannot observe", []string{"store/entry.go *"}},
 	{"an interval, as a multiple of a configured or measured duration", []string{
-		"clock_skew.go noticeEvery", "discovery.go searchEvery", "discovery.go eagerSearches", "discovery.go maxSearchBackoff", "state_transfer_install.go times",
+		"clock_skew.go heartbeatsPerNotice", "discovery.go heartbeatsPerSearch", "discovery.go searchesBeforeBackoff", "discovery.go maxSearchBackoff", "state_transfer_install.go times",
 	}},
 	{"a tolerance for clock skew or pauses, which injected faults reach", []string{
-		"clock_skew.go maxClock*", "clock_skew.go reportLead *", "pause.go pauseThreshold", "pause.go detectPause *", "ttl.go due 1000", "page/dependencies.go expiryOverlap",
+		"clock_skew.go maxClock*", "clock_skew.go alarmIfHybridClockAhead *", "pause.go pauseThreshold", "pause.go detectPause *", "ttl.go nextExpiryTime 1000", "page/dependencies.go expiryOverlap",
 	}},
 	{"not a limit", []string{"clock_skew.go day", "clock_skew.go formatDuration *", "consensus/timer.go never"}},
 }
