@@ -23,49 +23,60 @@
 //
 // # Reading order
 //
-// Four types hold the shared state: env, journal, placement and replicaState. Components such as lease and
-// transferManager keep their own state, and see only the parts that Machine.reset gives them. Machine routes calls and messages.
-// Section numbers such as §8 refer to SPEC.md.
+// Four types hold the shared state: nodeEnv, journal, placement and replicaState. Components such as lease and
+// transferManager keep their own state, and see only the parts that Machine.reset gives them. Machine routes requests
+// and messages. Section numbers such as §8 refer to SPEC.md.
 //
 // The machine:
 //
-//	api.go, inspect.go     Config, Input, Output, Request and Response; accessors and statistics
-//	limits.go              bounds on memory and on work per step
-//	machine.go, tick.go    the components and Step; timers, heartbeats, failure detection, detection of data loss
-//	env.go                 the process and the current input
-//	journal.go, record.go  the records of a step; kinds of records, and restoring from them
-//	placement.go, peer.go  the current configuration and this node's slots; the state of other members
-//	replica_state.go       the local data, and the durable part that is advertised to peers
-//	receive.go             dispatch of peer messages; heartbeats and notices
-//	probe.go               coverage probes
-//	invariants.go          Check, which recomputes derived state
+//	api.go               Config, Input, Output, Request and Response
+//	status_and_stats.go  accessors and statistics for the shell
+//	limits.go            bounds on memory and on work per step
+//	machine.go           the components, New and Step
+//	timers.go            running due timers, and the time of the next wake-up
+//	node_env.go          the process, its lifecycle stage and the current input
+//	journal.go           collecting the disk records of a step
+//	record_format.go     the kinds and format numbers of disk records
+//	record_restore.go    rebuilding a machine from its records after a restart
+//	placement.go         the current configuration and this node's slots
+//	peer_state.go        what this node knows about each other member
+//	replica_state.go     the local data, and the durable part that is advertised to peers
+//	message_dispatch.go  dispatch of peer messages; exchange of configurations
+//	heartbeat.go         heartbeats, periodic maintenance and failure detection
+//	notice.go            the messages that report a node's clock and announce its shutdown
+//	coverage_probes.go   the rare events that the simulator and the metrics count
+//	invariants.go        Check, which recomputes derived state
 //
 // Requests:
 //
-//	serve.go              tokens, routing, dependencies, new versions, waking parked calls
-//	call.go, waiting.go   responses, timeouts and overload; the indexes of waiting calls
-//	forward.go            forwarding to an owner, retries, proxied reads, "outcome unknown"
-//	forward_dedup.go      at-most-once execution of forwarded writes
-//	pause.go              rejection of late writes; detection of a paused process
-//	write_concern.go      responses that wait for replicas (w=majority, w=all)
-//	listing.go, watch.go  one shard's keys for a page; its changes for watchers
-//	ttl.go                expiry of keys
+//	request_execution.go     tokens, routing, reading and writing a key
+//	dependency_wait.go       waiting for causal dependencies, and resuming when they arrive
+//	request_lifecycle.go     the type call; responses, retries, timeouts and overload
+//	waiting_calls.go         the indexes of waiting calls
+//	forward.go               forwarding to an owner, retries, proxied reads, "outcome unknown"
+//	forward_dedup.go         at-most-once execution of forwarded writes
+//	counter_allocator.go     request numbers that stay unique across crashes
+//	late_write_rejection.go  rejection of forwarded writes that arrive late
+//	pause_detection.go       detection of a paused process
+//	write_concern.go         responses that wait for replicas (w=majority, w=all)
+//	listing.go, watch.go     one shard's keys for a page; its changes for watchers
+//	ttl.go                   expiry of keys
 //
 // Conditional writes and transactions:
 //
-//	conditional_write.go      deciding a conditional write (wire/condition.go evaluates the condition)
-//	leader_lease.go           the choice of the leaseholder, and voting
-//	leader_lease_holder.go    acquiring and renewing the leader lease, counting votes
-//	leader_lease_handover.go  passing the leader lease to another owner
-//	contention_queue.go       fairness for the clients of a contended key
-//	internal_request.go       requests that a node makes itself
-//	write_coordinator.go      running a wire.Write, retries, checks for older releases
-//	write_execution.go        changing a key, counter or set at its owner; leases and fencing tokens
-//	idempotency.go            idempotency records
-//	transaction.go            the coordinator of the two-phase commit
-//	transaction_commit.go     decisions, locks and settling at the owners
-//	transaction_read.go       reads that meet an intent
-//	transaction_recovery.go   intents and decisions that stay open
+//	conditional_write.go        deciding a conditional write (wire/condition.go evaluates the condition)
+//	leader_lease.go             the choice of the leaseholder, and voting
+//	leader_lease_holder.go      acquiring and renewing the leader lease, counting votes
+//	leader_lease_handover.go    passing the leader lease to another owner
+//	contention_queue.go         fairness for the clients of a contended key
+//	internal_request.go         requests that a node makes itself
+//	write_coordinator.go        running a wire.Write, retries, checks for older releases
+//	write_execution.go          changing a key, counter or set at its owner; leases and fencing tokens
+//	idempotency.go              idempotency records
+//	transaction_coordinator.go  the coordinator of the two-phase commit
+//	transaction_participant.go  decisions, locks and settling at the owners
+//	transaction_read.go         reads that meet an intent
+//	transaction_recovery.go     intents and decisions that stay open
 //
 // Replication and storage:
 //
@@ -75,20 +86,23 @@
 //	tombstone_gc.go            the watermark, and dropping tombstones (--keep-deletions)
 //	durability_report.go       the reports that advance the watermark and confirm writes
 //	backup_import.go           the keys of a backup, and their import
-//	disk_full.go               a full or hanging disk, and full memory
+//	full_disk_or_memory.go     a full or hanging disk, and full memory
+//	data_loss_detection.go     detecting that the disk has lost durable writes
 //	clock_skew.go              wrong wall clocks: the time that a node uses, and the alarms
 //
 // Membership:
 //
-//	bootstrap.go             bootstrapping a cluster; the reason why a node is not serving
-//	join.go                  joining, being deleted, starting a new incarnation
-//	discovery.go             finding nodes that were away or deleted, or have the disk of another cluster
-//	config_log.go            running Raft, proposals, compaction
-//	config_apply.go          adopting a new configuration, and rerouting calls
-//	administration.go        membership and reshard requests; rollback of a stalled reshard
-//	member_removal.go        expelling a leaving member
-//	catchup.go, shutdown.go  readiness after a restart; graceful shutdown (CanExit)
-//	deprecated.go            former names, kept for compatibility
+//	bootstrap.go       bootstrapping a cluster; the reason why a node is not serving
+//	join.go            joining, being deleted, starting a new incarnation
+//	discovery.go       finding nodes that were away or deleted, or have the disk of another cluster
+//	config_log.go      running Raft, proposals, compaction
+//	config_apply.go    adopting a new configuration, and rerouting calls
+//	admin_request.go   membership and reshard requests; rollback of a stalled reshard
+//	member_removal.go  expelling a leaving member
+//	catchup.go         fetching missed writes after a restart or pause
+//	readiness.go       when a rolling restart may stop the next node
+//	shutdown.go        graceful shutdown (CanExit)
+//	deprecated.go      former names, kept for compatibility
 //
 // Four packages work without the machine: view (membership and slot ownership), consensus (Raft), store (the local store)
 // and forming (bootstrap). The scripts in testdata show the protocol by example. script_test.go runs them, and

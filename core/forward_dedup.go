@@ -1,8 +1,6 @@
 package core
 
 import (
-	"fmt"
-
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
@@ -84,67 +82,4 @@ func (d *forwardDeduplicator) persistAccepted(sender view.IncarnationID, counter
 	}
 	id := codec.AppendUint(codec.AppendFixed64(nil, uint64(sender)), counter%uint64(d.config.Limits.Executed))
 	return d.addRecord(recordExecutedForward, id, codec.AppendUint(nil, counter))
-}
-
-// counterAllocator allocates the numbers of this incarnation's forwarded requests, vote requests and administrative
-// requests. It never returns a number twice, even across crashes, because it reserves blocks of numbers on disk.
-type counterAllocator struct {
-	*journal
-	last           uint64
-	reserved       uint64   // numbers up to this one need no further record
-	reservedAt     Position // position of that reservation
-	prevReserved   uint64   // end of the previous reservation
-	prevReservedAt Position // its position; these numbers need not wait for the newer reservation
-	unreserved     uint64   // count of reads forwarded without a reservation, while read-only
-}
-
-// allocate returns an unused number, and the position that must be durable before the number is revealed. It reserves
-// the next block when half of the current one is left, in case the disk hangs later.
-func (n *counterAllocator) allocate() (counter uint64, after Position) {
-	n.last++
-	if left := n.reserved - min(n.last, n.reserved); n.last > n.reserved || !n.readOnly && left < uint64(n.config.Limits.Counters)/2 {
-		n.reserveBlock()
-	}
-	if n.last <= n.prevReserved {
-		return n.last, n.prevReservedAt
-	}
-	return n.last, n.reservedAt
-}
-
-// allocateAbove is like allocate, but returns a number greater than used, which peers have already seen from this
-// incarnation. A disk that lost durable data may have lost the reservation of that number.
-func (n *counterAllocator) allocateAbove(used uint64) uint64 {
-	n.last = max(n.last, used)
-	number, _ := n.allocate()
-	return number
-}
-
-// reserveBlock persists a reservation for the next block of numbers.
-func (n *counterAllocator) reserveBlock() {
-	more := uint64(n.config.Limits.Counters)
-	if n.readOnly {
-		more = uint64(n.config.Limits.ReadOnlyCounters)
-	}
-	n.prevReserved, n.prevReservedAt = n.reserved, n.reservedAt
-	n.reserved = max(n.last, n.reserved) + more
-	n.reservedAt = n.addRecord(recordCounters, nil, codec.AppendUint(nil, n.reserved))
-}
-
-// allocateForForward is like allocate, for a forwarded request with the operation op. On a read-only node, a read gets
-// an unreserved number derived from the boot id. That is safe because owners do not deduplicate reads, and a collision
-// with a reply to an earlier boot is as unlikely as two equal incarnation ids.
-func (n *counterAllocator) allocateForForward(op Op) (counter uint64, after Position) {
-	if !n.readOnly || op.Writes() {
-		return n.allocate()
-	}
-	n.unreserved++
-	return 1<<63 | (n.boot + n.unreserved), 0
-}
-
-// checkReservations returns an error if a restart could reuse a number.
-func (n *counterAllocator) checkReservations() error {
-	if n.last > n.reserved || n.prevReserved > n.reserved || n.prevReservedAt > n.reservedAt {
-		return fmt.Errorf("inconsistent counters for forwarded requests: last used %d, reserved %d, previously reserved %d", n.last, n.reserved, n.prevReserved)
-	}
-	return nil
 }

@@ -65,7 +65,7 @@ type Machine struct {
 	seenIntentChanges    uint64              // store.Turns when the calls blocked by intents were last checked
 	intentWaitProgressed bool                // one of those calls has made progress since
 
-	// Pauses, restarts and shutdown; see pause.go, catchup.go and shutdown.go.
+	// Pauses, restarts and shutdown; see pause_detection.go, catchup.go and shutdown.go.
 	disk              diskHangDetector
 	dueAt             time.Duration // the last Output.WakeAt; zero before the first step
 	pauseDelayUntil   time.Duration // client writes wait until then after a pause

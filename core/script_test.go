@@ -55,9 +55,9 @@ func TestScripts(t *testing.T) {
 	}
 }
 
-// declaredProbes returns the probes declared in probe.go.
+// declaredProbes returns the probes declared in coverage_probes.go.
 func declaredProbes(t *testing.T) (probes []core.Probe) {
-	file, err := parser.ParseFile(token.NewFileSet(), "probe.go", nil, 0)
+	file, err := parser.ParseFile(token.NewFileSet(), "coverage_probes.go", nil, 0)
 	if err != nil {
 		t.Fatal(err)
 	}

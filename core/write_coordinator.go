@@ -12,7 +12,7 @@ import (
 )
 
 // The node that gets a wire.Write runs it as an internal task. One key takes one step. With an id that step is repeated until its
-// outcome is known. Several keys take the steps of transaction.go.
+// outcome is known. Several keys take the steps of transaction_coordinator.go.
 
 // changer is the part that runs the writes of this node's clients.
 type changer struct {

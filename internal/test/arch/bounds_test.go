@@ -25,7 +25,7 @@ var fixedNumbers = []struct {
 	patterns []string
 }{
 	{"part of an encoding, which must be the same in all releases", []string{
-		"codec/codec.go *", "hlc/hlc.go *", "peer.go updateClockOffsets *", "record.go *Schema", "view/entry.go kind*", "view/bootstrap.go InitialConfiguration 16",
+		"codec/codec.go *", "hlc/hlc.go *", "peer_state.go updateClockOffsets *", "record_format.go *Schema", "view/entry.go kind*", "view/bootstrap.go InitialConfiguration 16",
 		"consensus/message.go minEntryBytes", "wire/replication.go minVersionSize", "wire/notice.go stampMark", "wire/request.go String *",
 		"token/token.go macLength", "token/token.go parse 17", "store/transfer_source.go cursorBits", "watch.go decodeChangesCursor *", "page/source.go boot",
 		"hidden/intent.go *", "write_execution.go leaseBits",
@@ -37,7 +37,7 @@ var fixedNumbers = []struct {
 	{"a cost that is counted against a limit in Config", []string{"store/transfer_staging.go entryBytes", "store/transfer_source.go scanCost", "store/ttl.go Expire 8"}},
 	{"an API guarantee, which test scripts reach", []string{"hidden/receipt.go MaxShown", "idempotency.go aloneWindow"}},
 	{"small enough that simulated runs reach it", []string{
-		"pause.go maxStampedForwards", "peer.go most", "state_transfer.go maxPullAttempts", "store/slot_table.go arrive 16",
+		"late_write_rejection.go maxStampedForwards", "peer_state.go most", "state_transfer.go maxPullAttempts", "store/slot_table.go arrive 16",
 	}},
 	{"the size of an index, which does not affect lookup results", []string{"view/configuration.go maxSpan", "store/hash_table.go *"}},
 	{"the memory layout of versions, which runs cannot observe", []string{"store/entry.go *"}},
@@ -45,7 +45,7 @@ var fixedNumbers = []struct {
 		"clock_skew.go heartbeatsPerNotice", "discovery.go heartbeatsPerSearch", "discovery.go searchesBeforeBackoff", "discovery.go maxSearchBackoff", "state_transfer_install.go times",
 	}},
 	{"a tolerance for clock skew or pauses, which injected faults reach", []string{
-		"clock_skew.go maxClock*", "clock_skew.go alarmIfHybridClockAhead *", "pause.go pauseThreshold", "pause.go detectPause *", "ttl.go nextExpiryTime 1000", "page/dependencies.go expiryOverlap",
+		"clock_skew.go maxClock*", "clock_skew.go alarmIfHybridClockAhead *", "pause_detection.go pauseThreshold", "pause_detection.go detectPause *", "ttl.go nextExpiryTime 1000", "page/dependencies.go expiryOverlap",
 	}},
 	{"not a limit", []string{"clock_skew.go day", "clock_skew.go formatDuration *", "consensus/timer.go never"}},
 }

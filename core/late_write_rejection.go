@@ -10,9 +10,6 @@ import (
 // it would win. So a node does not run a write that was in flight for long, or that waited through a pause of the
 // node. It returns the write to the forwarding member, which sends it again if the client is still waiting (§9).
 
-// pauseThreshold is how late a wake-up may be before the node considers itself paused.
-const pauseThreshold = 250 * time.Millisecond
-
 // maxStampedForwards is the number of times that a forwarded write carries a send time, and so can be rejected as late.
 // Without a limit, a write over a very slow link would be rejected forever.
 const maxStampedForwards = 3
@@ -77,27 +74,3 @@ func (m *Machine) returnToForwarder(c *call) {
 	}
 	m.respond(c, callResult{status: wire.StatusMoved})
 }
-
-// detectPause checks whether this node was paused: the wake-up is late, or the wall clock has advanced without the
-// monotonic clock, as after a suspend. After a pause, writes wait briefly so that the node can learn which clients
-// have left.
-func (m *Machine) detectPause(wall int64) {
-	gap := time.Duration(wall-m.mono.Milliseconds()-m.clocks.local) * time.Millisecond
-	late := m.mono - max(m.dueAt, m.lastStepAt) // the requested wake-up time may have been in the past
-	if m.dueAt == 0 || late <= pauseThreshold && gap <= time.Second {
-		return
-	}
-	m.pauseDelayUntil = m.mono + m.config.HeartbeatInterval/4
-	m.disk.since = 0 // the disk may have caught up during the pause
-	if max(late, gap) > m.config.SuspectAfter && m.configuration != nil {
-		// The other members have treated this node as down.
-		m.discovery.wasAway, m.nextHeartbeat = true, m.mono
-		for i := range m.peers {
-			m.peers[i].stale = true
-		}
-		m.beginCatchUp(m.pauseDelayUntil)
-	}
-}
-
-// isPauseDelayOver reports whether the short delay of client writes that follows a pause of the process has ended.
-func (m *Machine) isPauseDelayOver() bool { return m.mono >= m.pauseDelayUntil }

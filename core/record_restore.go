@@ -12,52 +12,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/forming"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
-	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
-
-// The first byte of a record's key is its kind (§10).
-const (
-	recordFormat          = 'a' // the format number
-	recordIncarnation     = 'l' // this node's incarnation id and share of the cluster secret
-	recordAddresses       = 'm' // the members that the previous incarnation knew, after starting over
-	recordBootstrapVote   = 'p' // the bootstrap vote
-	recordConfiguration   = 'g' // the current configuration
-	recordConfigLog       = 'r' // + key: a record of the configuration log
-	recordReplicaState    = 's' // the applied vector, the complete slots, and the highest hybrid time seen
-	recordCounters        = 'c' // request numbers up to this value may have been used
-	recordExecutedForward = 'x' // + incarnation + index in the window: the counter of a forwarded write that must not run again
-	recordVersion         = 'v' // + key: the current version of a key
-	recordWatermark       = 'w' // the tombstone watermark
-	recordLeaseVote       = 'q' // this node's vote for a leader lease
-	recordImport          = 'i' // + number: a key to import from a backup; without a number: the count of imports
-)
-
-// The format numbers of the disk records. A release rejects records with a number that it does not know, so a node
-// persists the lowest number that suffices.
-const (
-	firstSchema     = 1
-	watermarkSchema = 2 // tombstones are dropped
-	expiringSchema  = 3 // keys expire
-	// Conditional writes: an older release would forget its node's vote for a leader lease.
-	conditionalSchema = 4
-	metadataSchema    = 5 // system keys or version metadata
-	newestSchema      = metadataSchema
-)
-
-func (m *Machine) persistIncarnation() {
-	m.incarnationUnsaved = false
-	m.requireSchema(firstSchema)
-	m.incarnationSavedAt = m.addRecord(recordIncarnation, nil, append(codec.AppendFixed64(nil, uint64(m.identity.Life)), m.identity.Key[:]...))
-}
-
-func (m *Machine) persistMemberAddresses() {
-	value := codec.AppendUint(nil, uint64(len(m.config.View)))
-	for _, address := range m.config.View {
-		value = codec.AppendString(value, address)
-	}
-	m.addRecord(recordAddresses, nil, value)
-}
 
 // restoreFromRecords rebuilds the machine's state from the disk records of earlier boots.
 func (m *Machine) restoreFromRecords(records []Record) error {
@@ -220,25 +176,4 @@ func (m *Machine) restoreRecord(record *Record, have *causal.Coverage, log *[]co
 		return fmt.Errorf("%w: malformed record of kind %q", ErrDamaged, record.Key[0])
 	}
 	return nil
-}
-
-// AppendState appends a canonical encoding of the externally visible state, for digests and for comparing machines.
-func (m *Machine) AppendState(buf []byte) []byte {
-	buf = codec.AppendFixed64(buf, uint64(m.identity.Life))
-	if m.configuration != nil {
-		buf = view.AppendConfiguration(buf, m.configuration)
-	}
-	buf = codec.AppendUint(buf, uint64(m.position))
-	buf = codec.AppendUint(buf, uint64(m.clock.Highest()))
-	buf = causal.AppendCoverage(buf, m.store.Applied())
-	var versions []*store.Version
-	m.store.Versions(func(v *store.Version) bool {
-		versions = append(versions, v)
-		return true
-	})
-	slices.SortFunc(versions, func(a, b *store.Version) int { return strings.Compare(a.Key, b.Key) })
-	for _, v := range versions {
-		buf = store.AppendVersion(buf, v)
-	}
-	return buf
 }

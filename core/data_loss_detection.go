@@ -1,0 +1,57 @@
+package core
+
+import (
+	"fmt"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// detectDataLoss reports whether a peer's applied vector proves that this node has lost some of its own writes. If so,
+// the node stops serving.
+func (m *Machine) detectDataLoss(peerApplied causal.Coverage) bool {
+	for i := range peerApplied {
+		if m.detectLostOwnWrite(causal.Dot{Replica: m.replica, Seq: peerApplied[i].Vector.Get(m.replica)}) {
+			return true
+		}
+	}
+	return false
+}
+
+// detectLostOwnWrite reports whether known, a dot that another node has seen, is a write of this node that it no longer
+// has. If so, the node stops serving.
+func (m *Machine) detectLostOwnWrite(known causal.Dot) bool {
+	if known.Replica != m.replica || known.Seq <= m.lastWriteSeq {
+		return false
+	}
+	m.endAfterDataLoss(known)
+	return true
+}
+
+// endAfterDataLoss ends the incarnation of a node whose disk lost durable data. Its next write would otherwise reuse
+// the sequence number of a write that other nodes have. The node serves nothing for the rest of the step, and then
+// restarts as a new incarnation.
+func (m *Machine) endAfterDataLoss(known causal.Dot) {
+	if m.stage.hasEnded() {
+		return
+	}
+	m.stage = stageEnding
+	m.probe(ProbeRollback)
+	own := causal.Dot{Replica: m.replica, Seq: m.lastWriteSeq}
+	m.refusal = fmt.Sprintf("The disk of %s lost writes that it had called durable: its last one is %v, others have %v; "+
+		"it returns with an empty memory: try again", m.identity.Address, own, known)
+	if known == (causal.Dot{}) {
+		m.refusal = m.describeLostConfigLog()
+	}
+	m.alarm("%s", m.refusal)
+	for _, c := range m.waiting.all() {
+		if c.state == callParked && c.isWaiting() {
+			m.respond(c, callResult{status: wire.StatusRefused, reason: m.refusal})
+		}
+	}
+}
+
+func (m *Machine) describeLostConfigLog() string {
+	return fmt.Sprintf("The disk of %s lost entries of the configuration log that it had called durable; "+
+		"it returns with an empty memory: try again", m.identity.Address)
+}

@@ -1,0 +1,94 @@
+package core
+
+import (
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// serveWhenCovered runs a call on a key of this shard if this node has all the writes that the call depends on, and
+// otherwise makes it wait for them. This check, made by each owner at the time of the request, is all that causal
+// consistency across shards requires.
+func (m *Machine) serveWhenCovered(c *call) {
+	if c.op == wire.OpList {
+		m.serveListing(c)
+		return
+	}
+	if missing, waits := m.configuration.Missing(c.slot, m.store.Applied().At(c.slot), c.context.Vector); waits {
+		m.parkForDependency(c, missing)
+		return
+	}
+	if !m.isHeld(c) {
+		m.executeCall(c)
+	}
+}
+
+// parkForDependency makes c wait for the missing write, or for a newer configuration if missing is zero, and starts
+// fetching it. Another replica may serve a read in the meantime.
+func (m *Machine) parkForDependency(c *call, missing causal.Dot) {
+	if m.detectLostOwnWrite(missing) { // the token proves the loss, since tokens cannot be forged
+		if c == &m.current { // a parked call has been rejected already
+			m.respond(c, callResult{status: wire.StatusRefused, reason: m.refusal})
+		}
+		return
+	}
+	if c.noWait && !c.op.Writes() {
+		m.respond(c, callResult{status: wire.StatusUncovered})
+		return
+	}
+	again := c != &m.current
+	if again {
+		m.probe(ProbeParkedTwice)
+	}
+	if c = m.suspendCall(c, callParked, m.config.DependencyWait, m.config.RetryInterval); c == nil {
+		return
+	}
+	m.waiting.indexByMissingWrite(c, missing)
+	if missing == (causal.Dot{}) {
+		m.probe(ProbeTokenNewer)
+		m.requestConfiguration()
+	} else {
+		m.transfers.startRepair(missing, c.slot, -1)
+	}
+	if again {
+		return
+	}
+	m.probe(ProbeParked)
+	if c.isForwardedByMember() {
+		m.probe(ProbeForwardWaiting)
+		m.sendWaitingReply(c)
+	}
+	if missing != (causal.Dot{}) {
+		m.proxyReadToSibling(c)
+	}
+}
+
+// wakeCallsWaitingFor runs the calls that were waiting for writes of replica that have now arrived.
+func (m *Machine) wakeCallsWaitingFor(replica causal.ReplicaID) {
+	list := m.waiting.waitListFor(replica)
+	if len(m.store.Applied()) == 1 { // the common case: one vector for all slots, so heap order suffices
+		for len(list.calls.Items()) > 0 && m.store.Applied().At(list.calls.Items()[0].slot).Covers(list.calls.Items()[0].missing) {
+			c := list.calls.Items()[0]
+			list.calls.Remove(0)
+			m.resumeParkedCall(c)
+		}
+		return
+	}
+	for _, c := range slices.Clone(list.calls.Items()) {
+		if c.waitIndex >= 0 && c.missing.Replica == replica && m.store.Applied().At(c.slot).Covers(c.missing) {
+			m.resumeParkedCall(c)
+		}
+	}
+}
+
+// resumeParkedCall serves a call that was waiting for a dependency. It routes the call again instead if the key has
+// moved, since a new configuration may have ended the wait. It also does so just after a pause of the process, when the
+// client may be gone.
+func (m *Machine) resumeParkedCall(c *call) {
+	if m.isPauseDelayOver() && m.servesSlot(c.slot) {
+		m.serveWhenCovered(c)
+	} else {
+		m.routeCall(c)
+	}
+}

@@ -1,0 +1,106 @@
+package core
+
+import (
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core/consensus"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// sendHeartbeats does the work of each heartbeat interval. Without a cluster it sends Hello messages. Otherwise it
+// sends heartbeats and runs the periodic maintenance.
+func (m *Machine) sendHeartbeats() {
+	jitter := time.Duration(m.random.Uint64() % uint64(m.config.HeartbeatInterval/8+1))
+	m.nextHeartbeat = m.mono + m.config.HeartbeatInterval - jitter
+	if m.stopping {
+		m.nextHeartbeat = m.mono + m.config.HeartbeatInterval/8
+	}
+	if m.configuration == nil {
+		if !m.readOnly {
+			m.sendHellos()
+		}
+		return
+	}
+	m.broadcast(m.newHeartbeat())
+	m.sendNotices()
+	m.clocks.alarmIfHybridClockAhead()
+	m.lister.releaseIdleIndex()
+	m.contests.forget()
+	m.rerouteListings()
+	if m.readOnly {
+		return
+	}
+	m.collector.broadcastDurabilityReport()
+	m.recoverer.look()
+	usual := m.discovery.advanceRegularHeartbeat()
+	if usual {
+		m.requestSiblingReports()
+	}
+	if m.stopping {
+		m.pollLaggingSiblings()
+	}
+	if usual {
+		m.discovery.sendHelloToSilentMembers()
+	}
+	m.transfers.fetchMissingData() // fetch the data of newly assigned slots
+	if usual || m.mono >= m.raft.nextReport {
+		m.raft.proposeAwaitedReport(m.hasUnfinishedWrites()) // if the configuration needs one
+	}
+	m.raft.reconcileVoters() // align the Raft voters with the cluster's members
+	m.administration.expelRedundantLeavingMembers()
+	m.administration.abortStalledReshard()
+	m.administration.expelSilentLeavingMembers()
+}
+
+// newHeartbeat returns this node's heartbeat. Its vector is already durable, so the message need not wait for the disk.
+func (m *Machine) newHeartbeat() *wire.Heartbeat {
+	return &wire.Heartbeat{Have: m.advertised.have.Clone(), Copied: m.transfers.copied, ToCopy: m.transfers.toCopy, Full: m.readOnly, Restoring: m.imports.inProgress}
+}
+
+// receiveHeartbeat handles a peer's heartbeat. If two consecutive heartbeats show a write that this node lacks,
+// replication has lost that write, and this node starts a state transfer to fetch it.
+func (m *Machine) receiveHeartbeat(from int, heartbeat *wire.Heartbeat) {
+	p := &m.peers[from]
+	p.applyHeartbeat(heartbeat)
+	m.confirmer.recheck = true
+	m.setPeerDiskFull(from, heartbeat.Full)
+	m.raft.UnmarkDead(consensus.ID(m.incarnationOf(from)))
+	if m.detectDataLoss(heartbeat.Have) {
+		return
+	}
+	if missing, slot, ok := m.findMissingPeerWrite(p.lastHave); ok && p.have.At(slot).Covers(missing) {
+		m.transfers.startRepair(missing, slot, from)
+	}
+}
+
+// markHeardFrom records that a message arrived from a member. After the member's shutdown the message may be a delayed
+// one, so no requests are forwarded to the member until a notice or a Welcome shows that it has restarted.
+func (m *Machine) markHeardFrom(from int) {
+	if !m.discovery.reached || len(m.discovery.foreignPeers) > 0 {
+		m.discovery.markClusterReached(m.addressOf(from))
+	}
+	p := &m.peers[from]
+	if m.detector.Heard(from, m.mono) {
+		p.unverified, p.ackedStop = p.stopping, false
+		m.probe(ProbePeerReturned)
+		m.log("%s is up again", m.addressOf(from))
+		if !p.clockKnown || p.stopping {
+			m.sendNotice(from, 0, true) // it may have missed the earlier request
+		}
+	}
+}
+
+// detectFailures marks silent members as down. After a pause of this node, it gives them time to be heard first.
+func (m *Machine) detectFailures() {
+	if m.mono-m.lastStepAt > m.config.SuspectAfter/2 {
+		m.detector.ExtendDeadlines(m.mono)
+	}
+	m.expired = m.detector.Expire(m.self, m.mono, m.expired[:0])
+	for _, member := range m.expired {
+		m.probe(ProbePeerDown)
+		m.log("%s is down: no message for more than %v", m.addressOf(member), m.config.SuspectAfter)
+	}
+	for _, member := range m.expired {
+		m.failForwardsTo(m.incarnationOf(member))
+	}
+}

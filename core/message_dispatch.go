@@ -1,0 +1,130 @@
+package core
+
+import (
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// receiveMessage handles a message from a peer. It drops messages from other clusters, ended incarnations and
+// non-members. Such a sender learns its status from the response to its next Hello.
+func (m *Machine) receiveMessage(message *wire.Message) {
+	if m.readOnly && m.needsWritableDisk(message.Body) || m.memory == MemoryFull && carriesValues(message.Body) {
+		m.handleDroppedMessage(message)
+		m.lister.trackDroppedWrites(message)
+		return
+	}
+	switch body := message.Body.(type) {
+	case *wire.Hello:
+		m.respondToHello(message.From, body)
+		return
+	case *wire.Welcome:
+		m.receiveWelcome(message, body)
+		return
+	case *wire.BootstrapVote:
+		m.receiveBootstrapVote(message, body)
+		return
+	}
+	if _, ok := message.Body.(*wire.Forward); ok && m.stage == stageSeeking {
+		m.bootstrapFromForward(message)
+	}
+	if m.configuration == nil {
+		m.receiveFirstConfiguration(message) // other messages come from a peer that bootstrapped a moment earlier
+		return
+	}
+	if handed, ok := message.Body.(*wire.Configuration); ok && message.Cluster == m.configuration.Cluster && message.To == m.identity.Life {
+		m.adoptEncodedConfiguration(handed.Encoded)
+		return
+	}
+	if message.Cluster != m.configuration.Cluster || message.To != m.identity.Life {
+		m.probe(ProbeForeignMessage)
+		if _, ok := message.Body.(*wire.Reply); ok {
+			m.probe(ProbeReplyEarlierLife)
+		}
+		return
+	}
+	from := m.configuration.MemberOf(message.From)
+	if enter, ok := message.Body.(*wire.Enter); ok {
+		m.receiveJoinRequest(message.From, enter)
+		return
+	}
+	if from < 0 || from == m.self {
+		m.probe(ProbeForeignMessage)
+		if m.configuration.HasEnded(message.From) {
+			m.probe(ProbeEndedLife)
+		}
+		return
+	}
+	m.markHeardFrom(from)
+	caughtUp := m.syncConfigurationWith(from, message.Epoch)
+	m.dispatchMessage(from, message)
+	if caughtUp {
+		m.transfers.resendPulls(from)
+	}
+}
+
+func (m *Machine) dispatchMessage(from int, message *wire.Message) {
+	switch body := message.Body.(type) {
+	case *wire.Heartbeat:
+		m.receiveHeartbeat(from, body)
+	case *wire.Batch:
+		m.receiveBatch(from, body)
+	case *wire.Pull:
+		m.transfers.respondToPull(from, message.Epoch, body)
+	case *wire.State:
+		m.transfers.receiveTransferPart(from, message.Epoch, body)
+	case *wire.Forward:
+		m.receiveForward(from, message.Epoch, body)
+	case *wire.DurabilityReport:
+		m.receiveDurabilityReport(from, message.Epoch, body)
+	case *wire.NotUnderstood:
+		m.receiveNotUnderstood(from)
+	case *wire.Reply:
+		m.receiveReply(from, message.Epoch, body)
+	case *wire.Notice:
+		m.receiveNotice(from, body)
+	case *wire.Release:
+		m.changer.receiveRelease(from, body)
+	case *wire.LeaderLease:
+		m.lease.receive(from, message.Epoch, body)
+	case *wire.Raft:
+		m.receiveRaft(message.From, body)
+	case *wire.Propose:
+		m.raft.receivePropose(body)
+	}
+}
+
+// syncConfigurationWith sends the configuration to a member with an older epoch, and requests it if the member has a
+// newer one. It reports whether the member has just caught up with this node's epoch.
+func (m *Machine) syncConfigurationWith(from int, epoch uint64) (caughtUp bool) {
+	p := &m.peers[from]
+	caughtUp = p.epoch != 0 && p.epoch < epoch && epoch == m.configuration.Epoch
+	p.epoch = max(p.epoch, epoch)
+	switch {
+	case epoch > m.configuration.Epoch:
+		m.requestConfiguration()
+	case epoch < m.configuration.Epoch && m.mono >= p.nextConfigAt:
+		p.nextConfigAt = m.mono + m.config.HeartbeatInterval/8
+		m.sendConfiguration(from)
+	}
+	return caughtUp
+}
+
+// requestConfiguration requests a newer configuration by sending a heartbeat, which shows the members this node's
+// epoch.
+func (m *Machine) requestConfiguration() {
+	if m.mono < m.nextConfigRequest || m.readOnly {
+		return
+	}
+	m.nextConfigRequest = m.mono + m.config.HeartbeatInterval/8
+	b := m.newHeartbeat()
+	for _, i := range m.others {
+		if m.detector.Up(i) {
+			m.sendToMember(i, 0, b)
+		}
+	}
+}
+
+// sendConfiguration sends the configuration to a member that has an older one.
+func (m *Machine) sendConfiguration(member int) {
+	m.probe(ProbeConfigurationHanded)
+	m.sendToMember(member, m.latestPosition(), &wire.Configuration{Encoded: m.encoded})
+}

@@ -1,0 +1,82 @@
+package core
+
+import (
+	"time"
+)
+
+// runDueTimers runs the timers that are due.
+func (m *Machine) runDueTimers() {
+	if m.stage == stageStarting {
+		m.nextHeartbeat = m.mono
+		if m.restored != nil {
+			m.discovery.wasAway = true
+			m.adoptConfiguration(m.restored)
+			m.beginCatchUp(m.mono + m.config.HeartbeatInterval)
+		} else {
+			m.startSeekingCluster(m.restoredVote)
+		}
+	}
+	if m.configuration != nil {
+		if !m.readOnly && !m.stopping { // otherwise another member should lead
+			m.raft.Tick(m.mono)
+		}
+		m.detectFailures()
+	}
+	if m.mono >= m.nextHeartbeat {
+		m.sendHeartbeats()
+	}
+	if m.configuration == nil {
+		return
+	}
+	m.transfers.retryPulls()
+	m.handleDueCalls()
+	if m.raft.reportAwaited && m.mono >= m.raft.nextReport && !m.readOnly {
+		m.raft.proposeAwaitedReport(m.hasUnfinishedWrites())
+	}
+	if len(m.administration.requests) > 0 {
+		m.administration.advanceRequests()
+	}
+}
+
+// nextWakeTime returns the time at which the machine next needs a Step.
+func (m *Machine) nextWakeTime() time.Duration {
+	next := m.nextHeartbeat
+	if m.raft.Log != nil && !m.readOnly && !m.stopping {
+		next = min(next, m.raft.Due())
+		if m.raft.reportAwaited {
+			next = min(next, m.raft.nextReport)
+		}
+		for _, p := range m.administration.requests {
+			if !p.decided {
+				next = min(next, p.due)
+				break // only the first undecided request is proposed
+			}
+		}
+	}
+	for _, p := range m.administration.requests {
+		next = min(next, max(p.deadline, m.mono+m.config.HeartbeatInterval/4))
+	}
+	if c := m.waiting.earliestDue(); c != nil {
+		next = min(next, c.due)
+	}
+	if m.transfers.repair != nil {
+		next = min(next, m.transfers.repair.due)
+	}
+	if m.transfers.full != nil {
+		next = min(next, m.transfers.full.due)
+	}
+	if by := m.writesDelayedUntil(); by > m.mono && m.postponed {
+		next = min(next, by)
+	}
+	if m.confirmer.recheck && len(m.waiting.confirming) > 0 {
+		next = min(next, m.confirmer.due)
+	}
+	next = m.tasks.nextRunTime(min(next, m.expirer.nextExpiryTime()))
+	if m.collector.canDropTombstones() {
+		next = min(next, m.collector.due)
+	}
+	if due, ok := m.imports.nextBatchTime(); ok {
+		next = min(next, due)
+	}
+	return next
+}
