@@ -52,7 +52,7 @@ Exit codes:
   2  invalid usage, an unavailable server, or a build error
   3  undecided: the service did not start, or too few writes were read back`
 
-// Run executes a command line and returns its exit code. Only the console writes to the two streams.
+// Run executes a command line and returns its exit code. It masks secrets in everything that it writes.
 func Run(ctx context.Context, args []string, stdout, stderr io.Writer) (code int) {
 	c := newConsole(stdout, stderr)
 	defer func() {
@@ -60,10 +60,10 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) (code int
 			code = c.exitCode(fmt.Errorf("panic: %v\n\n%s", cause, debug.Stack()))
 		}
 	}()
-	c.secrets.Environment(os.Environ())
+	c.secrets.AddEnvironment(os.Environ())
 	err := c.execute(ctx, args)
 	if err != nil { // the error may quote an invalid argument
-		c.secrets.Arguments("the command line", args)
+		c.secrets.AddArguments("the command line", args)
 	}
 	return c.exitCode(cmp.Or(err, c.out.Flush(), c.progress.Flush()))
 }
@@ -76,7 +76,7 @@ func (c console) execute(ctx context.Context, args []string) error {
 		_, err := io.WriteString(c.out, version.FlagOutput("try"))
 		return err
 	}
-	t := trial{console: c}
+	t := serviceCommand{console: c}
 	command := &cobra.Command{
 		Use:           "try [flags] PACKAGE [ARGUMENTS]",
 		Short:         "Test a Go service under simulated faults",
@@ -85,7 +85,7 @@ func (c console) execute(ctx context.Context, args []string) error {
 		SilenceUsage:  true,
 		RunE: func(command *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				if found := programs(command.Context()); len(found) > 0 {
+				if found := findMainPackages(command.Context()); len(found) > 0 {
 					return errors.New("no package specified; " + found.String())
 				}
 				if text := goListError(command.Context()); text != "" {
@@ -100,23 +100,23 @@ func (c console) execute(ctx context.Context, args []string) error {
 	flags := command.Flags()
 	flags.SetInterspersed(false) // arguments after the package belong to the program
 	flags.StringArrayVarP(&t.requestFlags, "request", "r", nil, "send this `REQUEST`, written as \"PUT /value hello\" or as a curl command (repeatable)")
-	flags.StringVar(&t.file, "requests", "", "read requests from `FILE`: one request per line, an HTTP archive (.har), or an OpenAPI description")
+	flags.StringVar(&t.requestsFile, "requests", "", "read requests from `FILE`: one request per line, an HTTP archive (.har), or an OpenAPI description")
 	flags.StringArrayVar(&t.logins, "login", nil, "log in with this `REQUEST`, and send the resulting token or cookie with all others (repeatable; put a sign-up first)")
 	flags.StringArrayVar(&t.headers, "header", nil, "add the header `\"NAME: VALUE\"` to every request (repeatable)")
-	flags.StringVar(&t.name, "name", "s", "name the service's nodes `NAME`1, NAME2 and so on")
-	flags.IntVar(&t.count, "machines", 1, "number of nodes that run the service, from 1 to 9")
-	flags.StringArrayVar(&t.others, "with", nil, "also run the program `\"NAME PACKAGE ARGUMENTS\"` on a node NAME1, or a simulated server: "+simulatedServerNames()+" (repeatable)")
-	flags.StringArrayVar(&t.reals, "real", nil, "use a real `SERVER`: postgres, mysql or redis starts one; db=localhost:5432 or a URL selects a running one (repeatable)")
+	flags.StringVar(&t.nodeName, "name", "s", "name the service's nodes `NAME`1, NAME2 and so on")
+	flags.IntVar(&t.nodeCount, "machines", 1, "number of nodes that run the service, from 1 to 9")
+	flags.StringArrayVar(&t.withFlags, "with", nil, "also run the program `\"NAME PACKAGE ARGUMENTS\"` on a node NAME1, or a simulated server: "+simulatedServerNames()+" (repeatable)")
+	flags.StringArrayVar(&t.realFlags, "real", nil, "use a real `SERVER`: postgres, mysql or redis starts one; db=localhost:5432 or a URL selects a running one (repeatable)")
 	flags.StringArrayVar(&t.schemas, "schema", nil, "create the tables from the SQL file or directory at `PATH` (default: the repository's migrations)")
 	flags.StringArrayVar(&t.env, "env", nil, "set the environment variable `NAME=VALUE` for all programs (repeatable)")
 	flags.StringArrayVar(&t.files, "file", nil, "copy the file or directory at `PATH` to the simulated disks, in addition to the current directory (repeatable)")
 	flags.StringVar(&t.tags, "tags", "", "build `TAGS`, as for go build")
 	flags.IntVar(&t.port, "port", 0, "port to send requests to (default: the port that responds to HTTP)")
-	flags.StringSliceVar(&t.only, "faults", nil, "inject only these `KINDS` of fault: "+strings.Join(groupNames(), ", "))
+	flags.StringSliceVar(&t.faultNames, "faults", nil, "inject only these `KINDS` of fault: "+strings.Join(faultGroupNames(), ", "))
 	flags.Uint64Var(&t.seed, "seed", 0, "run only this seed, to reproduce a failure")
 	flags.IntVar(&t.seeds, "seeds", 40, "number of runs for each kind of fault")
-	flags.DurationVar(&t.limit, "for", 10*time.Second, "time limit for each kind of fault")
-	flags.StringVar(&t.test, "write-test", "", "generate a Go test that repeats these checks, as `FILE` in the service's directory")
+	flags.DurationVar(&t.timeLimit, "for", 10*time.Second, "time limit for each kind of fault")
+	flags.StringVar(&t.testFile, "write-test", "", "generate a Go test that repeats these checks, as `FILE` in the service's directory")
 	flags.BoolVar(&t.json, "json", false, "print the result as JSON")
 	flags.BoolVarP(&t.verbose, "verbose", "v", false, "print the service's output and each request while try discovers its API")
 	command.CompletionOptions.DisableDefaultCmd = true

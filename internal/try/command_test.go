@@ -18,7 +18,7 @@ import (
 // Program.Writes is shared too: a test of a service that keeps nothing needs a program that never writes a file.
 func TestMain(m *testing.M) {
 	build, built := buildProgram, map[string]*program.Program{}
-	buildProgram = func(ctx context.Context, step *step, pkg string, flags []string) (*program.Program, error) {
+	buildProgram = func(ctx context.Context, step *progressLine, pkg string, flags []string) (*program.Program, error) {
 		dir, err := filepath.Abs(pkg)
 		key := fmt.Sprint(dir, flags)
 		if err == nil && built[key] == nil {
@@ -71,7 +71,7 @@ func TestKept(t *testing.T) {
 	if code != exitHolds {
 		t.Errorf("exit code %d", code)
 	}
-	var r report
+	var r serviceReport
 	if err := json.Unmarshal([]byte(out), &r); err != nil {
 		t.Fatalf("%v in:\n%s", err, out)
 	}
@@ -267,7 +267,7 @@ func TestTraceWithoutRepeats(t *testing.T) {
 		story = append(story, traceEvent{Text: fmt.Sprintf("s1 exited with status 2; last output: \"line %d\"", i)})
 	}
 	story = append(story, traceEvent{Text: "GET /", Wrong: true})
-	short := withoutRepeats(story)
+	short := collapseCrashLoop(story)
 	if len(short) != 6 || short[4].Text != "(6 lines like those above)" || !short[5].Wrong {
 		t.Errorf("%v", short)
 	}
@@ -275,7 +275,7 @@ func TestTraceWithoutRepeats(t *testing.T) {
 	for i := range 9 { // any of these can be the one that is lost
 		story = append(story, traceEvent{Text: fmt.Sprintf("c1 sends to s1: PUT /value v%d; response: 200", i)})
 	}
-	if short := withoutRepeats(story); len(short) != len(story) {
+	if short := collapseCrashLoop(story); len(short) != len(story) {
 		t.Errorf("%v", short)
 	}
 }
@@ -291,7 +291,7 @@ func TestQueue(t *testing.T) {
 }
 
 func TestTraceOfOneValue(t *testing.T) {
-	f := failure{Rule: "carried out twice", Text: "GET / has 2 items of POST / v30002"}
+	f := failureReport{Rule: "carried out twice", Text: "GET / has 2 items of POST / v30002"}
 	var want []string
 	for i, text := range []string{
 		"db1: INSERT migration → committed", "connections to db1 break", "c1 sends to s1: POST / v30001; response: 201", "db1: INSERT → committed",
@@ -303,7 +303,7 @@ func TestTraceOfOneValue(t *testing.T) {
 			want = append(want, text)
 		}
 	}
-	f.focus(1)
+	f.removeUnrelatedEvents(1)
 	if !slices.EqualFunc(f.Story, want, func(s traceEvent, text string) bool { return s.Text == text }) || f.Omitted != 5 {
 		t.Errorf("%+v", f)
 	}

@@ -11,19 +11,19 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// dryRun runs the workload with one client and no faults. A rule that fails then does not apply to the service, so
-// the writes of that key are either marked as asynchronous, or excluded, which makes the verdict undecided. If given
-// is set, the user specified the requests, and they are never excluded.
-func (t *trial) dryRun(ctx context.Context, given bool) {
+// dryRun runs the workload with one client and no faults. A check that fails in this run does not apply to the service,
+// so the writes of the affected key are either marked as asynchronous or removed from the workload. Removing them makes
+// the verdict undecided. If fromUser is set, the user specified the requests, and they are never removed.
+func (t *serviceCommand) dryRun(ctx context.Context, fromUser bool) {
 	if !slices.ContainsFunc(t.workload, func(r web.Request) bool { return r.Writes() }) {
 		return
 	}
-	step := t.step("a run with one client")
+	step := t.startProgress("a run with one client")
 	defer step.end()
 	for range len(t.workload) {
 		result, history := t.runOneClient()
 		if result.Failure == nil {
-			t.compareRuns(&result, history)
+			t.warnIfNondeterministic(&result, history)
 			return
 		}
 		i := slices.IndexFunc(history.Calls, func(c lab.Call) bool { return c.Operation == result.Failure.Operation })
@@ -31,47 +31,47 @@ func (t *trial) dryRun(ctx context.Context, given bool) {
 			return
 		}
 		read := t.workload.Of(history.Calls[i].Request.(program.Message))
-		if read == nil || !t.relaxWorkload(*read, result.Failure, given) {
+		if read == nil || !t.relaxWorkload(*read, result.Failure, fromUser) {
 			return
 		}
 	}
 }
 
 // runOneClient runs seed 1 with one client and no faults.
-func (t *trial) runOneClient() (lab.Result, *lab.History) {
-	plan := t.plan(groupOf("none"), 1)
+func (t *serviceCommand) runOneClient() (lab.Result, *lab.History) {
+	plan := t.newPlan(faultGroupNamed("none"), 1)
 	check, history := plan.History, &lab.History{}
 	plan.History = func(h *lab.History) *lab.Failure {
 		history = h
-		t.collectHistory(h)
+		t.collectHistorySecrets(h)
 		return check(h)
 	}
-	result := system(plan).Runner().Run(1)
+	result := mustNewSystem(plan).Runner().Run(1)
 	return result, history
 }
 
 // relaxWorkload adjusts or removes the requests for the key of a failed read. It reports whether another dry run
 // should follow.
-func (t *trial) relaxWorkload(read web.Request, f *lab.Failure, given bool) (changed bool) {
+func (t *serviceCommand) relaxWorkload(read web.Request, f *lab.Failure, fromUser bool) (changed bool) {
 	about := func(r web.Request) bool { return r.About() == read.About() && !r.Opens }
 	for i := range t.workload {
 		r := &t.workload[i]
 		switch {
 		case f.Name == web.DuplicateWrite && r.As == read.Lists && r.Repeats:
 			return false // the service guarantees idempotency
-		case f.Name == web.DuplicateWrite && !given && *r == read:
+		case f.Name == web.DuplicateWrite && !fromUser && *r == read:
 			r.Lists, changed = "", true
 		case f.Name == web.WrongAnswer && about(*r) && r.Writes() && r.Late == 0:
 			r.Late, changed = survey.Late, true
-			t.updateMeaning(r, func(old string) string { return old + ", later" })
+			t.updateDescription(r, func(old string) string { return old + ", later" })
 		}
 	}
-	if changed || given {
+	if changed || fromUser {
 		return changed
 	}
 	for i := range t.workload {
 		if about(t.workload[i]) {
-			t.updateMeaning(&t.workload[i], func(string) string {
+			t.updateDescription(&t.workload[i], func(string) string {
 				return survey.LeftOut + "one client without faults does not find there what it wrote"
 			})
 		}
@@ -81,18 +81,18 @@ func (t *trial) relaxWorkload(read web.Request, f *lab.Failure, given bool) (cha
 	return slices.ContainsFunc(t.workload, func(r web.Request) bool { return r.Writes() })
 }
 
-// updateMeaning changes the description of r in the report.
-func (t *trial) updateMeaning(r *web.Request, by func(old string) string) {
+// updateDescription replaces the description of r in the report with the result of edit.
+func (t *serviceCommand) updateDescription(r *web.Request, edit func(old string) string) {
 	for i := range t.report.Requests {
 		if about := &t.report.Requests[i]; about.Request == r.String() {
-			about.Meaning = by(about.Meaning)
+			about.Meaning = edit(about.Meaning)
 		}
 	}
 }
 
-// compareRuns runs the seed again and warns about the first response that differs. Real servers run outside the
-// simulation and may be nondeterministic.
-func (t *trial) compareRuns(first *lab.Result, before *lab.History) {
+// warnIfNondeterministic runs the seed again and warns about the first response that differs. Real servers run outside
+// the simulation and may be nondeterministic.
+func (t *serviceCommand) warnIfNondeterministic(first *lab.Result, before *lab.History) {
 	if !slices.ContainsFunc(t.servers, func(s *server) bool { return s.real != nil }) {
 		return
 	}
@@ -107,14 +107,14 @@ func (t *trial) compareRuns(first *lab.Result, before *lab.History) {
 			request := before.Calls[i].Request.(program.Message)
 			a.Body, b.Body = t.secrets.Mask(a.Body), t.secrets.Mask(b.Body) // an excerpt may start inside a secret
 			t.warn(fmt.Sprintf("the real server answers otherwise in each run, so a seed may not repeat a failure: %s %s got %s",
-				request.Method, request.Path, difference(fmt.Sprint(a.Status, " ", a.Body), fmt.Sprint(b.Status, " ", b.Body))))
+				request.Method, request.Path, describeDifference(fmt.Sprint(a.Status, " ", a.Body), fmt.Sprint(b.Status, " ", b.Body))))
 			return
 		}
 	}
 }
 
-// difference quotes a and b around the first byte at which they differ.
-func difference(a, b string) string {
+// describeDifference quotes a and b around the first byte at which they differ.
+func describeDifference(a, b string) string {
 	const around = 30
 	at := 0
 	for at < min(len(a), len(b)) && a[at] == b[at] {

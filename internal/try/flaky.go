@@ -38,27 +38,28 @@ Flags:
 
 // testCommand is one invocation of "try test".
 type testCommand struct {
-	trial    // used only for output
-	patterns []string
+	serviceCommand // used only for output
+	patterns       []string
 
-	run, tags       string
-	short, race     bool
-	verbose         bool
-	runs            int
-	limit           time.Duration
-	late, simulated time.Duration
-	again           runFlag
-	keeps, kept     bool
-	since           string
+	runPattern, tags           string
+	short, race                bool
+	verbose                    bool
+	runs                       int
+	limit                      time.Duration
+	maxDelay, simulatedTimeout time.Duration
+	again                      runFlag
+	saveRuns, onlySavedRuns    bool
+	since                      string
 
 	result testReport
 }
 
-// parse parses the flags. They resemble those of go test, and may appear before or after packages.
-func (t *testCommand) parse(args []string, stderr io.Writer) error {
+// parseArgs parses the flags of "try test". They resemble those of go test, and may appear before or after the
+// packages.
+func (t *testCommand) parseArgs(args []string, stderr io.Writer) error {
 	flags := flag.NewFlagSet("try test", flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
-	flags.StringVar(&t.run, "run", "", "run only the tests that match `REGEXP`")
+	flags.StringVar(&t.runPattern, "run", "", "run only the tests that match `REGEXP`")
 	flags.StringVar(&t.tags, "tags", "", "build `TAGS`, as for go build")
 	flags.BoolVar(&t.short, "short", false, "make testing.Short report true")
 	flags.BoolVar(&t.race, "race", false, "enable the race detector")
@@ -66,10 +67,10 @@ func (t *testCommand) parse(args []string, stderr io.Writer) error {
 	flags.BoolVar(&t.json, "json", false, "print the result as JSON")
 	flags.IntVar(&t.runs, "count", 0, "maximum number of `RUNS` per test (default: a few for each point where a goroutine can be delayed)")
 	flags.DurationVar(&t.limit, "for", time.Minute, "`TIME` limit for each package, excluding compilation")
-	flags.DurationVar(&t.late, "late", 500*time.Millisecond, "maximum `TIME` by which a goroutine is delayed")
-	flags.DurationVar(&t.simulated, "timeout", 590*time.Second, "limit on the simulated `TIME` of one run; at most the default")
-	flags.BoolVar(&t.keeps, "keep", false, "save failing runs in "+keptRuns+", and generate a test that replays them")
-	flags.BoolVar(&t.kept, "kept", false, "run only the tests with failures saved by -keep, starting with the saved runs")
+	flags.DurationVar(&t.maxDelay, "late", 500*time.Millisecond, "maximum `TIME` by which a goroutine is delayed")
+	flags.DurationVar(&t.simulatedTimeout, "timeout", 590*time.Second, "limit on the simulated `TIME` of one run; at most the default")
+	flags.BoolVar(&t.saveRuns, "keep", false, "save failing runs in "+savedRunsFile+", and generate a test that replays them")
+	flags.BoolVar(&t.onlySavedRuns, "kept", false, "run only the tests with failures saved by -keep, starting with the saved runs")
 	flags.StringVar(&t.since, "since", "", "run only the tests that changed since `COMMIT`, or whose package did")
 	flags.Var(&t.again, "again", "replay a failing `RUN` from a report; if it passes, search for other failures")
 	for len(args) > 0 {
@@ -92,62 +93,62 @@ func (t *testCommand) parse(args []string, stderr io.Writer) error {
 	if t.runs < 0 {
 		return fmt.Errorf("test: -count must not be negative, got %d", t.runs)
 	}
-	if t.simulated <= 0 || t.simulated > 590*time.Second || t.late <= 0 || t.limit <= 0 {
-		return fmt.Errorf("test: -timeout, -late and -for must be positive, and -timeout at most 590s; got %v, %v and %v", t.simulated, t.late, t.limit)
+	if t.simulatedTimeout <= 0 || t.simulatedTimeout > 590*time.Second || t.maxDelay <= 0 || t.limit <= 0 {
+		return fmt.Errorf("test: -timeout, -late and -for must be positive, and -timeout at most 590s; got %v, %v and %v", t.simulatedTimeout, t.maxDelay, t.limit)
 	}
 	return nil
 }
 
 // runTests implements "try test".
 func runTests(ctx context.Context, args []string, c console) error {
-	t := testCommand{trial: trial{console: c}}
-	if err := t.parse(args, t.progress); err != nil {
+	t := testCommand{serviceCommand: serviceCommand{console: c}}
+	if err := t.parseArgs(args, t.progress); err != nil {
 		return err
 	}
 	packages, err := gotest.List(ctx, t.tags, t.patterns...)
 	if err != nil {
 		return err
 	}
-	var since changes
+	var since changedLineRanges
 	if t.since != "" {
-		if since, err = changedSince(ctx, t.since); err != nil {
+		if since, err = diffSince(ctx, t.since); err != nil {
 			return err
 		}
 	}
 	for i := range packages {
 		p := &packages[i]
 		if i == 0 || p.Root != packages[i-1].Root {
-			t.collectFiles(p.Root)
+			t.collectFileSecrets(p.Root)
 		}
-		t.secrets.Public(p.ImportPath)
-		c, err := t.choose(p, since)
+		t.secrets.MarkPublic(p.ImportPath)
+		c, err := t.selectTests(p, since)
 		if err != nil {
 			return err
 		}
 		if c == nil || ctx.Err() != nil {
 			continue
 		}
-		r := t.test(ctx, p, c)
-		r.sort()
+		r := t.testPackage(ctx, p, c)
+		r.sortTests()
 		t.result.Packages = append(t.result.Packages, r)
 		t.printPackage(&r)
-		if t.keeps {
-			if err := t.keep(p, r.Tests); err != nil {
+		if t.saveRuns {
+			if err := t.saveFailingRuns(p, r.Tests); err != nil {
 				return fmt.Errorf("-keep: %w", err)
 			}
 		}
 	}
-	return t.conclude()
+	return t.printVerdict()
 }
 
-// testSelection selects the tests of a package: the keys of only, or all tests if it is nil. A non-nil run is tried
-// first for its test.
+// testSelection selects the tests of a package to run. They are the keys of only, or all tests if only is nil. If a
+// test maps to a non-nil run, that run is tried first.
 type testSelection struct{ only map[string]*gotest.Run }
 
-// choose returns the tests of p to run, or nil if there are none.
-func (t *testCommand) choose(p *gotest.Package, since changes) (*testSelection, error) {
-	if t.kept {
-		runs, err := readKeptRuns(p.Dir)
+// selectTests returns the tests of p to run, or nil if there are none.
+func (t *testCommand) selectTests(p *gotest.Package, since changedLineRanges) (*testSelection, error) {
+	if t.onlySavedRuns {
+		runs, err := readSavedRuns(p.Dir)
 		if err != nil || len(runs) == 0 {
 			return nil, err
 		}
@@ -156,7 +157,7 @@ func (t *testCommand) choose(p *gotest.Package, since changes) (*testSelection, 
 	if since == nil {
 		return &testSelection{}, nil
 	}
-	names, all := since.tests(p)
+	names, all := since.changedTests(p)
 	if all {
 		return &testSelection{}, nil
 	}
@@ -170,11 +171,11 @@ func (t *testCommand) choose(p *gotest.Package, since changes) (*testSelection, 
 	return &c, nil
 }
 
-// test builds a package and searches its tests for failures.
-func (t *testCommand) test(ctx context.Context, p *gotest.Package, c *testSelection) (r packageReport) {
+// testPackage builds a package and searches its tests for failures.
+func (t *testCommand) testPackage(ctx context.Context, p *gotest.Package, c *testSelection) (r packageReport) {
 	begin := time.Now()
 	r.Package = p.ImportPath
-	step := t.step("compiling the tests of " + p.ImportPath)
+	step := t.startProgress("compiling the tests of " + p.ImportPath)
 	defer step.end()
 	flags := []string{"-tags", t.tags}
 	if t.race {
@@ -182,10 +183,10 @@ func (t *testCommand) test(ctx context.Context, p *gotest.Package, c *testSelect
 	}
 	suite, err := gotest.Build(ctx, *p, flags...)
 	if err == nil {
-		suite.Short, suite.Limit, suite.Done = t.short, netsim.Time(t.simulated), ctx.Done()
+		suite.Short, suite.Limit, suite.Done = t.short, netsim.Time(t.simulatedTimeout), ctx.Done()
 		r.Compiled = time.Since(begin).Seconds()
 		begin = time.Now()
-		r.Tests, err = t.search(ctx, suite, c, step)
+		r.Tests, err = t.searchForFailures(ctx, suite, c, step)
 	}
 	if err != nil {
 		r.Error = strings.TrimSpace(strings.TrimPrefix(stripAPIAdvice(err.Error()), "compile: "))
@@ -194,12 +195,14 @@ func (t *testCommand) test(ctx context.Context, p *gotest.Package, c *testSelect
 	return r
 }
 
-// orderShare reserves 1/orderShare of a package's time for running its tests together.
-const orderShare = 5
+// orderTimeDivisor is the inverse of the fraction of a package's time limit that is reserved for running its tests
+// together in different orders.
+const orderTimeDivisor = 5
 
-// search runs the tests of a package round-robin on all processors, until nothing is left to try or the time is up.
-func (t *testCommand) search(ctx context.Context, suite *gotest.Suite, c *testSelection, step *step) ([]gotest.Result, error) {
-	names, err := suite.Tests(t.run)
+// searchForFailures runs the tests of a package round-robin on all processors, until nothing is left to try or the time
+// is up.
+func (t *testCommand) searchForFailures(ctx context.Context, suite *gotest.Suite, c *testSelection, step *progressLine) ([]gotest.Result, error) {
+	names, err := suite.Tests(t.runPattern)
 	if c.only != nil {
 		names = slices.DeleteFunc(names, func(name string) bool { _, wanted := c.only[name]; return !wanted })
 	}
@@ -207,10 +210,10 @@ func (t *testCommand) search(ctx context.Context, suite *gotest.Suite, c *testSe
 		return nil, err
 	}
 	parent := ctx
-	ctx, cancel := context.WithTimeout(ctx, t.limit-t.limit/orderShare)
+	ctx, cancel := context.WithTimeout(ctx, t.limit-t.limit/orderTimeDivisor)
 	defer cancel()
-	options := gotest.Options{Runs: t.runs, Latest: netsim.Time(t.late), Again: t.again.run, Races: t.race}
-	step.next("%s: %s with late goroutines", suite.Package.ImportPath, words.Counted(len(names), "test"))
+	options := gotest.Options{Runs: t.runs, Latest: netsim.Time(t.maxDelay), Again: t.again.run, Races: t.race}
+	step.setText("%s: %s with late goroutines", suite.Package.ImportPath, words.Counted(len(names), "test"))
 	turns := make(chan *gotest.Search, len(names)) // sends never block
 	all := make([]*gotest.Search, len(names))
 	for i, name := range names {
@@ -218,7 +221,7 @@ func (t *testCommand) search(ctx context.Context, suite *gotest.Suite, c *testSe
 		if run := c.only[name]; run != nil {
 			own.Again = run
 		}
-		if all[i], err = suite.Search(name, t.run, own); err != nil {
+		if all[i], err = suite.Search(name, t.runPattern, own); err != nil {
 			return nil, err
 		}
 		turns <- all[i]
@@ -233,7 +236,7 @@ func (t *testCommand) search(ctx context.Context, suite *gotest.Suite, c *testSe
 			}
 			n := <-left - 1
 			left <- n
-			step.next("%s: %d of %d tests are done", suite.Package.ImportPath, len(names)-n, len(names))
+			step.setText("%s: %d of %d tests are done", suite.Package.ImportPath, len(names)-n, len(names))
 			if n == 0 {
 				close(turns)
 			}
@@ -253,13 +256,14 @@ func (t *testCommand) search(ctx context.Context, suite *gotest.Suite, c *testSe
 	if t.runs == 1 || c.only != nil || t.again.run != nil {
 		return results, nil
 	}
-	step.next("%s: the tests in other orders", suite.Package.ImportPath)
-	return results, t.runTogether(parent, suite, results)
+	step.setText("%s: the tests in other orders", suite.Package.ImportPath)
+	return results, t.findOrderDependencies(parent, suite, results)
 }
 
-// runTogether runs the passing tests in one process, and adds any failures that depend on their order to results.
-func (t *testCommand) runTogether(ctx context.Context, suite *gotest.Suite, results []gotest.Result) error {
-	ctx, cancel := context.WithTimeout(ctx, t.limit/orderShare)
+// findOrderDependencies runs the passing tests in one process, and adds any failures that depend on their order to
+// results.
+func (t *testCommand) findOrderDependencies(ctx context.Context, suite *gotest.Suite, results []gotest.Result) error {
+	ctx, cancel := context.WithTimeout(ctx, t.limit/orderTimeDivisor)
 	defer cancel()
 	var hold, broken []string
 	for i := range results {
@@ -284,16 +288,16 @@ func (t *testCommand) runTogether(ctx context.Context, suite *gotest.Suite, resu
 	return err
 }
 
-// conclude prints the verdict.
-func (t *testCommand) conclude() error {
-	code := t.result.conclude()
+// printVerdict prints the overall verdict of "try test", and returns the error for its exit code.
+func (t *testCommand) printVerdict() error {
+	code := t.result.setVerdict()
 	if t.since != "" && len(t.result.Packages) == 0 {
 		t.result.Verdict = lab.Holds.String()
 		t.printLine("holds", "no test has changed since %s", t.since)
 		code = exitHolds
 	}
 	if t.json {
-		return t.encode(&t.result, code)
+		return t.printJSONResult(&t.result, code)
 	}
 	if code == exitUndecided {
 		t.printLine("warning", "no test ran in %s", strings.Join(t.patterns, " "))
@@ -304,8 +308,8 @@ func (t *testCommand) conclude() error {
 	return exitError(code)
 }
 
-// conclude sets the verdict, and returns the exit code for it.
-func (r *testReport) conclude() int {
+// setVerdict sets the verdict, and returns the exit code for it.
+func (r *testReport) setVerdict() int {
 	ran, code := false, exitUndecided
 	for _, p := range r.Packages {
 		if p.Error != "" {

@@ -60,10 +60,10 @@ func (a *runFlag) Set(text string) error {
 // reproCommand returns the command that reproduces a failure.
 func (t *testCommand) reproCommand(test, pkg string, run *gotest.Run) string {
 	line := "go run github.com/sequitur-kv/sequitur/cmd/try@latest test -run " + words.ForShell("^"+test+"$")
-	if _, below, more := strings.Cut(t.run, "/"); more {
+	if _, below, more := strings.Cut(t.runPattern, "/"); more {
 		line = strings.TrimSuffix(line, "'") + "/" + below + "'"
 	}
-	return line + t.flags() + " -again " + (&runFlag{run}).String() + " " + pkg
+	return line + t.goTestFlags() + " -again " + (&runFlag{run}).String() + " " + pkg
 }
 
 // goTestCommand returns a go test command that reproduces a failure that depends on the order of tests.
@@ -76,11 +76,11 @@ func (t *testCommand) goTestCommand(test, pkg string, order *gotest.Order) strin
 	default:
 		line += fmt.Sprintf(" -shuffle=%d", order.Shuffle)
 	}
-	return line + t.flags() + " " + pkg
+	return line + t.goTestFlags() + " " + pkg
 }
 
-// flags returns the go test flags that the user gave, for use in printed commands.
-func (t *testCommand) flags() (line string) {
+// goTestFlags returns the go test flags that the user gave, for use in printed commands.
+func (t *testCommand) goTestFlags() (line string) {
 	for _, f := range []struct {
 		name string
 		set  bool

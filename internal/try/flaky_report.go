@@ -26,9 +26,9 @@ type packageReport struct {
 	Tests    []gotest.Result `json:"tests,omitempty"`
 }
 
-// sort orders the tests: those that always fail, then the flaky ones with the most likely failure first, then those
-// that did not run, and last those that pass.
-func (r *packageReport) sort() {
+// sortTests orders the tests: those that always fail, then the flaky ones with the most likely failure first, then
+// those that did not run, and last those that pass.
+func (r *packageReport) sortTests() {
 	rank := func(x *gotest.Result) int {
 		switch f := x.Finding; {
 		case f == nil && x.Verdict == gotest.Passes:
@@ -55,7 +55,7 @@ func (t *testCommand) printPackage(r *packageReport) {
 		return
 	}
 	if r.Error != "" {
-		_, _ = fmt.Fprintf(t.out, "%s  %s\n    %s\n", bad("error"), r.Package, firstLines(r.Error, "    "))
+		_, _ = fmt.Fprintf(t.out, "%s  %s\n    %s\n", paintBad("error"), r.Package, firstLines(r.Error, "    "))
 		return
 	}
 	runs, broken, unable, untried := 0, 0, 0, 0
@@ -72,10 +72,10 @@ func (t *testCommand) printPackage(r *packageReport) {
 		case gotest.Passes:
 		}
 	}
-	word := good("holds")
+	word := paintGood("holds")
 	switch {
 	case broken > 0:
-		word = bad("fails")
+		word = paintBad("fails")
 	case unable+untried == len(r.Tests):
 		word = "nothing"
 	}
@@ -106,24 +106,24 @@ func (t *testCommand) printTest(x *gotest.Result, pkg string) {
 	case f == nil && (x.First.Over || x.First.Race || x.Needs):
 		switch {
 		case x.Needs:
-			head(bad("fails alone") + ", and passes after the tests that come before it")
+			head(paintBad("fails alone") + ", and passes after the tests that come before it")
 		case x.First.Race:
-			head(bad("has a data race") + ", in each run")
+			head(paintBad("has a data race") + ", in each run")
 		default:
-			head(bad("fails once it is over") + ", if other tests go on")
+			head(paintBad("fails once it is over") + ", if other tests go on")
 		}
 		t.printFailure(&x.First, x.Test, line)
 		line("again: %s", t.reproCommand(x.Test, pkg, &gotest.Run{Seed: 1}))
 	case f == nil:
-		head(bad("fails in each run") + ", though nobody is late. If go test passes, it needs what simulated machines lack")
+		head(paintBad("fails in each run") + ", though nobody is late. If go test passes, it needs what simulated machines lack")
 		t.printFailure(&x.First, x.Test, line)
 	default:
-		head(bad(howOften(f)))
+		head(paintBad(describeFailureCondition(f)))
 		if f.Outcome.Race { // the race report names the goroutines and lines
 			f.Late, f.Waits = nil, nil
 		}
 		for _, late := range f.Late {
-			text := fmt.Sprintf("%-22s %s is %s late here", late.Place, late.Function, roundDuration(late.For))
+			text := fmt.Sprintf("%-22s %s is %s late here", late.Place, late.Function, formatRoundedDuration(late.For))
 			if late.Started != "" {
 				text += ", in the goroutine that " + late.Started + " started"
 			}
@@ -156,8 +156,8 @@ func (t *testCommand) printFailure(o *gotest.Outcome, test string, line func(str
 	}
 }
 
-// howOften describes the condition under which a test fails, and how likely it is.
-func howOften(f *gotest.Finding) string {
+// describeFailureCondition describes the condition under which a test fails, and how likely it is.
+func describeFailureCondition(f *gotest.Finding) string {
 	what := "fails"
 	if f.Outcome.Verdict == gotest.Hangs {
 		what = "never ends"
@@ -175,7 +175,7 @@ func howOften(f *gotest.Finding) string {
 		if f.Order.Beside {
 			where = " beside "
 		}
-		return what + where + listTests(f.Order.After) + ", and passes alone"
+		return what + where + formatTestNames(f.Order.After) + ", and passes alone"
 	case f.Outcome.Race:
 		return "has a data race"
 	case f.Run.SecondEnds():
@@ -193,11 +193,11 @@ func howOften(f *gotest.Finding) string {
 	default:
 		what += " if a goroutine is %s late: seldom"
 	}
-	return fmt.Sprintf(what, roundDuration(least))
+	return fmt.Sprintf(what, formatRoundedDuration(least))
 }
 
-// listTests formats test names. If there are many, it names only the last few.
-func listTests(tests []string) string {
+// formatTestNames formats test names. If there are many, it names only the last few.
+func formatTestNames(tests []string) string {
 	const limit = 3
 	if more := len(tests) - limit; more > 0 {
 		return words.Counted(more, "other test") + " and " + strings.Join(tests[more:], ", ")
@@ -213,9 +213,9 @@ func describeWait(state string) string {
 	return "the test waits here meanwhile: " + state
 }
 
-// roundDuration formats a duration with at most three significant digits.
-func roundDuration(at netsim.Time) string {
-	d := at.Duration()
+// formatRoundedDuration formats a duration with at most three significant digits.
+func formatRoundedDuration(duration netsim.Time) string {
+	d := duration.Duration()
 	unit := time.Nanosecond
 	for d/unit >= 1000 {
 		unit *= 10

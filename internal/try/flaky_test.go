@@ -29,7 +29,7 @@ func TestAgain(t *testing.T) {
 
 func TestFlagsOfTests(t *testing.T) {
 	var x testCommand
-	if err := x.parse([]string{"./a", "-run", "TestX", "-short", "./b", "-for=5s"}, &bytes.Buffer{}); err != nil || !x.short || x.run != "TestX" || !slices.Equal(x.patterns, []string{"./a", "./b"}) {
+	if err := x.parseArgs([]string{"./a", "-run", "TestX", "-short", "./b", "-for=5s"}, &bytes.Buffer{}); err != nil || !x.short || x.runPattern != "TestX" || !slices.Equal(x.patterns, []string{"./a", "./b"}) {
 		t.Errorf("%v, %+v", err, x)
 	}
 	for _, args := range [][]string{{"-bench", "."}, {"-for", "0s"}, {"-timeout", "1h"}, {"-again", "x"}} {
@@ -78,12 +78,12 @@ func TestSince(t *testing.T) {
 		{"a.go", "package a\n\nvar y int\n", nil, true},
 	} {
 		write(change.file, change.text)
-		since, err := changedSince(t.Context(), "HEAD")
-		if names, all := since.tests(&p); err != nil || all != change.all || !slices.Equal(names, change.names) {
+		since, err := diffSince(t.Context(), "HEAD")
+		if names, all := since.changedTests(&p); err != nil || all != change.all || !slices.Equal(names, change.names) {
 			t.Errorf("%q: %q, all: %v, %v", change.text, names, all, err)
 		}
 	}
-	if _, err := changedSince(t.Context(), "nothing"); err == nil || !strings.HasPrefix(err.Error(), "-since: ") {
+	if _, err := diffSince(t.Context(), "nothing"); err == nil || !strings.HasPrefix(err.Error(), "-since: ") {
 		t.Errorf("a commit that does not exist: %v", err)
 	}
 }
@@ -108,10 +108,10 @@ func TestFailureIsKept(t *testing.T) {
 		}
 		return out.String()
 	}
-	contains(t, call(exitViolated, "-keep"), "TestLateOne  fails if a goroutine is 1", "some_test.go:10", "some_test.go:15: not done", keptRuns)
+	contains(t, call(exitViolated, "-keep"), "TestLateOne  fails if a goroutine is 1", "some_test.go:10", "some_test.go:15: not done", savedRunsFile)
 	contains(t, call(exitViolated, "-kept"), "some_test.go:15: not done")
 	if out, err := exec.Command("go", "vet", ".").CombinedOutput(); err != nil {
-		t.Errorf("%s: %v\n%s", keptTest, err, out)
+		t.Errorf("%s: %v\n%s", replayTestFile, err, out)
 	}
 	fixed := strings.Replace(late, "\tselect {\n\tcase <-done:\n\tdefault:\n\t\tt.Error(\"not done\")\n\t}\n", "\t<-done\n", 1)
 	if err := os.WriteFile("some_test.go", []byte(fixed), 0o600); err != nil {

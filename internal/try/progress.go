@@ -8,9 +8,9 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/try/output"
 )
 
-// step displays the progress of a slow activity: as a line that is updated in place on a terminal, and as a new line
-// every few seconds otherwise.
-type step struct {
+// progressLine displays the progress of a slow activity: as a line that is updated in place on a terminal, and as a new
+// line every few seconds otherwise.
+type progressLine struct {
 	out   *output.Writer
 	begin time.Time
 	stop  chan struct{}
@@ -25,8 +25,8 @@ const (
 	reminderInterval = 4 * time.Second // the longest time without output
 )
 
-func (t *trial) step(text string) *step {
-	s := &step{out: t.progress, begin: time.Now(), stop: make(chan struct{}), text: text}
+func (t *serviceCommand) startProgress(text string) *progressLine {
+	s := &progressLine{out: t.progress, begin: time.Now(), stop: make(chan struct{}), text: text}
 	every := reminderInterval
 	if s.out.IsTerminal() {
 		every = redrawInterval
@@ -46,23 +46,23 @@ func (t *trial) step(text string) *step {
 	return s
 }
 
-func (s *step) show() {
+func (s *progressLine) show() {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	s.out.Status(fmt.Sprintf("  … %s, %s", s.text, s.took()))
+	s.out.ShowStatus(fmt.Sprintf("  … %s, %s", s.text, s.elapsed()))
 }
 
-// next sets the description of the current activity.
-func (s *step) next(format string, args ...any) {
+// setText sets the description of the current activity.
+func (s *progressLine) setText(format string, args ...any) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	s.text = fmt.Sprintf(format, args...)
 }
 
-func (s *step) took() time.Duration { return time.Since(s.begin).Round(time.Second) }
+func (s *progressLine) elapsed() time.Duration { return time.Since(s.begin).Round(time.Second) }
 
 // end clears the progress line. It may be called more than once.
-func (s *step) end() {
+func (s *progressLine) end() {
 	select {
 	case <-s.stop:
 		return
@@ -70,5 +70,5 @@ func (s *step) end() {
 	}
 	close(s.stop)
 	s.wg.Wait()
-	s.out.Status("")
+	s.out.ShowStatus("")
 }

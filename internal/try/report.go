@@ -13,8 +13,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// report is the result of a trial, as --json prints it.
-type report struct {
+// serviceReport is the result of testing a service, as --json prints it.
+type serviceReport struct {
 	Verdict      string         `json:"verdict"` // holds, violated or undecided
 	Why          string         `json:"why,omitempty"`
 	Port         int            `json:"port,omitempty"`
@@ -22,7 +22,7 @@ type report struct {
 	Settings     string         `json:"settings,omitempty"` // the settings, files and arguments that try added
 	Servers      []string       `json:"servers,omitempty"`
 	Requests     []survey.Trait `json:"requests"`
-	Acknowledged int            `json:"acknowledged"` // writes, in all runs
+	Acknowledged int            `json:"acknowledged"` // number of acknowledged writes in all runs
 	ReadBack     int            `json:"read_back"`    // writes that a later read returned
 	Tried        []faultResult  `json:"tried"`
 	Answers      map[string]int `json:"answers"`           // response counts, by status
@@ -33,16 +33,16 @@ type report struct {
 
 // faultResult is the result of the runs for one fault group.
 type faultResult struct {
-	Faults   string   `json:"faults"`
-	Runs     uint64   `json:"runs"`
-	Verdict  string   `json:"verdict"`
-	Seconds  float64  `json:"seconds"`
-	Why      string   `json:"why,omitempty"` // why the verdict is undecided
-	ReadBack int      `json:"read_back"`
-	Failure  *failure `json:"failure,omitempty"`
+	Faults   string         `json:"faults"`
+	Runs     uint64         `json:"runs"`
+	Verdict  string         `json:"verdict"`
+	Seconds  float64        `json:"seconds"`
+	Why      string         `json:"why,omitempty"` // why the verdict is undecided
+	ReadBack int            `json:"read_back"`
+	Failure  *failureReport `json:"failure,omitempty"`
 }
 
-type failure struct {
+type failureReport struct {
 	Rule       string       `json:"rule"`
 	Text       string       `json:"text"`
 	Details    string       `json:"details,omitempty"`
@@ -61,8 +61,8 @@ type traceEvent struct {
 	Wrong   bool    `json:"wrong,omitempty"`
 }
 
-// count adds the response and probe counts of a sweep to r.
-func (r *report) count(s *lab.Swept) {
+// addSweepCounts adds the response and probe counts of a sweep to r.
+func (r *serviceReport) addSweepCounts(s *lab.Swept) {
 	if r.Answers == nil {
 		r.Answers, r.Reached = map[string]int{}, map[string]int{}
 	}
@@ -75,29 +75,29 @@ func (r *report) count(s *lab.Swept) {
 }
 
 var (
-	good   = output.Good.Paint
-	unsure = output.Unsure.Paint
-	bad    = output.Bad.Paint
+	paintGood   = output.Good.Paint
+	paintUnsure = output.Unsure.Paint
+	paintBad    = output.Bad.Paint
 )
 
 // printFaultResult prints the result for one fault group. It omits the trace if a failure of the same rule has
 // already been explained.
-func (t *trial) printFaultResult(result *faultResult) {
+func (t *serviceCommand) printFaultResult(result *faultResult) {
 	f := result.Failure
 	if result.Verdict == lab.Undecided.String() {
-		t.printLine("", "%-24s %s: %s", groupOf(result.Faults).description, unsure("undecided"), result.Why)
+		t.printLine("", "%-24s %s: %s", faultGroupNamed(result.Faults).description, paintUnsure("undecided"), result.Why)
 		return
 	}
 	if f == nil {
-		t.printLine("", "%-24s %s, %s", groupOf(result.Faults).description, good("holds"), words.Counted(result.Runs, "run"))
+		t.printLine("", "%-24s %s, %s", faultGroupNamed(result.Faults).description, paintGood("holds"), words.Counted(result.Runs, "run"))
 		return
 	}
-	t.printLine("", "%-24s %s", groupOf(result.Faults).description, bad(oneLine(f.Text)))
+	t.printLine("", "%-24s %s", faultGroupNamed(result.Faults).description, paintBad(oneLine(f.Text)))
 	if f.KeepsNothing {
 		t.printLine("", "%-24s if that is meant, --faults none,network,time,goroutines leaves it out", "")
 		return
 	}
-	if t.alreadyExplained(result.Faults, f.Rule) {
+	if t.isAlreadyExplained(result.Faults, f.Rule) {
 		t.printLine("", "%-24s as above; its story: %s", "", f.Reproduce)
 		return
 	}
@@ -107,10 +107,10 @@ func (t *trial) printFaultResult(result *faultResult) {
 	var b strings.Builder
 	b.WriteByte('\n')
 	const longest = 40
-	for _, s := range withoutRepeats(f.Story[max(0, len(f.Story)-longest):]) {
+	for _, s := range collapseCrashLoop(f.Story[max(0, len(f.Story)-longest):]) {
 		mark := ""
 		if s.Wrong {
-			mark = "   " + bad("<- this")
+			mark = "   " + paintBad("<- this")
 		}
 		fmt.Fprintf(&b, "    %8.3f s  %s%s\n", s.Seconds, oneLine(s.Text), mark)
 	}
@@ -126,7 +126,8 @@ func (t *trial) printFaultResult(result *faultResult) {
 	_, _ = fmt.Fprint(t.out, b.String())
 }
 
-// firstLines returns the first lines of text, indented. A panic has its message at the top.
+// firstLines truncates text to its first few lines, and indents all but the first. The start is kept because a panic
+// has its message there.
 func firstLines(text, indent string) string {
 	const limit = 16
 	lines := strings.Split(text, "\n")
@@ -137,7 +138,7 @@ func firstLines(text, indent string) string {
 }
 
 // reproCommand returns the command that reproduces a failure.
-func (t *trial) reproCommand(faults string, seed uint64) string {
+func (t *serviceCommand) reproCommand(faults string, seed uint64) string {
 	line := []string{"go run github.com/sequitur-kv/sequitur/cmd/try@latest"}
 	add := func(name, usual string, values ...string) {
 		for _, value := range values {
@@ -147,13 +148,13 @@ func (t *trial) reproCommand(faults string, seed uint64) string {
 		}
 	}
 	add("--request", "", t.requestFlags...)
-	add("--requests", "", t.file)
+	add("--requests", "", t.requestsFile)
 	add("--login", "", t.logins...)
 	add("--header", "", t.headers...)
-	add("--name", "s", t.name)
-	add("--machines", "1", fmt.Sprint(t.count))
-	add("--with", "", t.others...)
-	add("--real", "", t.reals...)
+	add("--name", "s", t.nodeName)
+	add("--machines", "1", fmt.Sprint(t.nodeCount))
+	add("--with", "", t.withFlags...)
+	add("--real", "", t.realFlags...)
 	add("--schema", "", t.schemas...)
 	add("--env", "", t.env...)
 	add("--file", "", t.files...)
@@ -167,23 +168,23 @@ func (t *trial) reproCommand(faults string, seed uint64) string {
 	return strings.Join(line, " ")
 }
 
-// counts formats counters, sorted by name.
-func counts(all map[string]int) string {
+// formatCounts formats counters, sorted by name.
+func formatCounts(counters map[string]int) string {
 	var b strings.Builder
-	for _, name := range slices.Sorted(maps.Keys(all)) {
+	for _, name := range slices.Sorted(maps.Keys(counters)) {
 		if b.Len() > 0 {
 			b.WriteString(", ")
 		}
-		fmt.Fprintf(&b, "%s × %s", name, words.Grouped(uint64(all[name])))
+		fmt.Fprintf(&b, "%s × %s", name, words.Grouped(uint64(counters[name])))
 	}
 	return b.String()
 }
 
-func (t *trial) printJSON(code int) error { return t.encode(&t.report, code) }
+func (t *serviceCommand) printJSON(code int) error { return t.printJSONResult(&t.report, code) }
 
-// encode prints a report as JSON, and returns the error for an exit code.
-func (t *trial) encode(report any, code int) error {
-	if err := t.out.JSON(report); err != nil {
+// printJSONResult prints a report as JSON, and returns the error for an exit code.
+func (t *serviceCommand) printJSONResult(report any, code int) error {
+	if err := t.out.WriteJSON(report); err != nil {
 		return err
 	}
 	if code == exitHolds {

@@ -131,7 +131,7 @@ func TestSecretsOfFiles(t *testing.T) {
 	})
 	var out strings.Builder
 	c := newConsole(&out, &out)
-	c.collectFiles(".", "named")
+	c.collectFileSecrets(".", "named")
 	const want = "SECRET SECRET SECRET SECRET SECRET SECRET ordinary"
 	if got := c.secrets.Mask("CANARY$a CANARYb CANARYc CANARYd CANARYe CANARYf ordinary"); got != want {
 		t.Errorf("got %s, want %s", got, want)
@@ -140,11 +140,11 @@ func TestSecretsOfFiles(t *testing.T) {
 
 func TestSecretsInGoSource(t *testing.T) {
 	s := testSecrets{set: &secret.Set{}}
-	s.set.Setting("--env", "DB_PASS", `p@ss"word`)
-	got := s.rewrite(`f("a", "DB_PASS=p@ss\"word", "?p=p%40ss%22word", ` + "`" + `{"p":"p@ss\"word"}` + "`)")
+	s.set.AddSetting("--env", "DB_PASS", `p@ss"word`)
+	got := s.rewriteStringLiterals(`f("a", "DB_PASS=p@ss\"word", "?p=p%40ss%22word", ` + "`" + `{"p":"p@ss\"word"}` + "`)")
 	want := `f("a", secrets.Expand("DB_PASS={{DB_PASS}}"), secrets.Expand("?p={{query DB_PASS}}"), secrets.Expand(` + "`" + `{"p":"{{DB_PASS_ENCODED_2}}"}` + "`))"
-	if got != want || strings.Join(s.variables(), " ") != "DB_PASS DB_PASS_ENCODED_2" {
-		t.Errorf("got %s with %q, want %s", got, s.variables(), want)
+	if got != want || strings.Join(s.variableNames(), " ") != "DB_PASS DB_PASS_ENCODED_2" {
+		t.Errorf("got %s with %q, want %s", got, s.variableNames(), want)
 	}
 }
 
@@ -153,14 +153,14 @@ func TestSecretsKeepTheirNames(t *testing.T) {
 	t.Chdir(t.TempDir())
 	writeFiles(t, map[string]string{".a.env": "DB_PASSWORD=CANARYunused\n", ".env": "DB_PASSWORD=CANARYdb\nAPI_KEY=CANARYkey\nsmtp_pass=CANARYmail\n"})
 	var out strings.Builder
-	tr := trial{console: newConsole(&out, &out), env: []string{"TOKEN=CANARYtoken"}, headers: []string{"X-API-Key: CANARYkey"},
+	tr := serviceCommand{console: newConsole(&out, &out), env: []string{"TOKEN=CANARYtoken"}, headers: []string{"X-API-Key: CANARYkey"},
 		arguments: []string{"-db-password", "CANARYflag"}, needs: &needs.Needs{Env: []needs.Setting{{Name: "DB_PASSWORD", Value: "CANARYdb", From: ".env"}}}}
-	tr.secrets.Environment([]string{"TOKEN=CANARYprocess"})
-	tr.collectFlags()
-	tr.collectSettings()
+	tr.secrets.AddEnvironment([]string{"TOKEN=CANARYprocess"})
+	tr.collectFlagSecrets()
+	tr.collectSettingSecrets()
 	s := testSecrets{set: tr.secrets}
 	const want = "{{DB_PASSWORD}} {{API_KEY}} {{smtp_pass}} {{TOKEN}} {{DB_PASSWORD_2}}"
-	if got := s.template("CANARYdb CANARYkey CANARYmail CANARYtoken CANARYflag"); got != want {
+	if got := s.replaceWithReferences("CANARYdb CANARYkey CANARYmail CANARYtoken CANARYflag"); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -22,7 +22,7 @@ type server struct {
 	kind    string
 	name    string // its machine is NAME1
 	address string // address of an existing real server; "" to start one
-	where   placement
+	mode    serverMode
 	ports   []int // ports that are forwarded to it
 
 	real      *outside.Server
@@ -30,13 +30,13 @@ type server struct {
 	schema    []needs.Script // scripts that initialize each run's database
 }
 
-// placement selects whether a server is real or simulated.
-type placement int
+// serverMode selects whether a server is real or simulated.
+type serverMode int
 
 const (
-	placeAny placement = iota // real if it is installed, and otherwise simulated
-	placeReal
-	placeSimulated
+	realOrSimulated serverMode = iota // real if it is installed, and otherwise simulated
+	realOnly
+	simulatedOnly
 )
 
 func (s *server) boot(b netsim.Boot[program.Message]) netsim.Node[program.Message] {
@@ -60,16 +60,16 @@ var realKinds = map[string]outside.Kind{
 	"mysql": outside.MySQL, "mariadb": outside.MySQL, "redis": outside.Redis, "valkey": outside.Redis,
 }
 
-// parseReal reads a value of --real: KIND, NAME=HOST:PORT, or a URL with or without NAME=.
-func parseReal(text string) (*server, error) {
+// parseRealFlag parses a value of --real, which is KIND, NAME=HOST:PORT, or a URL with or without NAME=.
+func parseRealFlag(text string) (*server, error) {
 	name, address, named := strings.Cut(text, "=")
 	if strings.Contains(name, ":") {
 		name, address, named = "", text, true
 	}
 	kind := realKinds[strings.ToLower(name)]
 	if u, err := url.Parse(address); strings.Contains(address, "://") {
-		if err != nil || u.User == nil && strings.Contains(u.Path+u.Fragment, "@") { // a / or # has cut the password short
-			return nil, invalidURL(address)
+		if err != nil || u.User == nil && strings.Contains(u.Path+u.Fragment, "@") { // the password contains an unescaped / or #
+			return nil, invalidURLError(address)
 		}
 		kind, address = realKinds[u.Scheme], string(realKinds[u.Scheme])+address[len(u.Scheme):]
 	}
@@ -84,11 +84,11 @@ func parseReal(text string) (*server, error) {
 	if name == "" || !named {
 		name = string(kind)
 	}
-	return &server{kind: string(kind), name: name, address: address, where: placeReal}, nil
+	return &server{kind: string(kind), name: name, address: address, mode: realOnly}, nil
 }
 
-// invalidURL returns the error for a URL in --real. It does not quote the URL, whose password cannot be located.
-func invalidURL(address string) error {
+// invalidURLError returns the error for a URL in --real. It does not quote the URL, whose password cannot be located.
+func invalidURLError(address string) error {
 	scheme, _, _ := strings.Cut(address, "://")
 	if realKinds[scheme] == "" {
 		scheme = string(outside.Postgres)
@@ -98,17 +98,17 @@ func invalidURL(address string) error {
 }
 
 // serversFromFlags returns the servers that --real and --with specify.
-func (t *trial) serversFromFlags() (all []*server, err error) {
-	for _, text := range t.reals {
-		s, err := parseReal(text)
+func (t *serviceCommand) serversFromFlags() (all []*server, err error) {
+	for _, text := range t.realFlags {
+		s, err := parseRealFlag(text)
 		if err != nil {
 			return nil, err
 		}
 		all = append(all, s)
 	}
-	for _, text := range t.others {
+	for _, text := range t.withFlags {
 		if inside, ok := servers.Named(text); ok {
-			all = append(all, &server{kind: inside.Name, name: inside.Name, where: placeSimulated})
+			all = append(all, &server{kind: inside.Name, name: inside.Name, mode: simulatedOnly})
 		}
 	}
 	for i, s := range all {
@@ -120,22 +120,22 @@ func (t *trial) serversFromFlags() (all []*server, err error) {
 	return all, nil
 }
 
-// addServer adds a server that the source requires, unless there already is one of its kind, and returns it. It
-// returns nil if try cannot provide the server.
-func (t *trial) addServer(w needs.Server) *server {
-	kind := string(w.Kind)
+// addServer returns the server of the kind that the program needs, adding one to t.servers if there is none yet. It
+// returns nil if try cannot provide that kind.
+func (t *serviceCommand) addServer(needed needs.Server) *server {
+	kind := string(needed.Kind)
 	if defaultPort(kind) == 0 {
 		return nil
 	}
 	i := slices.IndexFunc(t.servers, func(s *server) bool { return s.kind == kind })
 	if i < 0 {
-		if slices.ContainsFunc(t.machines, func(m machines) bool { return m.name == kind }) {
-			return nil // a program from --with stands in for it
+		if slices.ContainsFunc(t.machines, func(m machineGroup) bool { return m.name == kind }) {
+			return nil // a program from --with replaces this server
 		}
 		i, t.servers = len(t.servers), append(t.servers, &server{kind: kind, name: kind, ports: []int{defaultPort(kind)}})
 	}
 	s := t.servers[i]
-	for _, port := range w.Ports {
+	for _, port := range needed.Ports {
 		if !slices.Contains(s.ports, port) {
 			s.ports = append(s.ports, port)
 		}
@@ -143,13 +143,13 @@ func (t *trial) addServer(w needs.Server) *server {
 	return s
 }
 
-// startReal concurrently starts or connects to the real servers that are not running yet. If one is not installed,
-// startServers may substitute a simulated one.
-func (t *trial) startReal(ctx context.Context) error {
+// startRealServers concurrently starts or connects to the real servers that are not running yet. If one is not
+// installed, startServers may substitute a simulated one.
+func (t *serviceCommand) startRealServers(ctx context.Context) error {
 	var all sync.WaitGroup
 	errs := make([]error, len(t.servers))
 	for i, s := range t.servers {
-		if s.real != nil || s.simulated != nil || s.where == placeSimulated || outside.Kind(s.kind).Port() == 0 {
+		if s.real != nil || s.simulated != nil || s.mode == simulatedOnly || outside.Kind(s.kind).Port() == 0 {
 			continue
 		}
 		all.Go(func() {
@@ -161,7 +161,7 @@ func (t *trial) startReal(ctx context.Context) error {
 			}
 			_, replaced := servers.Named(s.kind)
 			switch missing := errors.Is(err, outside.ErrNotInstalled); {
-			case missing && (!replaced || s.where == placeReal):
+			case missing && (!replaced || s.mode == realOnly):
 				errs[i] = fmt.Errorf("the service needs %s, but %w\nInstall it (Debian: apt-get install %s), or use a running server: --real %[1]s://USER:PASSWORD@localhost:%[4]d",
 					s.kind, err, map[string]string{"postgres": "postgresql", "mysql": "mariadb-server", "redis": "redis-server"}[s.kind], defaultPort(s.kind))
 			case errors.Is(err, outside.ErrUnsafe):
@@ -176,8 +176,8 @@ func (t *trial) startReal(ctx context.Context) error {
 }
 
 // startServers starts all servers and forwards the programs' connections to them.
-func (t *trial) startServers(ctx context.Context) error {
-	if err := t.startReal(ctx); err != nil {
+func (t *serviceCommand) startServers(ctx context.Context) error {
+	if err := t.startRealServers(ctx); err != nil {
 		return err
 	}
 	forward := map[int]string{}
@@ -186,7 +186,7 @@ func (t *trial) startServers(ctx context.Context) error {
 	}
 	for _, s := range t.servers {
 		if inside, _ := servers.Named(s.kind); s.real == nil && s.simulated == nil {
-			step := t.step("compiling " + inside.Is)
+			step := t.startProgress("compiling " + inside.Is)
 			var err error
 			s.simulated, err = inside.Build(ctx)
 			if step.end(); err != nil {
@@ -206,10 +206,10 @@ func (t *trial) startServers(ctx context.Context) error {
 	return nil
 }
 
-// loadSchema makes each run start with the tables that scripts create. A failing script is recorded in t.badScript,
-// and the others still apply.
-func (t *trial) loadSchema(ctx context.Context, s *server, scripts []needs.Script) error {
-	s.schema, t.badScript = scripts, ""
+// loadSchema makes each run start with the tables that scripts create on s. If a script fails, the error is recorded in
+// t.schemaError and the other scripts still apply.
+func (t *serviceCommand) loadSchema(ctx context.Context, s *server, scripts []needs.Script) error {
+	s.schema, t.schemaError = scripts, ""
 	texts := make([]string, len(scripts))
 	for i, script := range scripts {
 		texts[i] = script.SQL
@@ -220,19 +220,19 @@ func (t *trial) loadSchema(ctx context.Context, s *server, scripts []needs.Scrip
 	}
 	err := s.real.Load(ctx, texts...)
 	if failed := (*outside.ScriptError)(nil); errors.As(err, &failed) && failed.Index >= 0 {
-		t.badScript = fmt.Sprintf("%s fails in %s: %v", scripts[failed.Index].Path, s.real.Version, failed.Err)
-		if strings.Contains(t.badScript, "extension") {
-			t.badScript += "; install it, or use --real to select a server that has it"
+		t.schemaError = fmt.Sprintf("%s fails in %s: %v", scripts[failed.Index].Path, s.real.Version, failed.Err)
+		if strings.Contains(t.schemaError, "extension") {
+			t.schemaError += "; install it, or use --real to select a server that has it"
 		} else {
-			t.badScript += "; use --schema PATH to select the right files"
+			t.schemaError += "; use --schema PATH to select the right files"
 		}
 		return nil
 	}
 	return err
 }
 
-// scripts returns the SQL scripts that can create the tables for s.
-func (t *trial) scripts(s *server) []needs.Script {
+// schemaScripts returns the SQL scripts that can create the tables for s.
+func (t *serviceCommand) schemaScripts(s *server) []needs.Script {
 	if len(t.schema) > 0 && (s.kind == string(outside.Postgres) || s.kind == string(outside.MySQL)) {
 		return t.schema
 	}
@@ -240,7 +240,7 @@ func (t *trial) scripts(s *server) []needs.Script {
 }
 
 // printServers prints a description of each server.
-func (t *trial) printServers() {
+func (t *serviceCommand) printServers() {
 	for _, s := range t.servers {
 		inside, _ := servers.Named(s.kind)
 		text := inside.Is + " in the simulation; a crash keeps " + inside.Keeps
@@ -259,13 +259,14 @@ func (t *trial) printServers() {
 		t.report.Servers = append(t.report.Servers, s.name+"1: "+text)
 		t.printLine("gets", "%s1: %s", s.name, text)
 	}
-	if t.badScript != "" {
-		t.warn(t.badScript)
+	if t.schemaError != "" {
+		t.warn(t.schemaError)
 	}
 }
 
-// warnOfRestrictions adds a warning if the restricted account on the user's Redis may explain a bad result.
-func (t *trial) warnOfRestrictions() {
+// warnOfRedisRestrictions adds a warning if a failure may be caused by the restricted account that try uses on the
+// user's own Redis server.
+func (t *serviceCommand) warnOfRedisRestrictions() {
 	for _, s := range t.servers {
 		if s.real == nil {
 			continue
@@ -285,12 +286,13 @@ func (t *trial) warnOfRestrictions() {
 	}
 }
 
-// closeServers removes the selected servers. It stops those that try started, and cleans up existing ones.
-func (t *trial) closeServers(those func(s *server) bool) {
+// closeServers removes the servers for which selected returns true. It stops those that try started, and deletes try's
+// data from those that were already running.
+func (t *serviceCommand) closeServers(selected func(s *server) bool) {
 	t.servers = slices.DeleteFunc(t.servers, func(s *server) bool {
-		if those(s) && s.real != nil {
+		if selected(s) && s.real != nil {
 			s.real.Close()
 		}
-		return those(s)
+		return selected(s)
 	})
 }

@@ -141,12 +141,12 @@ func TestRestrictedAccount(t *testing.T) {
 		}
 		for _, verdict := range []lab.Verdict{lab.Holds, lab.Violated, lab.Undecided} {
 			var out strings.Builder
-			tr := trial{console: newConsole(&out, &out), servers: []*server{{real: shared}}}
+			tr := serviceCommand{console: newConsole(&out, &out), servers: []*server{{real: shared}}}
 			tr.report.Tried = []faultResult{{Faults: "none", Verdict: verdict.String()}}
 			if verdict == lab.Undecided {
-				_ = tr.giveUp(errors.New("the service exited"))
+				_ = tr.reportUndecided(errors.New("the service exited"))
 			} else {
-				_ = tr.conclude(false)
+				_ = tr.printVerdict(false)
 			}
 			if want != "" && verdict != lab.Holds {
 				contains(t, out.String(), "restricted account", want, "--real redis")
@@ -178,7 +178,7 @@ func TestParseReal(t *testing.T) {
 		"postgresql://a:b@h:1/d?x=y":   {"postgres", "postgres", "postgres://a:b@h:1/d?x=y"},
 		"shop=mariadb://root:x@h:3307": {"mysql", "shop", "mysql://root:x@h:3307"},
 	} {
-		s, err := parseReal(text)
+		s, err := parseRealFlag(text)
 		if err != nil || [3]string{s.kind, s.name, s.address} != want {
 			t.Errorf("%s: %+v, %v", text, s, err)
 		}
@@ -186,9 +186,9 @@ func TestParseReal(t *testing.T) {
 	for _, text := range []string{"db=postgres://me:hunter2@h/d", "oracle://me:hunter2@h", "me:hunter2@h:1", "host=h password=hunter2", "JWT_SECRET=hunter2", "X-API-Key: hunter2",
 		`curl -H "Authorization: Bearer hunter2" h`, `POST /login {"password":"hunter2"}`, "postgres://h/d?password=hunter2", "postgres://me:hunter2@%zz"} {
 		var out strings.Builder
-		tr := trial{console: newConsole(&out, &out), reals: []string{text}}
-		tr.collectFlags()
-		s, err := parseReal(text)
+		tr := serviceCommand{console: newConsole(&out, &out), realFlags: []string{text}}
+		tr.collectFlagSecrets()
+		s, err := parseRealFlag(text)
 		if err == nil {
 			err = errors.New(s.address) // as when the server cannot be reached
 		}
@@ -197,7 +197,7 @@ func TestParseReal(t *testing.T) {
 		}
 	}
 	for text, scheme := range map[string]string{"redis://:a#b/1@h:1": "redis", "db=mariadb://me:12#b@h": "mariadb", "other://me:a#b@h": "postgres"} {
-		_, err := parseReal(text)
+		_, err := parseRealFlag(text)
 		contains(t, fmt.Sprint(err), " "+scheme+"://USER:PASSWORD@", "percent-encode")
 	}
 }

@@ -14,14 +14,15 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// giveUp ends a trial that has no workload, with the verdict "undecided".
-func (t *trial) giveUp(err error) error {
+// reportUndecided prints the verdict "undecided", with err as the reason. It is used when no workload could be found
+// for the service.
+func (t *serviceCommand) reportUndecided(err error) error {
 	why := stripAPIAdvice(err.Error())
 	t.report.Verdict, t.report.Why = lab.Undecided.String(), why
 	if len(t.unavailable) > 0 {
 		t.warn("the service connects to " + words.List(t.unavailable) + ", which try cannot provide; --with \"NAME PACKAGE\" runs a Go program as a substitute")
 	}
-	t.warnOfRestrictions()
+	t.warnOfRedisRestrictions()
 	if t.json {
 		return t.printJSON(exitUndecided)
 	}
@@ -33,17 +34,18 @@ func (t *trial) giveUp(err error) error {
 	return exitError(exitUndecided)
 }
 
-func (t *trial) printWarnings() {
+func (t *serviceCommand) printWarnings() {
 	for _, w := range t.report.Warnings {
 		t.printLine("warning", "%s", oneLine(w))
 	}
 }
 
-// conclude prints the verdict. It is "holds" only if writes were read back under every fault group.
-func (t *trial) conclude(interrupted bool) error {
-	total := t.warnOfGaps()
+// printVerdict prints the overall verdict, and returns the error for its exit code. The verdict is "holds" only if
+// writes were read back under every fault group.
+func (t *serviceCommand) printVerdict(interrupted bool) error {
+	total := t.warnOfCoverageGaps()
 	code, text := exitHolds, fmt.Sprintf("%s acknowledged, %s of them read back", words.Counted(t.report.Acknowledged, "write"), words.Grouped(uint64(t.report.ReadBack)))
-	if untested := t.untested(); untested > 0 {
+	if untested := t.countUntestedWrites(); untested > 0 {
 		text += fmt.Sprintf("; not tested: %s", words.Counted(untested, "other write"))
 	}
 	if t.noHTTP {
@@ -54,7 +56,7 @@ func (t *trial) conclude(interrupted bool) error {
 	for i := range t.report.Tried {
 		switch tried := &t.report.Tried[i]; tried.Verdict {
 		case lab.Violated.String():
-			failed = append(failed, groupOf(tried.Faults).description)
+			failed = append(failed, faultGroupNamed(tried.Faults).description)
 		case lab.Undecided.String():
 			t.report.Why = cmp.Or(t.report.Why, tried.Why)
 		}
@@ -70,19 +72,19 @@ func (t *trial) conclude(interrupted bool) error {
 		t.report.Why = "none of these faults can hit this program"
 	}
 	if t.report.Why != "" {
-		code, t.report.Verdict, text = exitUndecided, lab.Undecided.String(), t.report.Why+t.advice()
+		code, t.report.Verdict, text = exitUndecided, lab.Undecided.String(), t.report.Why+t.suggestFlags()
 	}
 	if code != exitHolds && !interrupted {
-		t.warnOfRestrictions()
+		t.warnOfRedisRestrictions()
 	}
 	if t.json {
 		return t.printJSON(code)
 	}
 	if total > 0 {
-		t.printLine("asked", "%s: %s", words.Counted(total, "request"), counts(t.report.Answers))
+		t.printLine("asked", "%s: %s", words.Counted(total, "request"), formatCounts(t.report.Answers))
 	}
 	if len(t.report.Reached) > 0 {
-		t.printLine("reached", "%s", counts(t.report.Reached))
+		t.printLine("reached", "%s", formatCounts(t.report.Reached))
 	}
 	t.printWarnings()
 	t.printLine(map[int]string{exitHolds: "holds", exitViolated: "fails", exitUndecided: "undecided"}[code], "%s", text)
@@ -94,12 +96,12 @@ func (t *trial) conclude(interrupted bool) error {
 
 // missedWriteMessage describes the first write that could not be read back without faults. Only the user can decide
 // whether that is data loss.
-func (t *trial) missedWriteMessage() string {
+func (t *serviceCommand) missedWriteMessage() string {
 	return oneLine(t.missedWrites[0]) + ", for one client without faults. That is a bug, or a route that is not meant to keep what is written; --request names those that are"
 }
 
-// untested counts the write routes and requests that were skipped or excluded.
-func (t *trial) untested() int {
+// countUntestedWrites counts the write routes and requests that were skipped or excluded.
+func (t *serviceCommand) countUntestedWrites() int {
 	count := len(t.skipped)
 	for _, r := range t.report.Requests {
 		if strings.HasPrefix(r.Meaning, survey.LeftOut) {
@@ -109,8 +111,8 @@ func (t *trial) untested() int {
 	return count
 }
 
-// advice suggests the flags that would let a trial test something.
-func (t *trial) advice() string {
+// suggestFlags returns advice on the flags that would let try test something, or "" if it has none.
+func (t *serviceCommand) suggestFlags() string {
 	switch {
 	case t.noHTTP || len(t.missedWrites) > 0 || t.report.ReadBack > 0 || len(t.report.Tried) == 0:
 		return ""
@@ -122,8 +124,8 @@ func (t *trial) advice() string {
 	return "; --request 'GET /path' names a read that shows what is written"
 }
 
-// warnOfGaps adds warnings about gaps in coverage, and returns the total number of requests.
-func (t *trial) warnOfGaps() (total int) {
+// warnOfCoverageGaps adds warnings about gaps in coverage, and returns the total number of requests.
+func (t *serviceCommand) warnOfCoverageGaps() (total int) {
 	const limit = 8 // routes
 	answered := 0
 	for outcome, n := range t.report.Answers {
@@ -138,7 +140,7 @@ func (t *trial) warnOfGaps() (total int) {
 	if refused := t.countRejected(); refused*2 > total {
 		t.warn(fmt.Sprintf("%d %% of the requests were refused, so much was not tested; --request says what clients may ask", refused*100/total))
 	}
-	if few := t.groupsCutShort(); few != "" {
+	if few := t.describeGroupsWithFewRuns(); few != "" {
 		t.warn("there was no time for all " + words.Counted(t.seeds, "run") + " with " + few + "; --for 1m gives each kind of faults more")
 	}
 	var routes []string
@@ -156,7 +158,7 @@ func (t *trial) warnOfGaps() (total int) {
 
 // countRejected counts the requests that the program rejected as invalid or unauthorized. It ignores statuses such as
 // 404 and 409, which depend on the state of the data.
-func (t *trial) countRejected() (sum int) {
+func (t *serviceCommand) countRejected() (sum int) {
 	for answer, n := range t.report.Answers {
 		switch status, _ := strconv.Atoi(answer); status {
 		case http.StatusNotFound, http.StatusConflict, http.StatusGone, http.StatusPreconditionFailed:
@@ -169,13 +171,13 @@ func (t *trial) countRejected() (sum int) {
 	return sum
 }
 
-// groupsCutShort names the fault groups that found no failure but had time for only a few runs.
-func (t *trial) groupsCutShort() string {
+// describeGroupsWithFewRuns names the fault groups that found no failure but had time for only a few runs.
+func (t *serviceCommand) describeGroupsWithFewRuns() string {
 	const few = 10
 	var names []string
 	for i := range t.report.Tried {
 		if tried := &t.report.Tried[i]; tried.Failure == nil && tried.Runs < uint64(min(few, t.seeds)) && t.seed == 0 {
-			names = append(names, groupOf(tried.Faults).description)
+			names = append(names, faultGroupNamed(tried.Faults).description)
 		}
 	}
 	if len(names) > 3 {

@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// A Kind is a kind of server.
+// A Kind identifies a type of server that a program may depend on, such as PostgreSQL or Redis.
 type Kind string
 
-// The kinds for which Find can generate settings. It also reports others, such as "mongodb", "rabbitmq" and
-// "elasticsearch".
+// The kinds of server for which Find can generate settings. It also reports others, such as "mongodb", "rabbitmq"
+// and "elasticsearch".
 const (
 	Postgres Kind = "postgres"
 	MySQL    Kind = "mysql"
@@ -24,7 +24,7 @@ const (
 type Server struct {
 	Kind   Kind
 	Import string // the import path of the client
-	Ports  []int  // the default port, then all that the settings and the source name for it
+	Ports  []int  // the default port, followed by any others that the settings or the source mention
 
 	// Optional is set if the program may start without this server: either it also has an embedded store and its
 	// settings do not select this server, or its settings select another database.
@@ -54,8 +54,8 @@ type Needs struct {
 	// without which the program cannot start.
 	Env []Setting
 
-	// Spare holds values for the other variables that the source reads, to be tried if the program does not start
-	// with Env.
+	// Spare holds values for the environment variables that the source reads and that are not in Env. The caller can
+	// add them if the program does not start with Env alone.
 	Spare []Setting
 
 	// Files holds the contents of files that are missing or must be changed. The paths are slash-separated and
@@ -75,14 +75,14 @@ type Needs struct {
 	Migrates bool
 }
 
-// A finder holds the state of one call of Find.
-type finder struct {
+// needsFinder holds the state of one call of Find.
+type needsFinder struct {
 	Needs
-	src           *source
-	tree          *tree
-	uses          *uses
-	vars          *variables
-	configs       []*config
+	src           *programSource
+	tree          *fileList
+	uses          *usageGraph
+	vars          *envVarSet
+	configs       []*configFile
 	missingConfig string   // a configuration file that the source names and that has no example
 	subcommands   []string // subcommands that appear to start a server
 	embedded      bool     // the program imports an embedded store
@@ -101,13 +101,13 @@ func Find(ctx context.Context, pkg, tags string, given []string) (*Needs, error)
 		}
 		settings = append([]Setting{{name, value, Given}}, settings...) // the last value for a name wins
 	}
-	src, err := load(ctx, pkg, tags)
+	src, err := loadSource(ctx, pkg, tags)
 	if err != nil {
 		return nil, err
 	}
-	f := &finder{src: src, tree: walk(src.root), uses: findUses(src)}
+	f := &needsFinder{src: src, tree: listFiles(src.root), uses: buildUsageGraph(src)}
 	f.Files = map[string]string{}
-	f.vars = findVariables(src, f.uses)
+	f.vars = findEnvVars(src, f.uses)
 	f.findServers()
 	f.findConfigs()
 	written, err := f.settingsFromFiles()
@@ -119,12 +119,12 @@ func Find(ctx context.Context, pkg, tags string, given []string) (*Needs, error)
 	f.fillEnv(settings)
 	f.fixConfigs()
 	f.generateConfig()
-	f.writeDotenvs()
+	f.replaceDotenvFiles()
 	f.copyImageFiles()
-	f.makeDirs()
+	f.addDataDirs()
 	f.findArgs()
 	f.findPorts()
 	f.findSchema()
-	f.Migrates = migrates(src, f.migrationsOn())
+	f.Migrates = migratesAtStartup(src, f.migrationsEnabled())
 	return &f.Needs, nil
 }

@@ -158,7 +158,7 @@ LEVEL=info
 			}
 			equal(t, "Env", byName(n.Env), want)
 			written := byName(parseDotenv(n.Files[".env"], ""))
-			written["MOTTO"] = expand(written["MOTTO"], nil)
+			written["MOTTO"] = expandVariables(written["MOTTO"], nil)
 			equal(t, ".env", written, want)
 			equal(t, "Servers", n.Servers, []Server{{Postgres, "github.com/lib/pq", []int{5432, 6543}, false}, {Redis, "github.com/redis/go-redis/v9", []int{6379, 7001}, false}})
 		})

@@ -19,7 +19,7 @@ type serverInfo struct {
 	nearby  string   // a pattern for common alternatives to the default port
 }
 
-var kinds = []serverInfo{
+var knownServers = []serverInfo{
 	{Postgres, 5432, []string{
 		"jackc/pgx", "lib/pq", "driver/postgres", "dialects/postgres", "go-pg/pg", "driver/pgdriver", "database/postgres", "database/pgx", "adapter/postgresql",
 	}, "POSTGRES POSTGRESQL PG PSQL PGSQL PGHOST PGPORT PGUSER PGPASSWORD PGDATABASE", "postgres postgresql pgx pgx5", `543[3-9]|[1-5]5432|6432|5432\d`},
@@ -44,7 +44,7 @@ var kinds = []serverInfo{
 	{"dynamodb", 8000, []string{"/service/dynamodb"}, "DYNAMODB DYNAMO", "", `8001`},
 }
 
-// sqlite represents any embedded store when the database is selected.
+// sqlite stands for SQLite or any other embedded store, where the code decides which database the program uses.
 const sqlite Kind = "sqlite"
 
 var (
@@ -53,20 +53,20 @@ var (
 )
 
 func (k Kind) info() serverInfo {
-	return kinds[slices.IndexFunc(kinds, func(known serverInfo) bool { return known.Kind == k })]
+	return knownServers[slices.IndexFunc(knownServers, func(known serverInfo) bool { return known.Kind == k })]
 }
 
-func (f *finder) findServers() {
-	f.embedded = f.src.imported(embeddedStores...) != ""
-	for _, k := range kinds {
-		if path := f.src.imported(k.imports...); path != "" {
+func (f *needsFinder) findServers() {
+	f.embedded = f.src.findImport(embeddedStores...) != ""
+	for _, k := range knownServers {
+		if path := f.src.findImport(k.imports...); path != "" {
 			f.Servers = append(f.Servers, Server{Kind: k.Kind, Import: path, Ports: []int{k.port}})
 		}
 	}
 }
 
-// server returns nil if the program has no client of that kind.
-func (f *finder) server(k Kind) *Server {
+// serverOfKind returns the program's server of kind k, or nil if the program imports no client for it.
+func (f *needsFinder) serverOfKind(k Kind) *Server {
 	for i := range f.Servers {
 		if f.Servers[i].Kind == k {
 			return &f.Servers[i]
@@ -75,23 +75,23 @@ func (f *finder) server(k Kind) *Server {
 	return nil
 }
 
-// kindByName returns the kind of server that the named setting is for, or "".
-func (f *finder) kindByName(name string) Kind {
-	words := wordsOf(name)
-	for _, k := range kinds {
-		if words.has(k.words) {
+// serverKindForSetting returns the kind of server that the named setting is for, or "".
+func (f *needsFinder) serverKindForSetting(name string) Kind {
+	words := splitName(name)
+	for _, k := range knownServers {
+		if words.hasAnyOf(k.words) {
 			return k.Kind
 		}
 	}
 	switch {
-	case words.has("SQLITE"):
+	case words.hasAnyOf("SQLITE"):
 		return sqlite
-	case words.has("SENTRY SMTP MAIL EMAIL"):
-	case words.has("DB DATABASE DSN SQL DBHOST DBPORT DBUSER DBNAME DBPASS DBURL DBSTRING DATASOURCE CONN CONNECTION"):
+	case words.hasAnyOf("SENTRY SMTP MAIL EMAIL"):
+	case words.hasAnyOf("DB DATABASE DSN SQL DBHOST DBPORT DBUSER DBNAME DBPASS DBURL DBSTRING DATASOURCE CONN CONNECTION"):
 		return f.database
-	case words.has("CACHE") && f.server(Redis) != nil:
+	case words.hasAnyOf("CACHE") && f.serverOfKind(Redis) != nil:
 		return Redis
-	case words.has("BROKER BROKERS") && f.server(Kafka) != nil:
+	case words.hasAnyOf("BROKER BROKERS") && f.serverOfKind(Kafka) != nil:
 		return Kafka
 	}
 	return ""
@@ -102,10 +102,10 @@ var (
 	sqliteFile    = regexp.MustCompile(`^(file|sqlite3?):|\.(db|sqlite3?)(\?|$)|:memory:`)
 )
 
-// kindByValue returns the kind of server that an address refers to, or "".
-func kindByValue(value string) Kind {
+// serverKindForAddress returns the kind of server that an address refers to, or "".
+func serverKindForAddress(value string) Kind {
 	scheme, _, isURL := strings.Cut(value, "://")
-	for _, k := range kinds {
+	for _, k := range knownServers {
 		if isURL && slices.Contains(strings.Fields(k.schemes), scheme) {
 			return k.Kind
 		}
@@ -121,14 +121,14 @@ func kindByValue(value string) Kind {
 	return ""
 }
 
-// chosenBy returns the database that a setting selects, or "". sure is true if the value is a driver name, and false
-// if it is an address.
-func chosenBy(name, value string) (k Kind, sure bool) {
-	words := wordsOf(name)
-	if words.has("TEST") {
+// databaseSelectedBy returns the database that a setting selects, or "". sure is true if the value is a driver name,
+// and false if it is an address.
+func databaseSelectedBy(name, value string) (k Kind, sure bool) {
+	words := splitName(name)
+	if words.hasAnyOf("TEST") {
 		return "", false
 	}
-	if words.has("DRIVER DIALECT TYPE ENGINE BACKEND ADAPTER CONNECTION PROVIDER STORAGE STORE DB DATABASE") && !words.has("HOST USER USERNAME NAME PASSWORD PASS CACHE SESSION POSTGRES MYSQL") {
+	if words.hasAnyOf("DRIVER DIALECT TYPE ENGINE BACKEND ADAPTER CONNECTION PROVIDER STORAGE STORE DB DATABASE") && !words.hasAnyOf("HOST USER USERNAME NAME PASSWORD PASS CACHE SESSION POSTGRES MYSQL") {
 		switch value = strings.ToLower(value); value {
 		case "postgres", "postgresql", "pgx", "pg":
 			return Postgres, true
@@ -138,14 +138,14 @@ func chosenBy(name, value string) (k Kind, sure bool) {
 			return sqlite, true
 		}
 	}
-	if k := kindByValue(value); k == sqlite || slices.Contains(databases, k) {
+	if k := serverKindForAddress(value); k == sqlite || slices.Contains(databases, k) {
 		return k, false
 	}
 	return "", false
 }
 
 // chooseDatabase decides which database the program will use, and which servers are optional.
-func (f *finder) chooseDatabase(settings []Setting) {
+func (f *needsFinder) chooseDatabase(settings []Setting) {
 	settings = slices.Clone(settings)
 	for _, c := range f.configs {
 		for _, e := range c.entries {
@@ -157,8 +157,8 @@ func (f *finder) chooseDatabase(settings []Setting) {
 	}
 	var byDriver, byAddress, first Kind
 	for _, s := range settings {
-		switch k, sure := chosenBy(s.Name, s.Value); {
-		case f.server(k) == nil && (k != sqlite || !f.embedded):
+		switch k, sure := databaseSelectedBy(s.Name, s.Value); {
+		case f.serverOfKind(k) == nil && (k != sqlite || !f.embedded):
 		case sure || s.From == Given:
 			byDriver = cmp.Or(byDriver, k)
 		default:
@@ -169,7 +169,7 @@ func (f *finder) chooseDatabase(settings []Setting) {
 		first = sqlite
 	}
 	for _, k := range databases {
-		if f.server(k) != nil {
+		if f.serverOfKind(k) != nil {
 			first = cmp.Or(first, k)
 		}
 	}
@@ -177,7 +177,7 @@ func (f *finder) chooseDatabase(settings []Setting) {
 	for i, s := range f.Servers {
 		rival := slices.Contains(databases, s.Kind) && (byDriver != "" || byAddress != "" && s.Kind != "mongodb" && byAddress != "mongodb")
 		chosen := slices.ContainsFunc(settings, func(o Setting) bool {
-			return strings.EqualFold(o.Value, string(s.Kind)) && wordsOf(o.Name).has("DRIVER TYPE BACKEND ADAPTER PROVIDER STORAGE STORE BROKER")
+			return strings.EqualFold(o.Value, string(s.Kind)) && splitName(o.Name).hasAnyOf("DRIVER TYPE BACKEND ADAPTER PROVIDER STORAGE STORE BROKER")
 		})
 		f.Servers[i].Optional = s.Kind != f.database && (rival || f.embedded && !chosen)
 	}
@@ -185,24 +185,25 @@ func (f *finder) chooseDatabase(settings []Setting) {
 
 var portInAddress = regexp.MustCompile(`(?:[\w\]]:|^:|\bport=)(\d{2,5})(?:$|[/,)?; ])`)
 
-// findPorts adds the ports of the settings, the configuration files, the arguments and the source to the servers.
-func (f *finder) findPorts() {
+// findPorts adds to each server the ports that are mentioned for it in the settings, the configuration files, the
+// arguments and the source.
+func (f *needsFinder) findPorts() {
 	for _, s := range slices.Concat(f.Env, f.Spare) {
-		f.addPorts(s.Name, s.Value)
+		f.addPortsFromSetting(s.Name, s.Value)
 	}
 	for _, c := range f.configs {
 		for _, e := range c.entries {
-			f.addPorts(e.name, e.value)
+			f.addPortsFromSetting(e.name, e.value)
 		}
 	}
 	for _, v := range f.vars.all {
-		f.addPorts(v.name, v.fallback)
+		f.addPortsFromSetting(v.name, v.fallback)
 	}
 	for _, fl := range findFlags(f.src, f.uses) {
-		f.addPorts(fl.name, fl.fallback)
+		f.addPortsFromSetting(fl.name, fl.fallback)
 	}
-	for _, text := range slices.Concat(f.src.texts, slices.Concat(f.Args...)) {
-		f.addPorts("", text)
+	for _, text := range slices.Concat(f.src.stringLiterals, slices.Concat(f.Args...)) {
+		f.addPortsFromSetting("", text)
 	}
 	nearby := map[Kind]*regexp.Regexp{}
 	for _, s := range f.Servers {
@@ -219,12 +220,12 @@ func (f *finder) findPorts() {
 	})
 }
 
-func (f *finder) addPorts(name, value string) {
-	k, role := kindByValue(value), roleOf(name)
-	if k == "" && (role == port || role == address || role == connURL || role == host) {
-		k = f.kindByName(name)
+func (f *needsFinder) addPortsFromSetting(name, value string) {
+	k, role := serverKindForAddress(value), roleOf(name)
+	if k == "" && (role == rolePort || role == roleAddress || role == roleURL || role == roleHost) {
+		k = f.serverKindForSetting(name)
 	}
-	if role == port {
+	if role == rolePort {
 		f.addPort(k, value)
 	}
 	if at := strings.LastIndex(value, "@"); at >= 0 && !strings.Contains(value, " ") {
@@ -236,8 +237,8 @@ func (f *finder) addPorts(name, value string) {
 }
 
 // addPort assigns a port to the server of kind k, unless some server already has that port.
-func (f *finder) addPort(k Kind, text string) {
-	s := f.server(k)
+func (f *needsFinder) addPort(k Kind, text string) {
+	s := f.serverOfKind(k)
 	n, err := strconv.Atoi(text)
 	taken := slices.ContainsFunc(f.Servers, func(s Server) bool { return slices.Contains(s.Ports, n) })
 	if s != nil && err == nil && n > 0 && n < 1<<16 && !taken {

@@ -15,8 +15,8 @@ import (
 )
 
 var (
-	// longNames maps short options to their long names.
-	longNames = map[byte]string{
+	// longOptionNames maps short options to their long names.
+	longOptionNames = map[byte]string{
 		'X': "request", 'd': "data", 'H': "header", 'u': "user", 'b': "cookie", 'A': "user-agent", 'e': "referer", 'F': "form",
 		'T': "upload-file", 'r': "range", 'G': "get", 'I': "head", 'o': "output", 'w': "write-out", 'm': "max-time",
 		'c': "cookie-jar", 'D': "dump-header", 'E': "cert",
@@ -49,58 +49,58 @@ func readFile(name string) (string, error) {
 	return string(text), err
 }
 
-// curl is the state of parsing a curl command.
-type curl struct {
-	draft
+// curlParser is the state of parsing a curl command.
+type curlParser struct {
+	rawRequest
 	read        fileReader
 	url         string
 	data, query []string
-	fields      []field
+	fields      []formField
 	removed     []string // headers that curl must not add
 	upload      string   // the name of the file to send as the body
-	inQuery     bool     // --get: send the data in the query
+	inQuery     bool     // set by --get, which sends the data in the query
 	json        bool
 }
 
 // parseCurl parses the curl command at the start of text, and returns the text after it.
 func parseCurl(text string, read fileReader) (r web.Request, rest string, err error) {
 	var words []string
-	if forCmd(text) {
-		words, rest, err = cmdWords(text)
+	if isWindowsCommand(text) {
+		words, rest, err = splitWindowsCommand(text)
 	} else {
-		s := shell{rest: text, command: true}
-		words, err = s.words()
+		s := shellLexer{rest: text, command: true}
+		words, err = s.readWords()
 		rest = s.rest
 	}
 	if err != nil {
 		return r, "", err
 	}
-	c := curl{read: read}
+	c := curlParser{read: read}
 	for words = words[1:]; len(words) > 0; {
-		if words, err = c.option(words); err != nil {
+		if words, err = c.parseOption(words); err != nil {
 			return r, "", err
 		}
 	}
-	r, err = c.finish()
+	r, err = c.buildRequest()
 	return r, rest, err
 }
 
-// option parses the first argument and its value, and returns the remaining arguments.
-func (c *curl) option(words []string) (others []string, err error) {
+// parseOption parses the first argument and its value, and returns the remaining arguments.
+func (c *curlParser) parseOption(words []string) (others []string, err error) {
 	word, others := words[0], words[1:]
 	var name, value string
 	var given bool
 	switch letters := strings.TrimLeft(strings.TrimPrefix(word, "-"), ignoredShortFlags); {
 	case strings.IndexAny(word, "‘’“”–—") == 0:
-		return nil, errTypographic(word)
+		return nil, typographicQuoteError(word)
 	case !strings.HasPrefix(word, "-"):
-		return others, c.set("url", word)
+		return others, c.setOption("url", word)
 	case letters == "" || word == "--":
 		return others, nil
 	case strings.HasPrefix(word, "--"):
 		name, value, given = strings.Cut(word[2:], "=")
 	default:
-		name, value, given = longNames[letters[0]], letters[1:], len(letters) > 1
+		name, value, given = longOptionNames[letters[0]], letters[1:], len(letters) > 1
 		if name == "get" || name == "head" {
 			others = append([]string{"-" + value}, others...)
 		}
@@ -119,25 +119,25 @@ func (c *curl) option(words []string) (others []string, err error) {
 		if !given {
 			value, others = others[0], others[1:]
 		}
-		if err := c.set(name, value); err != nil {
+		if err := c.setOption(name, value); err != nil {
 			return nil, fmt.Errorf("--%s: %w", name, err)
 		}
 	}
 	return others, nil
 }
 
-func errTypographic(word string) error {
+func typographicQuoteError(word string) error {
 	return fmt.Errorf("%s begins with a typographic quote or dash; replace it with ', \" or -", firstLine(word))
 }
 
-// set applies an option that has a value.
-func (c *curl) set(name, value string) (err error) {
+// setOption applies an option that has a value.
+func (c *curlParser) setOption(name, value string) (err error) {
 	if strings.HasPrefix(value, "‘") || strings.HasPrefix(value, "“") && name == "header" {
-		return errTypographic(value)
+		return typographicQuoteError(value)
 	}
 	switch name {
 	case "request":
-		if c.method = strings.ToUpper(value); !method.MatchString(c.method) {
+		if c.method = strings.ToUpper(value); !httpMethod.MatchString(c.method) {
 			return fmt.Errorf("%q is not an HTTP method", value)
 		}
 	case "url":
@@ -153,22 +153,22 @@ func (c *curl) set(name, value string) (err error) {
 		}
 		c.addCookie(value)
 	case "user-agent", "referer":
-		c.add(http.CanonicalHeaderKey(name), value)
+		c.addHeader(http.CanonicalHeaderKey(name), value)
 	case "range":
-		c.add("Range", "bytes="+value)
+		c.addHeader("Range", "bytes="+value)
 	case "user":
-		c.add("Authorization", basicAuth(value))
+		c.addHeader("Authorization", basicAuthHeader(value))
 	case "oauth2-bearer":
-		c.add("Authorization", "Bearer "+value)
+		c.addHeader("Authorization", "Bearer "+value)
 	default:
-		return c.setBody(name, value)
+		return c.setBodyOption(name, value)
 	}
 	return nil
 }
 
 // setHeaders applies the value of --header: "Name: value", "Name;" for an empty header, "Name:" to suppress a header,
 // or @FILE with such lines.
-func (c *curl) setHeaders(value string) (err error) {
+func (c *curlParser) setHeaders(value string) (err error) {
 	lines := []string{value}
 	if name, found := strings.CutPrefix(value, "@"); found {
 		if value, err = c.read(name); err != nil {
@@ -181,19 +181,19 @@ func (c *curl) setHeaders(value string) (err error) {
 		switch name, value, found := strings.Cut(line, ":"); {
 		case line == "":
 		case !found && strings.HasSuffix(line, ";"):
-			c.add(strings.TrimSuffix(line, ";"), "")
+			c.addHeader(strings.TrimSuffix(line, ";"), "")
 		case !found:
 			return fmt.Errorf("invalid header %q; want 'Name: value'", firstLine(line))
 		case value == "":
 			c.removed = append(c.removed, strings.ToLower(name))
 		default:
-			c.add(name, value)
+			c.addHeader(name, value)
 		}
 	}
 	return nil
 }
 
-func (c *curl) setBody(name, value string) (err error) {
+func (c *curlParser) setBodyOption(name, value string) (err error) {
 	switch name {
 	case "data", "data-ascii", "data-binary", "data-raw", "json":
 		if file, found := strings.CutPrefix(value, "@"); found && name != "data-raw" {
@@ -203,14 +203,14 @@ func (c *curl) setBody(name, value string) (err error) {
 		}
 		c.data, c.json = append(c.data, value), c.json || name == "json"
 	case "data-urlencode":
-		value, err = urlencoded(value, c.read)
+		value, err = parseDataURLEncode(value, c.read)
 		c.data = append(c.data, value)
 	case "url-query":
-		value, err = urlencoded(value, c.read)
+		value, err = parseDataURLEncode(value, c.read)
 		c.query = append(c.query, value)
 	case "form", "form-string":
-		var f field
-		f, err = parseField(value, name == "form-string", c.read)
+		var f formField
+		f, err = parseFormField(value, name == "form-string", c.read)
 		c.fields = append(c.fields, f)
 	case "upload-file":
 		c.upload = value
@@ -219,11 +219,12 @@ func (c *curl) setBody(name, value string) (err error) {
 	return err
 }
 
-// unglob removes the backslashes that browsers add to keep curl from treating brackets and braces in a URL as ranges.
-var unglob = strings.NewReplacer(`\[`, "[", `\]`, "]", `\{`, "{", `\}`, "}")
+// removeGlobEscapes removes the backslashes that browsers add to keep curl from treating brackets and braces in a URL
+// as ranges.
+var removeGlobEscapes = strings.NewReplacer(`\[`, "[", `\]`, "]", `\{`, "{", `\}`, "}")
 
-func (c *curl) finish() (r web.Request, err error) {
-	if c.address, err = parseAddress(unglob.Replace(c.url)); err != nil {
+func (c *curlParser) buildRequest() (r web.Request, err error) {
+	if c.urlParts, err = parseURL(removeGlobEscapes.Replace(c.url)); err != nil {
 		return r, err
 	}
 	c.addQuery(strings.Join(c.query, "&"))
@@ -242,30 +243,30 @@ func (c *curl) finish() (r web.Request, err error) {
 		c.addQuery(data)
 	case c.data != nil:
 		c.method, c.body = cmp.Or(c.method, http.MethodPost), data
-		c.suggestType()
+		c.setDefaultContentType()
 	}
-	if c.recorded = strings.HasPrefix(c.get("User-Agent"), "Mozilla/") || c.find("Sec-Fetch-Mode") >= 0 || c.find("Sec-Ch-Ua") >= 0; c.recorded {
+	if c.recorded = strings.HasPrefix(c.headerValue("User-Agent"), "Mozilla/") || c.headerIndex("Sec-Fetch-Mode") >= 0 || c.headerIndex("Sec-Ch-Ua") >= 0; c.recorded {
 		c.fixBrowserEscapes()
 	}
-	return c.request(), nil
+	return c.toRequest(), nil
 }
 
-func (c *curl) suggestType() {
+func (c *curlParser) setDefaultContentType() {
 	switch {
 	case slices.Contains(c.removed, "content-type"):
 	case c.json:
-		c.setDefault("Content-Type", jsonType)
-		c.setDefault("Accept", jsonType)
+		c.setDefaultHeader("Content-Type", jsonType)
+		c.setDefaultHeader("Accept", jsonType)
 	case startOfJSON.MatchString(c.body):
-		c.setDefault("Content-Type", jsonType)
+		c.setDefaultHeader("Content-Type", jsonType)
 	case strings.Contains(c.body, "="):
-		c.setDefault("Content-Type", formType)
+		c.setDefaultHeader("Content-Type", formType)
 	}
 }
 
 // fixBrowserEscapes corrects the escaping mistakes that Firefox and Safari make when they copy a command for a POSIX
 // shell.
-func (c *curl) fixBrowserEscapes() {
+func (c *curlParser) fixBrowserEscapes() {
 	for _, text := range []*string{&c.path, &c.body} {
 		if strings.Count(*text, "^&") == strings.Count(*text, "&") { // Firefox 140 escapes as for Windows
 			*text = strings.ReplaceAll(*text, "^&", "&")
@@ -280,7 +281,7 @@ func (c *curl) fixBrowserEscapes() {
 		b.WriteRune(letter)
 		rest = rest[size:]
 	}
-	if kind := c.get("Content-Type"); !strings.Contains(kind, "octet-stream") && !strings.Contains(kind, "proto") && c.upload == "" && c.fields == nil {
+	if kind := c.headerValue("Content-Type"); !strings.Contains(kind, "octet-stream") && !strings.Contains(kind, "proto") && c.upload == "" && c.fields == nil {
 		c.body = b.String()
 	}
 }

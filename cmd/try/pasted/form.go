@@ -9,21 +9,21 @@ import (
 	"strings"
 )
 
-// A field is a part of a form.
-type field struct {
+// formField is a field of an HTML form: a text value or an uploaded file.
+type formField struct {
 	name, value string
 	file, kind  string // the name and the media type of a file
 }
 
-// boundary is fixed so that runs are reproducible.
-const boundary = "------------------------sequitur"
+// multipartBoundary separates the parts of a multipart body. It is fixed so that runs are reproducible.
+const multipartBoundary = "------------------------sequitur"
 
 // setMultipart encodes fields as a multipart body.
-func (d *draft) setMultipart(fields []field) {
+func (d *rawRequest) setMultipart(fields []formField) {
 	quote := strings.NewReplacer(`"`, "%22", "\r", "%0D", "\n", "%0A")
 	var b strings.Builder
 	for _, f := range fields {
-		fmt.Fprintf(&b, "--%s\r\nContent-Disposition: form-data; name=\"%s\"", boundary, quote.Replace(f.name))
+		fmt.Fprintf(&b, "--%s\r\nContent-Disposition: form-data; name=\"%s\"", multipartBoundary, quote.Replace(f.name))
 		if f.file != "" {
 			fmt.Fprintf(&b, "; filename=\"%s\"", quote.Replace(f.file))
 			f.kind = cmp.Or(f.kind, fileTypes[strings.ToLower(filepath.Ext(f.file))], "application/octet-stream")
@@ -33,8 +33,8 @@ func (d *draft) setMultipart(fields []field) {
 		}
 		b.WriteString("\r\n\r\n" + f.value + "\r\n")
 	}
-	d.body = b.String() + "--" + boundary + "--\r\n"
-	d.replace("Content-Type", multipartType+"; boundary="+boundary)
+	d.body = b.String() + "--" + multipartBoundary + "--\r\n"
+	d.setHeader("Content-Type", multipartType+"; boundary="+multipartBoundary)
 }
 
 // fileTypes lists the media types that curl knows. Package mime is not used, because its table depends on the
@@ -50,9 +50,9 @@ var (
 	fieldDetail  = regexp.MustCompile(`;\s*(type|filename)=([^;]*)`)
 )
 
-// parseField parses the value of --form: name=text, name=@file to upload a file, or name=<file to send its contents
+// parseFormField parses the value of --form: name=text, name=@file to upload a file, or name=<file to send its contents
 // as text.
-func parseField(text string, verbatim bool, read fileReader) (f field, err error) {
+func parseFormField(text string, verbatim bool, read fileReader) (f formField, err error) {
 	var found bool
 	if f.name, f.value, found = strings.Cut(text, "="); !found {
 		return f, fmt.Errorf("invalid form field %q; want name=value", firstLine(text))
@@ -60,7 +60,7 @@ func parseField(text string, verbatim bool, read fileReader) (f field, err error
 	if verbatim {
 		return f, nil
 	}
-	parts := fieldContent.FindStringSubmatch(f.value) // it matches any text
+	parts := fieldContent.FindStringSubmatch(f.value) // never nil: the pattern matches any text
 	f.value = strings.NewReplacer(`\"`, `"`, `\\`, `\`).Replace(parts[2]) + parts[3]
 	if parts[1] == "@" {
 		f.file = filepath.Base(f.value)
@@ -78,9 +78,9 @@ func parseField(text string, verbatim bool, read fileReader) (f field, err error
 	return f, err
 }
 
-// urlencoded parses and encodes the value of --data-urlencode: text, name=text, @file or name@file. Placeholders such
-// as $value are preserved.
-func urlencoded(text string, read fileReader) (encoded string, err error) {
+// parseDataURLEncode parses and encodes the value of --data-urlencode: text, name=text, @file or name@file.
+// Placeholders such as $value are preserved.
+func parseDataURLEncode(text string, read fileReader) (encoded string, err error) {
 	name, value, found := strings.Cut(text, "=")
 	if !found {
 		if name, value, found = strings.Cut(text, "@"); !found {

@@ -16,28 +16,28 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// An entry is a request and its response in an HTTP archive.
-type entry struct {
-	draft
+// harEntry is a request and its response in an HTTP archive.
+type harEntry struct {
+	rawRequest
 	static       bool   // the request fetches a static asset: a script, a style sheet, an image
 	responseBody string // the response body
 }
 
 // parseHAR returns the distinct requests that were sent to the service.
 func parseHAR(recorded []any) (all web.Requests, err error) {
-	var entries []entry
+	var entries []harEntry
 	written := map[string]bool{}
 	for _, of := range recorded {
-		if e, ok := parseEntry(asObject(of)); ok {
+		if e, ok := parseHAREntry(asObject(of)); ok {
 			entries = append(entries, e)
-			written[e.path] = written[e.path] || e.writes()
+			written[e.path] = written[e.path] || e.isWrite()
 		}
 	}
 	if len(entries) == 0 {
 		return nil, errors.New("the archive contains no requests")
 	}
 	site := siteOf(entries[0].host)
-	entries = slices.DeleteFunc(entries, func(e entry) bool { return e.static && !written[e.path] })
+	entries = slices.DeleteFunc(entries, func(e harEntry) bool { return e.static && !written[e.path] })
 	if len(entries) == 0 {
 		return nil, errors.New("the archive has only requests for scripts, styles or images; record some that read and write data")
 	}
@@ -47,8 +47,8 @@ func parseHAR(recorded []any) (all web.Requests, err error) {
 		if e.host != host {
 			continue
 		}
-		e.useTokens(tokens)
-		if r := e.request(); !seen[r] {
+		e.replaceTokens(tokens)
+		if r := e.toRequest(); !seen[r] {
 			all, seen[r] = append(all, r), true
 		}
 		e.recordTokens(tokens)
@@ -56,7 +56,7 @@ func parseHAR(recorded []any) (all web.Requests, err error) {
 	return all, nil
 }
 
-func (e *entry) writes() bool { return e.method != http.MethodGet && e.method != http.MethodHead }
+func (e *harEntry) isWrite() bool { return e.method != http.MethodGet && e.method != http.MethodHead }
 
 var (
 	staticKinds = strings.Fields("image stylesheet script font media manifest texttrack")
@@ -64,49 +64,49 @@ var (
 	staticPath  = regexp.MustCompile(`(?i)^[^?]*\.(?:m?js|css|map|ico|png|jpe?g|gif|svg|webp|avif|woff2?|ttf|otf|webmanifest)(?:\?|$)`)
 )
 
-// parseEntry parses one entry. ok is false for requests that cannot be replayed: preflights, tunnels, WebSockets,
+// parseHAREntry parses one entry. ok is false for requests that cannot be replayed: preflights, tunnels, WebSockets,
 // event streams, and URLs such as data:.
-func parseEntry(of object) (e entry, ok bool) {
-	request, response := asObject(of["request"]), asObject(of["response"])
+func parseHAREntry(fields object) (e harEntry, ok bool) {
+	request, response := asObject(fields["request"]), asObject(fields["response"])
 	content, location := asObject(response["content"]), asText(request["url"])
 	e.method, e.recorded, e.literal = strings.ToUpper(cmp.Or(asText(request["method"]), http.MethodGet)), true, true
 	var err error
-	if e.address, err = parseAddress(location); err != nil || !scheme.MatchString(location) && !strings.HasPrefix(location, "/") {
+	if e.urlParts, err = parseURL(location); err != nil || !urlScheme.MatchString(location) && !strings.HasPrefix(location, "/") {
 		return e, false
 	}
-	for _, h := range pairs(request["headers"]) {
+	for _, h := range nameValuePairs(request["headers"]) {
 		if strings.EqualFold(h.name, "Cookie") {
 			e.addCookie(h.value)
 		} else {
-			e.add(h.name, h.value)
+			e.addHeader(h.name, h.value)
 		}
 	}
-	if e.find("Cookie") < 0 {
-		for _, cookie := range pairs(request["cookies"]) {
+	if e.headerIndex("Cookie") < 0 {
+		for _, cookie := range nameValuePairs(request["cookies"]) {
 			e.addCookie(cookie.name + "=" + cookie.value)
 		}
 	}
 	if !strings.Contains(e.path, "?") {
-		e.addQuery(encodeFields(pairs(request["queryString"])))
+		e.addQuery(encodeFields(nameValuePairs(request["queryString"])))
 	}
 	e.setBody(asObject(request["postData"]))
 	kind := asText(content["mimeType"])
-	e.responseBody = contentOf(content)
-	e.static = !e.writes() && (slices.Contains(staticKinds, asText(of["_resourceType"])) || staticType.MatchString(kind) || staticPath.MatchString(e.path))
-	endless := asText(response["status"]) == "101" || strings.EqualFold(e.get("Upgrade"), "websocket") || strings.HasPrefix(kind, "text/event-stream")
-	return e, method.MatchString(e.method) && e.method != http.MethodOptions && e.method != http.MethodConnect && !endless
+	e.responseBody = bodyText(content)
+	e.static = !e.isWrite() && (slices.Contains(staticKinds, asText(fields["_resourceType"])) || staticType.MatchString(kind) || staticPath.MatchString(e.path))
+	endless := asText(response["status"]) == "101" || strings.EqualFold(e.headerValue("Upgrade"), "websocket") || strings.HasPrefix(kind, "text/event-stream")
+	return e, httpMethod.MatchString(e.method) && e.method != http.MethodOptions && e.method != http.MethodConnect && !endless
 }
 
-func pairs(list any) (all []field) {
+func nameValuePairs(list any) (all []formField) {
 	for _, of := range asList(list) {
 		o := asObject(of)
-		all = append(all, field{asText(o["name"]), asText(o["value"]), asText(o["fileName"]), asText(o["contentType"])})
+		all = append(all, formField{asText(o["name"]), asText(o["value"]), asText(o["fileName"]), asText(o["contentType"])})
 	}
 	return all
 }
 
-// contentOf returns the text of a body. Proxies store a body that is not UTF-8 in base64.
-func contentOf(body object) string {
+// bodyText returns the text of a body. Proxies store a body that is not UTF-8 in base64.
+func bodyText(body object) string {
 	text := asText(body["text"])
 	if body["encoding"] == "base64" || body["_encoding"] == "base64" {
 		if data, err := base64.StdEncoding.DecodeString(text); err == nil {
@@ -116,25 +116,25 @@ func contentOf(body object) string {
 	return text
 }
 
-func (e *entry) setBody(data object) {
-	e.setDefault("Content-Type", asText(data["mimeType"]))
-	switch fields := pairs(data["params"]); {
-	case contentOf(data) != "" || fields == nil:
-		e.body = contentOf(data)
-	case strings.HasPrefix(strings.ToLower(e.get("Content-Type")), multipartType):
+func (e *harEntry) setBody(data object) {
+	e.setDefaultHeader("Content-Type", asText(data["mimeType"]))
+	switch fields := nameValuePairs(data["params"]); {
+	case bodyText(data) != "" || fields == nil:
+		e.body = bodyText(data)
+	case strings.HasPrefix(strings.ToLower(e.headerValue("Content-Type")), multipartType):
 		e.setMultipart(fields)
 	default:
-		e.setDefault("Content-Type", formType)
+		e.setDefaultHeader("Content-Type", formType)
 		e.body = encodeFields(fields)
 	}
 }
 
-// encoded matches text that is already percent-encoded. Some tools decode form fields, and some do not.
-var encoded = regexp.MustCompile(`^[\w.~*+-]*(?:%[[:xdigit:]]{2}[\w.~*+-]*)+$`)
+// percentEncoded matches text that is already percent-encoded. Some tools decode form fields, and some do not.
+var percentEncoded = regexp.MustCompile(`^[\w.~*+-]*(?:%[[:xdigit:]]{2}[\w.~*+-]*)+$`)
 
-func encodeFields(fields []field) string {
+func encodeFields(fields []formField) string {
 	encode := func(text string) string {
-		if encoded.MatchString(text) {
+		if percentEncoded.MatchString(text) {
 			return text
 		}
 		return url.QueryEscape(text)
@@ -148,10 +148,10 @@ func encodeFields(fields []field) string {
 
 // serviceHost returns the host of the service under test. It prefers a host on the local network, and then one on the
 // site that was opened first. Ties go to the host with the most writes, and then the most requests.
-func serviceHost(entries []entry, site string) string {
+func serviceHost(entries []harEntry, site string) string {
 	writes, requests := map[string]int{}, map[string]int{}
 	for _, e := range entries {
-		if requests[e.host]++; e.writes() {
+		if requests[e.host]++; e.isWrite() {
 			writes[e.host]++
 		}
 	}
@@ -180,21 +180,21 @@ func siteOf(host string) string {
 }
 
 // recordTokens records the values in the response that may be tokens issued by a login.
-func (e *entry) recordTokens(tokens map[string]string) {
-	if !e.writes() {
+func (e *harEntry) recordTokens(tokens map[string]string) {
+	if !e.isWrite() {
 		return
 	}
 	members := web.Members(e.responseBody)
 	for _, name := range slices.Sorted(maps.Keys(members)) {
-		if word := "$" + name; len(members[name]) >= 16 && placeholder.FindString(word) == word && !slices.Contains(reserved, word) {
+		if word := "$" + name; len(members[name]) >= 16 && placeholder.FindString(word) == word && !slices.Contains(reservedPlaceholders, word) {
 			tokens[members[name]] = word
 		}
 	}
 }
 
-// useTokens replaces recorded tokens in headers with placeholders such as $token, because a service with a fresh
+// replaceTokens replaces recorded tokens in headers with placeholders such as $token, because a service with a fresh
 // database would reject them.
-func (e *entry) useTokens(tokens map[string]string) {
+func (e *harEntry) replaceTokens(tokens map[string]string) {
 	for i, h := range e.headers {
 		at := strings.LastIndexByte(h.value, ' ') + 1
 		if word := tokens[h.value[at:]]; word != "" && !strings.EqualFold(h.name, "Content-Type") {

@@ -15,15 +15,16 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/program/web"
 )
 
-// methods lists the methods in the order in which they are tried, so that a resource is created before it is changed.
-var methods = []string{http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete, http.MethodGet}
+// methodOrder lists the methods in the order in which they are tried, so that a resource is created before it is
+// changed.
+var methodOrder = []string{http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete, http.MethodGet}
 
 // An operation is an OpenAPI operation. It becomes one request.
 type operation struct {
 	*document
-	draft
-	own, item object // the Operation Object and its Path Item Object
-	route     string
+	rawRequest
+	spec, item object // the Operation Object and its Path Item Object
+	route      string
 }
 
 // parseOpenAPI returns one request per operation of an OpenAPI 2 or 3 description, using its examples or generated
@@ -31,16 +32,16 @@ type operation struct {
 func parseOpenAPI(root object) (all web.Requests, err error) {
 	d := &document{root: root}
 	var operations []*operation
-	paths := d.object(root["paths"])
+	paths := d.resolveObject(root["paths"])
 	for _, route := range slices.Sorted(maps.Keys(paths)) {
 		if strings.HasPrefix(route, "x-") {
 			continue
 		}
-		item := d.object(paths[route])
-		for _, method := range methods {
-			if own := d.object(item[strings.ToLower(method)]); own != nil {
-				o := &operation{document: d, draft: draft{method: method, literal: true}, own: own, item: item, route: route}
-				if err := o.build(); err != nil {
+		item := d.resolveObject(paths[route])
+		for _, method := range methodOrder {
+			if own := d.resolveObject(item[strings.ToLower(method)]); own != nil {
+				o := &operation{document: d, rawRequest: rawRequest{method: method, literal: true}, spec: own, item: item, route: route}
+				if err := o.buildRequest(); err != nil {
 					return nil, fmt.Errorf("%s %s: %w", method, route, err)
 				}
 				operations = append(operations, o)
@@ -55,30 +56,30 @@ func parseOpenAPI(root object) (all web.Requests, err error) {
 	}
 	addAuthorization(operations)
 	for _, o := range operations {
-		all = append(all, WithType(o.request()))
+		all = append(all, WithType(o.toRequest()))
 	}
 	return all, nil
 }
 
-// variable matches a path parameter: {id}, or :id as some users of swag write it.
-var variable = regexp.MustCompile(`\{[^}]*\}|/:\w+`)
+// pathParameter matches a path parameter: {id}, or :id as some users of swag write it.
+var pathParameter = regexp.MustCompile(`\{[^}]*\}|/:\w+`)
 
-func (o *operation) build() error {
+func (o *operation) buildRequest() error {
 	inPath, query := map[string]string{}, url.Values{}
 	var form, bodies []object
 	for _, p := range o.parameters() {
 		name, required := asText(p["name"]), p["required"] == true
 		switch place := p["in"]; {
 		case place == "path":
-			if text := strings.Join(texts(o.value(p)), ","); text != anyText {
+			if text := strings.Join(asStrings(o.exampleValue(p)), ","); text != defaultText {
 				inPath[name] = url.PathEscape(text)
 			}
 		case place == "query" && required:
-			addValue(query, name, o.value(p), p["explode"] != false && (o.root["swagger"] == nil || p["collectionFormat"] == "multi"))
+			addQueryValue(query, name, o.exampleValue(p), p["explode"] != false && (o.root["swagger"] == nil || p["collectionFormat"] == "multi"))
 		case place == "header" && required:
-			o.add(name, strings.Join(texts(o.value(p)), ","))
+			o.addHeader(name, strings.Join(asStrings(o.exampleValue(p)), ","))
 		case place == "cookie" && required:
-			o.addCookie(name + "=" + asText(o.value(p)))
+			o.addCookie(name + "=" + asText(o.exampleValue(p)))
 		case place == "body":
 			bodies = append(bodies, p)
 		case place == "formData":
@@ -88,7 +89,7 @@ func (o *operation) build() error {
 		}
 	}
 	route, _, _ := strings.Cut(o.route, "#")
-	o.path = o.base() + variable.ReplaceAllStringFunc("/"+strings.TrimPrefix(route, "/"), func(found string) string {
+	o.path = o.basePath() + pathParameter.ReplaceAllStringFunc("/"+strings.TrimPrefix(route, "/"), func(found string) string {
 		value := cmp.Or(inPath[strings.Trim(found, "{}/:")], "1")
 		if found[0] == '/' {
 			return "/" + value
@@ -98,23 +99,23 @@ func (o *operation) build() error {
 	o.addQuery(query.Encode())
 	switch {
 	case slices.ContainsFunc(form, func(p object) bool { return p["type"] == "file" }):
-		o.setContent(object{multipartType: asMembers(form)})
+		o.setBodyFromContent(object{multipartType: bodyFromParameters(form)})
 	case form != nil:
-		o.setContent(o.consumed(asMembers(form), "form", formType))
+		o.setBodyFromContent(o.contentMapForBody(bodyFromParameters(form), "form", formType))
 	case len(bodies) == 1:
-		o.setContent(o.consumed(bodies[0], "", "*/*"))
+		o.setBodyFromContent(o.contentMapForBody(bodies[0], "", "*/*"))
 	case bodies != nil: // swag allows one body parameter per field
-		o.setContent(o.consumed(asMembers(bodies), "", "*/*"))
+		o.setBodyFromContent(o.contentMapForBody(bodyFromParameters(bodies), "", "*/*"))
 	default:
-		o.setContent(o.object(o.object(o.own["requestBody"])["content"]))
+		o.setBodyFromContent(o.resolveObject(o.resolveObject(o.spec["requestBody"])["content"]))
 	}
 	return nil
 }
 
 // parameters returns the parameters of the operation, and those of its path item that it does not override.
 func (o *operation) parameters() []object {
-	own := o.objects(o.own["parameters"])
-	inherited := slices.DeleteFunc(o.objects(o.item["parameters"]), func(p object) bool {
+	own := o.resolveObjects(o.spec["parameters"])
+	inherited := slices.DeleteFunc(o.resolveObjects(o.item["parameters"]), func(p object) bool {
 		return slices.ContainsFunc(own, func(q object) bool {
 			return asText(p["name"]) == asText(q["name"]) && asText(p["in"]) == asText(q["in"])
 		})
@@ -122,10 +123,10 @@ func (o *operation) parameters() []object {
 	return append(inherited, own...)
 }
 
-// base returns the base path that precedes the operation's path.
-func (o *operation) base() string {
+// basePath returns the prefix of the operation's path, from the description's basePath or server URL.
+func (o *operation) basePath() string {
 	text := strings.TrimPrefix(asText(o.root["basePath"]), "{{.BasePath}}") // old versions of swag leave their template there
-	if servers := slices.Concat(o.objects(o.own["servers"]), o.objects(o.item["servers"]), o.objects(o.root["servers"])); len(servers) > 0 {
+	if servers := slices.Concat(o.resolveObjects(o.spec["servers"]), o.resolveObjects(o.item["servers"]), o.resolveObjects(o.root["servers"])); len(servers) > 0 {
 		text = asText(servers[0]["url"])
 		variables := asObject(servers[0]["variables"])
 		for _, name := range slices.Sorted(maps.Keys(variables)) {
@@ -141,22 +142,22 @@ func (o *operation) base() string {
 // serverHost matches the scheme and host of an absolute URL. Some descriptions omit the scheme.
 var serverHost = regexp.MustCompile(`^(?:(?:[^/]*:)?//[^/]*|[^/.][^/]*[.:][^/]*|localhost\b|\{[^/]*)`)
 
-// value returns the example of a parameter or a body or, if it has none, a value that satisfies its schema.
-func (o *operation) value(of object) any {
-	if example := firstNonNil(of["example"], of["x-example"]); example != nil {
+// exampleValue returns the example of a parameter or a body or, if it has none, a value that satisfies its schema.
+func (o *operation) exampleValue(parameter object) any {
+	if example := firstNonNil(parameter["example"], parameter["x-example"]); example != nil {
 		return example
 	}
-	named := asObject(of["examples"])
+	named := asObject(parameter["examples"])
 	for _, name := range slices.Sorted(maps.Keys(named)) {
-		if example := o.object(named[name])["value"]; example != nil {
+		if example := o.resolveObject(named[name])["value"]; example != nil {
 			return example
 		}
 	}
-	if content := asObject(of["content"]); len(content) > 0 {
-		return asJSON(o.value(asObject(content[slices.Min(slices.Collect(maps.Keys(content)))])))
+	if content := asObject(parameter["content"]); len(content) > 0 {
+		return asJSON(o.exampleValue(asObject(content[slices.Min(slices.Collect(maps.Keys(content)))])))
 	}
-	s := sampler{document: o.document, creates: o.method == http.MethodPost}
-	return s.sample(firstNonNil(of["schema"], of), asText(of["name"]), 0) // OpenAPI 2 has the schema in the parameter
+	s := schemaSampler{document: o.document, creates: o.method == http.MethodPost}
+	return s.sampleValue(firstNonNil(parameter["schema"], parameter), asText(parameter["name"]), 0) // OpenAPI 2 has the schema in the parameter
 }
 
 // firstNonNil returns a, or b if a is nil.
@@ -167,8 +168,8 @@ func firstNonNil(a, b any) any {
 	return b
 }
 
-// texts returns the elements of a list, or a single value, as strings.
-func texts(value any) (all []string) {
+// asStrings returns the elements of a list, or a single value, as strings.
+func asStrings(value any) (all []string) {
 	list, several := value.([]any)
 	if !several {
 		return []string{asText(value)}
@@ -179,38 +180,38 @@ func texts(value any) (all []string) {
 	return all
 }
 
-// addValue adds a parameter to query. With explode, a list repeats its name, and each member of an object becomes a
-// parameter.
-func addValue(query url.Values, name string, value any, explode bool) {
+// addQueryValue adds a parameter to query. If explode is set, as in OpenAPI, each element of a list and each member of
+// an object becomes a separate parameter.
+func addQueryValue(query url.Values, name string, value any, explode bool) {
 	switch members := asObject(value); {
 	case !explode:
-		query.Set(name, strings.Join(texts(value), ","))
+		query.Set(name, strings.Join(asStrings(value), ","))
 	case members == nil:
-		query[name] = texts(value)
+		query[name] = asStrings(value)
 	default:
 		for name, member := range members {
-			query[name] = texts(member)
+			query[name] = asStrings(member)
 		}
 	}
 }
 
-// consumed converts an OpenAPI 2 body to an OpenAPI 3 content map. It uses the consumed media types that contain
-// word, or otherwise if there are none.
-func (o *operation) consumed(body object, word, otherwise string) object {
+// contentMapForBody converts an OpenAPI 2 body to an OpenAPI 3 content map. Its keys are the media types under
+// "consumes" that contain substring, or defaultType if there are none.
+func (o *operation) contentMapForBody(body object, substring, defaultType string) object {
 	content := object{}
-	for _, kind := range asList(firstNonNil(o.own["consumes"], o.root["consumes"])) {
-		if strings.Contains(asText(kind), word) {
+	for _, kind := range asList(firstNonNil(o.spec["consumes"], o.root["consumes"])) {
+		if strings.Contains(asText(kind), substring) {
 			content[asText(kind)] = body
 		}
 	}
 	if len(content) == 0 {
-		content[otherwise] = body
+		content[defaultType] = body
 	}
 	return content
 }
 
-// asMembers describes an object that has a member for each parameter.
-func asMembers(parameters []object) object {
+// bodyFromParameters returns an OpenAPI body definition for an object that has one property for each parameter.
+func bodyFromParameters(parameters []object) object {
 	properties := object{}
 	for _, p := range parameters {
 		properties[asText(p["name"])] = firstNonNil(p["schema"], p)
@@ -218,29 +219,29 @@ func asMembers(parameters []object) object {
 	return object{"schema": object{"properties": properties}}
 }
 
-// preferred lists substrings of media types, in order of preference.
-var preferred = []string{jsonType, "merge-patch", "json", "*/*", formType, multipartType, "text/", ""}
+// preferredMediaTypes lists substrings of media types, in order of preference.
+var preferredMediaTypes = []string{jsonType, "merge-patch", "json", "*/*", formType, multipartType, "text/", ""}
 
-// setContent generates the body in the most preferred media type of content.
-func (o *operation) setContent(content object) {
+// setBodyFromContent generates the body in the most preferred media type of content.
+func (o *operation) setBodyFromContent(content object) {
 	if len(content) == 0 || o.method == http.MethodGet {
 		return
 	}
 	rank := func(kind string) int {
-		return slices.IndexFunc(preferred, func(part string) bool { return strings.Contains(kind, part) })
+		return slices.IndexFunc(preferredMediaTypes, func(part string) bool { return strings.Contains(kind, part) })
 	}
 	kind := slices.MinFunc(slices.Sorted(maps.Keys(content)), func(a, b string) int { return rank(a) - rank(b) })
-	media := o.object(content[kind])
-	value := o.value(media)
+	media := o.resolveObject(content[kind])
+	value := o.exampleValue(media)
 	text, isText := value.(string)
 	members := asObject(value)
 	switch {
 	case strings.HasPrefix(kind, multipartType):
-		o.setMultipart(o.fields(members, media["schema"]))
+		o.setMultipart(o.formFields(members, media["schema"]))
 		return
 	case strings.HasPrefix(kind, formType) && !isText:
 		form := url.Values{}
-		addValue(form, "", members, true)
+		addQueryValue(form, "", members, true)
 		text = form.Encode()
 	case !isText:
 		text = asJSON(value)
@@ -251,24 +252,24 @@ func (o *operation) setContent(content object) {
 		text = asJSON(text)
 	}
 	if o.body = text; !strings.Contains(kind, "*") {
-		o.setDefault("Content-Type", kind)
+		o.setDefaultHeader("Content-Type", kind)
 	}
 }
 
-// fields converts members to form fields. Those that the schema marks as binary become files.
-func (o *operation) fields(members object, schema any) (all []field) {
-	s := sampler{document: o.document}
-	properties := asObject(s.flatten(schema, 0)["properties"])
+// formFields converts members to form fields. Those that the schema marks as binary become files.
+func (o *operation) formFields(members object, schema any) (all []formField) {
+	s := schemaSampler{document: o.document}
+	properties := asObject(s.flattenSchema(schema, 0)["properties"])
 	for _, name := range slices.Sorted(maps.Keys(members)) {
-		property := s.flatten(properties[name], 0)
+		property := s.flattenSchema(properties[name], 0)
 		if property["items"] != nil {
-			property = s.flatten(property["items"], 0)
+			property = s.flattenSchema(property["items"], 0)
 		}
-		f := field{name: name}
+		f := formField{name: name}
 		if property["type"] == "file" || property["format"] == "binary" || property["contentMediaType"] != nil {
 			f.file = "file.txt"
 		}
-		for _, f.value = range texts(members[name]) {
+		for _, f.value = range asStrings(members[name]) {
 			all = append(all, f)
 		}
 	}

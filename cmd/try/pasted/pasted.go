@@ -17,10 +17,10 @@ import (
 // are read relative to the current directory.
 func Request(line string) (web.Request, error) {
 	line = strings.TrimSpace(strings.TrimPrefix(line, "\ufeff"))
-	if !command.MatchString(line) {
-		return parsePlain(line)
+	if !commandPrefix.MatchString(line) {
+		return parsePlainRequest(line)
 	}
-	r, rest, err := parseFirst(line, readFile)
+	r, rest, err := parseFirstRequest(line, readFile)
 	if rest = skipBlank(rest); err == nil && rest != "" {
 		return r, fmt.Errorf("unexpected %q after the request; pass each request separately, or end the previous line with a backslash", firstLine(rest))
 	}
@@ -32,17 +32,17 @@ func Request(line string) (web.Request, error) {
 func File(data []byte) (web.Requests, error) { return parseFile(data, readFile) }
 
 func parseFile(data []byte, read fileReader) (all web.Requests, err error) {
-	text, err := decode(data)
+	text, err := decodeText(data)
 	if err != nil {
 		return nil, err
 	}
-	if isDocument(text) {
+	if isJSONOrOpenAPI(text) {
 		return parseDocument(text)
 	}
 	for rest := skipBlank(text); rest != ""; {
-		r, after, err := parseFirst(rest, read)
+		r, after, err := parseFirstRequest(rest, read)
 		if err != nil {
-			return nil, fmt.Errorf("line %d, %q: %w", lineAt(text, len(text)-len(rest)), firstLine(rest), err)
+			return nil, fmt.Errorf("line %d, %q: %w", lineNumberAt(text, len(text)-len(rest)), firstLine(rest), err)
 		}
 		all, rest = append(all, r), skipBlank(after)
 	}
@@ -52,8 +52,8 @@ func parseFile(data []byte, read fileReader) (all web.Requests, err error) {
 	return all, nil
 }
 
-// decode returns the text of a file in UTF-8, with LF line endings and without a byte order mark.
-func decode(data []byte) (string, error) {
+// decodeText returns the text of a file in UTF-8, with LF line endings and without a byte order mark.
+func decodeText(data []byte) (string, error) {
 	var order binary.ByteOrder
 	switch {
 	case bytes.HasPrefix(data, []byte("PK\x03\x04")), bytes.HasPrefix(data, []byte("\x1f\x8b")):
@@ -76,20 +76,20 @@ func decode(data []byte) (string, error) {
 }
 
 var (
-	// command matches an optional shell prompt and the name of the command that sends the request.
-	command = regexp.MustCompile(`^(?:[$%>][ \t]+)?(?i:(curl(?:\.exe)?)(?:[\s\x{a0}]|$)|(?:await\s+)?(fetch)\s*\(|(\$session\b|Invoke-(?:WebRequest|RestMethod)\b|iwr\s|irm\s))`)
-	// blank matches empty lines, comments and Markdown fences.
-	blank = regexp.MustCompile("^(?:[\\s\\x{a0}\\x{feff}]+|(?:#|//[ \t]|```).*)*")
-	// continued matches a line and its backslash continuations.
-	continued = regexp.MustCompile(`^(?:.*\\\n)*.*`)
-	method    = regexp.MustCompile(`^[A-Z][A-Z_-]*$`)
+	// commandPrefix matches an optional shell prompt and the name of the command that sends the request.
+	commandPrefix = regexp.MustCompile(`^(?:[$%>][ \t]+)?(?i:(curl(?:\.exe)?)(?:[\s\x{a0}]|$)|(?:await\s+)?(fetch)\s*\(|(\$session\b|Invoke-(?:WebRequest|RestMethod)\b|iwr\s|irm\s))`)
+	// blankOrComment matches empty lines, comments and Markdown fences.
+	blankOrComment = regexp.MustCompile("^(?:[\\s\\x{a0}\\x{feff}]+|(?:#|//[ \t]|```).*)*")
+	// continuedLine matches a line and its backslash continuations.
+	continuedLine = regexp.MustCompile(`^(?:.*\\\n)*.*`)
+	httpMethod    = regexp.MustCompile(`^[A-Z][A-Z_-]*$`)
 
 	errPowerShell = errors.New(`PowerShell commands are not supported; use "Copy as cURL" for bash or cmd`)
 )
 
-func skipBlank(text string) string { return text[len(blank.FindString(text)):] }
+func skipBlank(text string) string { return text[len(blankOrComment.FindString(text)):] }
 
-func lineAt(text string, offset int) int { return 1 + strings.Count(text[:offset], "\n") }
+func lineNumberAt(text string, offset int) int { return 1 + strings.Count(text[:offset], "\n") }
 
 // firstLine returns the first line of text, truncated for use in an error message.
 func firstLine(text string) string {
@@ -100,12 +100,12 @@ func firstLine(text string) string {
 	return line
 }
 
-// parseFirst parses the request at the start of text, and returns the text after it.
-func parseFirst(text string, read fileReader) (r web.Request, rest string, err error) {
-	switch at := command.FindStringSubmatchIndex(text); {
+// parseFirstRequest parses the request at the start of text, and returns the text after it.
+func parseFirstRequest(text string, read fileReader) (r web.Request, rest string, err error) {
+	switch at := commandPrefix.FindStringSubmatchIndex(text); {
 	case at == nil:
-		line := continued.FindString(text)
-		r, err = parsePlain(strings.ReplaceAll(line, "\\\n", " "))
+		line := continuedLine.FindString(text)
+		r, err = parsePlainRequest(strings.ReplaceAll(line, "\\\n", " "))
 		return r, text[len(line):], err
 	case at[2] >= 0:
 		return parseCurl(text[at[2]:], read)
@@ -115,21 +115,21 @@ func parseFirst(text string, read fileReader) (r web.Request, rest string, err e
 	return r, "", errPowerShell
 }
 
-// parsePlain parses a line that consists of a method, a path and a body.
-func parsePlain(line string) (r web.Request, err error) {
+// parsePlainRequest parses a line that consists of a method, a path and a body.
+func parsePlainRequest(line string) (r web.Request, err error) {
 	r.Method, line = cutWord(line)
 	r.Path, r.Body = cutWord(line)
 	if r.Path == "" {
 		r.Method, r.Path = http.MethodGet, r.Method
 	}
-	if scheme.MatchString(r.Path) {
-		address, err := parseAddress(r.Path)
+	if urlScheme.MatchString(r.Path) {
+		address, err := parseURL(r.Path)
 		if err != nil {
 			return web.Request{}, err
 		}
 		r.Path = address.path
 	}
-	if !method.MatchString(r.Method) || !strings.HasPrefix(r.Path, "/") {
+	if !httpMethod.MatchString(r.Method) || !strings.HasPrefix(r.Path, "/") {
 		return web.Request{}, errors.New("want a request such as PUT /value hello, or a curl command")
 	}
 	if r.Body == "HTTP/1.1" { // copied from an access log

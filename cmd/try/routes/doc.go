@@ -8,19 +8,27 @@
 //
 // # Reading order
 //
-//	route.go                  Find and its result types
-//	module.go, load.go        locating, parsing and type-checking the program's own packages
-//	value.go                  the abstract values of the interpreter
-//	statement.go, assign.go   branches and loops; variables and fields
-//	expression.go, call.go    expressions; calls of the program's own functions
-//	operator.go               comparisons and other operators
-//	library.go, strings.go    calls into external packages; string and regexp functions
-//	setup.go, register.go     the walk from main; routers, groups and registrations
-//	pattern.go                the path pattern syntaxes of the routers
-//	serve.go, probe.go        the walk through a handler; finding the methods and paths that it distinguishes
-//	collect.go                turning registrations into routes, across mounted routers
-//	request.go, bind.go       the parts of a request that a handler reads; the variables that it decodes into
-//	fields.go, tags.go        the fields of a type; validation rules in struct tags
-//	unmarshaler.go            types with their own UnmarshalJSON or UnmarshalText
-//	constraints.go            constraints on fields, inferred from validation code
+//	route.go             Find and its result types
+//	module.go            locating the program's own modules and packages
+//	load.go              parsing and type-checking them
+//	abstract_value.go    the abstract values of the interpreter
+//	eval_statement.go    branches and loops
+//	eval_assignment.go   variables and fields
+//	eval_expression.go   expressions
+//	eval_call.go         calls of the program's own functions
+//	eval_operator.go     comparisons and other operators
+//	eval_library.go      calls into external packages
+//	eval_strings.go      string and regexp functions
+//	walk_setup.go        the interpreter's state, and the walk from main
+//	registration.go      routers, route groups and the calls that register handlers
+//	path_pattern.go      the path pattern syntaxes of the routers
+//	walk_handler.go      the walk of one request through a handler and its middleware
+//	manual_routing.go    finding the routes of a handler that inspects the method or the path itself
+//	collect_routes.go    turning registrations into routes, across mounted routers
+//	request_reads.go     the parts of a request that a handler reads
+//	request_decoding.go  the variables that a handler decodes a request into
+//	request_fields.go    the request fields that a Go type describes
+//	validation_tags.go   validation rules in struct tags
+//	unmarshaler.go       types with their own UnmarshalJSON or UnmarshalText
+//	validation_code.go   constraints on fields, inferred from validation code
 package routes

@@ -30,25 +30,25 @@ type program struct {
 	own       map[*types.Package]bool
 }
 
-type loader struct {
+type packageLoader struct {
 	*program
 	ctx      context.Context
 	build    build.Context
-	modules  modules
+	modules  moduleDirs
 	packages map[string]*types.Package
 }
 
 var tagsFlag = regexp.MustCompile(`-tags=(\S+)`)
 
-func load(ctx context.Context, pkg, tags string) (*program, error) {
+func loadProgram(ctx context.Context, pkg, tags string) (*program, error) {
 	if m := tagsFlag.FindStringSubmatch(os.Getenv("GOFLAGS")); m != nil && tags == "" {
 		tags = m[1]
 	}
-	dir, err := directoryOf(ctx, pkg, tags)
+	dir, err := packageDirectory(ctx, pkg, tags)
 	if err != nil {
 		return nil, err
 	}
-	l := loader{ctx: ctx, build: build.Default, modules: modulesAt(dir), packages: map[string]*types.Package{}}
+	l := packageLoader{ctx: ctx, build: build.Default, modules: findLocalModules(dir), packages: map[string]*types.Package{}}
 	l.build.GOOS, l.build.CgoEnabled = "linux", true
 	l.build.BuildTags = strings.Fields(strings.ReplaceAll(tags, ",", " "))
 	l.program = &program{
@@ -59,16 +59,16 @@ func load(ctx context.Context, pkg, tags string) (*program, error) {
 			Implicits: map[ast.Node]types.Object{}, Instances: map[*ast.Ident]types.Instance{},
 		},
 	}
-	files, err := l.parse(dir)
+	files, err := l.parseDir(dir)
 	if err != nil {
 		return nil, err
 	}
-	l.main = l.check("main", files)
+	l.main = l.typeCheck("main", files)
 	return l.program, ctx.Err()
 }
 
-// parse parses the files in dir that belong to the build. A file with a syntax error is used as far as it parses.
-func (l *loader) parse(dir string) (files []*ast.File, err error) {
+// parseDir parses the files in dir that belong to the build. A file with a syntax error is used as far as it parses.
+func (l *packageLoader) parseDir(dir string) (files []*ast.File, err error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return nil, err
@@ -100,12 +100,12 @@ func (l *loader) parse(dir string) (files []*ast.File, err error) {
 	return nil, err
 }
 
-var servesHTTP = regexp.MustCompile(`http|gin|echo|fiber|chi|mux|huma`)
+var httpImportPath = regexp.MustCompile(`http|gin|echo|fiber|chi|mux|huma`)
 
 // dropLargeBodies drops the function bodies of a very large file that imports no HTTP package. Such a file is usually
 // generated, and type-checking it would dominate the running time.
 func dropLargeBodies(f *ast.File) *ast.File {
-	if f.FileEnd-f.FileStart < 150_000 || slices.ContainsFunc(f.Imports, func(i *ast.ImportSpec) bool { return servesHTTP.MatchString(i.Path.Value) }) {
+	if f.FileEnd-f.FileStart < 150_000 || slices.ContainsFunc(f.Imports, func(i *ast.ImportSpec) bool { return httpImportPath.MatchString(i.Path.Value) }) {
 		return f
 	}
 	for _, d := range f.Decls {
@@ -117,15 +117,15 @@ func dropLargeBodies(f *ast.File) *ast.File {
 }
 
 // Import returns one of the program's own packages, or an empty stub for any other package.
-func (l *loader) Import(path string) (*types.Package, error) {
+func (l *packageLoader) Import(path string) (*types.Package, error) {
 	if p := l.packages[path]; p != nil {
 		return p, nil
 	}
 	l.packages[path] = types.NewPackage(path, nameOfImport(path)) // also breaks import cycles
 	l.packages[path].MarkComplete()
-	if dir := l.modules.directory(path); dir != "" {
-		if files, err := l.parse(dir); err == nil {
-			l.packages[path] = l.check(path, files)
+	if dir := l.modules.packageDir(path); dir != "" {
+		if files, err := l.parseDir(dir); err == nil {
+			l.packages[path] = l.typeCheck(path, files)
 		}
 	}
 	return l.packages[path], nil
@@ -138,7 +138,7 @@ func nameOfImport(path string) string {
 	return path[strings.LastIndexAny(path, "/-.")+1:]
 }
 
-func (l *loader) check(path string, files []*ast.File) *types.Package {
+func (l *packageLoader) typeCheck(path string, files []*ast.File) *types.Package {
 	for _, f := range files {
 		l.declareImported(f)
 	}
@@ -154,16 +154,16 @@ func (l *loader) check(path string, files []*ast.File) *types.Package {
 					l.functions = append(l.functions, d)
 				}
 			case *ast.GenDecl:
-				l.index(d)
+				l.indexDeclaration(d)
 			}
 		}
 	}
 	return p
 }
 
-// declareImported declares every name that f uses from a stub package as an opaque type, so that types such as
-// time.Time and gin.Context keep their names.
-func (l *loader) declareImported(f *ast.File) {
+// declareImported declares every name that f uses from a package that is not loaded. Each becomes a type without a
+// known structure, so that types such as time.Time and gin.Context keep their names.
+func (l *packageLoader) declareImported(f *ast.File) {
 	others := map[string]*types.Package{}
 	for _, spec := range f.Imports {
 		path, _ := strconv.Unquote(spec.Path.Value)
@@ -179,7 +179,7 @@ func (l *loader) declareImported(f *ast.File) {
 		if s, ok := n.(*ast.SelectorExpr); ok {
 			if x, ok := s.X.(*ast.Ident); ok && others[x.Name] != nil && others[x.Name].Scope().Lookup(s.Sel.Name) == nil {
 				name := types.NewTypeName(token.NoPos, others[x.Name], s.Sel.Name, nil)
-				types.NewNamed(name, underlyingOf(name), nil)
+				types.NewNamed(name, stubUnderlyingType(name), nil)
 				others[x.Name].Scope().Insert(name)
 			}
 		}
@@ -194,16 +194,16 @@ var anyFunction = types.NewSignatureType(nil, nil, nil,
 
 var functionName = regexp.MustCompile(`(Func|Middleware|Option|Constructor|\.Handle|fiber\.Handler)$`)
 
-// underlyingOf returns the underlying type for a name in a stub package. Names that look like function types get a
-// signature, because the type checker skips the arguments of a call of anything else.
-func underlyingOf(name *types.TypeName) types.Type {
+// stubUnderlyingType returns the underlying type for a name in a stub package. Names that look like function types get
+// a signature, because the type checker skips the arguments of a call of anything else.
+func stubUnderlyingType(name *types.TypeName) types.Type {
 	if functionName.MatchString(name.Pkg().Name() + "." + name.Name()) {
 		return anyFunction
 	}
 	return types.Typ[types.Invalid]
 }
 
-func (p *program) index(d *ast.GenDecl) {
+func (p *program) indexDeclaration(d *ast.GenDecl) {
 	for _, spec := range d.Specs {
 		switch spec := spec.(type) {
 		case *ast.TypeSpec:
@@ -226,8 +226,8 @@ func (p *program) index(d *ast.GenDecl) {
 	}
 }
 
-// place formats pos as file:line, with the file relative to the current directory.
-func (p *program) place(pos token.Pos) string {
+// formatPosition formats pos as file:line, with the file relative to the current directory.
+func (p *program) formatPosition(pos token.Pos) string {
 	at := p.fset.PositionFor(pos, false)
 	if here, err := os.Getwd(); err == nil {
 		if relative, err := filepath.Rel(here, at.Filename); err == nil {
@@ -248,8 +248,8 @@ func baseType(t types.Type) types.Type {
 	}
 }
 
-// underlying returns the underlying type of baseType(t), or nil if t is nil.
-func underlying(t types.Type) types.Type {
+// underlyingType returns the underlying type of baseType(t), or nil if t is nil.
+func underlyingType(t types.Type) types.Type {
 	if t == nil {
 		return nil
 	}
@@ -264,8 +264,8 @@ func nameOfType(t types.Type) string {
 	return ""
 }
 
-// opaque reports whether t comes from a package that was not loaded.
-func opaque(t types.Type) bool {
-	u := underlying(t)
+// isOpaqueType reports whether t comes from a package that was not loaded.
+func isOpaqueType(t types.Type) bool {
+	u := underlyingType(t)
 	return u == types.Typ[types.Invalid] || u == anyFunction
 }

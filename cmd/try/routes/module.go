@@ -10,15 +10,15 @@ import (
 	"strings"
 )
 
-// directoryOf returns the directory of a package. It runs the go command only to resolve an import path.
-func directoryOf(ctx context.Context, pkg, tags string) (string, error) {
+// packageDirectory returns the directory of a package. It runs the go command only to resolve an import path.
+func packageDirectory(ctx context.Context, pkg, tags string) (string, error) {
 	if info, err := os.Stat(pkg); err == nil {
 		if !info.IsDir() {
 			pkg = filepath.Dir(pkg)
 		}
 		return filepath.Abs(pkg)
 	}
-	if dir := modulesAt(".").directory(pkg); dir != "" {
+	if dir := findLocalModules(".").packageDir(pkg); dir != "" {
 		return dir, nil
 	}
 	if !strings.HasPrefix(pkg, ".") && !filepath.IsAbs(pkg) {
@@ -34,8 +34,8 @@ func directoryOf(ctx context.Context, pkg, tags string) (string, error) {
 	return "", fmt.Errorf("package %s not found", pkg)
 }
 
-// modules maps the paths of the program's own modules to their directories.
-type modules map[string]string
+// moduleDirs maps the paths of the program's own modules to their directories.
+type moduleDirs map[string]string
 
 var (
 	moduleLine = regexp.MustCompile(`(?m)^\W*module[\s("]+([^\s"]+)`)
@@ -43,11 +43,12 @@ var (
 	useLine    = regexp.MustCompile(`(?m)^\s*(?:use[ \t]+)?"?(\.[^\s"]*)`)
 )
 
-// modulesAt returns the module that contains dir, its local replacements, and the other modules of its workspace.
-func modulesAt(dir string) modules {
-	m := modules{}
+// findLocalModules returns the module that contains dir, its local replacements, and the other modules of its
+// workspace.
+func findLocalModules(dir string) moduleDirs {
+	m := moduleDirs{}
 	if root, text := findUpward(dir, "go.mod"); root != "" {
-		m.add(root)
+		m.addModule(root)
 		for _, r := range localLine.FindAllStringSubmatch(text, -1) {
 			if m[r[1]] = r[2]; !filepath.IsAbs(r[2]) {
 				m[r[1]] = filepath.Join(root, r[2])
@@ -56,21 +57,21 @@ func modulesAt(dir string) modules {
 	}
 	if root, text := findUpward(dir, "go.work"); root != "" && os.Getenv("GOWORK") != "off" {
 		for _, u := range useLine.FindAllStringSubmatch(text, -1) {
-			m.add(filepath.Join(root, u[1]))
+			m.addModule(filepath.Join(root, u[1]))
 		}
 	}
 	return m
 }
 
-func (m modules) add(root string) {
+func (m moduleDirs) addModule(root string) {
 	text, _ := os.ReadFile(filepath.Join(root, "go.mod")) // the build reports any error
 	if name := moduleLine.FindSubmatch(text); name != nil {
 		m[string(name[1])] = root
 	}
 }
 
-// directory returns the directory for an import path, or "" if the package is not the program's own.
-func (m modules) directory(path string) string {
+// packageDir returns the directory for an import path, or "" if the package is not the program's own.
+func (m moduleDirs) packageDir(path string) string {
 	for prefix := path; ; {
 		if root, ok := m[prefix]; ok {
 			dir := filepath.Join(root, strings.TrimPrefix(path, prefix))

@@ -77,35 +77,35 @@ func (k Kind) String() string {
 // Find returns the routes of the main package pkg, sorted by path and then by method. pkg is a directory, a Go file
 // or an import path, resolved from the current directory. tags are build tags, separated by commas or spaces.
 func Find(ctx context.Context, pkg, tags string) (found []Route, err error) {
-	defer func() { // go/types and the walker can panic on a program with missing imports
+	defer func() { // go/types and the interpreter can panic on a program with missing imports
 		if p := recover(); p != nil {
 			found, err = nil, fmt.Errorf("cannot analyze the routes of %s: %v", pkg, p)
 		}
 	}()
-	p, err := load(ctx, pkg, tags)
+	p, err := loadProgram(ctx, pkg, tags)
 	if err != nil {
 		return nil, err
 	}
-	w := newWalker(ctx, p)
-	w.setUp()
-	found = w.collect()
+	w := newInterpreter(ctx, p)
+	w.walkSetup()
+	found = w.collectRoutes()
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
 	slices.SortStableFunc(found, func(a, b Route) int {
-		return cmp.Or(cmp.Compare(a.Path, b.Path), slices.Index(methods, a.Method)-slices.Index(methods, b.Method))
+		return cmp.Or(cmp.Compare(a.Path, b.Path), slices.Index(reportedMethods, a.Method)-slices.Index(reportedMethods, b.Method))
 	})
 	return found, nil
 }
 
-// methods lists the HTTP methods for which routes are reported.
-var methods = []string{"POST", "PUT", "PATCH", "GET", "DELETE"}
+// reportedMethods lists the HTTP methods for which routes are reported.
+var reportedMethods = []string{"POST", "PUT", "PATCH", "GET", "DELETE"}
 
-func isMethod(s string) bool {
-	return slices.Contains(methods, s) || isOneOf(s, "HEAD", "OPTIONS", "TRACE", "CONNECT")
+func isHTTPMethod(s string) bool {
+	return slices.Contains(reportedMethods, s) || isOneOf(s, "HEAD", "OPTIONS", "TRACE", "CONNECT")
 }
 
-func writes(method string) bool { return isOneOf(method, "POST", "PUT", "PATCH") }
+func isWriteMethod(method string) bool { return isOneOf(method, "POST", "PUT", "PATCH") }
 
 func isOneOf(s string, all ...string) bool { return slices.Contains(all, s) }
 

@@ -19,7 +19,7 @@ type textFormat struct {
 
 // describeUnmarshaler fills in the description of a type that has an UnmarshalJSON or UnmarshalText method. It
 // reports whether it understood the method.
-func (w *walker) describeUnmarshaler(in *input, t types.Type) bool {
+func (w *interpreter) describeUnmarshaler(in *requestField, t types.Type) bool {
 	var s textFormat
 	decode := w.methodOf(t, "UnmarshalJSON", nil)
 	if decode == nil {
@@ -29,16 +29,16 @@ func (w *walker) describeUnmarshaler(in *input, t types.Type) bool {
 		return false
 	}
 	ast.Inspect(decode.body, func(n ast.Node) bool { w.scanTextFormat(&s, n); return true })
-	basic, _ := underlying(t).(*types.Basic)
-	if fields, ok := underlying(t).(*types.Struct); ok && fields.NumFields() > 2 {
+	basic, _ := underlyingType(t).(*types.Basic)
+	if fields, ok := underlyingType(t).(*types.Struct); ok && fields.NumFields() > 2 {
 		return false
 	}
 	switch {
-	case s.layout == layouts["RFC3339"]:
+	case s.layout == timeLayouts["RFC3339"]:
 		in.Kind = Time
 	case s.layout != "":
 		in.Kind, in.Format = Text, s.layout
-	case basic == nil || !s.quoted || basic.Info()&types.IsInteger == 0 && !opaque(t):
+	case basic == nil || !s.quoted || basic.Info()&types.IsInteger == 0 && !isOpaqueType(t):
 		return false
 	case s.split && len(s.literals) > 0: // a number with a unit
 		in.Kind, in.OneOf, in.exhaustive = Text, []string{"100 " + s.literals[0]}, true
@@ -56,11 +56,11 @@ func (w *walker) describeUnmarshaler(in *input, t types.Type) bool {
 	return true
 }
 
-func (w *walker) scanTextFormat(s *textFormat, n ast.Node) {
+func (w *interpreter) scanTextFormat(s *textFormat, n ast.Node) {
 	literals := func(all ...ast.Expr) {
 		for _, e := range all {
 			if c := w.info.Types[e].Value; c != nil {
-				if text, _ := textOf(constantOf(c)); !isOneOf(strings.Trim(text, `"`), "", "null") {
+				if text, _ := stringOf(constantOf(c)); !isOneOf(strings.Trim(text, `"`), "", "null") {
 					s.literals, s.quoted = appendUnique(s.literals, strings.Trim(text, `"`)), true
 				}
 			}
@@ -75,18 +75,18 @@ func (w *walker) scanTextFormat(s *textFormat, n ast.Node) {
 		}
 	case *ast.CallExpr:
 		f, ok := n.Fun.(*ast.SelectorExpr)
-		if !ok || len(n.Args) == 0 || w.imported(f.X) == nil {
+		if !ok || len(n.Args) == 0 || w.importedPackage(f.X) == nil {
 			return
 		}
-		switch name := w.imported(f.X).Name() + "." + f.Sel.Name; name {
+		switch name := w.importedPackage(f.X).Name() + "." + f.Sel.Name; name {
 		case "time.Parse", "time.ParseInLocation":
-			if layout, ok := textOf(w.eval(n.Args[0])); ok && s.layout == "" {
+			if layout, ok := stringOf(w.eval(n.Args[0])); ok && s.layout == "" {
 				s.layout = strings.Trim(layout, `"`)
 			}
 		case "time.ParseDuration":
 			s.literals, s.quoted = slices.Insert(s.literals, 0, "1h"), true
 		case "fmt.Sprintf":
-			s.format, _ = textOf(w.eval(n.Args[0]))
+			s.format, _ = stringOf(w.eval(n.Args[0]))
 		case "strconv.Unquote":
 			s.quoted = true
 		case "strings.Split", "strings.Fields", "strings.Cut":

@@ -4,15 +4,15 @@
 //
 // # Reading order
 //
-//	survey.go    Run, its result, and sending a request
-//	account.go   sign-up, login and the authentication header
-//	given.go     requests that the user specifies
-//	variants.go  where in such a request a unique value can go
-//	explore.go   generating requests for the routes in the source: writes, and reads that return their values
-//	paths.go     filling in path parameters
-//	draft.go     building a body, and adjusting it after an error response
-//	values.go    candidate values for a field
-//	pairs.go     classifying a write and its read: appending or replacing, asynchronous, idempotent
-//	checks.go    ruling out false positives: interfering writes, accounts, expiry, warm-up, pagination
-//	traits.go    assembling the result, with a description of each request
+//	survey.go            Run, its result, and sending a request
+//	login.go             sign-up, login and the authentication header
+//	user_requests.go     requests that the user specifies
+//	placeholders.go      replacing a part of such a request with a placeholder for a unique value
+//	explore_routes.go    generating writes for the routes in the source, and reads that return their values
+//	path_parameters.go   filling in path parameters
+//	request_body.go      building a body, and adjusting it after an error response
+//	field_values.go      candidate values for a field
+//	write_read_pairs.go  classifying a write and its read: appending or replacing, asynchronous, idempotent
+//	false_positives.go   ruling out false positives: interfering writes, accounts, expiry, warm-up, pagination
+//	result.go            assembling the result, with a description of each request
 package survey

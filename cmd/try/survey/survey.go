@@ -20,13 +20,13 @@ type World interface {
 	Ask(m program.Message) (program.Message, error)
 	Wait(d netsim.Time) error
 	Now() netsim.Time
-	// Restart stops the process, and returns when the next one accepts requests.
+	// Restart stops the service's process, starts it again, and returns once it accepts requests.
 	Restart() error
-	// Reset starts over with no data.
+	// Reset restarts the service with empty disks and databases.
 	Reset() error
 }
 
-// Options holds the prior knowledge about the service.
+// Options holds what is known about the service before any request is sent.
 type Options struct {
 	Given   web.Requests   // requests from the user; if empty, Routes is used
 	Routes  []routes.Route // routes found in the source
@@ -39,12 +39,12 @@ type Options struct {
 	Progress func(what string, done, all int)
 }
 
-// Result holds the findings of a survey.
+// Result holds the workload that Run found for a service, and what it learned about the service's behavior.
 type Result struct {
 	Requests web.Requests
 	Traits   []Trait
 	Skipped  []Trait     // write routes for which no valid request was found
-	Warms    netsim.Time // warm-up: how long after a start the service responds without its data
+	Warms    netsim.Time // how long after a start the service responds without having loaded its data
 	Slowest  netsim.Time // the highest latency among Requests
 	// Doubts describes acknowledged writes that a read did not return, for an unknown reason.
 	Doubts   []string
@@ -60,8 +60,8 @@ type Refusal struct {
 	Request, Answer string
 }
 
-// Late is how long a write that goes through a queue may take to appear after the faults end. Consumer groups wait 45
-// s for a lost member.
+// Late is how long after the faults end a write that goes through a message queue may take to become visible. It allows
+// for consumer groups, which wait 45 seconds for a lost member.
 const Late = 60 * netsim.Second
 
 // surveyor is the state of one survey. After the first error it sends no more requests.
@@ -71,41 +71,41 @@ type surveyor struct {
 	err   error
 
 	values           int
-	client           *account
+	client           *clientSession
 	loginRequests    web.Requests // the requests that log in
 	header           string       // header lines for every request, including authentication
-	resources        []resource
+	resources        []resourceType
 	successfulWrites web.Requests // in the order in which they succeeded
-	pairs            []*pair
-	others           web.Requests // requests from the user that belong to no pair
+	pairs            []*writeReadPair
+	others           web.Requests // requests from the user for which no matching read or write was found
 	status           map[string]int
 	result           Result
 }
 
-// account is a client of the survey.
-type account struct {
+// clientSession is the state of one simulated user who sends trial requests.
+type clientSession struct {
 	number     int // the value of $client
 	vars       web.Responses
 	loggedInAt netsim.Time
 }
 
-// Run surveys a service.
+// Run sends trial requests to the service in world, to find writes and the reads that return their values.
 func Run(world World, options Options) (*Result, error) {
-	s := &surveyor{Options: options, world: world, client: &account{number: 6}, header: options.Header, status: map[string]int{}}
+	s := &surveyor{Options: options, world: world, client: &clientSession{number: 6}, header: options.Header, status: map[string]int{}}
 	if len(s.Given) > 0 {
-		s.exploreGiven()
+		s.exploreUserRequests()
 	} else {
-		s.logIn()
-		s.explore()
+		s.setUpAuthentication()
+		s.exploreRoutes()
 	}
-	s.check()
-	s.conclude()
+	s.ruleOutFalsePositives()
+	s.buildResult()
 	return &s.result, s.err
 }
 
-func (s *surveyor) progress(what string, done, all int) {
+func (s *surveyor) reportProgress(activity string, done, total int) {
 	if s.Progress != nil {
-		s.Progress(what, done, all)
+		s.Progress(activity, done, total)
 	}
 }
 
@@ -113,7 +113,7 @@ func (s *surveyor) progress(what string, done, all int) {
 func (s *surveyor) newValue() int {
 	const each = 10_000
 	if s.values++; s.values == each {
-		s.err = cmp.Or(s.err, errors.New("it has too many routes to try them all; name some by --request"))
+		s.err = cmp.Or(s.err, errors.New("the service has too many routes to try them all; select some with --request"))
 	}
 	return s.client.number*each + s.values
 }
@@ -137,8 +137,9 @@ func (s *surveyor) wait(d netsim.Time) {
 	}
 }
 
-// do sends r with the given value. If the session has expired, it logs in again and retries.
-func (s *surveyor) do(r web.Request, value int) program.Message {
+// sendWithValue fills in the placeholders of r, using value for $value, and sends it. If the session has expired, it
+// logs in again and retries.
+func (s *surveyor) sendWithValue(r web.Request, value int) program.Message {
 	const recent = 5 * netsim.Second
 	resp := s.send(s.client.vars.Fill(r.With(value)))
 	if resp.Status == http.StatusUnauthorized && len(s.loginRequests) > 0 && !r.Opens && !r.Proves && s.world.Now() > s.client.loggedInAt+recent {
@@ -146,7 +147,7 @@ func (s *surveyor) do(r web.Request, value int) program.Message {
 		resp = s.send(s.client.vars.Fill(r.With(value)))
 	}
 	s.client.vars.Record(&r, value, resp)
-	if succeeded(resp.Status) || s.status[requestKey(&r)] == 0 {
+	if isSuccess(resp.Status) || s.status[requestKey(&r)] == 0 {
 		s.status[requestKey(&r)] = resp.Status
 	}
 	return resp
@@ -154,19 +155,20 @@ func (s *surveyor) do(r web.Request, value int) program.Message {
 
 func requestKey(r *web.Request) string { return r.String() + "\n" + r.Header }
 
-// put sends a write with a new value. If the write is rejected, it keeps the most informative error response.
-func (s *surveyor) put(r web.Request) (value int, resp program.Message) {
+// sendWithNewValue sends a write with a new unique value. If the write is rejected, it saves the response in
+// s.result.Refusal, unless a more informative one is already there.
+func (s *surveyor) sendWithNewValue(r web.Request) (value int, resp program.Message) {
 	value = s.newValue()
 	sent := s.client.vars.Fill(r.With(value))
-	if resp = s.do(r, value); !succeeded(resp.Status) && weight(resp.Status) > weight(s.result.Refusal.Status) {
+	if resp = s.sendWithValue(r, value); !isSuccess(resp.Status) && errorStatusRank(resp.Status) > errorStatusRank(s.result.Refusal.Status) {
 		sent.Header = ""
 		s.result.Refusal = Refusal{resp.Status, sent.String(), resp.String()}
 	}
 	return value, resp
 }
 
-// weight ranks error statuses by how much they reveal about the cause.
-func weight(status int) int {
+// errorStatusRank ranks error statuses by how much they reveal about the cause.
+func errorStatusRank(status int) int {
 	switch {
 	case status == 0:
 		return 0
@@ -184,26 +186,26 @@ func weight(status int) int {
 func (s *surveyor) runLogin() {
 	s.client.loggedInAt = s.world.Now()
 	for _, r := range s.loginRequests {
-		s.do(r, s.newValue())
+		s.sendWithValue(r, s.newValue())
 	}
 }
 
 // standardStatuses lists the statuses that have the same meaning in every service.
 var standardStatuses = []int{http.StatusUnauthorized, http.StatusNotFound, http.StatusGone, http.StatusTooManyRequests}
 
-// reset restarts from an empty service, learns how reads report a missing item, and then creates one resource of each
-// type.
-func (s *surveyor) reset() {
+// resetService restarts the service without any data, learns how its reads report a missing item, and then creates one
+// resource of each type.
+func (s *surveyor) resetService() {
 	if s.err == nil {
 		s.err = s.world.Reset()
 	}
-	s.client = &account{number: s.client.number}
+	s.client = &clientSession{number: s.client.number}
 	s.runLogin()
 	for _, p := range s.pairs { // nothing is written yet
 		if p.read.Proves {
 			continue
 		}
-		resp := s.do(p.first, s.newValue())
+		resp := s.sendWithValue(p.first, s.newValue())
 		if resp.Status < http.StatusBadRequest || slices.Contains(standardStatuses, resp.Status) {
 			continue
 		}
@@ -213,9 +215,9 @@ func (s *surveyor) reset() {
 		}
 	}
 	for _, r := range s.successfulWrites {
-		s.put(r)
+		s.sendWithNewValue(r)
 	}
 }
 
-// succeeded reports whether status indicates success.
-func succeeded(status int) bool { return status != 0 && status < http.StatusBadRequest }
+// isSuccess reports whether status indicates success.
+func isSuccess(status int) bool { return status != 0 && status < http.StatusBadRequest }

@@ -14,12 +14,12 @@ var (
 	asciiWord    = regexp.MustCompile(`[A-Z0-9]+`)
 )
 
-// wordsOf splits API_KEY, api-key and apiKey alike, into upper-case words.
-func wordsOf(name string) []string {
+// splitName splits a name into upper-case words. API_KEY, api-key and apiKey all yield API and KEY.
+func splitName(name string) []string {
 	return asciiWord.FindAllString(strings.ToUpper(wordStart.ReplaceAllString(name, "$1 $2")), -1)
 }
 
-// These match the words of a name, joined by underscores.
+// These patterns classify a name after it has been split into upper-case words and joined with underscores.
 var (
 	secretWord = regexp.MustCompile(`_AUTH$|(?:PASSWORD|PASSWD|PASSPHRASE|SECRET|TOKEN|CREDENTIAL|(?:API|ACCESS|SECRET|PRIVATE|MASTER)KEY|` +
 		`SESS(?:ION)?_?ID|._KEY|._PWD|(?:^|_)(?:(?:DB)?PASS|PW|AUTHORIZATION|JWT|SALT|PEPPER|SIGNATURE|OTP|PIN|SID))S?\d*(?:_|$)`)
@@ -30,15 +30,15 @@ var (
 		`SECOND|MINUTE|HOUR|DAY|LENGTH|SIZE|COUNT|COST|LIMIT|BOUNDARY|SUM|HASH|DIGEST|ETAG)S?$`)
 )
 
-// harmlessName reports whether the last word of a name marks its value as public, as in TOKEN_TTL.
-func harmlessName(name string) bool {
-	words := strings.Join(wordsOf(name), "_")
+// isHarmlessName reports whether the last word of a name marks its value as public, as in TOKEN_TTL.
+func isHarmlessName(name string) bool {
+	words := strings.Join(splitName(name), "_")
 	return harmlessWord.MatchString(words) && !strings.HasSuffix(words, "SESSION_ID")
 }
 
-// secretName reports whether a name marks its value as a secret.
-func secretName(name string) bool {
-	return secretWord.MatchString(strings.Join(wordsOf(name), "_")) && !harmlessName(name)
+// isSecretName reports whether a name marks its value as a secret.
+func isSecretName(name string) bool {
+	return secretWord.MatchString(strings.Join(splitName(name), "_")) && !isHarmlessName(name)
 }
 
 // harmlessHeader matches the HTTP headers that carry no credentials. All others may.
@@ -51,10 +51,10 @@ var commonWords = strings.Fields(`password secret postgres postgresql mariadb mo
 	localhost development production staging testing release enabled disabled disable require public server service database docker
 	request requests answer answers faults failed holds violated undecided verdict seconds sequitur`)
 
-// distinctive reports whether a secret is unusual enough to be masked wherever it occurs.
-func distinctive(value string) bool {
+// isDistinctive reports whether a secret is unusual enough to be masked wherever it occurs.
+func isDistinctive(value string) bool {
 	if len(value) < 6 {
-		return len(value) >= keyLength && strings.ContainsAny(value, "0123456789") && !plainValue.MatchString(value)
+		return len(value) >= minPatternLength && strings.ContainsAny(value, "0123456789") && !plainValue.MatchString(value)
 	}
 	return !slices.Contains(commonWords, strings.ToLower(value))
 }
@@ -62,42 +62,45 @@ func distinctive(value string) bool {
 var (
 	// plainValue matches numbers, durations, sizes and versions.
 	plainValue = regexp.MustCompile(`^(?:v?[\d.:,-]{1,10}|(?:[\d.]{1,6}[A-Za-zµ]{1,3}){1,3})$`)
-	// location matches paths, host names and e-mail addresses.
-	location = regexp.MustCompile(`^(?:\.{0,2}/[\w./-]*|[\w@-]+(?:\.[\w@-]+)+(?::\d+)?|[\w-]*:\d+)$`)
-	// connection matches URLs and DSNs, of which only parts are secret.
-	connection = regexp.MustCompile(`^[a-zA-Z][\w+.:-]*://|@(?:tcp|unix)\(|(?:^| )(?:host|dbname)=`)
-	// word matches a word in one case or in camel case, with a few digits after it, or a number.
-	word       = regexp.MustCompile(`^(?:(?:\pL\p{Ll}{1,14}(?:\p{Lu}\p{Ll}{1,14}){0,5}|\p{Lu}{1,12})\d{0,2}|\d{1,10}|.{1,4})$`)
-	singleWord = regexp.MustCompile(`^\pL\p{Ll}{1,11}$`)
-	tokenText  = regexp.MustCompile(`^[\w+~%-][\w+/.~%:-]*=*$`)
-	identifier = regexp.MustCompile(`^(?:[[:xdigit:]]{8}(?:-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}|[[:xdigit:]]{24}|\d{4}-\d\d-\d\d.*)$`)
+	// pathOrHost matches paths, host names and e-mail addresses.
+	pathOrHost = regexp.MustCompile(`^(?:\.{0,2}/[\w./-]*|[\w@-]+(?:\.[\w@-]+)+(?::\d+)?|[\w-]*:\d+)$`)
+	// connectionString matches URLs and DSNs, of which only parts are secret.
+	connectionString = regexp.MustCompile(`^[a-zA-Z][\w+.:-]*://|@(?:tcp|unix)\(|(?:^| )(?:host|dbname)=`)
+	// wordOrNumber matches a word in one case or in camel case, with a few digits after it, or a number.
+	wordOrNumber = regexp.MustCompile(`^(?:(?:\pL\p{Ll}{1,14}(?:\p{Lu}\p{Ll}{1,14}){0,5}|\p{Lu}{1,12})\d{0,2}|\d{1,10}|.{1,4})$`)
+	singleWord   = regexp.MustCompile(`^\pL\p{Ll}{1,11}$`)
+	tokenText    = regexp.MustCompile(`^[\w+~%-][\w+/.~%:-]*=*$`)
+	idOrDate     = regexp.MustCompile(`^(?:[[:xdigit:]]{8}(?:-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}|[[:xdigit:]]{24}|\d{4}-\d\d-\d\d.*)$`)
 
-	// noValue matches booleans, nulls and references to variables.
-	noValue = regexp.MustCompile(`^(?:(?i:true|false|null|nil|none)|\$\{.*\}|\{\{.*\}\}|\$[A-Z_]+)$`)
-	// requestWord matches the words of a request that clients fill in, such as $token.
-	requestWord = regexp.MustCompile(`^\$[a-z]\w*$|\$(?:value|number|newid|client)`)
-	// generated matches the values that clients put in place of such words. A failure trace is about them.
-	generated = regexp.MustCompile(`\bv\d{5}\b|^\d{5}$|5e900000-0000-4000-8000-`)
+	// nullOrReference matches booleans, nulls and references to variables.
+	nullOrReference = regexp.MustCompile(`^(?:(?i:true|false|null|nil|none)|\$\{.*\}|\{\{.*\}\}|\$[A-Z_]+)$`)
+	// requestPlaceholder matches the placeholders in a request that simulated clients fill in, such as $token.
+	requestPlaceholder = regexp.MustCompile(`^\$[a-z]\w*$|\$(?:value|number|newid|client)`)
+	// generatedValue matches the values that simulated clients substitute for placeholders. They are not masked,
+	// because a failure trace must show them.
+	generatedValue = regexp.MustCompile(`\bv\d{5}\b|^\d{5}$|5e900000-0000-4000-8000-`)
 )
 
-// readable reports whether a value consists of words and numbers, unlike a random string.
-func readable(value string) bool {
-	return !slices.ContainsFunc(alphanumeric.FindAllString(value, -1), func(run string) bool { return !word.MatchString(run) })
+// isReadable reports whether a value consists of words and numbers, unlike a random string.
+func isReadable(value string) bool {
+	return !slices.ContainsFunc(alphanumeric.FindAllString(value, -1), func(run string) bool { return !wordOrNumber.MatchString(run) })
 }
 
-// ordinary reports whether a value is harmless under a name that does not suggest a secret.
-func ordinary(value string) bool {
-	return len(value) < 6 || !distinctive(value) || connection.MatchString(value) ||
-		readable(value) && (plainValue.MatchString(value) || location.MatchString(value))
+// isOrdinaryValue reports whether a value is harmless under a name that does not suggest a secret.
+func isOrdinaryValue(value string) bool {
+	return len(value) < 6 || !isDistinctive(value) || connectionString.MatchString(value) ||
+		isReadable(value) && (plainValue.MatchString(value) || pathOrHost.MatchString(value))
 }
 
-// random reports whether a value looks like a generated key of at least the given length, and not like an ID or a date.
-func random(value string, length int) bool {
-	return len(value) >= length && tokenText.MatchString(value) && !connection.MatchString(value) && !readable(value) && !identifier.MatchString(value)
+// looksRandom reports whether a value has at least minLength bytes and looks like a generated key, rather than an ID or
+// a date.
+func looksRandom(value string, minLength int) bool {
+	return len(value) >= minLength && tokenText.MatchString(value) && !connectionString.MatchString(value) && !isReadable(value) && !idOrDate.MatchString(value)
 }
 
-// The lengths from which a random value is a secret: where the user supplied it under an unknown name, and anywhere else.
+// The minimum lengths at which a random-looking value counts as a secret. The first applies where the context suggests
+// a key, as for a value that the user supplied under an unknown name. The second applies everywhere else.
 const (
-	shortKey = 8
-	longKey  = 20
+	minSuppliedKeyLength = 8
+	minKeyLength         = 20
 )

@@ -7,50 +7,51 @@ import (
 	"strings"
 )
 
-// A kind of source decides which values are secret although their name does not say so.
-type kind int
+// sourceKind classifies the input that secrets are collected from. It decides which values count as secret even though
+// their names do not suggest it.
+type sourceKind int
 
 const (
-	private  kind = iota // headers and settings of the user: every value not known to be harmless
-	document             // other input of the user: those that look random
-	traffic              // messages of a running service: those that look random and are long
-	printed              // output: none, and a name counts only with a value that looks random or is a known secret
+	userSettings   sourceKind = iota // the user's headers and settings: a value is secret unless known to be harmless
+	userInput                        // other input from the user: a value is secret if it looks random
+	serviceTraffic                   // messages of a running service: a value is secret if it is long and random
+	printedOutput                    // output: a value needs a secret name, and must look random or be a known secret
 )
 
-// A source is where secrets come from.
-type source struct {
-	kind   kind
+// secretSource describes the input in which a secret was found.
+type secretSource struct {
+	kind   sourceKind
 	origin string
-	prefix string // of the names of their variables
+	prefix string // prefix for the Variable of each secret from this source
 }
 
-func (from source) supplied() bool { return from.kind <= document }
+func (from secretSource) isUserSupplied() bool { return from.kind <= userInput }
 
-// inside returns the source for the parts of a named value.
-func (from source) inside(name string) source {
-	return source{max(from.kind, document), from.origin, from.prefix + name + "_"}
+// nestedIn returns the source for secrets that are found inside the value with the given name.
+func (from secretSource) nestedIn(name string) secretSource {
+	return secretSource{max(from.kind, userInput), from.origin, from.prefix + name + "_"}
 }
 
 // Add records a value that is known to be a secret.
 func (s *Set) Add(origin, name, value string) {
-	s.add(source{kind: private, origin: origin}, name, candidate{before: name + "=", value: value}, true)
+	s.addSecret(secretSource{kind: userSettings, origin: origin}, name, candidate{before: name + "=", value: value}, true)
 }
 
-// Setting collects from an environment variable of the user. Its value is a secret unless it is known to be harmless.
-// The secret gets name as its Variable, unless an earlier setting has the same name or the same value.
-func (s *Set) Setting(origin, name, value string) {
-	from := source{kind: private, origin: origin}
-	s.setting(from, name, value)
-	defer s.keepName(origin, name, value)
-	// Whatever the name and the format, no part that could be a key stays visible.
+// AddSetting collects secrets from an environment variable that the user set. The value is a secret unless it is known
+// to be harmless. The secret gets name as its Variable, unless an earlier setting has the same name or the same value.
+func (s *Set) AddSetting(origin, name, value string) {
+	from := secretSource{kind: userSettings, origin: origin}
+	s.collectSetting(from, name, value)
+	defer s.keepVariableName(origin, name, value)
+	// Regardless of the setting's name and format, mask every part of the value that could be a key.
 	rest := s.Mask(value)
 	for _, part := range keyText.FindAllString(rest, -1) {
-		if len(part) >= shortKey && !readable(part) && strings.Contains(value, part) {
-			s.add(from.inside(name), "key", candidate{value: part}, true)
+		if len(part) >= minSuppliedKeyLength && !isReadable(part) && strings.Contains(value, part) {
+			s.addSecret(from.nestedIn(name), "key", candidate{value: part}, true)
 		}
 	}
 	if m := userAndPassword.FindStringSubmatch(rest); m != nil {
-		s.add(from.inside(name), "password", candidate{before: m[1], value: m[2]}, false)
+		s.addSecret(from.nestedIn(name), "password", candidate{before: m[1], value: m[2]}, false)
 	}
 }
 
@@ -59,163 +60,171 @@ var (
 	userAndPassword = regexp.MustCompile(`^([\w.@-]+:)([^\d\s/\\][^\s/]*)$`)
 )
 
-// Entry collects from an entry of a configuration file. Its value is a secret if its name or its form suggests that.
-func (s *Set) Entry(origin, name, value string) {
-	s.setting(source{kind: document, origin: origin}, name, value)
+// AddConfigEntry collects secrets from an entry of a configuration file. The value is a secret if its name or its form
+// suggests that.
+func (s *Set) AddConfigEntry(origin, name, value string) {
+	s.collectSetting(secretSource{kind: userInput, origin: origin}, name, value)
 }
 
-// Environment collects the variables of a process, given as NAME=VALUE, whose names or URLs show that they are secret.
-func (s *Set) Environment(variables []string) {
+// AddEnvironment collects secrets from the environment of a process, given as NAME=VALUE strings. It considers only
+// variables that have a secret-looking name or contain a URL.
+func (s *Set) AddEnvironment(variables []string) {
 	for _, v := range variables {
-		if name, value, _ := strings.Cut(v, "="); secretName(name) && distinctive(value) || strings.Contains(value, "://") {
-			s.Entry("the environment", name, value)
+		if name, value, _ := strings.Cut(v, "="); isSecretName(name) && isDistinctive(value) || strings.Contains(value, "://") {
+			s.AddConfigEntry("the environment", name, value)
 		}
 	}
 }
 
-func (s *Set) setting(from source, name, value string) {
-	s.field(from, name, candidate{before: name + "=", value: value})
-	s.scan(from.inside(name), value)
+func (s *Set) collectSetting(from secretSource, name, value string) {
+	s.collectField(from, name, candidate{before: name + "=", value: value})
+	s.scanText(from.nestedIn(name), value)
 }
 
-// Arguments collects from a command line: -name=value, -name value, and each argument as Text does.
-func (s *Set) Arguments(origin string, args []string) {
-	from := source{kind: document, origin: origin}
+// AddArguments collects secrets from command-line arguments. It recognizes -name=value and -name value, and also scans
+// each argument as AddText does.
+func (s *Set) AddArguments(origin string, args []string) {
+	from := secretSource{kind: userInput, origin: origin}
 	for i, arg := range args {
 		name, value, hasValue := strings.Cut(strings.TrimLeft(arg, "-"), "=")
 		switch {
 		case !strings.HasPrefix(arg, "-"):
-			if random(arg, longKey) && !strings.Contains(arg, "/") {
-				s.add(from, "argument", candidate{value: arg}, true)
+			if looksRandom(arg, minKeyLength) && !strings.Contains(arg, "/") {
+				s.addSecret(from, "argument", candidate{value: arg}, true)
 			}
 		case hasValue:
-			s.field(from, name, candidate{before: name + "=", value: value})
+			s.collectField(from, name, candidate{before: name + "=", value: value})
 		case i+1 < len(args) && !strings.HasPrefix(args[i+1], "-"):
-			s.field(from, name, candidate{before: name + " ", value: args[i+1]})
+			s.collectField(from, name, candidate{before: name + " ", value: args[i+1]})
 		}
-		s.scan(from, arg)
+		s.scanText(from, arg)
 	}
 }
 
-// Text collects from text of the user in any format: JSON, YAML, a curl command, a URL.
-func (s *Set) Text(origin, text string) { s.scan(source{kind: document, origin: origin}, text) }
-
-// Request collects from an HTTP request of the user. The header has lines of the form "Name: value".
-func (s *Set) Request(origin, path, header, body string) {
-	s.message(source{kind: document, origin: origin}, path, header, body)
+// AddText collects secrets from user-supplied text in any format, such as JSON, YAML, a curl command or a URL.
+func (s *Set) AddText(origin, text string) {
+	s.scanText(secretSource{kind: userInput, origin: origin}, text)
 }
 
-// Traffic collects from a request to a running service or from its response, for the tokens and cookies that it issues.
-func (s *Set) Traffic(path, header, body string) {
+// AddRequest collects secrets from an HTTP request that the user supplied. The header has lines of the form "Name:
+// value".
+func (s *Set) AddRequest(origin, path, header, body string) {
+	s.collectHTTPMessage(secretSource{kind: userInput, origin: origin}, path, header, body)
+}
+
+// AddTraffic collects the tokens and cookies that a running service issues, from one of its requests or responses.
+func (s *Set) AddTraffic(path, header, body string) {
 	const most = 16 << 10 // reports show only the start of a body
-	s.message(source{kind: traffic}, path, header, body[:min(most, len(body))])
+	s.collectHTTPMessage(secretSource{kind: serviceTraffic}, path, header, body[:min(most, len(body))])
 }
 
-func (s *Set) message(from source, path, header, body string) {
+func (s *Set) collectHTTPMessage(from secretSource, path, header, body string) {
 	for line := range strings.Lines(header) {
 		name, value, _ := strings.Cut(line, ":")
-		s.header(from, strings.TrimSpace(name), strings.TrimSpace(value))
+		s.collectHeader(from, strings.TrimSpace(name), strings.TrimSpace(value))
 	}
-	s.path(from, path)
-	s.scan(from, path)
-	s.scan(from, body)
-	if whole := strings.Trim(body, "\" \r\n"); !from.supplied() && random(whole, longKey) {
-		s.add(from, "token", candidate{value: whole}, true)
+	s.collectPathKeys(from, path)
+	s.scanText(from, path)
+	s.scanText(from, body)
+	if whole := strings.Trim(body, "\" \r\n"); !from.isUserSupplied() && looksRandom(whole, minKeyLength) {
+		s.addSecret(from, "token", candidate{value: whole}, true)
 	}
 }
 
-// path collects path segments that look like keys, as in the URL of a webhook.
-func (s *Set) path(from source, path string) {
+// collectPathKeys collects path segments that look like keys, as in the URL of a webhook.
+func (s *Set) collectPathKeys(from secretSource, path string) {
 	path, _, _ = strings.Cut(path, "?")
 	for segment := range strings.SplitSeq(path, "/") {
-		if from.supplied() && random(segment, longKey) {
-			s.add(from, "path_key", candidate{value: segment}, true)
+		if from.isUserSupplied() && looksRandom(segment, minKeyLength) {
+			s.addSecret(from, "path_key", candidate{value: segment}, true)
 		}
 	}
 }
 
 var authScheme = regexp.MustCompile(`(?i)^(?:bearer|basic|token|api-?key|jwt|bot) +`)
 
-func (s *Set) header(from source, name, value string) {
-	s.scan(from.inside(name), value)
+func (s *Set) collectHeader(from secretSource, name, value string) {
+	s.scanText(from.nestedIn(name), value)
 	scheme := authScheme.FindString(value)
 	switch lower := strings.ToLower(name); {
 	case harmlessHeader.MatchString(name):
 	case lower == "cookie" || lower == "set-cookie":
 		for pair := range strings.SplitSeq(value, ";") {
 			cookie, value, _ := strings.Cut(strings.TrimSpace(pair), "=")
-			s.credential(from, "cookie_"+cookie, candidate{before: cookie + "=", value: strings.Trim(value, `"`)})
+			s.collectCredential(from, "cookie_"+cookie, candidate{before: cookie + "=", value: strings.Trim(value, `"`)})
 			if lower == "set-cookie" {
-				break // attributes follow
+				break // the remaining pairs are cookie attributes
 			}
 		}
-	case strings.EqualFold(strings.TrimSpace(scheme), "basic") && s.basic(from, value[len(scheme):]):
+	case strings.EqualFold(strings.TrimSpace(scheme), "basic") && s.collectBasicAuth(from, value[len(scheme):]):
 	case scheme != "":
-		s.credential(from, strings.TrimSpace(scheme)+"_token", candidate{before: scheme, value: value[len(scheme):]})
-	case from.supplied() || !readable(value) || secretName(name):
-		s.credential(from, name, candidate{before: name + ": ", value: value})
+		s.collectCredential(from, strings.TrimSpace(scheme)+"_token", candidate{before: scheme, value: value[len(scheme):]})
+	case from.isUserSupplied() || !isReadable(value) || isSecretName(name):
+		s.collectCredential(from, name, candidate{before: name + ": ", value: value})
 	}
 }
 
-// credential adds the value of a header or a cookie, unless both its name and the value are ordinary.
-func (s *Set) credential(from source, name string, c candidate) {
-	if !requestWord.MatchString(c.value) && (secretName(name) || !ordinary(c.value)) {
-		s.addDecoded(from, name, c, secretName(name) || !singleWord.MatchString(c.value))
+// collectCredential adds the value of a header or a cookie as a secret, unless both the name and the value look
+// harmless.
+func (s *Set) collectCredential(from secretSource, name string, c candidate) {
+	if !requestPlaceholder.MatchString(c.value) && (isSecretName(name) || !isOrdinaryValue(c.value)) {
+		s.addDecoded(from, name, c, isSecretName(name) || !singleWord.MatchString(c.value))
 	}
 }
 
-// basic adds the credentials of HTTP basic authentication, and reports whether they could be decoded.
-func (s *Set) basic(from source, encoded string) bool {
+// collectBasicAuth adds the credentials of HTTP basic authentication, and reports whether they could be decoded.
+func (s *Set) collectBasicAuth(from secretSource, encoded string) bool {
 	decoded, err := base64.StdEncoding.DecodeString(encoded)
 	if err != nil || !strings.Contains(string(decoded), ":") {
 		return false
 	}
-	s.user(from, string(decoded))
-	if !distinctive(string(decoded)) { // user has added no encodings
-		s.add(from, "basic_auth_base64", candidate{before: "Basic ", value: encoded}, false)
+	s.collectUserPassword(from, string(decoded))
+	if !isDistinctive(string(decoded)) { // collectUserPassword did not add its base64 form
+		s.addSecret(from, "basic_auth_base64", candidate{before: "Basic ", value: encoded}, false)
 	}
 	return true
 }
 
-// user adds USER:PASSWORD. Some services take their key as the user, without a password.
-func (s *Set) user(from source, pair string) {
+// collectUserPassword adds the secrets of a USER:PASSWORD pair. The user counts as a secret too if it may be an API
+// key, which some services accept in place of a user name.
+func (s *Set) collectUserPassword(from secretSource, pair string) {
 	user, password, _ := strings.Cut(pair, ":")
-	s.add(from, "basic_auth", candidate{before: "-u ", value: pair}, true)
-	s.add(from, "basic_auth_password", candidate{before: user + ":", value: password}, true)
-	if password == "" || random(user, longKey) {
-		s.add(from, "basic_auth_user", candidate{value: user, after: ":"}, true)
+	s.addSecret(from, "basic_auth", candidate{before: "-u ", value: pair}, true)
+	s.addSecret(from, "basic_auth_password", candidate{before: user + ":", value: password}, true)
+	if password == "" || looksRandom(user, minKeyLength) {
+		s.addSecret(from, "basic_auth_user", candidate{value: user, after: ":"}, true)
 	}
 }
 
-// field adds a named value if it is a secret by the rules of its source.
-func (s *Set) field(from source, name string, c candidate) {
+// collectField adds a named value to the set if it counts as a secret for the kind of source that it comes from.
+func (s *Set) collectField(from secretSource, name string, c candidate) {
 	secret, everywhere := false, true
 	switch {
-	case noValue.MatchString(c.value), from.kind != private && requestWord.MatchString(c.value):
-	case secretName(name):
-		secret = from.kind != printed || len(c.value) >= shortKey && !readable(c.value) || s.isSupplied(c.value)
-		everywhere = from.supplied() || !readable(c.value) // "bad token: missing header" names no token
-	case from.kind == printed:
-	case harmlessName(name):
-		secret = from.kind == private && random(c.value, longKey)
-	case from.kind == private:
-		secret, everywhere = !ordinary(c.value), !singleWord.MatchString(c.value)
-	case from.kind == document:
-		secret = random(c.value, shortKey)
+	case nullOrReference.MatchString(c.value), from.kind != userSettings && requestPlaceholder.MatchString(c.value):
+	case isSecretName(name):
+		secret = from.kind != printedOutput || len(c.value) >= minSuppliedKeyLength && !isReadable(c.value) || s.isSupplied(c.value)
+		everywhere = from.isUserSupplied() || !isReadable(c.value) // "bad token: missing header" names no token
+	case from.kind == printedOutput:
+	case isHarmlessName(name):
+		secret = from.kind == userSettings && looksRandom(c.value, minKeyLength)
+	case from.kind == userSettings:
+		secret, everywhere = !isOrdinaryValue(c.value), !singleWord.MatchString(c.value)
+	case from.kind == userInput:
+		secret = looksRandom(c.value, minSuppliedKeyLength)
 	default:
-		secret = random(c.value, longKey)
+		secret = looksRandom(c.value, minKeyLength)
 	}
 	if secret {
 		s.addDecoded(from, name, c, everywhere)
 	}
 }
 
-// addDecoded adds a value as it is written, and as a service reads it if it has URL or JSON escapes.
-func (s *Set) addDecoded(from source, name string, c candidate, everywhere bool) {
-	s.add(from, name, c, everywhere)
+// addDecoded adds a secret as it is written and, if it contains URL or JSON escapes, also in its decoded form.
+func (s *Set) addDecoded(from secretSource, name string, c candidate, everywhere bool) {
+	s.addSecret(from, name, c, everywhere)
 	for _, decode := range []func(string) (string, error){url.QueryUnescape, url.PathUnescape, unescapeJSON} {
 		if decoded, err := decode(c.value); err == nil && decoded != c.value {
-			s.add(from, name+"_decoded", candidate{c.before, decoded, c.after}, everywhere)
+			s.addSecret(from, name+"_decoded", candidate{c.before, decoded, c.after}, everywhere)
 		}
 	}
 }

@@ -10,10 +10,10 @@ const Placeholder = "SECRET"
 // Mask returns text with Placeholder in place of each secret. It first collects the secrets that the text itself
 // identifies, such as the password of a URL.
 func (s *Set) Mask(text string) string {
-	s.scan(source{kind: printed}, text)
+	s.scanText(secretSource{kind: printedOutput}, text)
 	var b strings.Builder
 	at := 0
-	for _, m := range s.find(text, func(*pattern) bool { return true }) {
+	for _, m := range s.findMatches(text, func(*pattern) bool { return true }) {
 		b.WriteString(text[at:m.start])
 		b.WriteString(Placeholder)
 		at = m.end
@@ -25,16 +25,16 @@ func (s *Set) Mask(text string) string {
 	return b.String() + text[at:]
 }
 
-// A Part is a piece of a text.
+// A Part is a piece of the text that Set.Split was given: either a secret or the text between secrets.
 type Part struct {
 	Text   string
 	Secret *Secret // not nil if Text is this secret, possibly encoded
 }
 
-// Split cuts a text at the secrets that the user supplied. The parts add up to the text.
+// Split splits text into user-supplied secrets and the text between them. Concatenating the parts yields text again.
 func (s *Set) Split(text string) (parts []Part) {
 	at := 0
-	for _, m := range s.find(text, func(p *pattern) bool { return p.secret != nil }) {
+	for _, m := range s.findMatches(text, func(p *pattern) bool { return p.secret != nil }) {
 		if at < m.start {
 			parts = append(parts, Part{Text: text[at:m.start]})
 		}
@@ -46,54 +46,55 @@ func (s *Set) Split(text string) (parts []Part) {
 	return parts
 }
 
-// Leaked returns a secret of the user that text contains, or nil. It ignores matches that may be a coincidence.
-func (s *Set) Leaked(text string) *Secret {
-	if found := s.find(text, func(p *pattern) bool { return p.secret != nil && !p.word }); len(found) > 0 {
+// FindLeak returns a user-supplied secret that occurs in text, or nil. It ignores matches that may be a coincidence.
+func (s *Set) FindLeak(text string) *Secret {
+	if found := s.findMatches(text, func(p *pattern) bool { return p.secret != nil && !p.word }); len(found) > 0 {
 		return found[0].secret
 	}
 	return nil
 }
 
-// A match is the position of a secret in a text.
-type match struct {
+// secretMatch is the position of a secret in a text.
+type secretMatch struct {
 	start, end int
 	secret     *Secret
 }
 
-// find returns the matches of the wanted patterns in order. Matches that overlap are merged.
-func (s *Set) find(text string, wanted func(*pattern) bool) (matches []match) {
+// findMatches returns the places in text where a pattern accepted by wanted occurs, in order. Overlapping matches are
+// merged.
+func (s *Set) findMatches(text string, wanted func(*pattern) bool) (matches []secretMatch) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	bare, offsets := withoutQuoting(text), make([]int, 0, len(text))
 	for i := range len(text) {
-		if strings.IndexByte(quoting, text[i]) < 0 {
+		if strings.IndexByte(quotingChars, text[i]) < 0 {
 			offsets = append(offsets, i)
 		}
 	}
-	for at := 0; at+keyLength <= len(bare); at++ {
-		patterns := s.patterns[bare[at:at+keyLength]]
+	for at := 0; at+minPatternLength <= len(bare); at++ {
+		patterns := s.patterns[bare[at:at+minPatternLength]]
 		for i := range patterns {
 			p := &patterns[i]
 			end := p.matchEnd(bare[at:])
-			if end == 0 || !wanted(p) || p.word && strings.Contains(s.public, p.text) {
+			if end == 0 || !wanted(p) || p.word && strings.Contains(s.publicText, p.text) {
 				continue
 			}
-			m := match{offsets[at+p.start], offsets[at+end-1] + 1, p.secret}
+			m := secretMatch{offsets[at+p.start], offsets[at+end-1] + 1, p.secret}
 			if p.start > 0 && m.end < len(text) && isAlphanumeric(text[m.end]) {
-				continue // the context precedes a longer value
+				continue // the text has a longer value here, which only starts like the secret
 			}
 			// The secret itself may begin or end with quoting characters.
-			if start := m.start - len(p.encoded) + len(strings.TrimLeft(p.encoded, quoting)); start >= 0 && strings.HasPrefix(text[start:], p.encoded) {
+			if start := m.start - len(p.encoded) + len(strings.TrimLeft(p.encoded, quotingChars)); start >= 0 && strings.HasPrefix(text[start:], p.encoded) {
 				m.start, m.end = start, start+len(p.encoded)
 			}
-			matches = merge(matches, m)
+			matches = insertMatch(matches, m)
 		}
 	}
 	return matches
 }
 
-// matchEnd returns where the secret ends if text starts with the pattern, or 0. The text may have been truncated inside
-// the secret: an ellipsis shows that, and so does a prefix that is too long for a coincidence.
+// matchEnd returns the offset in text at which the secret ends if text starts with the pattern, and 0 otherwise. It
+// also matches a truncated secret, if an ellipsis follows it or if the matching prefix is too long to be a coincidence.
 func (p *pattern) matchEnd(text string) int {
 	const unmistakable = 12
 	n := 0
@@ -105,14 +106,15 @@ func (p *pattern) matchEnd(text string) int {
 		return p.end
 	case n <= p.start:
 		return 0
-	case strings.HasPrefix(text[n:], "…"), strings.HasPrefix(text[n:], "..."), n-p.start >= unmistakable && !readable(p.text[p.start:n]):
+	case strings.HasPrefix(text[n:], "…"), strings.HasPrefix(text[n:], "..."), n-p.start >= unmistakable && !isReadable(p.text[p.start:n]):
 		return min(n, p.end)
 	}
 	return 0
 }
 
-// merge inserts m into sorted, disjoint matches. Of matches that overlap, the longest names the secret.
-func merge(matches []match, m match) []match {
+// insertMatch inserts m into a sorted list of disjoint matches. Overlapping matches are joined into one, which refers
+// to the secret of the longest.
+func insertMatch(matches []secretMatch, m secretMatch) []secretMatch {
 	i := len(matches)
 	for i > 0 && matches[i-1].end > m.start {
 		i--
@@ -125,12 +127,12 @@ func merge(matches []match, m match) []match {
 		}
 		m.start, m.end = min(m.start, other.start), max(m.end, other.end)
 	}
-	return append(matches[:i], append([]match{m}, rest...)...)
+	return append(matches[:i], append([]secretMatch{m}, rest...)...)
 }
 
-// quoting holds the characters that JSON, Go, POSIX shells and cmd.exe insert when they quote. Matching skips them, so
-// it finds a secret however often it has been quoted.
-const quoting = `\^'"`
+// quotingChars holds the characters that JSON, Go, POSIX shells and cmd.exe insert when they quote. Matching skips
+// them, so it finds a secret however often it has been quoted.
+const quotingChars = `\^'"`
 
 var withoutQuoting = strings.NewReplacer(`\`, "", "^", "", "'", "", `"`, "").Replace
 

@@ -19,41 +19,43 @@ func TestSources(t *testing.T) {
 	const key = "Zq7Xw4Vk9J"
 	basic := base64.StdEncoding.EncodeToString([]byte("admin:" + key))
 	sources := map[string]func(*Set){
-		"setting with any name": func(s *Set) { s.Setting("", "STRIPE", key) },
-		"URL":                   func(s *Set) { s.Setting("", "BROKER_URL", "amqp://app:"+key+"@broker/") },
-		"URL without a user":    func(s *Set) { s.Setting("", "REDIS_URL", "redis://:"+key+"@cache:6379") },
-		"URL with a key":        func(s *Set) { s.Setting("", "SENTRY_DSN", "https://"+key+"@sentry.example.com/1") },
-		"escaped in a URL":      func(s *Set) { s.Setting("", "DB_URL", "postgres://app:%5A"+key[1:]+"@db/app") },
-		"MySQL DSN":             func(s *Set) { s.Setting("", "DSN", "app:"+key+"@tcp(db:3306)/app") },
-		"Postgres DSN":          func(s *Set) { s.Setting("", "DSN", "host=db password="+key+" dbname=app") },
-		"header in a setting":   func(s *Set) { s.Setting("", "AUTH_HEADER", "Bearer "+key) },
-		"users in a setting":    func(s *Set) { s.Setting("", "BASIC_AUTH_USERS", "admin:"+key) },
-		"user with an @":        func(s *Set) { s.Setting("", "UPSTREAM_URL", "amqp://me@corp:"+key+"@broker/x") },
-		"Oracle DSN":            func(s *Set) { s.Setting("", "DB_DSN", "scott/"+key+"@db:1521/x") },
-		"short key in a path":   func(s *Set) { s.Setting("", "WEBHOOK_URL", "https://example.com/ping/"+key) },
-		"entry":                 func(s *Set) { s.Entry("", "DATABASE_PASSWORD", key) },
-		"process":               func(s *Set) { s.Environment([]string{"PGPASSWORD=" + key}) },
-		"flag":                  func(s *Set) { s.Arguments("", []string{"-db-pass", key}) },
-		"flag with =":           func(s *Set) { s.Arguments("", []string{"--token=" + key}) },
-		"unknown header":        func(s *Set) { s.Request("", "/", "X-Tenant: "+key+"\n", "") },
-		"bearer token":          func(s *Set) { s.Request("", "/", "Authorization: Bearer "+key+"\n", "") },
-		"basic authentication":  func(s *Set) { s.Request("", "/", "Authorization: Basic "+basic+"\n", "") },
-		"cookie":                func(s *Set) { s.Request("", "/", "Cookie: lang=en; user="+key+"\n", "") },
-		"query":                 func(s *Set) { s.Request("", "/a?page=1&k="+key, "", "") },
-		"JSON":                  func(s *Set) { s.Request("", "/", "", `{"a":{"clientSecret": "`+key+`"}}`) },
-		"JSON list":             func(s *Set) { s.Request("", "/", "", `{"tokens":["a", "`+key+`"]}`) },
-		"form":                  func(s *Set) { s.Request("", "/", "", "user=a&pw="+key+"&b=1") },
-		"XML":                   func(s *Set) { s.Request("", "/", "", "<password>"+key+"</password>") },
-		"multipart":             func(s *Set) { s.Request("", "/", "", "name=\"password\"\r\n\r\n"+key+"\r\n--x") },
-		"curl -u":               func(s *Set) { s.Text("", "curl --bad -sSu admin:"+key) },
-		"curl -b":               func(s *Set) { s.Text("", "curl -b 'a=1; b="+key) },
-		"curl -H":               func(s *Set) { s.Text("", `curl -H "X-Tenant `+key+`"`) },
-		"curl for cmd":          func(s *Set) { s.Text("", `curl --data-raw ^"^{^\^"password^\^":^\^"`+key+`^\^"^}^"`) },
-		"private key":           func(s *Set) { s.Text("", "-----BEGIN PRIVATE KEY-----\nAAAAB3Nz\n"+key+"\n-----END PRIVATE KEY-----") },
-		"SQL":                   func(s *Set) { s.SQL("", "create user a with password '"+key+"';") },
-		"issued token":          func(s *Set) { s.Traffic("", "", `{"access_token":"`+key+`"}`) },
-		"issued cookie":         func(s *Set) { s.Traffic("", "Set-Cookie: s="+key+"; Path=/\n", "") },
-		"earlier output":        func(s *Set) { s.Mask("created the account, password: " + key) },
+		"setting with any name": func(s *Set) { s.AddSetting("", "STRIPE", key) },
+		"URL":                   func(s *Set) { s.AddSetting("", "BROKER_URL", "amqp://app:"+key+"@broker/") },
+		"URL without a user":    func(s *Set) { s.AddSetting("", "REDIS_URL", "redis://:"+key+"@cache:6379") },
+		"URL with a key":        func(s *Set) { s.AddSetting("", "SENTRY_DSN", "https://"+key+"@sentry.example.com/1") },
+		"escaped in a URL":      func(s *Set) { s.AddSetting("", "DB_URL", "postgres://app:%5A"+key[1:]+"@db/app") },
+		"MySQL DSN":             func(s *Set) { s.AddSetting("", "DSN", "app:"+key+"@tcp(db:3306)/app") },
+		"Postgres DSN":          func(s *Set) { s.AddSetting("", "DSN", "host=db password="+key+" dbname=app") },
+		"header in a setting":   func(s *Set) { s.AddSetting("", "AUTH_HEADER", "Bearer "+key) },
+		"users in a setting":    func(s *Set) { s.AddSetting("", "BASIC_AUTH_USERS", "admin:"+key) },
+		"user with an @":        func(s *Set) { s.AddSetting("", "UPSTREAM_URL", "amqp://me@corp:"+key+"@broker/x") },
+		"Oracle DSN":            func(s *Set) { s.AddSetting("", "DB_DSN", "scott/"+key+"@db:1521/x") },
+		"short key in a path":   func(s *Set) { s.AddSetting("", "WEBHOOK_URL", "https://example.com/ping/"+key) },
+		"entry":                 func(s *Set) { s.AddConfigEntry("", "DATABASE_PASSWORD", key) },
+		"process":               func(s *Set) { s.AddEnvironment([]string{"PGPASSWORD=" + key}) },
+		"flag":                  func(s *Set) { s.AddArguments("", []string{"-db-pass", key}) },
+		"flag with =":           func(s *Set) { s.AddArguments("", []string{"--token=" + key}) },
+		"unknown header":        func(s *Set) { s.AddRequest("", "/", "X-Tenant: "+key+"\n", "") },
+		"bearer token":          func(s *Set) { s.AddRequest("", "/", "Authorization: Bearer "+key+"\n", "") },
+		"basic authentication":  func(s *Set) { s.AddRequest("", "/", "Authorization: Basic "+basic+"\n", "") },
+		"cookie":                func(s *Set) { s.AddRequest("", "/", "Cookie: lang=en; user="+key+"\n", "") },
+		"query":                 func(s *Set) { s.AddRequest("", "/a?page=1&k="+key, "", "") },
+		"JSON":                  func(s *Set) { s.AddRequest("", "/", "", `{"a":{"clientSecret": "`+key+`"}}`) },
+		"JSON list":             func(s *Set) { s.AddRequest("", "/", "", `{"tokens":["a", "`+key+`"]}`) },
+		"form":                  func(s *Set) { s.AddRequest("", "/", "", "user=a&pw="+key+"&b=1") },
+		"XML":                   func(s *Set) { s.AddRequest("", "/", "", "<password>"+key+"</password>") },
+		"multipart":             func(s *Set) { s.AddRequest("", "/", "", "name=\"password\"\r\n\r\n"+key+"\r\n--x") },
+		"curl -u":               func(s *Set) { s.AddText("", "curl --bad -sSu admin:"+key) },
+		"curl -b":               func(s *Set) { s.AddText("", "curl -b 'a=1; b="+key) },
+		"curl -H":               func(s *Set) { s.AddText("", `curl -H "X-Tenant `+key+`"`) },
+		"curl for cmd":          func(s *Set) { s.AddText("", `curl --data-raw ^"^{^\^"password^\^":^\^"`+key+`^\^"^}^"`) },
+		"private key": func(s *Set) {
+			s.AddText("", "-----BEGIN PRIVATE KEY-----\nAAAAB3Nz\n"+key+"\n-----END PRIVATE KEY-----")
+		},
+		"SQL":            func(s *Set) { s.AddSQL("", "create user a with password '"+key+"';") },
+		"issued token":   func(s *Set) { s.AddTraffic("", "", `{"access_token":"`+key+`"}`) },
+		"issued cookie":  func(s *Set) { s.AddTraffic("", "Set-Cookie: s="+key+"; Path=/\n", "") },
+		"earlier output": func(s *Set) { s.Mask("created the account, password: " + key) },
 	}
 	for name, collect := range sources {
 		var s Set
@@ -81,7 +83,7 @@ func TestEncodings(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		value := "Qz" + rapid.StringOfN(rapid.RuneFrom([]rune("ab1 '\"\\^&<>/%+=@:é\t\n$")), 4, 20, -1).Draw(t, "value") + "Jx"
 		var s Set
-		s.Setting("", "PASSWORD", value)
+		s.AddSetting("", "PASSWORD", value)
 		for name, encode := range encodings {
 			if got := s.Mask(encode(value)); strings.Contains(got, "Qz") || strings.Contains(got, "Jx") {
 				t.Fatalf("%s: %s", name, got)
@@ -93,7 +95,7 @@ func TestEncodings(t *testing.T) {
 func TestBinaryEncodings(t *testing.T) {
 	const value = "correct>horse?battery"
 	var s Set
-	s.Setting("", "PASSWORD", value)
+	s.AddSetting("", "PASSWORD", value)
 	if got := s.Mask(hex.EncodeToString([]byte(value))); got != Placeholder {
 		t.Errorf("hex: %s", got)
 	}
@@ -110,8 +112,8 @@ func TestBinaryEncodings(t *testing.T) {
 func TestTruncated(t *testing.T) {
 	const value = "k3Zq7Xw4Vk9Jm2Rt5Ny8"
 	var s Set
-	s.Setting("", "KEY", value)
-	for n := keyLength; n <= len(value); n++ {
+	s.AddSetting("", "KEY", value)
+	for n := minPatternLength; n <= len(value); n++ {
 		if got := s.Mask(`{"token":"` + value[:n] + "… (300 bytes)"); got != `{"token":"SECRET… (300 bytes)` {
 			t.Errorf("%d bytes: %s", n, got)
 		}
@@ -124,21 +126,21 @@ func TestTruncated(t *testing.T) {
 // TestMask checks that short and ordinary secrets are masked in their context, and that nothing else is.
 func TestMask(t *testing.T) {
 	var s Set
-	s.Public("/orders/{id}")
+	s.MarkPublic("/orders/{id}")
 	for _, setting := range []string{
 		"DB_PASS=postgres", "PIN=1", "API_TOKEN=orders", "USE_TOKEN=true", "WORKERS=1", "DB_HOST=database.internal", "TOKEN_TTL=3600s",
 		"UPLOADS=/var/uploads", "DB_URL=postgres://app:app@db/shop", "THEME=midnight", "A_SECRET=abcd1234", "B_SECRET=1234wxyz", "SMTP_PASS=swordfish",
 		"REDIS_AUTH=hunter.two", "MASTERKEY=4815162342", "BASIC_AUTH_USERS=admin:letmein", "PING_URL=https://example.com/7d444840-9dc0-11d1-b245-5ffdce74fad2",
 	} {
 		name, value, _ := strings.Cut(setting, "=")
-		s.Setting("", name, value)
+		s.AddSetting("", name, value)
 	}
-	s.Environment([]string{"PWD=/home/me/work", "HOME=/home/me"})
-	s.Request("", "/notes?sort=created_at", "Content-Type: application/json\nX-Action: a\nAuthorization: Bearer $token\n", `{"password":"y","key":"color"}`)
-	s.Request("", "/", "Authorization: Basic YTpi\n", `{"password":"$value","email":"a@example.com","user_id":"550e8400-e29b-41d4-a716-446655440000"}`)
-	s.Traffic("/login", "", `{"password":"v50014"}`)
-	s.Traffic("", "", `{"error":"bad token: missing header","errors":{"password":"required"},"total_tokens":123456}`)
-	s.Traffic("", "Set-Cookie: s=1; Domain=example.com\n", `{"id":"3bff05ad-e29b-41d4-a716-446655440000","token_type":"Bearer"}`)
+	s.AddEnvironment([]string{"PWD=/home/me/work", "HOME=/home/me"})
+	s.AddRequest("", "/notes?sort=created_at", "Content-Type: application/json\nX-Action: a\nAuthorization: Bearer $token\n", `{"password":"y","key":"color"}`)
+	s.AddRequest("", "/", "Authorization: Basic YTpi\n", `{"password":"$value","email":"a@example.com","user_id":"550e8400-e29b-41d4-a716-446655440000"}`)
+	s.AddTraffic("/login", "", `{"password":"v50014"}`)
+	s.AddTraffic("", "", `{"error":"bad token: missing header","errors":{"password":"required"},"total_tokens":123456}`)
+	s.AddTraffic("", "Set-Cookie: s=1; Domain=example.com\n", `{"id":"3bff05ad-e29b-41d4-a716-446655440000","token_type":"Bearer"}`)
 	for _, text := range []string{
 		"postgres1: a real postgres, 1 run, true", "GET /orders/1 at database.internal in /var/uploads for 3600s until midnight", "/home/me/work",
 		"GET /notes?sort=created_at (Content-Type: application/json; X-Action: a; Authorization: Bearer $token)", `{"password":"yes","key":"color"}`,
@@ -174,9 +176,9 @@ func TestMask(t *testing.T) {
 // TestMaskKeepsNeighbors checks that the text next to a secret stays. The order matters, because Mask also collects.
 func TestMaskKeepsNeighbors(t *testing.T) {
 	var s Set
-	s.Setting("", "PRIVATE_KEY", "-----BEGIN PRIVATE KEY-----\nk3Zq7Xw4Vk9Jm2Rt5Ny8\nHb6Lc1Fd0Gs4Pw7Ta9Ue\n-----END PRIVATE KEY-----\n")
-	s.Setting("", "SEARCH_URL", "https://search.test/?apikey=Qv83nTz5kd&x=1")
-	s.Setting("", "DSN", "app:Wm47xKp2@tcp(db)/app")
+	s.AddSetting("", "PRIVATE_KEY", "-----BEGIN PRIVATE KEY-----\nk3Zq7Xw4Vk9Jm2Rt5Ny8\nHb6Lc1Fd0Gs4Pw7Ta9Ue\n-----END PRIVATE KEY-----\n")
+	s.AddSetting("", "SEARCH_URL", "https://search.test/?apikey=Qv83nTz5kd&x=1")
+	s.AddSetting("", "DSN", "app:Wm47xKp2@tcp(db)/app")
 	for _, test := range [][2]string{
 		{"log: k3Zq7Xw4Vk9Jm2Rt5Ny8\n", "log: SECRET\n"},
 		{`{"url":"/?apikey=Qv83nTz5kd\u0026x=1"}`, `{"url":"/?apikey=SECRET\u0026x=1"}`},
@@ -195,10 +197,10 @@ func TestMaskKeepsNeighbors(t *testing.T) {
 
 func TestSplit(t *testing.T) {
 	var s Set
-	s.Setting(".env", "DB_URL", "postgres://app:hunter2@db")
-	s.Setting("--env", "KEY", `"quoted1"`)
-	s.Request("a.har", "/", "", `[{"password":"first-one"},{"password":"second-one"}]`)
-	s.Traffic("", "", `{"token":"issued123"}`)
+	s.AddSetting(".env", "DB_URL", "postgres://app:hunter2@db")
+	s.AddSetting("--env", "KEY", `"quoted1"`)
+	s.AddRequest("a.har", "/", "", `[{"password":"first-one"},{"password":"second-one"}]`)
+	s.AddTraffic("", "", `{"token":"issued123"}`)
 	got := ""
 	for _, part := range s.Split(`hunter2 "quoted1" first-one second-one issued123`) {
 		if part.Secret == nil {
@@ -217,7 +219,7 @@ func TestSplitKeepsText(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		text := strings.Join(rapid.SliceOfN(fragments, 0, 30).Draw(t, "text"), "")
 		var s Set
-		s.Text("", text)
+		s.AddText("", text)
 		s.Mask(text)
 		joined := ""
 		for _, part := range s.Split(text) {

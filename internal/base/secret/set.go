@@ -37,12 +37,12 @@ type Secret struct {
 
 // A Set holds the secrets collected so far. The zero value is empty and ready to use. It is safe for concurrent use.
 type Set struct {
-	mutex     sync.Mutex
-	patterns  map[string][]pattern // by their first keyLength bytes
-	added     map[candidate]bool   // true if the user supplied it
-	supplied  map[string]*Secret   // by value
-	variables map[string]*Secret   // by Variable
-	public    string
+	mutex      sync.Mutex
+	patterns   map[string][]pattern // by their first minPatternLength bytes
+	added      map[candidate]bool   // true if the user supplied it
+	supplied   map[string]*Secret   // by value
+	variables  map[string]*Secret   // by Variable
+	publicText string
 }
 
 // A candidate is a secret value with the text that surrounded it.
@@ -57,20 +57,22 @@ type pattern struct {
 	secret     *Secret // nil unless the user supplied it
 }
 
-// keyLength is the length of the shortest pattern.
-const keyLength = 4
+// minPatternLength is the length of the shortest pattern. Patterns are indexed by a prefix of this length.
+const minPatternLength = 4
 
-// Public declares text that is no secret, such as the routes of a service. A password that is one of its words is
-// masked only in its context: masking the word in a route would reveal the password.
-func (s *Set) Public(text string) {
+// MarkPublic declares that text is not secret, as the routes of a service are not. A password that also occurs as a
+// word in such text is masked only in its original context, because masking the word in a route would reveal the
+// password.
+func (s *Set) MarkPublic(text string) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	s.public += text + "\n"
+	s.publicText += text + "\n"
 }
 
-// add records a secret. Unless everywhere is set and the value is distinctive, it is masked only in its context.
-func (s *Set) add(from source, name string, c candidate, everywhere bool) {
-	if c.value == "" || c.value == Placeholder || !from.supplied() && generated.MatchString(c.value) {
+// addSecret records a secret. It is masked wherever it occurs if everywhere is set and the value is distinctive.
+// Otherwise it is masked only next to the text that surrounded it when it was found.
+func (s *Set) addSecret(from secretSource, name string, c candidate, everywhere bool) {
+	if c.value == "" || c.value == Placeholder || !from.isUserSupplied() && generatedValue.MatchString(c.value) {
 		return
 	}
 	s.mutex.Lock()
@@ -79,49 +81,49 @@ func (s *Set) add(from source, name string, c candidate, everywhere bool) {
 		s.patterns, s.added = map[string][]pattern{}, map[candidate]bool{}
 		s.supplied, s.variables = map[string]*Secret{}, map[string]*Secret{}
 	}
-	if supplied, known := s.added[c]; supplied || known && !from.supplied() {
+	if supplied, known := s.added[c]; supplied || known && !from.isUserSupplied() {
 		return
 	}
-	s.added[c] = from.supplied()
+	s.added[c] = from.isUserSupplied()
 	var secret *Secret
-	if from.supplied() {
+	if from.isUserSupplied() {
 		if secret = s.supplied[c.value]; secret == nil {
 			secret = &Secret{Value: c.value, Origin: from.origin}
 			s.assignVariable(secret, from.prefix+name)
 			s.supplied[c.value] = secret
 		}
 	}
-	everywhere = everywhere && distinctive(c.value) && c.value != name
-	if !everywhere || readable(c.value) {
-		for _, encoded := range escapes(c.value) {
-			s.index(candidate{c.before, encoded, c.after}, secret, false)
+	everywhere = everywhere && isDistinctive(c.value) && c.value != name
+	if !everywhere || isReadable(c.value) {
+		for _, encoded := range escapedForms(c.value) {
+			s.addPattern(candidate{c.before, encoded, c.after}, secret, false)
 		}
 	}
 	if everywhere {
-		for _, text := range slices.Concat(escapes(c.value), longLines(c.value)) {
-			s.index(candidate{value: text}, secret, readable(c.value))
+		for _, text := range slices.Concat(escapedForms(c.value), distinctiveLines(c.value)) {
+			s.addPattern(candidate{value: text}, secret, isReadable(c.value))
 		}
 		for _, text := range binaryEncodings(c.value) {
-			s.index(candidate{value: text}, secret, false)
+			s.addPattern(candidate{value: text}, secret, false)
 		}
 	}
 }
 
-// index adds the pattern for one encoding of a secret.
-func (s *Set) index(c candidate, secret *Secret, word bool) {
+// addPattern adds the pattern for one encoding of a secret.
+func (s *Set) addPattern(c candidate, secret *Secret, word bool) {
 	before, value := withoutQuoting(c.before), withoutQuoting(c.value)
 	p := pattern{before + value + withoutQuoting(c.after), len(before), len(before) + len(value), c.value, word, secret}
-	if value == "" || len(p.text) < keyLength {
+	if value == "" || len(p.text) < minPatternLength {
 		return
 	}
-	if key := p.text[:keyLength]; !slices.Contains(s.patterns[key], p) {
+	if key := p.text[:minPatternLength]; !slices.Contains(s.patterns[key], p) {
 		s.patterns[key] = append(s.patterns[key], p)
 	}
 }
 
-// keepName gives the secret with a value the name of the user's variable. A secret that got this name from another
-// source, such as a flag, is renamed.
-func (s *Set) keepName(origin, name, value string) {
+// keepVariableName sets the Variable of the secret with the given value to name, which the user chose. If another
+// secret already got that name from elsewhere, such as from a flag, the other secret is renamed.
+func (s *Set) keepVariableName(origin, name, value string) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	secret, other := s.supplied[value], s.variables[name]
@@ -139,7 +141,7 @@ func (s *Set) keepName(origin, name, value string) {
 // assignVariable gives a secret an unused name for an environment variable, derived from name.
 func (s *Set) assignVariable(secret *Secret, name string) {
 	if !variableName.MatchString(name) {
-		name = strings.Join(wordsOf(name), "_")
+		name = strings.Join(splitName(name), "_")
 	}
 	if !variableName.MatchString(name) {
 		name = "SECRET_" + name
@@ -151,9 +153,9 @@ func (s *Set) assignVariable(secret *Secret, name string) {
 	secret.Variable, s.variables[unique] = unique, secret
 }
 
-// escapes returns a value as it is, and as URLs, JSON, Go and HTML escape it. Escapes that only add quotes and
+// escapedForms returns a value as it is, and as URLs, JSON, Go and HTML escape it. Escapes that only add quotes and
 // backslashes need no entry, because matching skips those characters.
-func escapes(value string) []string {
+func escapedForms(value string) []string {
 	inner := func(quoted string) string { return quoted[1 : len(quoted)-1] }
 	inJSON, _ := json.Marshal(value) // a string always encodes
 	query := url.QueryEscape(value)
@@ -164,18 +166,20 @@ func escapes(value string) []string {
 	}
 }
 
-// longLines returns the lines of a value that has several, such as a private key. Output is masked line by line.
-func longLines(value string) (lines []string) {
+// distinctiveLines returns the distinctive lines of a multi-line secret, such as a private key. Each needs its own
+// pattern, because output is masked line by line.
+func distinctiveLines(value string) (lines []string) {
 	for line := range strings.Lines(value) {
-		if line = strings.TrimSpace(line); line != value && distinctive(line) {
+		if line = strings.TrimSpace(line); line != value && isDistinctive(line) {
 			lines = append(lines, line)
 		}
 	}
 	return lines
 }
 
-// binaryEncodings returns a value in hex and in base64. Inside a longer text, such as "user:password", its base64
-// depends on its offset modulo 3, and the characters at both ends also depend on its neighbors.
+// binaryEncodings returns the hex and base64 encodings of a value. When the value is part of a longer text, such as
+// "user:password", its base64 form depends on its offset modulo 3, so all three forms are returned. They omit the
+// characters at both ends, which also depend on the neighboring bytes.
 func binaryEncodings(value string) []string {
 	all := []string{hex.EncodeToString([]byte(value)), base64.StdEncoding.EncodeToString([]byte(value))}
 	for _, encoding := range []*base64.Encoding{base64.RawStdEncoding, base64.RawURLEncoding} {

@@ -22,21 +22,22 @@ const (
 	Bad    Style = "31;1"
 )
 
-// marker encloses a Style until a Writer turns it into an escape sequence. It is random so that no input can forge it.
-var marker = rand.Text()
+// styleMarker is written before and after a Style in painted text, so that a Writer can replace it with an escape
+// sequence. It is random so that no input can forge it.
+var styleMarker = rand.Text()
 
-var foreignColor = regexp.MustCompile(`\x1b\[[\d;]*m`)
+var colorSequence = regexp.MustCompile(`\x1b\[[\d;]*m`)
 
 // Paint marks text that a Writer will print in this style, if standard output is a terminal with colors.
 func (s Style) Paint(text string) string {
 	if color.NoColor {
 		return text
 	}
-	return marker + string(s) + marker + text + marker + "0" + marker
+	return styleMarker + string(s) + styleMarker + text + styleMarker + "0" + styleMarker
 }
 
 // withoutColors removes the colors of a program's log, which would be unreadable if they were escaped.
-func withoutColors(text string) string { return foreignColor.ReplaceAllString(text, "") }
+func withoutColors(text string) string { return colorSequence.ReplaceAllString(text, "") }
 
 // isControl reports whether a character can move the cursor, start an escape sequence or reorder text.
 func isControl(r rune) bool {
@@ -46,8 +47,9 @@ func isControl(r rune) bool {
 // GitHub Actions runs a line of the log as a command if it starts with "::" after white space, or contains "##[".
 var workflowCommand = regexp.MustCompile(`(?m)^([\s\p{Z}\p{Cf}]*)::`)
 
-// escape writes control characters, invalid UTF-8 and the markers of workflow commands as Go escapes.
-func escape(text string) string {
+// escapeText replaces control characters, invalid UTF-8 and the prefixes of GitHub Actions workflow commands with Go
+// escape sequences.
+func escapeText(text string) string {
 	var b strings.Builder
 	for text = strings.ReplaceAll(text, "\r\n", "\n"); text != ""; {
 		r, size := utf8.DecodeRuneInString(text)
@@ -61,7 +63,8 @@ func escape(text string) string {
 	return strings.ReplaceAll(workflowCommand.ReplaceAllString(b.String(), `$1\x3a:`), "##[", `#\x23[`)
 }
 
-// escapeJSON does the same for a JSON string, without changing its value.
+// escapeJSON escapes control characters and workflow command prefixes in a quoted JSON string, without changing its
+// value.
 func escapeJSON(quoted string) string {
 	var b strings.Builder
 	for _, r := range quoted {

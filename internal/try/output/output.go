@@ -21,8 +21,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/secret"
 )
 
-// A Writer writes masked and escaped lines. It holds back an incomplete line, so a secret may be split across writes.
-// It is safe for concurrent use.
+// A Writer writes masked and escaped lines. It buffers an incomplete line, so that a secret is masked even if
+// it is split across several writes. It is safe for concurrent use.
 type Writer struct {
 	secrets  *secret.Set
 	terminal bool
@@ -43,48 +43,50 @@ func (w *Writer) Write(data []byte) (int, error) {
 	w.mutex.Lock()
 	defer w.mutex.Unlock()
 	w.pending = append(w.pending, data...)
-	return len(data), w.emit(bytes.LastIndexByte(w.pending, '\n') + 1)
+	return len(data), w.writePending(bytes.LastIndexByte(w.pending, '\n') + 1)
 }
 
 // Flush writes an incomplete last line.
 func (w *Writer) Flush() error {
 	w.mutex.Lock()
 	defer w.mutex.Unlock()
-	return w.emit(len(w.pending))
+	return w.writePending(len(w.pending))
 }
 
-// emit writes the first n pending bytes.
-func (w *Writer) emit(n int) error {
+// writePending writes the first n pending bytes.
+func (w *Writer) writePending(n int) error {
 	if n == 0 {
 		return nil
 	}
-	text := w.clean(string(w.pending[:n]))
+	text := w.sanitize(string(w.pending[:n]))
 	w.pending = w.pending[n:]
 	_, err := io.WriteString(w.to, text)
 	return err
 }
 
-// clean returns text as it is printed. It removes foreign colors before it masks, because they may interrupt a secret.
-func (w *Writer) clean(text string) string {
+// sanitize returns text with its secrets masked, control characters escaped and styles applied. It removes other
+// programs' color sequences before masking, because they may occur in the middle of a secret.
+func (w *Writer) sanitize(text string) string {
 	var b strings.Builder
-	for i, piece := range strings.Split(text, marker) {
+	for i, piece := range strings.Split(text, styleMarker) {
 		if i%2 == 1 {
 			b.WriteString("\x1b[" + piece + "m")
 		} else {
-			b.WriteString(escape(w.secrets.Mask(withoutColors(piece))))
+			b.WriteString(escapeText(w.secrets.Mask(withoutColors(piece))))
 		}
 	}
 	return b.String()
 }
 
-// IsTerminal reports whether Status redraws its line.
+// IsTerminal reports whether w writes to a terminal, where ShowStatus redraws its line in place.
 func (w *Writer) IsTerminal() bool { return w.terminal }
 
-// Status shows progress. On a terminal it replaces the previous status, and "" erases it. Elsewhere it prints a line.
-func (w *Writer) Status(line string) {
+// ShowStatus shows a progress line. On a terminal it replaces the previous one, and "" erases it. Otherwise it prints a
+// new line.
+func (w *Writer) ShowStatus(line string) {
 	w.mutex.Lock()
 	defer w.mutex.Unlock()
-	switch line = strings.ReplaceAll(w.clean(line), "\n", " "); {
+	switch line = strings.ReplaceAll(w.sanitize(line), "\n", " "); {
 	case w.terminal:
 		line = "\r\x1b[K" + line
 	case line != "":
@@ -95,8 +97,8 @@ func (w *Writer) Status(line string) {
 
 var jsonString = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
 
-// JSON writes a value as indented JSON. It masks each string separately, so the document stays valid.
-func (w *Writer) JSON(value any) error {
+// WriteJSON writes a value as indented JSON. It masks each string separately, so the document stays valid.
+func (w *Writer) WriteJSON(value any) error {
 	document, err := encodeJSON(value)
 	if err != nil {
 		return err
@@ -124,23 +126,24 @@ func encodeJSON(value any) (string, error) {
 
 // CreateFile saves text in a new file. It fails if the file exists or if the text contains a secret.
 func CreateFile(path, text string, secrets *secret.Set) error {
-	return save(path, text, secrets, os.O_EXCL)
+	return writeFile(path, text, secrets, os.O_EXCL)
 }
 
 // ReplaceFile is like CreateFile, but overwrites an existing file.
 func ReplaceFile(path, text string, secrets *secret.Set) error {
-	return save(path, text, secrets, os.O_TRUNC)
+	return writeFile(path, text, secrets, os.O_TRUNC)
 }
 
-// save refuses a secret instead of masking it, because the files are code and data that masking would break.
-func save(path, text string, secrets *secret.Set, flag int) error {
-	if leaked := secrets.Leaked(text); leaked != nil {
+// writeFile writes text to a file that it opens with the additional flag. It fails if text contains a secret, because
+// the files are code and data that masking would break.
+func writeFile(path, text string, secrets *secret.Set, openFlag int) error {
+	if leaked := secrets.FindLeak(text); leaked != nil {
 		return fmt.Errorf("%s was not written: it would contain the secret %s from %s", path, leaked.Variable, leaked.Origin)
 	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}
-	file, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|flag, 0o644)
+	file, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|openFlag, 0o644)
 	if err != nil {
 		return err
 	}

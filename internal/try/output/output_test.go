@@ -17,8 +17,8 @@ import (
 
 func newWriter() (*Writer, *strings.Builder) {
 	var secrets secret.Set
-	secrets.Setting("--env", "DB_PASS", "hunter2")
-	secrets.Setting("--env", "PIN", "123456")
+	secrets.AddSetting("--env", "DB_PASS", "hunter2")
+	secrets.AddSetting("--env", "PIN", "123456")
 	var b strings.Builder
 	return NewWriter(&b, &secrets), &b
 }
@@ -54,8 +54,8 @@ func TestStatus(t *testing.T) {
 	for terminal, want := range map[bool]string{false: "at SECRET\\r\n", true: "\r\x1b[Kat SECRET\\r\r\x1b[K"} {
 		w, got := newWriter()
 		w.terminal = terminal
-		w.Status("at hunter2\r")
-		w.Status("")
+		w.ShowStatus("at hunter2\r")
+		w.ShowStatus("")
 		if got.String() != want {
 			t.Errorf("terminal %v: got %q, want %q", terminal, got, want)
 		}
@@ -69,14 +69,14 @@ func TestJSON(t *testing.T) {
 	}
 	const controls = "\x1b\x7f\u009b\u202e ##[x] \"\\"
 	w, printed := newWriter()
-	if err := w.JSON(report{"hunter2 123456 " + controls, 123456}); err != nil {
+	if err := w.WriteJSON(report{"hunter2 123456 " + controls, 123456}); err != nil {
 		t.Fatal(err)
 	}
 	var got report
 	if err := json.Unmarshal([]byte(printed.String()), &got); err != nil || got != (report{"SECRET SECRET " + controls, 123456}) {
 		t.Errorf("got %+v, %v", got, err)
 	}
-	if escape(printed.String()) != printed.String() {
+	if escapeText(printed.String()) != printed.String() {
 		t.Errorf("%q is not escaped", printed)
 	}
 }

@@ -1,0 +1,297 @@
+package needs
+
+import (
+	"cmp"
+	"go/ast"
+	"go/token"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// envVar is an environment variable that the source reads.
+type envVar struct {
+	name string
+	valueUsage
+}
+
+// envVarSet is a set of environment variables, in the order in which the source reads them.
+type envVarSet struct {
+	all    []*envVar
+	byName map[string]*envVar
+}
+
+var (
+	envVarName    = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+	upperCaseName = regexp.MustCompile(`^[A-Z][A-Z0-9_]+$`)
+
+	// libraryReader matches the functions of dependencies that read a variable, such as env.GetString and viper.GetInt.
+	libraryReader = regexp.MustCompile(`(?i)^(env\w*|viper|v|vp|k|cfg|conf|config)\.(must|get|string$|int$|bool$|duration$)|(get|must|lookup|require)env`)
+	viperReader   = regexp.MustCompile(`^(viper|v|vp)\.Get(String|Int|Uint|Bool|Duration|Float)`)
+)
+
+func (vs *envVarSet) add(name string, u valueUsage) {
+	if !envVarName.MatchString(name) {
+		return
+	}
+	if vs.byName[name] == nil {
+		vs.byName[name] = &envVar{name: name}
+		vs.all = append(vs.all, vs.byName[name])
+	}
+	vs.byName[name].merge(u)
+}
+
+// get returns the named variable. If the source does not seem to read it, only the name is set in the result.
+func (vs *envVarSet) get(name string) envVar {
+	if v := vs.byName[name]; v != nil {
+		return *v
+	}
+	return envVar{name: name}
+}
+
+// envReaderFunc describes a function that reads the environment variable named by one of its arguments.
+type envReaderFunc struct {
+	key    int // index of the argument that names the variable
+	prefix string
+	valueUsage
+}
+
+// envReadFinder finds the environment variables that function calls read.
+type envReadFinder struct {
+	src      *programSource
+	uses     *usageGraph
+	vars     *envVarSet
+	wrappers map[string]envReaderFunc
+	computed bool // some call reads a variable whose name is not known
+}
+
+func findEnvVars(src *programSource, u *usageGraph) *envVarSet {
+	r := &envReadFinder{src: src, uses: u, vars: &envVarSet{byName: map[string]*envVar{}}, wrappers: map[string]envReaderFunc{}}
+	for known := -1; known < len(r.wrappers); {
+		known = len(r.wrappers)
+		src.inspectCalls(r.recordWrapper)
+	}
+	src.inspectCalls(r.recordRead)
+	src.inspect(r.recordFlagEnvVar)
+	prefix, automatic := r.findViperEnvVars()
+	addEnvVarsFromTags(src, u, r.vars, prefix, automatic)
+	if r.computed {
+		for _, text := range src.stringLiterals {
+			if upperCaseName.MatchString(text) && strings.Contains(text, "_") && r.vars.byName[text] == nil && roleOf(text) != roleOther {
+				r.vars.add(text, valueUsage{allowsEmpty: true})
+			}
+		}
+	}
+	return r.vars
+}
+
+// classifyCall returns how call reads an environment variable; ok is false if it reads none. sure is false if the
+// result was guessed from the function's name alone.
+func (r *envReadFinder) classifyCall(call *ast.CallExpr) (found envReaderFunc, sure, ok bool) {
+	name := lastIdentifier(call.Fun)
+	if w, is := r.wrappers[name]; is && w.key < len(call.Args) && !strings.HasPrefix(calleeName(call), "os.") {
+		_, selected := call.Fun.(*ast.SelectorExpr)
+		return w, !selected || strings.Contains(strings.ToLower(calleeName(call)), "env"), true
+	}
+	if lower := strings.ToLower(name); len(call.Args) == 1 && (lower == "getenv" || lower == "lookupenv") {
+		return envReaderFunc{}, true, true
+	}
+	return envReaderFunc{valueUsage: usageFromName(name)}, false, libraryReader.MatchString(calleeName(call))
+}
+
+// usageFromName infers how a value is used from the name of its type or of the function that reads it. For example,
+// mustGetInt implies a required integer.
+func usageFromName(name string) valueUsage {
+	var u valueUsage
+	for _, word := range splitName(name) {
+		switch strings.TrimRight(word, "0123456789") {
+		case "MUST", "REQUIRE", "REQUIRED":
+			u.required = true
+		case "INT", "UINT", "FLOAT":
+			u.shape = integer
+		case "BOOL":
+			u.shape = boolean
+		case "DURATION":
+			u.shape = duration
+		}
+	}
+	return u
+}
+
+// recordWrapper records the function that encloses call as one that reads an environment variable, if it passes one of
+// its own parameters to call as the variable's name.
+func (r *envReadFinder) recordWrapper(call *ast.CallExpr, stack []ast.Node) {
+	inner, sure, ok := r.classifyCall(call)
+	if !ok || !sure && !viperReader.MatchString(calleeName(call)) {
+		return
+	}
+	key, prefix := call.Args[inner.key], ""
+	if sum, is := key.(*ast.BinaryExpr); is && sum.Op == token.ADD {
+		prefix, _ = r.src.constantValue(sum.X)
+		key = sum.Y
+	}
+	name, signature := enclosingFunc(stack)
+	id, is := key.(*ast.Ident)
+	if _, known := r.wrappers[name]; known || name == "" || !is || !slices.Contains(parameterNames(signature), id.Name) {
+		return
+	}
+	w := envReaderFunc{key: slices.Index(parameterNames(signature), id.Name), prefix: inner.prefix + prefix, valueUsage: usageFromName(name)}
+	if signature.Results != nil && len(signature.Results.List) > 0 {
+		w.shape = cmp.Or(usageFromName(lastIdentifier(signature.Results.List[0].Type)).shape, w.shape)
+	}
+	w.merge(inner.valueUsage)
+	w.merge(r.uses.usageOf(valueLocation{in: call}))
+	w.allowsEmpty = w.allowsEmpty && signature.Results == nil // a wrapper without results only overrides a default
+	r.wrappers[name] = w
+}
+
+// enclosingFunc returns the name and the type of the innermost function in stack. A function literal has the name of
+// the variable that it is assigned to.
+func enclosingFunc(stack []ast.Node) (string, *ast.FuncType) {
+	for i, n := range slices.Backward(stack) {
+		switch n := n.(type) {
+		case *ast.FuncDecl:
+			return n.Name.Name, n.Type
+		case *ast.FuncLit:
+			if a, ok := stack[i-1].(*ast.AssignStmt); ok {
+				return lastIdentifier(a.Lhs[0]), n.Type
+			}
+			return "", n.Type
+		}
+	}
+	return "", nil
+}
+
+// recordRead records the environment variables that call reads, if any, with their defaults.
+func (r *envReadFinder) recordRead(call *ast.CallExpr, stack []ast.Node) {
+	how, sure, ok := r.classifyCall(call)
+	if !ok {
+		return
+	}
+	u := how.valueUsage
+	if len(call.Args) > how.key+1 {
+		text, known := r.src.constantValue(call.Args[how.key+1])
+		switch {
+		case u.required && (known || len(call.Args) == 2 && strings.HasPrefix(strings.ToLower(lastIdentifier(call.Fun)), "must")):
+			u.required = text == "" || text == "true" || usageFromName(lastIdentifier(call.Fun)).required
+			if !u.required && text != "false" {
+				u.hasDefault, u.fallback = true, text
+			}
+		case !u.required && (!known || text != ""):
+			u.hasDefault, u.fallback = true, text
+		}
+	}
+	u.merge(r.uses.usageOf(valueLocation{in: call}))
+	names := r.possibleNames(call.Args[how.key], stack)
+	if name, _ := enclosingFunc(stack); names == nil && sure {
+		_, wrapper := r.wrappers[name]
+		r.computed = r.computed || !wrapper
+	}
+	for _, name := range names {
+		if sure || upperCaseName.MatchString(name) {
+			r.vars.add(how.prefix+name, u)
+		}
+	}
+}
+
+// recordFlagEnvVar records the environment variable that backs a urfave/cli flag.
+func (r *envReadFinder) recordFlagEnvVar(n ast.Node, _ []ast.Node) {
+	lit, ok := n.(*ast.CompositeLit)
+	if !ok || !strings.HasSuffix(lastIdentifier(lit.Type), "Flag") {
+		return
+	}
+	first := literalField(lit, "EnvVars", "EnvVar", "Sources")
+	switch list := first.(type) {
+	case *ast.CompositeLit:
+		first = append(list.Elts, nil)[0]
+	case *ast.CallExpr:
+		first = append(list.Args, nil)[0]
+	}
+	name, _ := r.src.constantValue(first)
+	u := usageFromName(lastIdentifier(lit.Type))
+	required, _ := r.src.constantValue(literalField(lit, "Required"))
+	u.fallback, _ = r.src.constantValue(literalField(lit, "Value"))
+	u.required, u.hasDefault = required == "true", literalField(lit, "Value") != nil
+	u.allowsEmpty = u.shape != anyText
+	r.vars.add(name, u)
+}
+
+// possibleNames returns the possible values of key, which is a constant or the variable of a loop over constants.
+func (r *envReadFinder) possibleNames(key ast.Expr, stack []ast.Node) []string {
+	for _, n := range stack {
+		loop, ok := n.(*ast.RangeStmt)
+		if !ok || lastIdentifier(key) == "" || lastIdentifier(loop.Value) != lastIdentifier(key) && lastIdentifier(loop.Key) != lastIdentifier(key) {
+			continue
+		}
+		over := cmp.Or(r.src.values[lastIdentifier(loop.X)], loop.X)
+		ast.Inspect(stack[1], func(n ast.Node) bool {
+			if a, ok := n.(*ast.AssignStmt); ok && a.Tok == token.DEFINE && lastIdentifier(a.Lhs[0]) == lastIdentifier(loop.X) {
+				over = a.Rhs[0]
+			}
+			return true
+		})
+		var names []string
+		ast.Inspect(over, func(n ast.Node) bool {
+			if e, ok := n.(ast.Expr); ok {
+				if text, _ := r.src.constantValue(e); upperCaseName.MatchString(text) {
+					names = append(names, text)
+				}
+			}
+			return true
+		})
+		return names
+	}
+	if text, ok := r.src.constantValue(key); ok {
+		return []string{text}
+	}
+	return nil
+}
+
+// findViperEnvVars finds the environment variables that back viper and koanf keys. It returns their prefix, and whether
+// every key is bound to a variable automatically.
+func (r *envReadFinder) findViperEnvVars() (prefix string, automatic bool) {
+	if r.src.findImport("spf13/viper", "knadh/koanf") == "" {
+		return "", false
+	}
+	r.src.inspect(func(n ast.Node, _ []ast.Node) {
+		call, ok := n.(*ast.CallExpr)
+		switch {
+		case !ok:
+		case lastIdentifier(call.Fun) == "AutomaticEnv":
+			automatic = true
+		case len(call.Args) == 0:
+		case lastIdentifier(call.Fun) == "SetEnvPrefix", calleeName(call) == "env.Provider":
+			automatic = automatic || calleeName(call) == "env.Provider"
+			if text, _ := r.src.constantValue(call.Args[0]); envVarName.MatchString(text) {
+				prefix = strings.ToUpper(strings.TrimSuffix(text, "_")) + "_"
+			}
+		}
+	})
+	flags := map[string]bool{}
+	for _, fl := range findFlags(r.src, r.uses) {
+		flags[fl.name] = fl.hasDefault || fl.allowsEmpty || !splitName(fl.name).hasAnyOf("DSN DB DATABASE")
+	}
+	r.src.inspectCalls(func(call *ast.CallExpr, _ []ast.Node) {
+		key, known := r.src.constantValue(call.Args[0])
+		last, _ := r.src.constantValue(call.Args[len(call.Args)-1])
+		name := prefix + strings.ToUpper(strings.NewReplacer(".", "_", "-", "_").Replace(key))
+		switch method := lastIdentifier(call.Fun); {
+		case method == "BindEnv" && (!known || len(call.Args) > 1 && last == ""):
+			r.computed = true
+		case !known || flags[key]: // a flag provides the default
+		case method == "BindEnv" && len(call.Args) > 1:
+			r.vars.add(last, valueUsage{})
+		case method == "BindEnv":
+			r.vars.add(name, valueUsage{})
+		case method == "SetDefault":
+			_, constant := r.src.constantValue(call.Args[len(call.Args)-1])
+			r.vars.add(name, valueUsage{hasDefault: last != "" || !constant, fallback: last})
+		case automatic && viperReader.MatchString(calleeName(call)):
+			u := usageFromName(method)
+			u.allowsEmpty = u.shape != anyText && !isListenSetting(name) // viper returns the zero value
+			u.merge(r.uses.usageOf(valueLocation{in: call}))
+			r.vars.add(name, u)
+		}
+	})
+	return prefix, automatic
+}

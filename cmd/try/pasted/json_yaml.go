@@ -1,0 +1,210 @@
+package pasted
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/url"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/sequitur-kv/sequitur/netsim/program/web"
+)
+
+// object is a JSON or YAML object. Its values are object, []any, string, json.Number, bool or nil.
+type object = map[string]any
+
+var (
+	versionLine   = regexp.MustCompile(`(?m)^["']?(?:openapi|swagger)["']? *:`)
+	markdownFence = regexp.MustCompile("\\A```\\w*|\\n```\\s*\\z") // a Markdown fence around the whole text
+)
+
+func isJSONOrOpenAPI(text string) bool {
+	return strings.IndexAny(skipBlank(text), "{[") == 0 || versionLine.MatchString(text)
+}
+
+func parseDocument(text string) (web.Requests, error) {
+	tree, err := parseJSONOrYAML(markdownFence.ReplaceAllString(text, ""))
+	if err != nil {
+		return nil, err
+	}
+	switch root := asObject(tree); {
+	case root["openapi"] != nil || root["swagger"] != nil:
+		return parseOpenAPI(root)
+	case root["log"] != nil:
+		return parseHAR(asList(asObject(root["log"])["entries"]))
+	case root["info"] != nil && root["item"] != nil:
+		return nil, errors.New("collections from Postman are not supported; copy each request as cURL from its Code panel")
+	case root["_type"] == "export":
+		return nil, errors.New("the Insomnia format is not supported; export the requests as HAR")
+	}
+	return nil, errors.New(`the file is neither an HTTP archive (no "log" field) nor an OpenAPI description (no "openapi" or "swagger" field)`)
+}
+
+// parseJSONOrYAML parses text as JSON or, failing that, as YAML. JSON comes first because the YAML parser rejects some
+// valid JSON, such as surrogate pairs.
+func parseJSONOrYAML(text string) (tree any, err error) {
+	decoder := json.NewDecoder(strings.NewReader(text))
+	decoder.UseNumber()
+	notJSON := decoder.Decode(&tree)
+	if notJSON == nil && strings.TrimSpace(text[decoder.InputOffset():]) == "" {
+		return tree, nil
+	}
+	var node yaml.Node
+	if err = yaml.Unmarshal([]byte(text), &node); err == nil {
+		left := 10*len(text) + 10_000
+		if tree = fromYAML(&node, &left, 0); left < 0 {
+			return nil, errors.New("the YAML aliases expand to too many values")
+		}
+		return tree, nil
+	}
+	if strings.IndexAny(strings.TrimSpace(text), "{[") != 0 {
+		return nil, err
+	}
+	if mistake, ok := errors.AsType[*json.SyntaxError](notJSON); ok {
+		return nil, fmt.Errorf("invalid JSON at line %d: %w", lineNumberAt(text, min(int(mistake.Offset), len(text))), notJSON)
+	}
+	return nil, errors.New("the JSON is truncated or followed by other text")
+}
+
+// fromYAML converts node to the values that the equivalent JSON would yield, so dates and keys remain strings. budget
+// is the number of nodes that may still be converted. It becomes negative if the document is too large.
+func fromYAML(node *yaml.Node, budget *int, depth int) any {
+	if *budget--; *budget < 0 || depth > 1000 {
+		*budget = -1
+		return nil
+	}
+	if node.Alias != nil {
+		return fromYAML(node.Alias, budget, depth+1)
+	}
+	parts := make([]any, len(node.Content))
+	for i, part := range node.Content {
+		parts[i] = fromYAML(part, budget, depth+1)
+	}
+	switch tag := node.ShortTag(); {
+	case node.Kind == yaml.DocumentNode && len(parts) == 1:
+		return parts[0]
+	case node.Kind == yaml.SequenceNode:
+		return parts
+	case node.Kind == yaml.MappingNode:
+		return objectFromYAML(node, parts)
+	case tag == "!!null":
+		return nil
+	case tag == "!!bool":
+		return strings.EqualFold(node.Value, "true")
+	case (tag == "!!int" || tag == "!!float") && json.Valid([]byte(node.Value)):
+		return json.Number(node.Value)
+	}
+	return node.Value
+}
+
+// objectFromYAML builds an object from a YAML mapping, including << merges.
+func objectFromYAML(node *yaml.Node, parts []any) object {
+	o := object{}
+	for i := 0; i+1 < len(parts); i += 2 {
+		if key := node.Content[i]; key.ShortTag() != "!!merge" {
+			o[key.Value] = parts[i+1]
+			continue
+		}
+		for _, merged := range append(asList(parts[i+1]), parts[i+1]) {
+			copyMissingMembers(o, asObject(merged))
+		}
+	}
+	return o
+}
+
+// copyMissingMembers copies to dst the members of src that dst does not have yet.
+func copyMissingMembers(dst, src object) {
+	for name, value := range src {
+		if _, has := dst[name]; !has {
+			dst[name] = value
+		}
+	}
+}
+
+func asObject(v any) object {
+	o, _ := v.(object)
+	return o
+}
+
+func asList(v any) []any {
+	list, _ := v.([]any)
+	return list
+}
+
+// asText returns a string unchanged, "" for nil, and the JSON encoding of anything else.
+func asText(v any) string {
+	switch v := v.(type) {
+	case nil:
+		return ""
+	case string:
+		return v
+	}
+	return asJSON(v)
+}
+
+func asJSON(v any) string {
+	var b strings.Builder
+	encoder := json.NewEncoder(&b)
+	encoder.SetEscapeHTML(false)
+	_ = encoder.Encode(v) // cannot fail: documents hold only JSON values
+	return strings.TrimSuffix(b.String(), "\n")
+}
+
+// A document is a JSON or YAML document that may contain $ref references to its own parts.
+type document struct {
+	root        object
+	externalRef string // the first reference to another file that was needed
+}
+
+// resolveObject returns v as an object, following $ref references. Members next to a $ref override those of its target.
+func (d *document) resolveObject(v any) object {
+	o := asObject(v)
+	for range 20 { // a reference may lead to another one, or to itself
+		reference, refers := o["$ref"].(string)
+		if !refers {
+			return o
+		}
+		whole := object{}
+		copyMissingMembers(whole, o)
+		delete(whole, "$ref")
+		copyMissingMembers(whole, asObject(d.lookUpPointer(reference)))
+		o = whole
+	}
+	return nil
+}
+
+// lookUpPointer returns the value that a JSON pointer refers to.
+func (d *document) lookUpPointer(reference string) (part any) {
+	path, inside := strings.CutPrefix(reference, "#")
+	if !inside {
+		if d.externalRef == "" {
+			d.externalRef = reference
+		}
+		return nil
+	}
+	if plain, err := url.PathUnescape(path); err == nil {
+		path = plain
+	}
+	part = d.root
+	for name := range strings.SplitSeq(strings.TrimPrefix(path, "/"), "/") {
+		if i, err := strconv.Atoi(name); err == nil && i >= 0 && i < len(asList(part)) {
+			part = asList(part)[i]
+		} else {
+			part = asObject(part)[strings.ReplaceAll(strings.ReplaceAll(name, "~1", "/"), "~0", "~")]
+		}
+	}
+	return part
+}
+
+func (d *document) resolveObjects(list any) (all []object) {
+	for _, part := range asList(list) {
+		if o := d.resolveObject(part); o != nil {
+			all = append(all, o)
+		}
+	}
+	return all
+}

@@ -1,0 +1,77 @@
+package pasted
+
+import (
+	"cmp"
+	"maps"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+var (
+	tokenName  = regexp.MustCompile(`(?i)^(?:(?:access_?|auth_?|jwt_?)?token|jwt)$`)
+	signUpPath = regexp.MustCompile(`(?i)register|sign[-_]?up|/users/?$`)
+)
+
+// addAuthorization makes the operations that need a token send the one that another operation returns, if there is
+// such an operation. It also sorts sign-ups first, followed by logins.
+func addAuthorization(operations []*operation) {
+	turn, token := map[*operation]int{}, ""
+	for _, o := range operations {
+		if o.method != http.MethodPost || o.needsToken() {
+			continue
+		}
+		name := o.responseTokenField()
+		if token = cmp.Or(token, name); signUpPath.MatchString(o.route) {
+			turn[o] = -2
+		} else if name != "" {
+			turn[o] = -1
+		}
+	}
+	slices.SortStableFunc(operations, func(a, b *operation) int { return turn[a] - turn[b] })
+	for _, o := range operations {
+		if token != "" && o.needsToken() {
+			o.setHeader("Authorization", "Bearer $"+token)
+		}
+	}
+}
+
+// needsToken reports whether the operation expects a token in the Authorization header.
+func (o *operation) needsToken() bool {
+	schemes := asObject(firstNonNil(asObject(o.root["components"])["securitySchemes"], o.root["securityDefinitions"]))
+	for _, requirement := range asList(firstNonNil(o.spec["security"], o.root["security"])) {
+		for name := range asObject(requirement) {
+			s := o.resolveObject(schemes[name])
+			if s["type"] == "oauth2" || strings.EqualFold(asText(s["scheme"]), "bearer") || strings.EqualFold(asText(s["name"]), "Authorization") {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// responseTokenField returns the name of the response field that holds a token, or "".
+func (o *operation) responseTokenField() string {
+	s := schemaSampler{document: o.document}
+	var level []any
+	for _, status := range []string{"200", "201"} {
+		response := o.resolveObject(o.resolveObject(o.spec["responses"])[status])
+		content := asObject(response["content"])
+		level = append(level, response["schema"], asObject(firstNonNil(content[jsonType], content["*/*"]))["schema"])
+	}
+	for range 2 { // many APIs wrap their responses, for example in "data"
+		var next []any
+		for _, schema := range level {
+			properties := asObject(s.flattenSchema(schema, 0)["properties"])
+			for _, name := range slices.Sorted(maps.Keys(properties)) {
+				if tokenName.MatchString(name) {
+					return name
+				}
+				next = append(next, properties[name])
+			}
+		}
+		level = next
+	}
+	return ""
+}

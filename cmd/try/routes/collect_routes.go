@@ -1,0 +1,135 @@
+package routes
+
+import (
+	"cmp"
+	"go/ast"
+	"go/token"
+	"slices"
+	"strings"
+)
+
+// mount is a place where one router passes requests to another.
+type mount struct {
+	on      *externalValue
+	prefix  string // stripped before the inner router sees the path
+	headers []string
+}
+
+// walkedHandler is a route registration, with the result of walking one request through its handler.
+type walkedHandler struct {
+	*registration
+	*requestWalk
+}
+
+// collectRoutes walks the handlers of all registrations, and returns their routes.
+func (w *interpreter) collectRoutes() (routes []Route) {
+	var found []walkedHandler
+	rows := map[token.Pos]bool{} // handlers listed in route tables
+	for _, r := range w.effectiveRegistrations() {
+		if w.ctx.Err() != nil {
+			return nil
+		}
+		base := joinPath(r.router.fullPrefix(), r.pattern)
+		if r.pattern == "/" && r.router.fullPrefix() != "" && isOneOf(r.router.rootRouter().pkg, "chi", "fiber") {
+			base = r.router.fullPrefix() // these routers accept the path with or without the slash
+		}
+		for _, v := range w.probeHandler(r, cmp.Or(base, "/")) {
+			if v.delegate != nil {
+				v.delegate.recordMount(r, v, base)
+			} else if !v.static && (v.handler != "" || !r.listens && !r.mount) {
+				found = append(found, walkedHandler{r, v})
+				if r.fromTable {
+					rows[v.where] = true
+				}
+			}
+		}
+	}
+	seen := map[string]bool{}
+	for _, f := range found {
+		searchesTable := f.indirect && rows[f.requestWalk.where] || len(rows) > 0 && strings.HasSuffix(f.handler, "ServeHTTP")
+		if f.listens && (searchesTable || f.trace == "" && !f.slicedPath && len(found) > 1) {
+			continue
+		}
+		for _, m := range f.router.rootRouter().mountPoints(0) {
+			route := w.buildRoute(f, m)
+			key := route.Method + canonicalParameter.ReplaceAllString(route.Path, "{}")
+			if !seen[key] && !containsAny(route.Path, "/debug/pprof", "/swagger") {
+				seen[key], routes = true, append(routes, route)
+			}
+		}
+	}
+	return routes
+}
+
+// effectiveRegistrations returns the registrations without duplicates. A row of a route table is omitted if a call also
+// registers its handler or its pattern.
+func (w *interpreter) effectiveRegistrations() []*registration {
+	called := map[*ast.BlockStmt]bool{}
+	var patterns []string
+	for _, r := range w.registrations {
+		if !r.fromTable && !r.listens {
+			patterns = append(patterns, joinPath(r.router.fullPrefix(), r.pattern))
+			if c, ok := r.handlers[len(r.handlers)-1].(*closure); ok {
+				called[c.body] = true
+			}
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(w.registrations), func(r *registration) bool {
+		c, ok := r.handlers[len(r.handlers)-1].(*closure)
+		return r.fromTable && (ok && called[c.body] || slices.ContainsFunc(patterns, func(p string) bool {
+			return strings.HasSuffix(canonicalPattern(p), canonicalPattern(r.pattern))
+		}))
+	})
+}
+
+// recordMount records that the router f is reachable through the registration r at the path base. v is the walk in
+// which the request was passed to f.
+func (f *externalValue) recordMount(r *registration, v *requestWalk, base string) {
+	m := mount{on: r.router.rootRouter(), headers: v.headers}
+	if r.mount || f.pkg == "chi" && r.router.rootRouter().pkg == "chi" {
+		m.prefix = strings.TrimSuffix(base, "*")
+	} else if asked := strings.TrimSuffix(v.requestPath, wildcard); v.path != v.requestPath {
+		m.prefix = strings.TrimSuffix(asked, strings.TrimSuffix(v.path, wildcard))
+	}
+	m.prefix = strings.TrimSuffix(m.prefix, "/")
+	if m.on != f && !slices.ContainsFunc(f.mounts, func(o mount) bool { return o.on == m.on && o.prefix == m.prefix }) {
+		f.mounts = append(f.mounts, m)
+	}
+}
+
+// mountPoints returns the full prefixes under which the router is reachable, each with the headers that the outer
+// routers read.
+func (f *externalValue) mountPoints(depth int) (all []mount) {
+	if len(f.mounts) == 0 || depth > 5 {
+		return []mount{{}}
+	}
+	for _, m := range f.mounts {
+		for _, outer := range m.on.mountPoints(depth + 1) {
+			all = append(all, mount{prefix: joinPath(outer.prefix, m.prefix), headers: appendUnique(outer.headers, m.headers...)})
+		}
+	}
+	return all
+}
+
+func (w *interpreter) buildRoute(f walkedHandler, m mount) Route {
+	v := f.requestWalk
+	r := Route{
+		Method: v.method, Path: canonicalPattern(joinPath(m.prefix, v.requestPath)), Body: v.body, List: v.list,
+		Fields: exportFields(v.fields), Query: exportFields(v.query), Headers: appendUnique(m.headers, v.headers...),
+		Handler: v.handler, Place: w.formatPosition(v.where),
+	}
+	if v.requestPath == "/" && m.prefix != "" && isOneOf(f.router.rootRouter().pkg, "chi", "fiber") {
+		r.Path = canonicalPattern(m.prefix)
+	}
+	for _, name := range f.queries {
+		r.Query = slices.DeleteFunc(r.Query, func(q Field) bool { return q.Name == name })
+		r.Query = append(r.Query, Field{Name: name, Required: true})
+	}
+	if r.Method == "GET" {
+		r.Body, r.Fields, r.List = None, nil, false
+	}
+	if r.Body == None && isWriteMethod(r.Method) && (v.handler == "" || v.escaped) {
+		r.Body = Unknown
+	}
+	return r
+}

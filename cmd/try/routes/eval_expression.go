@@ -1,0 +1,335 @@
+package routes
+
+import (
+	"go/ast"
+	"go/constant"
+	"go/token"
+	"go/types"
+	"strconv"
+	"strings"
+)
+
+func (w *interpreter) eval(e ast.Expr) abstractValue {
+	if e == nil || w.outOfSteps() {
+		return nil
+	}
+	known := w.info.Types[e]
+	if known.Value != nil {
+		return constantOf(known.Value)
+	}
+	v := w.evalSyntax(e)
+	if v == nil && w.isInHandler() && known.Type != nil {
+		return requestPartForType(known.Type)
+	}
+	return v
+}
+
+func constantOf(c constant.Value) abstractValue {
+	switch c.Kind() {
+	case constant.String:
+		return scalar{is: constant.StringVal(c)}
+	case constant.Bool:
+		return scalar{is: constant.BoolVal(c)}
+	default:
+		if n, ok := constant.Int64Val(constant.ToInt(c)); ok && n == int64(int(n)) {
+			return scalar{is: int(n)}
+		}
+		return nil
+	}
+}
+
+func (w *interpreter) evalSyntax(e ast.Expr) abstractValue {
+	switch e := e.(type) {
+	case *ast.BasicLit:
+		return constantOf(constant.MakeFromLiteral(e.Value, e.Kind, 0))
+	case *ast.Ident:
+		return w.evalIdentifier(e)
+	case *ast.ParenExpr:
+		return w.eval(e.X)
+	case *ast.StarExpr:
+		return w.eval(e.X)
+	case *ast.TypeAssertExpr:
+		return w.eval(e.X)
+	case *ast.UnaryExpr:
+		return evalUnary(e.Op, w.eval(e.X))
+	case *ast.BinaryExpr:
+		return w.evalBinary(e)
+	case *ast.SelectorExpr:
+		return w.evalSelector(e)
+	case *ast.CallExpr:
+		return w.evalCall(e)
+	case *ast.CompositeLit:
+		return w.evalCompositeLiteral(e, w.info.TypeOf(e))
+	case *ast.FuncLit:
+		sig, _ := w.info.TypeOf(e).(*types.Signature)
+		return &closure{name: w.frame.name, syntax: e.Type, body: e.Body, sig: sig, scope: w.scope}
+	case *ast.IndexListExpr:
+		return w.instantiate(w.eval(e.X), e.Indices)
+	case *ast.IndexExpr:
+		x := w.eval(e.X)
+		if _, ok := x.(*closure); ok {
+			return w.instantiate(x, []ast.Expr{e.Index})
+		}
+		v, _ := w.evalIndex(x, w.eval(e.Index))
+		return v
+	case *ast.SliceExpr:
+		return w.evalSliceExpr(e)
+	}
+	return nil
+}
+
+func (w *interpreter) evalIdentifier(e *ast.Ident) abstractValue {
+	switch o := w.info.ObjectOf(e).(type) {
+	case *types.Func:
+		c := w.closureForFunc(o, nil)
+		if instance, ok := w.info.Instances[e]; ok && c != nil {
+			w.bindTypeArguments(c, c.sig.TypeParams(), instance.TypeArgs.Len(), instance.TypeArgs.At)
+		}
+		if c != nil {
+			return c
+		}
+	case *types.Const:
+		if v := constantOf(o.Val()); v != nil {
+			return v
+		}
+		return w.variableCell(o).value
+	case *types.Var:
+		return w.variableCell(o).value
+	}
+	return nil
+}
+
+// importedPackage returns the package that e names, or nil.
+func (w *interpreter) importedPackage(e ast.Expr) *types.Package {
+	if x, ok := e.(*ast.Ident); ok {
+		if p, ok := w.info.Uses[x].(*types.PkgName); ok {
+			return p.Imported()
+		}
+	}
+	return nil
+}
+
+func (w *interpreter) evalSelector(e *ast.SelectorExpr) abstractValue {
+	if p := w.importedPackage(e.X); p != nil {
+		if w.own[p] {
+			return w.evalIdentifier(e.Sel)
+		}
+		return w.evalLibraryName(p.Name(), e.Sel.Name)
+	}
+	return w.evalMember(firstResult(w.eval(e.X)), w.info.TypeOf(e.X), e.Sel.Name)
+}
+
+// evalMember returns the named field or method of a value whose static type is t.
+func (w *interpreter) evalMember(owner abstractValue, t types.Type, name string) abstractValue {
+	switch o := owner.(type) {
+	case requestPart:
+		if t == nil || isOpaqueType(t) || types.IsInterface(t) {
+			return w.evalPartField(o, name)
+		}
+	case *structValue:
+		if v := o.member(name); v != nil {
+			return v
+		}
+		t = o.typ
+	case *requestField:
+		if v := fieldByGoName(o.members, name); v != nil {
+			return v
+		}
+	case *listValue:
+		if o.typ != nil {
+			t = o.typ
+		}
+	case *externalValue:
+		if t != nil && types.IsInterface(t) && o.name != "" && !o.isUnknownField() {
+			t = nil
+		}
+	}
+	if t == nil || isOpaqueType(t) {
+		return &externalValue{name: name, recv: boundReceiver{owner}}
+	}
+	t = w.resolveTypeParam(t)
+	found, path, _ := types.LookupFieldOrMethod(baseType(t), true, packageOfType(t), name)
+	if found == nil {
+		return w.promotedMember(owner, t, name)
+	}
+	if s, ok := underlyingType(t).(*types.Struct); ok && len(path) > 1 {
+		embedded := s.Field(path[0])
+		return w.evalMember(w.evalMember(owner, t, embedded.Name()), embedded.Type(), name)
+	}
+	if field, ok := found.(*types.Var); ok {
+		return w.valueOfUnassignedField(owner, t, field)
+	}
+	if c := w.resolveMethod(found.(*types.Func), owner, t); c != nil {
+		return c
+	}
+	return &externalValue{name: name, recv: boundReceiver{owner}}
+}
+
+// boundReceiver holds the receiver of a method from an external package.
+type boundReceiver struct{ to abstractValue }
+
+// isUnknownField reports whether f is a field of an external value, so that nothing is known about it.
+func (f *externalValue) isUnknownField() bool { return f.recv != nil }
+
+func (o *structValue) member(name string) abstractValue {
+	if in := fieldByGoName(o.inputs, name); in != nil {
+		return in
+	}
+	return o.fields[name]
+}
+
+func packageOfType(t types.Type) *types.Package {
+	if n, ok := baseType(t).(*types.Named); ok {
+		return n.Obj().Pkg()
+	}
+	if s, ok := underlyingType(t).(*types.Struct); ok && s.NumFields() > 0 {
+		return s.Field(0).Pkg()
+	}
+	return nil
+}
+
+// promotedMember returns a member that a struct inherits from an embedded external type, such as *gin.Engine.
+func (w *interpreter) promotedMember(owner abstractValue, t types.Type, name string) abstractValue {
+	if s, ok := underlyingType(t).(*types.Struct); ok {
+		for field := range s.Fields() {
+			if !field.Embedded() || !isOpaqueType(field.Type()) || strings.HasPrefix(nameOfType(field.Type()), "sync.") {
+				continue
+			}
+			inner := w.evalMember(owner, t, field.Name())
+			if inner == nil && w.isInHandler() {
+				inner = requestPartForType(field.Type())
+			}
+			return w.evalMember(inner, nil, name)
+		}
+	}
+	return &externalValue{name: name, recv: boundReceiver{owner}}
+}
+
+func (w *interpreter) evalCompositeLiteral(e *ast.CompositeLit, t types.Type) abstractValue {
+	if t == nil {
+		t = w.info.TypeOf(e.Type)
+	}
+	t = w.resolveTypeParam(t)
+	s, isStruct := underlyingType(t).(*types.Struct)
+	if !isStruct && (t == nil || isOpaqueType(t)) && len(e.Elts) > 0 {
+		if pair, ok := e.Elts[0].(*ast.KeyValueExpr); ok {
+			_, isStruct = pair.Key.(*ast.Ident)
+		}
+	}
+	if !isStruct {
+		return w.evalListLiteral(e, t)
+	}
+	o := &structValue{typ: t}
+	for i, element := range e.Elts {
+		if pair, ok := element.(*ast.KeyValueExpr); ok {
+			if key, ok := pair.Key.(*ast.Ident); ok {
+				o.setField(key.Name, firstResult(w.eval(pair.Value)))
+				w.rememberField(w.info.Uses[key], o.fields[key.Name])
+			}
+		} else if s != nil && i < s.NumFields() {
+			o.setField(s.Field(i).Name(), firstResult(w.eval(element)))
+			w.rememberField(s.Field(i), o.fields[s.Field(i).Name()])
+		}
+	}
+	if !w.isInHandler() {
+		w.inspectStruct(o, e.Pos())
+	}
+	return o
+}
+
+func (w *interpreter) evalListLiteral(e *ast.CompositeLit, t types.Type) abstractValue {
+	if len(e.Elts) == 0 {
+		if v := w.zeroValue(t); v != nil || !isOpaqueType(t) {
+			return v
+		}
+		return &externalValue{name: nameOfType(t)}
+	}
+	l := &listValue{typ: t}
+	for _, element := range e.Elts[:min(len(e.Elts), 2000)] {
+		if pair, ok := element.(*ast.KeyValueExpr); ok {
+			l.keys, element = append(l.keys, w.eval(pair.Key)), pair.Value
+		}
+		l.items = append(l.items, firstResult(w.eval(element)))
+	}
+	if !w.isInHandler() {
+		w.inspectMap(l, e.Pos())
+	}
+	return l
+}
+
+// evalIndex evaluates an index expression. For a map, found is the second result.
+func (w *interpreter) evalIndex(x, key abstractValue) (item, found abstractValue) {
+	w.request.recordKeyUse(key)
+	switch x := x.(type) {
+	case requestPart:
+		return w.evalPartIndex(x, key), nil
+	case *requestField:
+		if x.Kind == List {
+			return elementOf(x), nil
+		}
+		return x, nil
+	case *listValue:
+		if in, ok := key.(*requestField); ok {
+			in.addAllowedValues(x.keys...)
+		}
+		k, ok := key.(scalar)
+		if name, isText := k.is.(string); isText && x.element != nil {
+			return w.request.recordBodyKey(name), nil
+		}
+		if !ok || k.guess || w.isInHandler() && !x.affectsRouting() {
+			return elementOf(x), nil
+		}
+		if i, ok := k.is.(int); ok && x.keys == nil {
+			return valueAt(x.items, i), nil
+		}
+		for i, candidate := range x.keys {
+			if equal, _ := scalarOf[bool](w.evalComparison(token.EQL, key, candidate)); equal {
+				item, found = valueAt(x.items, i), scalar{is: true, from: k.from}
+			}
+		}
+		if found == nil && k.from != 0 {
+			found = scalar{is: false, from: k.from}
+		}
+	}
+	return item, found
+}
+
+func (w *interpreter) evalSliceExpr(e *ast.SliceExpr) abstractValue {
+	x := w.eval(e.X)
+	limits := func(n int) (low, high int, ok bool) {
+		low, high, ok = 0, n, true
+		if e.Low != nil {
+			low, ok = scalarOf[int](w.eval(e.Low))
+		}
+		if e.High != nil && ok {
+			high, ok = scalarOf[int](w.eval(e.High))
+		}
+		return low, high, ok && 0 <= low && low <= high && high <= n
+	}
+	switch x := x.(type) {
+	case scalar:
+		s, _ := x.is.(string)
+		w.request.slicedPath = w.request.slicedPath || x.from&fromPath != 0
+		if low, high, ok := limits(len(s)); ok {
+			x.is = s[low:high]
+			return x
+		}
+		return nil
+	case *listValue:
+		if low, high, ok := limits(len(x.items)); ok && x.keys == nil && x.element == nil {
+			return &listValue{typ: x.typ, items: x.items[low:high], open: x.open, from: x.from}
+		}
+	}
+	return x
+}
+
+// formatValue formats an int or a string as fmt does, and returns unknownText for any other value.
+func formatValue(v abstractValue) string {
+	if n, ok := scalarOf[int](v); ok {
+		return strconv.Itoa(n)
+	}
+	if s, ok := stringOf(v); ok {
+		return s
+	}
+	return unknownText
+}

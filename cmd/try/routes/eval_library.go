@@ -1,0 +1,148 @@
+package routes
+
+import (
+	"go/ast"
+	"slices"
+	"strings"
+)
+
+var statusCodes = map[string]int{
+	"StatusMovedPermanently": 301, "StatusBadRequest": 400, "StatusNotFound": 404, "StatusMethodNotAllowed": 405,
+	"StatusInternalServerError": 500, "StatusNotImplemented": 501,
+}
+
+var timeLayouts = map[string]string{
+	"RFC3339": "2006-01-02T15:04:05Z07:00", "RFC3339Nano": "2006-01-02T15:04:05Z07:00",
+	"DateOnly": "2006-01-02", "DateTime": "2006-01-02 15:04:05", "TimeOnly": "15:04:05",
+}
+
+// evalLibraryName returns the value of an identifier from an external package.
+func (w *interpreter) evalLibraryName(pkg, name string) abstractValue {
+	if m := strings.ToUpper(strings.TrimPrefix(name, "Method")); isHTTPMethod(m) && (m == name && pkg == "echo" || strings.HasPrefix(name, "Method")) {
+		return scalar{is: m}
+	}
+	if status, ok := statusCodes[name]; ok {
+		return scalar{is: status}
+	}
+	if layout, ok := timeLayouts[name]; ok && pkg == "time" {
+		return scalar{is: layout}
+	}
+	if header, ok := strings.CutPrefix(name, "Header"); ok && header != "" && isOneOf(pkg, "echo", "fiber", "fasthttp") {
+		return scalar{is: headerFromGoName(header)}
+	}
+	if name == "DefaultServeMux" {
+		return w.defaultMux
+	}
+	return &externalValue{pkg: pkg, name: name}
+}
+
+// headerFromGoName converts the Go name of a header constant to the header's name, such as XRequestID to X-Request-ID.
+func headerFromGoName(name string) string {
+	var b strings.Builder
+	lower := func(i int) bool { return i < len(name) && name[i] >= 'a' }
+	for i := range len(name) {
+		if i > 0 && !lower(i) && (lower(i-1) || lower(i+1)) {
+			b.WriteByte('-')
+		}
+		b.WriteByte(name[i])
+	}
+	return b.String()
+}
+
+// evalLibraryCall interprets a call of a function outside the program's own packages.
+func (w *interpreter) evalLibraryCall(f *externalValue, args []abstractValue, e *ast.CallExpr) abstractValue {
+	var recv abstractValue
+	if b, ok := f.recv.(boundReceiver); ok {
+		recv = b.to
+	} else if f.pkg == "" || f.args != nil { // a function that another call returned
+		recv, f = f, &externalValue{}
+	}
+	if v, ok := w.evalStringFunc(f, recv, args); ok {
+		return v
+	}
+	if w.isInHandler() {
+		return w.evalLibraryCallInHandler(f, recv, args, e)
+	}
+	if v, ok := w.evalConfigDefault(f, recv, args, e); ok {
+		return v
+	}
+	router, _ := recv.(*externalValue)
+	if router != nil {
+		router = router.owningRouter()
+	}
+	if v, ok := w.evalRouterCall(f, router, args, e); ok {
+		return v
+	}
+	for _, a := range args {
+		switch a := a.(type) {
+		case *closure:
+			w.invokeAsCallback(a)
+		case *structValue:
+			a.markGuessed(3)
+		}
+	}
+	if isOneOf(f.pkg, "os", "errors", "fmt", "time", "context", "strconv", "strings") {
+		return nil
+	}
+	made := w.opaqueCallResult(f.pkg, f.name, args)
+	if router != nil {
+		made.pkg, made.parent = router.pkg, router
+	} else if strings.Contains(f.pkg, "huma") {
+		made.parent = firstOfType[*externalValue](args)
+	}
+	return made
+}
+
+// owningRouter returns the router that a field such as Engine.RouterGroup belongs to.
+func (f *externalValue) owningRouter() *externalValue {
+	if b, ok := f.recv.(boundReceiver); ok {
+		if outer, ok := b.to.(*externalValue); ok {
+			return outer.owningRouter()
+		}
+	}
+	return f
+}
+
+func firstOfType[T any](values []abstractValue) (found T) {
+	for _, v := range values {
+		if t, ok := v.(T); ok {
+			return t
+		}
+	}
+	return found
+}
+
+// markGuessed marks the values of o's fields as uncertain, because a library may overwrite them, for example when it
+// loads a configuration.
+func (o *structValue) markGuessed(depth int) {
+	for _, name := range o.names {
+		if inner, ok := o.fields[name].(*structValue); ok && depth > 0 {
+			inner.markGuessed(depth - 1)
+		}
+		o.fields[name] = asGuess(o.fields[name])
+	}
+}
+
+// evalConfigDefault interprets calls that set or read the default of a flag or a configuration key. It reports whether
+// f is such a call.
+func (w *interpreter) evalConfigDefault(f *externalValue, recv abstractValue, args []abstractValue, e *ast.CallExpr) (abstractValue, bool) {
+	key, _ := stringOf(valueAt(args, 0))
+	switch {
+	case isOneOf(f.name, "StringVar", "StringVarP") && len(args) >= 4 && len(e.Args) >= 4:
+		w.assign(e.Args[0], asGuess(args[len(args)-2]))
+	case isOneOf(f.name, "String", "StringP") && len(args) >= 3:
+		w.settings[key] = asGuess(args[len(args)-2])
+		return w.settings[key], true
+	case f.name == "SetDefault" && len(args) == 2:
+		w.settings[key] = asGuess(args[1])
+	case f.name == "GetString", f.name == "String" && recv != nil && len(args) == 1:
+		return w.settings[key], true
+	case f.pkg == "cmp" && f.name == "Or":
+		if i := slices.IndexFunc(args, func(v abstractValue) bool { s, _ := stringOf(v); return s != "" }); i >= 0 {
+			return asGuess(args[i]), true
+		}
+	default:
+		return nil, false
+	}
+	return nil, true
+}

@@ -1,0 +1,293 @@
+package routes
+
+import (
+	"go/ast"
+	"go/token"
+	"go/types"
+	"slices"
+	"strings"
+)
+
+// registration is a call that adds a handler to a router.
+type registration struct {
+	router     *externalValue
+	methods    []string
+	pattern    string
+	handlers   []abstractValue // the last is the handler; the others are middleware
+	middleware []abstractValue // the router's middleware at the time of the call
+	queries    []string
+	where      token.Pos
+	subtree    bool // matches all paths below the pattern
+	mount      bool // the handler sees only the rest of the path
+	listens    bool // the handler is a server's root handler
+	fromTable  bool // a row of a route table; ignored if a call registers the same handler
+}
+
+// isRegistrationName reports whether a function of that name may register a handler.
+func isRegistrationName(name string) bool {
+	return isHTTPMethod(strings.ToUpper(name)) || strings.HasPrefix(strings.ToLower(name), "handle") ||
+		isOneOf(name, "Any", "All", "Add", "AddRoute", "Match", "Method", "MethodFunc", "Mount", "Del")
+}
+
+// parseRegistration parses arguments of the form [methods] path [methods] handlers. It returns nil if they have
+// another form.
+func (w *interpreter) parseRegistration(name string, args []abstractValue, where token.Pos) *registration {
+	r := &registration{router: &externalValue{}, where: where, mount: name == "Mount"}
+	if m := strings.ToUpper(name); isHTTPMethod(m) {
+		r.methods = []string{m}
+	} else if name == "Del" {
+		r.methods = []string{"DELETE"}
+	}
+	hasPath := false
+	for _, a := range args {
+		s, isText := stringOf(a)
+		switch {
+		case len(methodsIn(a)) > 0:
+			r.methods = append(r.methods, methodsIn(a)...)
+		case isText && !hasPath:
+			r.pattern, hasPath = s, true
+		case hasPath && !isText:
+			r.handlers = append(r.handlers, a)
+		}
+	}
+	if !hasPath || len(r.handlers) == 0 {
+		return nil
+	}
+	if !isPath(r.pattern) && (strings.ContainsAny(r.pattern, " \n") || !slices.ContainsFunc(r.handlers, w.isHandler)) {
+		return nil
+	}
+	if method, rest, ok := strings.Cut(r.pattern, " "); ok {
+		r.methods, r.pattern = []string{method}, strings.TrimSpace(rest)
+		r.pattern = r.pattern[max(0, strings.Index(r.pattern, "/")):] // drop the host
+	}
+	r.subtree = r.mount || strings.HasPrefix(name, "Handle") && strings.HasSuffix(r.pattern, "/")
+	return r
+}
+
+func methodsIn(v abstractValue) (found []string) {
+	if l, ok := v.(*listValue); ok {
+		for _, item := range l.items {
+			if s, _ := stringOf(item); isHTTPMethod(strings.ToUpper(s)) {
+				found = append(found, strings.ToUpper(s))
+			}
+		}
+		return found
+	}
+	s, _ := stringOf(v)
+	for m := range strings.SplitSeq(s, ",") {
+		if isHTTPMethod(m) {
+			found = append(found, m)
+		}
+	}
+	return found
+}
+
+func (w *interpreter) register(r *registration) {
+	for f := r.router; f != nil; f = f.parent {
+		f.routes++
+		r.middleware = slices.Concat(f.middleware, r.middleware)
+		if len(r.methods) == 0 {
+			r.methods = f.methods
+		}
+	}
+	w.registrations = append(w.registrations, r)
+}
+
+func (w *interpreter) registerRootHandler(handler abstractValue, where token.Pos) {
+	if handler != nil {
+		w.register(&registration{router: &externalValue{}, pattern: "/", handlers: []abstractValue{handler}, where: where, subtree: true, listens: true})
+	}
+}
+
+// assignExternalField interprets an assignment to a field of an external value.
+func (w *interpreter) assignExternalField(name string, v abstractValue) {
+	if c, ok := v.(*closure); ok && !w.isHandler(c) {
+		w.deferred = append(w.deferred, c)
+	} else if name == "Handler" && !w.isInHandler() {
+		w.registerRootHandler(v, token.NoPos)
+	}
+}
+
+// isHandler reports whether v is known to be an HTTP handler.
+func (w *interpreter) isHandler(v abstractValue) bool {
+	switch v := v.(type) {
+	case *closure:
+		return slices.ContainsFunc(v.parameterTypes(), takesRequest)
+	case *structValue:
+		return w.methodOf(v.typ, "ServeHTTP", v) != nil
+	case *externalValue:
+		return v.wraps
+	}
+	return false
+}
+
+// takesRequest reports whether a parameter is a request, or a struct with one.
+func takesRequest(t types.Type) bool {
+	if s, ok := underlyingType(t).(*types.Struct); ok {
+		for f := range s.Fields() {
+			if requestPartForType(f.Type()) == partRequest {
+				return true
+			}
+		}
+	}
+	return requestPartForType(t) == partRequest
+}
+
+// evalRouterCall interprets a call of a router's method or of a routing function. router is nil for a plain function
+// and for an unknown receiver.
+func (w *interpreter) evalRouterCall(f, router *externalValue, args []abstractValue, e *ast.CallExpr) (abstractValue, bool) {
+	switch {
+	case f.pkg == "huma" && !isOneOf(f.name, "NewGroup", "DefaultConfig"):
+		return w.evalHumaRegistration(f.name, args, e)
+	case isOneOf(f.name, "ListenAndServe", "ListenAndServeTLS", "Serve") && f.pkg != "" && len(args) >= 2:
+		w.registerRootHandler(args[len(args)-1], e.Pos())
+		return nil, true
+	case f.pkg == "http" && isOneOf(f.name, "Handle", "HandleFunc"):
+		router = w.defaultMux
+	case f.pkg == "huma" && f.name == "NewGroup":
+		router = firstOfType[*externalValue](args)
+	case f.pkg != "":
+		return nil, false
+	}
+	known := router != nil && !router.isUnknownField()
+	if router == nil {
+		router = &externalValue{}
+	}
+	if group := w.evalGroupCall(f.name, router, args); group != nil {
+		return group, true
+	}
+	if isOneOf(f.name, "Handler", "HandlerFunc", "To") && len(args) == 1 && router.partial {
+		args = []abstractValue{scalar{is: ""}, args[0]}
+	}
+	if _, ok := stringOf(valueAt(args, 0)); !ok && len(args) > 1 && isHTTPMethod(strings.ToUpper(f.name)) && known && w.isHandler(args[1]) {
+		args = append([]abstractValue{scalar{is: unknownText}}, args[1:]...)
+	}
+	r := w.parseRegistration(f.name, args, e.Pos())
+	if r == nil || !w.isLikelyRegistration(f.name, r, router) {
+		return nil, false
+	}
+	if r.router = router; router.partial && r.pattern == "" {
+		r.subtree = router.name == "PathPrefix" && !strings.HasSuffix(router.prefix, "}")
+	} else if !r.mount && isOneOf(router.rootRouter().pkg, "chi", "mux", "gin", "httprouter") {
+		r.subtree = false
+	}
+	if router.rootRouter().pkg == "echo" || w.hasParameterOfType(r.handlers[0], "echo.Context") { // echo takes middleware after the handler
+		r.handlers = append(slices.Clone(r.handlers[1:]), r.handlers[0])
+	}
+	w.register(r)
+	return &externalValue{pkg: router.pkg, name: f.name, parent: router, last: r, args: []abstractValue{}}, true
+}
+
+func (w *interpreter) hasParameterOfType(v abstractValue, typeName string) bool {
+	c, ok := v.(*closure)
+	return ok && slices.ContainsFunc(c.parameterTypes(), func(t types.Type) bool { return nameOfType(t) == typeName })
+}
+
+// isLikelyRegistration reports whether r is likely a route registration, rather than a call of an HTTP client or a
+// cache with similar arguments.
+func (w *interpreter) isLikelyRegistration(name string, r *registration, router *externalValue) bool {
+	if slices.ContainsFunc(r.handlers, w.isHandler) {
+		return isRegistrationName(name) || name == "To" || isPath(r.pattern) && !strings.HasPrefix(name, "Static")
+	}
+	if !isRegistrationName(name) {
+		return false
+	}
+	return r.mount || strings.HasPrefix(name, "Handle") || router.rootRouter().routes > 0 ||
+		isOneOf(router.rootRouter().pkg, "gin", "echo", "fiber", "chi", "mux", "httprouter") || slices.ContainsFunc(r.handlers, isFunction)
+}
+
+// evalGroupCall interprets a call that creates or modifies a route group. It returns nil for any other call.
+func (w *interpreter) evalGroupCall(name string, router *externalValue, args []abstractValue) *externalValue {
+	prefix, hasPrefix := stringOf(valueAt(args, 0))
+	g := &externalValue{pkg: router.pkg, name: name, parent: router, prefix: prefix, args: []abstractValue{}}
+	switch {
+	case isOneOf(name, "Use", "Pre", "UseFunc", "UseMiddleware"):
+		if sub, ok := valueAt(args, 1).(*externalValue); ok && hasPrefix && sub.pkg == "fiber" && sub.name == "New" {
+			w.register(&registration{router: router, pattern: prefix, handlers: args[1:], subtree: true, mount: true})
+		} else if hasPrefix {
+			router.middleware = slices.Concat(router.middleware, []abstractValue{prefixMiddleware{joinPath(router.fullPrefix(), strings.TrimSuffix(prefix, "*")), args[1:]}})
+		} else {
+			router.middleware = slices.Concat(router.middleware, args)
+		}
+		return router
+	case name == "Methods" || name == "Queries":
+		return evalMuxMatcher(name, router, g, args)
+	case name == "Name" && router.last != nil:
+		return router
+	case name == "Path" && router.name == "restful.WebService":
+		router.prefix = prefix
+		return router
+	case isOneOf(name, "Path", "PathPrefix") && len(args) == 1:
+		g.partial = true
+	case isHTTPMethod(name) && len(args) == 1 && hasPrefix:
+		g.partial, g.methods = true, []string{name}
+	case isOneOf(name, "Group", "Route", "With", "Party", "NewGroup", "PartyFunc", "Subrouter"):
+		if name == "NewGroup" && !hasPrefix {
+			g.prefix, _ = stringOf(valueAt(args, 1))
+		}
+		for _, a := range args {
+			if c, ok := a.(*closure); ok && name != "With" && !w.isHandler(c) && c.syntax.Results.NumFields() == 0 {
+				w.invoke(c, []abstractValue{g})
+			} else if a != abstractValue(router) {
+				g.middleware = append(g.middleware, a)
+			}
+		}
+	case router.partial && !isOneOf(name, "Handler", "HandlerFunc", "To") && !isRegistrationName(name):
+		return router
+	default:
+		return nil
+	}
+	return g
+}
+
+// evalMuxMatcher interprets the Methods and Queries methods of gorilla/mux, which can be called before or after the
+// handler is set.
+func evalMuxMatcher(name string, router, group *externalValue, args []abstractValue) *externalValue {
+	r := router.last
+	switch {
+	case name == "Queries":
+		for i := 0; r != nil && i < len(args); i += 2 {
+			r.queries = append(r.queries, formatValue(args[i]))
+		}
+	case r != nil:
+		r.methods = methodsIn(&listValue{items: args})
+	default:
+		group.prefix, group.partial, group.methods = "", true, methodsIn(&listValue{items: args})
+		if router.partial {
+			group.name = router.name
+		}
+		return group
+	}
+	return router
+}
+
+// evalHumaRegistration interprets huma.Register, huma.Post and similar calls.
+func (w *interpreter) evalHumaRegistration(name string, args []abstractValue, e *ast.CallExpr) (abstractValue, bool) {
+	if o, ok := valueAt(args, 1).(*structValue); ok && len(args) == 3 {
+		args = []abstractValue{args[0], o.fields["Method"], o.fields["Path"], args[2]}
+	}
+	r := w.parseRegistration(name, args, e.Pos())
+	if r == nil {
+		return nil, false
+	}
+	if api, ok := args[0].(*externalValue); ok {
+		r.router = api
+	}
+	r.handlers = []abstractValue{humaHandler{r.handlers[0]}}
+	w.register(r)
+	return nil, true
+}
+
+// humaHandler is a handler for the huma framework. Its second parameter is a struct that describes the request.
+type humaHandler struct{ handler abstractValue }
+
+// prefixMiddleware is middleware that applies only to paths with a prefix.
+type prefixMiddleware struct {
+	prefix string
+	uses   []abstractValue
+}
+
+// opaqueCallResult returns the result of a call that the interpreter does not understand.
+func (w *interpreter) opaqueCallResult(pkg, name string, args []abstractValue) *externalValue {
+	return &externalValue{pkg: pkg, name: name, args: append([]abstractValue{}, args...), wraps: slices.ContainsFunc(args, w.isHandler)}
+}

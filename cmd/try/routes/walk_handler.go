@@ -1,0 +1,236 @@
+package routes
+
+import (
+	"go/ast"
+	"go/token"
+	"go/types"
+	"slices"
+	"strings"
+)
+
+// requestWalk is the state of the walk of one request through a handler and its middleware.
+type requestWalk struct {
+	method      string
+	requestPath string // the path of the request
+	path        string // the path that the handler sees, after StripPrefix
+
+	// How the handler used the method and the path.
+	mentioned  []string // the HTTP methods that the handler compared the request's method with
+	proposals  []string // paths to walk next
+	trace      string   // identifies the branches that depended on the path, and their outcomes
+	slicedPath bool     // the handler extracted a part of the path
+	routed     bool     // the last branch depended on the method or the path
+	dispatched bool     // the next function that receives the request is the handler
+	rejected   bool
+	matched    bool           // the last branch that depended on the method or the path was taken
+	responded  bool           // the handler wrote a response
+	delegate   *externalValue // the router to which the handler passed the request
+	static     bool           // the handler serves static files, metrics or documentation
+
+	// The parts of the request that the handler read.
+	body    Encoding
+	list    bool
+	fields  []*requestField
+	query   []*requestField
+	headers []string
+
+	entered  map[handlerCall]bool
+	handler  string
+	where    token.Pos
+	indirect bool // the handler was called through a variable
+	escaped  bool // the request was passed to unknown code
+}
+
+// isInHandler reports whether the interpreter is walking a request handler, rather than the program's setup code.
+func (w *interpreter) isInHandler() bool { return w.request.method != "" }
+
+// walkRequest walks a request with the given method and path through the middleware and the handler of r.
+func (w *interpreter) walkRequest(r *registration, method, path string) *requestWalk {
+	v := &requestWalk{method: method, requestPath: path, path: path}
+	w.request, w.branchDepth = v, 0
+	all := slices.Concat(r.middleware, r.handlers)
+	for f := r.router; f != nil; f = f.parent {
+		if f.pkg == "mux" || f.pkg == "echo" && f.parent == nil { // their middleware also covers earlier routes
+			all = slices.Concat(f.middleware, all)
+		}
+	}
+	for _, middleware := range all[:len(all)-1] {
+		w.limit = w.steps + handlerSteps
+		w.walkHandler(middleware, 0)
+	}
+	*v = requestWalk{method: method, requestPath: path, path: path, where: r.where, headers: v.headers, body: v.body, fields: v.fields}
+	if v.body != JSON {
+		v.body, v.fields = None, nil
+	}
+	if w.ctx.Err() == nil {
+		w.limit = w.steps + handlerSteps
+	}
+	w.walkHandler(all[len(all)-1], 0)
+	w.request = &requestWalk{}
+	return v
+}
+
+// walkHandler passes the request to a handler or to middleware.
+func (w *interpreter) walkHandler(h abstractValue, depth int) {
+	if depth > 12 || w.outOfSteps() {
+		return
+	}
+	switch h := h.(type) {
+	case humaHandler:
+		if c, ok := h.handler.(*closure); ok && len(c.parameterTypes()) == 2 {
+			args := []abstractValue{nil, w.bindHumaInput(c.parameterTypes()[1])}
+			w.request.handler, w.request.where, w.request.responded = c.name, c.syntax.Pos(), true
+			w.invoke(c, args)
+		}
+	case prefixMiddleware:
+		if strings.HasPrefix(w.request.requestPath, h.prefix) {
+			w.walkHandler(&listValue{items: h.uses}, depth+1)
+		}
+	case *closure:
+		if w.request.alreadyEntered(h) {
+			return
+		}
+		var args []abstractValue
+		for _, t := range h.parameterTypes() {
+			args = append(args, w.handlerArgument(t))
+		}
+		w.recordHandlerEntry(h, args, true)
+		if next, ok := firstResult(w.invoke(h, args)).(*closure); ok { // h was middleware, or a factory
+			w.walkHandler(next, depth+1)
+		}
+	case *structValue:
+		w.walkHandler(w.evalMember(h, h.typ, "ServeHTTP"), depth+1)
+	case *listValue:
+		for _, item := range h.items {
+			w.walkHandler(item, depth+1)
+		}
+	case *externalValue:
+		w.walkExternalHandler(h, depth)
+	}
+}
+
+// handlerCall identifies a call of a handler by the handler and the request path that it sees.
+type handlerCall struct {
+	body  *ast.BlockStmt
+	scope *scope
+	recv  *structValue
+	path  string
+}
+
+// alreadyEntered records that c receives the request, and reports whether it has received it before. Middleware may
+// call the next handler in several branches.
+func (v *requestWalk) alreadyEntered(c *closure) bool {
+	recv, _ := c.recv.(*structValue)
+	e := handlerCall{c.body, c.scope, recv, v.path}
+	if _, isFunc := c.recv.(*closure); isFunc || v.entered[e] {
+		return !isFunc
+	}
+	if v.entered == nil {
+		v.entered = map[handlerCall]bool{}
+	}
+	v.entered[e] = true
+	return false
+}
+
+func (w *interpreter) handlerArgument(t types.Type) abstractValue {
+	if p := requestPartForType(t); p != nil {
+		return p
+	}
+	if _, name, _ := strings.Cut(nameOfType(t), "."); isOpaqueType(t) && isOneOf(name, "Context", "Ctx", "Request") && nameOfType(t) != "context.Context" {
+		return partRequest // an unknown framework's request
+	}
+	if takesRequest(t) {
+		return &structValue{typ: t, typeOnly: true}
+	}
+	return nil
+}
+
+func (w *interpreter) walkExternalHandler(h *externalValue, depth int) {
+	v := w.request
+	if b, ok := h.recv.(boundReceiver); ok { // a method value, such as mux.ServeHTTP
+		if inner, ok := b.to.(*externalValue); ok {
+			w.walkHandler(inner, depth+1)
+		}
+		return
+	}
+	name := strings.ToLower(h.pkg + "." + h.name)
+	switch {
+	case h.routes > 0:
+		v.delegate = h.rootRouter()
+		return
+	case h.name == "StripPrefix":
+		prefix, _ := stringOf(valueAt(h.args, 0))
+		v.path = strings.TrimPrefix(v.path, strings.TrimLeft(prefix, unknownText))
+	case containsAny(name, "fileserver", "pprof", "swagger", "promhttp", "expvar", "profiler", "static", "filesystem", "http.notfound"):
+		v.static = true
+		return
+	case containsAny(name, "jwt", "basicauth", "keyauth"):
+		v.headers = appendUnique(v.headers, "Authorization")
+	}
+	if h.parent != nil && h.parent.routes == 0 { // a chain of middleware
+		w.walkHandler(h.parent, depth+1)
+		v.handler, v.static = "", false
+	}
+	for _, a := range h.args {
+		if o, ok := a.(*structValue); !ok || w.isHandler(o) || !isOpaqueType(o.typ) {
+			w.walkHandler(a, depth+1)
+		}
+	}
+}
+
+func containsAny(s string, words ...string) bool {
+	return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(s, word) })
+}
+
+// recordHandlerEntry records c as the current handler if the call passes the request on to it. That is the case for a
+// call through a variable, a call selected by the method or the path, and a call of a method with the same name as the
+// current handler, as in generated wrappers.
+func (w *interpreter) recordHandlerEntry(c *closure, args []abstractValue, indirect bool) {
+	v := w.request
+	if v.routed && containsAny(strings.ToLower(c.name), "notfound", "notallowed", "404", "405") {
+		v.rejected = true
+	}
+	if !w.isHandler(c) && v.handler != "" || !slices.ContainsFunc(args, carriesRequest) {
+		return
+	}
+	last := func(name string) string { return name[strings.LastIndex(name, ".")+1:] }
+	chosen := v.dispatched && v.routed && c.syntax.Results.NumFields() == 0 && len(args) <= 4 &&
+		!containsAny(strings.ToLower(c.name), "write", "respond", "render", "error", "json")
+	if !chosen && !indirect && last(c.name) != last(v.handler) {
+		return
+	}
+	if indirect && v.trace == "" && !v.routed { // the caller was middleware
+		v.mentioned = nil
+	}
+	if v.body == Raw {
+		v.body = None
+	}
+	if len(v.headers) > 0 { // middleware takes a token from the query only if the header lacks it
+		for _, in := range v.query {
+			in.Required = false
+		}
+	}
+	v.handler, v.where, v.indirect = c.name, c.syntax.Pos(), indirect
+	v.dispatched, v.escaped, v.static = false, false, false
+}
+
+// carriesRequest reports whether v contains any part of the request.
+func carriesRequest(v abstractValue) bool {
+	switch v := v.(type) {
+	case requestPart, *requestField:
+		return true
+	case scalar:
+		return v.from != 0
+	case *listValue:
+		return v.element != nil || v.from != 0
+	case *structValue:
+		return v.inputs != nil || v.typeOnly && takesRequest(v.typ) || slices.ContainsFunc(v.names, func(name string) bool {
+			switch v.fields[name].(type) {
+			case requestPart, *requestField:
+				return true
+			}
+			return false
+		})
+	}
+	return false
+}

@@ -1,0 +1,235 @@
+package routes
+
+import (
+	"context"
+	"go/ast"
+	"go/token"
+	"go/types"
+	"slices"
+	"strings"
+)
+
+// interpreter is the abstract interpreter. It walks the program's syntax trees without running them, to find its
+// routes.
+type interpreter struct {
+	*program
+	ctx          context.Context
+	steps, limit int
+
+	packages    *scope // package-level variables
+	scope       *scope
+	frame       *callFrame
+	branchDepth int          // number of undecided branches around the statement
+	request     *requestWalk // the request being served; empty during setup
+
+	fields       map[types.Object]abstractValue // the last known value of each struct field, in any object
+	settings     map[string]abstractValue       // the defaults of flags and configuration keys
+	provided     map[string]abstractValue       // results of constructors that a library calls, by type
+	stats        map[*ast.BlockStmt]*callStats
+	implementing map[*types.Interface][]*types.Named
+	deferred     []*closure // callbacks in library structs, such as a command's Run
+
+	defaultMux    *externalValue
+	registrations []*registration
+}
+
+// The maximum numbers of statements and expressions that are interpreted for the setup code and for one handler.
+const (
+	setupSteps   = 3_000_000
+	handlerSteps = 30_000
+)
+
+func newInterpreter(ctx context.Context, p *program) *interpreter {
+	w := &interpreter{
+		program: p, ctx: ctx, packages: (*scope)(nil).child(), frame: &callFrame{}, request: &requestWalk{},
+		fields: map[types.Object]abstractValue{}, settings: map[string]abstractValue{}, provided: map[string]abstractValue{},
+		stats: map[*ast.BlockStmt]*callStats{}, implementing: map[*types.Interface][]*types.Named{},
+		defaultMux: &externalValue{pkg: "http", name: "NewServeMux", args: []abstractValue{}},
+	}
+	w.scope = w.packages.child()
+	return w
+}
+
+// outOfSteps counts one statement or expression against the budget of the walk, and reports whether the budget is used
+// up or the context is canceled.
+func (w *interpreter) outOfSteps() bool {
+	if w.steps++; w.steps%4096 == 0 && w.ctx.Err() != nil {
+		w.limit = 0
+	}
+	return w.steps > w.limit
+}
+
+// walkSetup walks init and main, and then any function that registers routes and was not reached from them.
+func (w *interpreter) walkSetup() {
+	w.limit = setupSteps
+	for _, d := range w.functions {
+		if f := w.info.Defs[d.Name].(*types.Func); d.Recv == nil && (f.Name() == "init" || f.Name() == "main" && f.Pkg() == w.main) {
+			w.deferred = append(w.deferred, w.closureForFunc(f, nil))
+		}
+	}
+	slices.SortStableFunc(w.deferred, func(a, b *closure) int { return strings.Compare(a.name, b.name) }) // init before main
+	w.walkPendingCallbacks()
+	for _, d := range w.unreachedRegistrars() {
+		if w.stats[d.Body] == nil {
+			w.limit = w.steps + setupSteps/20
+			w.deferred = append(w.deferred, w.closureForFunc(w.info.Defs[d.Name].(*types.Func), nil))
+			w.walkPendingCallbacks()
+		}
+	}
+}
+
+func (w *interpreter) walkPendingCallbacks() {
+	for ; len(w.deferred) > 0; w.deferred = w.deferred[1:] {
+		if c := w.deferred[0]; w.stats[c.body] == nil {
+			w.invokeAsCallback(c)
+		}
+	}
+}
+
+// invokeAsCallback calls c as a library would. The arguments are the results of earlier constructors, as in dependency
+// injection.
+func (w *interpreter) invokeAsCallback(c *closure) {
+	if w.isHandler(c) {
+		return
+	}
+	var args []abstractValue
+	for _, t := range c.parameterTypes() {
+		args = append(args, w.provided[t.String()])
+	}
+	if v := firstResult(w.invoke(c, args)); v != nil && c.sig != nil && c.sig.Results().Len() > 0 {
+		w.provided[c.sig.Results().At(0).Type().String()] = v
+	}
+}
+
+// unreachedRegistrars returns the functions that lead to a route registration but have not been walked, callers first.
+// It omits a function that nothing refers to, with two exceptions: if no route is known yet, and if it is a method that
+// calls a registering function, because a library may call that method.
+func (w *interpreter) unreachedRegistrars() (order []*ast.FuncDecl) {
+	users := map[string][]*ast.FuncDecl{}
+	mentioned := map[string]bool{}
+	var registering []*ast.FuncDecl
+	for name, o := range w.info.Uses {
+		if _, ok := o.(*types.Func); ok {
+			mentioned[name.Name] = true
+		}
+	}
+	for _, d := range w.functions {
+		if w.stats[d.Body] != nil {
+			continue
+		}
+		ast.Inspect(d.Body, func(n ast.Node) bool {
+			switch n := n.(type) {
+			case *ast.Ident:
+				if _, ok := w.info.Uses[n].(*types.Func); ok {
+					users[n.Name] = appendUnique(users[n.Name], d)
+				}
+			case *ast.CallExpr:
+				if s, ok := n.Fun.(*ast.SelectorExpr); ok && len(n.Args) >= 2 && isRegistrationName(s.Sel.Name) && w.mayBePath(n.Args[0]) {
+					registering = appendUnique(registering, d)
+				}
+			}
+			return true
+		})
+	}
+	seen := map[*ast.FuncDecl]bool{}
+	var climb func(d *ast.FuncDecl, depth int)
+	climb = func(d *ast.FuncDecl, depth int) {
+		if seen[d] || depth > 4 {
+			return
+		}
+		seen[d] = true
+		for _, user := range users[d.Name.Name] {
+			climb(user, depth+1)
+		}
+		if mentioned[d.Name.Name] || d.Recv != nil && len(users[d.Name.Name]) == 0 && depth > 0 || len(w.registrations) == 0 {
+			order = append(order, d)
+		}
+	}
+	for _, d := range registering {
+		climb(d, 0)
+	}
+	return order
+}
+
+func (w *interpreter) mayBePath(e ast.Expr) bool {
+	if b, ok := e.(*ast.BinaryExpr); ok {
+		return w.mayBePath(b.X) || w.mayBePath(b.Y)
+	}
+	if c := w.info.Types[e].Value; c != nil {
+		s, ok := stringOf(constantOf(c))
+		return ok && (s == "" || isPath(s))
+	}
+	return false
+}
+
+// invokeInSetup calls one of the program's functions while walking the setup code. If the call looks like a route
+// registration but registers nothing with a known router, the program is assumed to implement its own router, and the
+// call itself is recorded as the registration.
+func (w *interpreter) invokeInSetup(c *closure, args []abstractValue, e *ast.CallExpr) abstractValue {
+	before := len(w.registrations)
+	v := w.invoke(c, args)
+	name := c.name[strings.LastIndex(c.name, ".")+1:]
+	if v == nil && slices.ContainsFunc(args, w.isHandler) { // a wrapper that was not understood
+		v = w.opaqueCallResult("", name, args)
+	}
+	if len(w.registrations) > before || !isRegistrationName(name) && !strings.Contains(strings.ToLower(name), "route") {
+		return v
+	}
+	if r := w.parseRegistration(name, args, e.Pos()); r != nil && slices.ContainsFunc(r.handlers, w.isHandler) {
+		if o, ok := c.recv.(*structValue); ok {
+			for _, field := range o.names {
+				if s, _ := stringOf(o.fields[field]); strings.HasPrefix(s, "/") {
+					r.router.prefix = s
+				}
+			}
+		}
+		r.fromTable = true
+		w.register(r)
+	}
+	return v
+}
+
+// inspectStruct examines a new struct, which may be a server, a command, or a row of a route table.
+func (w *interpreter) inspectStruct(o *structValue, where token.Pos) {
+	var row []abstractValue
+	var handlers []abstractValue
+	for _, name := range o.names {
+		v := o.fields[name]
+		s, isText := stringOf(v)
+		c, isClosure := v.(*closure)
+		re, isExpression := v.(regexpValue)
+		switch {
+		case name == "Handler" && strings.HasSuffix(nameOfType(o.typ), ".Server") && isOpaqueType(o.typ):
+			w.registerRootHandler(v, where)
+		case isText && isHTTPMethod(s):
+			row = slices.Insert(row, 0, v)
+		case isText && isPath(s):
+			row = append(row, v)
+		case isExpression:
+			row = append(row, scalar{is: patternFromRegexp(string(re))})
+		case w.isHandler(v):
+			handlers = append(handlers, v)
+		case isClosure && (o.typ == nil || isOpaqueType(o.typ)):
+			w.deferred = append(w.deferred, c)
+		case strings.HasPrefix(strings.ToLower(name), "method") && v != nil:
+			row = slices.Insert(row, 0, v)
+		}
+	}
+	if len(handlers) == 1 && len(o.names) <= 8 {
+		if r := w.parseRegistration("Handle", append(row, handlers...), where); r != nil {
+			r.fromTable = true
+			w.register(r)
+		}
+	}
+}
+
+// inspectMap examines a new map, which may be a route table.
+func (w *interpreter) inspectMap(l *listValue, where token.Pos) {
+	for i, key := range l.keys {
+		if s, _ := stringOf(key); isPath(s) && w.isHandler(valueAt(l.items, i)) {
+			r := w.parseRegistration("Handle", []abstractValue{key, l.items[i]}, where)
+			r.fromTable = true
+			w.register(r)
+		}
+	}
+}

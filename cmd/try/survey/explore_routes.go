@@ -1,0 +1,259 @@
+package survey
+
+import (
+	"cmp"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/cmd/try/routes"
+	"github.com/sequitur-kv/sequitur/netsim/program"
+	"github.com/sequitur-kv/sequitur/netsim/program/web"
+)
+
+// maxPairs limits the number of distinct writes, because each has to occur several times in a run.
+const maxPairs = 12
+
+// exploreRoutes tries the write routes, starting with those that create resources. It retries rejected routes as long
+// as new resources are being created, because a route may need one of them to exist.
+func (s *surveyor) exploreRoutes() {
+	left, found := s.writeRoutes(), map[string]bool{}
+	for made := -1; made < len(s.successfulWrites) && len(left) > 0; {
+		made = len(s.successfulWrites)
+		all, tried := len(left), 0
+		left = slices.DeleteFunc(left, func(r routes.Route) bool {
+			tried++
+			s.reportProgress("routes", tried, all)
+			if found[r.Path] && s.acceptsAnyMethod(r.Path) {
+				return true
+			}
+			before := len(s.pairs)
+			ok := before < maxPairs && s.exploreWrite(&r)
+			found[r.Path] = found[r.Path] || len(s.pairs) > before
+			return ok
+		})
+	}
+	for _, r := range left {
+		if !s.acceptsAnyMethod(r.Path) {
+			s.result.Skipped = append(s.result.Skipped, Trait{Request: r.Method + " " + r.Path, Status: s.status[r.Method+" "+r.Path]})
+		}
+	}
+	for i := range s.Routes {
+		if r := &s.Routes[i]; r.Method == http.MethodDelete {
+			s.attachDelete(web.Request{Method: r.Method, Path: s.fillPathParameters(r.Path, ""), Header: s.headersForRoute(r)})
+		}
+	}
+}
+
+// acceptsAnyMethod reports whether path is registered without a method.
+func (s *surveyor) acceptsAnyMethod(path string) bool {
+	return slices.ContainsFunc(s.Routes, func(r routes.Route) bool { return r.Path == path && r.Method == "" })
+}
+
+// writeRoutes returns the routes that may write, each with a concrete method.
+func (s *surveyor) writeRoutes() (all []routes.Route) {
+	methods := []string{http.MethodPost, http.MethodPut, http.MethodPatch}
+	for _, r := range s.Routes {
+		if harmfulPath.MatchString(r.Path) || loginPattern.MatchString(r.Path[strings.LastIndex(r.Path, "/")+1:]) && slices.ContainsFunc(r.Fields, func(f routes.Field) bool { return isPassword(f.Name) }) {
+			continue
+		}
+		known := r.Method
+		if known == "" && r.Body == routes.None && len(r.Query) == 0 && !strings.Contains(r.Path, "{") {
+			continue // the route reads no input, so it cannot write a value
+		}
+		for _, r.Method = range methods {
+			if known == "" || known == r.Method {
+				all = append(all, r)
+			}
+		}
+	}
+	slices.SortStableFunc(all, func(a, b routes.Route) int {
+		return cmp.Or(slices.Index(methods, a.Method)-slices.Index(methods, b.Method), strings.Count(a.Path, "{")-strings.Count(b.Path, "{"))
+	})
+	return all
+}
+
+// exploreWrite looks for a request that the route accepts, and for reads that return its value. It reports whether
+// any request succeeded.
+func (s *surveyor) exploreWrite(r *routes.Route) (ok bool) {
+	var unseen web.Request
+	var made []string
+	as := s.newResponseName(r.Path)
+	for _, path := range s.writePaths(r) {
+		for _, d := range s.draftsForRoute(r, path) {
+			d.base.As = as
+			request, value, resp := s.sendDraft(d, 0)
+			if route := r.Method + " " + r.Path; s.status[route] == 0 {
+				s.status[route] = resp.Status
+			}
+			if resp.Status == http.StatusMethodNotAllowed || resp.Status == http.StatusUnauthorized {
+				return false
+			}
+			if !isSuccess(resp.Status) {
+				continue
+			}
+			ids := s.candidateIDPlaceholders(&request, resp)
+			if request.Writes() && s.findReadForWrite(request, value, resp, s.candidateReads(r, &request, ids)) {
+				s.recordCreated(r, request, ids)
+				return true
+			}
+			if !ok {
+				unseen, made, ok = request, ids, true
+			}
+		}
+	}
+	if ok && r.Method == http.MethodPost {
+		s.recordCreated(r, unseen, made)
+	}
+	if ok && (r.Method == http.MethodPost || !s.acceptsAnyMethod(r.Path)) && !slices.ContainsFunc(s.pairs, func(p *writeReadPair) bool { return p.write.Path == unseen.Path }) {
+		s.recordExcluded(&unseen, "nothing that can be read shows it")
+	}
+	return ok
+}
+
+// writePaths returns the paths to try for a route: one that refers to existing resources, and possibly one with the
+// value as its last parameter.
+func (s *surveyor) writePaths(r *routes.Route) []string {
+	paths := []string{s.fillPathParameters(r.Path, "")}
+	if strings.HasSuffix(r.Path, "}") && len(r.Fields) == 0 {
+		paths = append(paths, s.fillPathParameters(r.Path, "$value"))
+	}
+	return paths
+}
+
+// recordCreated records a successful write, and the resource that it creates.
+func (s *surveyor) recordCreated(r *routes.Route, request web.Request, ids []string) {
+	s.successfulWrites = append(s.successfulWrites, request)
+	if r.Method != http.MethodPost || len(ids) == 0 {
+		return
+	}
+	t := resourceType{name: request.As, pathPrefix: withoutParameterNames(r.Path), id: ids[0]}
+	for _, id := range ids {
+		if last := len(s.pairs) - 1; last >= 0 && strings.HasSuffix(s.pairs[last].read.Path, id) {
+			t.id = id
+			s.resources = append(s.resources, t)
+			return
+		}
+	}
+	if !strings.HasSuffix(t.id, "_sent") && !strings.HasSuffix(t.id, "_location") { // these placeholders exist even if nothing was created
+		s.resources = append(s.resources, t)
+	}
+}
+
+var (
+	pageSize        = regexp.MustCompile(`^(limit|pagesize|perpage|size|count|max|maxresults|take|pagelimit)$`)
+	idParameterName = regexp.MustCompile(`^(id|uuid|key|slug|code)$`)
+	pageNumber      = regexp.MustCompile(`^(page|pageid|pagenumber|pagenum)$`)
+)
+
+// candidateReads returns the requests that may return the value of a write, most likely first. Reads of a single item
+// come before lists.
+func (s *surveyor) candidateReads(w *routes.Route, write *web.Request, ids []string) web.Requests {
+	const maxRoutes = 8
+	var gets []*routes.Route
+	for i := range s.Routes {
+		if r := &s.Routes[i]; (r.Method == http.MethodGet || r.Method == "") && !harmfulPath.MatchString(r.Path) {
+			gets = append(gets, r)
+		}
+	}
+	slices.SortStableFunc(gets, func(a, b *routes.Route) int { return pathSimilarity(w.Path, b.Path) - pathSimilarity(w.Path, a.Path) })
+	if w.Method != http.MethodPost {
+		ids = nil
+	}
+	var ones, lists web.Requests
+	add := func(to *web.Requests, r *routes.Route, path string) {
+		read := web.Request{Method: http.MethodGet, Path: path, Header: identityHeaders(s.headersForRoute(r)) + nonAuthHeaders(s.header)}
+		if !slices.Contains(*to, read) {
+			*to = append(*to, read)
+		}
+	}
+	for _, r := range gets[:min(maxRoutes, len(gets))] {
+		for _, id := range ids {
+			if strings.Contains(r.Path, "{") {
+				add(&ones, r, s.fillPathParameters(r.Path, id))
+			} else if i := slices.IndexFunc(r.Query, func(f routes.Field) bool { return idParameterName.MatchString(normalizeName(f.Name)) }); i >= 0 {
+				add(&ones, r, r.Path+"?"+r.Query[i].Name+"="+id)
+			}
+		}
+		path, to := s.fillPathParameters(r.Path, ""), &lists
+		if w.Method != http.MethodPost && withoutParameterNames(r.Path) == withoutParameterNames(w.Path) {
+			to = &ones
+		}
+		for _, query := range s.listQueries(r) {
+			add(to, r, path+query)
+		}
+	}
+	if !strings.Contains(write.Path, "$value") {
+		path, _, _ := strings.Cut(write.Path, "?")
+		add(&lists, w, path) // the path may be readable even if no such route was found
+	}
+	return append(ones, lists...)
+}
+
+// nonAuthHeaders returns the lines of header that do not identify the client.
+func nonAuthHeaders(header string) string {
+	var b strings.Builder
+	for line := range strings.Lines(header) {
+		if identityHeaders(line) == "" {
+			b.WriteString(line)
+		}
+	}
+	return b.String()
+}
+
+// listQueries returns query strings that may make a list return all its items, followed by the empty query.
+func (s *surveyor) listQueries(r *routes.Route) (all []string) {
+	for _, size := range []string{"100", "10"} {
+		var parts []string
+		for _, f := range r.Query {
+			switch name := normalizeName(f.Name); {
+			case pageSize.MatchString(name):
+				parts = append(parts, f.Name+"="+size)
+			case pageNumber.MatchString(name):
+				parts = append(parts, f.Name+"=1")
+			case f.Required || name == "key" || isReference(f.Name) && s.idPlaceholderFor(f.Name) != "":
+				if value := formatFormValue(s.candidateValues(f, fixedKeyFields)[0]); !strings.Contains(value, "$value") {
+					parts = append(parts, f.Name+"="+value)
+				}
+			}
+		}
+		if query := "?" + strings.Join(parts, "&"); len(parts) > 0 && !slices.Contains(all, query) {
+			all = append(all, query)
+		}
+	}
+	return append(all, "")
+}
+
+var identityHeader = regexp.MustCompile(`(?i)^x-(user|tenant|account|customer|owner|org\w*)(-?id)?$`)
+
+// headersForRoute returns the header lines for a request to r, other than Content-Type.
+func (s *surveyor) headersForRoute(r *routes.Route) string {
+	own := ""
+	for _, name := range r.Headers {
+		switch {
+		case idempotencyHeader.MatchString(name) && r.Method != http.MethodGet && r.Method != http.MethodDelete:
+			own += name + ": $newid\n"
+		case identityHeader.MatchString(name):
+			own += name + ": " + constantUUID + "\n"
+		}
+	}
+	return mergeHeaders(own, s.header)
+}
+
+// sendDraft sends a draft, and adjusts and resends it after each error response. Each attempt writes a new unique
+// value, unless fixedValue is not 0.
+func (s *surveyor) sendDraft(d *requestDraft, fixedValue int) (r web.Request, value int, resp program.Message) {
+	const rounds = 8
+	for range rounds {
+		if r, value = d.toRequest(), fixedValue; fixedValue == 0 {
+			value, resp = s.sendWithNewValue(r)
+		} else {
+			resp = s.sendWithValue(r, fixedValue)
+		}
+		if isSuccess(resp.Status) || resp.Status == 0 || !d.adjustAfterRejection(resp.Body) {
+			break
+		}
+	}
+	return r, value, resp
+}

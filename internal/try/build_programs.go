@@ -1,0 +1,200 @@
+package try
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/sequitur-kv/sequitur/cmd/try/pasted"
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+	"github.com/sequitur-kv/sequitur/netsim/program"
+	"github.com/sequitur-kv/sequitur/netsim/program/compile"
+	"github.com/sequitur-kv/sequitur/netsim/program/servers"
+)
+
+// machineGroup is the set of simulated machines that run the same program.
+type machineGroup struct {
+	name      string
+	count     int
+	pkg       string
+	arguments []string
+	program   *program.Program
+}
+
+var validNodeName = regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9-]*$`)
+
+// parseMachines returns the machines that the flags specify. The program that clients talk to comes first.
+func (t *serviceCommand) parseMachines() ([]machineGroup, error) {
+	all := []machineGroup{{name: t.nodeName, count: t.nodeCount, pkg: t.pkg, arguments: t.arguments}}
+	for _, text := range t.withFlags {
+		if _, ok := servers.Named(text); ok {
+			continue
+		}
+		fields, err := pasted.Words(text)
+		if err != nil {
+			return nil, fmt.Errorf("--with %q: %w", text, err)
+		}
+		if len(fields) < 2 {
+			return nil, fmt.Errorf("--with %q: want a name, a package and its arguments, such as \"back ./cmd/store -v\", or one of %s", text, simulatedServerNames())
+		}
+		all = append(all, machineGroup{name: fields[0], count: 1, pkg: fields[1], arguments: fields[2:]})
+	}
+	var names []string
+	for i := range all {
+		names = append(names, all[i].name)
+	}
+	for _, s := range t.servers {
+		names = append(names, s.name)
+	}
+	for i, name := range names {
+		if !validNodeName.MatchString(name) {
+			return nil, fmt.Errorf("invalid node name %q: it must start with a letter and contain only letters, digits and hyphens", name)
+		}
+		if slices.Contains(names[:i], name) {
+			return nil, fmt.Errorf("two programs use the node name %s; rename one with --name or --with", name)
+		}
+	}
+	if t.nodeCount < 1 || t.nodeCount > 9 {
+		return nil, fmt.Errorf("--machines must be from 1 to 9, got %d", t.nodeCount)
+	}
+	return all, nil
+}
+
+// buildPrograms compiles each distinct package once, and sets the arguments, environment and files of each program.
+func (t *serviceCommand) buildPrograms(ctx context.Context) error {
+	built := map[string]*program.Program{}
+	files, err := program.ReadFiles(t.files...)
+	if err != nil {
+		return fmt.Errorf("--file: %w", err)
+	}
+	tree, err := program.ReadTree(".", t.dirImportPath(ctx))
+	if err != nil {
+		return fmt.Errorf("reading the current directory: %w", err)
+	}
+	tree = tree.With(t.overlayFiles())
+	for i := range t.machines {
+		m := &t.machines[i]
+		if built[m.pkg] == nil {
+			p, err := t.compilePackage(ctx, m.pkg)
+			if err != nil {
+				return err
+			}
+			built[m.pkg] = p
+		}
+		m.program = built[m.pkg].With(m.arguments...)
+		m.program.Env, m.program.Files, m.program.Tree = append(slices.Clone(t.env), cheapHashesEnv), files, tree
+		if t.verbose {
+			m.program.Prints = func(at netsim.Time, line string) {
+				if t.report.Requests == nil {
+					fmt.Fprintf(t.progress, "    %8.3f s  %s prints: %s\n", at.Duration().Seconds(), m.name, oneLine(line))
+				}
+			}
+		}
+	}
+	first := t.machines[0].program
+	first.Env = []string{cheapHashesEnv}
+	for _, v := range t.needs.Env {
+		first.Env = append(first.Env, v.Name+"="+v.Value)
+	}
+	return nil
+}
+
+// cheapHashesEnv is the environment variable that makes bcrypt use its lowest cost. Otherwise logins would take most of
+// the running time.
+const cheapHashesEnv = compile.CheapHashes + "=1"
+
+// overlayFiles returns the generated files that are added to or replace those in the current directory. A file named
+// by --file is never replaced.
+func (t *serviceCommand) overlayFiles() map[string]string {
+	for _, path := range t.files {
+		delete(t.needs.Files, filepath.ToSlash(filepath.Clean(path)))
+	}
+	return t.needs.Files
+}
+
+// dirImportPath returns the import path of the current directory, or "". A program may use it to find files next to
+// its source.
+func (t *serviceCommand) dirImportPath(ctx context.Context) string {
+	out, _ := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Path}} {{.Dir}}").Output() // no output outside a module
+	here, _ := filepath.Abs(".")
+	for line := range strings.Lines(string(out)) {
+		path, dir, _ := strings.Cut(strings.TrimSpace(line), " ")
+		if below, err := filepath.Rel(dir, here); err == nil && filepath.IsLocal(below) && strings.Contains(path, "/") { // a path without a slash may clash with a directory name
+			return filepath.ToSlash(filepath.Join(path, below))
+		}
+	}
+	return ""
+}
+
+func simulatedServerNames() string {
+	var names []string
+	for _, s := range servers.All() {
+		names = append(names, s.Name)
+	}
+	return strings.Join(names, ", ")
+}
+
+// buildProgram compiles and loads a package. It is a variable so that tests can share builds.
+var buildProgram = func(ctx context.Context, step *progressLine, pkg string, flags []string) (*program.Program, error) {
+	wasm, err := compile.Program(ctx, pkg, flags...)
+	if err != nil {
+		return nil, err
+	}
+	step.setText("translating %s to machine code", pkg)
+	return program.New(wasm)
+}
+
+func (t *serviceCommand) compilePackage(ctx context.Context, pkg string) (*program.Program, error) {
+	step := t.startProgress("compiling " + pkg)
+	defer step.end()
+	var flags []string
+	if t.tags != "" {
+		flags = []string{"-tags", t.tags}
+	}
+	p, err := buildProgram(ctx, step, pkg, flags)
+	if ctx.Err() != nil {
+		return nil, errInterrupted
+	}
+	if err != nil {
+		if others := findMainPackages(ctx); len(others) > 0 && !isMainPackage(ctx, pkg) {
+			return nil, fmt.Errorf("%s is not a main package; %s", pkg, others.String())
+		}
+		return nil, err
+	}
+	t.printLine("builds", "%s, in %s", pkg, step.elapsed())
+	return p, nil
+}
+
+// planNodes returns the machines of all programs and servers, in the form that a lab.Plan needs.
+func (t *serviceCommand) planNodes() (all []lab.Machines[program.Message]) {
+	for i := range t.machines {
+		m := &t.machines[i]
+		all = append(all, lab.Nodes(m.name, m.count, m.program.Boot)...)
+	}
+	for _, s := range t.servers {
+		all = append(all, lab.Nodes(s.name, 1, s.boot)...)
+	}
+	return all
+}
+
+// testNameForPackage returns the suffix of the generated test's name for a package, such as KeyValue for cmd/key-value.
+func testNameForPackage(pkg string) string {
+	base := filepath.Base(pkg)
+	if base == "." || base == ".." {
+		if whole, err := filepath.Abs(pkg); err == nil {
+			base = filepath.Base(whole)
+		}
+	}
+	name := ""
+	for _, part := range strings.FieldsFunc(base, func(c rune) bool { return !unicode.IsLetter(c) && !unicode.IsDigit(c) }) {
+		name += strings.ToUpper(part[:1]) + part[1:]
+	}
+	return cmp.Or(name, "Program")
+}

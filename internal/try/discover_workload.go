@@ -1,0 +1,232 @@
+package try
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/sequitur-kv/sequitur/cmd/try/needs"
+	"github.com/sequitur-kv/sequitur/cmd/try/routes"
+	"github.com/sequitur-kv/sequitur/cmd/try/survey"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/program/keep"
+	"github.com/sequitur-kv/sequitur/netsim/program/web"
+)
+
+// analyzeSource finds the program's routes and requirements in its source. Errors in the source are left for the
+// build to report.
+func (t *serviceCommand) analyzeSource(ctx context.Context) error {
+	step := t.startProgress("reading " + t.pkg)
+	defer step.end()
+	var both sync.WaitGroup
+	both.Go(func() { t.routes, _ = routes.Find(ctx, t.pkg, t.tags) })
+	found, err := needs.Find(ctx, t.pkg, t.tags, t.env)
+	both.Wait()
+	if t.needs = found; err != nil {
+		t.needs = &needs.Needs{Files: map[string]string{}}
+		for _, v := range slices.Backward(t.env) {
+			name, value, _ := strings.Cut(v, "=")
+			t.needs.Env = append(t.needs.Env, needs.Setting{Name: name, Value: value, From: needs.Given})
+		}
+		t.warn("cannot read the service's settings: " + strings.TrimPrefix(err.Error(), "needs: "))
+		return ctx.Err()
+	}
+	text := words.Counted(len(t.routes), "route")
+	var kinds []string
+	for _, w := range t.needs.Servers {
+		kinds = append(kinds, string(w.Kind))
+		if !w.Optional && isRealServerKind(string(w.Kind)) || slices.ContainsFunc(t.servers, func(s *server) bool { return s.kind == string(w.Kind) }) {
+			t.addServer(w) // other servers are added only when the program dials them
+		}
+	}
+	if len(kinds) > 0 {
+		text += ", and a client of " + words.List(kinds)
+	}
+	step.end()
+	t.printLine("has", "%s", text)
+	return nil
+}
+
+func isRealServerKind(kind string) bool { return realKinds[kind] != "" }
+
+// startAndSurvey starts the program and its servers, and sends trial requests to find a workload for the runs with
+// faults.
+func (t *serviceCommand) startAndSurvey(ctx context.Context) error {
+	if err := t.startServers(ctx); err != nil {
+		return err
+	}
+	if err := t.loadSchemas(ctx); err != nil {
+		return err
+	}
+	step := t.startProgress("starting " + t.pkg)
+	defer step.end()
+	for {
+		s, port, err := t.startProgram(ctx)
+		if err != nil {
+			step.end()
+			t.printSettings()
+			t.printServers()
+			return err
+		}
+		found, again, err := t.runSurvey(ctx, step, s, port)
+		if s.close(); again && err == nil {
+			continue
+		}
+		step.end()
+		t.closeServers(func(one *server) bool { return one.real != nil && !s.reached[one] && one.mode != realOnly })
+		t.printSettings()
+		t.printServers()
+		if port == 0 {
+			return t.handleNonHTTP(s)
+		}
+		t.printLine("answers", "at port %d, %.1f s after its start", port, t.report.StartsWithin.Duration().Seconds())
+		if err != nil {
+			return err
+		}
+		return t.applySurvey(ctx, found)
+	}
+}
+
+// runSurvey sends trial requests to learn how the program's routes behave. again is true if the program dialed a new
+// server meanwhile, so that the survey must be repeated.
+func (t *serviceCommand) runSurvey(ctx context.Context, step *progressLine, s *surveyWorld, port int) (found *survey.Result, again bool, err error) {
+	if port == 0 {
+		return nil, false, nil
+	}
+	t.machines[0].program.Port, t.report.Port = port, port
+	if err := t.checkStablePort(ctx, port); err != nil {
+		return nil, false, err
+	}
+	for i := range t.machines {
+		t.machines[i].program.Restart = netsim.Second // as a supervisor would
+	}
+	options := survey.Options{Given: t.workload, Routes: t.routes, Login: t.login, Keys: t.apiKeys(), Clients: clientCount, Queued: t.usesMessageQueue(),
+		Progress: func(what string, done, all int) {
+			if step.setText("trying its %s, %d of %d", what, done, all); all == 0 {
+				step.setText("%s", what)
+			}
+		}}
+	for _, line := range t.headers {
+		options.Header += line + "\n"
+	}
+	if len(t.routes) == 0 { // fall back to catch-all routes
+		options.Routes = []routes.Route{{Path: "/", Body: routes.Unknown}, {Path: "/{rest}", Body: routes.Unknown}}
+	}
+	if err = s.Wait(warmUpTime); err == nil {
+		found, err = survey.Run(s, options)
+	}
+	if err == nil {
+		again, err = t.addDialedServers(ctx, s)
+	}
+	return found, again, err
+}
+
+// usesMessageQueue reports whether one of the servers is a message queue.
+func (t *serviceCommand) usesMessageQueue() bool {
+	return slices.ContainsFunc(t.servers, func(s *server) bool { return s.kind == string(needs.Kafka) || s.kind == string(needs.NATS) })
+}
+
+var apiKeyName = regexp.MustCompile(`(?i)api_?keys?$|(auth|admin|access|api|bearer)_?token$|admin_?(password|pass|key)$`)
+
+// apiKeys returns the values of settings that may authenticate a client.
+func (t *serviceCommand) apiKeys() (all []string) {
+	for _, v := range t.needs.Env {
+		if apiKeyName.MatchString(v.Name) && v.Value != "" && len(all) < 4 {
+			all = append(all, v.Value)
+		}
+	}
+	return all
+}
+
+// applySurvey makes the result of a survey the workload of the clients, and prints it.
+func (t *serviceCommand) applySurvey(ctx context.Context, found *survey.Result) error {
+	given := len(t.workload) > 0
+	t.workload, t.slowest, t.rateLimited = found.Requests, found.Slowest, found.Limited
+	t.report.Requests, t.skipped = append([]survey.Trait{}, found.Traits...), found.Skipped
+	for _, route := range found.Skipped {
+		t.report.Skipped = append(t.report.Skipped, route.Request)
+	}
+	t.missedWrites = found.Doubts
+	for _, text := range found.Warnings {
+		t.warn(text)
+	}
+	if found.Warms > 0 {
+		t.machines[0].program.Warms = 2*found.Warms + netsim.Second
+		t.warn(fmt.Sprintf("what it has is not there until %.1f s after a start, and it answers meanwhile; nothing is lost, and clients wait for that",
+			found.Warms.Duration().Seconds()))
+	}
+	t.dryRun(ctx, given)
+	for _, r := range t.report.Requests {
+		if strings.HasPrefix(r.Meaning, survey.LeftOut) {
+			t.printLine("", "%s   %s", truncateRequest(r.Request), r.Meaning)
+		} else {
+			t.printLine("", "%s   %s", truncateRequest(r.Request), strings.TrimSpace(fmt.Sprint(r.Status, "   ", r.Meaning)))
+		}
+	}
+	if len(t.workload) == 0 || !given && !slices.ContainsFunc(t.workload, func(r web.Request) bool { return r.Writes() }) {
+		return t.noWorkloadError(found.Refusal)
+	}
+	return nil
+}
+
+// truncateRequest formats a request on one line, leaving room for its description.
+func truncateRequest(request string) string {
+	const longest = 90
+	if request = oneLine(request); len(request) > longest {
+		return strings.ToValidUTF8(request[:longest], "") + "…"
+	}
+	return request
+}
+
+// noWorkloadError returns the error for a program for which no write can be read back.
+func (t *serviceCommand) noWorkloadError(r survey.Refusal) error {
+	const how = `Specify the requests with --request "PUT /path hello" --request "GET /path", or as curl commands` + "\n" +
+		"--requests FILE reads one request per line, an OpenAPI description or an HTTP archive; --verbose prints the attempts; --help lists all flags"
+	instance := "\n  " + oneLine(r.Request) + "\n  answer: " + oneLine(r.Answer)
+	switch {
+	case len(t.missedWrites) > 0:
+		return errors.New(t.missedWriteMessage())
+	case r.Status == http.StatusUnauthorized || r.Status == http.StatusForbidden:
+		return fmt.Errorf("the service requires authentication; for example%s\n"+
+			`Log in with --login 'POST /login {"user":"x","password":"y"}', or send a key with --header 'Authorization: Bearer KEY'`, instance)
+	case r.Status >= http.StatusInternalServerError && r.Status != http.StatusNotImplemented:
+		if t.firstErrorLine != "" {
+			instance += "\n  the service logged: " + t.firstErrorLine
+		}
+		return fmt.Errorf("no write succeeded and could be read back; for example%s\n"+
+			"If tables are missing, pass --schema PATH; if a server is missing, pass --real or --with\n%s", instance, how)
+	case len(t.report.Requests) > 0:
+		return errors.New("none of the service's writes can be read back, so a lost write cannot be detected\n" + how)
+	case r.Status != 0:
+		return fmt.Errorf("the service rejects the requests derived from its source; for example%s\n%s", instance, how)
+	}
+	return errors.New("found no route in the source that writes data, so there is nothing to check\n" + how)
+}
+
+// handleNonHTTP handles a program that does not serve HTTP. The only checks for such a program are that it starts again
+// after a crash, and those that it makes itself with package keep.
+func (t *serviceCommand) handleNonHTTP(s *surveyWorld) error {
+	kept := s.world.Met(keep.Committed)
+	if text := s.first.Output(); kept == 0 && len(s.first.Ports()) == 0 && len(t.routes) > 0 {
+		return errors.New(strings.Join(append([]string{"the service is not listening on any port a minute after its start"}, text[max(0, len(text)-3):]...), "\n"))
+	}
+	t.report.StartsWithin = 0
+	text := "at no port"
+	if ports := s.first.Ports(); len(ports) > 0 {
+		text = "at port " + strings.Trim(fmt.Sprint(ports), "[]") + ", but no HTTP there"
+	}
+	t.noHTTP = true
+	t.printLine("answers", "%s", text)
+	if kept > 0 {
+		t.printLine("", "package keep committed %s", words.Counted(kept, "value"))
+		return nil
+	}
+	t.warn("nothing says what it has to keep, so it was only tested whether it starts again; package netsim/program/keep judges a store in ten lines")
+	return nil
+}

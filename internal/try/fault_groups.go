@@ -1,0 +1,168 @@
+package try
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/cmd/try/survey"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+	"github.com/sequitur-kv/sequitur/netsim/program"
+	"github.com/sequitur-kv/sequitur/netsim/program/web"
+)
+
+// faultGroup is a set of related fault kinds that --faults selects by name.
+type faultGroup struct {
+	name         string
+	description  string // for the report
+	kinds        []netsim.FaultKind
+	targets      faultTarget
+	killsProcess bool // the faults kill the process, so its restart shows which data was persisted
+}
+
+// faultTarget selects the machines that faults affect.
+type faultTarget int
+
+const (
+	programNodes faultTarget = iota
+	serverNodes
+	realServerNodes
+	allNodes
+)
+
+// faultGroups lists the fault groups in the order in which they are tried. A failure in an early group explains
+// failures in later ones.
+var faultGroups = []faultGroup{
+	{name: "none", description: "no faults", kinds: []netsim.FaultKind{}},
+	{name: "connections", description: "broken connections", kinds: []netsim.FaultKind{netsim.Break}, targets: realServerNodes},
+	{name: "servers", description: "servers that go away", kinds: []netsim.FaultKind{netsim.Stop, netsim.Crash, netsim.Pause}, targets: serverNodes},
+	{name: "network", description: "a bad network", targets: allNodes, kinds: []netsim.FaultKind{
+		netsim.Partition, netsim.Block, netsim.Isolate, netsim.Loss, netsim.Duplicate, netsim.Reorder, netsim.Delay, netsim.Clog,
+	}},
+	{name: "time", description: "pauses and wrong clocks", kinds: []netsim.FaultKind{netsim.Pause, netsim.Slow, netsim.Skew, netsim.Jump, netsim.Freeze}},
+	{name: "restart", description: "processes that end", kinds: []netsim.FaultKind{netsim.Stop}, killsProcess: true},
+	{name: "power", description: "losses of power", kinds: []netsim.FaultKind{netsim.Crash, netsim.Tear}, killsProcess: true},
+	{name: "disk", description: "slow and full disks", kinds: []netsim.FaultKind{netsim.SlowSync, netsim.FillDisk}},
+	{name: "goroutines", description: "interrupted goroutines", kinds: []netsim.FaultKind{netsim.Interrupt}},
+}
+
+// faultGroupNamed returns the group with the given name, which must exist.
+func faultGroupNamed(name string) faultGroup {
+	return faultGroups[slices.Index(faultGroupNames(), name)]
+}
+
+func faultGroupNames() (names []string) {
+	for _, g := range faultGroups {
+		names = append(names, g.name)
+	}
+	return names
+}
+
+// validateFaultFlags rejects values of --faults and --seeds that would test nothing.
+func (t *serviceCommand) validateFaultFlags() error {
+	for _, name := range t.faultNames {
+		if !slices.Contains(faultGroupNames(), name) {
+			return fmt.Errorf("--faults: unknown kind %q; the kinds are %s", name, words.List(faultGroupNames()))
+		}
+	}
+	if t.seeds < 1 {
+		return fmt.Errorf("--seeds must be at least 1, got %d", t.seeds)
+	}
+	return nil
+}
+
+// selectedFaultGroups returns the groups that --faults selects or, by default, all that can affect this program.
+func (t *serviceCommand) selectedFaultGroups() (all []faultGroup) {
+	for _, g := range faultGroups {
+		idle := g.name == "network" && t.targetNodes(allNodes).Len() < 2 || g.name == "disk" && len(t.servers) > 0 && !t.hasWrittenFiles()
+		switch selected := slices.Contains(t.faultNames, g.name); {
+		case selected && t.targetNodes(g.targets) == 0:
+			t.warn("--faults " + g.name + " was left out: the program has no such server")
+		case selected, len(t.faultNames) == 0 && !idle && t.targetNodes(g.targets) != 0:
+			all = append(all, g)
+		}
+	}
+	return all
+}
+
+// targetNodes returns the machines that a target selects.
+func (t *serviceCommand) targetNodes(which faultTarget) (set netsim.NodeSet) {
+	first := t.nodeCount + len(t.machines) - 1 // the ID of the first server
+	if which == programNodes || which == allNodes {
+		set = netsim.FirstNodes(first)
+	}
+	for i, s := range t.servers {
+		if which != programNodes && (which != realServerNodes || s.real != nil) {
+			set |= netsim.Nodes(netsim.NodeID(first + i))
+		}
+	}
+	return set
+}
+
+const clientCount = 3
+
+// settleTime returns how long clients wait after the faults before their final reads. Zero means that there are no
+// final reads.
+func (t *serviceCommand) settleTime() netsim.Time {
+	if len(t.servers) > 0 || slices.ContainsFunc(t.workload, func(r web.Request) bool { return r.Late > 0 || r.Absent >= http.StatusInternalServerError }) {
+		return survey.Late + 5*netsim.Second
+	}
+	return 0
+}
+
+// newPlan returns the simulation plan for runs with the given number of clients and the faults of g.
+func (t *serviceCommand) newPlan(g faultGroup, numClients int) lab.Plan[program.Message] {
+	starts := t.report.StartsWithin + t.machines[0].program.Warms
+	plan := lab.Plan[program.Message]{Name: g.name, Nodes: t.planNodes(), Faults: netsim.Swarm{Kinds: g.kinds}, Hit: t.targetNodes(g.targets), Heals: 4*netsim.Second + 2*starts}
+	if t.noHTTP { // without clients, a run can fail only through a nonzero exit status
+		plan.Ends = plan.Heals + 2*netsim.Second
+		return plan
+	}
+	if t.rateLimited { // spread the same requests over more time
+		plan.Heals *= 6
+	}
+	workload := t.workloadFor(g)
+	plan.Describe = t.describeMessage
+	plan.Clients, plan.History, plan.Ends = workload.Clients(numClients), workload.Judge, 2*plan.Heals+4*starts
+	if audit := (web.Audit{Requests: workload, Rest: t.settleTime()}); audit.Rest > 0 {
+		plan.Clients, plan.History = audit.Clients(numClients), audit.Judge
+		plan.Ends += 2 * audit.Rest
+	}
+	check := plan.History
+	plan.History = func(h *lab.History) *lab.Failure {
+		failure := check(h)
+		if failure != nil { // the failure quotes requests
+			t.collectHistorySecrets(h)
+		}
+		return failure
+	}
+	if len(t.servers) > 0 { // use the latency of a local network, and delay faults until migrations have run
+		plan.Network = netsim.Network{Latency: netsim.Range{Min: netsim.Millisecond / 4, Max: netsim.Millisecond}}
+		plan.Begins = starts + netsim.Second/10
+	}
+	plan.Clients.Ask, plan.Clients.Patience = t.nodeCount, max(netsim.Second/2, 3*t.slowest)
+	return plan
+}
+
+// workloadFor returns the requests for runs with the faults of g. If those faults make clocks jump, it shortens the
+// time for which each written value must remain readable, because the value may expire early.
+func (t *serviceCommand) workloadFor(g faultGroup) web.Requests {
+	const jump = 30 * netsim.Second // several jumps can add up
+	workload := slices.Clone(t.workload)
+	for i := range workload {
+		if r := &workload[i]; r.Lasts > 0 && slices.Contains(g.kinds, netsim.Jump) {
+			r.Lasts = max(1, r.Lasts-jump)
+		}
+	}
+	return workload
+}
+
+func mustNewSystem(plan lab.Plan[program.Message]) lab.System {
+	s, err := lab.New(plan)
+	if err != nil {
+		panic(err) // a bug: this package builds the plan
+	}
+	return s
+}

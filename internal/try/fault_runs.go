@@ -1,0 +1,184 @@
+package try
+
+import (
+	"cmp"
+	"context"
+	"runtime"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
+	"github.com/sequitur-kv/sequitur/netsim/program"
+	"github.com/sequitur-kv/sequitur/netsim/program/keep"
+	"github.com/sequitur-kv/sequitur/netsim/program/web"
+)
+
+// workerCount returns how many runs may execute concurrently.
+func (t *serviceCommand) workerCount() int {
+	if slices.ContainsFunc(t.servers, func(s *server) bool { return s.real != nil && s.real.Shared }) {
+		return 1
+	}
+	if len(t.servers) > 0 {
+		return min(runtime.GOMAXPROCS(0), 4) // each run has a connection pool
+	}
+	return runtime.GOMAXPROCS(0)
+}
+
+// minReadBack is the minimum average number of writes that a run must read back for the verdict "holds". With fewer,
+// faults would rarely coincide with a write.
+const minReadBack = 2
+
+// runFaultGroup searches for a seed that fails under the faults of g, and adds the result to the report.
+func (t *serviceCommand) runFaultGroup(ctx context.Context, g faultGroup) {
+	step := t.startProgress("faults: " + g.name)
+	defer step.end()
+	plan := t.newPlan(g, clientCount)
+	var acknowledged, readBack atomic.Int64
+	counting := plan
+	if !t.noHTTP {
+		counting.History = func(h *lab.History) *lab.Failure {
+			a, s := t.workload.ReadBack(h)
+			acknowledged.Add(int64(a))
+			readBack.Add(int64(s))
+			return plan.History(h)
+		}
+	}
+	swept, worst := t.sweepSeeds(ctx, step, mustNewSystem(counting), len(g.kinds) == 0)
+	result := faultResult{Faults: g.name, Runs: swept, ReadBack: int(readBack.Load()), Verdict: lab.Undecided.String(), Seconds: time.Since(step.begin).Seconds()}
+	t.report.Acknowledged += int(acknowledged.Load())
+	t.report.ReadBack += result.ReadBack
+	switch {
+	case worst != nil && (worst.Verdict == lab.Undecided || slices.Contains([]string{program.OutsideRule, unsupportedRule}, worst.Failure.Rule())):
+		result.Why = oneLine(worst.Failure.Headline())
+	case worst != nil:
+		result.Verdict, result.Failure = lab.Violated.String(), t.explainFailure(step, mustNewSystem(plan), worst)
+		result.Failure.removeUnrelatedEvents(plan.Begins)
+	case result.ReadBack >= minReadBack*int(swept) || t.report.Reached[keep.Checked] > 0:
+		result.Verdict = lab.Holds.String()
+	case t.noHTTP:
+		result.Why = "it starts again, and nothing says what it has to keep"
+	case acknowledged.Load() == 0:
+		result.Why = "no write was carried out"
+	case result.ReadBack == 0:
+		result.Why = "no write was read back"
+	default:
+		result.Why = "only " + words.Counted(result.ReadBack, "write") + " could be read back in " + words.Counted(swept, "run")
+	}
+	if len(g.kinds) == 0 && result.Failure != nil {
+		t.warn("it fails without any fault: a bug, or a URL that is not meant to keep what is written. --request names those that are")
+	}
+	step.end()
+	t.report.Tried = append(t.report.Tried, result)
+	t.printFaultResult(&result)
+}
+
+// sweepSeeds runs one simulation for each seed until one fails, and returns the number of runs and the failure, if any.
+// It continues after a web.WrongAnswer failure, because a later seed may reveal data loss, which is more serious.
+func (t *serviceCommand) sweepSeeds(ctx context.Context, step *progressLine, system lab.System, noFaults bool) (runs uint64, worst *lab.Result) {
+	limit, cancel := context.WithTimeout(ctx, t.timeLimit)
+	defer cancel()
+	options := lab.SweepOptions{First: 1, Last: uint64(t.seeds), Workers: t.workerCount(), FirstFailure: true}
+	if noFaults { // runs without faults differ little
+		options.Last = min(options.Last, 10)
+	}
+	if t.seed != 0 {
+		options.First, options.Last = t.seed, t.seed
+	}
+	options.Progress = func(p lab.Progress) {
+		step.setText("faults: %s, %s", system.Name(), words.Counted(runs+p.Seeds, "run"))
+	}
+	for {
+		swept := lab.Sweep(limit, system, options)
+		runs, options.First = runs+swept.Seeds, options.First+swept.Seeds
+		t.report.addSweepCounts(&swept)
+		for i := range swept.Failures {
+			if f := &swept.Failures[i]; f.Failure.Rule() != web.WrongAnswer {
+				return runs, f
+			} else if worst == nil {
+				worst = f
+			}
+		}
+		if !swept.Stopped || limit.Err() != nil || options.First > options.Last {
+			return runs, worst
+		}
+	}
+}
+
+// shrinkRuns limits the work spent on shrinking a failure to the equivalent of this many runs of its original length.
+// It is a variable so that tests can lower it.
+var shrinkRuns uint64 = 120
+
+// explainFailure shrinks a failure and builds its report, including the trace.
+func (t *serviceCommand) explainFailure(step *progressLine, system lab.System, r *lab.Result) *failureReport {
+	runs, end := shrinkRuns, time.Now().Add(t.timeLimit+t.timeLimit/2) // limit how long the user waits for shrinking
+	keepsNothing := faultGroupNamed(system.Name()).killsProcess && r.Failure.Kind == lab.KindHistory && !t.hasWrittenFiles() && len(t.servers) == 0
+	if keepsNothing || t.isAlreadyExplained(system.Name(), r.Failure.Rule()) {
+		runs = 1
+	}
+	capsule := lab.Record(system, r)
+	result := *r
+	options := lab.ShrinkOptions{Workers: t.workerCount(), Events: runs * max(1, r.Events), Progress: func(p lab.ShrinkProgress) {
+		step.setText("seed %d fails; making it small: %s and %s left", r.Seed, words.Counted(p.Faults, "fault"), words.Counted(p.Operations, "request"))
+	}}
+	options.Enough = func() bool { return time.Now().After(end) }
+	if shrunk, err := lab.Shrink(capsule, options); err == nil {
+		result = shrunk.Result
+	} else {
+		result = system.Runner().Replay(&capsule.Case, lab.Options{Tell: true})
+	}
+	if result.Failure == nil { // a real server responded differently this time
+		result.Failure = r.Failure
+	}
+	headline, rest, _ := strings.Cut(stripAPIAdvice(result.Failure.Headline())+"\n"+failureDetails(result.Failure), "\n")
+	f := &failureReport{Rule: result.Failure.Rule(), Text: headline, Details: strings.TrimSpace(rest), Seed: r.Seed, Conditions: result.Conditions, KeepsNothing: keepsNothing}
+	for _, s := range result.Story {
+		f.Story = append(f.Story, traceEvent{Seconds: s.At.Duration().Seconds(), Text: s.Text, Wrong: s.Mark != ""})
+	}
+	f.Details = cmp.Or(f.Details, f.knownCause())
+	f.Reproduce = t.reproCommand(system.Name(), r.Seed)
+	if keepsNothing {
+		f.Text = "it keeps nothing on its disk: whenever it starts again, all that it answered is lost"
+	}
+	return f
+}
+
+// persistsNothing reports whether an earlier failure showed that the program persists nothing.
+func (t *serviceCommand) persistsNothing() bool {
+	return slices.ContainsFunc(t.report.Tried, func(before faultResult) bool { return before.Failure != nil && before.Failure.KeepsNothing })
+}
+
+// hasWrittenFiles reports whether any of the programs has written a file.
+func (t *serviceCommand) hasWrittenFiles() bool {
+	return slices.ContainsFunc(t.machines, func(m machineGroup) bool { return m.program.Writes() })
+}
+
+// isAlreadyExplained reports whether a failure of rule has already been explained under a similar fault group.
+func (t *serviceCommand) isAlreadyExplained(faults, rule string) bool {
+	return slices.ContainsFunc(t.report.Tried, func(before faultResult) bool {
+		return before.Failure != nil && before.Failure.Rule == rule && before.Faults != faults && explainsFailuresOf(faultGroupNamed(before.Faults), faultGroupNamed(faults))
+	})
+}
+
+// explainsFailuresOf reports whether a failure under the fault group earlier also explains a failure under the group
+// later. That is the case if earlier has no faults, if both groups kill processes, or if both affect the connection
+// between a program and its servers.
+func explainsFailuresOf(earlier, later faultGroup) bool {
+	return earlier.name == "none" || earlier.killsProcess && later.killsProcess || earlier.targets != programNodes && later.targets != programNodes
+}
+
+// stripAPIAdvice removes advice that applies only to users of the Go API.
+func stripAPIAdvice(text string) string {
+	return strings.Replace(text, "; set Program.Restart to restart it", "", 1)
+}
+
+// failureDetails returns the program's last output, or the stack of a panic.
+func failureDetails(f *lab.Failure) string {
+	if f.Kind == lab.KindLinearizability {
+		return "" // the trace already explains the failure
+	}
+	_, rest, _ := strings.Cut(f.Explanation, "\n")
+	return rest
+}

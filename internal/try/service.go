@@ -1,0 +1,147 @@
+package try
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/cmd/try/needs"
+	"github.com/sequitur-kv/sequitur/cmd/try/routes"
+	"github.com/sequitur-kv/sequitur/cmd/try/survey"
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/program/web"
+)
+
+// serviceCommand is one invocation of "try PACKAGE", which tests a service. It holds the flags, what has been
+// discovered about the service, and the report.
+type serviceCommand struct {
+	console
+
+	pkg                string
+	arguments          []string
+	requestFlags       []string
+	requestsFile       string
+	logins, headers    []string
+	nodeName           string
+	nodeCount          int
+	withFlags, env     []string
+	realFlags, schemas []string
+	files              []string
+	tags               string
+	port               int
+	faultNames         []string
+	seed               uint64
+	seeds              int
+	timeLimit          time.Duration
+	testFile           string
+	json, verbose      bool
+
+	needs          *needs.Needs
+	routes         []routes.Route
+	machines       []machineGroup
+	servers        []*server
+	schema         []needs.Script // from --schema
+	schemaError    string         // describes an SQL script that a server rejected
+	firstErrorLine string         // the program's error output at its first 5xx response
+	unavailable    []string       // servers that the program dialed and that try cannot provide
+	login          web.Requests
+	workload       web.Requests
+	missedWrites   []string       // writes that a single client could not read back without faults
+	skipped        []survey.Trait // write routes that are not in the workload
+	slowest        netsim.Time    // the highest latency of a trial request
+	rateLimited    bool           // the program limits the request rate
+	noHTTP         bool           // the program does not serve HTTP
+	report         serviceReport
+}
+
+var errInterrupted = errors.New("interrupted")
+
+// run implements the command. It builds the program, discovers how its requests behave without faults, and then runs it
+// with faults.
+func (t *serviceCommand) run(ctx context.Context) error {
+	if err := t.parseFlags(); err != nil {
+		return err
+	}
+	if err := t.analyzeSource(ctx); err != nil {
+		return err
+	}
+	t.collectSettingSecrets()
+	defer t.closeServers(func(*server) bool { return true })
+	started := make(chan error, 1)
+	building, stop := context.WithCancel(ctx)
+	defer stop()
+	go func() {
+		err := t.startRealServers(ctx)
+		if started <- err; err != nil {
+			stop()
+		}
+	}()
+	built := t.buildPrograms(building)
+	if err := <-started; err != nil && (built == nil || errors.Is(built, errInterrupted)) {
+		return err
+	}
+	if built != nil {
+		return built
+	}
+	if err := t.startAndSurvey(ctx); err != nil {
+		return t.reportUndecided(err)
+	}
+	for _, g := range t.selectedFaultGroups() {
+		if ctx.Err() == nil && (!t.noHTTP || g.killsProcess) && !(t.persistsNothing() && g.killsProcess) {
+			t.runFaultGroup(ctx, g)
+		}
+	}
+	if t.testFile != "" {
+		if err := t.writeTest(); err != nil {
+			return err
+		}
+	}
+	return t.printVerdict(ctx.Err() != nil)
+}
+
+// parseFlags parses and validates the flag values before any slow work starts.
+func (t *serviceCommand) parseFlags() (err error) {
+	t.collectFlagSecrets()
+	if t.workload, err = t.parseRequests(); err != nil {
+		return err
+	}
+	if t.login, err = t.parseLoginRequests(); err != nil {
+		return err
+	}
+	if err := errors.Join(t.validateTestFileName(), t.validateFaultFlags()); err != nil {
+		return err
+	}
+	if t.schema, err = needs.ReadSchema(t.schemas...); err != nil {
+		return fmt.Errorf("--schema: %s", strings.TrimPrefix(err.Error(), "needs: "))
+	}
+	for i, v := range t.env {
+		if name, _, found := strings.Cut(v, "="); !found || name == "" {
+			return fmt.Errorf("--env number %d is not of the form NAME=VALUE", i+1) // not quoted: a value without a name may be a secret
+		}
+	}
+	if t.servers, err = t.serversFromFlags(); err != nil {
+		return err
+	}
+	t.machines, err = t.parseMachines()
+	return err
+}
+
+// warn adds a warning to the report, unless it is already there.
+func (t *serviceCommand) warn(text string) {
+	if !slices.Contains(t.report.Warnings, text) {
+		t.report.Warnings = append(t.report.Warnings, text)
+	}
+}
+
+// printLine prints a labeled line of the report, unless --json is set.
+func (t *serviceCommand) printLine(label, format string, args ...any) {
+	if !t.json {
+		_, _ = fmt.Fprintf(t.out, "  %-10s %s\n", label, fmt.Sprintf(format, args...))
+	}
+}
+
+// oneLine replaces each run of white space in a text with one space.
+func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }

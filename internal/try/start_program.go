@@ -1,0 +1,313 @@
+package try
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/sequitur-kv/sequitur/cmd/try/needs"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/program"
+	"github.com/sequitur-kv/sequitur/netsim/program/keep"
+	"github.com/sequitur-kv/sequitur/netsim/program/outside"
+)
+
+// startupAttempts is the state of repeated attempts to start a program. After each failed attempt, it adds a server,
+// database tables or settings that the program seems to lack.
+type startupAttempts struct {
+	*serviceCommand
+	spare        []needs.Setting  // settings not yet supplied
+	arguments    [][]string       // command lines not yet tried
+	selfMigrates map[*server]bool // servers on which the program creates its own tables
+}
+
+// startProgram starts the program, retrying with more servers and settings if necessary. It returns the simulation in
+// which the program is running, and the port on which it serves HTTP, or 0 if there is none.
+func (t *serviceCommand) startProgram(ctx context.Context) (s *surveyWorld, port int, err error) {
+	const attempts = 40
+	st := startupAttempts{serviceCommand: t, spare: t.needs.Spare, arguments: t.candidateArguments(), selfMigrates: map[*server]bool{}}
+	var first error // the error without guessed arguments
+	for range attempts {
+		if s, err = t.newSurveyWorld(ctx, 1); err != nil {
+			return nil, 0, err
+		}
+		port, err = t.findPort(s)
+		if port == 0 && err == nil && s.first.Ended() {
+			err = errors.New("the program " + s.first.Condition() + "\ntry tests only programs that keep running, such as servers")
+		}
+		if len(t.machines[0].program.Args) == len(t.arguments) {
+			first = err
+		}
+		again, failed := st.addMissingServersOrTables(ctx, s, port != 0)
+		if !again && failed == nil && port == 0 && ctx.Err() == nil && s.world.Met(keep.Committed) == 0 && (err != nil || len(t.routes) > 0) && !t.needsUnsupportedFeature(first) {
+			again = st.addMissingDir(s) || st.applyNextSettings(s)
+		}
+		if !again && failed == nil && err == nil {
+			return s, port, nil
+		}
+		if s.close(); !again || failed != nil {
+			return nil, 0, cmp.Or(failed, first, err)
+		}
+	}
+	return nil, 0, cmp.Or(first, err, errors.New("the program did not start"))
+}
+
+// needsUnsupportedFeature reports whether the program needs a server or a system call that try cannot provide. In that
+// case try stops guessing settings, because they could make the program behave like a different one.
+func (t *serviceCommand) needsUnsupportedFeature(err error) bool {
+	var failure program.Failure
+	return len(t.unavailable) > 0 || errors.As(err, &failure) && failure.Rule() == unsupportedRule
+}
+
+// unsupportedRule is the rule that fails when a program needs an unsupported system call.
+const unsupportedRule = "unsupported"
+
+// candidateArguments returns the command lines with which to try starting the program, or nil if the user specified its
+// arguments.
+func (t *serviceCommand) candidateArguments() [][]string {
+	if len(t.arguments) > 0 {
+		return nil
+	}
+	return t.needs.Args
+}
+
+// Database errors for a missing table, and for one that is created twice.
+var (
+	tableMissing = regexp.MustCompile(`(?i)does not exist|doesn't exist`)
+	tableExists  = regexp.MustCompile(`(?i)already exists|duplicate (column|key)`)
+)
+
+// addMissingServersOrTables starts the servers that the program has tried to connect to, and creates the tables that it
+// lacks. It reports whether anything changed. isServing is true if the program already responds to HTTP requests.
+func (st *startupAttempts) addMissingServersOrTables(ctx context.Context, s *surveyWorld, isServing bool) (bool, error) {
+	if changed, err := st.addDialedServers(ctx, s); changed || err != nil {
+		return changed, err
+	}
+	for _, server := range st.servers {
+		scripts := st.schemaScripts(server)
+		switch {
+		case len(scripts) == 0 || st.selfMigrates[server]:
+		case len(server.schema) > 0:
+			if !isServing && tableExists.MatchString(s.programOutput()) {
+				st.selfMigrates[server] = true
+				return true, st.loadSchema(ctx, server, nil)
+			}
+		case isServing:
+			if count, err := outside.Tables(ctx, s.serverSession(server)); count == 0 && err == nil && server.real != nil {
+				return true, st.loadSchema(ctx, server, scripts)
+			}
+		case tableMissing.MatchString(s.programOutput()):
+			return true, st.loadSchema(ctx, server, scripts)
+		}
+	}
+	return false, nil
+}
+
+// addDialedServers provides a server for a port that the program failed to dial, and reports whether it did. An
+// unknown port is attributed to a real server that has a similar default port and no connection yet.
+func (t *serviceCommand) addDialedServers(ctx context.Context, s *surveyWorld) (bool, error) {
+	for _, port := range s.first.Missed() {
+		var found *server
+		for _, w := range t.needs.Servers {
+			if found == nil && slices.Contains(w.Ports, port) {
+				if found = t.addServer(w); found == nil && !slices.Contains(t.unavailable, string(w.Kind)) {
+					t.unavailable = append(t.unavailable, string(w.Kind))
+				}
+			}
+		}
+		for _, other := range t.servers {
+			if near := port - defaultPort(other.kind); found == nil && other.real != nil && s.serverSession(other) == nil && (near%1000 == 0 || near > -10 && near < 10) {
+				found, other.ports = other, append(other.ports, port)
+			}
+		}
+		if found == nil || t.machines[0].program.Forward[port] != "" {
+			continue
+		}
+		if err := t.startServers(ctx); err != nil {
+			return false, err
+		}
+		return true, t.loadSchemas(ctx)
+	}
+	return false, nil
+}
+
+// loadSchemas loads the tables into each database, unless the program creates them itself.
+func (t *serviceCommand) loadSchemas(ctx context.Context) error {
+	for _, s := range t.servers {
+		if scripts := t.schemaScripts(s); len(scripts) > 0 && s.schema == nil && (!t.needs.Migrates || len(t.schema) > 0) {
+			if err := t.loadSchema(ctx, s, scripts); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+var missingPath = regexp.MustCompile(`\b(?:open|mkdir|stat|lstat|chdir) ([\w./-]+): no such file or directory`)
+
+// addMissingDir creates a directory that the program failed to find, as its installation would: the parent of a file,
+// or else the path itself. It reports whether it created one.
+func (st *startupAttempts) addMissingDir(s *surveyWorld) bool {
+	for _, m := range missingPath.FindAllStringSubmatch(s.programOutput(), -1) {
+		dir := path.Clean("/" + m[1])
+		if path.Ext(dir) != "" {
+			dir = path.Dir(dir)
+		}
+		file := dir[1:] + "/.keep"
+		if _, err := os.Stat("." + dir); err == nil || strings.Contains(m[1], "..") || st.needs.Files[file] != "" {
+			continue
+		}
+		p := st.machines[0].program
+		st.needs.Files[file], p.Tree = "\n", p.Tree.With(map[string]string{file: "\n"})
+		return true
+	}
+	return false
+}
+
+// applyNextSettings prepares the next attempt to start the program. It supplies the variables that the program's output
+// mentions, or else the next argument list, or else all remaining variables. It returns false if there is nothing
+// left to try.
+func (st *startupAttempts) applyNextSettings(s *surveyWorld) bool {
+	text := strings.ToLower(s.programOutput())
+	named := func(v needs.Setting) bool {
+		return regexp.MustCompile(`\b` + regexp.QuoteMeta(strings.ToLower(v.Name)) + `\b`).MatchString(text)
+	}
+	p := st.machines[0].program
+	switch {
+	case slices.ContainsFunc(st.spare, named) && len(text) < 2000: // longer output is a help text that lists every variable
+	case len(st.arguments) > 0:
+		p.Args, st.arguments = st.arguments[0], st.arguments[1:]
+		return true
+	case len(st.spare) > 0:
+		p.Args, st.arguments, named = st.serviceCommand.arguments, st.candidateArguments(), func(needs.Setting) bool { return true }
+	default:
+		return false
+	}
+	st.spare = slices.DeleteFunc(slices.Clone(st.spare), func(v needs.Setting) bool {
+		if named(v) {
+			st.needs.Env, p.Env = append(st.needs.Env, v), append(p.Env, v.Name+"="+v.Value)
+		}
+		return named(v)
+	})
+	return true
+}
+
+// printSettings prints the settings, files and arguments that try added.
+func (t *serviceCommand) printSettings() {
+	const limit = 4 // names per origin
+	var parts []string
+	names := map[string][]string{}
+	for _, v := range t.needs.Env {
+		if v.From != needs.Given && !strings.HasPrefix(v.Name, "PGSSL") {
+			names[v.From] = append(names[v.From], v.Name)
+		}
+	}
+	for _, from := range slices.Sorted(maps.Keys(names)) {
+		list := strings.Join(names[from], ", ")
+		if len(names[from]) > limit {
+			list = words.Counted(len(names[from]), "variable")
+		}
+		if from != needs.MadeUp {
+			from = "from " + from
+		}
+		parts = append(parts, list+" "+from)
+	}
+	if len(t.needs.Files) > 0 {
+		files := slices.Sorted(maps.Keys(t.needs.Files))
+		if len(files) > limit {
+			files = append(files[:limit-1], words.Counted(len(files)-limit+1, "more file"))
+		}
+		parts = append(parts, "its own "+strings.ReplaceAll(words.List(files), "/.keep", "/"))
+	}
+	if guessed := t.machines[0].program.Args; len(guessed) > len(t.arguments) {
+		parts = append(parts, "the arguments "+strings.Join(guessed, " "))
+	}
+	if t.report.Settings = strings.Join(parts, "; "); len(parts) > 0 {
+		t.printLine("gets", "%s", t.report.Settings)
+	}
+}
+
+// findPort waits until the program serves HTTP on some port, and then briefly for more ports. It returns the port
+// that serves the most routes.
+func (t *serviceCommand) findPort(s *surveyWorld) (best int, err error) {
+	const longest, pause, more = 60 * netsim.Second, 100 * netsim.Millisecond, netsim.Second
+	opened, knows := map[int]netsim.Time{}, map[int]int{}
+	timeout := 2 * pause
+	for end := longest; s.Now() < end && !s.first.Ended() && err == nil; {
+		before := len(s.first.Ports())
+		err = s.runUntil(pause, func() bool { return len(s.first.Ports()) > before })
+		for _, port := range s.listeningPorts() {
+			opened[port] = cmp.Or(opened[port], s.Now())
+		}
+		for _, port := range s.listeningPorts() {
+			if knows[port] > 0 || t.port != 0 && port != t.port || err != nil {
+				continue
+			}
+			if knows[port], err = t.countRoutesOnPort(s, port, timeout); knows[port] == 0 {
+				opened[port], timeout = 0, min(2*timeout, longest/6)
+			} else if knows[port] > knows[best] {
+				best, t.report.StartsWithin, end = port, opened[port], min(end, s.Now()+more)
+			}
+		}
+	}
+	if err != nil || s.first.Ended() {
+		return 0, err
+	}
+	return best, nil
+}
+
+// countRoutesOnPort probes the first few routes on a port, and returns the number that it serves plus one, or 0 if the
+// port does not serve HTTP.
+func (t *serviceCommand) countRoutesOnPort(s *surveyWorld, port int, timeout netsim.Time) (count int, err error) {
+	const enough = 8
+	t.machines[0].program.Port = port
+	answer, err := s.roundTrip(program.Message{Path: "/no/such/route"}, timeout)
+	unknown := answer.Status
+	if unknown == 0 {
+		return 0, err
+	}
+	var paths []string
+	for _, r := range t.workload {
+		paths = append(paths, r.Path)
+	}
+	for i := range t.routes {
+		paths = append(paths, t.routes[i].Path)
+	}
+	for _, path := range paths[:min(enough, len(paths))] {
+		if err == nil {
+			answer, err = s.roundTrip(program.Message{Path: strings.NewReplacer("{", "", "}", "").Replace(path)}, timeout)
+		}
+		if answer.Status != 0 && answer.Status != unknown {
+			count++
+		}
+	}
+	return count + 1, err
+}
+
+// checkStablePort returns an error if the program listens on an ephemeral port, where clients would not find it after
+// a restart.
+func (t *serviceCommand) checkStablePort(ctx context.Context, port int) error {
+	const firstChosen = 32768 // the first ephemeral port on Linux
+	if port < firstChosen {
+		return nil
+	}
+	s, err := t.newSurveyWorld(ctx, 2)
+	if err != nil {
+		return err
+	}
+	defer s.close()
+	err = s.runUntil(t.report.StartsWithin+netsim.Second, func() bool { return slices.Contains(s.listeningPorts(), port) })
+	if err != nil || slices.Contains(s.listeningPorts(), port) {
+		return err
+	}
+	return fmt.Errorf("the service listens on port %d, but on a different port after a restart, so clients cannot reach it\n"+
+		"Set a fixed port with an argument or with --env PORT=8080", port)
+}
