@@ -7,55 +7,71 @@
 //
 // # Reading order
 //
-// The node and its machine:
+// The node and its state machine:
 //
-//	config.go, address.go    Config, its defaults and validation; address syntax and the default listen address
-//	node.go, server.go       New, Run (errors.go) and the heap ballast; the http.Server: timeouts, HTTP/2, draining,
-//	                         and the fast path for key requests (package httpnode/internal/fastpath)
-//	shutdown.go, health.go   graceful shutdown (--stop-after, --stop-within); /healthz, /readyz and /startupz
-//	engine.go, machine.go    stepping the machine (feed), halting on a panic; call.go is a request in flight
-//	durable.go               appending records, releasing outputs once they are durable, halting on a failed write
-//	log.go                   the Log interface (implemented by package disk), and the log for --in-memory
-//	diskspace.go, memory.go  detecting a full disk; detecting full memory (--max-memory)
-//	peers.go                 the route for peer messages; the transport is package httpnode/internal/peers
-//	recorder.go              starting and ending recordings (--record, --record-rotate)
-//	deprecated.go            older names
+//	config.go             Config, its defaults and validation
+//	address.go            address syntax and the default listen address
+//	node.go, errors.go    New, Run and its errors, and the heap ballast
+//	http_server.go        timeouts, HTTP/2, draining, and the fast path (package httpnode/internal/fastpath)
+//	shutdown.go           graceful shutdown (--stop-after, --stop-within)
+//	health.go             /healthz, /readyz and /startupz
+//	engine.go             passing inputs to the state machine (stepMachine), and halting on a panic
+//	machine_interface.go  the methods of core.Machine that the engine uses
+//	machine_call.go       a request that waits for the state machine's response
+//	engine_durability.go  appending records, holding responses until they are synced, halting on a failed write
+//	log_interface.go      the Log interface (implemented by package disk), and the log for --in-memory
+//	diskspace.go          detecting a full disk
+//	memory_limit.go       detecting full memory (--max-memory)
+//	peer_handler.go       the route for peer messages; the transport is package httpnode/internal/peers
+//	recorder.go           starting and ending recordings (--record, --record-rotate)
+//	deprecated.go         older names
 //
 // A request:
 //
-//	connlimit.go              the connection limit (descriptors_unix.go, descriptors_other.go); JSON for malformed HTTP
-//	auth.go                   TLS, permissions and auditing (package internal/auth); --open-paths; the secret cookie
-//	requestlog.go             request logging, and rejection while the node drains; requestid.go has X-Request-Id
-//	router.go                 every route and the permission that it requires; 404, 405 and OPTIONS
-//	openapi.go                serves openapi.yaml, which tests compare with the node's behavior
-//	body.go, scanner.go       reading a body, its limits and causal-metadata; the strict JSON scanner (quote.go)
-//	span.go, offsetset.go     scanned values and arrays; finding duplicates with little memory
-//	budgets.go, largebody.go  memory budgets and size estimates of requests; large responses without copies
-//	keys.go                   GET, PUT and DELETE of a key: size limits and the JSON response
-//	post.go, change.go        parsing a POST on a key and a transaction; parsing and validating one change
-//	outcome.go                executing a POST or an idempotent write, and its JSON response
-//	options.go                w=, ttl=, until= (checked here) and Idempotency-Key; rejected options such as nx and ex
-//	conditional.go            If-Match, If-None-Match and ETag; 304 and 412
-//	cookies.go                sessions in cookies; package internal/base/cookie has their names and limits
-//	response.go, errorcode.go writing responses, Retry-After and Cache-Control; error codes
-//	api.go                    the HTTP status and text for each failure (writeRejection); see core.Response.Reason
+//	connlimit.go             the connection limit; JSON error responses for malformed HTTP
+//	open_file_limit_unix.go  the process's file descriptor limit (open_file_limit_other.go elsewhere)
+//	auth_middleware.go       TLS, permissions and auditing (package internal/auth); --open-paths; the secret cookie
+//	requestlog.go            request logging, and rejecting requests during shutdown
+//	requestid.go             X-Request-Id
+//	router.go                every route and the permission that it requires; 404, 405 and OPTIONS
+//	openapi.go               serves openapi.yaml, which tests compare with the node's behavior
+//	request_body.go          reading a body, its size limits and causal-metadata
+//	json_scanner.go          the strict JSON scanner; json_quote.go encodes and decodes strings
+//	json_span.go             scanned values and arrays; offsetset.go finds duplicates with little memory
+//	memory_budgets.go        memory budgets and size estimates of requests
+//	large_response.go        sending large values without copying them
+//	key_handler.go           GET, PUT and DELETE of a key: size limits and the JSON response
+//	post_handler.go          parsing a POST on a key, and a transaction
+//	change_parser.go         parsing and validating one change of a POST or a transaction
+//	change_execution.go      executing a POST, a transaction or an idempotent write, and its JSON response
+//	request_options.go       w=, ttl=, until= (checked here) and Idempotency-Key; rejected options such as nx and ex
+//	conditional_headers.go   If-Match, If-None-Match and ETag; 304 and 412
+//	cookie_session.go        sessions in cookies; package internal/base/cookie has their names and limits
+//	response.go              writing responses, Retry-After and Cache-Control; errorcode.go has the error codes
+//	error_response.go        the HTTP status and text for each failure (writeRejection); see core.Response.Reason
 //
 // Listing and watching keys:
 //
-//	listing.go, lister.go  a page of keys: parameters and next link; fetching it from the shards (entry.go: one key)
-//	stream.go              server-sent events: parameters, headers, event format and keep-alives
-//	watcher.go             one watcher: resuming from Last-Event-ID, catching up, ending the stream
-//	watchmemory.go         charging events to their budget; disconnecting watchers that hold memory and do not read
-//	hub.go, topic.go       recent updates, shared by all watchers of a node; waking watchers by key prefix
-//	longpoll.go            the long poll that waits at each shard for the next write
-//	follower.go            fetching updates from the shards, and retrying when a slot has moved
+//	listing_handler.go       a page of keys: parameters, response and the link to the next page
+//	listing_page_builder.go  fetching a page of keys from the shards
+//	entry_json.go            the JSON form of one key and its value
+//	watch_stream.go          server-sent events: parameters, headers, event format and keep-alives
+//	watcher.go               one watcher: resuming from Last-Event-ID, catching up, ending the stream
+//	watch_memory.go          the memory budget for events; disconnecting watchers that hold memory and do not read
+//	watch_hub.go             recent updates, shared by all watchers of a node
+//	watch_topic.go           waking watchers by key prefix
+//	watch_longpoll.go        the long poll that waits at each shard for the next write
+//	watch_fetcher.go         fetching new writes from the shards, and retrying when a slot has moved
 //
 // Administration and monitoring:
 //
-//	shards.go, membership.go  the view, shard and reshard routes; responses to declined or unfinished changes
-//	backup.go                 the backup route, which uses the format of package backup
-//	stats.go, snapshot.go     request counters and histograms; a consistent snapshot of all stats
-//	metrics.go, status.go     /metrics; /sequitur/status and the node list for clients
-//	frontpage.go              serves the node's web page (--no-page). The page is in frontpage/: page.html, node.js
-//	                          (status, members), keys.js (keys), follow.js (watch events), api.js (requests)
+//	view_and_shard_handlers.go  the view, shard and reshard routes
+//	membership_requests.go      submitting cluster changes; responses to declined or unfinished ones
+//	backup_handler.go           the backup route, which uses the format of package backup
+//	stats.go                    request counters and histograms
+//	stats_snapshot.go           a consistent snapshot of all stats
+//	metrics.go                  /metrics
+//	status.go                   /sequitur/status and the node list for clients
+//	frontpage.go                serves the node's web page (--no-page). The page is in frontpage/: page.html,
+//	                            node.js (status, members), keys.js (keys), follow.js (watch events), api.js (requests)
 package httpnode

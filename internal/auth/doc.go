@@ -5,12 +5,15 @@
 //
 // # Reading order
 //
-//	config.go               the configuration, its files and its validation
-//	guard.go                Guard: reloads certificates, secrets and clients every second (Watch, reload)
-//	conn.go, server.go      TLS and plain HTTP on one port; the handshake for clients and peers
-//	peerauth.go, secret.go  peer authentication, dialing and rejections; deriving a key pair from a secret
-//	clients.go              the clients file and permissions
-//	authorize.go            401 and 403; ending streams after revocation
-//	audit.go                the audit log and its rotation
-//	ca.go, expiry.go        issuing and renewing certificates; expiry warnings
+//	config.go                 the configuration, its files and its validation
+//	guard_and_reload.go       Guard: reloads certificates, secrets and clients every second
+//	tls_or_plain_conn.go      TLS and plain HTTP on one port
+//	server_tls.go             the server side of the TLS handshake, for clients and peers
+//	peer_authentication.go    mutual authentication of nodes, dialing and rejections
+//	cluster_secret.go         deriving a key pair from the cluster secret
+//	clients_file.go           parsing the clients file: secret hashes and permissions
+//	client_authentication.go  checking a request's secret and permission (401, 403); ending streams after revocation
+//	audit.go                  the audit log and its rotation
+//	certificate_authority.go  issuing and renewing certificates
+//	certificate_expiry.go     expiry warnings
 package auth

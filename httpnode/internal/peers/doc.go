@@ -3,13 +3,15 @@
 //
 // # Reading order
 //
-//	transport.go  Transport: the set of peers, dialing and source addresses, the sender loop (deliver)
-//	peer.go       the bounded per-peer queue, which drops the oldest messages; closing idle connections
-//	gather.go     when a sender waits for more messages; merge.go merges consecutive batches
-//	direct.go     writing from the caller's goroutine instead of waking the sender
-//	frame.go      encoding and decoding of frames
-//	link.go       when to dial, and when requests begin and end; conn.go writes requests and reads responses
-//	returns.go    retrying immediately when a silent peer is heard from again
-//	rejection.go  peers that reject this node, and when the node counts as shut out
-//	receive.go    Receiver: reads a peer's request, and warns about protocol version mismatches
+//	transport.go             Transport: the set of peers, dialers and source addresses, the sender loop (runSender)
+//	send_queue.go            the bounded per-peer queue, which drops the oldest messages; closing idle connections
+//	batching_delay.go        when a sender waits for more messages
+//	batch_merge.go           merging consecutive replication batches
+//	direct_write.go          writing from the caller's goroutine instead of waking the sender
+//	frame.go                 encoding and decoding of frames
+//	connection_lifecycle.go  when to dial or replace a connection, and when requests begin and end
+//	pipelined_requests.go    writing requests and matching responses to them
+//	reachable_signal.go      retrying immediately when a silent peer is heard from again
+//	rejection.go             peers that reject this node, and when that makes the node not ready
+//	receiver.go              Receiver: reads a peer's request, and warns about protocol version mismatches
 package peers

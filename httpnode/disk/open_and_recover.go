@@ -1,18 +1,3 @@
-// Package disk stores the records of a node's machine durably in a directory, using Pebble. Records are opaque to it:
-// each has a key, and replaces the earlier record with that key.
-//
-// When a write or a sync fails, the log stops writing and reports the error. The node then halts (onDurable in
-// httpnode/durable.go), and its process exits.
-//
-// # Reading order
-//
-//	log.go                    Log: Open, Restore, Close, the default of --min-free
-//	writer.go, group.go       group commit and postponed syncs; encoding a batch
-//	directory.go              the data directory: lock, marker, format, unusable directories, setting corrupt data aside
-//	watermark.go              the recorded durable position, which detects a truncated log
-//	pebble.go, filesystem.go  Pebble's options and error messages; failed writes and syncs of its log and manifest
-//	background.go             failed or slow flushes and compactions; no space or an exceeded quota counts as a full disk
-//	snapshot.go, fill.go      reading all records for a backup; filling a directory for a restore
 package disk
 
 import (

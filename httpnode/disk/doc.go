@@ -1,0 +1,18 @@
+// Package disk stores the records of a node's machine durably in a directory, using Pebble. Records are opaque to it:
+// each has a key, and replaces the earlier record with that key.
+//
+// When a write or a sync fails, the log stops writing and reports the error. The node then halts (onDurable in
+// httpnode/engine_durability.go), and its process exits.
+//
+// # Reading order
+//
+//	open_and_recover.go   Log: Open, Restore, Close, the default of --min-free
+//	append_and_sync.go    Append, group commit and postponed syncs; commit_group.go encodes a batch
+//	data_directory.go     the lock, marker and format; unusable directories; setting corrupt data aside
+//	synced_watermark.go   the recorded durable position, which detects a truncated log
+//	pebble.go             Pebble's options, fatal errors and error messages
+//	pebble_filesystem.go  failed writes and syncs of Pebble's write-ahead log and manifest
+//	compaction_errors.go  failed or slow flushes and compactions; no space or an exceeded quota counts as a full disk
+//	backup_snapshot.go    reading all records for a backup
+//	fill_from_backup.go   filling a new data directory for a restore
+package disk
