@@ -21,7 +21,7 @@ func CookieHandler(next http.Handler) http.Handler { return sessionHandler(next,
 
 func sessionHandler(next http.Handler, cookies bool) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		kept := cookie.Sent(r)
+		kept := cookie.RequestTokens(r)
 		ctx := r.Context()
 		if _, within := ctx.Value(sessionKey{}).(*session); !within { // an outer Handler may have added a session
 			ctx = WithSession(ctx, slices.Concat(r.Header[tokenHeader], kept)...)
@@ -36,7 +36,7 @@ func sessionHandler(next http.Handler, cookies bool) http.Handler {
 			w.Header().Add("Vary", tokenHeader) // a cached response is valid only for this session state
 			if cookies {
 				w.Header().Add("Vary", "Cookie")
-				cookie.Keep(w.Header(), r, splitTokens(Seen(ctx)), kept)
+				cookie.ReplaceTokens(w.Header(), r, splitTokens(Seen(ctx)), kept)
 			}
 		}}
 		defer p.setHeadersOnce()

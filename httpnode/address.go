@@ -11,7 +11,7 @@ import (
 // ErrAddress is returned for an address that is not of the form host:port.
 var ErrAddress = errors.New("httpnode: an address is host:port with a port from 1 to 65535")
 
-const maxHost = 255 // bytes; the limit of the domain name system
+const maxHostLength = 255 // bytes; the limit of the domain name system
 
 // CheckAddress returns ErrAddress unless text is host:port, where host is a name, an IPv4 address or an IPv6 address
 // in brackets. Addresses are compared as strings, so it does not normalize them.
@@ -22,7 +22,7 @@ func CheckAddress(text string) error {
 
 func splitAddress(text string) (host string, port uint16, err error) {
 	colon := strings.LastIndexByte(text, ':')
-	if colon <= 0 || colon > maxHost {
+	if colon <= 0 || colon > maxHostLength {
 		return "", 0, ErrAddress
 	}
 	host, digits := text[:colon], text[colon+1:]
@@ -59,7 +59,7 @@ func DefaultListenAddress(address string) string {
 		return address
 	}
 	interfaces := "0.0.0.0"
-	if local := loopbackName(host); local != "" {
+	if local := loopbackIPForName(host); local != "" {
 		interfaces = local
 	} else if strings.Contains(host, ":") {
 		interfaces = "::"
@@ -77,9 +77,9 @@ func OnLoopback(address string) bool {
 	return err == nil && ip.Unmap().IsLoopback()
 }
 
-// loopbackName returns the IP address for a well-known loopback name, and "" for any other name. It does no lookup,
-// because a host's own name often resolves to the loopback on that host and to its real address elsewhere.
-func loopbackName(host string) string {
+// loopbackIPForName returns the IP address for a well-known loopback name, and "" for any other name. It does no
+// lookup, because a host's own name often resolves to the loopback on that host and to its real address elsewhere.
+func loopbackIPForName(host string) string {
 	name := strings.ToLower(strings.TrimSuffix(host, "."))
 	switch name {
 	case "localhost", "localhost.localdomain", "localhost4", "localhost4.localdomain4":

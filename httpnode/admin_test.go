@@ -286,7 +286,7 @@ func TestLongChange(t *testing.T) {
 	c.send(fmt.Sprintf("PUT /key-value-store-shard/reshard HTTP/1.1\r\nHost: n\r\nContent-Length: %d\r\n\r\n%s", len(body), body))
 	<-asked
 	time.Sleep(4 * server.WriteTimeout)
-	_ = n.engine.receive([]*wire.Message{heartbeat(1)})
+	_ = n.engine.receiveMessages([]*wire.Message{heartbeat(1)})
 	if line, err := c.reader.ReadString('\n'); err != nil || !strings.HasPrefix(line, "HTTP/1.1 200 ") {
 		t.Errorf("%q %v", line, err)
 	}

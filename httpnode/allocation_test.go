@@ -84,14 +84,14 @@ func routeShapes(size int) map[string]routeRow {
 	frame, _ := peers.AppendFrame(nil, &wire.Message{From: 1, To: 2, Body: &wire.State{Versions: versions}}, release.Current)
 	const shards = " /key-value-store-shard/"
 	return map[string]routeRow{
-		"GET " + keyPrefix + "*key":    {size: size},
-		"DELETE " + keyPrefix + "*key": {size: size},
-		"PUT " + keyPrefix + "*key": {size, []shape{
+		"GET " + keyPathPrefix + "*key":    {size: size},
+		"DELETE " + keyPathPrefix + "*key": {size: size},
+		"PUT " + keyPathPrefix + "*key": {size, []shape{
 			{name: "value", body: `{"value":` + zeros + `}`, status: 201, factor: 3},
 			{name: "spaced value", body: `{"value":[ ` + zeros + `]}`, status: 201, factor: 3},
-			{name: "value with an id", body: `{"value":` + zeros + `}`, header: []string{idempotencyKey, "1"}, status: 201, factor: 6},
+			{name: "value with an id", body: `{"value":` + zeros + `}`, header: []string{idempotencyKeyHeader, "1"}, status: 201, factor: 6},
 		}},
-		"POST " + keyPrefix + "*key": {size, []shape{
+		"POST " + keyPathPrefix + "*key": {size, []shape{
 			{name: "duplicate insertions", body: `{"insert":` + zeros + `}`, status: 201, factor: 2},
 			{name: "oversized set", body: `{"insert":` + numbers + `}`, status: 409, factor: 3},
 			{name: "largest set", body: `{"insert":[` + sequence("%d", maxSetBytes) + `]}`, status: 201, factor: 48},
@@ -210,15 +210,15 @@ func TestAllocationsOfResponses(t *testing.T) {
 	const size = 512 << 10
 	n := realNode(t, Config{})
 	for _, key := range []string{"a", "b"} {
-		do(n.Handler(), "PUT", keyPrefix+key, `{"value":"`+strings.Repeat("x", size)+`"}`)
+		do(n.Handler(), "PUT", keyPathPrefix+key, `{"value":"`+strings.Repeat("x", size)+`"}`)
 	}
 	for _, test := range []struct {
 		method, target, body, ifMatch string
 		status, copies                int // the machine encodes the values of an outcome and of a listing
 	}{
-		{"GET", keyPrefix + "a", "", "", 200, 0},
-		{"PUT", keyPrefix + "a", `{"value":1}`, `"other"`, 412, 0},
-		{"POST", keyPrefix + "a", `{"add":1}`, "", 409, 1},
+		{"GET", keyPathPrefix + "a", "", "", 200, 0},
+		{"PUT", keyPathPrefix + "a", `{"value":1}`, `"other"`, 412, 0},
+		{"POST", keyPathPrefix + "a", `{"add":1}`, "", 409, 1},
 		{"GET", listingPath + "?key=a&key=b", "", "", 200, 2},
 		{"GET", listingPath + "?values=true", "", "", 200, 2},
 	} {

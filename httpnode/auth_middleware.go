@@ -29,32 +29,32 @@ func checkOpenPaths(paths []string) error {
 	return nil
 }
 
-// denial is the reason why a request was denied.
-type denial uint8
+// denialReason is the reason why a request was denied.
+type denialReason uint8
 
 const (
-	deniedPeer       denial = iota // not an authenticated peer
-	deniedPlain                    // no TLS
-	deniedSecret                   // missing or unknown secret
-	deniedPermission               // the client lacks the permission
-	denialsEnd
+	deniedPeer       denialReason = iota // not an authenticated peer
+	deniedPlaintext                      // no TLS
+	deniedSecret                         // missing or unknown secret
+	deniedPermission                     // the client lacks the permission
+	denialReasonCount
 )
 
-func (d denial) String() string {
-	return [denialsEnd]string{"no_proof", "no_tls", "no_secret", "no_right"}[d]
+func (d denialReason) String() string {
+	return [denialReasonCount]string{"no_proof", "no_tls", "no_secret", "no_right"}[d]
 }
 
-type connKey struct{}
+type connContextKey struct{}
 
-// connContext returns the ConnContext hook that lets handlers find their connection, or nil if the node is not
-// secured.
+// connContext returns the http.Server.ConnContext hook that stores each connection in the context of its requests. It
+// returns nil if TLS and authentication are off.
 func (n *Node) connContext() func(context.Context, net.Conn) context.Context {
 	if n.guard == nil {
 		return nil
 	}
 	return func(ctx context.Context, conn net.Conn) context.Context {
 		if guarded, ok := conn.(*limitedConn); ok {
-			return context.WithValue(ctx, connKey{}, guarded.Conn)
+			return context.WithValue(ctx, connContextKey{}, guarded.Conn)
 		}
 		return ctx
 	}
@@ -66,68 +66,69 @@ func isLocalListener(listener net.Listener) bool {
 	return ok && address.IP.IsLoopback()
 }
 
-// checkConnection is middleware that accepts peer messages only from authenticated peers, and rejects plaintext
+// checkPeerAndTLS is middleware that accepts peer messages only from authenticated peers, and rejects plaintext
 // client requests where TLS is required.
-func (n *Node) checkConnection(next http.Handler) http.Handler {
+func (n *Node) checkPeerAndTLS(next http.Handler) http.Handler {
 	if n.guard == nil {
 		return next
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		conn, _ := r.Context().Value(connKey{}).(*auth.Conn)
+		conn, _ := r.Context().Value(connContextKey{}).(*auth.Conn)
 		if conn != nil {
 			r.TLS = conn.TLS() // package auth terminates TLS, so net/http has not set it
 		}
 		switch {
 		case r.URL.Path == peers.Path:
-			if conn == nil || r.ProtoMajor != 1 || !conn.IsPeer() {
+			if conn == nil || r.ProtoMajor != 1 || !conn.AcceptsPeerMessages() {
 				n.denied[deniedPeer].Add(1)
 				w.Header().Set("Connection", "close") // the body may be endless
-				fail(w, r, http.StatusForbidden, "Peer authentication required")
+				writeError(w, r, http.StatusForbidden, "Peer authentication required")
 				return
 			}
 		case !n.guard.AllowsPlaintext(r.URL.Path) && r.TLS == nil:
-			n.denied[deniedPlain].Add(1)
+			n.denied[deniedPlaintext].Add(1)
 			w.Header().Set("Connection", "close")
-			fail(w, r, http.StatusBadRequest, "This node speaks TLS: use an https:// URL")
+			writeError(w, r, http.StatusBadRequest, "This node speaks TLS: use an https:// URL")
 			return
 		}
 		next.ServeHTTP(w, r)
 	})
 }
 
-// authorized wraps the handler of a route with authentication, the permission check and auditing.
-func (n *Node) authorized(t *route) httprouter.Handle {
-	if n.guard == nil || t.permission == auth.Public {
-		return t.handle
+// withAuthorization wraps the handler of a route with authentication, the permission check and auditing.
+func (n *Node) withAuthorization(rt *route) httprouter.Handle {
+	if n.guard == nil || rt.permission == auth.Public {
+		return rt.handle
 	}
 	return func(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
-		if t.path == listingPath && isWatch(r) {
-			r = withSecretOfCookie(r)
+		if rt.path == listingPath && isWatchRequest(r) {
+			r = withSecretFromCookie(r)
 		}
 		prefix := ""
-		if t.prefix != nil {
-			prefix = t.prefix(r, params)
+		if rt.prefix != nil {
+			prefix = rt.prefix(r, params)
 		}
-		if t.path == listingPath && t.permission == auth.Write { // a transaction has its keys in the body
-			n.handleOrDeny(w, r, params, t, n.guard.AuthorizeAny(r, t.permission))
+		if rt.path == listingPath && rt.permission == auth.Write { // a transaction has its keys in the body
+			n.handleOrDeny(w, r, params, rt, n.guard.AuthorizeForSomeKeys(r, rt.permission))
 			return
 		}
-		client, denied := n.guard.Authorize(r, t.permission, prefix)
-		if denied == nil && t.permission == auth.Write && (r.Method == http.MethodPost || isConditional(r.Header)) {
+		client, denied := n.guard.Authorize(r, rt.permission, prefix)
+		if denied == nil && rt.permission == auth.Write && (r.Method == http.MethodPost || isConditional(r.Header)) {
 			denied = n.requireRead(r, prefix)
 		}
-		if t.audited && client != nil {
+		if rt.audited && client != nil {
 			a := &auditWriter{ResponseWriter: w, status: http.StatusOK}
-			defer n.audit(r, client, a)
-			n.handleOrDeny(a, r, params, t, denied)
+			defer n.writeAuditEntry(r, client, a)
+			n.handleOrDeny(a, r, params, rt, denied)
 			a.completed = true
 			return
 		}
-		n.handleOrDeny(w, r, params, t, denied)
+		n.handleOrDeny(w, r, params, rt, denied)
 	}
 }
 
-// requireRead returns a denial unless the client may read key. It applies to writes whose response reveals the value.
+// requireRead returns a denial unless the client has the read permission for key. It is called for writes whose
+// response can reveal the key's value.
 func (n *Node) requireRead(r *http.Request, key string) *auth.Denial {
 	if _, denied := n.guard.Authorize(r, auth.Read, key); denied != nil {
 		return &auth.Denial{Status: http.StatusForbidden, Reason: "A write that depends on the key's current value also requires the read permission. Nothing was written"}
@@ -148,7 +149,7 @@ func (n *Node) authorizeChanges(w http.ResponseWriter, r *http.Request, changes 
 			denied = n.requireRead(r, c.Key)
 		}
 		if denied != nil {
-			n.deny(w, r, &auth.Denial{Status: denied.Status, Reason: fmt.Sprintf("changes[%d]: %s", i, denied.Reason)})
+			n.writeDenial(w, r, &auth.Denial{Status: denied.Status, Reason: fmt.Sprintf("changes[%d]: %s", i, denied.Reason)})
 			return false
 		}
 	}
@@ -160,8 +161,8 @@ func (n *Node) authorizeChanges(w http.ResponseWriter, r *http.Request, changes 
 // modify data through a stream nor read it.
 const secretCookie = "sequitur_secret"
 
-// withSecretOfCookie returns r with the secret cookie copied to the Authorization header, unless that is already set.
-func withSecretOfCookie(r *http.Request) *http.Request {
+// withSecretFromCookie returns r with the secret cookie copied to the Authorization header, unless that is already set.
+func withSecretFromCookie(r *http.Request) *http.Request {
 	if cookie, err := r.Cookie(secretCookie); err == nil && len(r.Header["Authorization"]) == 0 {
 		r = r.Clone(r.Context())
 		r.Header.Set("Authorization", "Bearer "+cookie.Value)
@@ -169,23 +170,23 @@ func withSecretOfCookie(r *http.Request) *http.Request {
 	return r
 }
 
-// handleOrDeny calls the route's handler, or writes the denial if there is one.
-func (n *Node) handleOrDeny(w http.ResponseWriter, r *http.Request, params httprouter.Params, t *route, denied *auth.Denial) {
+// handleOrDeny calls the route's handler if denied is nil, and writes a 401 or 403 response otherwise.
+func (n *Node) handleOrDeny(w http.ResponseWriter, r *http.Request, params httprouter.Params, rt *route, denied *auth.Denial) {
 	if denied != nil {
-		n.deny(w, r, denied)
+		n.writeDenial(w, r, denied)
 		return
 	}
-	t.handle(w, r, params)
+	rt.handle(w, r, params)
 }
 
-func (n *Node) deny(w http.ResponseWriter, r *http.Request, denied *auth.Denial) {
+func (n *Node) writeDenial(w http.ResponseWriter, r *http.Request, denied *auth.Denial) {
 	why := deniedPermission
 	if denied.Status == http.StatusUnauthorized {
 		why = deniedSecret
 		w.Header()["Www-Authenticate"] = []string{`Bearer realm="sequitur"`}
 	}
 	n.denied[why].Add(1)
-	fail(w, r, denied.Status, denied.Reason)
+	writeError(w, r, denied.Status, denied.Reason)
 }
 
 // auditWriter records the status of a response for the audit log.
@@ -203,10 +204,11 @@ func (a *auditWriter) WriteHeader(status int) {
 // Unwrap lets http.ResponseController reach the connection.
 func (a *auditWriter) Unwrap() http.ResponseWriter { return a.ResponseWriter }
 
-// audit logs the client, request and status. Status 0 means that the response was aborted.
-func (n *Node) audit(r *http.Request, client *auth.Client, a *auditWriter) {
+// writeAuditEntry writes the client's name, the request and the response status to the audit log. Status 0 means that
+// the response was aborted.
+func (n *Node) writeAuditEntry(r *http.Request, client *auth.Client, a *auditWriter) {
 	if !a.completed {
 		a.status = 0
 	}
-	n.guard.Audit(n.logger, n.Address(), &auth.Entry{Client: client.Name, Method: r.Method, Path: clip(r.URL.Path), Status: a.status, Remote: r.RemoteAddr})
+	n.guard.WriteAuditEntry(n.logger, n.Address(), &auth.AuditEntry{Client: client.Name, Method: r.Method, Path: truncateForLog(r.URL.Path), Status: a.status, Remote: r.RemoteAddr})
 }

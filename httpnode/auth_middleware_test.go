@@ -31,7 +31,7 @@ func writeClientsFile(t testing.TB) (file string, secrets map[auth.Permission]st
 	secrets = make(map[auth.Permission]string)
 	for _, right := range []auth.Permission{auth.Read, auth.Write, auth.Administer, auth.Observe} {
 		secrets[right] = auth.NewSecret()
-		text.WriteString(right.String() + "er " + auth.Hash(secrets[right]) + " " + right.String() + "\n")
+		text.WriteString(right.String() + "er " + auth.HashSecret(secrets[right]) + " " + right.String() + "\n")
 	}
 	return writeTestFile(t, t.TempDir(), "clients", text.Bytes()), secrets
 }
@@ -102,8 +102,8 @@ func TestEveryRouteRequiresAuth(t *testing.T) {
 // TestPrefixes checks permissions that are limited to key prefixes.
 func TestPrefixes(t *testing.T) {
 	secret, admin := auth.NewSecret(), auth.NewSecret()
-	list := "app " + auth.Hash(secret) + " read,write app/\napp " + auth.Hash(secret) + " read shared%20/ %FF\n" +
-		"ann " + auth.Hash(admin) + " administer\nanybody - read public/\n"
+	list := "app " + auth.HashSecret(secret) + " read,write app/\napp " + auth.HashSecret(secret) + " read shared%20/ %FF\n" +
+		"ann " + auth.HashSecret(admin) + " administer\nanybody - read public/\n"
 	var asked []core.Request
 	var logged lockedBuffer
 	n := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusCreated}, &asked), Config{
@@ -114,19 +114,19 @@ func TestPrefixes(t *testing.T) {
 		method, path, secret string
 		status               int
 	}{
-		{"PUT", keyPrefix + "app/1", secret, 201},
-		{"GET", keyPrefix + "app/1", secret, 201},
-		{"DELETE", keyPrefix + "app%2F1", secret, 201},
-		{"PUT", keyPrefix + "app", secret, 403},
-		{"PUT", keyPrefix + "app/../x", secret, 201}, // a key like any other
-		{"PUT", keyPrefix + "shared%20/1", secret, 403},
-		{"GET", keyPrefix + "shared%20/1", secret, 201},
-		{"GET", keyPrefix + "%FF1", secret, 201},
-		{"GET", keyPrefix + "public/1", secret, 201},
-		{"GET", keyPrefix + "public/1", "", 201},
-		{"PUT", keyPrefix + "public/1", "", 401},
-		{"GET", keyPrefix + "app/1", "", 401},
-		{"GET", keyPrefix + "public/1", "wrong", 401},
+		{"PUT", keyPathPrefix + "app/1", secret, 201},
+		{"GET", keyPathPrefix + "app/1", secret, 201},
+		{"DELETE", keyPathPrefix + "app%2F1", secret, 201},
+		{"PUT", keyPathPrefix + "app", secret, 403},
+		{"PUT", keyPathPrefix + "app/../x", secret, 201}, // a key like any other
+		{"PUT", keyPathPrefix + "shared%20/1", secret, 403},
+		{"GET", keyPathPrefix + "shared%20/1", secret, 201},
+		{"GET", keyPathPrefix + "%FF1", secret, 201},
+		{"GET", keyPathPrefix + "public/1", secret, 201},
+		{"GET", keyPathPrefix + "public/1", "", 201},
+		{"PUT", keyPathPrefix + "public/1", "", 401},
+		{"GET", keyPathPrefix + "app/1", "", 401},
+		{"GET", keyPathPrefix + "public/1", "wrong", 401},
 		{"GET", listingPath, secret, 403},
 		{"GET", listingPath + "?prefix=ap", secret, 403},
 		{"GET", listingPath + "?prefix=ap&prefix=app/", secret, 403},
@@ -160,7 +160,7 @@ func TestAuditLog(t *testing.T) {
 	}
 	do(n.Handler(), http.MethodDelete, "/key-value-store-view", "")
 	for _, breaks := range []bool{false, true} {
-		handle := n.authorized(&route{permission: auth.Read, audited: true, handle: func(w http.ResponseWriter, _ *http.Request, _ httprouter.Params) {
+		handle := n.withAuthorization(&route{permission: auth.Read, audited: true, handle: func(w http.ResponseWriter, _ *http.Request, _ httprouter.Params) {
 			w.Write([]byte("a backup"))
 			if breaks {
 				panic(http.ErrAbortHandler)
@@ -309,7 +309,7 @@ func TestClientsSpeakTLS(t *testing.T) {
 		if optional {
 			want = http.StatusCreated
 		}
-		if status, err := httpStatus(plain, http.MethodPut, "http://"+address+keyPrefix+"a", `{"value":1}`, ""); err != nil || status != want {
+		if status, err := httpStatus(plain, http.MethodPut, "http://"+address+keyPathPrefix+"a", `{"value":1}`, ""); err != nil || status != want {
 			t.Errorf("%v: %d, %v", optional, status, err)
 		}
 		if status, err := httpStatus(tlsClient(t, authority.PEM, false), http.MethodGet, "https://"+address+healthPath, "", ""); err != nil || status != http.StatusOK {

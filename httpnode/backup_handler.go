@@ -30,13 +30,13 @@ type backupHandler struct {
 	busy chan struct{} // semaphore, held while a backup is being sent
 }
 
-// get serves a backup in every state in which the log is readable, because a node that no longer serves may hold the
-// only copy of some keys. If the backup fails before its summary is written, get aborts the connection so that the
-// client notices.
-func (b *backupHandler) get(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
+// serveBackup sends a backup of the node's data. It does so whenever the log is readable, even if the node no longer
+// serves other requests, because such a node may hold the only copy of some keys. If the backup fails before its
+// summary is written, serveBackup aborts the connection so that the client notices.
+func (b *backupHandler) serveBackup(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
 	log, ok := b.node.config.Log.(snapshotter)
 	if !ok {
-		fail(w, r, http.StatusConflict, "This node runs in memory; take the backup from a node with a data directory")
+		writeError(w, r, http.StatusConflict, "This node runs in memory; take the backup from a node with a data directory")
 		return
 	}
 	if err := b.node.engine.err(); err != nil {
@@ -47,14 +47,14 @@ func (b *backupHandler) get(w http.ResponseWriter, r *http.Request, _ httprouter
 	case b.busy <- struct{}{}:
 		defer func() { <-b.busy }()
 	default:
-		unavailable(w, r, "Another backup of this node is in progress; try again later")
+		writeUnavailable(w, r, "Another backup of this node is in progress; try again later")
 		return
 	}
-	ctx, done := b.node.guard.WhileAuthorized(r, auth.Read, "")
+	ctx, done := b.node.guard.ContextWhileAuthorized(r, auth.Read, "")
 	defer done()
 	var writer *backup.Writer
 	err := log.Snapshot(ctx, func(position core.Position) (err error) {
-		header := b.header(position)
+		header := b.backupHeader(position)
 		w.Header()["Content-Type"] = []string{"application/octet-stream"}
 		setNoStore(w.Header())
 		writer, err = backup.NewWriter(&deadlineWriter{w, http.NewResponseController(w)}, header)
@@ -72,18 +72,18 @@ func (b *backupHandler) get(w http.ResponseWriter, r *http.Request, _ httprouter
 	switch {
 	case err == nil:
 	case writer == nil:
-		unavailable(w, r, clientMessage(err))
+		writeUnavailable(w, r, errorTextForClient(err))
 	default:
 		if !errors.Is(err, context.Canceled) {
 			b.node.logger.Warn("backup aborted", "error", err, "remote", r.RemoteAddr)
 		}
-		panic(http.ErrAbortHandler) // the only way to signal failure after the header
+		panic(http.ErrAbortHandler) // after the header is sent, only an abort can signal a failure
 	}
 }
 
-// header returns the backup header, which identifies the node and the log position.
-func (b *backupHandler) header(position core.Position) backup.Header {
-	s := b.node.engine.snapshot()
+// backupHeader returns the backup header, which identifies the node and the log position.
+func (b *backupHandler) backupHeader(position core.Position) backup.Header {
+	s := b.node.engine.snapshotStats()
 	header := backup.Header{
 		Address: b.node.Address(), Epoch: s.epoch, Position: uint64(position), Time: time.Now().UTC().Truncate(time.Millisecond),
 		Expected: s.Keys + s.Tombstones + s.ToRestore - s.Restored, Expiring: s.Expiring,
@@ -104,9 +104,9 @@ type deadlineWriter struct {
 	controller *http.ResponseController
 }
 
-func (p *deadlineWriter) Write(text []byte) (int, error) {
-	if err := p.controller.SetWriteDeadline(time.Now().Add(backupWriteTimeout)); err != nil && !errors.Is(err, http.ErrNotSupported) {
+func (w *deadlineWriter) Write(text []byte) (int, error) {
+	if err := w.controller.SetWriteDeadline(time.Now().Add(backupWriteTimeout)); err != nil && !errors.Is(err, http.ErrNotSupported) {
 		return 0, err
 	}
-	return p.ResponseWriter.Write(text)
+	return w.ResponseWriter.Write(text)
 }

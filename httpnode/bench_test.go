@@ -34,7 +34,7 @@ func BenchmarkServe(b *testing.B) {
 			b.Error(err)
 		}
 	}
-	router.GET(keyPrefix+"*key", constant)
+	router.GET(keyPathPrefix+"*key", constant)
 	get := rawRequest("GET", "/key-value-store/key", "")
 	put := rawRequest("PUT", "/key-value-store/key", `{"value":"0123456789","causal-metadata":""}`)
 	b.Run("get", func(b *testing.B) { compare(b, n.Handler(), get, router, get) })
@@ -147,13 +147,13 @@ func BenchmarkHandler(b *testing.B) {
 		b.Run(test.name, func(b *testing.B) {
 			b.ReportAllocs()
 			body := strings.NewReader(test.body)
-			r := httptest.NewRequest(test.method, keyPrefix+test.key, io.NopCloser(body))
+			r := httptest.NewRequest(test.method, keyPathPrefix+test.key, io.NopCloser(body))
 			r.ContentLength = int64(len(test.body))
 			w := &discardWriter{header: http.Header{}}
 			hasID := strings.HasSuffix(test.name, "-id")
 			for b.Loop() {
 				if ids++; hasID {
-					r.Header.Set(idempotencyKey, strconv.Itoa(ids))
+					r.Header.Set(idempotencyKeyHeader, strconv.Itoa(ids))
 				}
 				body.Reset(test.body)
 				clear(w.header)

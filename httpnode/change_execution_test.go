@@ -52,8 +52,8 @@ func TestOutcomes(t *testing.T) {
 		{"POST", keyX, add, told(wire.StatusUnfit, wire.Outcome{Effects: effects{{Status: wire.StatusUnfit, Value: []byte("5"), Expires: passing.Expires}}}), 409, five,
 			`{"error":"why","code":"invalid",` + post + `,"doesExist":true,"value":5,"shard-id":"2",` + expires + `,` + token},
 		{"POST", listingPath, two, told(wire.StatusAnswered, wire.Outcome{Effects: effects{sum}}), 503, "",
-			`{"error":"` + unknownOutcome + `","code":"unknown",` + post + `}`},
-		{"POST", listingPath, two, core.Response{Status: wire.StatusUnknown}, 503, "", `{"error":"` + unknownOutcome + `","code":"unknown",` + post + `}`},
+			`{"error":"` + unknownOutcomeMessage + `","code":"unknown",` + post + `}`},
+		{"POST", listingPath, two, core.Response{Status: wire.StatusUnknown}, 503, "", `{"error":"` + unknownOutcomeMessage + `","code":"unknown",` + post + `}`},
 		{"POST", listingPath, two, core.Response{Status: wire.StatusBusy, Reason: "why"}, 503, "", `{"error":"why","code":"unavailable",` + post + `}`},
 		{"POST", listingPath, two, core.Response{Status: wire.StatusReused, Reason: "why"}, 422, "", `{"error":"why","code":"invalid",` + post + `}`},
 		{"POST", keyX, add, core.Response{Status: wire.StatusNoMajority, Reason: "why"}, 503, "", `{"error":"why","code":"unavailable",` + post + `,"needs":"quorum"}`},
@@ -61,7 +61,7 @@ func TestOutcomes(t *testing.T) {
 			`{"error":"why","code":"unavailable","message":"Error in PUT","needs":"release"}`},
 	} {
 		n := fakeNode(t, respondingMachine(test.response, new([]core.Request)), Config{})
-		w := do(n.Handler(), test.method, test.target, test.body, idempotencyKey, "1")
+		w := do(n.Handler(), test.method, test.target, test.body, idempotencyKeyHeader, "1")
 		wantJSON(t, w, test.status, test.want)
 		if w.Header().Get("ETag") != test.tag || (w.Header().Get("Retry-After") != "") != strings.Contains(test.want, `"unavailable"`) {
 			t.Errorf("%s has the header %v", w.Body, w.Header())
@@ -74,13 +74,13 @@ func TestOutcomes(t *testing.T) {
 // TestWritesAreCountedByMethod checks that an idempotency key does not change how a write is counted.
 func TestWritesAreCountedByMethod(t *testing.T) {
 	h := realNode(t, Config{}).Handler()
-	do(h, "PUT", keyX, `{"value":1}`, idempotencyKey, "1")
-	do(h, "PUT", keyX, `{"value":2}`, idempotencyKey, "1")
+	do(h, "PUT", keyX, `{"value":1}`, idempotencyKeyHeader, "1")
+	do(h, "PUT", keyX, `{"value":2}`, idempotencyKeyHeader, "1")
 	do(h, "POST", keyX, `{"add":1}`)
 	do(h, "POST", keyX, `{"insert":[1]}`)
 	do(h, "POST", keyX, `{"add":0.5}`)
 	do(h, "POST", listingPath, list(`{"key":"a","value":1}`))
-	do(h, "DELETE", keyX, ``, idempotencyKey, "2")
+	do(h, "DELETE", keyX, ``, idempotencyKeyHeader, "2")
 	text := do(h, "GET", metricsPath, "").Body.String()
 	for _, series := range [][2]string{
 		{"put", "created"}, {"put", "id_reused"}, {"post", "replaced"}, {"post", "unfit"}, {"post", "invalid"}, {"post", "answered"}, {"delete", "deleted"},
@@ -103,7 +103,7 @@ func TestPostsKeepCookies(t *testing.T) {
 
 func TestPermissionsOfChanges(t *testing.T) {
 	secret := auth.NewSecret()
-	line := "app " + auth.Hash(secret)
+	line := "app " + auth.HashSecret(secret)
 	file := writeTestFile(t, t.TempDir(), "clients", []byte(line+" read r/ rw/\n"+line+" write w/ rw/\nanybody - read,write public/\n"))
 	var asked []core.Request
 	h := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusShardDown}, &asked), Config{Doors: Security{ClientsFile: file}}).Handler()
@@ -131,7 +131,7 @@ func TestPermissionsOfChanges(t *testing.T) {
 			}
 			want(status, listingPath, list(`{"key":"w/first","value":1}`, `{"key":"`+key+`",`+test.members+`}`), "Authorization", "Bearer "+secret)
 			if test.onKey {
-				want(status, keyPrefix+key, "{"+test.members+"}", "Authorization", "Bearer "+secret)
+				want(status, keyPathPrefix+key, "{"+test.members+"}", "Authorization", "Bearer "+secret)
 			}
 		}
 	}

@@ -18,7 +18,7 @@ func listen(t testing.TB) net.Listener {
 }
 
 // nodeOnListener returns a node that will run on listener. If m is not nil, it replaces the real machine.
-func nodeOnListener(t testing.TB, listener net.Listener, m machine, config Config) *Node {
+func nodeOnListener(t testing.TB, listener net.Listener, m stateMachine, config Config) *Node {
 	t.Helper()
 	config.Machine.Address, config.Listener = listener.Addr().String(), listener
 	n, err := New(config)
@@ -80,7 +80,7 @@ func run(t testing.TB, nodes ...*Node) (stop func()) {
 }
 
 // serveNode runs a node on a real listener.
-func serveNode(t testing.TB, m machine, config Config) (n *Node, address string) {
+func serveNode(t testing.TB, m stateMachine, config Config) (n *Node, address string) {
 	t.Helper()
 	n = nodeOnListener(t, listen(t), m, config)
 	run(t, n)

@@ -36,10 +36,10 @@ func entityTag(value []byte) string {
 // setETag sets the ETag header to the tag of value.
 func setETag(w http.ResponseWriter, value []byte) { w.Header()["Etag"] = []string{entityTag(value)} }
 
-// readTag parses an entity tag; ok is false if text is malformed. Compressing proxies weaken tags or append a suffix
-// such as "-gzip", so both are ignored. A well-formed tag that Sequitur cannot have produced is returned as
+// parseEntityTag parses an entity tag; ok is false if text is malformed. Compressing proxies weaken tags or append a
+// suffix such as "-gzip", so both are ignored. A well-formed tag that Sequitur cannot have produced is returned as
 // foreignTag.
-func readTag(text string) (tag wire.Tag, ok bool) {
+func parseEntityTag(text string) (tag wire.Tag, ok bool) {
 	text = strings.TrimPrefix(strings.TrimPrefix(text, "W/"), "w/")
 	if len(text) < 2 || text[0] != '"' || text[len(text)-1] != '"' || text == `"*"` {
 		return tag, false
@@ -59,11 +59,11 @@ func readTag(text string) (tag wire.Tag, ok bool) {
 // value.
 var foreignTag wire.Tag
 
-const noTag = " must be * or a quoted tag from the ETag header of a response"
+const invalidTagHint = " must be * or a quoted tag from the ETag header of a response"
 
-// readCondition parses the header name, which is If-Match or If-None-Match. problem is an error message for the
-// client, or "".
-func readCondition(header http.Header, name string) (c core.Condition, problem string) {
+// parseConditionHeader parses the request header with the given name, which is If-Match or If-None-Match. If the header
+// is invalid, problem is an error message for the client.
+func parseConditionHeader(header http.Header, name string) (c core.Condition, problem string) {
 	if len(header[name]) == 0 {
 		return c, ""
 	}
@@ -77,9 +77,9 @@ func readCondition(header http.Header, name string) (c core.Condition, problem s
 		if text = strings.TrimSpace(text); text == "" { // lists may have empty elements
 			continue
 		}
-		tag, ok := readTag(text)
+		tag, ok := parseEntityTag(text)
 		if !ok {
-			return c, name + noTag
+			return c, name + invalidTagHint
 		}
 		if count++; count <= wire.MaxTags {
 			c.Tags = append(c.Tags, tag)
@@ -94,27 +94,27 @@ func readCondition(header http.Header, name string) (c core.Condition, problem s
 	return c, ""
 }
 
-// conditionOf parses the condition of a write from its headers.
-func conditionOf(header http.Header) (c core.Condition, problem string) {
+// parseWriteCondition parses the condition of a write from its headers.
+func parseWriteCondition(header http.Header) (c core.Condition, problem string) {
 	switch {
 	case len(header[ifNoneMatch]) == 0:
-		return readCondition(header, ifMatch)
+		return parseConditionHeader(header, ifMatch)
 	case len(header[ifMatch]) > 0:
 		return c, ifMatch + " and " + ifNoneMatch + " cannot be combined; use one condition"
 	}
-	c, problem = readCondition(header, ifNoneMatch)
-	if slices.Contains(c.Tags, foreignTag) { // the write would overwrite the value that it is meant to protect
-		problem = ifNoneMatch + noTag
+	c, problem = parseConditionHeader(header, ifNoneMatch)
+	if slices.Contains(c.Tags, foreignTag) { // such a tag matches no value, so the write would always succeed
+		problem = ifNoneMatch + invalidTagHint
 	}
 	return c, problem
 }
 
-// readPreconditionStatus evaluates the conditions of a read in the order of RFC 9110, section 13.2.2. If ok is true,
-// the response omits the value and has the returned status: 412 if the client wants another value, 304 if it already
-// has this one.
-func readPreconditionStatus(r *http.Request, value []byte) (status int, ok bool) {
+// evaluateReadPreconditions checks If-Match and If-None-Match of a GET against value, in the order of RFC 9110, section
+// 13.2.2. If failed is true, the response must omit the value and have the returned status: 412 if If-Match failed, or
+// 304 if If-None-Match failed.
+func evaluateReadPreconditions(r *http.Request, value []byte) (status int, failed bool) {
 	fails := func(name string) bool {
-		c, problem := readCondition(r.Header, name)
+		c, problem := parseConditionHeader(r.Header, name)
 		return c.Asked && problem == "" && !c.Holds(true, value)
 	}
 	if fails(ifMatch) {
@@ -123,8 +123,8 @@ func readPreconditionStatus(r *http.Request, value []byte) (status int, ok bool)
 	return http.StatusNotModified, fails(ifNoneMatch)
 }
 
-// writeUnmetRead writes the response to a read whose condition does not hold.
-func (k *keyHandler) writeUnmetRead(w http.ResponseWriter, r *http.Request, status int, response *core.Response) {
+// writeFailedReadCondition writes the response to a read whose condition does not hold.
+func (k *keyHandler) writeFailedReadCondition(w http.ResponseWriter, r *http.Request, status int, response *core.Response) {
 	if status == http.StatusNotModified {
 		setNoStore(w.Header())
 		w.WriteHeader(status)
@@ -132,18 +132,18 @@ func (k *keyHandler) writeUnmetRead(w http.ResponseWriter, r *http.Request, stat
 	}
 	buf := getBuffer()
 	defer putBuffer(buf)
-	*buf = append(appendToken(appendError((*buf)[:0], r.Method, codeNotMet, headerUnmet(r, response)), response), '}')
-	write(w, status, *buf)
+	*buf = append(appendTokenMember(appendError((*buf)[:0], r.Method, codeNotMet, explainFailedHeaderCondition(r, response)), response), '}')
+	writeJSON(w, status, *buf)
 }
 
-// headerUnmet explains why the condition in the request's headers does not hold.
-func headerUnmet(r *http.Request, response *core.Response) string {
-	c, _ := conditionOf(r.Header)
-	return unmetText(&c, response.Value)
+// explainFailedHeaderCondition explains why the condition in the request's headers does not hold.
+func explainFailedHeaderCondition(r *http.Request, response *core.Response) string {
+	c, _ := parseWriteCondition(r.Header)
+	return explainFailedCondition(&c, response.Value)
 }
 
-// unmetText explains why a condition does not hold for a value.
-func unmetText(c *core.Condition, value []byte) string {
+// explainFailedCondition explains why a condition does not hold for a value.
+func explainFailedCondition(c *core.Condition, value []byte) string {
 	switch {
 	case len(value) == 0:
 		return "Condition does not hold: the key does not exist"
@@ -158,11 +158,12 @@ func unmetText(c *core.Condition, value []byte) string {
 	}
 }
 
-// appendUnmet appends the current state of the key, so that the client can retry without reading it first.
-func appendUnmet(buf []byte, response *core.Response) []byte {
+// appendCurrentKeyState appends JSON members with the key's current state to the response to a failed conditional
+// write, so that the client can retry without reading the key first.
+func appendCurrentKeyState(buf []byte, response *core.Response) []byte {
 	if len(response.Value) == 0 {
-		return appendToken(append(buf, `,"doesExist":false`...), response)
+		return appendTokenMember(append(buf, `,"doesExist":false`...), response)
 	}
 	buf = appendValueOrPlaceholder(append(buf, `,"doesExist":true,"value":`...), response.Value)
-	return appendVersion(buf, response)
+	return appendVersionMembers(buf, response)
 }

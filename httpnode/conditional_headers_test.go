@@ -27,7 +27,7 @@ func TestConditionOf(t *testing.T) {
 		{ifMatch, []string{entityTag([]byte("1"))[:17] + `-gzip"`}, core.Condition{Asked: true, Tags: []wire.Tag{one}}},
 		{ifMatch, []string{`"x", ` + entityTag([]byte("1"))}, core.Condition{Asked: true, Tags: []wire.Tag{foreignTag, one}}},
 	} {
-		got, problem := conditionOf(http.Header{test.name: test.text})
+		got, problem := parseWriteCondition(http.Header{test.name: test.text})
 		if diff := cmp.Diff(test.want, got); diff != "" || problem != "" {
 			t.Errorf("%s: %s: %q\n%s", test.name, test.text, problem, diff)
 		}

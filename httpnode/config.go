@@ -24,10 +24,12 @@ const (
 	DefaultMaxConnections = 16_384
 
 	defaultRepeatWindow = 5 * time.Minute
-	minRepeatWindow     = time.Minute // clients retry for some time, and nodes finish open writes within half the window
+	// The idempotency window must outlast the retries of clients, and nodes need half of it to finish pending writes.
+	minRepeatWindow = time.Minute
 
-	// maxSetBytes limits the JSON text of a set. The stored version is up to five times as large, and grows when
-	// replicas merge their sets. Each change processes the whole set within one step of the machine.
+	// maxSetBytes limits the size of a set's JSON text. The limit is low because the stored form is up to five times as
+	// large and grows when replicas merge their sets, and because each change processes the whole set while the state
+	// machine is locked.
 	maxSetBytes = 128 << 10
 
 	// LargestMaxValueSize is the upper bound for Config.MaxValueSize. A value and the rest of its message must fit
@@ -60,7 +62,9 @@ type Config struct {
 	MaxKeyLength int // bytes of a key after decoding; 0: DefaultMaxKeyLength
 	MaxValueSize int // bytes of a value's JSON text without white space; 0: DefaultMaxValueSize
 
-	MaxConnections int // including those of peers; 0: DefaultMaxConnections, or fewer if MaxMemory is small
+	// MaxConnections limits the open connections of clients and peers. If 0, it is DefaultMaxConnections, or fewer if
+	// MaxMemory is small.
+	MaxConnections int
 
 	// MaxMemory is the memory limit of the process in bytes, or 0 for none. Near the limit the node rejects new
 	// values, but still serves reads and deletions.
@@ -114,8 +118,9 @@ func (c Config) Check() error {
 // connectionMemory is the approximate memory of one connection, in bytes.
 const connectionMemory = 32 << 10
 
-// memoryShare caps a memory budget at one sixteenth of MaxMemory, if that is set.
-func (c *Config) memoryShare(bytes int64) int64 {
+// capToMemoryShare returns the lesser of bytes and one sixteenth of MaxMemory. If MaxMemory is not set, it returns
+// bytes.
+func (c *Config) capToMemoryShare(bytes int64) int64 {
 	if c.MaxMemory == 0 {
 		return bytes
 	}
@@ -145,7 +150,7 @@ func (c *Config) setDefaults() {
 		}
 	}
 	if c.Machine.MaxWaitingBytes == 0 && c.MaxMemory > 0 {
-		c.Machine.MaxWaitingBytes = int(c.memoryShare(64 << 20))
+		c.Machine.MaxWaitingBytes = int(c.capToMemoryShare(64 << 20))
 	}
 	if c.Recording.MaxBytes == 0 {
 		c.Recording.MaxBytes = DefaultMaxRecording
@@ -159,7 +164,7 @@ func (c *Config) setDefaults() {
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
-	c.Logger = logbuf.Logger(c.Logger)
+	c.Logger = logbuf.NonBlocking(c.Logger)
 	if c.ListenAddress == "" {
 		c.ListenAddress = DefaultListenAddress(c.Machine.Address)
 	}

@@ -63,14 +63,14 @@ func TestBallast(t *testing.T) {
 	ended := make(chan error, 1)
 	go func() { ended <- n.Run(ctx) }()
 	<-n.Ready()
-	if during := live(); during < before+ballast || during > before+2*ballast {
+	if during := live(); during < before+heapBallastBytes || during > before+2*heapBallastBytes {
 		t.Errorf("the heap holds %d bytes before and %d while the node runs", before, during)
 	}
 	stop()
 	if err := <-ended; err != nil {
 		t.Error(err)
 	}
-	if after := live(); after > before+ballast/2 {
+	if after := live(); after > before+heapBallastBytes/2 {
 		t.Errorf("the heap holds %d bytes before and %d after the node ran", before, after)
 	}
 }

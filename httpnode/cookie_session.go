@@ -8,7 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/cookie"
 )
 
-// A client sends session=cookie once to have its causal-metadata kept in cookies.
+// To have its causal-metadata stored in cookies, a client sends the query parameter session=cookie once.
 const (
 	sessionParameter = "session"
 	sessionAsCookie  = "cookie"
@@ -16,44 +16,48 @@ const (
 
 // cookieSession is the causal-metadata that a client keeps in cookies.
 type cookieSession struct {
-	sent   []string // this cluster's tokens; others are from an earlier cluster or one on another port
-	wanted bool     // the request has session=cookie
-	active bool     // the client already has session cookies
+	// The tokens in the request's cookies that belong to this cluster. Others come from an earlier cluster or from one
+	// on another port.
+	sent   []string
+	wanted bool // the request has session=cookie
+	active bool // the client already has session cookies
 }
 
-// read reads the session cookies of a request. If the body has causal-metadata (inBody is true), that overrides the
-// cookies: they are ignored, but the response still sets a new one.
-func (c *cookieSession) read(e *engine, r *http.Request, inBody bool) {
-	if !cookie.Wants(r) {
+// readCookies reads the session cookies of a request. inBody reports whether the request body has causal-metadata. If
+// so, the cookies are ignored, but the response still sets a new one.
+func (c *cookieSession) readCookies(e *engine, r *http.Request, inBody bool) {
+	if !cookie.UsesCookieSession(r) {
 		return
 	}
 	c.active = true
 	if !inBody {
-		c.sent = e.knownTokens(cookie.Sent(r))
+		c.sent = e.filterClusterTokens(cookie.RequestTokens(r))
 	}
 }
 
-// tokens returns the tokens from the cookies, each preceded by a comma, for appending to another list.
-func (c *cookieSession) tokens() string {
+// tokenListSuffix returns the tokens from the cookies, each preceded by a comma, so that they can be appended to a
+// comma-separated list of tokens.
+func (c *cookieSession) tokenListSuffix() string {
 	if len(c.sent) == 0 {
 		return ""
 	}
 	return "," + strings.Join(c.sent, ",")
 }
 
-// store sets a cookie with the response's token, which covers the tokens that the client sent.
-func (c *cookieSession) store(w http.ResponseWriter, r *http.Request, token []byte) {
+// setResponseCookie stores the response's token in a cookie, if the client uses cookie sessions. The new cookie
+// replaces those of the request, because its token covers theirs.
+func (c *cookieSession) setResponseCookie(w http.ResponseWriter, r *http.Request, token []byte) {
 	switch {
 	case !c.wanted && !c.active:
 	case len(token) > 0:
-		cookie.Keep(w.Header(), r, []string{string(token)}, c.sent)
+		cookie.ReplaceTokens(w.Header(), r, []string{string(token)}, c.sent)
 	case !c.active:
-		cookie.Begin(w.Header(), r)
+		cookie.SetOptInCookie(w.Header(), r)
 	}
 }
 
-// knownTokens filters tokens in place, keeping those that belong to this cluster.
-func (e *engine) knownTokens(tokens []string) []string {
+// filterClusterTokens filters tokens in place, keeping those that belong to this cluster.
+func (e *engine) filterClusterTokens(tokens []string) []string {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.configuration == nil {

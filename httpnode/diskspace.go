@@ -13,11 +13,11 @@ type Bounded interface {
 	Log
 	// Space returns the free bytes and the minimum that must stay free. It is called several times a second after
 	// Restore, from one goroutine at a time. It may block.
-	Space() (free, least uint64, err error)
+	Space() (free, minFree uint64, err error)
 }
 
-// checkInterval is how often the node checks free space and memory. Between checks it estimates them from the
-// appended records.
+// checkInterval is how often the node measures its free disk space and its memory use. Between measurements it
+// estimates both from the size of the records that it appends to the log.
 const checkInterval = 250 * time.Millisecond
 
 // recordOverhead is the approximate size in bytes of a record, excluding its key and value.
@@ -29,68 +29,69 @@ type diskSpace struct {
 	free, minFree uint64
 	left          int64 // bytes that may be appended before the next check
 	full          bool
-	unknown       bool // the last check failed
+	unknown       bool // the last attempt to measure the free space failed
 }
 
-// checkSpace updates the free space. It runs before the machine boots and then periodically.
-func (e *engine) checkSpace() {
+// checkDiskSpace measures the free disk space, and switches read-only mode on or off accordingly. It runs once before
+// the state machine starts, and then periodically.
+func (e *engine) checkDiskSpace() {
 	if e.space.log == nil {
 		return
 	}
 	free, least, err := e.space.log.Space()
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	r := &e.space
+	space := &e.space
 	if err != nil {
-		if !r.unknown {
+		if !space.unknown {
 			e.logger.Warn("cannot determine the free space of the data directory", "error", err)
 		}
-		r.unknown, r.left = true, math.MaxInt64
+		space.unknown, space.left = true, math.MaxInt64
 		return
 	}
-	r.unknown, r.free, r.minFree, r.left = false, free, least, int64(min(free, 1<<62))-int64(min(least, 1<<62))
+	space.unknown, space.free, space.minFree, space.left = false, free, least, int64(min(free, 1<<62))-int64(min(least, 1<<62))
 	switch {
-	case r.left < 0:
-		e.setFull(true)
-	case r.left >= int64(least/4): // require a margin, to avoid flapping
-		e.setFull(false)
+	case space.left < 0:
+		e.setDiskFull(true)
+	case space.left >= int64(least/4): // require a margin, to avoid flapping
+		e.setDiskFull(false)
 	}
 }
 
-// setFull switches read-only mode on or off. The caller holds the mutex.
-func (e *engine) setFull(full bool) {
-	r := &e.space
-	if r.full == full {
+// setDiskFull switches read-only mode on or off. The caller holds the mutex.
+func (e *engine) setDiskFull(full bool) {
+	space := &e.space
+	if space.full == full {
 		return
 	}
-	r.full = full
+	space.full = full
 	if full {
-		e.logger.Warn("the disk is full: the node is read-only until space is freed", "free", r.free, "least", r.minFree)
+		e.logger.Warn("the disk is full: the node is read-only until space is freed", "free", space.free, "least", space.minFree)
 	} else {
-		e.logger.Info("disk space is available again: the node accepts writes", "free", r.free, "least", r.minFree)
+		e.logger.Info("disk space is available again: the node accepts writes", "free", space.free, "least", space.minFree)
 	}
-	e.step(core.Input{Kind: core.InputWake})
+	e.stepAndFlush(core.Input{Kind: core.InputWake})
 }
 
-// account subtracts the size of appended records from the remaining space.
-func (r *diskSpace) account(records []core.Record) {
-	if r.log == nil {
+// subtractAppended subtracts the size of appended records from the remaining space.
+func (space *diskSpace) subtractAppended(records []core.Record) {
+	if space.log == nil {
 		return
 	}
 	for i := range records {
-		r.left -= int64(len(records[i].Key)+len(records[i].Value)) + recordOverhead
+		space.left -= int64(len(records[i].Key)+len(records[i].Value)) + recordOverhead
 	}
 }
 
-// checkLimits periodically checks disk space and memory until the engine is closed or halts.
-func (e *engine) checkLimits() {
-	defer close(e.checked)
+// monitorDiskAndMemory periodically checks disk space and memory until the engine is closed or halts.
+func (e *engine) monitorDiskAndMemory() {
+	defer close(e.monitorDone)
 	ticker := time.NewTicker(checkInterval)
 	defer ticker.Stop()
 	for {
 		select {
 		case <-ticker.C:
-			e.checkSpace()
+			e.checkDiskSpace()
 			e.checkMemory()
 		case <-e.ended:
 			return

@@ -19,43 +19,43 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/recording"
 )
 
-// engine drives a machine. It serializes inputs, reads the clocks, arms the timer, and holds each output until the
-// log is durable up to the output's After position.
+// engine runs the state machine. It passes inputs to the machine one at a time, supplies the clock readings, and sets
+// the timer. It holds back each response and peer message until the log is durable up to that output's After position.
 type engine struct {
 	log           Log
 	logger        *slog.Logger
-	send          func(to string, message *wire.Message) // must not block
-	flush         func()                                 // ends a series of sends; must not block
-	flushDirectly func()                                 // like flush, but may write; called without the mutex
+	send          func(to string, message *wire.Message) // queues a message for a peer; must not block
+	flush         func()                                 // starts sending the queued messages; must not block
+	flushDirectly func()                                 // like flush, but may write itself; called without the mutex
 	setPeers      func(members []string)                 // called on a new configuration; must not block
 
-	rejectedByPeers func(machine) string // returns a message if peers reject this node, else ""; must not block
+	rejectedByPeers func(stateMachine) string // returns a message if peers reject this node, else ""; must not block
 
 	mu      sync.Mutex
-	machine machine
+	machine stateMachine
 	output  core.Output
 
 	configuration *view.Configuration // last passed to setPeers
-	origin        time.Time           // of the machine's monotonic clock
+	origin        time.Time           // zero point of the machine's monotonic clock
 	lastID        core.RequestID
-	current       *call // the request being stepped; not yet in calls
-	calls         map[core.RequestID]*call
+	current       *machineCall // the call that the machine is handling now; not yet in calls
+	calls         map[core.RequestID]*machineCall
 	pool          callPool
 
-	position core.Position // of the machine's state
-	durable  core.Position // of the log
-	hurried  core.Position // up to here the log knows that outputs are waiting
-	replies  outbox.Queue[core.Position, core.Response]
-	sends    outbox.Queue[core.Position, core.Send]
-	space    diskSpace
-	memory   memory
+	position      core.Position // log position that the machine's state has reached
+	durable       core.Position // position up to which the log is durable
+	syncRequested core.Position // position up to which a prompt sync has been requested
+	replies       outbox.Queue[core.Position, core.Response]
+	sends         outbox.Queue[core.Position, core.Send]
+	space         diskSpace
+	memory        memoryMonitor
 
 	recording      *recording.File // nil if not recording
 	recordingEnded chan struct{}   // closed when the recording is full or its file is gone
 
 	stats    engineStats
 	requests requestStats // not guarded by the mutex
-	debug    bool         // log the request behind each new dot
+	debug    bool         // log each accepted write, with the request that caused it
 
 	timer   *time.Timer
 	armed   time.Duration // monotonic time at which the timer fires; 0: not armed
@@ -63,45 +63,47 @@ type engine struct {
 	closed  bool
 	fault   error // why the machine has halted
 
-	ready        chan struct{} // closed when the node first becomes ready
-	wasReady     bool
-	exitAllowed  chan struct{} // closed when a stopping node may exit
-	mayExit      bool
-	unreplicated string // Machine.UnreplicatedWarning when mayExit was set; later writes are replicated, if not yet confirmed
+	ready       chan struct{} // closed when the node first becomes ready
+	wasReady    bool
+	exitAllowed chan struct{} // closed when a stopping node may exit
+	mayExit     bool
+	// The result of Machine.UnreplicatedWarning at the time when mayExit was set. Later writes need no warning: they
+	// are replicated, although the confirmation may not have arrived yet.
+	unreplicated string
 	stopping     bool
 	halted       chan struct{} // closed when fault is set
 
-	ended   chan struct{} // closed by close
-	checked chan struct{} // closed when checkLimits returns; nil if it never ran
+	ended       chan struct{} // closed by engine.close
+	monitorDone chan struct{} // closed when monitorDiskAndMemory returns; nil if it never ran
 }
 
 func newEngine(log Log, logger *slog.Logger, send func(string, *wire.Message)) *engine {
 	return &engine{
-		log: log, logger: logger, send: send, flush: func() {}, flushDirectly: func() {}, setPeers: func([]string) {}, calls: make(map[core.RequestID]*call),
+		log: log, logger: logger, send: send, flush: func() {}, flushDirectly: func() {}, setPeers: func([]string) {}, calls: make(map[core.RequestID]*machineCall),
 		stats: newEngineStats(), ready: make(chan struct{}), exitAllowed: make(chan struct{}), halted: make(chan struct{}), ended: make(chan struct{}), recordingEnded: make(chan struct{}),
-		rejectedByPeers: func(machine) string { return "" }, memory: newMemory(0), debug: logger.Enabled(context.Background(), slog.LevelDebug),
+		rejectedByPeers: func(stateMachine) string { return "" }, memory: newMemoryMonitor(0), debug: logger.Enabled(context.Background(), slog.LevelDebug),
 	}
 }
 
-// start gives the engine its machine, restored up to position, and boots it.
-func (e *engine) start(m machine, position core.Position) {
+// start begins to run the state machine m, whose state was restored from the log up to position.
+func (e *engine) start(m stateMachine, position core.Position) {
 	e.log.Start(e.onDurable)
 	if log, bounded := e.log.(Bounded); bounded {
 		e.space.log = log
 	}
 	if e.space.log != nil || e.memory.softLimit > 0 {
-		e.checkSpace()
+		e.checkDiskSpace()
 		e.checkMemory()
-		e.checked = make(chan struct{})
-		go e.checkLimits()
+		e.monitorDone = make(chan struct{})
+		go e.monitorDiskAndMemory()
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.machine, e.position, e.durable = m, position, position
 	e.origin = time.Now()
 	e.started = true
-	e.timer = time.AfterFunc(time.Hour, e.wake)
-	e.step(core.Input{Kind: core.InputWake})
+	e.timer = time.AfterFunc(time.Hour, e.onTimer)
+	e.stepAndFlush(core.Input{Kind: core.InputWake})
 }
 
 // close stops the engine. Pending requests get no response.
@@ -115,74 +117,77 @@ func (e *engine) close() {
 		e.timer.Stop()
 	}
 	e.mu.Unlock()
-	if e.checked != nil {
-		<-e.checked
+	if e.monitorDone != nil {
+		<-e.monitorDone
 	}
 }
 
-// do submits a request to the machine, waits for the response and updates the stats. If ctx ends first, the request
-// is canceled and the response has status zero. The caller must release the call.
-func (e *engine) do(ctx context.Context, request core.Request) *call {
+// submitAndCount submits a request to the state machine, waits for the response, and counts the request in the metrics.
+// If ctx ends first, the request is canceled and the response has status zero. The caller must release the call.
+func (e *engine) submitAndCount(ctx context.Context, request core.Request) *machineCall {
 	begin := time.Now()
-	c := e.pool.take()
-	e.exchange(ctx, c, request)
-	e.requests.end(request.Op, c, time.Since(begin))
+	c := e.pool.newCall()
+	e.submit(ctx, c, request)
+	e.requests.recordCompleted(request.Op, c, time.Since(begin))
 	return c
 }
 
-func (e *engine) exchange(ctx context.Context, c *call, request core.Request) {
+// submit passes a request to the state machine and waits until c has the response, ctx ends or the engine halts.
+func (e *engine) submit(ctx context.Context, c *machineCall, request core.Request) {
 	e.mu.Lock()
 	e.lastID++
 	c.id, request.ID = e.lastID, e.lastID
 	e.current = c
 	c.accepted = e.isRunning()
-	e.step(core.Input{Kind: core.InputRequest, Request: request})
+	e.stepAndFlush(core.Input{Kind: core.InputRequest, Request: request})
 	e.current = nil
 	if c.responded || !e.isRunning() {
 		e.mu.Unlock()
 		return
 	}
 	e.calls[c.id] = c
-	revocable := request.Op.Writes() && !dispatchedWrite(&e.output)
+	revocable := request.Op.Writes() && !hasDispatchedWrite(&e.output)
 	e.mu.Unlock()
 
 	if revocable { // the write must not happen after its client has disconnected
-		fastpath.WatchClient(ctx)
+		fastpath.DetectDisconnectNow(ctx)
 	}
 	select {
 	case <-c.done:
 	case <-ctx.Done():
-		e.cancel(c)
+		e.cancelCall(c)
 	case <-e.halted:
-		e.forget(c)
+		e.abandonCall(c)
 	}
 }
 
-// dispatchedWrite reports whether a step applied a write or forwarded one to its owner.
-func dispatchedWrite(out *core.Output) bool {
+// hasDispatchedWrite reports whether a step applied a write or forwarded one to its owner.
+func hasDispatchedWrite(out *core.Output) bool {
 	return len(out.Accepted) > 0 || slices.ContainsFunc(out.Sends, func(s core.Send) bool {
 		f, ok := s.Message.Body.(*wire.Forward)
 		return ok && f.Op.Writes()
 	})
 }
 
-func (e *engine) cancel(c *call) {
+// cancelCall stops waiting for the response to c, and cancels the request in the state machine if it is still pending.
+func (e *engine) cancelCall(c *machineCall) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if !c.responded {
-		e.step(core.Input{Kind: core.InputCancel, Request: core.Request{ID: c.id}})
+		e.stepAndFlush(core.Input{Kind: core.InputCancel, Request: core.Request{ID: c.id}})
 	}
-	e.detach(c)
+	e.detachCallLocked(c)
 }
 
-func (e *engine) forget(c *call) {
+// abandonCall stops waiting for the response to c without notifying the state machine, which has halted.
+func (e *engine) abandonCall(c *machineCall) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.detach(c)
+	e.detachCallLocked(c)
 }
 
-// detach removes all of the engine's references to c and clears any pending signal.
-func (e *engine) detach(c *call) {
+// detachCallLocked removes all of the engine's references to c and clears any pending signal.
+func (e *engine) detachCallLocked(c *machineCall) {
 	delete(e.calls, c.id)
 	select {
 	case <-c.done:
@@ -190,19 +195,19 @@ func (e *engine) detach(c *call) {
 	}
 }
 
-// receive feeds a peer's messages to the machine in order. The caller flushes afterwards, so that the resulting
-// messages are sent together. The result is the same as that of err.
-func (e *engine) receive(messages []*wire.Message) error {
+// receiveMessages passes a peer's messages to the state machine in order. The caller must flush the transport
+// afterwards, so that the resulting messages are sent together. It returns an error if the engine is not running.
+func (e *engine) receiveMessages(messages []*wire.Message) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, message := range messages {
-		e.feed(core.Input{Kind: core.InputMessage, Message: message})
+		e.stepMachine(core.Input{Kind: core.InputMessage, Message: message})
 	}
 	return e.errLocked()
 }
 
-// inspect calls f with the machine, under the mutex, if the engine is running. f must not modify the machine.
-func (e *engine) inspect(f func(machine)) {
+// inspectMachine calls f with the machine, under the mutex, if the engine is running. f must not modify the machine.
+func (e *engine) inspectMachine(f func(stateMachine)) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.isRunning() {
@@ -241,23 +246,24 @@ func (e *engine) startingError() error {
 	return errNotStarted
 }
 
-func (e *engine) wake() {
+func (e *engine) onTimer() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.armed = 0
-	e.step(core.Input{Kind: core.InputWake})
+	e.stepAndFlush(core.Input{Kind: core.InputWake})
 }
 
 func (e *engine) isRunning() bool { return e.started && !e.closed && e.fault == nil }
 
-// step calls feed and flushes the outgoing messages.
-func (e *engine) step(input core.Input) {
-	e.feed(input)
+// stepAndFlush calls stepMachine and then starts sending the peer messages that it queued. The caller holds the mutex.
+func (e *engine) stepAndFlush(input core.Input) {
+	e.stepMachine(input)
 	e.flush()
 }
 
-// feed feeds one input and acts on the output. The caller holds the mutex.
-func (e *engine) feed(input core.Input) {
+// stepMachine passes one input to the state machine and handles the output: it appends records to the log, sends or
+// holds back responses and messages, and resets the timer. The caller holds the mutex.
+func (e *engine) stepMachine(input core.Input) {
 	if !e.isRunning() {
 		return
 	}
@@ -284,25 +290,25 @@ func (e *engine) feed(input core.Input) {
 
 	if out.Position != e.position {
 		e.position = out.Position
-		e.space.account(out.Records)
-		e.memory.account(out.Records)
-		e.advance(e.append(input.Message, out))
+		e.space.subtractAppended(out.Records)
+		e.memory.addRecords(out.Records)
+		e.releaseDurableOutputs(e.appendRecords(input.Message, out))
 	}
-	e.stats.observe(out)
+	e.stats.countOutput(out)
 	if e.debug {
 		for i := range out.Accepted {
-			logAccepted(e.logger, &out.Accepted[i])
+			logAcceptedWrite(e.logger, &out.Accepted[i])
 		}
 	}
 	for i := range out.Replies {
-		e.reply(&out.Replies[i])
+		e.deliverResponse(&out.Replies[i])
 	}
 	for i := range out.Sends {
 		if s := &out.Sends[i]; s.After <= e.durable {
 			e.send(s.To, s.Message)
 		} else {
 			e.sends.Add(s.After, *s)
-			e.hurry(s.After)
+			e.requestSync(s.After)
 		}
 	}
 	for _, line := range out.Alarms {
@@ -311,10 +317,10 @@ func (e *engine) feed(input core.Input) {
 	for _, line := range out.Logs {
 		e.logger.Info(line)
 	}
-	e.signalWaiters()
-	e.arm(input.Mono, out.WakeAt)
+	e.signalReadyAndExit()
+	e.armTimer(input.Mono, out.WakeAt)
 	if e.space.log != nil && e.space.left < 0 {
-		e.setFull(true)
+		e.setDiskFull(true)
 	}
 }
 
@@ -333,7 +339,9 @@ func (e *engine) updatePeers() {
 	e.setPeers(members)
 }
 
-func (e *engine) reply(response *core.Response) {
+// deliverResponse hands a response to the call that waits for it. If the response depends on records that are not
+// durable yet, it is queued until they are.
+func (e *engine) deliverResponse(response *core.Response) {
 	c := e.current
 	if c == nil || c.id != response.ID {
 		if c = e.calls[response.ID]; c == nil {
@@ -344,7 +352,7 @@ func (e *engine) reply(response *core.Response) {
 		kept := *response
 		kept.Token = bytes.Clone(response.Token)
 		e.replies.Add(response.After, kept)
-		e.hurry(response.After)
+		e.requestSync(response.After)
 		return
 	}
 	c.setResponse(response)
@@ -354,9 +362,9 @@ func (e *engine) reply(response *core.Response) {
 	}
 }
 
-// arm ensures that the timer fires no later than wakeAt. Firing early costs one empty step, which is cheaper than
-// resetting the timer on every step.
-func (e *engine) arm(now, wakeAt time.Duration) {
+// armTimer ensures that the timer fires no later than wakeAt. It keeps an earlier deadline, because an unneeded wake-up
+// of the state machine is cheaper than resetting the timer after every input.
+func (e *engine) armTimer(now, wakeAt time.Duration) {
 	if e.armed != 0 && e.armed <= wakeAt {
 		return
 	}
@@ -364,6 +372,7 @@ func (e *engine) arm(now, wakeAt time.Duration) {
 	e.timer.Reset(e.armed - now)
 }
 
+// halt stops the state machine permanently and logs err as the cause. The caller holds the mutex.
 func (e *engine) halt(err error) {
 	if e.fault == nil {
 		e.fault = err

@@ -7,13 +7,14 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// append passes the records of a step to the log and returns the durable position. Records from a replication batch
-// are postponed, since nothing waits for them. If an output later depends on them, hurry is called.
-func (e *engine) append(cause *wire.Message, out *core.Output) core.Position {
+// appendRecords appends the records in the state machine's output to the log, and returns the position up to which the
+// log is durable. If cause, the input message, is a replication batch, the log may delay the sync, because no client
+// waits for those records. If a later output does depend on them, requestSync ends the delay.
+func (e *engine) appendRecords(cause *wire.Message, out *core.Output) core.Position {
 	if log, ok := e.log.(Lazy); ok && isReplicationBatch(cause) && !out.Forget {
 		log.Postpone()
 	} else {
-		e.hurried = out.Position
+		e.syncRequested = out.Position
 	}
 	return e.log.Append(out.Forget, out.Records, out.Position)
 }
@@ -25,10 +26,11 @@ func isReplicationBatch(message *wire.Message) (ok bool) {
 	return ok
 }
 
-// hurry notifies the log that an output is waiting for the position after.
-func (e *engine) hurry(after core.Position) {
-	if log, ok := e.log.(Lazy); ok && after > e.hurried {
-		e.hurried = e.position
+// requestSync asks a Lazy log to sync without further delay, because a response or message cannot be sent until the log
+// is durable up to position.
+func (e *engine) requestSync(position core.Position) {
+	if log, ok := e.log.(Lazy); ok && position > e.syncRequested {
+		e.syncRequested = e.position
 		log.Hurry()
 	}
 }
@@ -42,16 +44,17 @@ func (e *engine) onDurable(durable core.Position, err error) {
 		e.halt(fmt.Errorf("httpnode: the log cannot be written, so nothing more is accepted: %w", err))
 		return
 	}
-	e.advance(durable)
-	e.feed(core.Input{Kind: core.InputWake})
+	e.releaseDurableOutputs(durable)
+	e.stepMachine(core.Input{Kind: core.InputWake})
 }
 
-// advance releases the outputs that were waiting for the log to reach durable.
-func (e *engine) advance(durable core.Position) {
+// releaseDurableOutputs records that the log is durable up to the given position, and sends the responses and peer
+// messages that were waiting for that.
+func (e *engine) releaseDurableOutputs(durable core.Position) {
 	if durable <= e.durable {
 		return
 	}
 	e.durable = durable
-	e.replies.Release(durable, func(r *core.Response) bool { e.reply(r); return true })
+	e.replies.Release(durable, func(r *core.Response) bool { e.deliverResponse(r); return true })
 	e.sends.Release(durable, func(s *core.Send) bool { e.send(s.To, s.Message); return true })
 }

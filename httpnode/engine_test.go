@@ -69,7 +69,7 @@ func TestLateLog(t *testing.T) {
 		ask := func(op wire.Op) {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Minute) // fail instead of hanging
 			defer cancel()
-			c := e.do(ctx, core.Request{Op: op})
+			c := e.submitAndCount(ctx, core.Request{Op: op})
 			defer c.release()
 			mu.Lock()
 			defer mu.Unlock()
@@ -125,11 +125,11 @@ func TestForget(t *testing.T) {
 	}}
 	log := new(manualLog)
 	n := fakeNode(t, m, Config{Log: log})
-	n.engine.wake()
+	n.engine.onTimer()
 	if log.records != 4 {
 		t.Errorf("%d records, want 4", log.records)
 	}
-	_ = n.engine.receive([]*wire.Message{heartbeat(1)})
+	_ = n.engine.receiveMessages([]*wire.Message{heartbeat(1)})
 	if log.records != 1 || log.appended != 3 {
 		t.Errorf("%d records up to %d after a new life began, want 1 up to 3", log.records, log.appended)
 	}
@@ -149,13 +149,13 @@ func TestFollow(t *testing.T) {
 	e.start(m, 0)
 	defer e.close()
 	m.configuration = bootstrapConfig(1, "a:1", "b:1")
-	e.wake()
-	e.wake()
+	e.onTimer()
+	e.onTimer()
 	next, _ := m.configuration.Apply(2, view.Request{By: 1, Number: 1, Operation: view.Remove{Address: "b:1", Down: []view.IncarnationID{m.configuration.Members[1].Life}}})
 	m.configuration = next
-	e.wake()
+	e.onTimer()
 	m.configuration = nil // deleted from the view
-	e.wake()
+	e.onTimer()
 	if want := []string{"send", "a:1,b:1", "send", "send", "a:1", "send", "send"}; !slices.Equal(order, want) {
 		t.Errorf("%q, want %q", order, want)
 	}
@@ -180,7 +180,7 @@ func TestLateReplyOfCancelled(t *testing.T) {
 			synctest.Wait()
 			cancel()
 		}()
-		c := n.engine.do(ctx, core.Request{Op: wire.OpPut})
+		c := n.engine.submitAndCount(ctx, core.Request{Op: wire.OpPut})
 		if c.response.Status != 0 || !c.accepted {
 			t.Errorf("a cancelled call has status %v, accepted %v", c.response.Status, c.accepted)
 		}
@@ -206,7 +206,7 @@ func TestResponseOnCancel(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	for range 100 { // calls are reused, so a stale signal would show up
-		c := n.engine.do(ctx, core.Request{Op: wire.OpPut})
+		c := n.engine.submitAndCount(ctx, core.Request{Op: wire.OpPut})
 		if c.response.Status != wire.StatusUnsatisfied {
 			t.Fatalf("status %v", c.response.Status)
 		}
@@ -237,7 +237,7 @@ func TestTokenIsCopied(t *testing.T) {
 		var clients sync.WaitGroup
 		for range 2 {
 			clients.Go(func() {
-				c := n.engine.do(context.Background(), core.Request{Op: wire.OpGet})
+				c := n.engine.submitAndCount(context.Background(), core.Request{Op: wire.OpGet})
 				defer c.release()
 				<-ruined
 				if got := string(c.response.Token); got != "right" {
@@ -246,8 +246,8 @@ func TestTokenIsCopied(t *testing.T) {
 			})
 			synctest.Wait()
 		}
-		_ = n.engine.receive([]*wire.Message{heartbeat(1)})
-		n.engine.wake()
+		_ = n.engine.receiveMessages([]*wire.Message{heartbeat(1)})
+		n.engine.onTimer()
 		log.advanced(1, nil)
 		close(ruined)
 		clients.Wait()
@@ -273,7 +273,7 @@ func TestTimer(t *testing.T) {
 		}
 		n := fakeNode(t, m, Config{})
 		<-time.After(12 * time.Second)
-		_ = n.engine.receive([]*wire.Message{heartbeat(1)})
+		_ = n.engine.receiveMessages([]*wire.Message{heartbeat(1)})
 		<-time.After(2 * time.Second)
 		synctest.Wait()
 		want := []time.Duration{0, 10 * time.Second, 13 * time.Second}
@@ -316,7 +316,7 @@ func TestMachinePanics(t *testing.T) {
 	}}, Config{Logger: lines.logger()})
 	w := do(n.Handler(), "GET", "/key-value-store/x", "")
 	wantJSON(t, w, 503, `{"error":"This node has failed and serves nothing more; its log says why; use another node","message":"Error in GET"}`)
-	if w.Header().Get("Retry-After") != "" || n.NotServingReason() != panicked {
+	if w.Header().Get("Retry-After") != "" || n.NotServingReason() != panickedMessage {
 		t.Errorf("Retry-After %q, obstacle %q", w.Header().Get("Retry-After"), n.NotServingReason())
 	}
 	logbuf.Drain(n.logger)

@@ -34,11 +34,11 @@ func AppendEntry(buf []byte, e *Entry) []byte {
 	return append(buf, '}')
 }
 
-// spillEntry is AppendEntry for a response that is written in pieces; see spill.
-func spillEntry(w io.Writer, buf []byte, e *wire.Entry) []byte {
+// appendOrWriteEntry is like AppendEntry, but writes buf and the value to w if they are large; see appendOrWrite.
+func appendOrWriteEntry(w io.Writer, buf []byte, e *wire.Entry) []byte {
 	buf = append(appendKey(append(buf, `{"key":`...), e.Key), `,"value":`...)
-	if buf = spill(w, buf, e.Value); e.Expires != 0 {
-		buf = appendExpires(buf, timeOf(e.Expires).Truncate(time.Second))
+	if buf = appendOrWrite(w, buf, e.Value); e.Expires != 0 {
+		buf = appendExpires(buf, hybridToWallTime(e.Expires).Truncate(time.Second))
 	}
 	return append(buf, '}')
 }
@@ -53,18 +53,18 @@ func appendExpires(buf []byte, at time.Time) []byte {
 // URL-escaped key: {"url":"%FF"}.
 func appendKey(buf, key []byte) []byte {
 	if utf8.Valid(key) {
-		return appendQuoted(buf, key)
+		return appendJSONString(buf, key)
 	}
-	buf = appendQuoted(append(buf, `{"url":`...), url.PathEscape(string(key)))
+	buf = appendJSONString(append(buf, `{"url":`...), url.PathEscape(string(key)))
 	return append(buf, '}')
 }
 
 // Errors of ReadEntry, in addition to JSON syntax errors.
 var (
-	errNoKey    = errors.New("httpnode: the key is missing")
-	errNoValue  = errors.New("httpnode: the value is missing")
-	errKeyType  = errors.New(`httpnode: the key is not a string; write a key that is not UTF-8 as {"url":"%FF"}`)
-	errHalfRune = errors.New("httpnode: the key contains an unpaired surrogate")
+	errNoKey             = errors.New("httpnode: the key is missing")
+	errNoValue           = errors.New("httpnode: the value is missing")
+	errKeyType           = errors.New(`httpnode: the key is not a string; write a key that is not UTF-8 as {"url":"%FF"}`)
+	errUnpairedSurrogate = errors.New("httpnode: the key contains an unpaired surrogate")
 )
 
 const expiryHint = `use "ttl":60 for a time to live in seconds, or "expires":"2026-01-31T12:00:00Z" for an expiry time`
@@ -73,22 +73,22 @@ const expiryHint = `use "ttl":60 for a time to live in seconds, or "expires":"20
 // is removed from the value. The expiry may be given in the formats of other stores. An expiry that cannot be parsed
 // is an error, because ignoring it would keep a key such as a session forever.
 func ReadEntry(text []byte) (e Entry, err error) {
-	var key, value span
+	var key, value jsonSpan
 	var wrong error // the first invalid expiry
-	err = scanObject(text, func(name []byte, member span) {
+	err = scanJSONObject(text, func(name []byte, member jsonSpan) {
 		switch string(name) {
 		case "key":
 			key = member
 		case "value":
 			value = member
 		default:
-			if m := optionKindOf(name); (m == optTTL || m == optForeignTTL) && !member.isNull() && !e.readExpiry(name, member) && wrong == nil {
+			if m := optionKindOf(name); (m == optTTL || m == optForeignTTL) && !member.isNull() && !e.parseExpiry(name, member) && wrong == nil {
 				wrong = fmt.Errorf("httpnode: invalid %s %.50s; "+expiryHint, name, member.text)
 			}
 		}
 	})
 	if err == nil {
-		err = e.setKey(key)
+		err = e.parseKey(key)
 	}
 	switch {
 	case err != nil:
@@ -100,24 +100,24 @@ func ReadEntry(text []byte) (e Entry, err error) {
 	if err != nil {
 		return Entry{}, err
 	}
-	e.Value = value.compact()
+	e.Value = value.compactCopy()
 	return e, nil
 }
 
-func (e *Entry) setKey(name span) (err error) {
+func (e *Entry) parseKey(name jsonSpan) (err error) {
 	switch {
 	case name.text == nil:
 		return errNoKey
 	case name.isString():
-		if e.Key = name.str(); !utf8.ValidString(e.Key) {
-			return errHalfRune
+		if e.Key = name.stringValue(); !utf8.ValidString(e.Key) {
+			return errUnpairedSurrogate
 		}
 	default:
-		var escaped span
-		if scanObject(name.text, finder("url", &escaped)) != nil || !escaped.isString() {
+		var escaped jsonSpan
+		if scanJSONObject(name.text, memberFinder("url", &escaped)) != nil || !escaped.isString() {
 			return errKeyType
 		}
-		if e.Key, err = url.PathUnescape(escaped.str()); err != nil {
+		if e.Key, err = url.PathUnescape(escaped.stringValue()); err != nil {
 			return errKeyType
 		}
 	}
@@ -127,24 +127,24 @@ func (e *Entry) setKey(name span) (err error) {
 	return nil
 }
 
-// readExpiry parses an expiry member: a timestamp, Unix seconds, or seconds or milliseconds from now. It returns
+// parseExpiry parses an expiry member: a timestamp, Unix seconds, or seconds or milliseconds from now. It returns
 // false if the member cannot be parsed. -1 means never, as in Redis. 0 is rejected, because it means "expired" to
 // some programs and "never" to others.
-func (e *Entry) readExpiry(name []byte, member span) bool {
+func (e *Entry) parseExpiry(name []byte, member jsonSpan) bool {
 	text := string(member.text)
 	if member.isString() {
-		text = member.str()
+		text = member.stringValue()
 	}
 	if text == "-1" {
 		return true
 	}
 	n, err := strconv.ParseFloat(text, 64)
 	var buf [maxOptionName]byte
-	switch string(normalizeName(name, &buf)) {
+	switch string(normalizeOptionName(name, &buf)) {
 	case "expires", "expiresat", "expireat", "exat", "expiration":
 		if err == nil {
 			e.Expires = time.Unix(int64(n), 0)
-			return n >= firstTime && n <= lastTime
+			return n >= minUnixExpiry && n <= maxUnixExpiry
 		}
 		e.Expires, err = time.Parse(time.RFC3339, text)
 		return err == nil
@@ -155,12 +155,12 @@ func (e *Entry) readExpiry(name []byte, member span) bool {
 		return false
 	}
 	e.TTL = time.Duration(math.Ceil(n)) * time.Second
-	return err == nil && n > 0 && n <= lastTime
+	return err == nil && n > 0 && n <= maxUnixExpiry
 }
 
 // The plausible range of a Unix time in seconds. Smaller numbers are probably durations, and larger ones
 // milliseconds.
 const (
-	firstTime = 1e9
-	lastTime  = 9e9
+	minUnixExpiry = 1e9
+	maxUnixExpiry = 9e9
 )

@@ -7,75 +7,70 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// api holds the state shared by all client handlers.
-type api struct {
-	engine *engine
-	stats  *requestStats
-	budgets
-}
-
-// writeRejection writes the error response for a call that did not succeed.
-func (a *api) writeRejection(w http.ResponseWriter, r *http.Request, op wire.Op, c *call) {
+// writeRejection writes the HTTP error response for a call to the state machine that did not succeed. It maps the
+// status of the call to an HTTP status, an error code and a message.
+func (a *clientAPI) writeRejection(w http.ResponseWriter, r *http.Request, op wire.Op, c *machineCall) {
 	switch response := &c.response; response.Status {
 	case wire.StatusBadToken:
-		failAs(w, r, http.StatusBadRequest, codeDropMetadata, response.Reason)
+		writeErrorWithCode(w, r, http.StatusBadRequest, codeDropMetadata, response.Reason)
 	case wire.StatusNoShard:
-		fail(w, r, http.StatusNotFound, noShard(op))
+		writeError(w, r, http.StatusNotFound, noShardMessage(op))
 	case wire.StatusUnsatisfied:
-		unavailable(w, r, "Causal dependencies not satisfied; try again later")
+		writeUnavailable(w, r, "Causal dependencies not satisfied; try again later")
 	case wire.StatusOverloaded:
-		unavailable(w, r, tooManyWait(op))
+		writeUnavailable(w, r, overloadedMessage(op))
 	case wire.StatusNoAnswer:
-		unavailable(w, r, "Shard does not answer; try again later")
+		writeUnavailable(w, r, "Shard does not answer; try again later")
 	case wire.StatusShardDown:
-		unavailable(w, r, "Shard is down")
+		writeUnavailable(w, r, "Shard is down")
 	case wire.StatusForming, wire.StatusFull, wire.StatusBusy:
-		unavailable(w, r, response.Reason)
+		writeUnavailable(w, r, response.Reason)
 	case wire.StatusRefused:
-		fail(w, r, http.StatusServiceUnavailable, response.Reason)
+		writeError(w, r, http.StatusServiceUnavailable, response.Reason)
 	case wire.StatusDeclined:
-		writeDeclined(w, r, response)
+		writeDeclinedChange(w, r, response)
 	case wire.StatusNoMajority, wire.StatusRolledBack, wire.StatusUnfinished:
 		if !op.Administers() {
-			unavailableNeeds(w, r, "quorum", response.Reason)
+			writeUnavailableWithNeeds(w, r, "quorum", response.Reason)
 			return
 		}
-		writeIncomplete(w, r, op, response)
+		writeIncompleteChange(w, r, op, response)
 	case wire.StatusTooOld:
-		unavailableNeeds(w, r, "release", response.Reason)
+		writeUnavailableWithNeeds(w, r, "release", response.Reason)
 	case wire.StatusReused:
-		fail(w, r, http.StatusUnprocessableEntity, response.Reason)
+		writeError(w, r, http.StatusUnprocessableEntity, response.Reason)
 	case wire.StatusInvalid:
-		fail(w, r, http.StatusBadRequest, response.Reason)
+		writeError(w, r, http.StatusBadRequest, response.Reason)
 	case wire.StatusUnknown:
 		if op.Administers() {
-			writeIncomplete(w, r, op, response)
+			writeIncompleteChange(w, r, op, response)
 			return
 		}
-		failAs(w, r, http.StatusServiceUnavailable, codeUnknown, unknownOutcome)
+		writeErrorWithCode(w, r, http.StatusServiceUnavailable, codeUnknown, unknownOutcomeMessage)
 	default:
 		a.writeNoResponse(w, r, op, c)
 	}
 }
 
-// unavailableNeeds is like unavailable, but adds a "needs" field that names what the write lacked. The client may be
-// able to fall back to a write that does not need it.
-func unavailableNeeds(w http.ResponseWriter, r *http.Request, needs, text string) {
+// writeUnavailableWithNeeds is like writeUnavailable, but adds a "needs" field that names what the write required and
+// the cluster could not provide: a quorum, or a newer release. The client may be able to fall back to a write without
+// that requirement.
+func writeUnavailableWithNeeds(w http.ResponseWriter, r *http.Request, needs, text string) {
 	w.Header()["Retry-After"] = retryAfter
 	body := append(appendError(nil, r.Method, codeUnavailable, text), `,"needs":`...)
-	write(w, http.StatusServiceUnavailable, append(appendQuoted(body, needs), '}'))
+	writeJSON(w, http.StatusServiceUnavailable, append(appendJSONString(body, needs), '}'))
 }
 
-const unknownOutcome = "Outcome unknown: the write may have taken effect"
+const unknownOutcomeMessage = "Outcome unknown: the write may have taken effect"
 
-func tooManyWait(op wire.Op) string {
+func overloadedMessage(op wire.Op) string {
 	if op.Administers() {
 		return "Too many changes wait to be decided; try again later"
 	}
 	return "Too many requests wait for their dependencies; try again later"
 }
 
-func noShard(op wire.Op) string {
+func noShardMessage(op wire.Op) string {
 	if op == wire.OpNodeShard {
 		return "Node is not assigned to a shard"
 	}
@@ -84,38 +79,38 @@ func noShard(op wire.Op) string {
 
 // writeNoResponse handles a request to which the machine did not respond, because the node is not running or is
 // stopping, or because the client disconnected.
-func (a *api) writeNoResponse(w http.ResponseWriter, r *http.Request, op wire.Op, c *call) {
+func (a *clientAPI) writeNoResponse(w http.ResponseWriter, r *http.Request, op wire.Op, c *machineCall) {
 	switch {
 	case c.accepted && op.Writes():
-		failAs(w, r, http.StatusServiceUnavailable, codeUnknown, unknownOutcome)
+		writeErrorWithCode(w, r, http.StatusServiceUnavailable, codeUnknown, unknownOutcomeMessage)
 		return
 	case c.accepted && op.Administers():
-		failAs(w, r, http.StatusServiceUnavailable, codeUnknown, unknownChange)
+		writeErrorWithCode(w, r, http.StatusServiceUnavailable, codeUnknown, unknownChangeMessage)
 		return
 	}
 	if err := a.engine.err(); err != nil {
 		rejectStopped(w, r, err)
 		return
 	}
-	unavailable(w, r, "Node gave up the request; try again later")
+	writeUnavailable(w, r, "Node gave up the request; try again later")
 }
 
-const panicked = "This node has failed and serves nothing more; its log says why; use another node"
+const panickedMessage = "This node has failed and serves nothing more; its log says why; use another node"
 
 // stoppedReason returns the client-facing reason why the engine is not running. The details of a panic go only to the
 // log.
 func stoppedReason(err error) string {
 	if errors.Is(err, ErrPanic) {
-		return panicked
+		return panickedMessage
 	}
-	return clientMessage(err)
+	return errorTextForClient(err)
 }
 
 // rejectStopped rejects a request because the node is not running. After a permanent failure it omits Retry-After.
 func rejectStopped(w http.ResponseWriter, r *http.Request, err error) {
 	if errors.Is(err, errNotStarted) || errors.Is(err, errClosed) {
-		unavailable(w, r, clientMessage(err))
+		writeUnavailable(w, r, errorTextForClient(err))
 		return
 	}
-	fail(w, r, http.StatusServiceUnavailable, stoppedReason(err))
+	writeError(w, r, http.StatusServiceUnavailable, stoppedReason(err))
 }

@@ -81,7 +81,7 @@ func respondingMachine(response core.Response, asked *[]core.Request) *fakeMachi
 const testAddress = "127.0.0.1:8081"
 
 // fakeNode returns a started node that runs m.
-func fakeNode(t testing.TB, m machine, config Config) *Node {
+func fakeNode(t testing.TB, m stateMachine, config Config) *Node {
 	t.Helper()
 	config.Machine.Address = testAddress
 	n, err := New(config)

@@ -40,12 +40,12 @@ func TestKeysUseFastPath(t *testing.T) {
 		short              int64
 	}{
 		{"GET", nodesPath, "", 200, n.Address(), 0},
-		{"PUT", keyPrefix + "a", `{"value":"small"}`, 201, "Added", 1},
-		{"PUT", keyPrefix + "b", `{"value":` + large + `}`, 201, "Added", 0},
-		{"GET", keyPrefix + "b", "", 200, large, 1},
+		{"PUT", keyPathPrefix + "a", `{"value":"small"}`, 201, "Added", 1},
+		{"PUT", keyPathPrefix + "b", `{"value":` + large + `}`, 201, "Added", 0},
+		{"GET", keyPathPrefix + "b", "", 200, large, 1},
 		{"GET", listingPath + "?prefix=a", "", 200, `"a"`, 0},
-		{"GET", keyPrefix + "a", "", 200, `"small"`, 1},
-		{"DELETE", keyPrefix + "c", "", 404, "does not exist", 1},
+		{"GET", keyPathPrefix + "a", "", 200, `"small"`, 1},
+		{"DELETE", keyPathPrefix + "c", "", 404, "does not exist", 1},
 	} {
 		c.send(string(rawRequest(step.method, step.path, step.body)))
 		if c.wantResponse(t, step.status, step.part); short.Swap(0) != step.short {
@@ -83,7 +83,7 @@ func TestAbandonedWrite(t *testing.T) {
 		c := &client{near, bufio.NewReader(near)}
 		c.send(string(rawRequest("GET", "/nothing", "")))
 		c.wantResponse(t, http.StatusNotFound, "")
-		c.send(string(rawRequest("PUT", keyPrefix+"a", `{"value":1}`)))
+		c.send(string(rawRequest("PUT", keyPathPrefix+"a", `{"value":1}`)))
 		time.Sleep(time.Millisecond)
 		c.Close()
 		if synctest.Wait(); !cancelled.Load() {
@@ -127,12 +127,12 @@ func TestOnlyStreamsAreLazy(t *testing.T) {
 	}}, 0)
 	defer e.close()
 	stream, other, question := &wire.Message{Body: new(wire.Batch)}, heartbeat(0), heartbeat(1)
-	if err := e.receive([]*wire.Message{stream, other, question, stream, question, question, stream}); err != nil {
+	if err := e.receiveMessages([]*wire.Message{stream, other, question, stream, question, question, stream}); err != nil {
 		t.Fatal(err)
 	}
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()
-	e.do(gone, core.Request{Op: wire.OpGet}).release()
+	e.submitAndCount(gone, core.Request{Op: wire.OpGet}).release()
 	if want := strings.Fields("postpone append append postpone append hurry postpone append hurry"); !slices.Equal(log.asked, want) {
 		t.Errorf("the log is asked %q, want %q", log.asked, want)
 	}
@@ -159,7 +159,7 @@ func TestLoneChangesAtOnce(t *testing.T) {
 		put := func(keys int) (events int64) {
 			w.events.Store(0)
 			for i := range keys {
-				do(n.Handler(), "PUT", fmt.Sprint(keyPrefix, i), `{"value":1}`)
+				do(n.Handler(), "PUT", fmt.Sprint(keyPathPrefix, i), `{"value":1}`)
 			}
 			synctest.Wait()
 			return w.events.Load()
@@ -169,7 +169,7 @@ func TestLoneChangesAtOnce(t *testing.T) {
 				t.Fatalf("write %d: %d events", i, events)
 			}
 		}
-		n.hub.publish(&update{known: n.hub.now.known, entries: make([]wire.Entry, 2*hubBusy)})
+		n.hub.publish(&watchUpdate{known: n.hub.now.known, entries: make([]wire.Entry, 2*hubBusyEntries)})
 		if rest := n.hub.batchDelay(); rest != hubBatchDelay+hubWakeDelay {
 			t.Errorf("after many changes the hub rests for %v", rest)
 		}

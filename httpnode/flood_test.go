@@ -96,7 +96,7 @@ func startFlood(t *testing.T, node *Node, total, connections int, request func(i
 
 // send sends one request. A transport error is acceptable only after the clients have been canceled.
 func (f *flood) send(ctx context.Context, method, key, body string) {
-	r, err := http.NewRequestWithContext(ctx, method, "http://"+f.node.Address()+keyPrefix+key, strings.NewReader(body))
+	r, err := http.NewRequestWithContext(ctx, method, "http://"+f.node.Address()+keyPathPrefix+key, strings.NewReader(body))
 	if err != nil {
 		f.t.Error(err)
 		return
@@ -138,7 +138,7 @@ func (f *flood) count(answer string, refused bool) {
 
 // checkBound reports whether the waiting requests are within the limits.
 func (f *flood) checkBound() bool {
-	s := f.node.engine.snapshot()
+	s := f.node.engine.snapshotStats()
 	if s.Waiting > f.limit.MaxWaiting || s.WaitingBytes > f.limit.MaxWaitingBytes {
 		f.t.Errorf("%d requests wait with %d bytes, at most %d may with %d", s.Waiting, s.WaitingBytes, f.limit.MaxWaiting, f.limit.MaxWaitingBytes)
 		return false
@@ -197,7 +197,7 @@ func (f *flood) wantNothingLeft() {
 	f.t.Helper()
 	e := f.node.engine
 	f.until("nothing waits", func() bool {
-		s := e.snapshot()
+		s := e.snapshotStats()
 		e.mu.Lock()
 		defer e.mu.Unlock()
 		return s.Waiting+s.WaitingBytes+s.Parked+s.Outstanding+len(e.calls) == 0
@@ -229,7 +229,7 @@ func TestFloodOfUncovered(t *testing.T) {
 			test.machine.DependencyWait, test.machine.RetryInterval = time.Minute, 50*time.Millisecond
 			s := newPartitionable(t, 2, test.machine)
 			s.cut.Store(true)
-			token := tokenOf(t, do(s.nodes[0].Handler(), "PUT", keyPrefix+"known", `{"value":1}`))
+			token := tokenOf(t, do(s.nodes[0].Handler(), "PUT", keyPathPrefix+"known", `{"value":1}`))
 			value := strings.Repeat("v", valueSize)
 			f := startFlood(t, s.nodes[1], total, test.holds+20, func(i int) (method, key, body string) {
 				switch i % 3 * boolToInt(!test.writesOnly) {
@@ -247,7 +247,7 @@ func TestFloodOfUncovered(t *testing.T) {
 			if grown := inUse() - early; grown > 4<<20 {
 				t.Errorf("the node grew by %d bytes while it refused requests with %d", grown, total*valueSize)
 			}
-			if got := s.nodes[1].engine.snapshot(); got.Waiting != test.holds || got.Parked != test.holds {
+			if got := s.nodes[1].engine.snapshotStats(); got.Waiting != test.holds || got.Parked != test.holds {
 				t.Errorf("%d requests wait, %d of them for dependencies; want %d", got.Waiting, got.Parked, test.holds)
 			}
 			wantMetrics(t, s.nodes[1], fmt.Sprintf("waiting_requests %d", test.holds),
@@ -269,7 +269,7 @@ func TestFloodOfUnsatisfied(t *testing.T) {
 	const total = 1000
 	s := newPartitionable(t, 2, core.Config{MaxWaiting: 50, MaxWaitingBytes: 1 << 20, DependencyWait: 200 * time.Millisecond})
 	s.cut.Store(true)
-	token := tokenOf(t, do(s.nodes[0].Handler(), "PUT", keyPrefix+"known", `{"value":1}`))
+	token := tokenOf(t, do(s.nodes[0].Handler(), "PUT", keyPathPrefix+"known", `{"value":1}`))
 	f := startFlood(t, s.nodes[1], total, 80, func(i int) (method, key, body string) {
 		if i%2 == 0 {
 			return "GET", "known", `{"causal-metadata":"` + token + `"}`
@@ -305,14 +305,14 @@ func TestFloodOfForwarded(t *testing.T) {
 		return "PUT", foreign, `{"value":"` + strings.Repeat("v", 4<<10) + `"}`
 	})
 	f.untilRefused(total - holds)
-	if got := node.engine.snapshot(); got.Waiting != holds || got.Outstanding < holds || got.Parked != 0 {
+	if got := node.engine.snapshotStats(); got.Waiting != holds || got.Outstanding < holds || got.Parked != 0 {
 		t.Errorf("%+v; want %d requests to wait for another shard", got.Stats, holds)
 	}
 	f.end()
 	f.wantAll(total, total-holds, func(answer string) bool { return answer == "given up" })
 	f.wantNothingLeft()
 	s.cut.Store(false)
-	if w := do(node.Handler(), "GET", keyPrefix+foreign, ""); w.Code != 200 {
+	if w := do(node.Handler(), "GET", keyPathPrefix+foreign, ""); w.Code != 200 {
 		t.Errorf("GET afterwards: %d %s", w.Code, w.Body)
 	}
 }
@@ -322,7 +322,7 @@ func foreignKey(t *testing.T, n *Node) (key, shard string) {
 	t.Helper()
 	for i := range 100 {
 		key = fmt.Sprint("key-", i)
-		w := do(n.Handler(), "PUT", keyPrefix+key, `{"value":1}`)
+		w := do(n.Handler(), "PUT", keyPathPrefix+key, `{"value":1}`)
 		var answer struct {
 			Shard string `json:"shard-id"`
 		}
@@ -358,7 +358,7 @@ func TestFloodAtOwner(t *testing.T) {
 	s.cut.Store(true)
 	var tokens []string
 	for i, owner := range s.among {
-		tokens = append(tokens, tokenOf(t, do(owner.Handler(), "PUT", keyPrefix+key, fmt.Sprintf(`{"value":%d}`, i))))
+		tokens = append(tokens, tokenOf(t, do(owner.Handler(), "PUT", keyPathPrefix+key, fmt.Sprintf(`{"value":%d}`, i))))
 	}
 	body := `{"value":"` + strings.Repeat("v", 4<<10) + `","causal-metadata":"` + strings.Join(tokens, ",") + `"}`
 	var floods []*flood
@@ -373,13 +373,13 @@ func TestFloodAtOwner(t *testing.T) {
 		}
 		return count
 	}
-	fits := func(n *Node) bool { return n.engine.snapshot().Parked <= holds }
+	fits := func(n *Node) bool { return n.engine.snapshotStats().Parked <= holds }
 	floods[0].until("all refused that do not fit", func() bool {
 		return refused() == 2*total-holds || !fits(s.among[0]) || !fits(s.among[1])
 	})
 	for _, owner := range s.among {
 		if !fits(owner) {
-			t.Errorf("%d requests wait at an owner, at most %d may", owner.engine.snapshot().Parked, holds)
+			t.Errorf("%d requests wait at an owner, at most %d may", owner.engine.snapshotStats().Parked, holds)
 		}
 	}
 	s.cut.Store(false)

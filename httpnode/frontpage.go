@@ -17,25 +17,26 @@ const pageScripts = "api.js keys.js follow.js node.js"
 
 // frontPage is the web page served to browsers at the node's root URL. It contains no data: its script fetches that
 // like any other client, with a secret that the user enters. Stored data is rendered only as text, and the
-// Content-Security-Policy allows no other script. Config.NoPage (kvnode --no-page) disables the page; see notFound.
+// Content-Security-Policy allows no other script. Config.NoPage (kvnode --no-page) disables the page; see
+// serveNotFound.
 type frontPage struct{ text, policy string }
 
 var loadFrontPage = sync.OnceValue(func() frontPage {
 	var program strings.Builder
 	program.WriteString("\"use strict\";\n")
 	for name := range strings.FieldsSeq(pageScripts) {
-		program.WriteString(pageFile(name))
+		program.WriteString(mustReadPageFile(name))
 	}
-	style := pageFile("style.css")
+	style := mustReadPageFile("style.css")
 	return frontPage{
-		text: strings.NewReplacer("{{style}}", style, "{{program}}", program.String()).Replace(pageFile("page.html")),
+		text: strings.NewReplacer("{{style}}", style, "{{program}}", program.String()).Replace(mustReadPageFile("page.html")),
 		policy: "default-src 'none'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; " +
-			"style-src " + hashOf(style) + "; script-src " + hashOf(program.String()),
+			"style-src " + cspHashSource(style) + "; script-src " + cspHashSource(program.String()),
 	}
 })
 
-// pageFile returns an embedded file. It panics if the file is missing, which is a bug in this package.
-func pageFile(name string) string {
+// mustReadPageFile returns an embedded file. It panics if the file is missing, which is a bug in this package.
+func mustReadPageFile(name string) string {
 	text, err := pageFiles.ReadFile("frontpage/" + name)
 	if err != nil {
 		panic(err)
@@ -43,8 +44,8 @@ func pageFile(name string) string {
 	return string(text)
 }
 
-// hashOf returns the Content-Security-Policy hash source for an inline element with the given content.
-func hashOf(text string) string {
+// cspHashSource returns the Content-Security-Policy hash source for an inline element with the given content.
+func cspHashSource(text string) string {
 	sum := sha256.Sum256([]byte(text))
 	return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
 }

@@ -109,13 +109,13 @@ func FuzzHeaders(f *testing.F) {
 		for _, method := range []string{"PUT", "GET", "DELETE"} {
 			r := httptest.NewRequest(method, "/key-value-store/x", strings.NewReader(`{"value":1}`))
 			r.URL.RawQuery = query
-			r.Header[idHeader] = []string{id}
+			r.Header[requestIDHeader] = []string{id}
 			r.Header[tokenHeader] = []string{token, another}
 			r.Header["Content-Type"] = []string{contentType}
 			w := httptest.NewRecorder()
 			n.Handler().ServeHTTP(w, r)
 			wantValidResponse(t, r, w)
-			if got := w.Header().Get(idHeader); isRequestID(id) && got != id || !isRequestID(id) && got != "" {
+			if got := w.Header().Get(requestIDHeader); isValidRequestID(id) && got != id || !isValidRequestID(id) && got != "" {
 				t.Errorf("request id %q is answered with %q", id, got)
 			}
 		}

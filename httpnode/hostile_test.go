@@ -119,7 +119,7 @@ func TestEndlessBody(t *testing.T) {
 	c.send("PUT /key-value-store/x HTTP/1.1\r\nHost: n\r\nTransfer-Encoding: chunked\r\n\r\n")
 	chunk := fmt.Appendf(nil, "%x\r\n%s\r\n", 1<<20, bytes.Repeat([]byte(" "), 1<<20))
 	go func() {
-		for range 2 * maxDiscarded >> 20 {
+		for range 2 * maxDiscardedBytes >> 20 {
 			if _, err := c.Write(chunk); err != nil {
 				return // the node has responded and closed
 			}

@@ -20,9 +20,9 @@ const (
 	maxHeaderBytes    = 32 << 10 // net/http allows 4 KiB more
 
 	// Per HTTP/2 connection.
-	maxStreams    = 250
-	maxUnread     = 256 << 10 // bytes of bodies
-	maxHTTP2Frame = 16 << 10
+	maxStreams         = 250
+	maxUnreadBodyBytes = 256 << 10 // bytes of request bodies that no handler has read yet
+	maxHTTP2Frame      = 16 << 10
 )
 
 // runningServer is an http.Server with the context of its requests.
@@ -49,7 +49,7 @@ func (n *Node) newServer() runningServer {
 			Protocols:                    protocols,
 			HTTP2: &http.HTTP2Config{
 				MaxConcurrentStreams: maxStreams, MaxReadFrameSize: maxHTTP2Frame, WriteByteTimeout: watchWriteTimeout,
-				MaxReceiveBufferPerConnection: maxUnread, MaxReceiveBufferPerStream: maxUnread,
+				MaxReceiveBufferPerConnection: maxUnreadBodyBytes, MaxReceiveBufferPerStream: maxUnreadBodyBytes,
 			},
 			BaseContext: func(net.Listener) context.Context { return ctx },
 			ConnContext: n.connContext(),
@@ -57,20 +57,20 @@ func (n *Node) newServer() runningServer {
 		},
 		cancelRequests: cancel,
 	}
-	s.fast = fastpath.Attach(s.Server, keyPrefix)
+	s.fast = fastpath.Attach(s.Server, keyPathPrefix)
 	return s
 }
 
 // Serve serves the connections of a listener.
 func (s runningServer) Serve(listener net.Listener) error { return s.fast.Serve(listener) }
 
-// shutdown rejects new client requests but keeps serving peers, whose responses the requests in flight need. It then
-// cancels the remaining requests and closes the server.
-func (n *Node) shutdown(server runningServer) {
+// shutdownServer rejects new client requests but keeps serving peers, whose responses the requests in flight need. It
+// then cancels the remaining requests and closes the server.
+func (n *Node) shutdownServer(server runningServer) {
 	n.startDraining()
-	n.drain(server, drainTime)
+	n.waitForRequests(server, drainTime)
 	server.cancelRequests()
-	n.drain(server, cancelTime)
+	n.waitForRequests(server, cancelTime)
 	ctx, cancel := context.WithTimeout(context.Background(), cancelTime)
 	defer cancel()
 	if server.Shutdown(ctx) != nil {
@@ -78,12 +78,12 @@ func (n *Node) shutdown(server runningServer) {
 	}
 }
 
-// drain waits until no client request is in flight, or until the timeout.
-func (n *Node) drain(server runningServer, timeout time.Duration) {
+// waitForRequests waits until no client request is in flight, or until the timeout.
+func (n *Node) waitForRequests(server runningServer, timeout time.Duration) {
 	const interval = 2 * time.Millisecond
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
-	for deadline := time.Now().Add(timeout); (n.inFlight.Load() > 0 || server.fast.Busy()) && time.Now().Before(deadline); {
+	for deadline := time.Now().Add(timeout); (n.inFlight.Load() > 0 || server.fast.IsBusy()) && time.Now().Before(deadline); {
 		<-ticker.C
 	}
 }

@@ -8,10 +8,10 @@ import (
 	"unicode/utf8"
 )
 
-// unquote decodes the inside of a JSON string that was scanned before. Without an escape the result
-// aliases raw. A lone surrogate becomes the three bytes that UTF-8 would give it, so that different
-// names stay different.
-func unquote(raw []byte) []byte {
+// unquoteJSON decodes the text between the quotes of a JSON string that the scanner has validated. If there is no
+// escape, the result is raw itself. An unpaired surrogate becomes the three bytes that UTF-8 would give it, so that
+// different names stay different.
+func unquoteJSON(raw []byte) []byte {
 	if bytes.IndexByte(raw, '\\') < 0 {
 		return raw
 	}
@@ -27,15 +27,15 @@ func appendUnquoted(out, raw []byte) []byte {
 		i++
 		switch raw[i] {
 		case 'u':
-			r := hex4(raw[i+1:])
+			r := parseHex4(raw[i+1:])
 			i += 4
 			if utf16.IsSurrogate(r) && len(raw) > i+6 && raw[i+1] == '\\' && raw[i+2] == 'u' {
-				if pair := utf16.DecodeRune(r, hex4(raw[i+3:])); pair != utf8.RuneError {
+				if pair := utf16.DecodeRune(r, parseHex4(raw[i+3:])); pair != utf8.RuneError {
 					r = pair
 					i += 6
 				}
 			}
-			out = appendRune(out, r)
+			out = appendRuneOrSurrogate(out, r)
 		case 'b', 'f', 'n', 'r', 't':
 			out = append(out, "\b\f\n\r\t"[strings.IndexByte("bfnrt", raw[i])])
 		default:
@@ -45,20 +45,20 @@ func appendUnquoted(out, raw []byte) []byte {
 	return out
 }
 
-func hex4(digits []byte) rune {
+func parseHex4(digits []byte) rune {
 	n, _ := strconv.ParseUint(string(digits[:4]), 16, 16) // the scanner saw four hexadecimal digits
 	return rune(n)
 }
 
-func appendRune(out []byte, r rune) []byte {
+func appendRuneOrSurrogate(out []byte, r rune) []byte {
 	if utf16.IsSurrogate(r) {
 		return append(out, 0xE0|byte(r>>12), 0x80|byte(r>>6)&0x3F, 0x80|byte(r)&0x3F)
 	}
 	return utf8.AppendRune(out, r)
 }
 
-// appendQuoted appends text as a JSON string; bytes that are not UTF-8 become U+FFFD.
-func appendQuoted[T string | []byte](buf []byte, text T) []byte {
+// appendJSONString appends text as a JSON string; bytes that are not UTF-8 become U+FFFD.
+func appendJSONString[T string | []byte](buf []byte, text T) []byte {
 	const hex = "0123456789abcdef"
 	buf = append(buf, '"')
 	for _, r := range string(text) {

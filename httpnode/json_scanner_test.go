@@ -83,7 +83,7 @@ func TestScanMembers(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			var found [1]span
+			var found [1]jsonSpan
 			err := scanMembers([]byte(test.text), []string{"value"}, found[:])
 			if got := errorText(err); got != test.err {
 				t.Fatalf("error %q, want %q", got, test.err)
@@ -91,7 +91,7 @@ func TestScanMembers(t *testing.T) {
 			if err != nil {
 				return
 			}
-			if got := string(found[0].compact()); got != test.value {
+			if got := string(found[0].compactCopy()); got != test.value {
 				t.Errorf("value %.100q, want %.100q", got, test.value)
 			}
 		})
@@ -116,7 +116,7 @@ func TestUnquote(t *testing.T) {
 		{`\ud83d\ud83d\ude00`, "\xed\xa0\xbd😀"},
 	}
 	for _, test := range tests {
-		if got := string(unquote([]byte(test.raw))); got != test.want {
+		if got := string(unquoteJSON([]byte(test.raw))); got != test.want {
 			t.Errorf("unquote(%s) = %q, want %q", test.raw, got, test.want)
 		}
 	}
@@ -124,13 +124,13 @@ func TestUnquote(t *testing.T) {
 
 func TestAppendQuoted(t *testing.T) {
 	for _, text := range []string{"", "plain", "\"\\\n\x00\x1f\x7f", "é€😀\u2028<&>"} {
-		got := appendQuoted([]byte(nil), text)
+		got := appendJSONString([]byte(nil), text)
 		var back string
 		if err := json.Unmarshal(got, &back); err != nil || back != text {
 			t.Errorf("appendQuoted(%q) = %s, which reads back as %q, %v", text, got, back, err)
 		}
 	}
-	if got := string(appendQuoted([]byte(nil), "a\xff")); got != "\"a\ufffd\"" {
+	if got := string(appendJSONString([]byte(nil), "a\xff")); got != "\"a\ufffd\"" {
 		t.Errorf("invalid UTF-8 gives %s", got)
 	}
 }
@@ -144,7 +144,7 @@ func FuzzScanner(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
-		var found [2]span
+		var found [2]jsonSpan
 		err := scanMembers(text, []string{"value", "causal-metadata"}, found[:])
 		if err != nil {
 			if errors.Is(err, errNesting) || strings.HasPrefix(err.Error(), "duplicate member") || !utf8.Valid(text) {
@@ -167,7 +167,7 @@ func FuzzScanner(f *testing.F) {
 					t.Fatal(err)
 				}
 			}
-			if got := found[i].compact(); !bytes.Equal(got, want.Bytes()) {
+			if got := found[i].compactCopy(); !bytes.Equal(got, want.Bytes()) {
 				t.Fatalf("member %q is %q, encoding/json says %q", name, got, want.Bytes())
 			}
 		}
@@ -175,10 +175,10 @@ func FuzzScanner(f *testing.F) {
 }
 
 // scanMembers scans text as one object, and fills found[i] with the value of the member wanted[i].
-func scanMembers(text []byte, wanted []string, found []span) error {
-	return scanObject(text, func(name []byte, value span) {
+func scanMembers(text []byte, wanted []string, found []jsonSpan) error {
+	return scanJSONObject(text, func(name []byte, value jsonSpan) {
 		for i := range wanted {
-			finder(wanted[i], &found[i])(name, value)
+			memberFinder(wanted[i], &found[i])(name, value)
 		}
 	})
 }

@@ -5,26 +5,26 @@ import (
 	"iter"
 )
 
-// span is the text of one JSON value that the scanner has accepted.
-type span struct {
+// jsonSpan is the text of one valid JSON value within a larger text that has been scanned.
+type jsonSpan struct {
 	text   []byte // aliases the scanned text; nil if the value is absent
 	spaced bool   // contains white space between tokens
 }
 
 // isString reports whether the value is a string.
-func (s span) isString() bool { return len(s.text) > 0 && s.text[0] == '"' }
+func (s jsonSpan) isString() bool { return len(s.text) > 0 && s.text[0] == '"' }
 
 // isNull reports whether the value is null.
-func (s span) isNull() bool { return len(s.text) > 0 && s.text[0] == 'n' }
+func (s jsonSpan) isNull() bool { return len(s.text) > 0 && s.text[0] == 'n' }
 
 // isArray reports whether the value is an array.
-func (s span) isArray() bool { return len(s.text) > 0 && s.text[0] == '[' }
+func (s jsonSpan) isArray() bool { return len(s.text) > 0 && s.text[0] == '[' }
 
-// str is the decoded content of a string value.
-func (s span) str() string { return string(unquote(s.text[1 : len(s.text)-1])) }
+// stringValue returns the decoded content of a JSON string.
+func (s jsonSpan) stringValue() string { return string(unquoteJSON(s.text[1 : len(s.text)-1])) }
 
-// runs yields the pieces of the text between insignificant white space.
-func (s span) runs(yield func([]byte) bool) {
+// compactPieces yields the pieces of the text that remain when insignificant white space is removed.
+func (s jsonSpan) compactPieces(yield func([]byte) bool) {
 	start := 0
 	for i := 0; s.spaced && i < len(s.text); i++ {
 		if c := s.text[i]; c == '"' {
@@ -39,30 +39,30 @@ func (s span) runs(yield func([]byte) bool) {
 	yield(s.text[start:])
 }
 
-// size is the length of the text without insignificant white space.
-func (s span) size() (n int) {
-	for run := range s.runs {
+// compactSize returns the length of the text without insignificant white space.
+func (s jsonSpan) compactSize() (n int) {
+	for run := range s.compactPieces {
 		n += len(run)
 	}
 	return n
 }
 
-// compact returns a copy of the value's text without insignificant white space.
-func (s span) compact() []byte {
+// compactCopy returns a copy of the value's text without insignificant white space.
+func (s jsonSpan) compactCopy() []byte {
 	if !s.spaced {
 		return bytes.Clone(s.text)
 	}
-	out := make([]byte, 0, s.size())
-	for run := range s.runs {
+	out := make([]byte, 0, s.compactSize())
+	for run := range s.compactPieces {
 		out = append(out, run...)
 	}
 	return out
 }
 
-// array returns the value, which must be an array. The result may alias the span.
-func (s span) array() array {
+// asArray returns the value, which must be a JSON array, without white space. The result may share memory with s.
+func (s jsonSpan) asArray() jsonArray {
 	if s.spaced {
-		return s.compact()
+		return s.compactCopy()
 	}
 	return s.text
 }
@@ -78,12 +78,13 @@ func closingQuote(text []byte, start int) int {
 	return i
 }
 
-// array is the text of a valid JSON array without white space. An element can take two bytes of it and 24 bytes as a
-// slice, so callers count and iterate in place, and build a slice only after they have checked their limits.
-type array []byte
+// jsonArray is the text of a valid JSON array without white space. An element can be as short as two bytes of text, but
+// takes 24 bytes as a slice header. Callers therefore count and iterate over the text, and build a slice of the
+// elements only after they have checked their size limits.
+type jsonArray []byte
 
-// at returns the element that begins at an offset.
-func (a array) at(start int) []byte {
+// elementAt returns the element that begins at an offset.
+func (a jsonArray) elementAt(start int) []byte {
 	for i, depth := start, 0; ; i++ {
 		switch c := a[i]; {
 		case c == '"':
@@ -99,10 +100,10 @@ func (a array) at(start int) []byte {
 }
 
 // all yields the offset and the text of each element.
-func (a array) all() iter.Seq2[int, []byte] {
+func (a jsonArray) all() iter.Seq2[int, []byte] {
 	return func(yield func(int, []byte) bool) {
 		for start := len("["); start < len(a)-len("]"); {
-			element := a.at(start)
+			element := a.elementAt(start)
 			if !yield(start, element) {
 				return
 			}
@@ -111,7 +112,7 @@ func (a array) all() iter.Seq2[int, []byte] {
 	}
 }
 
-func (a array) count() (n int) {
+func (a jsonArray) count() (n int) {
 	for range a.all() {
 		n++
 	}
@@ -119,7 +120,7 @@ func (a array) count() (n int) {
 }
 
 // elements returns all elements. They alias the array.
-func (a array) elements() [][]byte {
+func (a jsonArray) elements() [][]byte {
 	elements := make([][]byte, 0, a.count())
 	for _, element := range a.all() {
 		elements = append(elements, element)
@@ -127,9 +128,9 @@ func (a array) elements() [][]byte {
 	return elements
 }
 
-// distinct returns a copy of the first occurrence of each element. ok is false, and the search ends early, if an array
-// of these would be longer than limit bytes.
-func (a array) distinct(limit int) (elements [][]byte, ok bool) {
+// distinctElements returns copies of the elements, without duplicates and in order of first occurrence. It stops early
+// and returns false if a JSON array of those elements would be longer than limit bytes.
+func (a jsonArray) distinctElements(limit int) (elements [][]byte, ok bool) {
 	var seen offsetSet
 	size := len("[")
 	for start, element := range a.all() {
@@ -137,7 +138,7 @@ func (a array) distinct(limit int) (elements [][]byte, ok bool) {
 			rest, found := bytes.CutPrefix(a[other:], element)
 			return found && (rest[0] == ',' || rest[0] == ']')
 		}
-		if !seen.add(uint32(start), hashText(element), same, func(other uint32) uint32 { return hashText(a.at(int(other))) }) {
+		if !seen.add(uint32(start), hashText(element), same, func(other uint32) uint32 { return hashText(a.elementAt(int(other))) }) {
 			continue
 		}
 		if size += len(element) + len(","); size > limit {
@@ -146,9 +147,9 @@ func (a array) distinct(limit int) (elements [][]byte, ok bool) {
 	}
 	elements = make([][]byte, 0, seen.count)
 	texts := make([]byte, 0, size)
-	for _, start := range seen.drain() {
+	for _, start := range seen.takeSortedOffsets() {
 		begin := len(texts)
-		texts = append(texts, a.at(int(start))...)
+		texts = append(texts, a.elementAt(int(start))...)
 		elements = append(elements, texts[begin:len(texts):len(texts)])
 	}
 	return elements, true

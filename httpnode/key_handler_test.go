@@ -154,7 +154,7 @@ func TestBadInput(t *testing.T) {
 		{"get not JSON", "GET", key, `x`, 400, syntax("GET", "unexpected character at byte 0")},
 		{"delete not JSON", "DELETE", key, `{`, 400, syntax("DELETE", "it ends too early")},
 		{"value too large", "PUT", key, `{"value":"` + strings.Repeat("a", 99) + `"}`, 413, `{"error":"Value is too large","message":"Error in PUT"}`},
-		{"body too large", "PUT", key, `{"value":1,"x":"` + strings.Repeat("a", bodySlack+200) + `"}`, 413, `{"error":"Body is too large","message":"Error in PUT"}`},
+		{"body too large", "PUT", key, `{"value":1,"x":"` + strings.Repeat("a", bodyOverhead+200) + `"}`, 413, `{"error":"Body is too large","message":"Error in PUT"}`},
 		{"w number", "PUT", key + "?w=2", `{"value":1}`, 400, `{"error":"Write concern w is not 1, majority or all","message":"Error in PUT"}`},
 		{"w empty", "DELETE", key + "?w=", ``, 400, `{"error":"Write concern w is not 1, majority or all","message":"Error in DELETE"}`},
 		{"w in a malformed query", "PUT", key + "?w=all;", `{"value":1}`, 400, `{"error":"The query is malformed, and may contain a write concern","message":"Error in PUT"}`},

@@ -13,57 +13,58 @@ import (
 // values are therefore written directly, without a copy per client.
 
 const (
-	// maxBuffered is the size above which a value is not copied into a response, and a list of entries is sent in pieces.
-	maxBuffered = connectionMemory
-	// placeholder marks the place of a large value in a response. JSON text never contains this byte.
-	placeholder = 0
+	// maxBufferedBytes is the size above which a value is written directly instead of being copied into a response
+	// buffer, and above which a list of entries is sent in pieces.
+	maxBufferedBytes = connectionMemory
+	// valuePlaceholder marks the place of a large value in a response. JSON text never contains this byte.
+	valuePlaceholder = 0
 )
 
 // appendValueOrPlaceholder appends a key's current value to a response. For a large value it appends a placeholder,
-// which writeValue replaces.
+// which writeJSONWithValue replaces.
 func appendValueOrPlaceholder(buf, value []byte) []byte {
-	if len(value) > maxBuffered {
-		return append(buf, placeholder)
+	if len(value) > maxBufferedBytes {
+		return append(buf, valuePlaceholder)
 	}
 	return append(buf, value...)
 }
 
-// writeValue is like write, but replaces the placeholder in body, if any, with the response's value. If the value is
-// a copy, as one from another shard always is, it is charged to the response budget. If that is exhausted the client
-// gets a 503, which is safe because such a request has written nothing.
-func (a *api) writeValue(w http.ResponseWriter, r *http.Request, status int, body []byte, response *core.Response, copied bool) {
+// writeJSONWithValue is like writeJSON, but replaces the placeholder in body, if there is one, with response.Value. If
+// that value is a private copy (copied is true, or it came from another shard), its size is reserved from the response
+// budget. If the budget is exhausted the client gets a 503, which is safe because such a request has written nothing.
+func (a *clientAPI) writeJSONWithValue(w http.ResponseWriter, r *http.Request, status int, body []byte, response *core.Response, copied bool) {
 	value := response.Value
 	at := -1
-	if len(value) > maxBuffered {
-		at = bytes.IndexByte(body, placeholder)
+	if len(value) > maxBufferedBytes {
+		at = bytes.IndexByte(body, valuePlaceholder)
 	}
 	if at < 0 {
-		write(w, status, body)
+		writeJSON(w, status, body)
 		return
 	}
-	a.engine.inspect(func(m machine) { copied = copied || m.Shard() != response.Shard })
-	memory := a.responses.Reserve()
+	a.engine.inspectMachine(func(m stateMachine) { copied = copied || m.Shard() != response.Shard })
+	memory := a.responses.NewReservation()
 	defer memory.Release()
-	if copied && !memory.Try(charge(len(value))) {
+	if copied && !memory.TryGrow(chargeableBytes(len(value))) {
 		delete(w.Header(), "Etag")
-		failBody(w, r, errBodyBusy)
+		writeBodyError(w, r, errBodyBusy)
 		return
 	}
 	w.Header()["Content-Length"] = []string{strconv.Itoa(len(body) - 1 + len(value))}
-	writeHeader(w, status)
+	writeJSONHeader(w, status)
 	w.Write(body[:at]) // an error means that the client is gone
 	w.Write(value)
 	w.Write(body[at+1:])
 }
 
-// spill appends value to buf. If the two are too large together it writes them instead, and returns the empty buffer.
-// The last write of the response reports any error.
-func spill(w io.Writer, buf, value []byte) []byte {
-	if len(buf)+len(value) <= maxBuffered {
+// appendOrWrite appends value to buf if the result is small. Otherwise it writes buf to w, and then either writes value
+// too or starts the emptied buffer with it. Write errors are ignored, because the last write of the response fails too.
+func appendOrWrite(w io.Writer, buf, value []byte) []byte {
+	if len(buf)+len(value) <= maxBufferedBytes {
 		return append(buf, value...)
 	}
 	_, _ = w.Write(buf)
-	if len(value) <= maxBuffered/2 {
+	if len(value) <= maxBufferedBytes/2 {
 		return append(buf[:0], value...)
 	}
 	_, _ = w.Write(value)
@@ -76,19 +77,19 @@ type chunkedResponse struct {
 	begun bool
 }
 
-func (p *chunkedResponse) Write(text []byte) (int, error) {
-	if !p.begun {
-		p.begun = true
-		writeHeader(p.w, http.StatusOK)
+func (w *chunkedResponse) Write(text []byte) (int, error) {
+	if !w.begun {
+		w.begun = true
+		writeJSONHeader(w.w, http.StatusOK)
 	}
-	return p.w.Write(text)
+	return w.w.Write(text)
 }
 
 // finish writes the last piece. If that is the only one, the response has a Content-Length.
-func (p *chunkedResponse) finish(text []byte) {
-	if p.begun {
-		p.w.Write(text) // an error means that the client is gone
+func (w *chunkedResponse) finish(text []byte) {
+	if w.begun {
+		w.w.Write(text) // an error means that the client is gone
 	} else {
-		write(p.w, http.StatusOK, text)
+		writeJSON(w.w, http.StatusOK, text)
 	}
 }

@@ -22,12 +22,12 @@ const listingPath = "/key-value-store-keys"
 
 // Limits of a page of keys.
 const (
-	defaultPage        = 1000
-	maxPage            = 10_000
-	maxPageBytes       = 1 << 20          // of keys and values; a page ends once it exceeds this
+	defaultPageKeys    = 1000
+	maxPageKeys        = 10_000
+	maxPageBytes       = 1 << 20          // a page ends once its keys and values exceed this size
 	pageTimeout        = 20 * time.Second // a page ends early after this time
 	maxConcurrentPages = 16               // per node
-	maxSnapshotBytes   = 32 << 20         // of keys and values in one multi-key read
+	maxSnapshotBytes   = 32 << 20         // total size of the keys and values in one multi-key read
 )
 
 // requestedPrefix returns the longest common prefix of all keys that a listing request can return.
@@ -47,15 +47,15 @@ func requestedPrefix(r *http.Request, _ httprouter.Params) string {
 
 // listHandler serves listings, multi-key reads and watches.
 type listHandler struct {
-	*api
+	*clientAPI
 	busy       chan struct{} // semaphore for pages being built
 	guard      *auth.Guard
-	hub        *hub          // for watchers
+	hub        *watchHub     // shared source of watch events
 	catchingUp chan struct{} // semaphore for watchers that are catching up
 }
 
-func newListHandler(a *api, h *hub, guard *auth.Guard) *listHandler {
-	return &listHandler{api: a, busy: make(chan struct{}, maxConcurrentPages), guard: guard, hub: h, catchingUp: make(chan struct{}, maxConcurrentCatchUps)}
+func newListHandler(a *clientAPI, h *watchHub, guard *auth.Guard) *listHandler {
+	return &listHandler{clientAPI: a, busy: make(chan struct{}, maxConcurrentPages), guard: guard, hub: h, catchingUp: make(chan struct{}, maxConcurrentCatchUps)}
 }
 
 // pageQuery holds the parameters of a listing request.
@@ -65,15 +65,15 @@ type pageQuery struct {
 	cookie bool // session=cookie was given
 }
 
-const malformedQuery = "The query is malformed: %v; encode a percent sign as %%25 and a semicolon as %%3B"
+const malformedQueryFormat = "The query is malformed: %v; encode a percent sign as %%25 and a semicolon as %%3B"
 
 func parsePageQuery(raw string) (q pageQuery, problem string) {
-	q.Limit, q.Bytes = defaultPage, maxPageBytes
+	q.Limit, q.Bytes = defaultPageKeys, maxPageBytes
 	var rest []string // the value of after-prefix
 	others := false   // a range parameter was given
 	parameters, err := url.ParseQuery(raw)
 	if err != nil {
-		return q, fmt.Sprintf(malformedQuery, err)
+		return q, fmt.Sprintf(malformedQueryFormat, err)
 	}
 	for name, texts := range parameters {
 		text := texts[0]
@@ -91,8 +91,8 @@ func parsePageQuery(raw string) (q pageQuery, problem string) {
 			rest = texts
 		case name == "limit" && text == "":
 		case name == "limit":
-			if q.Limit, err = strconv.Atoi(text); err != nil || q.Limit < 1 || q.Limit > maxPage {
-				return q, fmt.Sprintf("limit is %.100q; a whole number from 1 to %d is expected", text, maxPage)
+			if q.Limit, err = strconv.Atoi(text); err != nil || q.Limit < 1 || q.Limit > maxPageKeys {
+				return q, fmt.Sprintf("limit is %.100q; a whole number from 1 to %d is expected", text, maxPageKeys)
 			}
 		case name == "values" && (text == "true" || text == "false"):
 			q.Values = text == "true"
@@ -111,7 +111,7 @@ func parsePageQuery(raw string) (q pageQuery, problem string) {
 			return q, "key cannot be combined with any parameter other than session"
 		}
 		if slices.ContainsFunc(q.Keys, shard.IsHidden[string]) {
-			return q, reservedKey
+			return q, reservedKeyMessage
 		}
 		slices.Sort(q.Keys)
 		q.Keys = slices.Compact(q.Keys)
@@ -126,9 +126,9 @@ func parsePageQuery(raw string) (q pageQuery, problem string) {
 	return q, ""
 }
 
-// link returns the URL of the page that follows the key after. It includes the prefix only once, so that long keys
-// fit.
-func (q pageQuery) link(after string) string {
+// nextPageURL returns the URL of the page that starts after the given key. If the key begins with the query's prefix,
+// the URL has only the rest of the key, so that long keys fit into a request.
+func (q pageQuery) nextPageURL(after string) string {
 	link := listingPath + "?"
 	rest, within := strings.CutPrefix(after, q.Prefix)
 	switch {
@@ -147,97 +147,98 @@ func (q pageQuery) link(after string) string {
 	return link
 }
 
-func (p *listHandler) get(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
-	if isWatch(r) {
-		p.watch(w, r)
+func (h *listHandler) serveListing(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
+	if isWatchRequest(r) {
+		h.serveWatch(w, r)
 		return
 	}
 	q, problem := parsePageQuery(r.URL.RawQuery)
 	if problem != "" {
-		fail(w, r, http.StatusBadRequest, problem)
+		writeError(w, r, http.StatusBadRequest, problem)
 		return
 	}
 	session := cookieSession{wanted: q.cookie}
-	texts, ok := p.metadata(w, r, &session)
+	texts, ok := h.readCausalMetadata(w, r, &session)
 	if !ok {
 		return
 	}
 	if q.Keys == nil {
 		select {
-		case p.busy <- struct{}{}:
-			defer func() { <-p.busy }()
+		case h.busy <- struct{}{}:
+			defer func() { <-h.busy }()
 		default:
-			unavailable(w, r, "Too many listings are in progress; try again later")
+			writeUnavailable(w, r, "Too many listings are in progress; try again later")
 			return
 		}
 	}
 	begin := time.Now()
-	l := &lister{engine: p.engine, query: q, tokens: texts, deadline: begin.Add(pageTimeout), memory: p.responses.Reserve()}
-	defer l.memory.Release()
-	problem, c := l.list(r.Context())
+	b := &pageBuilder{engine: h.engine, query: q, tokens: texts, deadline: begin.Add(pageTimeout), memory: h.responses.NewReservation()}
+	defer b.memory.Release()
+	problem, c := b.build(r.Context())
 	defer c.release()
-	traceParts(w, l)
-	p.engine.requests.end(wire.OpList, c, time.Since(begin))
+	traceListingRequests(w, b)
+	h.engine.requests.recordCompleted(wire.OpList, c, time.Since(begin))
 	switch {
 	case problem != "":
-		unavailable(w, r, problem)
+		writeUnavailable(w, r, problem)
 	case c.response.Status != wire.StatusAnswered:
-		p.writeRejection(w, r, wire.OpList, c)
-	case q.Keys != nil && l.more:
-		fail(w, r, http.StatusRequestEntityTooLarge, "The values are too large in total; request fewer keys at a time")
-	case q.Keys != nil && l.torn:
-		unavailable(w, r, "A consistent snapshot of these keys is not available: a node is behind the others, or runs an earlier release; try again later")
+		h.writeRejection(w, r, wire.OpList, c)
+	case q.Keys != nil && b.more:
+		writeError(w, r, http.StatusRequestEntityTooLarge, "The values are too large in total; request fewer keys at a time")
+	case q.Keys != nil && b.torn:
+		writeUnavailable(w, r, "A consistent snapshot of these keys is not available: a node is behind the others, or runs an earlier release; try again later")
 	default:
-		session.store(w, r, l.token)
-		p.respond(w, l)
+		session.setResponseCookie(w, r, b.token)
+		h.writePage(w, b)
 	}
 }
 
-// metadata returns the request's causal-metadata. If that is invalid, it writes the error response and returns false.
-func (p *listHandler) metadata(w http.ResponseWriter, r *http.Request, session *cookieSession) (texts string, ok bool) {
-	member, ok := p.bodyMember(w, r, bodySlack, "causal-metadata")
+// readCausalMetadata returns the request's causal-metadata. If that is invalid, it writes the error response and
+// returns false.
+func (h *listHandler) readCausalMetadata(w http.ResponseWriter, r *http.Request, session *cookieSession) (texts string, ok bool) {
+	member, ok := h.readBodyMember(w, r, bodyOverhead, "causal-metadata")
 	if !ok {
 		return "", false
 	}
 	if texts, ok = requestTokens(r, member); !ok {
-		fail(w, r, http.StatusBadRequest, wrongMetadata)
+		writeError(w, r, http.StatusBadRequest, wrongMetadataMessage)
 	}
-	session.read(p.engine, r, member.text != nil)
-	texts += session.tokens()
+	session.readCookies(h.engine, r, member.text != nil)
+	texts += session.tokenListSuffix()
 	return texts, ok
 }
 
-func (p *listHandler) respond(w http.ResponseWriter, l *lister) {
+func (h *listHandler) writePage(w http.ResponseWriter, b *pageBuilder) {
 	buf := getBuffer()
 	defer putBuffer(buf)
 	out := append((*buf)[:0], `{"message":"Keys retrieved successfully",`...)
-	if l.query.Values {
+	if b.query.Values {
 		out = append(out, `"entries":[`...)
 	} else {
 		out = append(out, `"keys":[`...)
 	}
-	if len(l.token) > 0 {
-		w.Header()[tokenHeader] = []string{string(l.token)}
+	if len(b.token) > 0 {
+		w.Header()[tokenHeader] = []string{string(b.token)}
 	}
 	body := &chunkedResponse{w: w}
-	for i := range l.page.Entries() {
+	for i := range b.page.Entries() {
 		if i > 0 {
 			out = append(out, ',')
 		}
-		if e := &l.page.Entries()[i]; l.query.Values {
-			out = spillEntry(body, out, e)
+		if e := &b.page.Entries()[i]; b.query.Values {
+			out = appendOrWriteEntry(body, out, e)
 		} else {
-			out = spill(body, appendKey(out, e.Key), nil)
+			out = appendOrWrite(body, appendKey(out, e.Key), nil)
 		}
 	}
 	out = append(out, ']')
-	if l.torn {
+	if b.torn {
 		out = append(out, `,"torn":true`...)
 	}
-	if l.more {
+	if b.more {
 		out = append(out, `,"next":`...)
-		out = appendQuoted(out, l.query.link(l.lastKey))
+		out = appendJSONString(out, b.query.nextPageURL(b.lastKey))
 	}
-	*buf = append(appendToken(out, &core.Response{Token: l.token}), '}')
+	*buf = append(appendTokenMember(out, &core.Response{Token: b.token}), '}')
 	body.finish(*buf)
 }

@@ -105,8 +105,8 @@ func TestListing(t *testing.T) {
 func TestLateListingWithoutStore(t *testing.T) {
 	m := listingMachine(nil, func(shard.ID, *wire.Listing) *core.Response { return &core.Response{Status: wire.StatusRefused} })
 	m.configuration = nil
-	l := &lister{engine: fakeNode(t, m, Config{}).engine, query: pageQuery{Query: page.Query{Limit: 5}}, tokens: "seen"}
-	_, c := l.list(t.Context())
+	l := &pageBuilder{engine: fakeNode(t, m, Config{}).engine, query: pageQuery{Query: page.Query{Limit: 5}}, tokens: "seen"}
+	_, c := l.build(t.Context())
 	defer c.release()
 	if c.response.Status != wire.StatusRefused {
 		t.Errorf("%s, with the token %q", c.response.Status, l.token)
@@ -196,7 +196,7 @@ func TestEntryExpiry(t *testing.T) {
 	} {
 		name, value, _ := strings.Cut(member, ":")
 		want := "Invalid " + strings.Trim(name, `"`) + " " + value + "; " + expiryHint
-		if e, err := ReadEntry([]byte(`{"key":"a",` + member + `,"value":1}`)); err == nil || clientMessage(err) != want {
+		if e, err := ReadEntry([]byte(`{"key":"a",` + member + `,"value":1}`)); err == nil || errorTextForClient(err) != want {
 			t.Errorf("%s is read as %+v, %v", member, e, err)
 		}
 	}
@@ -225,7 +225,7 @@ func TestEntries(t *testing.T) {
 		e, err := ReadEntry([]byte(test.text))
 		problem := ""
 		if err != nil {
-			problem = clientMessage(err)
+			problem = errorTextForClient(err)
 		}
 		if e.Key != test.key || string(e.Value) != test.value || problem != test.problem {
 			t.Errorf("%s is read as %q, %s, %q", test.text, e.Key, e.Value, problem)

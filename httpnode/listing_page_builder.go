@@ -15,23 +15,24 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
 )
 
-// lister builds one page of a listing. It fetches parts from an owner of each shard and merges them.
-type lister struct {
+// pageBuilder builds one page of a key listing. It fetches sorted batches of keys, called parts, from an owner of each
+// shard and merges them.
+type pageBuilder struct {
 	engine   *engine
 	query    pageQuery
 	tokens   string // the client's causal-metadata
 	deadline time.Time
 
-	mu     sync.Mutex         // guards the next three: parts are fetched concurrently
-	memory budget.Reservation // for the parts
-	size   int                // of the parts, in bytes
-	busy   bool               // there was no memory for a part
+	mu     sync.Mutex         // guards memory, size and busy; shards are queried concurrently
+	memory budget.Reservation // reserved for the fetched parts
+	size   int                // total size of the fetched parts in bytes
+	busy   bool               // the memory budget had no room for a part
 
-	configuration *view.Configuration // of the page
+	configuration *view.Configuration // the cluster configuration under which the page is built
 	page          *page.Page
 	fetched       []shardFetch // indexed like page.Sources
 
-	torn    bool   // the page may not be causally complete
+	torn    bool   // the page may lack causal dependencies of its values
 	lastKey string // this page and earlier ones cover all keys up to this one
 	more    bool   // there may be keys after lastKey
 	token   []byte
@@ -39,136 +40,139 @@ type lister struct {
 
 // shardFetch holds the results of the requests to one shard.
 type shardFetch struct {
-	tokens []string // of its parts
-	failed *call
-	asked  []core.RequestID
+	tokens     []string // causal tokens of the shard's responses
+	failed     *machineCall
+	requestIDs []core.RequestID
 }
 
-// movedPause is how long to wait for the nodes to agree on slot ownership before restarting a page.
-const movedPause = 25 * time.Millisecond
+// slotMovedRetryDelay is how long to wait for the nodes to agree on slot ownership before restarting a page.
+const slotMovedRetryDelay = 25 * time.Millisecond
 
-// list builds the page. A failure is reported in problem, as a message for the client, or else in the status of the
-// call. The caller must release the call.
-func (l *lister) list(ctx context.Context) (problem string, c *call) {
+// build builds the page, and starts over if keys move between shards meanwhile. It reports a failure either in problem,
+// as a message for the client, or in the status of the returned call. The caller must release the call.
+func (b *pageBuilder) build(ctx context.Context) (problem string, c *machineCall) {
 	for {
-		l.begin()
-		c = l.join(ctx)
+		b.resetPage()
+		c = b.fetchUntilComplete(ctx)
 		switch status := c.response.Status; {
-		case l.busy:
-			return clientMessage(errBodyBusy), c
+		case b.busy:
+			return errorTextForClient(errBodyBusy), c
 		case status == wire.StatusShardDown:
-			return fmt.Sprintf("Shard %v is down: %s", c.response.Shard, l.owners(c.response.Shard)), c
+			return fmt.Sprintf("Shard %v is down: %s", c.response.Shard, b.describeUnresponsiveOwners(c.response.Shard)), c
 		case status == wire.StatusNoAnswer:
-			return fmt.Sprintf("Shard %v does not answer; try again later: %s", c.response.Shard, l.owners(c.response.Shard)), c
+			return fmt.Sprintf("Shard %v does not answer; try again later: %s", c.response.Shard, b.describeUnresponsiveOwners(c.response.Shard)), c
 		case status != wire.StatusMoved && status != wire.StatusNoShard:
 			return "", c
-		case time.Now().After(l.deadline):
+		case time.Now().After(b.deadline):
 			return "The nodes do not yet agree on the assignment of keys to shards; try again later", c
 		}
 		select {
 		case <-ctx.Done(): // the next attempt reports the cancellation
-		case <-time.After(movedPause):
+		case <-time.After(slotMovedRetryDelay):
 		}
 		c.release()
 	}
 }
 
-// begin prepares an empty page of the configuration in force.
-func (l *lister) begin() {
-	l.configuration = l.engine.currentConfiguration()
-	l.page = page.New(l.configuration, l.query.Query, l.tokens)
-	l.fetched, l.size = make([]shardFetch, len(l.page.Sources)), 0
+// resetPage starts an empty page under the current cluster configuration.
+func (b *pageBuilder) resetPage() {
+	b.configuration = b.engine.currentConfiguration()
+	b.page = page.New(b.configuration, b.query.Query, b.tokens)
+	b.fetched, b.size = make([]shardFetch, len(b.page.Sources)), 0
 }
 
-// reserve reserves memory for the part that a call has fetched, and reports whether there was enough. If not, it
-// fails the call.
-func (l *lister) reserve(c *call, f *shardFetch) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.size += len(c.response.Value); l.busy || !l.memory.Try(charge(l.size)) {
-		l.busy, c.response.Status, f.failed = true, wire.StatusOverloaded, c
+// reservePartMemory reserves memory for the keys and values that the call c has fetched, and reports whether there was
+// enough. If not, it marks the call as failed.
+func (b *pageBuilder) reservePartMemory(c *machineCall, f *shardFetch) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.size += len(c.response.Value); b.busy || !b.memory.TryGrow(chargeableBytes(b.size)) {
+		b.busy, c.response.Status, f.failed = true, wire.StatusOverloaded, c
 	}
-	return !l.busy
+	return !b.busy
 }
 
-// isLate reports whether the deadline has passed and the page may end with the keys that it has.
-func (l *lister) isLate(now time.Time) bool { return !now.Before(l.deadline) && l.page.MayEndEarly() }
+// shouldEndEarly reports whether the deadline has passed and the page may be returned with the keys fetched so far.
+func (b *pageBuilder) shouldEndEarly(now time.Time) bool {
+	return !now.Before(b.deadline) && b.page.MayEndEarly()
+}
 
-// join fetches parts until the page is complete.
-func (l *lister) join(ctx context.Context) *call {
-	for waits := true; waits; waits = l.page.Proceed(l.isLate(time.Now())) {
-		if failed := l.fetch(ctx); failed != nil {
+// fetchUntilComplete fetches keys from the shards until the page is complete. It returns the call that failed, or else
+// a call with a successful status.
+func (b *pageBuilder) fetchUntilComplete(ctx context.Context) *machineCall {
+	for waits := true; waits; waits = b.page.Proceed(b.shouldEndEarly(time.Now())) {
+		if failed := b.fetchRound(ctx); failed != nil {
 			return failed
 		}
 	}
-	l.lastKey, l.more, l.token = l.page.End()
-	l.torn = l.page.Torn()
-	c := l.engine.pool.take()
+	b.lastKey, b.more, b.token = b.page.End()
+	b.torn = b.page.Torn()
+	c := b.engine.pool.newCall()
 	c.accepted, c.response.Status = true, wire.StatusAnswered
 	return c
 }
 
-// fetch concurrently gets the next part from every shard whose fetched keys are used up. It returns a failed call, if
-// there is one.
-func (l *lister) fetch(ctx context.Context) (failed *call) {
+// fetchRound concurrently requests more keys from every shard whose fetched keys have all been merged into the page. It
+// returns a failed call, if there is one.
+func (b *pageBuilder) fetchRound(ctx context.Context) (failed *machineCall) {
 	var fetching sync.WaitGroup
-	for i := range l.fetched {
-		if l.page.Sources[i].Lacks() {
-			fetching.Go(func() { l.fetchFrom(ctx, &l.page.Sources[i], &l.fetched[i]) })
+	for i := range b.fetched {
+		if b.page.Sources[i].Lacks() {
+			fetching.Go(func() { b.fetchFromShard(ctx, &b.page.Sources[i], &b.fetched[i]) })
 		}
 	}
 	fetching.Wait()
-	for i := range l.fetched {
-		f := &l.fetched[i]
+	for i := range b.fetched {
+		f := &b.fetched[i]
 		if f.failed != nil && failed == nil {
 			failed, f.failed = f.failed, nil
 		}
 		for _, token := range f.tokens {
-			l.page.See(token)
+			b.page.See(token)
 		}
 		f.tokens = f.tokens[:0]
 	}
-	for i := range l.fetched {
-		if c := l.fetched[i].failed; c != nil {
+	for i := range b.fetched {
+		if c := b.fetched[i].failed; c != nil {
 			c.release()
 		}
 	}
 	return failed
 }
 
-// fetchFrom requests parts from a shard until one contains a key or the deadline passes.
-func (l *lister) fetchFrom(ctx context.Context, s *page.Source, f *shardFetch) {
+// fetchFromShard sends listing requests to one shard until a response contains a key or the deadline passes.
+func (b *pageBuilder) fetchFromShard(ctx context.Context, s *page.Source, f *shardFetch) {
 	for s.Lacks() {
 		begin := time.Now()
-		if l.isLate(begin) {
+		if b.shouldEndEarly(begin) {
 			return
 		}
-		question := l.page.Question(s)
-		if question.Since != nil {
-			if l.fetchChanges(ctx, s, f, question); f.failed != nil {
+		request := b.page.Question(s)
+		if request.Since != nil {
+			if b.fetchWritesSinceListing(ctx, s, f, request); f.failed != nil {
 				return
 			}
 			continue
 		}
-		c := l.engine.pool.take()
-		l.engine.exchange(ctx, c, core.Request{Op: wire.OpList, Shard: s.Shard, Tokens: l.page.Tokens(), Value: wire.AppendListing(nil, &question)})
-		f.asked = append(f.asked, c.id)
+		c := b.engine.pool.newCall()
+		b.engine.submit(ctx, c, core.Request{Op: wire.OpList, Shard: s.Shard, Tokens: b.page.Tokens(), Value: wire.AppendListing(nil, &request)})
+		f.requestIDs = append(f.requestIDs, c.id)
 		if c.response.Status != wire.StatusAnswered {
 			f.failed = c
 			return
 		}
-		if !l.reserve(c, f) {
+		if !b.reservePartMemory(c, f) {
 			return
 		}
 		if err := s.Take(c.response.Value, c.response.Have, c.response.Clock); err != nil {
-			c.response.Status = wire.StatusNoAnswer // a malformed response counts as none
+			c.response.Status = wire.StatusNoAnswer // treat a malformed response like a missing one
 			f.failed = c
 			return
 		}
-		f.tokens = append(f.tokens, string(c.response.Token)) // even an empty part may have seen tombstones
+		f.tokens = append(f.tokens, string(c.response.Token)) // even a response without keys may reflect deletions
 		c.release()
-		if l.query.Keys == nil {
-			throttle(ctx, time.Since(begin))
+		if b.query.Keys == nil {
+			pauseAfterFetch(ctx, time.Since(begin))
 		}
 	}
 }
@@ -177,46 +181,46 @@ func (l *lister) fetchFrom(ctx context.Context, s *page.Source, f *shardFetch) {
 // arrive within milliseconds.
 const dependencyTimeout = 2 * time.Second
 
-// fetchChanges requests the writes that a shard has applied since it listed its keys. If the shard does not respond
-// in time, the page is torn.
-func (l *lister) fetchChanges(ctx context.Context, s *page.Source, f *shardFetch, question wire.Listing) {
+// fetchWritesSinceListing requests the writes that a shard has applied since it listed its keys. If the shard does not
+// respond in time, the page is marked as torn: it may lack causal dependencies of its values.
+func (b *pageBuilder) fetchWritesSinceListing(ctx context.Context, s *page.Source, f *shardFetch, request wire.Listing) {
 	ctx, cancel := context.WithTimeout(ctx, dependencyTimeout)
 	defer cancel()
-	c := l.engine.pool.take()
-	l.engine.exchange(ctx, c, core.Request{Op: wire.OpList, Shard: s.Shard, Tokens: l.page.Tokens(), Value: wire.AppendListing(nil, &question)})
-	if f.asked = append(f.asked, c.id); !l.reserve(c, f) {
+	c := b.engine.pool.newCall()
+	b.engine.submit(ctx, c, core.Request{Op: wire.OpList, Shard: s.Shard, Tokens: b.page.Tokens(), Value: wire.AppendListing(nil, &request)})
+	if f.requestIDs = append(f.requestIDs, c.id); !b.reservePartMemory(c, f) {
 		return
 	}
 	defer c.release()
 	if c.response.Status != wire.StatusAnswered || s.Take(c.response.Value, c.response.Have, c.response.Clock) != nil {
-		l.page.Forgotten(s)
+		b.page.Forgotten(s)
 		return
 	}
 	f.tokens = append(f.tokens, string(c.response.Token))
 }
 
-// After each part, a listing pauses for throttleFactor times as long as the part took, up to maxThrottle, to leave
-// time for other requests. On busy nodes parts take longer, and so do the pauses.
+// After each request to a shard, a listing pauses for throttleFactor times as long as the request took, up to
+// maxThrottle, to leave time for other requests. On busy nodes the requests take longer, and so do the pauses.
 const (
 	throttleFactor = 4
 	maxThrottle    = 15 * time.Millisecond
 )
 
-func throttle(ctx context.Context, took time.Duration) {
+func pauseAfterFetch(ctx context.Context, took time.Duration) {
 	select {
 	case <-ctx.Done():
 	case <-time.After(min(throttleFactor*took, maxThrottle)):
 	}
 }
 
-// owners lists the owners of an unresponsive shard, for an error message.
-func (l *lister) owners(id shard.ID) string {
-	if l.configuration == nil || l.configuration.Shard(id) == nil {
+// describeUnresponsiveOwners lists the owners of an unresponsive shard, for an error message.
+func (b *pageBuilder) describeUnresponsiveOwners(id shard.ID) string {
+	if b.configuration == nil || b.configuration.Shard(id) == nil {
 		return "it has no nodes"
 	}
 	var addresses []string
-	for _, i := range l.configuration.Shard(id).Serving {
-		addresses = append(addresses, l.configuration.Members[i].Address)
+	for _, i := range b.configuration.Shard(id).Serving {
+		addresses = append(addresses, b.configuration.Members[i].Address)
 	}
 	return "none of " + strings.Join(addresses, ", ") + " answers"
 }

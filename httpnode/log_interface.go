@@ -8,28 +8,30 @@ type Log interface {
 	// other method.
 	Restore() ([]core.Record, core.Position, error)
 
-	// Start registers the callback advanced, and is called once, after Restore. The log calls advanced when the
-	// durable position grows (it never decreases), or when a write fails, which halts the node permanently. advanced
-	// must not be called from within Append, which returns the position instead.
+	// Start is called once, after Restore, to register a callback. The log calls advanced whenever the durable position
+	// grows (it never decreases), and when a write fails, which halts the node permanently. The log must not call
+	// advanced from within Append, which returns the position instead.
 	Start(advanced func(core.Position, error))
 
-	// Append queues records as one atomic unit at position, and returns the current durable position. If forget is
-	// set, the same unit also discards all earlier records. Positions increase, even across a forget. Append must not
-	// block on IO, because every request waits for it. It must not retain the slice records, but may retain the keys
-	// and values.
+	// Append queues records to be written atomically at position, and returns the current durable position. If forget
+	// is set, the same atomic write also discards all earlier records. Positions always increase, even after forget.
+	// Append must not block on IO, because every request waits for it. It must not retain the records slice, but may
+	// retain the keys and values in it.
 	Append(forget bool, records []core.Record, position core.Position) core.Position
 
 	// Close makes all appended records durable and releases the log's resources. advanced is not called afterwards.
 	Close() error
 }
 
-// Lazy is a Log that can delay records that no output is waiting for, so that more of them share a sync.
+// Lazy is a Log that can delay writing records while no response or message depends on them, so that one sync covers
+// more records.
 type Lazy interface {
 	Log
-	// Postpone declares that nothing is waiting for the next Append. Its records may stay in memory for a few
-	// milliseconds, until Hurry or an Append without Postpone. It must not block.
+	// Postpone declares that no response or message depends on the records of the next Append. The log may keep them in
+	// memory for a few milliseconds, until Hurry is called or Append is called without Postpone. It must not block.
 	Postpone()
-	// Hurry declares that an output is waiting for all appended records. It must not block.
+	// Hurry asks the log to make all appended records durable soon, because a response or message depends on them. It
+	// must not block.
 	Hurry()
 }
 

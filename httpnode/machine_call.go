@@ -6,40 +6,40 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// call is a client request that the machine is processing. The engine's mutex guards its fields until done is
-// signalled or the response has been observed under the mutex.
-type call struct {
+// machineCall is a request that was submitted to the state machine, with its response once there is one. The engine's
+// mutex guards its fields until done is signalled, or until the caller has seen the response while holding the mutex.
+type machineCall struct {
 	pool      *callPool
 	id        core.RequestID
 	accepted  bool // the machine has seen the request
 	responded bool
-	response  core.Response // its Token aliases token
+	response  core.Response // response.Token points into the token buffer below
 	token     []byte
-	done      chan struct{} // capacity 1; signalled if the response arrives after exchange has unlocked
+	done      chan struct{} // capacity 1; signalled if the response arrives while engine.submit waits
 }
 
-// callPool reuses calls. It belongs to one engine, because channels must not cross the bubbles of
-// testing/synctest.
+// callPool reuses machineCall values. Each engine has its own pool, because a call contains a channel, and
+// testing/synctest forbids using a channel outside the test that created it.
 type callPool struct{ pool sync.Pool }
 
-func (p *callPool) take() *call {
-	if c, ok := p.pool.Get().(*call); ok {
+func (p *callPool) newCall() *machineCall {
+	if c, ok := p.pool.Get().(*machineCall); ok {
 		return c
 	}
-	return &call{pool: p, done: make(chan struct{}, 1)}
+	return &machineCall{pool: p, done: make(chan struct{}, 1)}
 }
 
 // release returns the call to its pool. Its response must not be used afterwards.
-func (c *call) release() {
+func (c *machineCall) release() {
 	if cap(c.token) > 4<<10 {
 		c.token = nil
 	}
-	*c = call{pool: c.pool, done: c.done, token: c.token[:0]}
+	*c = machineCall{pool: c.pool, done: c.done, token: c.token[:0]}
 	c.pool.pool.Put(c)
 }
 
 // setResponse stores the response and copies its token, which is valid only until the next Step.
-func (c *call) setResponse(response *core.Response) {
+func (c *machineCall) setResponse(response *core.Response) {
 	c.responded = true
 	c.token = append(c.token[:0], response.Token...)
 	c.response = *response

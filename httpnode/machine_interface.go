@@ -9,8 +9,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// machine is the part of core.Machine that the shell uses.
-type machine interface {
+// stateMachine is the set of core.Machine methods that this package uses. Tests replace it with a fake.
+type stateMachine interface {
 	Step(input core.Input, output *core.Output)
 	Configuration() *view.Configuration
 	NotServingReason() string
@@ -19,7 +19,7 @@ type machine interface {
 	UnreplicatedWarning() string
 	RejoinWarning() string
 
-	// For stats.
+	// These methods supply the metrics and the status.
 	Incarnation() view.IncarnationID
 	Replica() causal.ReplicaID
 	Shard() shard.ID

@@ -14,22 +14,23 @@ import (
 // maxAdminBody bounds the bodies of administrative requests, in bytes.
 const maxAdminBody = 64 << 10
 
-// serveQuery submits a read-only query to the machine. On success it responds with message and the JSON members that
-// describe returns, each preceded by a comma. Otherwise it writes the error response.
-func (a *api) serveQuery(w http.ResponseWriter, r *http.Request, question core.Request, message string, describe func(*core.Response) []byte) {
-	c := a.engine.do(r.Context(), question)
+// serveQuery submits a read-only query about the cluster to the state machine. On success it responds with message and
+// the JSON members that describe returns, each of which must be preceded by a comma. Otherwise it writes the error
+// response.
+func (a *clientAPI) serveQuery(w http.ResponseWriter, r *http.Request, query core.Request, message string, describe func(*core.Response) []byte) {
+	c := a.engine.submitAndCount(r.Context(), query)
 	defer c.release()
 	if c.response.Status == wire.StatusAnswered {
-		succeed(w, message, describe(&c.response))
+		writeSuccess(w, message, describe(&c.response))
 	} else {
-		a.writeRejection(w, r, question.Op, c)
+		a.writeRejection(w, r, query.Op, c)
 	}
 }
 
-// administer submits a membership or shard change and reports whether it completed. If not, it writes the error
-// response.
-func (a *api) administer(w http.ResponseWriter, r *http.Request, request core.Request) (done bool) {
-	c := a.engine.do(r.Context(), request)
+// submitClusterChange submits a membership or shard change and reports whether it completed. If not, it writes the
+// error response.
+func (a *clientAPI) submitClusterChange(w http.ResponseWriter, r *http.Request, request core.Request) (done bool) {
+	c := a.engine.submitAndCount(r.Context(), request)
 	defer c.release()
 	// The call may have lasted as long as a state transfer, so renew the write deadline. A ResponseWriter without a
 	// connection has no deadline; ignore that error.
@@ -41,43 +42,43 @@ func (a *api) administer(w http.ResponseWriter, r *http.Request, request core.Re
 	return false
 }
 
-// writeDeclined writes the response to a membership change that the cluster declined. The change had no effect.
-func writeDeclined(w http.ResponseWriter, r *http.Request, response *core.Response) {
+// writeDeclinedChange writes the response to a membership change that the cluster declined. The change had no effect.
+func writeDeclinedChange(w http.ResponseWriter, r *http.Request, response *core.Response) {
 	text := response.Outcome.Result.String()
 	switch response.Outcome.Result {
 	case view.Exists:
-		failAs(w, r, http.StatusNotFound, codeInvalid, text)
+		writeErrorWithCode(w, r, http.StatusNotFound, codeInvalid, text)
 	case view.NotFound, view.NoShard:
-		fail(w, r, http.StatusNotFound, text)
+		writeError(w, r, http.StatusNotFound, text)
 	case view.LastMember, view.Elsewhere, view.NotSeen, view.Down:
-		fail(w, r, http.StatusBadRequest, text)
+		writeError(w, r, http.StatusBadRequest, text)
 	case view.TooFew:
-		write(w, http.StatusBadRequest, append(appendQuoted([]byte(`{"message":`), text), `,"code":"invalid"}`...))
+		writeJSON(w, http.StatusBadRequest, append(appendJSONString([]byte(`{"message":`), text), `,"code":"invalid"}`...))
 	case view.Busy, view.Leaving:
-		fail(w, r, http.StatusConflict, text)
-	default: // lost a race with another change
-		unavailable(w, r, text)
+		writeError(w, r, http.StatusConflict, text)
+	default: // a concurrent change was decided first
+		writeUnavailable(w, r, text)
 	}
 }
 
-// writeIncomplete writes the response to a membership change that was not decided or not completed.
-func writeIncomplete(w http.ResponseWriter, r *http.Request, op wire.Op, response *core.Response) {
+// writeIncompleteChange writes the response to a membership change that was not decided or not completed.
+func writeIncompleteChange(w http.ResponseWriter, r *http.Request, op wire.Op, response *core.Response) {
 	switch response.Status {
 	case wire.StatusUnknown:
-		failAs(w, r, http.StatusServiceUnavailable, codeUnknown, withReason(unknownChange, response.Reason))
+		writeErrorWithCode(w, r, http.StatusServiceUnavailable, codeUnknown, withReason(unknownChangeMessage, response.Reason))
 	case wire.StatusRolledBack:
-		unavailable(w, r, withReason(rolledBack(op), response.Reason))
+		writeUnavailable(w, r, withReason(rolledBackMessage(op), response.Reason))
 	case wire.StatusUnfinished:
 		w.Header()["Retry-After"] = retryAfter
-		failAs(w, r, http.StatusServiceUnavailable, codeTookEffect, withReason(unfinished(op), response.Reason))
+		writeErrorWithCode(w, r, http.StatusServiceUnavailable, codeTookEffect, withReason(unfinishedMessage(op), response.Reason))
 	default: // no majority
-		unavailable(w, r, response.Reason)
+		writeUnavailable(w, r, response.Reason)
 	}
 }
 
-const unknownChange = "Outcome unknown: the change may have taken effect, or may yet"
+const unknownChangeMessage = "Outcome unknown: the change may have taken effect, or may yet"
 
-// withReason appends a reason, if there is one.
+// withReason returns "text: reason", or text alone if reason is empty.
 func withReason(text, reason string) string {
 	if reason == "" {
 		return text
@@ -85,16 +86,16 @@ func withReason(text, reason string) string {
 	return text + ": " + reason
 }
 
-// rolledBack returns the message for a change that was decided but then undone.
-func rolledBack(op wire.Op) string {
+// rolledBackMessage returns the error text for a cluster change that was committed but later undone.
+func rolledBackMessage(op wire.Op) string {
 	if op == wire.OpAddMember {
 		return "The node has not come to serve the shard: a reshard placed it anew, or it was deleted or lost its memory"
 	}
 	return "Resharding made no progress or lost a node that it needs; it is rolled back, every shard is as it was"
 }
 
-// unfinished returns the message for a change that is decided and still in progress.
-func unfinished(op wire.Op) string {
+// unfinishedMessage returns the error text for a cluster change that is committed but still in progress.
+func unfinishedMessage(op wire.Op) string {
 	switch op {
 	case wire.OpRemove:
 		return "The node is leaving: it hands over what only it holds, and is gone from the view when that is done"
@@ -105,27 +106,27 @@ func unfinished(op wire.Op) string {
 	}
 }
 
-// socketAddress parses the body {"socket-address":"host:port"}. If that is invalid, it writes the error response and
-// returns false.
-func (a *api) socketAddress(w http.ResponseWriter, r *http.Request) (address string, ok bool) {
-	member, ok := a.bodyMember(w, r, maxAdminBody, "socket-address")
+// readSocketAddress parses the body {"socket-address":"host:port"}. If that is invalid, it writes the error response
+// and returns false.
+func (a *clientAPI) readSocketAddress(w http.ResponseWriter, r *http.Request) (address string, ok bool) {
+	member, ok := a.readBodyMember(w, r, maxAdminBody, "socket-address")
 	switch {
 	case !ok:
 	case member.text == nil:
-		fail(w, r, http.StatusBadRequest, "Socket address is missing")
+		writeError(w, r, http.StatusBadRequest, "Socket address is missing")
 	case !member.isString():
-		fail(w, r, http.StatusBadRequest, "Socket address has the wrong type: a string host:port is expected")
-	case CheckAddress(member.str()) != nil:
-		fail(w, r, http.StatusBadRequest, "Socket address is not valid: host:port with a port from 1 to 65535 is expected")
+		writeError(w, r, http.StatusBadRequest, "Socket address has the wrong type: a string host:port is expected")
+	case CheckAddress(member.stringValue()) != nil:
+		writeError(w, r, http.StatusBadRequest, "Socket address is not valid: host:port with a port from 1 to 65535 is expected")
 	default:
-		return a.canonicalAddress(member.str()), true
+		return a.canonicalAddress(member.stringValue()), true
 	}
 	return "", false
 }
 
 // canonicalAddress returns the configuration's spelling of address if it refers to a member, and otherwise address
 // itself. The configuration compares addresses as strings.
-func (a *api) canonicalAddress(address string) string {
+func (a *clientAPI) canonicalAddress(address string) string {
 	if c := a.engine.currentConfiguration(); c != nil && c.MemberAt(address) < 0 {
 		for _, member := range slices.Backward(c.Members) {
 			if forming.SameAddress(address, member.Address) {

@@ -10,53 +10,58 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
 )
 
-// budgets limit the memory of requests, with one budget per stage. A request waits for bodies first and for decoded
-// second, and only while it holds none of that budget. This order rules out deadlocks.
-type budgets struct {
-	bodies    budget.Budget // from the first bytes of a body until it is decoded
-	decoded   budget.Budget // from before the scan until the response is written
-	responses budget.Budget // copies of values for a response, and large headers; already allocated, so there is no waiting
-	events    budget.Budget // watch events that are being sent; separate, so that watchers cannot block other requests
+// memoryBudgets limits the memory that requests use, with one budget for each stage of a request. To rule out
+// deadlocks, a request always waits for the bodies budget before the decoded budget, and waits for a budget only while
+// it holds none of it.
+type memoryBudgets struct {
+	bodies  budget.Budget // request bodies, from their first bytes until they are decoded
+	decoded budget.Budget // decoded requests, from before the JSON scan until the response is written
+	// Copies of values for responses, and large request headers. That memory is already allocated, so requests never
+	// wait for this budget.
+	responses budget.Budget
+	// Watch events that are being sent. They have their own budget so that watchers cannot block other requests.
+	events budget.Budget
 }
 
 const (
-	// maxBodies bounds the memory of all bodies that are being read, in bytes.
-	maxBodies = 256 << 20
+	// maxBodiesBytes bounds the memory of all bodies that are being read, in bytes.
+	maxBodiesBytes = 256 << 20
 	// memoryTimeout is how long a request waits for a budget before it gets a 503.
 	memoryTimeout = 5 * time.Second
 )
 
-func (b *budgets) setLimits(c *Config) {
+func (b *memoryBudgets) setLimits(c *Config) {
 	least := 8 * int64(c.MaxValueSize)
-	b.bodies.Limit = max(c.memoryShare(maxBodies), least)
-	b.responses.Limit = max(c.memoryShare(math.MaxInt64), least)
+	b.bodies.Limit = max(c.capToMemoryShare(maxBodiesBytes), least)
+	b.responses.Limit = max(c.capToMemoryShare(math.MaxInt64), least)
 	b.decoded.Limit, b.events.Limit = b.responses.Limit, b.responses.Limit
 }
 
-// charge returns the reservation for a decoded request or a response of the given size. Small ones are free, because the
-// connection limit bounds them.
-func charge(size int) int64 {
+// chargeableBytes returns how many bytes a decoded request or a response of the given size must reserve from a budget.
+// It returns 0 for small sizes, because the connection limit already bounds their total.
+func chargeableBytes(size int) int64 {
 	if size <= connectionMemory {
 		return 0
 	}
 	return int64(size)
 }
 
-// A parsed header takes about perField bytes for each name. Up to fewFields names cost nothing.
+// A parsed request header takes about headerFieldBytes bytes of memory for each field name. A request with at most
+// maxFreeHeaderFields names reserves no memory for them.
 const (
-	perField  = 128
-	fewFields = connectionMemory / perField
+	headerFieldBytes    = 128
+	maxFreeHeaderFields = connectionMemory / headerFieldBytes
 )
 
-// limitHeaders is middleware that charges a request with very many header fields for their memory, until it
-// completes.
-func (b *budgets) limitHeaders(next http.Handler) http.Handler {
+// chargeLargeHeaders is middleware for requests with very many header fields. It reserves memory for the fields until
+// the request completes, and responds with 503 if the budget is exhausted.
+func (b *memoryBudgets) chargeLargeHeaders(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if len(r.Header) > fewFields {
-			memory := b.responses.Reserve()
+		if len(r.Header) > maxFreeHeaderFields {
+			memory := b.responses.NewReservation()
 			defer memory.Release()
-			if !memory.Try(charge(perField * len(r.Header))) {
-				failBody(w, r, errBodyBusy)
+			if !memory.TryGrow(chargeableBytes(headerFieldBytes * len(r.Header))) {
+				writeBodyError(w, r, errBodyBusy)
 				return
 			}
 		}
@@ -64,44 +69,47 @@ func (b *budgets) limitHeaders(next http.Handler) http.Handler {
 	})
 }
 
-// footprint estimates the live memory that a kind of request needs apart from its body.
-type footprint struct {
-	perByte    int // of its values
-	perElement int // of a set
+// memoryEstimator estimates the memory that one kind of request needs in addition to its body.
+type memoryEstimator struct {
+	perByte    int // bytes of memory for each byte of the request's values
+	perElement int // bytes of memory for each set element in the request
 }
 
 var (
-	// A plain request has its value, and the record or the message that carries it.
-	plainFootprint = footprint{perByte: 2}
-	// A wire.Write is also encoded for the machine and for the owner of the key, and copied into an intent or a lease.
-	// Its elements are slices here and again in the machine.
-	changeFootprint = footprint{perByte: 5, perElement: 64}
+	// A request without a wire.Write holds its value twice: by itself, and in the log record or peer message that
+	// carries it.
+	plainRequestEstimator = memoryEstimator{perByte: 2}
+	// The values of a wire.Write are also encoded for the state machine and for the node that owns the key, and copied
+	// into a transaction intent or a lease. Each set element takes one slice header in this package and another in the
+	// state machine.
+	changeEstimator = memoryEstimator{perByte: 5, perElement: 64}
 )
 
-// perName is the memory with which the scanner finds a duplicate of one member name, in bytes.
-const perName = 16
+// memberNameBytes is the memory that the JSON scanner needs for each member name in order to detect duplicates.
+const memberNameBytes = 16
 
-// ofBody is an upper bound that needs no scan. Colons and commas inside strings make it too high until the scan ends.
-func (f footprint) ofBody(text []byte) int64 {
-	if len(text) <= connectionMemory/(changeFootprint.perByte+changeFootprint.perElement) {
+// estimateBody returns an upper bound for the memory needed to decode the JSON body text, without parsing it. Colons
+// and commas inside strings inflate the bound, so callers shrink their reservation after parsing.
+func (estimator memoryEstimator) estimateBody(text []byte) int64 {
+	if len(text) <= connectionMemory/(changeEstimator.perByte+changeEstimator.perElement) {
 		return 0
 	}
-	size := int64(f.perByte)*int64(len(text)) + perName*int64(bytes.Count(text, []byte(":")))
-	size += int64(f.perElement) * int64(bytes.Count(text, []byte(",")))
-	return charge(int(min(size, math.MaxInt)))
+	size := int64(estimator.perByte)*int64(len(text)) + memberNameBytes*int64(bytes.Count(text, []byte(":")))
+	size += int64(estimator.perElement) * int64(bytes.Count(text, []byte(",")))
+	return chargeableBytes(int(min(size, math.MaxInt)))
 }
 
-// ofRequest returns the footprint of a decoded request.
-func (f footprint) ofRequest(o *keyRequest) int64 {
-	size := len(o.request.Tokens) + f.perByte*max(len(o.request.Value), sizeOf(o.Changes))
-	for i := range o.Changes {
-		size += f.perElement * (len(o.Changes[i].Insert) + len(o.Changes[i].Remove))
+// estimateRequest returns the number of bytes to reserve for a decoded request.
+func (estimator memoryEstimator) estimateRequest(req *keyRequest) int64 {
+	size := len(req.request.Tokens) + estimator.perByte*max(len(req.request.Value), changesSize(req.Changes))
+	for i := range req.Changes {
+		size += estimator.perElement * (len(req.Changes[i].Insert) + len(req.Changes[i].Remove))
 	}
-	return charge(size)
+	return chargeableBytes(size)
 }
 
-// sizeOf returns the total size in bytes of the values and set elements of changes.
-func sizeOf(changes []wire.Change) (size int) {
+// changesSize returns the total size in bytes of the values and set elements of changes.
+func changesSize(changes []wire.Change) (size int) {
 	for i := range changes {
 		c := &changes[i]
 		size += len(c.Value)

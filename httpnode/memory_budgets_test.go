@@ -20,7 +20,7 @@ import (
 
 func wantNothingReserved(t *testing.T, n *Node) {
 	t.Helper()
-	if b := &n.clients.budgets; b.bodies.Used() != 0 || b.decoded.Used() != 0 || b.responses.Used() != 0 || b.events.Used() != 0 {
+	if b := &n.clients.memoryBudgets; b.bodies.Used() != 0 || b.decoded.Used() != 0 || b.responses.Used() != 0 || b.events.Used() != 0 {
 		t.Errorf("still reserved: %d for bodies, %d for decoded requests, %d for responses, %d for events",
 			b.bodies.Used(), b.decoded.Used(), b.responses.Used(), b.events.Used())
 	}
@@ -75,10 +75,10 @@ func TestLargeWritesWait(t *testing.T) {
 func TestResponseBudget(t *testing.T) {
 	n := realNode(t, Config{})
 	n.clients.responses.Limit = 1 << 20
-	value := `"` + strings.Repeat("x", 2*maxBuffered) + `"`
+	value := `"` + strings.Repeat("x", 2*maxBufferedBytes) + `"`
 	do(n.Handler(), "PUT", keyX, `{"value":`+value+`}`)
 	var fields []string
-	for i := range 2 * fewFields {
+	for i := range 2 * maxFreeHeaderFields {
 		fields = append(fields, "X-"+strconv.Itoa(i), "")
 	}
 	for _, test := range []struct {
@@ -98,7 +98,7 @@ func TestResponseBudget(t *testing.T) {
 		for _, full := range []bool{false, true} {
 			var held int64
 			want := test.status
-			if full && n.clients.responses.Take(&held, n.clients.responses.Limit) && test.reserves {
+			if full && n.clients.responses.TryAcquire(&held, n.clients.responses.Limit) && test.reserves {
 				want = http.StatusServiceUnavailable
 			}
 			w := do(n.Handler(), test.method, test.target, test.body, test.header...)
@@ -107,7 +107,7 @@ func TestResponseBudget(t *testing.T) {
 				strings.Contains(w.Body.String(), `"value":`+value) != (want == test.status) {
 				t.Errorf("%s %s, budget full %t: %d with length %s, want %d: %.200s", test.method, test.target, full, w.Code, length, want, w.Body)
 			}
-			n.clients.responses.Give(&held)
+			n.clients.responses.ReleaseHeld(&held)
 			wantNothingReserved(t, n)
 		}
 	}
@@ -116,12 +116,12 @@ func TestResponseBudget(t *testing.T) {
 // TestForwardedValueBudget checks that a value from another shard counts as a copy.
 func TestForwardedValueBudget(t *testing.T) {
 	var asked []core.Request
-	n := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusFound, Shard: 2, Value: []byte(strings.Repeat("1", 2*maxBuffered))}, &asked), Config{})
+	n := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusFound, Shard: 2, Value: []byte(strings.Repeat("1", 2*maxBufferedBytes))}, &asked), Config{})
 	n.clients.responses.Limit = 1 << 20
 	if w := do(n.Handler(), "GET", keyX, ""); w.Code != http.StatusOK {
 		t.Errorf("status %d with a free budget", w.Code)
 	}
-	n.clients.responses.Take(new(int64), 1<<20)
+	n.clients.responses.TryAcquire(new(int64), 1<<20)
 	wantJSON(t, do(n.Handler(), "GET", keyX, ""), 503, `{"error":"Too many large requests are under way; try again later","message":"Error in GET"}`)
 }
 
@@ -172,14 +172,14 @@ func TestOversizedInsertion(t *testing.T) {
 func TestLargeEvent(t *testing.T) {
 	var entries []wire.Entry
 	var want []string
-	for i, size := range []int{1, 4 * maxBuffered, maxBuffered / 2, maxBuffered / 2, 1} {
+	for i, size := range []int{1, 4 * maxBufferedBytes, maxBufferedBytes / 2, maxBufferedBytes / 2, 1} {
 		value := strings.Repeat(strconv.Itoa(i+1), size)
 		entries = append(entries, wire.Entry{Key: []byte("k"), Value: []byte(value)})
 		want = append(want, `{"key":"k","value":`+value+`}`)
 	}
 	w := httptest.NewRecorder()
-	s := newStream(t.Context(), w, streamQuery{values: true})
-	if !s.send(entries, "", true) || w.Body.String() != `data: {"all":true,"entries":[`+strings.Join(want, ",")+"],\"more\":true}\n\n" {
+	s := newEventStream(t.Context(), w, watchQuery{values: true})
+	if !s.sendEvent(entries, "", true) || w.Body.String() != `data: {"all":true,"entries":[`+strings.Join(want, ",")+"],\"more\":true}\n\n" {
 		t.Errorf("got an event of %d bytes: %.100s", w.Body.Len(), w.Body)
 	}
 	if s.buffer == nil {

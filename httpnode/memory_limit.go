@@ -12,14 +12,15 @@ import (
 // rejects new values. The remainder is headroom for garbage, for requests and for restarts, since recovery needs more
 // memory than the recovered data.
 
-// Approximate sizes in bytes: of a process without keys, and of a key in addition to the length of its record.
+// memoryBase is the approximate memory of a process that stores no keys. keyOverhead is the approximate memory of one
+// key in addition to the size of its log record. Both are in bytes.
 const (
 	memoryBase  = 24 << 20
 	keyOverhead = 100
 )
 
-// memory tracks the memory use of the process.
-type memory struct {
+// memoryMonitor tracks the live heap of the process and decides when the node must reject new values.
+type memoryMonitor struct {
 	softLimit uint64                      // live bytes above which client values are rejected; 0: no limit
 	hardLimit uint64                      // live bytes above which replicated values are dropped too
 	gauge     func() (live, cycle uint64) // returns the live heap at the last GC, and that GC's number
@@ -27,15 +28,15 @@ type memory struct {
 
 	state       core.Memory
 	live, cycle uint64
-	added       uint64    // bytes of records since that GC; may overlap with live
-	fresh       uint64    // the part of added since the last check
+	added       uint64    // bytes of records written since the last GC; live may include some
+	fresh       uint64    // bytes of records written since the last checkMemory
 	changed     bool      // data was written or dropped since the last forced GC
-	estimated   bool      // state is based on added, not on a measurement
-	nextGC      time.Time // until then, do not force a GC just to see if deletions helped
+	estimated   bool      // state is estimated from record sizes, not measured by a GC
+	nextGC      time.Time // earliest time to force a GC that checks whether deletions freed memory
 }
 
-func newMemory(limit uint64) memory {
-	m := memory{gauge: gaugeMemory, collect: runtime.GC}
+func newMemoryMonitor(limit uint64) memoryMonitor {
+	m := memoryMonitor{gauge: readLiveHeap, collect: runtime.GC}
 	if limit > 0 {
 		m.softLimit = max(limit-min(limit, memoryBase), limit/4) / 10 * 6
 		m.hardLimit = m.softLimit / 10 * 12
@@ -43,15 +44,15 @@ func newMemory(limit uint64) memory {
 	return m
 }
 
-func gaugeMemory() (live, cycle uint64) {
+func readLiveHeap() (live, cycle uint64) {
 	sample := []runtimemetrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/cycles/total:gc-cycles"}}
 	runtimemetrics.Read(sample)
 	return sample[0].Value.Uint64(), sample[1].Value.Uint64()
 }
 
-// account adds the size of a step's records to the estimate. Records with one-byte keys only replace earlier ones, so
-// they are skipped. An in-memory node produces no records.
-func (m *memory) account(records []core.Record) {
+// addRecords adds the size of newly written log records to the memory estimate. It skips records with one-byte keys,
+// because those only replace earlier versions of themselves. An in-memory node writes no records.
+func (m *memoryMonitor) addRecords(records []core.Record) {
 	if m.softLimit == 0 {
 		return
 	}
@@ -63,31 +64,32 @@ func (m *memory) account(records []core.Record) {
 			m.fresh += size
 		}
 	}
-	// The estimate passed the hard limit between two checks. The next check finds out whether the excess was garbage.
+	// If the estimate passes the hard limit between two measurements, reject values at once. The next measurement shows
+	// whether the excess was only garbage.
 	if m.state == core.MemoryFree && m.live+m.added > m.hardLimit {
 		m.state, m.estimated = core.MemoryShort, true
 	}
 }
 
-// observe records a reading of the gauge.
-func (m *memory) observe(live, cycle uint64) {
+// recordLiveHeap records the size of the live heap, as measured by the garbage collection with the number cycle.
+func (m *memoryMonitor) recordLiveHeap(live, cycle uint64) {
 	if cycle != m.cycle { // this GC may not have seen the records since the last check
 		m.live, m.cycle, m.added = live, cycle, m.fresh
 	}
 	m.fresh = 0
 }
 
-// needsCollection reports whether a forced GC is needed to determine the state.
-func (m *memory) needsCollection(now time.Time) bool {
+// needsForcedGC reports whether a garbage collection must be forced to find out if memory is full.
+func (m *memoryMonitor) needsForcedGC(now time.Time) bool {
 	if m.state != core.MemoryFree && !m.estimated {
 		return m.changed && now.After(m.nextGC)
 	}
 	return m.estimated || m.live+m.added > m.softLimit && m.added > m.softLimit/10
 }
 
-// nextState returns the state for the current live size. To avoid flapping, a state is left only 10% below its
-// threshold.
-func (m *memory) nextState() core.Memory {
+// nextState returns whether memory is free, short or full at the current size of the live heap. To avoid flapping, the
+// state improves only when the heap is 10% below the limit that it had exceeded.
+func (m *memoryMonitor) nextState() core.Memory {
 	before := m.state
 	if m.estimated {
 		before = core.MemoryFree
@@ -109,7 +111,8 @@ func (e *engine) isMemoryFull() bool {
 	return e.memory.state != core.MemoryFree
 }
 
-// checkMemory updates the memory state. It runs before the machine boots and then periodically.
+// checkMemory measures the live heap, and updates whether the node accepts new values. It runs once before the state
+// machine starts, and then periodically.
 func (e *engine) checkMemory() {
 	m := &e.memory
 	if m.softLimit == 0 {
@@ -118,8 +121,8 @@ func (e *engine) checkMemory() {
 	live, cycle := m.gauge()
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	m.observe(live, cycle)
-	if m.needsCollection(time.Now()) {
+	m.recordLiveHeap(live, cycle)
+	if m.needsForcedGC(time.Now()) {
 		m.changed = false
 		e.mu.Unlock()
 		begin := time.Now()
@@ -127,24 +130,24 @@ func (e *engine) checkMemory() {
 		end := time.Now()
 		live, cycle = m.gauge()
 		e.mu.Lock()
-		m.observe(live, cycle)
+		m.recordLiveHeap(live, cycle)
 		m.nextGC = end.Add(max(time.Second, 50*end.Sub(begin)))
 	}
-	told, before, state := m.state, m.state, m.nextState()
+	reported, before, state := m.state, m.state, m.nextState()
 	if m.estimated {
 		before = core.MemoryFree
 	}
 	m.state, m.estimated = state, false
 	if state != before {
-		e.logMemory()
+		e.logMemoryState()
 	}
-	if state != told {
-		e.step(core.Input{Kind: core.InputWake})
+	if state != reported {
+		e.stepAndFlush(core.Input{Kind: core.InputWake})
 	}
 }
 
-// logMemory logs the state of the memory. The caller holds the mutex.
-func (e *engine) logMemory() {
+// logMemoryState logs whether the node has enough memory to accept new values. The caller holds the mutex.
+func (e *engine) logMemoryState() {
 	switch m := &e.memory; m.state {
 	case core.MemoryFree:
 		e.logger.Info("memory is available again: the node accepts new values", "live", m.live, "most", m.softLimit)

@@ -44,13 +44,13 @@ func TestMemory(t *testing.T) {
 		config.setDefaults()
 		e := newEngine(memoryLog{}, config.Logger, new(sent).send)
 		process := &heap{}
-		e.memory = newMemory(memoryBase + 100*size/6*10) // the soft limit is 100 values, the hard limit 120
+		e.memory = newMemoryMonitor(memoryBase + 100*size/6*10) // the soft limit is 100 values, the hard limit 120
 		e.memory.gauge, e.memory.collect = process.gauge, process.collect
 		e.start(m, 0)
 		defer e.close()
 		write := func(values int) {
 			for range values {
-				e.do(t.Context(), core.Request{Op: wire.OpPut}).release()
+				e.submitAndCount(t.Context(), core.Request{Op: wire.OpPut}).release()
 			}
 		}
 		expect := func(when string, want core.Memory, collections uint64) {
@@ -96,7 +96,7 @@ func TestMemory(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		expect("with too many again", core.MemoryFull, 7)
 		process.live.Store(0)
-		e.do(t.Context(), core.Request{Op: wire.OpDelete}).release()
+		e.submitAndCount(t.Context(), core.Request{Op: wire.OpDelete}).release()
 		time.Sleep(2 * time.Second)
 		expect("when nothing is left, and nothing was added", core.MemoryFree, 8)
 	})

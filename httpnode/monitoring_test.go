@@ -77,7 +77,7 @@ func TestMetrics(t *testing.T) {
 	if strings.Contains(wantMetrics(t, n), "127.0.0.1:1\"") {
 		t.Error("a peer that is no member has series")
 	}
-	n.transport.Follow([]string{"127.0.0.1:1"})
+	n.transport.SetMembers([]string{"127.0.0.1:1"})
 	text := wantMetrics(t, n,
 		`requests_total{operation="get",outcome="found"} 1`, `requests_total{operation="get",outcome="bad_token"} 1`,
 		`requests_total{operation="put",outcome="outcome_unknown"} 1`, `requests_total{operation="put",outcome="created"} 1`,
@@ -242,19 +242,19 @@ func TestReady(t *testing.T) {
 
 func TestRequestIDs(t *testing.T) {
 	n := realNode(t, Config{})
-	if got := do(n.Handler(), "GET", "/key-value-store/x", "").Header()[idHeader]; got != nil {
+	if got := do(n.Handler(), "GET", "/key-value-store/x", "").Header()[requestIDHeader]; got != nil {
 		t.Errorf("got %q for a request that nobody names or logs", got)
 	}
 	n = realNode(t, Config{Logger: slog.New(slog.NewTextHandler(io.Discard, &slog.HandlerOptions{Level: slog.LevelDebug}))})
 	for _, sent := range []string{"abc-1", strings.Repeat("x", maxRequestID), "~!#"} {
-		if got := do(n.Handler(), "GET", "/key-value-store/x", "", idHeader, sent).Header()[idHeader]; len(got) != 1 || got[0] != sent {
+		if got := do(n.Handler(), "GET", "/key-value-store/x", "", requestIDHeader, sent).Header()[requestIDHeader]; len(got) != 1 || got[0] != sent {
 			t.Errorf("sent %q, got %q", sent, got)
 		}
 	}
 	made := map[string]bool{}
 	for _, sent := range []string{"", "a b", "a\"b", "a\\b", "é", "a\tb", strings.Repeat("x", maxRequestID+1)} {
-		got := do(n.Handler(), "PUT", "/key-value-store/x", "{}", idHeader, sent).Header().Get(idHeader)
-		if got == sent || !isRequestID(got) || made[got] {
+		got := do(n.Handler(), "PUT", "/key-value-store/x", "{}", requestIDHeader, sent).Header().Get(requestIDHeader)
+		if got == sent || !isValidRequestID(got) || made[got] {
 			t.Errorf("sent %q, got %q", sent, got)
 		}
 		made[got] = true
@@ -265,8 +265,8 @@ func TestRequestIDs(t *testing.T) {
 func TestRequestLog(t *testing.T) {
 	lines := new(logLines)
 	n := realNode(t, Config{Logger: slog.New(slog.NewTextHandler(lines, &slog.HandlerOptions{Level: slog.LevelDebug}))})
-	do(n.Handler(), "PUT", "/key-value-store/some-key", `{"value":1}`, idHeader, "my-request")
-	do(n.Handler(), "GET", "/key-value-store/"+strings.Repeat("k", 2000), "", idHeader, "long")
+	do(n.Handler(), "PUT", "/key-value-store/some-key", `{"value":1}`, requestIDHeader, "my-request")
+	do(n.Handler(), "GET", "/key-value-store/"+strings.Repeat("k", 2000), "", requestIDHeader, "long")
 	logbuf.Drain(n.logger)
 	text := lines.text.String()
 	life := n.Status().Life
@@ -301,7 +301,7 @@ func TestLogWithoutReader(t *testing.T) {
 }
 
 func TestHistogram(t *testing.T) {
-	var h histogram
+	var h durationHistogram
 	for _, d := range []time.Duration{0, durationBounds[0], durationBounds[0] + 1, time.Second, time.Hour} {
 		h.observe(d)
 	}

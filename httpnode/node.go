@@ -25,16 +25,16 @@ type Node struct {
 	logger    *slog.Logger
 	engine    *engine
 	transport *peers.Transport
-	clients   *api
-	hub       *hub
+	clients   *clientAPI
+	hub       *watchHub
 	receiver  *peers.Receiver
 	handler   http.Handler
 	listener  atomic.Pointer[limitListener] // nil until Run
 	guard     *auth.Guard                   // nil if the node is not secured
-	denied    [denialsEnd]atomic.Uint64
+	denied    [denialReasonCount]atomic.Uint64
 	start     func() error // boots the machine; tests replace it
 
-	inFlight atomic.Int64 // client requests
+	inFlight atomic.Int64 // number of client requests in progress
 	leaving  atomic.Bool  // shutdown has begun; the node reports not ready
 	draining atomic.Bool  // client requests are rejected
 	started  atomic.Bool
@@ -51,13 +51,13 @@ func New(config Config) (*Node, error) {
 	if n.guard, err = auth.New(config.Doors, n.logger); err != nil {
 		return nil, fmt.Errorf("httpnode: %w", err)
 	}
-	n.connect()
-	n.engine.memory = newMemory(config.MaxMemory)
-	n.hub = newHub(n.engine, config.MaxConnections)
-	n.clients = &api{engine: n.engine, stats: &n.engine.requests}
+	n.connectEngineAndTransport()
+	n.engine.memory = newMemoryMonitor(config.MaxMemory)
+	n.hub = newWatchHub(n.engine, config.MaxConnections)
+	n.clients = &clientAPI{engine: n.engine, stats: &n.engine.requests}
 	n.clients.setLimits(&config)
-	n.handler = n.checkConnection(n.track(n.clients.limitHeaders(n.newRouter(n.routes(n.clients)))))
-	n.start = n.boot
+	n.handler = n.checkPeerAndTLS(n.trackRequests(n.clients.chargeLargeHeaders(n.newRouter(n.routes(n.clients)))))
+	n.start = n.bootMachine
 	return n, nil
 }
 
@@ -73,11 +73,11 @@ func (n *Node) Start() error {
 	if n.started.Swap(true) {
 		return errors.New("httpnode: the node has already been started; create a new one")
 	}
-	n.guard.Watch()
+	n.guard.StartReloading()
 	return n.start()
 }
 
-func (n *Node) boot() error {
+func (n *Node) bootMachine() error {
 	begin := time.Now()
 	records, position, err := n.config.Log.Restore()
 	if err != nil {
@@ -117,7 +117,7 @@ func (n *Node) NotServingReason() string { return n.engine.notServingReason() }
 // Close stops the machine, tries to deliver queued peer messages, and closes the log.
 func (n *Node) Close() error {
 	defer logbuf.Drain(n.logger)
-	n.hub.close()
+	n.hub.endStreams()
 	n.guard.Close()
 	n.engine.close()
 	n.transport.Close(flushTime)
@@ -128,10 +128,10 @@ func (n *Node) Close() error {
 	return nil
 }
 
-// ballast is the size in bytes of an allocation that inflates the heap. The GC runs whenever the heap has doubled.
-// With little data under load, that is dozens of times a second and costs a tenth of the CPU time. The ballast is
-// never touched, so it costs only address space and at most the same amount of extra garbage.
-const ballast = 32 << 20
+// heapBallastBytes is the size in bytes of an allocation that inflates the heap. The GC runs whenever the heap has
+// doubled. With little data under load, that is dozens of times a second and costs a tenth of the CPU time. The ballast
+// is never touched, so it costs only address space and at most the same amount of extra garbage.
+const heapBallastBytes = 32 << 20
 
 // Run listens, boots the machine and serves until ctx is done. It then shuts down gracefully (see Stop) and returns
 // nil. It returns an error if it cannot listen, the log fails or the machine panics.
@@ -145,8 +145,8 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	n.logger.Info("node is starting", "listen", listener.Addr().String(), "view", strings.Join(n.config.Machine.View, ","),
 		"shard_count", n.config.Machine.ShardCount, "volatile", n.config.Machine.Volatile)
 	n.guard.LogConfig(n.logger, isLocalListener(listener))
-	if most := n.config.MaxMemory; most == 0 || most >= 32*ballast {
-		defer runtime.KeepAlive(make([]byte, ballast))
+	if most := n.config.MaxMemory; most == 0 || most >= 32*heapBallastBytes {
+		defer runtime.KeepAlive(make([]byte, heapBallastBytes))
 	}
 	guarded := n.newLimitListener(listener)
 	n.listener.Store(guarded)
@@ -158,18 +158,19 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	}()
 	// Serve before booting: recovery may take a while, and clients should learn that the node is starting.
 	if err = n.Start(); err == nil {
-		if err = n.await(ctx, served); err == nil || errors.Is(err, ErrRecordingEnded) {
+		if err = n.waitForStop(ctx, served); err == nil || errors.Is(err, ErrRecordingEnded) {
 			n.stopGracefully()
 		}
 	}
-	n.shutdown(server)
+	n.shutdownServer(server)
 	for range served { // closed once Serve has returned
 	}
 	return errors.Join(err, n.Close())
 }
 
-// await blocks until ctx is done, and returns nil, or until the node must stop for another reason, which it returns.
-func (n *Node) await(ctx context.Context, served <-chan error) error {
+// waitForStop blocks until the node must stop. It returns nil if ctx is done. Otherwise it returns the reason: the
+// server failed, the engine halted, or the node must restart to begin a new recording.
+func (n *Node) waitForStop(ctx context.Context, served <-chan error) error {
 	recorded, leave := n.engine.recordingEnded, (<-chan time.Time)(nil)
 	if !n.config.Recording.Again {
 		recorded = nil
@@ -180,7 +181,7 @@ func (n *Node) await(ctx context.Context, served <-chan error) error {
 			recorded = nil
 			leave = time.After(minRecordingUptime - time.Since(n.created))
 		case <-leave:
-			if n.mayRestart(time.Now()) {
+			if n.canRestartForRecording(time.Now()) {
 				n.logger.Info("node is restarting to begin a new recording")
 				return ErrRecordingEnded
 			}

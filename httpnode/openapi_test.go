@@ -92,7 +92,7 @@ func TestDescribedCodes(t *testing.T) {
 	var actual, used []string
 	inspectSource(t, func(_ string, n ast.Node) {
 		if spec, ok := n.(*ast.ValueSpec); ok {
-			if name, ok := spec.Type.(*ast.Ident); ok && name.Name == "code" {
+			if name, ok := spec.Type.(*ast.Ident); ok && name.Name == "errorCode" {
 				for _, value := range spec.Values {
 					actual = append(actual, textOf(value))
 				}
@@ -115,7 +115,7 @@ func queryReaders() map[string]func(query string) bool {
 	onKey := func(op wire.Op) func(string) bool {
 		return func(query string) bool {
 			asked := requestOptions{op: op}
-			asked.query(query)
+			asked.parseQuery(query)
 			return !reflect.DeepEqual(asked, requestOptions{op: op}) && !strings.Contains(asked.problem, "is not supported") &&
 				!strings.Contains(asked.problem, "is not a parameter")
 		}
@@ -132,7 +132,7 @@ func queryReaders() map[string]func(query string) bool {
 			return !strings.Contains(problem, "is not a parameter")
 		},
 		"listKeys stream": func(query string) bool {
-			_, problem := parseStreamQuery(httptest.NewRequest(http.MethodGet, "/?"+query, http.NoBody))
+			_, problem := parseWatchQuery(httptest.NewRequest(http.MethodGet, "/?"+query, http.NoBody))
 			return !strings.Contains(problem, "is not a parameter")
 		},
 	}

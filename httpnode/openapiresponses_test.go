@@ -186,7 +186,7 @@ func TestDescribedResponses(t *testing.T) {
 	rows := slices.Concat(apitest.BadInputCases(limits), apitest.JSONValueCases(limits), apitest.UnusualKeyCases(limits))
 	apitest.RunCases(t, client, urls[:1], nil, rows)
 
-	const key, stream = keyPrefix + "described", "Accept: text/event-stream"
+	const key, stream = keyPathPrefix + "described", "Accept: text/event-stream"
 	for _, row := range []apitest.Case{
 		{Method: "PUT", Path: key + "?session=cookie&w=all", Body: `{"value":1,"ttl":600}`, Status: 201},
 		{Method: "GET", Path: key, Header: "X-Request-Id: a", Status: 200},

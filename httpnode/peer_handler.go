@@ -10,43 +10,43 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
 )
 
-// connect creates the engine, the peer transport and the receiver, and wires them together.
-func (n *Node) connect() {
+// connectEngineAndTransport creates the engine, the peer transport and the receiver, and wires them together.
+func (n *Node) connectEngineAndTransport() {
 	n.transport = peers.NewTransport(n.Address(), n.logger, n.guard, n.config.Dialer)
 	n.engine = newEngine(n.config.Log, n.logger, n.transport.Queue)
 	n.engine.flush, n.engine.flushDirectly = n.transport.Flush, n.transport.FlushDirectly
-	n.engine.setPeers = n.transport.Follow
-	n.engine.rejectedByPeers = func(m machine) string { return n.transport.ShutOut(m.Configuration(), m.Up) }
-	n.receiver = peers.NewReceiver(n.transport, n.engine.receive)
-	n.receiver.Frames.Limit = max(n.config.memoryShare(peers.MaxFrames), 8*int64(n.config.MaxValueSize))
+	n.engine.setPeers = n.transport.SetMembers
+	n.engine.rejectedByPeers = func(m stateMachine) string { return n.transport.RejectedByPeersReason(m.Configuration(), m.Up) }
+	n.receiver = peers.NewReceiver(n.transport, n.engine.receiveMessages)
+	n.receiver.Frames.Limit = max(n.config.capToMemoryShare(peers.MaxFrames), 8*int64(n.config.MaxValueSize))
 }
 
-// servePeer feeds a peer's messages to the machine, and responds with 204 after the last one.
-func (n *Node) servePeer(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
+// servePeerMessages feeds a peer's messages to the machine, and responds with 204 after the last one.
+func (n *Node) servePeerMessages(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
 	err := n.receiver.Receive(w, r)
 	switch stopped := n.engine.err(); {
 	case stopped != nil:
 		rejectStopped(w, r, stopped)
 	case errors.Is(err, peers.ErrBusy):
-		unavailable(w, r, clientMessage(err))
+		writeUnavailable(w, r, errorTextForClient(err))
 	case err != nil:
-		fail(w, r, http.StatusBadRequest, clientMessage(err))
+		writeError(w, r, http.StatusBadRequest, errorTextForClient(err))
 	default:
 		w.WriteHeader(http.StatusNoContent)
 	}
 }
 
-// releaseOf returns the release of a member: its number, "earlier" for a release before 0.4.0, or "" if the node has
-// not heard from the member.
-func (n *Node) releaseOf(address string) string {
-	runs, heard := n.transport.Release(address)
+// memberRelease returns the release of a member: its number, "earlier" for a release before 0.4.0, or "" if the node
+// has not heard from the member.
+func (n *Node) memberRelease(address string) string {
+	version, heard := n.transport.PeerRelease(address)
 	switch {
 	case address == n.Address():
 		return release.Current.String()
 	case !heard:
 		return ""
-	case runs == 0:
+	case version == 0:
 		return "earlier"
 	}
-	return runs.String()
+	return version.String()
 }

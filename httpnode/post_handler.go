@@ -12,144 +12,146 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
 )
 
-// keyRequest is a parsed request on a key, or a transaction. If Write has changes, it is submitted to the machine
-// instead of request.
+// keyRequest is a parsed request on one key, or a parsed transaction. A POST, a transaction or an idempotent write has
+// changes in Write, and is submitted to the state machine in that form. For other requests, the request field is
+// submitted.
 type keyRequest struct {
 	wire.Write
 	request core.Request // Op follows the HTTP method; a transaction has no Key
 	session cookieSession
-	memory  budget.Reservation // for the decoded request
+	memory  budget.Reservation // the memory reserved for this decoded request
 
-	oversized *wire.Change // the change whose insertion exceeds the set limit, if any; its elements are not decoded
+	// oversized is the change, if any, that inserts more elements than a set can hold. Its elements are not decoded.
+	oversized *wire.Change
 }
 
-// post changes a counter, a set or a lease.
-func (k *keyHandler) post(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
-	o := keyRequest{request: core.Request{Op: wire.OpChange, Key: key(params)}, memory: k.decoded.Reserve()}
-	defer o.memory.Release()
-	if !checkKey(w, r, o.request.Key) || !checkOrigin(w, r) || !k.readPost(w, r, &o) {
-		k.stats.invalid(wire.OpChange)
+// servePost handles a POST on a key, which changes a counter, a set or a lease.
+func (k *keyHandler) servePost(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
+	req := keyRequest{request: core.Request{Op: wire.OpChange, Key: keyFromPath(params)}, memory: k.decoded.NewReservation()}
+	defer req.memory.Release()
+	if !checkKey(w, r, req.request.Key) || !checkOrigin(w, r) || !k.parsePost(w, r, &req) {
+		k.stats.recordInvalid(wire.OpChange)
 		return
 	}
-	k.changeKey(w, r, &o)
+	k.executeChange(w, r, &req)
 }
 
-// postTransaction writes several keys atomically.
-func (k *keyHandler) postTransaction(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
-	o := keyRequest{request: core.Request{Op: wire.OpChange}, memory: k.decoded.Reserve()}
-	defer o.memory.Release()
+// serveTransaction handles a POST that writes several keys atomically.
+func (k *keyHandler) serveTransaction(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
+	req := keyRequest{request: core.Request{Op: wire.OpChange}, memory: k.decoded.NewReservation()}
+	defer req.memory.Release()
 	switch {
-	case !checkOrigin(w, r) || !k.readTransaction(w, r, &o):
-		k.stats.invalid(wire.OpChange)
-	case k.authorizeChanges(w, r, o.Changes):
-		k.runTransaction(w, r, &o)
+	case !checkOrigin(w, r) || !k.parseTransaction(w, r, &req):
+		k.stats.recordInvalid(wire.OpChange)
+	case k.authorizeChanges(w, r, req.Changes):
+		k.executeTransaction(w, r, &req)
 	}
 }
 
-// readPost parses a POST on a key. If that is invalid, it writes the error response and returns false.
-func (k *keyHandler) readPost(w http.ResponseWriter, r *http.Request, o *keyRequest) bool {
-	b := k.takeBody()
+// parsePost parses a POST on a key. If that is invalid, it writes the error response and returns false.
+func (k *keyHandler) parsePost(w http.ResponseWriter, r *http.Request, req *keyRequest) bool {
+	b := k.newBodyBuffer()
 	defer b.release()
-	t := requestOptions{op: wire.OpChange}
-	d := changeDraft{opts: &t, Change: wire.Change{Key: o.request.Key}}
-	err := b.object(r, k.bodyLimit(), &o.memory, changeFootprint, func(name []byte, value span) {
+	opts := requestOptions{op: wire.OpChange}
+	d := changeDraft{opts: &opts, Change: wire.Change{Key: req.request.Key}}
+	err := b.readJSONObject(r, k.bodyLimit(), &req.memory, changeEstimator, func(name []byte, value jsonSpan) {
 		switch {
-		case t.problem != "":
-		case d.member(string(name), value):
+		case opts.problem != "":
+		case d.parseOperationMember(string(name), value):
 		case optionKindOf(name) != optUnknown:
-			t.member(name, value)
+			opts.parseBodyMember(name, value)
 		default:
-			t.reject("%.100q is not a field of a POST: "+keyActions, name)
+			opts.recordError("%.100q is not a field of a POST: "+keyActionsHint, name)
 		}
 	})
 	if err != nil {
-		failBody(w, r, err)
+		writeBodyError(w, r, err)
 		return false
 	}
-	t.complete(k.engine, r, &o.request, &o.session)
+	opts.parseQueryAndHeaders(k.engine, r, &req.request, &req.session)
 	if d.Action == 0 && d.Bounds == nil {
-		t.reject("Action is missing: " + keyActions)
+		opts.recordError("Action is missing: " + keyActionsHint)
 	}
-	d.If = t.cond
-	d.finish(t.ttl, k.maxKeyLength)
-	return k.finishPost(w, r, &t, o, []changeDraft{d})
+	d.If = opts.cond
+	d.validate(opts.ttl, k.maxKeyLength)
+	return k.validateAndCopyChanges(w, r, &opts, req, []changeDraft{d})
 }
 
-// readTransaction parses a transaction. If that is invalid, it writes the error response and returns false.
-func (k *keyHandler) readTransaction(w http.ResponseWriter, r *http.Request, o *keyRequest) bool {
-	b := k.takeBody()
+// parseTransaction parses a transaction. If that is invalid, it writes the error response and returns false.
+func (k *keyHandler) parseTransaction(w http.ResponseWriter, r *http.Request, req *keyRequest) bool {
+	b := k.newBodyBuffer()
 	defer b.release()
-	t := requestOptions{op: wire.OpChange}
-	var list span
+	opts := requestOptions{op: wire.OpChange}
+	var list jsonSpan
 	keys := wire.MaxChanges * int64(len(`\u0000`)*k.maxKeyLength)
 	limit := k.bodyLimit() + int64(k.maxValueSize) + keys // room for one more value, for if-value
-	err := b.object(r, limit, &o.memory, changeFootprint, func(name []byte, value span) {
+	err := b.readJSONObject(r, limit, &req.memory, changeEstimator, func(name []byte, value jsonSpan) {
 		switch m := optionKindOf(name); {
-		case t.problem != "":
+		case opts.problem != "":
 		case string(name) == "changes":
 			list = value
 		case m == optUnknown || m == optCondition:
-			t.reject("%.100q is not a field of a transaction; the fields are changes, causal-metadata, w and until", name)
+			opts.recordError("%.100q is not a field of a transaction; the fields are changes, causal-metadata, w and until", name)
 		default:
-			t.member(name, value)
+			opts.parseBodyMember(name, value)
 		}
 	})
 	if err != nil {
-		failBody(w, r, err)
+		writeBodyError(w, r, err)
 		return false
 	}
 	if isConditional(r.Header) {
-		t.reject("The headers If-Match and If-None-Match do not apply to a transaction; set if-match or if-none-match on a change")
+		opts.recordError("The headers If-Match and If-None-Match do not apply to a transaction; set if-match or if-none-match on a change")
 	}
-	if t.complete(k.engine, r, &o.request, &o.session); t.ttl != 0 {
-		t.reject("ttl does not apply to a whole transaction; set it on a change")
+	if opts.parseQueryAndHeaders(k.engine, r, &req.request, &req.session); opts.ttl != 0 {
+		opts.recordError("ttl does not apply to a whole transaction; set it on a change")
 	}
-	return k.finishPost(w, r, &t, o, readChanges(&t, list, k.maxKeyLength))
+	return k.validateAndCopyChanges(w, r, &opts, req, parseChanges(&opts, list, k.maxKeyLength))
 }
 
-// finishPost checks the options and size of a POST and decodes the drafts into o. On failure it writes the error
-// response and returns false.
-func (k *keyHandler) finishPost(w http.ResponseWriter, r *http.Request, t *requestOptions, o *keyRequest, drafts []changeDraft) bool {
+// validateAndCopyChanges checks the options and the total size of a POST, and copies the parsed changes out of the body
+// into req. On failure it writes the error response and returns false.
+func (k *keyHandler) validateAndCopyChanges(w http.ResponseWriter, r *http.Request, opts *requestOptions, req *keyRequest, drafts []changeDraft) bool {
 	size := 0
-	o.Changes = make([]wire.Change, len(drafts))
+	req.Changes = make([]wire.Change, len(drafts))
 	for i := range drafts {
-		o.Changes[i] = drafts[i].Change
-		size += drafts[i].size()
+		req.Changes[i] = drafts[i].Change
+		size += drafts[i].valueSize()
 	}
-	if t.apply(&o.Write); !t.check(w, r) {
+	if opts.applyToWrite(&req.Write); !opts.checkOrWriteError(w, r) {
 		return false
 	}
 	switch {
 	case size <= k.maxValueSize:
 		for i := range drafts {
-			if !drafts[i].decode(k.maxSetSize) {
-				o.oversized = &o.Changes[i]
+			if !drafts[i].copyValues(k.maxSetSize) {
+				req.oversized = &req.Changes[i]
 				break
 			}
-			o.Changes[i] = drafts[i].Change
+			req.Changes[i] = drafts[i].Change
 		}
-		o.memory.Shrink(changeFootprint.ofRequest(o))
+		req.memory.Shrink(changeEstimator.estimateRequest(req))
 		return true
-	case len(o.Changes) == 1:
-		fail(w, r, http.StatusRequestEntityTooLarge, "Value is too large")
+	case len(req.Changes) == 1:
+		writeError(w, r, http.StatusRequestEntityTooLarge, "Value is too large")
 	default:
-		fail(w, r, http.StatusRequestEntityTooLarge, "Values are too large: their total size must not exceed the limit for one value")
+		writeError(w, r, http.StatusRequestEntityTooLarge, "Values are too large: their total size must not exceed the limit for one value")
 	}
 	return false
 }
 
-var sites = http.NewCrossOriginProtection()
+var crossOriginProtection = http.NewCrossOriginProtection()
 
 // checkOrigin rejects a cross-site POST that a browser would send without a preflight request, and reports whether
 // the request may proceed. Browsers do send a preflight for PUT, DELETE and a POST of JSON, so a proxy can allow
 // those.
 func checkOrigin(w http.ResponseWriter, r *http.Request) bool {
-	if sites.Check(r) == nil {
+	if crossOriginProtection.Check(r) == nil {
 		return true
 	}
 	if kind, _, _ := mime.ParseMediaType(strings.Join(r.Header["Content-Type"], ",")); kind == jsonType[0] {
 		return true
 	}
-	fail(w, r, http.StatusForbidden, "A cross-site POST requires Content-Type: application/json. Nothing was written")
+	writeError(w, r, http.StatusForbidden, "A cross-site POST requires Content-Type: application/json. Nothing was written")
 	return false
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-const keyX = keyPrefix + "x"
+const keyX = keyPathPrefix + "x"
 
 func list(changes ...string) string { return `{"changes":[` + strings.Join(changes, ",") + `]}` }
 
@@ -31,7 +31,7 @@ func byteTexts(texts ...string) (all [][]byte) {
 func TestWritesSentToMachine(t *testing.T) {
 	one, two := wire.TagOf([]byte("1")), wire.TagOf([]byte(`{"a":[2]}`))
 	quoted := entityTag([]byte("1"))
-	id := []string{idempotencyKey, "7f"}
+	id := []string{idempotencyKeyHeader, "7f"}
 	type changes = []wire.Change
 	add := changes{{Key: "x", Action: wire.Add, Amount: 1}}
 	both := changes{{Key: "a", Action: wire.Put, Value: []byte("null")}, {Key: "b", Action: wire.Delete}}
@@ -42,7 +42,7 @@ func TestWritesSentToMachine(t *testing.T) {
 		want                 wire.Write
 	}{
 		{"POST", keyX, `{"add":1,"min":null,"insert":null,"ttl":null}`, nil, wire.Write{Changes: add}},
-		{"POST", keyX, `{"add":1}`, []string{idempotencyKey, `"a b"`}, wire.Write{ID: "a b", Changes: add}},
+		{"POST", keyX, `{"add":1}`, []string{idempotencyKeyHeader, `"a b"`}, wire.Write{ID: "a b", Changes: add}},
 		{"POST", keyX + "?w=1", `{"add":1}`, nil, wire.Write{Alone: true, Changes: add}},
 		{"POST", keyX + "?w=1", `{"min":0,"add":-9007199254740991}`, nil, wire.Write{Changes: changes{
 			{Key: "x", Action: wire.Add, Amount: -wire.MaxCount, Bounds: &wire.Bounds{Max: wire.MaxCount}}}}},
@@ -90,7 +90,7 @@ func TestWritesKeepOptions(t *testing.T) {
 	} {
 		var asked []core.Request
 		n := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusShardDown}, &asked), Config{})
-		do(n.Handler(), request[0], request[1], request[2], idempotencyKey, "1")
+		do(n.Handler(), request[0], request[1], request[2], idempotencyKeyHeader, "1")
 		if len(asked) != 1 || asked[0].Tokens != "T" || asked[0].Copies != core.CopiesAll {
 			t.Errorf("%s: the machine was asked %+v", request, asked)
 		}
@@ -157,7 +157,7 @@ func TestBadWrites(t *testing.T) {
 		`{"key":"x","if-match":"*","if-value":1}`:           "if-match and if-value cannot be combined",
 		`{"key":"x","lease":1,"ttl":1,"if-lease":1}`:        "can never hold",
 		`{"key":"` + strings.Repeat("k", 21) + `","add":1}`: "Key is too long",
-		`{"key":{"url":"` + hidden + `"},"delete":true}`:    reservedKey,
+		`{"key":{"url":"` + hidden + `"},"delete":true}`:    reservedKeyMessage,
 	} {
 		refused(400, want, "POST", listingPath, list(`{"key":"a","value":1}`, change))
 	}
@@ -167,7 +167,7 @@ func TestBadWrites(t *testing.T) {
 		list(strings.Repeat(one+",", 128) + one):        "changes has 129 elements",
 		`{"ttl":1,"changes":[` + one + `]}`:             "set it on a change",
 		`{"if-match":"*","changes":[` + one + `]}`:      `"if-match" is not a field of a transaction`,
-		`{"causal-metadata":1,"changes":[` + one + `]}`: wrongMetadata,
+		`{"causal-metadata":1,"changes":[` + one + `]}`: wrongMetadataMessage,
 	} {
 		refused(400, want, "POST", listingPath, body)
 	}
@@ -179,7 +179,7 @@ func TestBadWrites(t *testing.T) {
 	refused(400, `"min" is not a parameter`, "POST", keyX+"?min=0", `{"add":-1}`)
 	refused(400, "can never hold", "POST", keyX, `{"lease":1,"ttl":1}`, ifMatch, "*")
 	refused(400, "Key is too long", "POST", keyX+strings.Repeat("k", 20), `{"add":1}`)
-	refused(404, "Key is missing", "POST", keyPrefix, `{"add":1}`)
+	refused(404, "Key is missing", "POST", keyPathPrefix, `{"add":1}`)
 	refused(503, "until deadline has passed", "POST", keyX+"?until=2000-01-01T00:00:00Z", `{"add":1}`)
 	refused(503, "until deadline has passed", "POST", listingPath+"?until=2000-01-01T00:00:00Z", list(one))
 
@@ -187,23 +187,23 @@ func TestBadWrites(t *testing.T) {
 	refused(413, "Values are too large", "POST", listingPath, list(`{"key":"a","value":`+sixty+`}`, `{"key":"b","insert":[`+sixty+`]}`))
 	refused(413, "Value is too large", "POST", keyX, `{"insert":[`+sixty+`],"remove":[`+sixty+`]}`)
 	refused(413, "Value is too large", "POST", keyX, `{"lease":[`+sixty+`,1234567],"ttl":1}`) // too large once wrapped in a lease value
-	refused(413, "Value is too large", "PUT", keyX, `{"value":[`+sixty+`,`+sixty+`]}`, idempotencyKey, "1")
+	refused(413, "Value is too large", "PUT", keyX, `{"value":[`+sixty+`,`+sixty+`]}`, idempotencyKeyHeader, "1")
 
 	for _, request := range [][3]string{{"PUT", keyX, `{"value":1}`}, {"DELETE", keyX, ``}, {"POST", keyX, `{"add":1}`}, {"POST", listingPath, list(one)}} {
 		method, target, body := request[0], request[1], request[2]
-		refused(400, "given 2 times", method, target, body, idempotencyKey, "a", idempotencyKey, "a")
-		refused(400, "has 0 characters", method, target, body, idempotencyKey, `""`)
-		refused(400, "has 256 characters", method, target, body, idempotencyKey, strings.Repeat("i", 256))
-		refused(400, "printable ASCII", method, target, body, idempotencyKey, "é")
+		refused(400, "given 2 times", method, target, body, idempotencyKeyHeader, "a", idempotencyKeyHeader, "a")
+		refused(400, "has 0 characters", method, target, body, idempotencyKeyHeader, `""`)
+		refused(400, "has 256 characters", method, target, body, idempotencyKeyHeader, strings.Repeat("i", 256))
+		refused(400, "printable ASCII", method, target, body, idempotencyKeyHeader, "é")
 	}
-	refused(400, "so omit w", "POST", keyX+"?w=1", `{"add":1}`, idempotencyKey, "1")
-	refused(400, "so omit w", "PUT", keyX, `{"value":1,"w":1}`, idempotencyKey, "1", ifMatch, "*")
-	refused(400, "so omit w", "POST", listingPath+"?w=1", list(one, `{"key":"b","value":1}`), idempotencyKey, "1")
+	refused(400, "so omit w", "POST", keyX+"?w=1", `{"add":1}`, idempotencyKeyHeader, "1")
+	refused(400, "so omit w", "PUT", keyX, `{"value":1,"w":1}`, idempotencyKeyHeader, "1", ifMatch, "*")
+	refused(400, "so omit w", "POST", listingPath+"?w=1", list(one, `{"key":"b","value":1}`), idempotencyKeyHeader, "1")
 
 	for _, method := range []string{"GET", "PUT", "DELETE", "POST"} {
-		refused(400, reservedKey, method, keyPrefix+hidden, `{"value":1}`)
+		refused(400, reservedKeyMessage, method, keyPathPrefix+hidden, `{"value":1}`)
 	}
-	refused(400, reservedKey, "GET", listingPath+"?key=a&key="+hidden, ``)
+	refused(400, reservedKeyMessage, "GET", listingPath+"?key=a&key="+hidden, ``)
 }
 
 // TestCrossSitePost checks that cross-site POSTs that need no preflight are rejected.

@@ -128,7 +128,7 @@ func (c *host) serves(t *testing.T) {
 }
 
 func (c *host) identity() (id identity) {
-	c.node.engine.inspect(func(m machine) { id = identity{m.Incarnation(), m.Replica()} })
+	c.node.engine.inspectMachine(func(m stateMachine) { id = identity{m.Incarnation(), m.Replica()} })
 	return id
 }
 

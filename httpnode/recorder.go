@@ -14,28 +14,33 @@ const DefaultMaxRecording = 1 << 30
 
 // Recording configures the recording of the machine's inputs and outputs for later replay.
 type Recording struct {
-	Dir        string // if empty, nothing is recorded
-	MaxBytes   int64  // total for this node; one recording may use half; 0: DefaultMaxRecording
-	HideValues bool   // record only the length of values
-	Again      bool   // Run returns ErrRecordingEnded when the recording is full or its file is gone, so that a new node can start the next; failing to record is not fatal
-	Program    string // version of the program, shown on replay
+	Dir string // if empty, nothing is recorded
+	// MaxBytes limits the total size of this node's recordings; one recording may use half. If 0, it is
+	// DefaultMaxRecording.
+	MaxBytes   int64
+	HideValues bool // record only the length of values
+	// Again makes Run return ErrRecordingEnded when the recording is full or its file is gone, so that the caller can
+	// start a new node with a new recording. If Again is set, a failure to start the recording is not fatal.
+	Again   bool
+	Program string // version of the program, shown on replay
 }
 
 // ErrRecordingEnded is returned by Run if Recording.Again is set and the recording is full or its file is gone.
 var ErrRecordingEnded = errors.New("httpnode: the recording has ended")
 
-// These limits keep a node with little room for recordings out of a restart loop.
+// These limits prevent a restart loop when the size limit for recordings is very small.
 const (
 	minRecordingUptime = 30 * time.Second // minimum uptime before a restart
 	minRecordingTime   = 5 * time.Second  // a recording that fills up sooner has room only for the initial state
 )
 
-// mayRestart reports whether the node may restart now to begin a new recording. Under equal load all recordings fill
-// up at the same time, so the members get ten-second windows in rotation, by their own clocks. A node restarts early
-// in its window, and only if all others are up. By the next window it is either back or known to be down.
-func (n *Node) mayRestart(now time.Time) (may bool) {
+// canRestartForRecording reports whether the node may restart now to begin a new recording. Under equal load the
+// recordings of all nodes fill up at the same time, so the members take turns: each gets a ten-second window, by its
+// own clock. A node restarts only at the start of its window, and only if all other members are up. When the next
+// window begins, the node is either back or known to be down.
+func (n *Node) canRestartForRecording(now time.Time) (may bool) {
 	const turn, early = 10, 3
-	n.engine.inspect(func(m machine) {
+	n.engine.inspectMachine(func(m stateMachine) {
 		c := m.Configuration()
 		if c == nil {
 			return
@@ -49,7 +54,8 @@ func (n *Node) mayRestart(now time.Time) (may bool) {
 	return may
 }
 
-// startRecording starts a recording of the machine that is created from records and position.
+// startRecording creates a recording file if recording is configured. records and position are the initial state of the
+// state machine, which a replay needs.
 func (n *Node) startRecording(records []core.Record, position core.Position) error {
 	r := n.config.Recording
 	if r.Dir == "" {
@@ -91,8 +97,8 @@ func (e *engine) recordOutput() {
 	}
 }
 
-// recordRequestID records that the machine's requests id and more belong to the client request with the X-Request-Id
-// name.
+// recordRequestID notes in the recording that the client request whose X-Request-Id is name caused the state machine
+// requests id and more.
 func (e *engine) recordRequestID(name string, id core.RequestID, more ...core.RequestID) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -28,7 +28,7 @@ func recordCluster(t *testing.T, hide bool, requests [][4]string) (files [][]byt
 		for _, r := range requests {
 			var header []string
 			if r[3] != "" {
-				header = []string{idempotencyKey, fmt.Sprint(r[3], i)}
+				header = []string{idempotencyKeyHeader, fmt.Sprint(r[3], i)}
 			}
 			waitFor(t, r[0]+" "+r[1], func() bool {
 				w := do(n.Handler(), r[0], r[1], r[2], header...)
@@ -70,11 +70,11 @@ func TestHiddenValuesOfChanges(t *testing.T) {
 	const amount = 77_777_777_777
 	add := fmt.Sprintf(`"add":%d,"min":%d`, amount, -amount)
 	requests := [][4]string{
-		{"PUT", keyPrefix + "a", `{"value":"secret"}`, "put"},
-		{"POST", keyPrefix + "a", `{"add":1}`, "unfit"},
-		{"POST", keyPrefix + "counter", "{" + add + "}", "add"},
-		{"POST", keyPrefix + "set", `{"insert":["secret"],"remove":["secret too"]}`, ""},
-		{"POST", keyPrefix + "lease", `{"lease":"secret","ttl":600}`, "take"},
+		{"PUT", keyPathPrefix + "a", `{"value":"secret"}`, "put"},
+		{"POST", keyPathPrefix + "a", `{"add":1}`, "unfit"},
+		{"POST", keyPathPrefix + "counter", "{" + add + "}", "add"},
+		{"POST", keyPathPrefix + "set", `{"insert":["secret"],"remove":["secret too"]}`, ""},
+		{"POST", keyPathPrefix + "lease", `{"lease":"secret","ttl":600}`, "take"},
 		{"POST", listingPath, list(`{"key":"b","value":"secret"}`, `{"key":"c",`+add+`}`, `{"key":"set","insert":["secret three"]}`), "all"},
 		{"POST", listingPath, list(`{"key":"d","lease":"secret","ttl":600}`, `{"key":"e","value":"secret"}`), "lease"},
 		{"GET", listingPath + "?values=true"},
@@ -105,12 +105,12 @@ func TestHiddenValuesOfChanges(t *testing.T) {
 func TestHiddenValuesReplay(t *testing.T) {
 	several := list(`{"key":"a","value":"secret"}`, `{"key":"b","value":[1,2]}`, `{"key":"c","delete":true}`)
 	for _, file := range recordCluster(t, true, [][4]string{
-		{"PUT", keyPrefix + "c?w=1", `{"value":"secret"}`, "alone"},
-		{"PUT", keyPrefix + "b", `{"value":"secret"}`, "decided"},
+		{"PUT", keyPathPrefix + "c?w=1", `{"value":"secret"}`, "alone"},
+		{"PUT", keyPathPrefix + "b", `{"value":"secret"}`, "decided"},
 		{"POST", listingPath, several, "several"},
 		{"POST", listingPath + "?w=1", several},
 		{"GET", listingPath + "?values=true"},
-		{"DELETE", keyPrefix + "a", "", "delete"},
+		{"DELETE", keyPathPrefix + "a", "", "delete"},
 	}) {
 		if err := replays(file); !errors.Is(err, io.EOF) {
 			t.Error(err)

@@ -29,7 +29,7 @@ const (
 	optUntil                          // until
 	optTTL                            // ttl
 	optCondition                      // another store's name for a condition
-	optForeignW                       // another store's name for w
+	optForeignW                       // another store's name for the write concern
 	optForeignTTL                     // another store's name for ttl
 )
 
@@ -55,18 +55,18 @@ var optionKinds = map[string]optionKind{
 // maxOptionName is the length of the longest name in optionKinds.
 const maxOptionName = len("conditionexpression")
 
-// otherConditions lists the conditional headers that are not supported for writes. If-Modified-Since and If-Range are
-// absent because RFC 9110 gives them no meaning for writes.
-var otherConditions = [...]string{"If-Unmodified-Since", "If"}
+// unsupportedConditionHeaders lists the conditional headers that are not supported for writes. If-Modified-Since and
+// If-Range are absent because RFC 9110 gives them no meaning for writes.
+var unsupportedConditionHeaders = [...]string{"If-Unmodified-Since", "If"}
 
 func optionKindOf[text string | []byte](name text) optionKind {
 	var buf [maxOptionName]byte
-	return optionKinds[string(normalizeName(name, &buf))]
+	return optionKinds[string(normalizeOptionName(name, &buf))]
 }
 
-// normalizeName converts name to lower case and removes hyphens and underscores. It returns nil if the result is too
-// long to be in optionKinds.
-func normalizeName[text string | []byte](name text, buf *[maxOptionName]byte) []byte {
+// normalizeOptionName converts name to lower case and removes hyphens and underscores. It returns nil if the result is
+// too long to be in optionKinds.
+func normalizeOptionName[text string | []byte](name text, buf *[maxOptionName]byte) []byte {
 	n := 0
 	for i := range len(name) {
 		c := name[i]
@@ -87,124 +87,127 @@ func normalizeName[text string | []byte](name text, buf *[maxOptionName]byte) []
 // requestOptions holds the value and the options of a request on a key.
 type requestOptions struct {
 	op        wire.Op
-	value     span
-	token     span   // causal-metadata from the body
-	tokens    []byte // causal-metadata from the query
-	cookie    bool   // session=cookie was given
+	value     jsonSpan
+	token     jsonSpan // causal-metadata from the body
+	tokens    []byte   // causal-metadata from the query
+	cookie    bool     // session=cookie was given
 	copies    core.Copies
 	hasCopies bool // w was given
 	ttl       uint32
 	cond      core.Condition
 	id        string // the idempotency key, or ""
-	late      bool   // until has passed
+	late      bool   // the deadline in the until option has passed
 	problem   string // the first error, or ""
 }
 
-func (t *requestOptions) reject(format string, args ...any) {
-	if t.problem == "" {
-		t.problem = fmt.Sprintf(format, args...)
+func (opts *requestOptions) recordError(format string, args ...any) {
+	if opts.problem == "" {
+		opts.problem = fmt.Sprintf(format, args...)
 	}
 }
 
-// member parses a member of the body. It ignores options that are null, and options of other stores that are false.
-func (t *requestOptions) member(name []byte, value span) {
+// parseBodyMember parses a member of the body. It ignores options that are null, and options of other stores that are
+// false.
+func (opts *requestOptions) parseBodyMember(name []byte, value jsonSpan) {
 	if string(name) == "value" {
-		t.value = value
+		opts.value = value
 		return
 	}
 	switch m := optionKindOf(name); {
 	case m == optUnknown:
-	case m == optMetadata && t.token.text != nil:
-		t.reject("causal-metadata is given twice")
+	case m == optMetadata && opts.token.text != nil:
+		opts.recordError("causal-metadata is given twice")
 	case m == optMetadata:
-		t.token = value
+		opts.token = value
 	case value.isNull(), m > optTTL && string(value.text) == "false":
 	case (m == optWriteConcern || m == optUntil) && value.isString():
-		t.set(m, string(name), value.str())
+		opts.setWriteOption(m, string(name), value.stringValue())
 	default:
-		t.set(m, string(name), string(value.text))
+		opts.setWriteOption(m, string(name), string(value.text))
 	}
 }
 
-// query parses the query parameters. A write with a malformed query is rejected, because the query may contain
+// parseQuery parses the query parameters. A write with a malformed query is rejected, because the query may contain
 // options.
-func (t *requestOptions) query(raw string) {
+func (opts *requestOptions) parseQuery(raw string) {
 	parameters, err := url.ParseQuery(raw)
-	if err != nil && t.op.Writes() {
-		t.reject("The query is malformed, and may contain a write concern")
+	if err != nil && opts.op.Writes() {
+		opts.recordError("The query is malformed, and may contain a write concern")
 	}
-	t.cookie = parameters.Get(sessionParameter) == sessionAsCookie
+	opts.cookie = parameters.Get(sessionParameter) == sessionAsCookie
 	for name, texts := range parameters {
 		m := optionKindOf(name)
-		if m == optUnknown && t.op == wire.OpChange && name != sessionParameter { // it may be a bound that belongs in the body
-			t.reject("%.100q is not a parameter of a POST; the parameters are w, until, ttl, causal-metadata and session", name)
+		if m == optUnknown && opts.op == wire.OpChange && name != sessionParameter { // it may be a bound that belongs in the body
+			opts.recordError("%.100q is not a parameter of a POST; the parameters are w, until, ttl, causal-metadata and session", name)
 		}
 		for _, text := range texts {
 			if m == optMetadata {
-				t.tokens = append(append(t.tokens, ','), text...)
+				opts.tokens = append(append(opts.tokens, ','), text...)
 			} else {
-				t.set(m, name, text)
+				opts.setWriteOption(m, name, text)
 			}
 		}
 	}
 }
 
-// headers parses the idempotency key and the condition of a write, and rejects unsupported conditional headers.
-func (t *requestOptions) headers(header http.Header) {
-	if t.op.Writes() {
-		when, problem := conditionOf(header)
-		if t.cond = when; problem != "" {
-			t.reject("%s", problem)
+// parseHeaders parses the idempotency key and the condition of a write, and rejects unsupported conditional headers.
+func (opts *requestOptions) parseHeaders(header http.Header) {
+	if opts.op.Writes() {
+		when, problem := parseWriteCondition(header)
+		if opts.cond = when; problem != "" {
+			opts.recordError("%s", problem)
 		}
-		if ids := header[idempotencyKey]; len(ids) > 0 {
-			t.setID(ids)
+		if ids := header[idempotencyKeyHeader]; len(ids) > 0 {
+			opts.setIdempotencyKey(ids)
 		}
 	}
-	for _, name := range otherConditions {
+	for _, name := range unsupportedConditionHeaders {
 		if len(header[name]) > 0 {
-			t.set(optCondition, name, "")
+			opts.setWriteOption(optCondition, name, "")
 		}
 	}
 }
 
-// complete parses the query, headers and cookies, and sets the request's Tokens and Copies.
-func (t *requestOptions) complete(e *engine, r *http.Request, request *core.Request, session *cookieSession) {
+// parseQueryAndHeaders parses the query, headers and cookies of r, and sets request.Tokens and request.Copies. It must
+// be called after the body has been parsed.
+func (opts *requestOptions) parseQueryAndHeaders(e *engine, r *http.Request, request *core.Request, session *cookieSession) {
 	if r.URL.RawQuery != "" {
-		t.query(r.URL.RawQuery)
+		opts.parseQuery(r.URL.RawQuery)
 	}
-	t.headers(r.Header)
+	opts.parseHeaders(r.Header)
 	var ok bool
-	if request.Tokens, ok = requestTokens(r, t.token); !ok {
-		t.reject(wrongMetadata)
+	if request.Tokens, ok = requestTokens(r, opts.token); !ok {
+		opts.recordError(wrongMetadataMessage)
 	}
-	session.wanted = t.cookie
-	session.read(e, r, t.token.text != nil)
-	if t.token.text == nil {
-		request.Tokens += string(t.tokens) + session.tokens()
+	session.wanted = opts.cookie
+	session.readCookies(e, r, opts.token.text != nil)
+	if opts.token.text == nil {
+		request.Tokens += string(opts.tokens) + session.tokenListSuffix()
 	}
-	request.Copies = t.copies
+	request.Copies = opts.copies
 }
 
-// apply sets the idempotency key of a write, and sets Alone if the client requested w=1 and the write needs no
-// quorum. If it does need one, w=1 with an idempotency key is an error. Without a key, w=1 is only a lower bound, as
-// for a conditional PUT.
-func (t *requestOptions) apply(write *wire.Write) {
-	write.ID = t.id
-	if !t.hasCopies || t.copies != core.CopiesOne || t.problem != "" {
+// applyToWrite copies the idempotency key to write. If the client requested w=1 and the write needs no quorum, it also
+// sets write.Alone, so that one replica suffices. For a write that needs a quorum, w=1 is an error if there is an
+// idempotency key. Without such a key, w=1 is treated as a minimum, as for a conditional PUT.
+func (opts *requestOptions) applyToWrite(write *wire.Write) {
+	write.ID = opts.id
+	if !opts.hasCopies || opts.copies != core.CopiesOne || opts.problem != "" {
 		return
 	}
-	if write.Alone = !write.NeedsQuorum(); !write.Alone && t.id != "" {
-		t.reject("w=1 can be combined with an Idempotency-Key only in an unconditional PUT or DELETE; this write needs a quorum, so omit w")
+	if write.Alone = !write.NeedsQuorum(); !write.Alone && opts.id != "" {
+		opts.recordError("w=1 can be combined with an Idempotency-Key only in an unconditional PUT or DELETE; this write needs a quorum, so omit w")
 	}
 }
 
-// check reports whether the request is valid and in time. If not, it writes the error response.
-func (t *requestOptions) check(w http.ResponseWriter, r *http.Request) bool {
+// checkOrWriteError reports whether the options are valid and the request's deadline has not passed. If not, it writes
+// the error response.
+func (opts *requestOptions) checkOrWriteError(w http.ResponseWriter, r *http.Request) bool {
 	switch {
-	case t.problem != "":
-		fail(w, r, http.StatusBadRequest, t.problem)
-	case t.late:
-		unavailable(w, r, "The until deadline has passed on this node's clock; nothing was written")
+	case opts.problem != "":
+		writeError(w, r, http.StatusBadRequest, opts.problem)
+	case opts.late:
+		writeUnavailable(w, r, "The until deadline has passed on this node's clock; nothing was written")
 	default:
 		return true
 	}
@@ -212,76 +215,78 @@ func (t *requestOptions) check(w http.ResponseWriter, r *http.Request) bool {
 }
 
 const (
-	idempotencyKey = "Idempotency-Key"
-	maxIDLength    = 255
+	idempotencyKeyHeader    = "Idempotency-Key"
+	maxIdempotencyKeyLength = 255
 )
 
-func (t *requestOptions) setID(ids []string) {
+func (opts *requestOptions) setIdempotencyKey(ids []string) {
 	id := ids[0]
 	if len(id) >= 2 && id[0] == '"' && id[len(id)-1] == '"' {
 		id = id[1 : len(id)-1]
 	}
 	switch {
 	case len(ids) > 1:
-		t.reject("Idempotency-Key is given %d times; send it once", len(ids))
+		opts.recordError("Idempotency-Key is given %d times; send it once", len(ids))
 	case strings.ContainsFunc(id, func(c rune) bool { return c < ' ' || c > '~' }):
-		t.reject("Idempotency-Key is %.100q; printable ASCII characters are expected", id)
-	case id == "" || len(id) > maxIDLength:
-		t.reject("Idempotency-Key has %d characters; 1 to %d are expected", len(id), maxIDLength)
+		opts.recordError("Idempotency-Key is %.100q; printable ASCII characters are expected", id)
+	case id == "" || len(id) > maxIdempotencyKeyLength:
+		opts.recordError("Idempotency-Key has %d characters; 1 to %d are expected", len(id), maxIdempotencyKeyLength)
 	default:
-		t.id = id
+		opts.id = id
 	}
 }
 
-// set applies a write option. Reads ignore these options.
-func (t *requestOptions) set(m optionKind, name, text string) {
+// setWriteOption parses and stores one option of a write, or records an error if the option is not supported. It does
+// nothing for a read.
+func (opts *requestOptions) setWriteOption(kind optionKind, name, text string) {
 	switch {
-	case !t.op.Writes():
-	case m == optWriteConcern:
-		t.setCopies(text)
-	case m == optUntil:
-		t.setUntil(text)
-	case m == optCondition:
-		t.reject("%.100s is not supported; use the header If-Match or If-None-Match for a conditional write. Nothing was written", name)
-	case m == optForeignW:
-		t.reject("%.100s is not supported; use w=majority or w=all to wait for more replicas. Nothing was written", name)
-	case t.op == wire.OpDelete:
-	case m == optTTL:
-		t.setTTL(text)
-	case m == optForeignTTL:
-		t.reject("%.100s is not supported; use ttl to set a time to live in seconds. Nothing was written", name)
+	case !opts.op.Writes():
+	case kind == optWriteConcern:
+		opts.setWriteConcern(text)
+	case kind == optUntil:
+		opts.checkDeadline(text)
+	case kind == optCondition:
+		opts.recordError("%.100s is not supported; use the header If-Match or If-None-Match for a conditional write. Nothing was written", name)
+	case kind == optForeignW:
+		opts.recordError("%.100s is not supported; use w=majority or w=all to wait for more replicas. Nothing was written", name)
+	case opts.op == wire.OpDelete:
+	case kind == optTTL:
+		opts.setTTL(text)
+	case kind == optForeignTTL:
+		opts.recordError("%.100s is not supported; use ttl to set a time to live in seconds. Nothing was written", name)
 	}
 }
 
-func (t *requestOptions) setCopies(text string) {
+func (opts *requestOptions) setWriteConcern(text string) {
 	copies, known := map[string]core.Copies{"1": core.CopiesOne, "majority": core.CopiesMajority, "all": core.CopiesAll}[strings.ToLower(text)]
 	switch {
 	case !known:
-		t.reject("Write concern w is not 1, majority or all")
-	case t.hasCopies && t.copies != copies:
-		t.reject("Write concern w is given twice")
+		opts.recordError("Write concern w is not 1, majority or all")
+	case opts.hasCopies && opts.copies != copies:
+		opts.recordError("Write concern w is given twice")
 	}
-	t.copies, t.hasCopies = copies, true
+	opts.copies, opts.hasCopies = copies, true
 }
 
-// setUntil checks the deadline of a write. A request can be delayed for a long time, for example by a broken link,
-// while its client moves on. Applying it late would undo newer writes.
-func (t *requestOptions) setUntil(text string) {
+// checkDeadline parses the until option of a write and records whether that time has passed. A request can be delayed
+// for a long time, for example by a broken link, while its client gives up and sends newer writes. Applying the delayed
+// write would overwrite those.
+func (opts *requestOptions) checkDeadline(text string) {
 	until, err := time.Parse(time.RFC3339, text)
 	if err != nil {
-		t.reject("until is %.100q; a time such as 2026-01-31T12:00:00Z is expected", text)
+		opts.recordError("until is %.100q; a time such as 2026-01-31T12:00:00Z is expected", text)
 	}
-	t.late = t.late || time.Now().After(until)
+	opts.late = opts.late || time.Now().After(until)
 }
 
-func (t *requestOptions) setTTL(text string) {
+func (opts *requestOptions) setTTL(text string) {
 	n, err := strconv.ParseFloat(text, 64)
 	switch {
 	case err != nil || n < 1 || n > math.MaxUint32 || n != math.Trunc(n):
-		t.reject("ttl is %s; a whole number of seconds from 1 to %d is expected", cmp.Or(fmt.Sprintf("%.100s", text), "empty"), uint32(MaxTTL/time.Second))
-	case t.ttl != 0 && t.ttl != uint32(n):
-		t.reject("ttl is given twice: %d and %d", t.ttl, uint32(n))
+		opts.recordError("ttl is %s; a whole number of seconds from 1 to %d is expected", cmp.Or(fmt.Sprintf("%.100s", text), "empty"), uint32(MaxTTL/time.Second))
+	case opts.ttl != 0 && opts.ttl != uint32(n):
+		opts.recordError("ttl is given twice: %d and %d", opts.ttl, uint32(n))
 	default:
-		t.ttl = uint32(n)
+		opts.ttl = uint32(n)
 	}
 }

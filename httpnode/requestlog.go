@@ -22,31 +22,32 @@ func isOpsPath(path string) bool {
 	}
 }
 
-// track is middleware that counts client requests in flight, rejects them while the node drains, and logs them at
-// debug level. A request keeps the id that its client sent. Others get an id only if they are logged or recorded,
-// because generating one costs a tenth of the node's overhead for a GET.
-func (n *Node) track(next http.Handler) http.Handler {
+// trackRequests is middleware that counts the client requests in progress, rejects new ones during shutdown, and logs
+// them at debug level. A request keeps the X-Request-Id that its client sent. Other requests get an id only if they are
+// logged or recorded, because generating one costs a tenth of the node's overhead for a GET.
+func (n *Node) trackRequests(next http.Handler) http.Handler {
 	debug, recorded := n.logger.Enabled(context.Background(), slog.LevelDebug), n.config.Recording.Dir != ""
-	ids := newRequestIDs()
+	ids := newRequestIDGenerator()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if isOpsPath(r.URL.Path) {
 			next.ServeHTTP(w, r)
 			return
 		}
-		id := sentRequestID(r)
+		id := clientRequestID(r)
 		if id == nil && (debug || recorded) {
 			id = ids.next()
 		}
 		if id != nil {
-			w.Header()[idHeader] = id
+			w.Header()[requestIDHeader] = id
 		}
 		n.inFlight.Add(1)
 		defer n.inFlight.Add(-1)
-		if n.leaving.Load() || n.draining.Load() { // the client's next request could hit a closed connection
+		if n.leaving.Load() || n.draining.Load() { // do not let the client reuse a connection that will close
 			w.Header().Set("Connection", "close")
 		}
-		if n.draining.Load() && (r.URL.Path != listingPath || !isWatch(r)) { // watches are rejected by stream.reject
-			unavailable(w, r, clientMessage(errClosed))
+		// Watch requests pass, because eventStream.reject must reject them in a form that makes browsers retry.
+		if n.draining.Load() && (r.URL.Path != listingPath || !isWatchRequest(r)) {
+			writeUnavailable(w, r, errorTextForClient(errClosed))
 			return
 		}
 		if !debug && !recorded {
@@ -56,7 +57,7 @@ func (n *Node) track(next http.Handler) http.Handler {
 		t := &traceWriter{ResponseWriter: w, logger: n.logger, begin: time.Now()}
 		next.ServeHTTP(t, r)
 		if debug {
-			t.log(r, id[0])
+			t.logRequest(r, id[0])
 		}
 		if recorded {
 			n.engine.recordRequestID(id[0], t.number, t.parts...)
@@ -89,7 +90,7 @@ func (t *traceWriter) WriteHeader(status int) {
 func (t *traceWriter) Unwrap() http.ResponseWriter { return t.ResponseWriter }
 
 // traceCall saves the machine's response, if the request is logged or recorded.
-func traceCall(w http.ResponseWriter, request *core.Request, c *call) {
+func traceCall(w http.ResponseWriter, request *core.Request, c *machineCall) {
 	if a, ok := w.(*auditWriter); ok {
 		w = a.ResponseWriter
 	}
@@ -98,29 +99,29 @@ func traceCall(w http.ResponseWriter, request *core.Request, c *call) {
 	}
 }
 
-// traceParts saves the ids of the machine's requests for a listing.
-func traceParts(w http.ResponseWriter, l *lister) {
+// traceListingRequests saves the ids of the machine's requests for a listing.
+func traceListingRequests(w http.ResponseWriter, b *pageBuilder) {
 	if t, ok := w.(*traceWriter); ok {
-		for i := range l.fetched {
-			t.parts = append(t.parts, l.fetched[i].asked...)
+		for i := range b.fetched {
+			t.parts = append(t.parts, b.fetched[i].requestIDs...)
 		}
 	}
 }
 
-func (t *traceWriter) log(r *http.Request, id string) {
+func (t *traceWriter) logRequest(r *http.Request, id string) {
 	attributes := []any{
-		"request_id", id, "method", r.Method, "path", clip(r.URL.Path), "status", t.status,
+		"request_id", id, "method", r.Method, "path", truncateForLog(r.URL.Path), "status", t.status,
 		"duration", time.Since(t.begin), "remote", r.RemoteAddr,
 	}
 	if t.op != 0 {
-		attributes = append(attributes, "op", t.op.String(), "key", clip(t.key), "request", uint64(t.number),
+		attributes = append(attributes, "op", t.op.String(), "key", truncateForLog(t.key), "request", uint64(t.number),
 			"outcome", t.response.Status.String(), "dot", t.response.Dot.String())
 	}
 	t.logger.Debug("request", attributes...)
 }
 
-// clip truncates client-supplied text for a log line.
-func clip(text string) string {
+// truncateForLog truncates client-supplied text for a log line.
+func truncateForLog(text string) string {
 	const longest = 256
 	if len(text) <= longest {
 		return text
@@ -128,8 +129,8 @@ func clip(text string) string {
 	return text[:longest] + "…"
 }
 
-// logAccepted logs a new dot with the request that created it, and the incarnation of the node that received the
-// request.
-func logAccepted(logger *slog.Logger, accepted *core.Accepted) {
+// logAcceptedWrite logs the unique id (dot) of a new write, the request that caused it, and the incarnation of the node
+// that received the request.
+func logAcceptedWrite(logger *slog.Logger, accepted *core.Accepted) {
 	logger.Debug("write accepted", "dot", accepted.Dot.String(), "life", accepted.Life.String(), "request", uint64(accepted.Request))
 }

@@ -9,6 +9,13 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/auth"
 )
 
+// clientAPI holds the engine, the request counters and the memory budgets that all handlers of client requests share.
+type clientAPI struct {
+	engine *engine
+	stats  *requestStats
+	memoryBudgets
+}
+
 // route is an endpoint and the permission that it requires.
 type route struct {
 	method, path string
@@ -19,42 +26,42 @@ type route struct {
 }
 
 // routes returns all of the node's routes.
-func (n *Node) routes(a *api) []route {
+func (n *Node) routes(a *clientAPI) []route {
 	const get, put, del, post = http.MethodGet, http.MethodPut, http.MethodDelete, http.MethodPost
 	const shards = "/key-value-store-shard/"
 	k := &keyHandler{
-		api: a, maxKeyLength: n.config.MaxKeyLength, maxValueSize: n.config.MaxValueSize,
+		clientAPI: a, maxKeyLength: n.config.MaxKeyLength, maxValueSize: n.config.MaxValueSize,
 		maxSetSize: max(n.config.Machine.MaxSetBytes, maxSetBytes), authorizeChanges: n.authorizeChanges,
 	}
-	one := func(_ *http.Request, params httprouter.Params) string { return key(params) }
+	one := func(_ *http.Request, params httprouter.Params) string { return keyFromPath(params) }
 	return []route{
-		{get, keyPrefix + "*key", auth.Read, one, false, k.get},
-		{put, keyPrefix + "*key", auth.Write, one, false, k.put},
-		{del, keyPrefix + "*key", auth.Write, one, false, k.delete},
-		{post, keyPrefix + "*key", auth.Write, one, false, k.post},
-		{post, listingPath, auth.Write, nil, false, k.postTransaction}, // authorizeChanges checks each key
-		{get, listingPath, auth.Read, requestedPrefix, false, newListHandler(a, n.hub, n.guard).get},
+		{get, keyPathPrefix + "*key", auth.Read, one, false, k.serveGet},
+		{put, keyPathPrefix + "*key", auth.Write, one, false, k.servePut},
+		{del, keyPathPrefix + "*key", auth.Write, one, false, k.serveDelete},
+		{post, keyPathPrefix + "*key", auth.Write, one, false, k.servePost},
+		{post, listingPath, auth.Write, nil, false, k.serveTransaction}, // authorizeChanges checks each key
+		{get, listingPath, auth.Read, requestedPrefix, false, newListHandler(a, n.hub, n.guard).serveListing},
 
-		{get, "/key-value-store-view", auth.Observe, nil, false, a.getView},
-		{put, "/key-value-store-view", auth.Administer, nil, true, a.invite},
-		{del, "/key-value-store-view", auth.Administer, nil, true, a.remove},
-		{get, shards + "shard-ids", auth.Observe, nil, false, a.shardIDs},
-		{get, shards + "node-shard-id", auth.Observe, nil, false, a.nodeShard},
-		{get, shards + "shard-id-members/*id", auth.Observe, nil, false, a.shardMembers},
-		{get, shards + "shard-id-key-count/*id", auth.Observe, nil, false, a.keyCount},
-		{put, shards + "add-member/*id", auth.Administer, nil, true, a.addMember},
-		{get, shards + "reshard", auth.Observe, nil, false, a.progress},
-		{put, shards + "reshard", auth.Administer, nil, true, a.reshard},
+		{get, "/key-value-store-view", auth.Observe, nil, false, a.serveGetView},
+		{put, "/key-value-store-view", auth.Administer, nil, true, a.serveAddNode},
+		{del, "/key-value-store-view", auth.Administer, nil, true, a.serveRemoveNode},
+		{get, shards + "shard-ids", auth.Observe, nil, false, a.serveShardIDs},
+		{get, shards + "node-shard-id", auth.Observe, nil, false, a.serveNodeShardID},
+		{get, shards + "shard-id-members/*id", auth.Observe, nil, false, a.serveShardMembers},
+		{get, shards + "shard-id-key-count/*id", auth.Observe, nil, false, a.serveShardKeyCount},
+		{put, shards + "add-member/*id", auth.Administer, nil, true, a.serveAddShardMember},
+		{get, shards + "reshard", auth.Observe, nil, false, a.serveReshardProgress},
+		{put, shards + "reshard", auth.Administer, nil, true, a.serveReshard},
 
-		{get, healthPath, auth.Observe, nil, false, health},
-		{get, readyPath, auth.Observe, nil, false, n.ready},
-		{get, startupPath, auth.Observe, nil, false, n.startup},
-		{get, statusPath, auth.Observe, nil, false, n.status},
-		{get, nodesPath, auth.ListNodes, nil, false, n.nodes},
+		{get, healthPath, auth.Observe, nil, false, serveHealth},
+		{get, readyPath, auth.Observe, nil, false, n.serveReadiness},
+		{get, startupPath, auth.Observe, nil, false, n.serveStartup},
+		{get, statusPath, auth.Observe, nil, false, n.serveStatus},
+		{get, nodesPath, auth.ListNodes, nil, false, n.serveNodeList},
 		{get, openAPIPath, auth.ListNodes, nil, false, serveOpenAPI},
-		{get, metricsPath, auth.Observe, nil, false, n.newMetrics()},
-		{get, backupPath, auth.Read, nil, true, (&backupHandler{node: n, busy: make(chan struct{}, 1)}).get},
-		{post, peers.Path, auth.Public, nil, false, n.servePeer}, // checkConnection authenticates the peer
+		{get, metricsPath, auth.Observe, nil, false, n.newMetricsHandler()},
+		{get, backupPath, auth.Read, nil, true, (&backupHandler{node: n, busy: make(chan struct{}, 1)}).serveBackup},
+		{post, peers.Path, auth.Public, nil, false, n.servePeerMessages}, // checkPeerAndTLS authenticates the peer
 	}
 }
 
@@ -64,13 +71,13 @@ func (n *Node) newRouter(routes []route) http.Handler {
 	router := &httprouter.Router{
 		HandleMethodNotAllowed: true,
 		HandleOPTIONS:          true,
-		GlobalOPTIONS:          http.HandlerFunc(options),
-		NotFound:               http.HandlerFunc(n.notFound),
-		MethodNotAllowed:       http.HandlerFunc(methodNotAllowed),
+		GlobalOPTIONS:          http.HandlerFunc(serveOptions),
+		NotFound:               http.HandlerFunc(n.serveNotFound),
+		MethodNotAllowed:       http.HandlerFunc(serveMethodNotAllowed),
 	}
 	for i := range routes {
 		t := &routes[i]
-		handle := n.authorized(t)
+		handle := n.withAuthorization(t)
 		router.Handle(t.method, t.path, handle)
 		if t.method == http.MethodGet && t.path != backupPath {
 			router.HEAD(t.path, handle) // net/http leaves the body out
@@ -79,21 +86,21 @@ func (n *Node) newRouter(routes []route) http.Handler {
 	return router
 }
 
-// options responds to OPTIONS. The router has already set the Allow header.
-func options(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) }
+// serveOptions responds to OPTIONS. The router has already set the Allow header.
+func serveOptions(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) }
 
-func (n *Node) notFound(w http.ResponseWriter, r *http.Request) {
+func (n *Node) serveNotFound(w http.ResponseWriter, r *http.Request) {
 	if !n.config.NoPage && wantsFrontPage(r) {
 		loadFrontPage().serve(w)
 		return
 	}
-	if r.URL.Path+"/" == keyPrefix {
-		fail(w, r, http.StatusNotFound, "Key is missing: name one after "+keyPrefix)
+	if r.URL.Path+"/" == keyPathPrefix {
+		writeError(w, r, http.StatusNotFound, "Key is missing: name one after "+keyPathPrefix)
 		return
 	}
-	fail(w, r, http.StatusNotFound, "Path does not exist: keys are under "+keyPrefix+"<key>")
+	writeError(w, r, http.StatusNotFound, "Path does not exist: keys are under "+keyPathPrefix+"<key>")
 }
 
-func methodNotAllowed(w http.ResponseWriter, r *http.Request) {
-	fail(w, r, http.StatusMethodNotAllowed, "Method not allowed: this path understands "+w.Header().Get("Allow"))
+func serveMethodNotAllowed(w http.ResponseWriter, r *http.Request) {
+	writeError(w, r, http.StatusMethodNotAllowed, "Method not allowed: this path understands "+w.Header().Get("Allow"))
 }

@@ -73,7 +73,7 @@ func startLoad(t *testing.T, nodes []*Node) *clientLoad {
 		clients.Go(func() {
 			defer client.CloseIdleConnections()
 			for k := 0; ctx.Err() == nil; k++ {
-				method, path := http.MethodPut, keyPrefix+"load-"+string(rune('a'+(k+i)%26))
+				method, path := http.MethodPut, keyPathPrefix+"load-"+string(rune('a'+(k+i)%26))
 				if k%3 == 0 {
 					path += "?w=majority"
 				} else if k%3 == 1 && k > 100 {

@@ -11,10 +11,11 @@ type Stop struct {
 	// After is how long the node keeps serving after it starts to report not ready. It gives load balancers time to
 	// notice.
 	After time.Duration
-	// Within limits the time after that for finishing requests and handing over unreplicated data. If 0, it is
+	// Within limits how long the node then takes to finish requests and hand over unreplicated data. If 0, it is
 	// DefaultStopWithin.
 	Within time.Duration
-	// Together is for clusters whose nodes all stop at once. It suppresses the log messages about unreplicated data.
+	// Together declares that all nodes of the cluster stop at the same time. It suppresses the log messages about
+	// unreplicated data.
 	Together bool
 }
 
@@ -28,24 +29,24 @@ const minDrainNotice = 100 * time.Millisecond
 // stopGracefully performs a graceful shutdown: peers stop forwarding to the node, and receive its unreplicated data.
 func (n *Node) stopGracefully() {
 	n.leaving.Store(true)
-	n.engine.wait(nil, n.config.Stop.After)
+	n.engine.waitUnlessHalted(nil, n.config.Stop.After)
 	n.startDraining()
-	told := time.After(min(minDrainNotice, n.config.Stop.Within))
-	n.engine.stop()
-	n.engine.wait(n.engine.exitAllowed, n.config.Stop.Within)
-	<-told
+	noticeElapsed := time.After(min(minDrainNotice, n.config.Stop.Within))
+	n.engine.notifyShutdown()
+	n.engine.waitUnlessHalted(n.engine.exitAllowed, n.config.Stop.Within)
+	<-noticeElapsed
 	if n.config.Stop.Together {
 		return
 	}
-	n.engine.inspect(func(m machine) {
-		alone := n.engine.unreplicated
+	n.engine.inspectMachine(func(m stateMachine) {
+		unreplicated := n.engine.unreplicated
 		if !n.engine.mayExit {
-			alone = m.UnreplicatedWarning()
+			unreplicated = m.UnreplicatedWarning()
 		}
-		if alone != "" && n.config.Machine.Volatile {
-			n.logger.Error("stopping an in-memory node with unreplicated data, which is lost", "reason", alone)
-		} else if alone != "" {
-			n.logger.Warn("stopping with unreplicated data, which exists only on this node's disk", "reason", alone)
+		if unreplicated != "" && n.config.Machine.Volatile {
+			n.logger.Error("stopping an in-memory node with unreplicated data, which is lost", "reason", unreplicated)
+		} else if unreplicated != "" {
+			n.logger.Warn("stopping with unreplicated data, which exists only on this node's disk", "reason", unreplicated)
 		}
 		if needed := m.RejoinWarning(); needed != "" {
 			n.logger.Warn("this node cannot rejoin the cluster without its disk", "reason", needed)
@@ -56,20 +57,20 @@ func (n *Node) stopGracefully() {
 // startDraining makes the node reject new requests, and ends all watch streams.
 func (n *Node) startDraining() {
 	n.draining.Store(true)
-	n.hub.close()
+	n.hub.endStreams()
 }
 
-// stop notifies the machine that the process is shutting down.
-func (e *engine) stop() {
+// notifyShutdown notifies the machine that the process is shutting down.
+func (e *engine) notifyShutdown() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.stopping = true
-	e.step(core.Input{Kind: core.InputStop})
+	e.stepAndFlush(core.Input{Kind: core.InputStop})
 }
 
-// wait blocks until done is closed, the duration most has passed or the machine halts.
-func (e *engine) wait(done <-chan struct{}, most time.Duration) {
-	timer := time.NewTimer(most)
+// waitUnlessHalted blocks until done is closed, the timeout has passed or the state machine halts.
+func (e *engine) waitUnlessHalted(done <-chan struct{}, timeout time.Duration) {
+	timer := time.NewTimer(timeout)
 	defer timer.Stop()
 	select {
 	case <-done:
@@ -78,8 +79,8 @@ func (e *engine) wait(done <-chan struct{}, most time.Duration) {
 	}
 }
 
-// signalWaiters closes the channels ready and exitAllowed once their conditions hold.
-func (e *engine) signalWaiters() {
+// signalReadyAndExit closes e.ready when the node first becomes ready, and e.exitAllowed when a stopping node may exit.
+func (e *engine) signalReadyAndExit() {
 	if !e.wasReady && e.machine.NotReadyReason() == "" && e.rejectedByPeers(e.machine) == "" {
 		e.wasReady = true
 		close(e.ready)

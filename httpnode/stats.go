@@ -8,23 +8,25 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// outcome is the result of a request in the stats: a wire.Status or one of the constants below.
-type outcome uint8
+// requestOutcome is the result under which a request is counted in the metrics: a wire.Status or one of the constants
+// below.
+type requestOutcome uint8
 
 // Outcomes that do not come from the machine. They are greater than every wire.Status.
 const (
-	outcomeInvalid   outcome = iota + 32 // rejected before reaching the machine: 400, 404 or 413
-	outcomeAbandoned                     // no response, because the client disconnected or the node is stopping
-	outcomeUnknown                       // an abandoned write or membership change, which may have taken effect
-	outcomeEnd
+	outcomeInvalid   requestOutcome = iota + 32 // rejected before reaching the machine: 400, 404 or 413
+	outcomeAbandoned                            // no response, because the client disconnected or the node is stopping
+	outcomeUnknown                              // an abandoned write or membership change, which may have taken effect
+	outcomeCount
 )
 
-// Operation classes for the stats. GET, PUT and DELETE each have their own class, whose number is the wire.Op.
+// The metrics count requests by operation class. GET, PUT and DELETE each have their own class, numbered like their
+// wire.Op. These constants are the other classes.
 const (
 	classOther          = 0                       // queries that involve no key
 	classAdministration = int(wire.OpDelete) + 1  // membership and shard changes
 	classPost           = classAdministration + 1 // counters, sets, leases and transactions
-	classEnd            = classPost + 1
+	classCount          = classPost + 1
 )
 
 // durationBounds are the upper bounds of the buckets of a histogram.
@@ -35,13 +37,13 @@ var durationBounds = [...]time.Duration{
 	time.Second, 2500 * time.Millisecond, 5 * time.Second, 10 * time.Second, 25 * time.Second,
 }
 
-// histogram counts durations. The zero value is empty.
-type histogram struct {
-	buckets [len(durationBounds) + 1]atomic.Uint64 // the last one: above every bound
+// durationHistogram counts durations. The zero value is empty.
+type durationHistogram struct {
+	buckets [len(durationBounds) + 1]atomic.Uint64 // the last bucket counts durations above all bounds
 	total   atomic.Int64                           // nanoseconds
 }
 
-func (h *histogram) observe(d time.Duration) {
+func (h *durationHistogram) observe(d time.Duration) {
 	i := 0
 	for i < len(durationBounds) && d > durationBounds[i] {
 		i++
@@ -52,8 +54,8 @@ func (h *histogram) observe(d time.Duration) {
 
 // requestStats counts client requests by class and outcome. Handlers update it without the engine's mutex.
 type requestStats struct {
-	ended    [classEnd][outcomeEnd]atomic.Uint64
-	duration [classEnd]histogram // of requests that reached the machine
+	ended    [classCount][outcomeCount]atomic.Uint64
+	duration [classCount]durationHistogram // latencies of the requests that reached the state machine
 }
 
 // opClass returns the class under which op is counted.
@@ -71,13 +73,13 @@ func opClass(op wire.Op) int {
 }
 
 // isWriteClass reports whether the operations of a class write keys.
-func isWriteClass(as int) bool {
-	return as == classPost || as < classAdministration && wire.Op(as).Writes()
+func isWriteClass(class int) bool {
+	return class == classPost || class < classAdministration && wire.Op(class).Writes()
 }
 
-// end counts a request that was submitted to the machine.
-func (f *requestStats) end(op wire.Op, c *call, took time.Duration) {
-	result := outcome(c.response.Status)
+// recordCompleted counts a request that was submitted to the machine.
+func (stats *requestStats) recordCompleted(op wire.Op, c *machineCall, took time.Duration) {
+	result := requestOutcome(c.response.Status)
 	if result == 0 {
 		result = outcomeAbandoned
 		if c.accepted && (op.Writes() || op.Administers()) {
@@ -87,42 +89,43 @@ func (f *requestStats) end(op wire.Op, c *call, took time.Duration) {
 	if c.response.Status == wire.StatusInvalid {
 		result = outcomeInvalid
 	}
-	as := opClass(op)
-	f.ended[as][result].Add(1)
-	f.duration[as].observe(took)
+	class := opClass(op)
+	stats.ended[class][result].Add(1)
+	stats.duration[class].observe(took)
 }
 
-// invalid counts a request that was rejected before reaching the machine.
-func (f *requestStats) invalid(op wire.Op) { f.ended[opClass(op)][outcomeInvalid].Add(1) }
+// recordInvalid counts a request that was rejected before reaching the machine.
+func (stats *requestStats) recordInvalid(op wire.Op) { stats.ended[opClass(op)][outcomeInvalid].Add(1) }
 
 // engineStats holds the counters that are guarded by the engine's mutex.
 type engineStats struct {
 	probes    map[core.Probe]uint64 // has an entry for every probe from the start
 	forwarded uint64                // requests forwarded to an owner of their key, including retries
-	proxied   uint64                // waiting reads that were also sent to a sibling
+	proxied   uint64                // reads waiting for dependencies that were also sent to another replica
 }
 
-// newEngineStats initializes every probe to zero. Otherwise Prometheus's rate() would miss the first occurrence of
-// each.
-func newEngineStats() (f engineStats) {
-	f.probes = map[core.Probe]uint64{}
+// newEngineStats returns stats with a zero counter for every coverage probe (a rare event in the state machine).
+// Otherwise Prometheus's rate() would miss the first occurrence of each.
+func newEngineStats() (stats engineStats) {
+	stats.probes = map[core.Probe]uint64{}
 	for _, probe := range core.Probes() {
-		f.probes[probe] = 0
+		stats.probes[probe] = 0
 	}
-	return f
+	return stats
 }
 
-// observe counts the probes and forwards of a step. Most steps have no probes.
-func (f *engineStats) observe(out *core.Output) {
+// countOutput counts the coverage probes and the forwarded requests in one output of the state machine. Most outputs
+// have no probes.
+func (stats *engineStats) countOutput(out *core.Output) {
 	for _, probe := range out.Probes {
-		f.probes[probe]++
+		stats.probes[probe]++
 	}
 	for i := range out.Sends {
 		if b, ok := out.Sends[i].Message.Body.(*wire.Forward); ok {
 			if b.Final {
-				f.proxied++
+				stats.proxied++
 			} else {
-				f.forwarded++
+				stats.forwarded++
 			}
 		}
 	}

@@ -13,24 +13,25 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// snapshot is a node's view of itself and the other members at one instant.
-type snapshot struct {
-	notServing string // the reason; "" while serving
+// statsSnapshot holds the state and counters of a node, and its view of the other members, at one instant. The metrics
+// and the status are built from it.
+type statsSnapshot struct {
+	notServing string // why the node is not serving; "" if it is
 	life       view.IncarnationID
 	cluster    token.ClusterID // this and the next fields are zero before bootstrap
 	epoch      uint64
 	replica    causal.ReplicaID
 	shard      shard.ID
 	shards     int
-	have       causal.Vector // the applied vector; see covered
+	have       causal.Vector // the writes applied at this node; see minAppliedVector
 	members    []memberStats
 
 	core.Stats
 	engineStats
 	position, durable core.Position
-	held              int // outputs that wait for the log
+	held              int // number of responses and messages that wait for a log sync
 	space             diskSpace
-	memory            memory
+	memory            memoryMonitor
 	recorded          bool // a recording is in progress
 }
 
@@ -44,14 +45,14 @@ type memberStats struct {
 	full        bool   // its disk is full
 }
 
-// snapshot collects all stats under one lock. If the engine is not running, only notServing is set.
-func (e *engine) snapshot() snapshot {
+// snapshotStats collects all stats under one lock. If the engine is not running, only notServing is set.
+func (e *engine) snapshotStats() statsSnapshot {
 	if err := e.err(); err != nil {
-		return snapshot{notServing: stoppedReason(err)}
+		return statsSnapshot{notServing: stoppedReason(err)}
 	}
-	var s snapshot
-	e.inspect(func(m machine) {
-		s = snapshot{
+	var s statsSnapshot
+	e.inspectMachine(func(m stateMachine) {
+		s = statsSnapshot{
 			notServing: m.NotServingReason(), life: m.Incarnation(), Stats: m.Stats(), engineStats: e.stats,
 			position: e.position, durable: e.durable, held: len(e.replies) + len(e.sends), space: e.space, memory: e.memory,
 			recorded: e.recording != nil,
@@ -62,45 +63,45 @@ func (e *engine) snapshot() snapshot {
 			return
 		}
 		s.cluster, s.epoch, s.shards = configuration.Cluster, configuration.Epoch, len(configuration.Shards)
-		s.replica, s.shard, s.have = m.Replica(), m.Shard(), covered(m.Applied())
+		s.replica, s.shard, s.have = m.Replica(), m.Shard(), minAppliedVector(m.Applied())
 		for i, member := range configuration.Members {
 			s.members = append(s.members, memberStats{
-				Member: member, state: stateOf(configuration, i), up: m.Up(i), silent: m.Silent(i), unconfirmed: m.Unconfirmed(i), full: m.Full(i),
+				Member: member, state: memberStateOf(configuration, i), up: m.Up(i), silent: m.Silent(i), unconfirmed: m.Unconfirmed(i), full: m.Full(i),
 			})
 		}
 	})
 	return s
 }
 
-// covered reduces per-slot applied vectors to one vector. Each replica id gets its minimum over the slots that
-// mention it.
-func covered(have causal.Coverage) (least causal.Vector) {
-	for i := range have {
-		for _, dot := range have[i].Vector {
-			at, known := slices.BinarySearchFunc(least, dot.Replica, func(d causal.Dot, r causal.ReplicaID) int { return cmp.Compare(d.Replica, r) })
+// minAppliedVector combines the applied vectors of all slots (the units of key ownership) into one. For each replica
+// id, the result has the lowest sequence number of any slot whose vector includes that id.
+func minAppliedVector(applied causal.Coverage) (result causal.Vector) {
+	for i := range applied {
+		for _, dot := range applied[i].Vector {
+			at, known := slices.BinarySearchFunc(result, dot.Replica, func(d causal.Dot, r causal.ReplicaID) int { return cmp.Compare(d.Replica, r) })
 			if !known {
-				least = slices.Insert(least, at, dot)
+				result = slices.Insert(result, at, dot)
 			}
-			least[at].Seq = min(least[at].Seq, dot.Seq)
+			result[at].Seq = min(result[at].Seq, dot.Seq)
 		}
 	}
-	return least
+	return result
 }
 
 // memberState is the role of a member in the configuration.
 type memberState string
 
 const (
-	stateInvited    memberState = "invited"    // was never seen
+	stateInvited    memberState = "invited"    // was added, but has never been heard from
 	stateUnassigned memberState = "unassigned" // has no shard
-	stateLearning   memberState = "learning"   // copies its shard
+	stateLearning   memberState = "learning"   // is copying the data of its shard
 	stateServing    memberState = "serving"    // owns its shard
 	stateLeaving    memberState = "leaving"    // is being deleted, and hands over unreplicated data
 )
 
 var memberStates = []memberState{stateInvited, stateUnassigned, stateLearning, stateServing, stateLeaving}
 
-func stateOf(configuration *view.Configuration, i int) memberState {
+func memberStateOf(configuration *view.Configuration, i int) memberState {
 	member := &configuration.Members[i]
 	home := configuration.Shard(member.Shard)
 	switch {

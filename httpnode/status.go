@@ -37,19 +37,19 @@ type Status struct {
 
 	Keys       uint64 `json:"keys"`
 	Tombstones uint64 `json:"tombstones"`
-	KeptFor    string `json:"tombstones-kept-for"` // the member that has been delaying their removal; "" if none
+	KeptFor    string `json:"tombstones-kept-for"` // the member that delays tombstone removal; "" if none
 	KeptWhy    string `json:"tombstones-kept-why"` // why that member delays it
 	Waiting    int    `json:"waiting"`             // requests waiting for dependencies or other nodes
-	Parked     int    `json:"parked"`              // those waiting for dependencies
-	Forwarded  int    `json:"forwarded"`           // those waiting for other nodes
-	Copying    bool   `json:"copying"`             // a state transfer from a sibling is in progress
+	Parked     int    `json:"parked"`              // requests waiting for causal dependencies
+	Forwarded  int    `json:"forwarded"`           // requests waiting for other nodes
+	Copying    bool   `json:"copying"`             // the node is copying data from another replica
 	Restored   uint64 `json:"keys-restored"`       // keys restored so far
 	ToRestore  uint64 `json:"keys-to-restore"`     // keys to restore from a backup; 0 once done
 	Position   uint64 `json:"log-position"`
 	Durable    uint64 `json:"log-durable"`
 	Full       bool   `json:"disk-full"`        // the node is read-only
-	Free       uint64 `json:"disk-free-bytes"`  // at the last check; 0 in memory
-	Least      uint64 `json:"disk-least-bytes"` // free space required for writing; 0 in memory
+	Free       uint64 `json:"disk-free-bytes"`  // free space at the last check; 0 for an in-memory node
+	Least      uint64 `json:"disk-least-bytes"` // free space needed to write; 0 for an in-memory node
 
 	Short bool   `json:"memory-full"`       // client values are rejected; reads and deletions work
 	Live  uint64 `json:"memory-live-bytes"` // live heap at the last check; 0 without a limit
@@ -74,23 +74,23 @@ type MemberStatus struct {
 	Shard       string `json:"shard-id"`
 	Replica     uint32 `json:"replica"`
 	Up          bool   `json:"up"`
-	Silent      uint64 `json:"silent-seconds"` // since its last message
-	Full        bool   `json:"disk-full"`      // it accepts no writes
+	Silent      uint64 `json:"silent-seconds"` // seconds since the member's last message
+	Full        bool   `json:"disk-full"`      // the member's disk is full, so it accepts no writes
 	Unconfirmed uint64 `json:"unconfirmed"`    // this node's writes that the member has not acknowledged
-	Release     string `json:"release"`        // last reported: a number, "earlier" before 0.4.0, or "" if unknown
+	Release     string `json:"release"`        // its version number; "earlier" if before 0.4.0; "" if unknown
 }
 
 // Status returns the node's current status.
 func (n *Node) Status() Status {
-	s := n.engine.snapshot()
+	s := n.engine.snapshotStats()
 	status := Status{
-		Message: "Status retrieved successfully", Address: n.Address(), Release: n.releaseOf(n.Address()), Uptime: time.Since(n.created).Seconds(),
-		Serving: s.notServing == "", Obstacle: s.notServing, Unready: n.unready(), Volatile: n.config.Machine.Volatile,
+		Message: "Status retrieved successfully", Address: n.Address(), Release: n.memberRelease(n.Address()), Uptime: time.Since(n.created).Seconds(),
+		Serving: s.notServing == "", Obstacle: s.notServing, Unready: n.notReadyReason(), Volatile: n.config.Machine.Volatile,
 		Epoch: s.epoch, Leader: s.Leader, Voters: s.Voters, Shards: s.shards, Replica: uint32(s.replica), Keys: s.Keys, Tombstones: s.Tombstones, KeptFor: s.KeptFor, KeptWhy: s.KeptWhy,
 		Waiting: s.Waiting, Parked: s.Parked, Forwarded: s.Outstanding, Copying: s.Copying, Restored: s.Restored, ToRestore: s.ToRestore,
 		Position: uint64(s.position), Durable: uint64(s.durable), Full: s.space.full, Free: s.space.free, Least: s.space.minFree,
 		Short: s.memory.state != core.MemoryFree, Live: s.memory.live, Most: s.memory.softLimit, ClockLead: uint64(s.ClockLead / time.Second),
-		CertificateEnd: n.guard.Expires(),
+		CertificateEnd: n.guard.CertificateExpiry(),
 		Have:           make(map[string]uint64, len(s.have)), Members: make([]MemberStatus, len(s.members)),
 	}
 	status.Reshard = ReshardStatus{Phase: s.Progress.Phase.String(), Moved: s.Progress.Moved, ToMove: s.Progress.ToMove}
@@ -108,7 +108,7 @@ func (n *Node) Status() Status {
 	}
 	for i, m := range s.members {
 		status.Members[i] = MemberStatus{Address: m.Address, State: string(m.state), Replica: uint32(m.Replica), Up: m.up, Silent: uint64(m.silent / time.Second), Unconfirmed: m.unconfirmed, Full: m.full}
-		status.Members[i].Release = n.releaseOf(m.Address)
+		status.Members[i].Release = n.memberRelease(m.Address)
 		if m.Shard != 0 {
 			status.Members[i].Shard = m.Shard.String()
 		}
@@ -116,31 +116,32 @@ func (n *Node) Status() Status {
 	return status
 }
 
-// status responds with 200 in every state. The reason for not serving is a field of the response.
-func (n *Node) status(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
+// serveStatus responds with 200 and the node's status, even if the node is not serving. In that case a field of the
+// response gives the reason.
+func (n *Node) serveStatus(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
 	text, err := json.Marshal(n.Status())
 	if err != nil { // cannot happen: the status has only numbers and strings
-		unavailable(w, r, clientMessage(err))
+		writeUnavailable(w, r, errorTextForClient(err))
 		return
 	}
-	write(w, http.StatusOK, text)
+	writeJSON(w, http.StatusOK, text)
 }
 
-// nodes lists the members that are up, so that clients can fail over. It reveals less than the status, and any
+// serveNodeList lists the members that are up, so that clients can fail over. It reveals less than the status, and any
 // authenticated client may call it. A node that is not serving returns an empty list.
-func (n *Node) nodes(w http.ResponseWriter, _ *http.Request, _ httprouter.Params) {
+func (n *Node) serveNodeList(w http.ResponseWriter, _ *http.Request, _ httprouter.Params) {
 	s := n.Status()
-	text := appendQuoted([]byte(`{"message":"Nodes retrieved successfully","address":`), s.Address)
-	text = appendQuoted(append(text, `,"cluster":`...), s.Cluster)
+	text := appendJSONString([]byte(`{"message":"Nodes retrieved successfully","address":`), s.Address)
+	text = appendJSONString(append(text, `,"cluster":`...), s.Cluster)
 	text = strconv.AppendInt(append(text, `,"repeat-window-seconds":`...), int64(n.config.Machine.RepeatWindow/time.Second), 10)
 	text = append(text, `,"nodes":[`...)
 	separator := ""
 	for i := range s.Members {
 		if m := &s.Members[i]; s.Serving && m.Up {
-			text = appendQuoted(append(append(text, separator...), `{"address":`...), m.Address)
-			text = append(appendQuoted(append(text, `,"shard-id":`...), m.Shard), '}')
+			text = appendJSONString(append(append(text, separator...), `{"address":`...), m.Address)
+			text = append(appendJSONString(append(text, `,"shard-id":`...), m.Shard), '}')
 			separator = ","
 		}
 	}
-	write(w, http.StatusOK, append(text, "]}"...))
+	writeJSON(w, http.StatusOK, append(text, "]}"...))
 }

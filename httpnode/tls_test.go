@@ -76,7 +76,7 @@ func TestCertificateReloads(t *testing.T) {
 	var logged lockedBuffer
 	security := Security{CertFile: writeTestFile(t, dir, "cert", cert), KeyFile: writeTestFile(t, dir, "key", key)}
 	_, address := serveNode(t, nil, Config{Doors: security, Logger: slog.New(slog.NewTextHandler(&logged, nil))})
-	url := "https://" + address + keyPrefix + "a"
+	url := "https://" + address + keyPathPrefix + "a"
 
 	both := bytes.Join([][]byte{first.PEM, second.PEM}, nil)
 	ctx, cancel := context.WithCancel(t.Context())

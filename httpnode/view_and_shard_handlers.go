@@ -14,104 +14,104 @@ import (
 
 // The handlers of /key-value-store-view and /key-value-store-shard/….
 
-func (a *api) getView(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
-	a.serveQuery(w, r, core.Request{Op: wire.OpView}, "View retrieved successfully", func(answer *core.Response) []byte {
-		return appendQuoted([]byte(`,"view":`), strings.Join(answer.Members, ","))
+func (a *clientAPI) serveGetView(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
+	a.serveQuery(w, r, core.Request{Op: wire.OpView}, "View retrieved successfully", func(response *core.Response) []byte {
+		return appendJSONString([]byte(`,"view":`), strings.Join(response.Members, ","))
 	})
 }
 
-func (a *api) invite(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
-	if address, ok := a.socketAddress(w, r); ok && a.administer(w, r, core.Request{Op: wire.OpInvite, Member: address}) {
-		write(w, http.StatusCreated, []byte(`{"message":"Replica added successfully to the view"}`))
+func (a *clientAPI) serveAddNode(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
+	if address, ok := a.readSocketAddress(w, r); ok && a.submitClusterChange(w, r, core.Request{Op: wire.OpInvite, Member: address}) {
+		writeJSON(w, http.StatusCreated, []byte(`{"message":"Replica added successfully to the view"}`))
 	}
 }
 
-func (a *api) remove(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
-	if address, ok := a.socketAddress(w, r); ok && a.administer(w, r, core.Request{Op: wire.OpRemove, Member: address}) {
-		succeed(w, "Replica deleted successfully from the view", nil)
+func (a *clientAPI) serveRemoveNode(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
+	if address, ok := a.readSocketAddress(w, r); ok && a.submitClusterChange(w, r, core.Request{Op: wire.OpRemove, Member: address}) {
+		writeSuccess(w, "Replica deleted successfully from the view", nil)
 	}
 }
 
-func (a *api) shardIDs(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
-	a.serveQuery(w, r, core.Request{Op: wire.OpShardIDs}, "Shard IDs retrieved successfully", func(answer *core.Response) []byte {
-		return appendList([]byte(`,"shard-ids":`), answer.Members)
+func (a *clientAPI) serveShardIDs(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
+	a.serveQuery(w, r, core.Request{Op: wire.OpShardIDs}, "Shard IDs retrieved successfully", func(response *core.Response) []byte {
+		return appendStringArray([]byte(`,"shard-ids":`), response.Members)
 	})
 }
 
-func (a *api) nodeShard(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
-	a.serveQuery(w, r, core.Request{Op: wire.OpNodeShard}, "Shard ID of the node retrieved successfully", func(answer *core.Response) []byte {
-		return appendQuoted([]byte(`,"shard-id":`), answer.Shard.String())
+func (a *clientAPI) serveNodeShardID(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
+	a.serveQuery(w, r, core.Request{Op: wire.OpNodeShard}, "Shard ID of the node retrieved successfully", func(response *core.Response) []byte {
+		return appendJSONString([]byte(`,"shard-id":`), response.Shard.String())
 	})
 }
 
-func (a *api) shardMembers(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
-	a.serveQuery(w, r, shardRequest(wire.OpShardMembers, params), "Members of shard ID retrieved successfully", func(answer *core.Response) []byte {
-		return appendList([]byte(`,"shard-id-members":`), answer.Members)
+func (a *clientAPI) serveShardMembers(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
+	a.serveQuery(w, r, shardRequest(wire.OpShardMembers, params), "Members of shard ID retrieved successfully", func(response *core.Response) []byte {
+		return appendStringArray([]byte(`,"shard-id-members":`), response.Members)
 	})
 }
 
-func (a *api) keyCount(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
-	a.serveQuery(w, r, shardRequest(wire.OpKeyCount, params), "Key count of shard ID retrieved successfully", func(answer *core.Response) []byte {
-		return strconv.AppendUint([]byte(`,"shard-id-key-count":`), answer.Count, 10)
+func (a *clientAPI) serveShardKeyCount(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
+	a.serveQuery(w, r, shardRequest(wire.OpKeyCount, params), "Key count of shard ID retrieved successfully", func(response *core.Response) []byte {
+		return strconv.AppendUint([]byte(`,"shard-id-key-count":`), response.Count, 10)
 	})
 }
 
 // shardRequest returns a request for the shard whose id is in the path.
 func shardRequest(op wire.Op, params httprouter.Params) core.Request {
-	// An invalid id becomes 0, which the machine reports as a nonexistent shard. Leaving that to the machine lets the
-	// "cluster is forming" error take precedence.
-	id, _ := shard.ParseID(key(params))
+	// An invalid id becomes 0, which the state machine reports as a nonexistent shard. It is not rejected here, so that
+	// a cluster that has not bootstrapped yet reports that error instead.
+	id, _ := shard.ParseID(keyFromPath(params))
 	return core.Request{Op: op, Shard: id}
 }
 
-func (a *api) addMember(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
-	address, ok := a.socketAddress(w, r)
+func (a *clientAPI) serveAddShardMember(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
+	address, ok := a.readSocketAddress(w, r)
 	if !ok {
 		return
 	}
 	request := shardRequest(wire.OpAddMember, params)
 	request.Member = address
-	if a.administer(w, r, request) {
-		succeed(w, "Node added to shard successfully", nil)
+	if a.submitClusterChange(w, r, request) {
+		writeSuccess(w, "Node added to shard successfully", nil)
 	}
 }
 
-func appendList(buf []byte, items []string) []byte {
+func appendStringArray(buf []byte, items []string) []byte {
 	buf = append(buf, '[')
 	for i, item := range items {
 		if i > 0 {
 			buf = append(buf, ',')
 		}
-		buf = appendQuoted(buf, item)
+		buf = appendJSONString(buf, item)
 	}
 	return append(buf, ']')
 }
 
-func (a *api) progress(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
-	a.serveQuery(w, r, core.Request{Op: wire.OpProgress}, "Resharding status retrieved successfully", func(answer *core.Response) []byte {
-		buf := appendQuoted([]byte(`,"phase":`), answer.Progress.Phase.String())
-		buf = strconv.AppendUint(append(buf, `,"keys-moved":`...), answer.Progress.Moved, 10)
-		return strconv.AppendUint(append(buf, `,"keys-to-move":`...), answer.Progress.ToMove, 10)
+func (a *clientAPI) serveReshardProgress(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
+	a.serveQuery(w, r, core.Request{Op: wire.OpProgress}, "Resharding status retrieved successfully", func(response *core.Response) []byte {
+		buf := appendJSONString([]byte(`,"phase":`), response.Progress.Phase.String())
+		buf = strconv.AppendUint(append(buf, `,"keys-moved":`...), response.Progress.Moved, 10)
+		return strconv.AppendUint(append(buf, `,"keys-to-move":`...), response.Progress.ToMove, 10)
 	})
 }
 
-func (a *api) reshard(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
-	if count, ok := a.shardCount(w, r); ok && a.administer(w, r, core.Request{Op: wire.OpReshard, Count: count}) {
-		succeed(w, "Resharding done successfully", nil)
+func (a *clientAPI) serveReshard(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
+	if count, ok := a.readShardCount(w, r); ok && a.submitClusterChange(w, r, core.Request{Op: wire.OpReshard, Count: count}) {
+		writeSuccess(w, "Resharding done successfully", nil)
 	}
 }
 
-// shardCount parses the body {"shard-count":n}. If that is invalid, it writes the error response and returns false.
+// readShardCount parses the body {"shard-count":n}. If that is invalid, it writes the error response and returns false.
 // The count is at least 1, and is capped at one more than the maximum number of shards.
-func (a *api) shardCount(w http.ResponseWriter, r *http.Request) (count int, ok bool) {
+func (a *clientAPI) readShardCount(w http.ResponseWriter, r *http.Request) (count int, ok bool) {
 	const tooMany = shard.MaxShards + 1
-	member, ok := a.bodyMember(w, r, maxAdminBody, "shard-count")
+	member, ok := a.readBodyMember(w, r, maxAdminBody, "shard-count")
 	switch text := string(member.text); {
 	case !ok:
 	case text == "":
-		fail(w, r, http.StatusBadRequest, "Shard count is missing")
+		writeError(w, r, http.StatusBadRequest, "Shard count is missing")
 	case text[0] == '0' || strings.Trim(text, "0123456789") != "":
-		fail(w, r, http.StatusBadRequest, "Shard count is not valid: a whole number from 1 is expected")
+		writeError(w, r, http.StatusBadRequest, "Shard count is not valid: a whole number from 1 is expected")
 	default:
 		count, _ = strconv.Atoi(text) // returns the largest int on overflow
 		return min(count, tooMany), true

@@ -14,9 +14,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// follower fetches the writes since a known state from the owners of all shards, until the result is causally
-// complete.
-type follower struct {
+// watchFetcher fetches the writes that a watch has not seen yet. It requests them from one owner of each shard, and
+// continues until the result is causally complete: it includes the dependencies of every write in it.
+type watchFetcher struct {
 	engine *engine
 	query  page.Query
 
@@ -24,74 +24,75 @@ type follower struct {
 	skipped bool // a shard did not respond
 }
 
-// followResult is the result of follower.follow. Greater values are worse.
-type followResult uint8
+// fetchResult describes how fetching writes for a watch ended. Greater values are more serious failures.
+type fetchResult uint8
 
 const (
-	followDone      followResult = iota
-	followSkipped                // one shard is not responding; continue with the others
-	followFailed                 // a retry may succeed
-	followCompacted              // tombstones since the known state have been dropped
+	fetchDone      fetchResult = iota
+	fetchSkipped               // one shard is not responding; continue with the others
+	fetchFailed                // a retry may succeed
+	fetchCompacted             // deletions were missed, because their tombstones have been removed
 )
 
-// byTime orders entries by timestamp. Each write then comes after its dependencies, unless a dependency was
-// overwritten by a later write to its key.
-func byTime(a, b wire.Entry) int {
+// compareEntriesByTime orders entries by timestamp. Each write then comes after its dependencies, unless a dependency
+// was overwritten by a later write to its key.
+func compareEntriesByTime(a, b wire.Entry) int {
 	return cmp.Or(cmp.Compare(a.Clock, b.Clock), cmp.Compare(a.Dot.Replica, b.Dot.Replica), bytes.Compare(a.Key, b.Key))
 }
 
 // currentConfiguration returns the configuration in force, or nil before bootstrap or if the engine is not running.
 func (e *engine) currentConfiguration() (c *view.Configuration) {
-	e.inspect(func(m machine) { c = m.Configuration() })
+	e.inspectMachine(func(m stateMachine) { c = m.Configuration() })
 	return c
 }
 
-// follow fetches the writes for a client that has seen tokens. If between is not nil, it is called after each round
-// of parts and returns false to abort. follow fails if one shard's writes depend on those of a shard that stays
-// unresponsive.
-func (f *follower) follow(ctx context.Context, tokens string, between func(*page.Page) bool) (*page.Page, followResult) {
+// fetchWrites fetches the new writes for a client whose causal-metadata is tokens. It works in rounds of one request to
+// each shard. If afterRound is not nil, it is called between rounds and can return false to abort. fetchWrites fails if
+// one shard's writes depend on those of a shard that stays unresponsive.
+func (f *watchFetcher) fetchWrites(ctx context.Context, tokens string, afterRound func(*page.Page) bool) (*page.Page, fetchResult) {
 	c := f.engine.currentConfiguration()
 	if c == nil {
-		return nil, followFailed
+		return nil, fetchFailed
 	}
 	p := page.New(c, f.query, tokens)
 	f.began = time.Now()
 	for answered := f.began; ; {
-		switch outcome := f.fetch(ctx, p); outcome {
-		case followDone:
+		switch outcome := f.fetchRound(ctx, p); outcome {
+		case fetchDone:
 			answered = time.Now()
-		case followSkipped:
-			if _, ofShard := f.engine.silence(); ofShard < 3*hubPollInterval {
-				return nil, followFailed // no shard is down, so its owners merely lack writes that are already known
+		case fetchSkipped:
+			if _, shardSilence := f.engine.measureSilence(); shardSilence < 3*hubPollInterval {
+				return nil, fetchFailed // no shard is down; its owners are only behind, so retry
 			}
 			f.skipped = true
 		default:
 			return nil, outcome
 		}
 		if !p.Proceed(false) {
-			return p, followDone
+			return p, fetchDone
 		}
-		if time.Since(answered) > hubShardTimeout+hubRetryDelay || between != nil && !between(p) {
-			return nil, followFailed
+		if time.Since(answered) > hubShardTimeout+hubRetryDelay || afterRound != nil && !afterRound(p) {
+			return nil, fetchFailed
 		}
 	}
 }
 
-// asOf returns the time up to which all writes are known after follow; before is the previous such time. An owner
-// that responds may be partitioned away together with this node, so the silence of other members counts too.
-func (f *follower) asOf(before time.Time) time.Time {
+// completeUntil returns the time up to which all writes in the cluster are known after fetchWrites. before is the
+// previous such time. The result is moved back by the time for which other members have been silent, because the owners
+// that responded may be cut off from the rest of the cluster together with this node.
+func (f *watchFetcher) completeUntil(before time.Time) time.Time {
 	if !f.skipped {
 		before = f.began
 	}
-	ofMost, ofShard := f.engine.silence()
+	majoritySilence, shardSilence := f.engine.measureSilence()
 	now := time.Now()
-	return now.Add(-max(now.Sub(before), ofMost, ofShard))
+	return now.Add(-max(now.Sub(before), majoritySilence, shardSilence))
 }
 
-// silence returns how long ago the node last heard from a majority of the members (counting itself), and the longest
-// time for which it has heard from no owner of some shard.
-func (e *engine) silence() (ofMost, ofShard time.Duration) {
-	e.inspect(func(m machine) {
+// measureSilence returns two durations: the time since the node last heard from a majority of the members (counting
+// itself), and the longest time for which it has heard from no owner of some shard.
+func (e *engine) measureSilence() (majoritySilence, shardSilence time.Duration) {
+	e.inspectMachine(func(m stateMachine) {
 		c := m.Configuration()
 		if c == nil || m.NotServingReason() != "" {
 			return
@@ -103,32 +104,32 @@ func (e *engine) silence() (ofMost, ofShard time.Duration) {
 			}
 		}
 		slices.Sort(all)
-		ofMost = all[len(all)/2]
+		majoritySilence = all[len(all)/2]
 		for i := range c.Shards {
 			if owners := c.Shards[i].Serving; len(owners) > 0 {
 				nearest := slices.MinFunc(owners, func(a, b int) int { return cmp.Compare(m.Silent(a), m.Silent(b)) })
-				ofShard = max(ofShard, m.Silent(nearest))
+				shardSilence = max(shardSilence, m.Silent(nearest))
 			}
 		}
 	})
-	return ofMost, ofShard
+	return majoritySilence, shardSilence
 }
 
-// fetch gets one part from each shard that the page still needs.
-func (f *follower) fetch(ctx context.Context, p *page.Page) followResult {
+// fetchRound sends one request to each shard from which the page still needs entries, and returns the worst result.
+func (f *watchFetcher) fetchRound(ctx context.Context, p *page.Page) fetchResult {
 	var fetching sync.WaitGroup
-	outcomes, tokens := make([]followResult, len(p.Sources)), make([]string, len(p.Sources))
+	outcomes, tokens := make([]fetchResult, len(p.Sources)), make([]string, len(p.Sources))
 	for i := range p.Sources {
 		switch run := func() { outcomes[i], tokens[i] = f.fetchPart(ctx, p, &p.Sources[i]) }; {
 		case !p.Sources[i].Lacks():
-		case i == len(p.Sources)-1: // a goroutine would cost two wake-ups
+		case i == len(p.Sources)-1: // run the last request here, which saves two goroutine wake-ups
 			run()
 		default:
 			fetching.Go(run)
 		}
 	}
 	fetching.Wait()
-	worst := followDone
+	worst := fetchDone
 	for i := range outcomes {
 		p.See(tokens[i])
 		worst = max(worst, outcomes[i])
@@ -136,32 +137,32 @@ func (f *follower) fetch(ctx context.Context, p *page.Page) followResult {
 	return worst
 }
 
-// fetchPart fetches one part from a shard and returns the response's token.
-func (f *follower) fetchPart(ctx context.Context, p *page.Page, s *page.Source) (followResult, string) {
-	question := p.Question(s)
+// fetchPart fetches the next batch of entries from one shard. It also returns the causal token of the response.
+func (f *watchFetcher) fetchPart(ctx context.Context, p *page.Page, s *page.Source) (fetchResult, string) {
+	request := p.Question(s)
 	began := time.Now()
 	callCtx, cancel := context.WithTimeout(ctx, hubShardTimeout)
 	defer cancel()
-	c := f.engine.pool.take()
+	c := f.engine.pool.newCall()
 	defer c.release()
-	f.engine.exchange(callCtx, c, core.Request{Op: wire.OpList, Shard: s.Shard, Tokens: p.Tokens(), Value: wire.AppendListing(nil, &question)})
+	f.engine.submit(callCtx, c, core.Request{Op: wire.OpList, Shard: s.Shard, Tokens: p.Tokens(), Value: wire.AppendListing(nil, &request)})
 	switch status := c.response.Status; {
 	case ctx.Err() != nil, status == wire.StatusMoved, status == wire.StatusNoShard, status == wire.StatusBadToken:
-		return followFailed, ""
+		return fetchFailed, ""
 	case status == wire.StatusUncovered:
-		return followCompacted, ""
+		return fetchCompacted, ""
 	case status != wire.StatusAnswered:
 		if len(f.query.Since.Vector) == 0 {
-			return followFailed, "" // the initial state must include every shard
+			return fetchFailed, "" // the initial state must include every shard
 		}
 		p.Skip(s)
-		throttle(ctx, time.Since(began)) // the shard is retried if other writes depend on it
-		return followSkipped, ""
+		pauseAfterFetch(ctx, time.Since(began)) // the shard is retried if other writes depend on it
+		return fetchSkipped, ""
 	case s.Take(c.response.Value, c.response.Have, c.response.Clock) != nil:
-		return followFailed, ""
+		return fetchFailed, ""
 	}
-	if len(question.After) > 0 {
-		throttle(ctx, time.Since(began)) // leave time for other requests
+	if len(request.After) > 0 {
+		pauseAfterFetch(ctx, time.Since(began)) // leave time for other requests
 	}
-	return followDone, string(c.response.Token)
+	return fetchDone, string(c.response.Token)
 }

@@ -15,10 +15,10 @@ import (
 // no other update wakes it.
 func TestTopics(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		h := newHub(nil, 0)
-		h.begin(update{})
+		h := newWatchHub(nil, 0)
+		h.tryBeginRun(watchUpdate{})
 		type reader struct {
-			topic *topic
+			topic *watchTopic
 			next  int
 			more  <-chan struct{}
 			due   []string // keys written since its last read
@@ -26,7 +26,7 @@ func TestTopics(t *testing.T) {
 		var readers []*reader
 		join := func(prefix string) {
 			topic, _ := h.subscribe(prefix)
-			next, _, _ := h.current()
+			next, _, _ := h.currentState()
 			readers = append(readers, &reader{topic: topic, next: next})
 		}
 		key := rapid.StringMatching(`[ab]{0,3}`)
@@ -41,7 +41,7 @@ func TestTopics(t *testing.T) {
 				readers = slices.Delete(readers, i, i+1)
 			},
 			"publish": func(t *rapid.T) {
-				m := &update{size: rapid.SampledFrom([]int{1, hubMemory}).Draw(t, "size")}
+				m := &watchUpdate{size: rapid.SampledFrom([]int{1, hubBufferBytes}).Draw(t, "size")}
 				for _, key := range rapid.SliceOfNDistinct(key, 0, 3, rapid.ID[string]).Draw(t, "keys") {
 					m.entries = append(m.entries, wire.Entry{Key: []byte(key)})
 				}
@@ -68,8 +68,8 @@ func TestTopics(t *testing.T) {
 				}
 			},
 			"begin anew": func(*rapid.T) {
-				h.end()
-				h.begin(update{})
+				h.markStopped()
+				h.tryBeginRun(watchUpdate{})
 				for _, r := range readers {
 					r.due = append(r.due, "missed")
 				}
@@ -79,12 +79,12 @@ func TestTopics(t *testing.T) {
 					t.Skip()
 				}
 				r := readers[rapid.IntRange(0, len(readers)-1).Draw(t, "who")]
-				p, late := h.after(r.topic, r.next)
+				p, late := h.updatesSince(r.topic, r.next)
 				if late {
 					if len(r.due) == 0 {
 						t.Fatalf("who watches %q has missed nothing", r.topic.prefix)
 					}
-					r.next, _, _ = h.current()
+					r.next, _, _ = h.currentState()
 					r.due, r.more = nil, nil
 					return
 				}

@@ -10,13 +10,13 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// shardSignal signals that a shard may have new writes. The hub closes the channel after it has fetched them and
-// paused.
+// shardSignal is sent to the hub when a shard may have new writes. The hub closes the channel once it has fetched the
+// writes and finished its batching delay, which lets the shard's long poll start again.
 type shardSignal chan struct{}
 
 // startLongPolls starts one long poll per shard, so that the hub learns of writes immediately without busy polling.
 // The returned function stops them.
-func (h *hub) startLongPolls(ctx context.Context, c *view.Configuration, to chan<- shardSignal) context.CancelFunc {
+func (h *watchHub) startLongPolls(ctx context.Context, c *view.Configuration, to chan<- shardSignal) context.CancelFunc {
 	ctx, cancel := context.WithCancel(ctx)
 	if c == nil {
 		return cancel
@@ -28,34 +28,34 @@ func (h *hub) startLongPolls(ctx context.Context, c *view.Configuration, to chan
 }
 
 // longPoll signals the hub whenever a shard may have new writes, and polls again once the hub has fetched them.
-func (h *hub) longPoll(ctx context.Context, c *view.Configuration, id shard.ID, to chan<- shardSignal) {
-	for _, now, _ := h.current(); ctx.Err() == nil; {
+func (h *watchHub) longPoll(ctx context.Context, c *view.Configuration, id shard.ID, to chan<- shardSignal) {
+	for _, now, _ := h.currentState(); ctx.Err() == nil; {
 		known := now.known
-		question := wire.Listing{Epoch: c.Epoch, Since: &wire.Since{
+		request := wire.Listing{Epoch: c.Epoch, Since: &wire.Since{
 			Epoch: known.Epoch, Vector: known.Vector, Expired: known.Expired, Wait: true,
 		}}
-		call := h.engine.pool.take()
-		h.engine.exchange(ctx, call, core.Request{Op: wire.OpList, Shard: id, Value: wire.AppendListing(nil, &question)})
+		call := h.engine.pool.newCall()
+		h.engine.submit(ctx, call, core.Request{Op: wire.OpList, Shard: id, Value: wire.AppendListing(nil, &request)})
 		answered := call.response.Status == wire.StatusAnswered
 		call.release()
-		told := make(shardSignal)
+		signal := make(shardSignal)
 		select {
-		case to <- told:
+		case to <- signal:
 		case <-ctx.Done():
 		}
 		select {
-		case <-told:
+		case <-signal:
 		case <-ctx.Done():
 		}
-		switch _, now, _ = h.current(); {
+		switch _, now, _ = h.currentState(); {
 		case !answered:
-			pause(ctx, hubRetryDelay)
+			sleepUnlessDone(ctx, hubRetryDelay)
 		case slices.Equal(now.known.Vector, known.Vector): // the same poll could return again immediately
-			pause(ctx, hubBatchDelay)
+			sleepUnlessDone(ctx, hubBatchDelay)
 		default:
 			continue
 		}
-		_, now, _ = h.current()
+		_, now, _ = h.currentState()
 	}
 }
 

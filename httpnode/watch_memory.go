@@ -9,95 +9,99 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
 )
 
-// An event stays in memory until the client has read it. The entries of a catch-up are the watcher's own copies, and
-// are charged to the event budget. The hub's updates are shared, and are charged only if they outlive its buffer.
+// A watch event stays in memory until the client has read it. The entries that a watcher fetches to catch up are its
+// own copies, so they count against the event budget. The hub's updates are shared by all watchers, and count only if
+// they are still being sent after the hub has removed them from its buffer.
 
 const (
 	// entryOverhead is the approximate memory of an entry apart from its key and value, in bytes.
 	entryOverhead = 100
-	// batchMemory is the least reservation for a catch-up of several parts: a full page, and the part that overflows it.
+	// batchMemory is the minimum reservation for a catch-up that needs several requests to the shards. It has room for
+	// a full page of entries, plus the response that overflows the page.
 	batchMemory = 2 * maxPageBytes
 	// stallTimeout is how long a client may stop reading a large event while other watchers wait for memory.
 	stallTimeout = 2 * time.Second
 )
 
-// reserve raises the watcher's reservation to size without waiting, and reports whether it could.
-func (t *watcher) reserve(size int64) bool {
-	ok := t.memory.Try(size)
+// tryReserveMemory raises the watcher's reservation to size without waiting, and reports whether it could.
+func (w *watcher) tryReserveMemory(size int64) bool {
+	ok := w.memory.TryGrow(size)
 	if ok {
-		t.reserved = max(t.reserved, size)
+		w.reserved = max(w.reserved, size)
 	}
 	return ok
 }
 
-func (t *watcher) releaseMemory() {
-	t.memory.Release()
-	t.reserved = 0
+func (w *watcher) releaseMemory() {
+	w.memory.Release()
+	w.reserved = 0
 }
 
-// reservePage reserves memory for the entries of p, no less than least if they are large, and reports whether there
-// was enough. If not, a watcher that already holds batchMemory should send them immediately, so that a long catch-up
-// never starts over. For any other watcher reservePage sets t.lacking: it must discard p and call awaitMemory.
-func (t *watcher) reservePage(p *page.Page, least int64) bool {
-	size := charge(p.Size() + entryOverhead*len(p.Entries()))
+// reservePageMemory reserves memory for the entries of p, and reports whether there was enough. Small pages need no
+// reservation; others reserve at least minSize bytes. If there is not enough memory, a watcher that already holds
+// batchMemory should send the entries immediately, so that a long catch-up never starts over. For any other watcher
+// this method sets w.lacking, and the caller must discard p and call awaitMemory.
+func (w *watcher) reservePageMemory(p *page.Page, minSize int64) bool {
+	size := chargeableBytes(p.Size() + entryOverhead*len(p.Entries()))
 	if size == 0 {
 		return true
 	}
-	size = max(size, least)
-	fits := t.reserve(size)
-	if !fits && t.reserved < batchMemory {
-		t.lacking = size
+	size = max(size, minSize)
+	fits := w.tryReserveMemory(size)
+	if !fits && w.reserved < batchMemory {
+		w.lacking = size
 	}
 	return fits
 }
 
-// awaitMemory waits for the memory that the last attempt to catch up lacked, if any. It returns false on a timeout or if
-// the client is gone.
-func (t *watcher) awaitMemory(ctx context.Context) bool {
-	if t.lacking == 0 {
+// awaitMemory waits until the memory that the last catch-up failed to reserve, if any, is available. It returns false
+// on a timeout or if the client has disconnected.
+func (w *watcher) awaitMemory(ctx context.Context) bool {
+	if w.lacking == 0 {
 		return true
 	}
-	t.releaseMemory()
-	if !t.memory.Wait(ctx, t.lacking, catchUpWait) {
+	w.releaseMemory()
+	if !w.memory.GrowOrWait(ctx, w.lacking, catchUpWait) {
 		return false
 	}
-	t.reserved, t.lacking = t.lacking, 0
+	w.reserved, w.lacking = w.lacking, 0
 	return true
 }
 
-// retain accounts for an update that the watcher is about to process. If it returns true, the caller must unpin m.
-// Otherwise the watcher must catch up instead.
-func (t *watcher) retain(m *update) bool {
-	if !t.ahead.IsZero() { // the entries will be added to t.held
-		if t.heldSize += m.size; !t.reserve(charge(t.heldSize)) {
+// retainUpdate accounts for the memory of an update that the watcher is about to process. If it returns true, the
+// caller must call unpinUpdate afterwards. If it returns false, the watcher must catch up from the shards instead.
+func (w *watcher) retainUpdate(update *watchUpdate) bool {
+	if !w.ahead.IsZero() { // the entries will be added to w.held
+		if w.heldSize += update.size; !w.tryReserveMemory(chargeableBytes(w.heldSize)) {
 			return false
 		}
 	}
-	return t.pages.hub.pin(m, &t.pages.events)
+	return w.handler.hub.pinUpdate(update, &w.handler.events)
 }
 
-// sendGuarded calls send, and reports whether it succeeded. If the event is large, the stream is aborted when revoked
-// is closed, or when the client stops reading while other watchers wait for memory. revoked is nil unless the event is
-// from a large update of the hub.
-func (t *watcher) sendGuarded(revoked <-chan struct{}, send func() bool) bool {
-	if t.reserved == 0 && revoked == nil {
+// sendOrAbortIfStalled calls send and reports whether it succeeded. While a large event is being sent, it aborts the
+// stream if the client stops reading and other watchers are waiting for memory, or if revoked is closed. revoked is nil
+// unless the event comes from a large update of the hub.
+func (w *watcher) sendOrAbortIfStalled(revoked <-chan struct{}, send func() bool) bool {
+	if w.reserved == 0 && revoked == nil {
 		return send()
 	}
 	var guard sync.WaitGroup
 	done := make(chan struct{})
 	guard.Go(func() {
-		if t.mustYield(revoked, done) {
-			t.abort()
+		if w.waitUntilMustAbort(revoked, done) {
+			w.abort()
 		}
 	})
 	sent := send()
 	close(done)
 	guard.Wait()
-	return sent && !t.aborted
+	return sent && !w.aborted
 }
 
-// mustYield returns true as soon as the watcher must give up its memory, or false when done is closed.
-func (t *watcher) mustYield(revoked, done <-chan struct{}) bool {
+// waitUntilMustAbort blocks while an event is being sent. It returns true as soon as the stream must be aborted to free
+// its memory, or false when done is closed.
+func (w *watcher) waitUntilMustAbort(revoked, done <-chan struct{}) bool {
 	timer := time.NewTimer(stallTimeout)
 	defer timer.Stop()
 	for {
@@ -107,7 +111,7 @@ func (t *watcher) mustYield(revoked, done <-chan struct{}) bool {
 		case <-revoked:
 			return true
 		case <-timer.C:
-			if t.idle() >= stallTimeout && t.pages.events.HasWaiters() {
+			if w.timeSinceLastWrite() >= stallTimeout && w.handler.events.HasWaiters() {
 				return true
 			}
 			timer.Reset(stallTimeout / 8)
@@ -115,39 +119,40 @@ func (t *watcher) mustYield(revoked, done <-chan struct{}) bool {
 	}
 }
 
-// pin registers a watcher as a sender of m, so that m is charged to b if the hub drops it before unpin is called. It
-// returns false if the hub has dropped m already. Small updates are not tracked.
-func (h *hub) pin(m *update, b *budget.Budget) bool {
-	if charge(m.size) == 0 {
+// pinUpdate records that a watcher is sending update. If the hub drops update from its buffer before unpinUpdate is
+// called, its memory is reserved from b. pinUpdate returns false if the hub has already dropped it. Small updates
+// are not tracked.
+func (h *watchHub) pinUpdate(update *watchUpdate, b *budget.Budget) bool {
+	if chargeableBytes(update.size) == 0 {
 		return true
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if m.dropped {
+	if update.dropped {
 		return false
 	}
-	if m.revoked == nil {
-		m.memory, m.revoked = b.Reserve(), make(chan struct{})
+	if update.revoked == nil {
+		update.memory, update.revoked = b.NewReservation(), make(chan struct{})
 	}
-	m.senders++
+	update.senders++
 	return true
 }
 
-// unpin undoes a successful pin.
-func (h *hub) unpin(m *update) {
-	if charge(m.size) == 0 {
+// unpinUpdate records that a watcher has finished sending an update that it had pinned.
+func (h *watchHub) unpinUpdate(update *watchUpdate) {
+	if chargeableBytes(update.size) == 0 {
 		return
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if m.senders--; m.senders == 0 {
-		m.memory.Release()
+	if update.senders--; update.senders == 0 {
+		update.memory.Release()
 	}
 }
 
-// drop records that m has left the hub's buffer. The caller holds the hub's mutex.
-func (m *update) drop() {
-	if m.dropped = true; m.senders > 0 && !m.memory.Try(int64(m.size)) {
-		close(m.revoked)
+// markDropped records that the update has left the hub's buffer. The caller holds the hub's mutex.
+func (update *watchUpdate) markDropped() {
+	if update.dropped = true; update.senders > 0 && !update.memory.TryGrow(int64(update.size)) {
+		close(update.revoked)
 	}
 }

@@ -26,7 +26,7 @@ type watchClient struct {
 }
 
 func (c *watchClient) Write(p []byte) (int, error) {
-	if c.reads || len(p) <= maxBuffered { // small writes fit into the socket's buffer
+	if c.reads || len(p) <= maxBufferedBytes { // small writes fit into the socket's buffer
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		return c.ResponseRecorder.Write(p)
@@ -85,7 +85,7 @@ func (*watchScene) settle() {
 
 func (s *watchScene) put(key string, size int) {
 	s.t.Helper()
-	if w := do(s.node.Handler(), "PUT", keyPrefix+key, `{"value":"`+strings.Repeat("x", size)+`"}`); w.Code >= 300 {
+	if w := do(s.node.Handler(), "PUT", keyPathPrefix+key, `{"value":"`+strings.Repeat("x", size)+`"}`); w.Code >= 300 {
 		s.t.Errorf("PUT %s: %d %s", key, w.Code, w.Body)
 	}
 	s.settle()
@@ -94,7 +94,7 @@ func (s *watchScene) put(key string, size int) {
 func (s *watchScene) watch(prefix string, reads bool) *watchClient {
 	c := &watchClient{ResponseRecorder: httptest.NewRecorder(), expired: make(chan struct{}), ended: make(chan struct{}), gone: s.ctx.Done(), reads: reads}
 	r := httptest.NewRequestWithContext(s.ctx, "GET", listingPath+"?prefix="+prefix, http.NoBody)
-	r.Header.Set("Accept", eventStream)
+	r.Header.Set("Accept", eventStreamType)
 	s.clients.Go(func() {
 		defer close(c.ended)
 		s.node.Handler().ServeHTTP(c, r)
@@ -143,8 +143,8 @@ func TestSnapshotWithoutMemory(t *testing.T) {
 		s.put("large", sceneValue)
 		var held int64
 		events := &s.node.clients.events
-		events.Take(&held, events.Limit)
-		defer events.Give(&held)
+		events.TryAcquire(&held, events.Limit)
+		defer events.ReleaseHeld(&held)
 		rejected := s.watch("large", true)
 		<-rejected.ended
 		wantJSON(s.t, rejected.ResponseRecorder, 503, `{"error":"Too many large requests are under way; try again later","message":"Error in GET"}`)
@@ -155,7 +155,7 @@ func TestSnapshotWithoutMemory(t *testing.T) {
 // that they are disconnected if it does not fit.
 func TestStalledUpdates(t *testing.T) {
 	withWatchers(t, func(s *watchScene) {
-		const fit, updates = 2 * batchMemory / sceneValue, 2*batchMemory/sceneValue + 2 + hubMemory/sceneValue
+		const fit, updates = 2 * batchMemory / sceneValue, 2*batchMemory/sceneValue + 2 + hubBufferBytes/sceneValue
 		reader := s.watch("", true)
 		var stalled [fit + 2][2]*watchClient
 		for i := range updates {
@@ -176,15 +176,15 @@ func TestStalledUpdates(t *testing.T) {
 
 // TestBacklogIsSmall checks that a watcher takes large updates from the hub one at a time, and misses none.
 func TestBacklogIsSmall(t *testing.T) {
-	h := newHub(nil, 1)
-	h.begin(update{})
+	h := newWatchHub(nil, 1)
+	h.tryBeginRun(watchUpdate{})
 	topic, _ := h.subscribe("")
-	next, _, _ := h.current()
+	next, _, _ := h.currentState()
 	for _, size := range []int{1, 1, sceneValue, sceneValue, 1} {
-		h.publish(&update{size: size, entries: make([]wire.Entry, 1)})
+		h.publish(&watchUpdate{size: size, entries: make([]wire.Entry, 1)})
 	}
 	for i, want := range []int{2, 1, 1, 1, 0} {
-		p, late := h.after(topic, next)
+		p, late := h.updatesSince(topic, next)
 		if next = p.next; late || len(p.updates) != want {
 			t.Errorf("backlog %d has %d updates, want %d; late: %t", i, len(p.updates), want, late)
 		}

@@ -20,11 +20,12 @@ const (
 	watchHeartbeat    = 15 * time.Second // default and maximum interval between heartbeats
 )
 
-// maxWrite is the size of the pieces in which a large value is written. Each piece shows that the client still reads.
-const maxWrite = 128 << 10
+// maxWriteBytes is the size of the pieces in which a large value is written to a watch stream. The write deadline is
+// renewed for each piece, so only a client that has stopped reading times out.
+const maxWriteBytes = 128 << 10
 
-// isWatch reports whether r requests an event stream.
-func isWatch(r *http.Request) bool {
+// isWatchRequest reports whether r requests an event stream.
+func isWatchRequest(r *http.Request) bool {
 	return strings.Contains(strings.ToLower(r.Header.Get("Accept")), "text/event-stream")
 }
 
@@ -34,20 +35,20 @@ func isEventSource(r *http.Request) bool {
 	return browser && r.Header.Get("Cache-Control") == "no-cache"
 }
 
-// streamQuery holds the parameters of a watch request.
-type streamQuery struct {
+// watchQuery holds the parameters of a watch request.
+type watchQuery struct {
 	prefix          string
 	values          bool
-	heartbeat       time.Duration // interval
-	heartbeatEvents bool          // send heartbeats as events, since an EventSource hides comments
+	heartbeat       time.Duration // time between heartbeats
+	heartbeatEvents bool          // send heartbeats as events; a browser's EventSource hides SSE comments
 	lastEventID     string        // resume after this event
-	seen            string        // tokens
+	seen            string        // the causal-metadata parameter
 }
 
-func parseStreamQuery(r *http.Request) (q streamQuery, problem string) {
+func parseWatchQuery(r *http.Request) (q watchQuery, problem string) {
 	given, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
-		return q, fmt.Sprintf(malformedQuery, err)
+		return q, fmt.Sprintf(malformedQueryFormat, err)
 	}
 	q.values, q.heartbeat = true, watchHeartbeat
 	for name, texts := range given {
@@ -77,28 +78,28 @@ func parseStreamQuery(r *http.Request) (q streamQuery, problem string) {
 	return q, ""
 }
 
-// stream writes watch events as server-sent events.
-type stream struct {
-	streamQuery
-	allowed    context.Context // nothing is written once it is done
+// eventStream writes watch events as server-sent events.
+type eventStream struct {
+	watchQuery
+	allowed    context.Context // canceled when the stream must end; nothing is written afterwards
 	w          http.ResponseWriter
 	controller *http.ResponseController
 	buffer     []byte
-	err        error // of the first write that failed
+	err        error // error of the first write that failed
 
-	mu      sync.Mutex // guards the next two and the write deadline during sendGuarded
+	mu      sync.Mutex // guards wrote, aborted and the write deadline during sendOrAbortIfStalled
 	wrote   time.Time  // start of the last write; zero until the header is sent
 	aborted bool
 
 	opened time.Time
 	asOf   time.Time // the client has been sent all writes before this time
-	all    bool      // the next event starts a full state
+	all    bool      // the next event begins a snapshot of all watched keys
 	more   bool      // the last event had "more":true
 }
 
-func newStream(allowed context.Context, w http.ResponseWriter, q streamQuery) *stream {
+func newEventStream(allowed context.Context, w http.ResponseWriter, q watchQuery) *eventStream {
 	now := time.Now()
-	s := &stream{streamQuery: q, allowed: allowed, w: w, controller: http.NewResponseController(w), opened: now, asOf: now, all: true}
+	s := &eventStream{watchQuery: q, allowed: allowed, w: w, controller: http.NewResponseController(w), opened: now, asOf: now, all: true}
 	// The server's request timeout does not apply to a stream. An error only means that there is no deadline to
 	// clear.
 	_ = s.controller.SetReadDeadline(time.Time{})
@@ -107,29 +108,30 @@ func newStream(allowed context.Context, w http.ResponseWriter, q streamQuery) *s
 
 // reject writes an error response, unless the stream has already begun. Any status but 200 closes an EventSource
 // permanently, so a browser instead gets a stream that ends at once, which makes it retry.
-func (s *stream) reject(r *http.Request, reason string) {
+func (s *eventStream) reject(r *http.Request, reason string) {
 	switch {
 	case !s.wrote.IsZero():
 	case isEventSource(r):
 		s.w.Header().Set("Connection", "close") // lets a TCP load balancer choose another node
-		s.begin()
-		s.w.Write(append(appendQuoted([]byte(": "), reason), "\nretry: 1000\n"...))
+		s.writeHeader()
+		s.w.Write(append(appendJSONString([]byte(": "), reason), "\nretry: 1000\n"...))
 	default:
-		unavailable(s.w, r, reason)
+		writeUnavailable(s.w, r, reason)
 	}
 }
 
-// sendOrKeepAlive sends an event, or only a comment with the current id if no event is due.
-func (s *stream) sendOrKeepAlive(entries []wire.Entry, token string) bool {
+// sendEventOrKeepAlive sends an event with the given entries. If there is nothing to report, it sends only an SSE
+// comment and the current event id.
+func (s *eventStream) sendEventOrKeepAlive(entries []wire.Entry, token string) bool {
 	if len(entries) > 0 || s.all || s.more || s.heartbeatEvents {
-		return s.send(entries, token, false)
+		return s.sendEvent(entries, token, false)
 	}
-	return s.write(fmt.Appendf(s.buffer[:0], ": age-ms %d\nid: %s\n\n", time.Since(s.asOf).Milliseconds(), token))
+	return s.writeAndFlush(fmt.Appendf(s.buffer[:0], ": age-ms %d\nid: %s\n\n", time.Since(s.asOf).Milliseconds(), token))
 }
 
-// send sends an event. If more is true, the event has no id or token, because the client's state is not causally
-// complete until a later event.
-func (s *stream) send(entries []wire.Entry, token string, more bool) bool {
+// sendEvent sends entries as one server-sent event. If more is true, further entries follow, and the event has no id or
+// token, because the client's state is not causally complete until they arrive.
+func (s *eventStream) sendEvent(entries []wire.Entry, token string, more bool) bool {
 	out := s.buffer[:0]
 	if s.more = more; !more {
 		out = append(append(append(out, "id: "...), token...), '\n')
@@ -143,7 +145,7 @@ func (s *stream) send(entries []wire.Entry, token string, more bool) bool {
 		if i > 0 {
 			out = append(out, ',')
 		}
-		out = spill(s, s.appendEntry(out, &entries[i]), nil)
+		out = appendOrWrite(s, s.appendEntry(out, &entries[i]), nil)
 	}
 	if out = append(out, ']'); s.more {
 		out = append(out, `,"more":true`...)
@@ -154,39 +156,39 @@ func (s *stream) send(entries []wire.Entry, token string, more bool) bool {
 		out = append(append(append(out, `,"causal-metadata":"`...), token...), '"')
 	}
 	s.all = false
-	return s.write(append(out, "}\n\n"...))
+	return s.writeAndFlush(append(out, "}\n\n"...))
 }
 
-func (s *stream) appendEntry(out []byte, e *wire.Entry) []byte {
+func (s *eventStream) appendEntry(out []byte, e *wire.Entry) []byte {
 	switch {
 	case e.Deleted:
 		return append(appendKey(append(out, `{"key":`...), e.Key), `,"deleted":true}`...)
 	case !s.values:
 		return append(appendKey(append(out, `{"key":`...), e.Key), '}')
 	}
-	return spillEntry(s, out, e)
+	return appendOrWriteEntry(s, out, e)
 }
 
-// begin sends the response header.
-func (s *stream) begin() {
+// writeHeader sends the response header.
+func (s *eventStream) writeHeader() {
 	header := s.w.Header()
 	header.Set("Content-Type", "text/event-stream")
-	header.Set("Cache-Control", "no-store, no-transform") // compressing proxies delay events,
-	header.Set("X-Accel-Buffering", "no")                 // and so does nginx
+	header.Set("Cache-Control", "no-store, no-transform") // compressing proxies would delay events
+	header.Set("X-Accel-Buffering", "no")                 // nginx would buffer events
 	s.w.WriteHeader(http.StatusOK)
 }
 
 // Write sends a part of an event. Once it has failed, all later calls fail too.
-func (s *stream) Write(p []byte) (n int, err error) {
+func (s *eventStream) Write(p []byte) (n int, err error) {
 	if s.err = cmp.Or(s.err, s.allowed.Err()); s.err != nil {
 		return 0, s.err
 	}
 	if s.wrote.IsZero() {
-		s.begin()
+		s.writeHeader()
 	}
 	for {
 		s.extendDeadline()
-		written, err := s.w.Write(p[n:min(n+maxWrite, len(p))])
+		written, err := s.w.Write(p[n:min(n+maxWriteBytes, len(p))])
 		if n, s.err = n+written, err; err != nil || n == len(p) {
 			return n, err
 		}
@@ -194,7 +196,7 @@ func (s *stream) Write(p []byte) (n int, err error) {
 }
 
 // extendDeadline records the start of a write and sets its deadline.
-func (s *stream) extendDeadline() {
+func (s *eventStream) extendDeadline() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.wrote = time.Now(); !s.aborted {
@@ -202,26 +204,26 @@ func (s *stream) extendDeadline() {
 	}
 }
 
-// idle returns the time since the last write began.
-func (s *stream) idle() time.Duration {
+// timeSinceLastWrite returns the time since the last write began.
+func (s *eventStream) timeSinceLastWrite() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return time.Since(s.wrote)
 }
 
 // abort makes the current write and all later ones fail.
-func (s *stream) abort() {
+func (s *eventStream) abort() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.aborted = true
 	_ = s.controller.SetWriteDeadline(time.Unix(1, 0))
 }
 
-// write sends out and flushes it. It returns false if the client has disconnected, stopped reading or lost its
+// writeAndFlush sends out and flushes it. It returns false if the client has disconnected, stopped reading or lost its
 // permission.
-func (s *stream) write(out []byte) bool {
+func (s *eventStream) writeAndFlush(out []byte) bool {
 	_, err := s.Write(out)
-	if s.buffer = out[:0]; cap(out) > maxPooled {
+	if s.buffer = out[:0]; cap(out) > maxPooledBytes {
 		s.buffer = nil
 	}
 	return err == nil && s.controller.Flush() == nil

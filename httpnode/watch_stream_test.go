@@ -13,7 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/auth"
 )
 
-const eventStream = "text/event-stream"
+const eventStreamType = "text/event-stream"
 
 // openStream requests a stream and returns the response once its header has arrived.
 func openStream(t *testing.T, client *http.Client, url string, header ...string) *http.Response {
@@ -24,7 +24,7 @@ func openStream(t *testing.T, client *http.Client, url string, header ...string)
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.Header.Set("Accept", eventStream)
+	r.Header.Set("Accept", eventStreamType)
 	for pair := range slices.Chunk(header, 2) {
 		r.Header.Set(pair[0], pair[1])
 	}
@@ -58,7 +58,7 @@ func wantRefusal(t *testing.T, url, reason string) {
 		t.Errorf("a program gets %s %s", r.Status, text)
 	}
 	r = openStream(t, http.DefaultClient, url, "User-Agent", "Mozilla/5.0", "Cache-Control", "no-cache")
-	if text := readUntil(t, r, ""); r.StatusCode != 200 || r.Header.Get("Content-Type") != eventStream || !strings.Contains(text, reason) {
+	if text := readUntil(t, r, ""); r.StatusCode != 200 || r.Header.Get("Content-Type") != eventStreamType || !strings.Contains(text, reason) {
 		t.Errorf("a browser gets %s %s", r.Status, text)
 	}
 }
@@ -79,7 +79,7 @@ func TestStreamAtStop(t *testing.T) {
 	n, address := serveNode(t, nil, Config{})
 	n.leaving.Store(true)
 	r := openStream(t, http.DefaultClient, "http://"+address+listingPath)
-	send(t, "PUT", "http://"+address+keyPrefix+"a", `{"value":"late"}`)
+	send(t, "PUT", "http://"+address+keyPathPrefix+"a", `{"value":"late"}`)
 	readUntil(t, r, "late")
 	n.startDraining()
 	readUntil(t, r, "")
@@ -91,7 +91,7 @@ func TestStreamBegins(t *testing.T) {
 	n, address := serveNode(t, nil, Config{})
 	other, _ := serveNode(t, nil, Config{})
 	tokenOf := func(n *Node) string {
-		return do(n.Handler(), "PUT", keyPrefix+"a", `{"value":1}`).Header().Get(tokenHeader)
+		return do(n.Handler(), "PUT", keyPathPrefix+"a", `{"value":1}`).Header().Get(tokenHeader)
 	}
 	own, foreign := tokenOf(n), tokenOf(other)
 	for _, test := range []struct{ query, last, want string }{
@@ -108,11 +108,11 @@ func TestStreamBegins(t *testing.T) {
 		}
 	}
 	for _, query := range []string{"pulse=0", "pulse=16", "pulse=1s", "pulse=1&pulse=2", "values=no", "key=a", "limit=1", "%zz"} {
-		if w := do(n.Handler(), "HEAD", listingPath+"?"+query, "", "Accept", eventStream); w.Code != 400 {
+		if w := do(n.Handler(), "HEAD", listingPath+"?"+query, "", "Accept", eventStreamType); w.Code != 400 {
 			t.Errorf("%s: %d", query, w.Code)
 		}
 	}
-	if w := do(n.Handler(), "HEAD", listingPath, "", "Accept", eventStream); w.Code != 200 || w.Body.Len() > 0 {
+	if w := do(n.Handler(), "HEAD", listingPath, "", "Accept", eventStreamType); w.Code != 200 || w.Body.Len() > 0 {
 		t.Errorf("HEAD: %d %s", w.Code, w.Body)
 	}
 }
@@ -123,7 +123,7 @@ func TestStreamsOfSecuredCluster(t *testing.T) {
 	dir := t.TempDir()
 	authority, cert, key := issueCert(t)
 	list := func(prefix string) string {
-		return writeTestFile(t, dir, "clients", fmt.Appendf(nil, "app %s read,write\npage %s read,write %s\n", auth.Hash("a"), auth.Hash("p"), prefix))
+		return writeTestFile(t, dir, "clients", fmt.Appendf(nil, "app %s read,write\npage %s read,write %s\n", auth.HashSecret("a"), auth.HashSecret("p"), prefix))
 	}
 	_, address := serveNode(t, nil, Config{MaxConnections: 2, Doors: Security{CertFile: writeTestFile(t, dir, "cert", cert), KeyFile: writeTestFile(t, dir, "key", key), ClientsFile: list("b")}})
 	client := tlsClient(t, authority.PEM, true)
@@ -133,17 +133,17 @@ func TestStreamsOfSecuredCluster(t *testing.T) {
 	if wide.ProtoMajor != 2 || wide.StatusCode != 200 {
 		t.Fatal(wide.Proto, wide.Status)
 	}
-	for path, want := range map[string]int{listingPath + "?prefix=b": 503, listingPath + "?prefix=a": 403, listingPath + "?key=b": 400, keyPrefix + "b": 401} {
+	for path, want := range map[string]int{listingPath + "?prefix=b": 503, listingPath + "?prefix=a": 403, listingPath + "?key=b": 400, keyPathPrefix + "b": 401} {
 		if r := openStream(t, client, base+path, "Cookie", cookie); r.StatusCode != want {
 			t.Errorf("%s with the cookie: %s, want %d", path, r.Status, want)
 		}
 	}
-	if r := openStream(t, client, base+keyPrefix+"b?session=cookie", "Authorization", "Bearer a"); len(r.Cookies()) == 0 || !r.Cookies()[0].Secure {
+	if r := openStream(t, client, base+keyPathPrefix+"b?session=cookie", "Authorization", "Bearer a"); len(r.Cookies()) == 0 || !r.Cookies()[0].Secure {
 		t.Errorf("cookies of a session: %v", r.Cookies())
 	}
 	list("bb")
 	readUntil(t, wide, "")
-	if _, err := httpStatus(client, "PUT", base+keyPrefix+"bb", `{"value":"news"}`, "a"); err != nil {
+	if _, err := httpStatus(client, "PUT", base+keyPathPrefix+"bb", `{"value":"news"}`, "a"); err != nil {
 		t.Fatal(err)
 	}
 	readUntil(t, narrow, "news")

@@ -1,24 +1,24 @@
 package httpnode
 
-// topic groups the watchers of one key prefix. An update wakes only the topics whose keys it affects.
-type topic struct {
+// watchTopic groups the watchers of one key prefix. An update wakes only the topics whose keys it affects.
+type watchTopic struct {
 	prefix   string
-	watchers int           // current number
-	updates  []int         // numbers of the buffered updates that affect it
-	oldest   int           // resuming from an update before this one would miss events
+	watchers int           // number of watchers of the prefix
+	updates  []int         // sequence numbers of the hub's buffered updates that match the prefix
+	oldest   int           // lowest sequence number from which a watcher can resume without a gap
 	more     chan struct{} // closed on the next update, or when the hub stops
 }
 
-func (t *topic) wake() {
+func (t *watchTopic) wakeWatchers() {
 	close(t.more)
 	t.more = make(chan struct{})
 }
 
-// topicsOf returns the topics that an update affects.
-func (h *hub) topicsOf(m *update) (topics []*topic) {
-	seen := make(map[*topic]bool)
-	for i := range m.entries {
-		key := m.entries[i].Key
+// affectedTopics returns the topics that an update affects.
+func (h *watchHub) affectedTopics(update *watchUpdate) (topics []*watchTopic) {
+	seen := make(map[*watchTopic]bool)
+	for i := range update.entries {
+		key := update.entries[i].Key
 		for n := range len(key) + 1 {
 			if t := h.topics[string(key[:n])]; t != nil && !seen[t] {
 				seen[t] = true

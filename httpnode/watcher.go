@@ -20,7 +20,7 @@ import (
 // Limits of watchers.
 const (
 	watchRetryDelay       = 250 * time.Millisecond
-	maxJoinLag            = time.Second // a catch-up that takes longer is repeated
+	maxJoinLag            = time.Second // if a catch-up takes longer, repeat it before joining the hub
 	maxConcurrentCatchUps = 16          // further watchers wait, for at most catchUpWait
 	catchUpWait           = 10 * time.Second
 	partitionGrace        = 3 * time.Second // how long a stream continues on a partitioned node
@@ -29,154 +29,158 @@ const (
 // watcher sends one client the watch events for a key prefix. After each event with an id, the client's state is
 // causally complete.
 type watcher struct {
-	*stream
-	pages  *listHandler
-	tokens string // the client's causal-metadata from other requests
+	*eventStream
+	handler *listHandler
+	tokens  string // the client's causal-metadata from other requests
 
-	known    page.Known // the client's state
-	token    string     // encodes known
-	admitted bool       // holds the catchingUp semaphore
+	known    page.Known // identifies the writes that the client has been sent
+	token    string     // known, encoded as a causal token
+	admitted bool       // the watcher holds a slot of the handler's catchingUp semaphore
 
-	memory   budget.Reservation // for the entries of a catch-up, or for held
-	reserved int64              // size requested for memory, which may hold less
-	lacking  int64              // size that could not be reserved; zero if there was enough
+	memory   budget.Reservation // reserved for the entries of a catch-up, or for those in held
+	reserved int64              // bytes requested from memory, whose reservation may be capped lower
+	lacking  int64              // bytes that the last attempt failed to reserve; zero if it succeeded
 
-	topic  *topic
-	next   int                   // number of the hub's next update
-	newest map[string]wire.Entry // timestamps of entries that the client had before the hub did; nil once the hub has them all
+	topic *watchTopic
+	next  int // sequence number of the next update to read from the hub
+	// newest holds, by key, the timestamps of entries that the client received before the hub fetched them, so that
+	// older entries from the hub are skipped. It is nil once the hub has caught up.
+	newest map[string]wire.Entry
 
-	// Timestamps do not order counters, sets and transactions. If the cluster has any, a client that is ahead of the
-	// hub gets no events until the hub has caught up.
-	ahead    time.Time    // since when the client is ahead; zero if it is not
-	held     []wire.Entry // the hub's entries in the meantime
-	heldSize int          // of the updates that they belong to
+	// Timestamps cannot show which version of a counter, a set or a transaction's key is newer. If the cluster has any
+	// such data, a client that has seen more writes than the hub gets no events until the hub has caught up.
+	ahead    time.Time    // when the client got ahead of the hub; zero if it is not ahead
+	held     []wire.Entry // entries from the hub, held back while the client is ahead
+	heldSize int          // total bytes of the updates that those entries come from
 }
 
-// watch serves an event stream. The stream ends when the client disconnects or loses its permission, or when the node
-// can no longer follow the cluster's writes.
-func (p *listHandler) watch(w http.ResponseWriter, r *http.Request) {
-	q, problem := parseStreamQuery(r)
+// serveWatch serves an event stream. The stream ends when the client disconnects or loses its permission, or when the
+// node can no longer follow the cluster's writes.
+func (h *listHandler) serveWatch(w http.ResponseWriter, r *http.Request) {
+	q, problem := parseWatchQuery(r)
 	if problem != "" {
-		fail(w, r, http.StatusBadRequest, problem)
+		writeError(w, r, http.StatusBadRequest, problem)
 		return
 	}
-	tokens, ok := p.metadata(w, r, new(cookieSession))
+	tokens, ok := h.readCausalMetadata(w, r, new(cookieSession))
 	if !ok {
 		return
 	}
-	ctx, end := p.guard.WhileAuthorized(r, auth.Read, q.prefix)
+	ctx, end := h.guard.ContextWhileAuthorized(r, auth.Read, q.prefix)
 	defer end()
-	defer context.AfterFunc(p.hub.open, end)()
-	t := &watcher{stream: newStream(ctx, w, q), pages: p, memory: p.events.Reserve()}
-	defer t.releaseMemory()
-	t.topic, ok = p.hub.subscribe(q.prefix)
-	defer p.hub.unsubscribe(t.topic)
-	switch obstacle := p.notServingReason(); {
-	case obstacle != "":
-		t.reject(r, obstacle)
+	defer context.AfterFunc(h.hub.streamsCtx, end)()
+	watch := &watcher{eventStream: newEventStream(ctx, w, q), handler: h, memory: h.events.NewReservation()}
+	defer watch.releaseMemory()
+	watch.topic, ok = h.hub.subscribe(q.prefix)
+	defer h.hub.unsubscribe(watch.topic)
+	switch notServing := h.notServingReason(); {
+	case notServing != "":
+		watch.reject(r, notServing)
 	case !ok:
-		t.reject(r, "Too many watch streams are open on this node; try again later")
+		watch.reject(r, "Too many watch streams are open on this node; try again later")
 	case r.Method == http.MethodHead:
-		t.begin()
+		watch.writeHeader()
 	default:
-		t.resume(tokens)
-		for t.catchUp(ctx) && t.live(ctx) {
+		watch.resumeFromClientState(tokens)
+		for watch.catchUp(ctx) && watch.forwardHubUpdates(ctx) {
 		}
 		reason := "Not all shards can list their keys at the moment; try again later"
-		if t.lacking > 0 {
-			reason = clientMessage(errBodyBusy)
+		if watch.lacking > 0 {
+			reason = errorTextForClient(errBodyBusy)
 		}
-		t.reject(r, cmp.Or(p.notServingReason(), reason))
+		watch.reject(r, cmp.Or(h.notServingReason(), reason))
 	}
 }
 
 // notServingReason returns the reason why the node cannot serve watches, or "" if it can.
-func (p *listHandler) notServingReason() string {
-	if p.hub.open.Err() != nil {
+func (h *listHandler) notServingReason() string {
+	if h.hub.streamsCtx.Err() != nil {
 		return "This node is shutting down; watch at another node"
 	}
-	return p.engine.notServingReason()
+	return h.engine.notServingReason()
 }
 
-// resume initializes the watcher from the client's tokens and Last-Event-ID. It ignores those of another cluster,
-// because a browser would keep resending them and cannot react to an error.
-func (t *watcher) resume(tokens string) {
-	list := strings.Fields(strings.ReplaceAll(tokens+","+t.seen, ",", " "))
-	t.tokens = strings.Join(t.pages.engine.knownTokens(list), ",")
-	if c := t.pages.engine.currentConfiguration(); c != nil && t.lastEventID != "" {
-		if known, err := page.Resume(c, t.lastEventID); err == nil {
-			t.known, t.token, t.all = *known, t.lastEventID, false
+// resumeFromClientState initializes the watcher from the client's causal tokens and Last-Event-ID. It ignores tokens
+// and ids from another cluster instead of failing, because a browser would keep resending them and cannot react to an
+// error.
+func (w *watcher) resumeFromClientState(tokens string) {
+	list := strings.Fields(strings.ReplaceAll(tokens+","+w.seen, ",", " "))
+	w.tokens = strings.Join(w.handler.engine.filterClusterTokens(list), ",")
+	if c := w.handler.engine.currentConfiguration(); c != nil && w.lastEventID != "" {
+		if known, err := page.Resume(c, w.lastEventID); err == nil {
+			w.known, w.token, w.all = *known, w.lastEventID, false
 		}
 	}
 }
 
-// restart makes the next event a full state that is no older than what the client has already received.
-func (t *watcher) restart() {
-	if t.token != "" {
-		t.tokens += "," + t.token
+// resetToFullSnapshot makes the next event a snapshot of all watched keys. The snapshot will be at least as recent as
+// the events that the client has already received.
+func (w *watcher) resetToFullSnapshot() {
+	if w.token != "" {
+		w.tokens += "," + w.token
 	}
-	t.known, t.token, t.all = page.Known{}, "", true
+	w.known, w.token, w.all = page.Known{}, "", true
 }
 
 // catchUp sends the client the events that it has missed, and attaches it to the hub. It returns false if the client
 // is gone or the events cannot be fetched.
-func (t *watcher) catchUp(ctx context.Context) bool {
-	defer t.release()
-	t.held, t.heldSize = nil, 0
-	t.releaseMemory()
+func (w *watcher) catchUp(ctx context.Context) bool {
+	defer w.releaseCatchUpSlot()
+	w.held, w.heldSize = nil, 0
+	w.releaseMemory()
 	for wasted := time.Duration(0); wasted < hubShardTimeout; {
-		if ctx.Err() != nil || t.pages.notServingReason() != "" || !t.awaitMemory(ctx) || !t.acquire(ctx) {
+		if ctx.Err() != nil || w.handler.notServingReason() != "" || !w.awaitMemory(ctx) || !w.acquireCatchUpSlot(ctx) {
 			return false
 		}
-		next, hub, running := t.pages.hub.current()
-		began, f := time.Now(), follower{engine: t.pages.engine, query: page.Query{Prefix: t.prefix, Values: t.values, Since: &t.known}}
+		next, hub, running := w.handler.hub.currentState()
+		began, f := time.Now(), watchFetcher{engine: w.handler.engine, query: page.Query{Prefix: w.prefix, Values: w.values, Since: &w.known}}
 		if running {
-			f.query.Least, t.asOf = &hub.known.Context, hub.asOf
+			f.query.Least, w.asOf = &hub.known.Context, hub.asOf
 		}
-		t.newest = make(map[string]wire.Entry)
-		p, outcome := f.follow(ctx, t.tokens, func(p *page.Page) bool {
-			fits := t.reservePage(p, batchMemory)
-			if t.lacking > 0 {
+		w.newest = make(map[string]wire.Entry)
+		p, outcome := f.fetchWrites(ctx, w.tokens, func(p *page.Page) bool {
+			fits := w.reservePageMemory(p, batchMemory)
+			if w.lacking > 0 {
 				return false
 			}
-			if fits && p.Size() <= maxPageBytes && (f.skipped || time.Since(began) < maxJoinLag || time.Since(t.wrote) < maxJoinLag) {
+			if fits && p.Size() <= maxPageBytes && (f.skipped || time.Since(began) < maxJoinLag || time.Since(w.wrote) < maxJoinLag) {
 				return true
 			}
-			t.release() // a slow client must not block other watchers
-			entries := t.take(p, hub.known.Vector, running)
-			return t.sendGuarded(nil, func() bool { return t.send(entries, "", true) }) && t.acquire(ctx)
+			w.releaseCatchUpSlot() // a slow client must not block other watchers
+			entries := w.takeEntries(p, hub.known.Vector, running)
+			return w.sendOrAbortIfStalled(nil, func() bool { return w.sendEvent(entries, "", true) }) && w.acquireCatchUpSlot(ctx)
 		})
-		if outcome == followDone {
-			t.reservePage(p, 0)
+		if outcome == fetchDone {
+			w.reservePageMemory(p, 0)
 		}
-		t.release()
-		if t.err != nil || t.aborted {
+		w.releaseCatchUpSlot()
+		if w.err != nil || w.aborted {
 			return false
 		}
-		if outcome != followDone || t.lacking > 0 {
-			if outcome == followCompacted || len(t.known.Vector) == 0 {
-				t.restart()
+		if outcome != fetchDone || w.lacking > 0 {
+			if outcome == fetchCompacted || len(w.known.Vector) == 0 {
+				w.resetToFullSnapshot()
 			}
-			if t.lacking == 0 {
-				pause(ctx, watchRetryDelay)
+			if w.lacking == 0 {
+				sleepUnlessDone(ctx, watchRetryDelay)
 				wasted += time.Since(began)
 			}
 			continue
 		}
-		entries := t.take(p, hub.known.Vector, running)
-		slices.SortFunc(entries, byTime)
+		entries := w.takeEntries(p, hub.known.Vector, running)
+		slices.SortFunc(entries, compareEntriesByTime)
 		_, _, token := p.End()
-		t.known, t.token, t.asOf = p.Known(), string(token), f.asOf(t.asOf)
-		sent := t.sendGuarded(nil, func() bool { return t.sendOrKeepAlive(entries, t.token) })
-		t.releaseMemory()
+		w.known, w.token, w.asOf = p.Known(), string(token), f.completeUntil(w.asOf)
+		sent := w.sendOrAbortIfStalled(nil, func() bool { return w.sendEventOrKeepAlive(entries, w.token) })
+		w.releaseMemory()
 		switch {
 		case !sent:
 			return false
 		case !running:
-			t.pages.hub.start(update{known: t.known, token: t.token, asOf: t.asOf}) // no effect if another watcher has started it
+			w.handler.hub.start(watchUpdate{known: w.known, token: w.token, asOf: w.asOf}) // no effect if another watcher has started it
 		case time.Since(began) <= maxJoinLag:
-			if t.next, t.ahead = next, (time.Time{}); p.Traces() != 0 && !t.isCoveredBy(&hub) {
-				t.ahead, t.newest = time.Now(), nil
+			if w.next, w.ahead = next, (time.Time{}); p.Traces() != 0 && !w.isCoveredBy(&hub) {
+				w.ahead, w.newest = time.Now(), nil
 			}
 			return true
 		}
@@ -184,157 +188,162 @@ func (t *watcher) catchUp(ctx context.Context) bool {
 	return false
 }
 
-// take removes and returns the entries of a page. If the hub is running, it remembers those that the hub has not seen
-// yet.
-func (t *watcher) take(p *page.Page, hub causal.Vector, running bool) []wire.Entry {
+// takeEntries removes and returns the entries of a page. If the hub is running, it records in w.newest the entries that
+// the hub has not fetched yet.
+func (w *watcher) takeEntries(p *page.Page, hub causal.Vector, running bool) []wire.Entry {
 	entries := p.Drain()
 	for _, e := range entries {
 		if running && !hub.Covers(e.Dot) {
-			t.newest[string(e.Key)] = wire.Entry{Clock: e.Clock, Dot: e.Dot} // the key would keep its whole part in memory
+			// Omit Key, which would keep the shard's whole response in memory.
+			w.newest[string(e.Key)] = wire.Entry{Clock: e.Clock, Dot: e.Dot}
 		}
 	}
 	return entries
 }
 
-// acquire waits for the catchingUp semaphore. It returns false on a timeout or if the client is gone.
-func (t *watcher) acquire(ctx context.Context) bool {
+// acquireCatchUpSlot waits until fewer than maxConcurrentCatchUps watchers are catching up. It returns false on a
+// timeout or if the client has disconnected.
+func (w *watcher) acquireCatchUpSlot(ctx context.Context) bool {
 	late := time.NewTimer(catchUpWait)
 	defer late.Stop()
 	select {
-	case t.pages.catchingUp <- struct{}{}:
-		t.admitted = true
+	case w.handler.catchingUp <- struct{}{}:
+		w.admitted = true
 	case <-late.C:
 	case <-ctx.Done():
 	}
-	return t.admitted
+	return w.admitted
 }
 
-func (t *watcher) release() {
-	if t.admitted {
-		<-t.pages.catchingUp
-		t.admitted = false
+func (w *watcher) releaseCatchUpSlot() {
+	if w.admitted {
+		<-w.handler.catchingUp
+		w.admitted = false
 	}
 }
 
-func pause(ctx context.Context, d time.Duration) {
+func sleepUnlessDone(ctx context.Context, d time.Duration) {
 	select {
 	case <-ctx.Done():
 	case <-time.After(d):
 	}
 }
 
-// live sends the client each of the hub's updates for its topic. It returns true if the client has fallen behind and
-// must catch up, and false if the stream must end.
-func (t *watcher) live(ctx context.Context) bool {
-	pulse := time.NewTimer(rand.N(t.heartbeat)) // jitter, since thousands of watchers may start together
-	defer pulse.Stop()
+// forwardHubUpdates sends the client each of the hub's updates for its key prefix. It returns true if the client has
+// fallen behind and must catch up, and false if the stream must end.
+func (w *watcher) forwardHubUpdates(ctx context.Context) bool {
+	heartbeat := time.NewTimer(rand.N(w.heartbeat)) // jitter, since thousands of watchers may start together
+	defer heartbeat.Stop()
 	for quiet := false; ; {
-		news, late := t.pages.hub.after(t.topic, t.next)
+		backlog, late := w.handler.hub.updatesSince(w.topic, w.next)
 		if late {
 			return true
 		}
-		for _, m := range news.updates {
-			if !t.retain(m) {
+		for _, m := range backlog.updates {
+			if !w.retainUpdate(m) {
 				return true
 			}
-			sent := t.sendLive(t.advanceTo(m), m.revoked)
-			if t.pages.hub.unpin(m); !sent {
+			sent := w.sendHubEntries(w.applyUpdate(m), m.revoked)
+			if w.handler.hub.unpinUpdate(m); !sent {
 				return false
 			}
 		}
-		if t.next = news.next; len(news.updates) > 0 {
+		if w.next = backlog.next; len(backlog.updates) > 0 {
 			continue
 		}
-		var look <-chan time.Time // poll, since updates of other topics do not wake the watcher
-		if !t.ahead.IsZero() {
-			if !t.sendLive(t.awaitHub(&news.now), nil) {
+		var poll <-chan time.Time // poll, since updates of other topics do not wake the watcher
+		if !w.ahead.IsZero() {
+			if !w.sendHubEntries(w.bufferUntilHubCatchesUp(&backlog.now), nil) {
 				return false
 			}
-			if !t.ahead.IsZero() && time.Since(t.ahead) > hubStallTimeout {
+			if !w.ahead.IsZero() && time.Since(w.ahead) > hubStallTimeout {
 				return true
 			}
-			look = time.After(hubRetryDelay / 8)
+			poll = time.After(hubRetryDelay / 8)
 		}
 		if quiet {
-			t.advanceTo(&news.now)
-			if !t.sendOrKeepAlive(nil, t.token) || t.isCutOff() {
+			w.applyUpdate(&backlog.now)
+			if !w.sendEventOrKeepAlive(nil, w.token) || w.shouldReconnectElsewhere() {
 				return false
 			}
 			quiet = false
-			pulse.Reset(t.heartbeat)
+			heartbeat.Reset(w.heartbeat)
 		}
 		select {
 		case <-ctx.Done():
 			return false
-		case <-news.more:
-		case <-look:
-		case <-pulse.C:
+		case <-backlog.more:
+		case <-poll:
+		case <-heartbeat.C:
 			quiet = true
 		}
 	}
 }
 
-// sendLive sends entries from the hub, if there are any. It returns false if the stream must end.
-func (t *watcher) sendLive(entries []wire.Entry, revoked <-chan struct{}) bool {
-	sent := len(entries) == 0 || t.sendGuarded(revoked, func() bool { return t.send(entries, t.token, false) })
-	if t.ahead.IsZero() {
-		t.heldSize = 0
-		t.releaseMemory()
+// sendHubEntries sends entries from the hub, if there are any. It returns false if the stream must end.
+func (w *watcher) sendHubEntries(entries []wire.Entry, revoked <-chan struct{}) bool {
+	sent := len(entries) == 0 || w.sendOrAbortIfStalled(revoked, func() bool { return w.sendEvent(entries, w.token, false) })
+	if w.ahead.IsZero() {
+		w.heldSize = 0
+		w.releaseMemory()
 	}
 	return sent
 }
 
-// isCoveredBy reports whether the state after m includes the client's state.
-func (t *watcher) isCoveredBy(m *update) bool {
-	c := t.pages.engine.currentConfiguration()
-	known := causal.Context{Epoch: t.known.Epoch, Vector: t.known.Vector}
-	return c != nil && hidden.Includes(c, &m.known.Context, &known)
+// isCoveredBy reports whether the hub, as of update, has fetched all writes that the client has been sent.
+func (w *watcher) isCoveredBy(update *watchUpdate) bool {
+	c := w.handler.engine.currentConfiguration()
+	known := causal.Context{Epoch: w.known.Epoch, Vector: w.known.Vector}
+	return c != nil && hidden.Includes(c, &update.known.Context, &known)
 }
 
-// awaitHub is advanceTo for a client that is ahead of the hub. It buffers entries until the hub covers the client's
-// state, and then returns the last entry of each key.
-func (t *watcher) awaitHub(m *update) (entries []wire.Entry) {
-	t.held = append(t.held, m.entries...)
-	if !t.isCoveredBy(m) {
+// bufferUntilHubCatchesUp replaces applyUpdate while the client has seen more writes than the hub. It buffers the
+// entries of each update and returns nil until the hub has caught up. It then returns the latest buffered entry of each
+// key.
+func (w *watcher) bufferUntilHubCatchesUp(update *watchUpdate) (entries []wire.Entry) {
+	w.held = append(w.held, update.entries...)
+	if !w.isCoveredBy(update) {
 		return nil
 	}
-	told := make(map[string]bool)
-	for _, e := range slices.Backward(t.held) {
-		if key := string(e.Key); !told[key] && strings.HasPrefix(key, t.prefix) {
-			told[key], entries = true, append(entries, e)
+	seen := make(map[string]bool)
+	for _, e := range slices.Backward(w.held) {
+		if key := string(e.Key); !seen[key] && strings.HasPrefix(key, w.prefix) {
+			seen[key], entries = true, append(entries, e)
 		}
 	}
 	slices.Reverse(entries)
-	t.known, t.token, t.asOf, t.ahead, t.held = m.known, m.token, m.asOf, time.Time{}, nil
+	w.known, w.token, w.asOf, w.ahead, w.held = update.known, update.token, update.asOf, time.Time{}, nil
 	return entries
 }
 
-// isCutOff reports whether the node is partitioned, so that the client should reconnect to another node.
-func (t *watcher) isCutOff() bool {
-	return time.Since(t.asOf) >= partitionGrace && time.Since(t.opened) >= partitionGrace && t.pages.hub.isPartitioned()
+// shouldReconnectElsewhere reports whether the node is partitioned, so that the client should reconnect to another
+// node.
+func (w *watcher) shouldReconnectElsewhere() bool {
+	return time.Since(w.asOf) >= partitionGrace && time.Since(w.opened) >= partitionGrace && w.handler.hub.isPartitioned()
 }
 
-// advanceTo advances the client's state to m and returns the entries to send.
-func (t *watcher) advanceTo(m *update) (entries []wire.Entry) {
-	if !t.ahead.IsZero() {
-		return t.awaitHub(m)
+// applyUpdate records that the client has seen update, and returns those of its entries that must be sent to the
+// client.
+func (w *watcher) applyUpdate(update *watchUpdate) (entries []wire.Entry) {
+	if !w.ahead.IsZero() {
+		return w.bufferUntilHubCatchesUp(update)
 	}
-	t.asOf = m.asOf
-	for _, e := range m.entries {
-		if newest, ok := t.newest[string(e.Key)]; ok && byTime(e, newest) < 0 || !strings.HasPrefix(string(e.Key), t.prefix) {
+	w.asOf = update.asOf
+	for _, e := range update.entries {
+		if newest, ok := w.newest[string(e.Key)]; ok && compareEntriesByTime(e, newest) < 0 || !strings.HasPrefix(string(e.Key), w.prefix) {
 			continue
 		}
 		entries = append(entries, e)
 	}
-	if t.newest == nil || m.known.Vector.CoversAll(t.known.Vector) {
-		t.known, t.token, t.newest = m.known, m.token, nil
+	if w.newest == nil || update.known.Vector.CoversAll(w.known.Vector) {
+		w.known, w.token, w.newest = update.known, update.token, nil
 		return entries
 	}
-	t.known.Merge(m.known.Context)
-	t.known.Expired = min(t.known.Expired, m.known.Expired)
-	if c := t.pages.engine.currentConfiguration(); c != nil {
-		text, _ := c.Tokens.Append(nil, nil, t.known.Context)
-		t.token = string(text)
+	w.known.Merge(update.known.Context)
+	w.known.Expired = min(w.known.Expired, update.known.Expired)
+	if c := w.handler.engine.currentConfiguration(); c != nil {
+		text, _ := c.Tokens.Append(nil, nil, w.known.Context)
+		w.token = string(text)
 	}
 	return entries
 }

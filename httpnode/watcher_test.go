@@ -130,10 +130,10 @@ func TestWatching(t *testing.T) {
 	nodes := newCluster(t, 4, config)
 	run(t, nodes...)
 	at := func(i int) string { return "http://" + nodes[i%4].Address() }
-	const key = keyPrefix + "w/"
+	const key = keyPathPrefix + "w/"
 	send(t, "PUT", at(0)+key+"a", `{"value":1}`)
 	send(t, "PUT", at(1)+key+"b", `{"value":2}`)
-	send(t, "PUT", at(1)+keyPrefix+"other", `{"value":2}`)
+	send(t, "PUT", at(1)+keyPathPrefix+"other", `{"value":2}`)
 
 	ctx, hangUp := context.WithCancel(t.Context())
 	told := events(ctx, t, at(2)+listingPath+"?prefix=w/", "")
@@ -209,7 +209,7 @@ func TestWatchIsCausallyComplete(t *testing.T) {
 			token := ""
 			for n := 1; n <= posts; n++ {
 				for k := range 4 {
-					request, _ := http.NewRequest("PUT", at()+fmt.Sprintf("%st%d/%d", keyPrefix, i, k), strings.NewReader(fmt.Sprintf(`{"value":%d}`, n)))
+					request, _ := http.NewRequest("PUT", at()+fmt.Sprintf("%st%d/%d", keyPathPrefix, i, k), strings.NewReader(fmt.Sprintf(`{"value":%d}`, n)))
 					request.Header.Set(tokenHeader, token)
 					response, err := http.DefaultClient.Do(request)
 					if err != nil || response.StatusCode >= 300 {
@@ -242,7 +242,7 @@ func TestSeveralKeys(t *testing.T) {
 	run(t, nodes...)
 	h, token := nodes[0].Handler(), ""
 	for _, key := range []string{"a", "b", "c", "d%2Fe"} {
-		token = do(h, "PUT", keyPrefix+key, `{"value":"`+key+`"}`, tokenHeader, token).Header().Get(tokenHeader)
+		token = do(h, "PUT", keyPathPrefix+key, `{"value":"`+key+`"}`, tokenHeader, token).Header().Get(tokenHeader)
 	}
 	w := do(h, "GET", listingPath+"?key=c&key=d%2Fe&key=a&key=nothing&key=a", "", tokenHeader, token)
 	if want := `{"message":"Keys retrieved successfully","entries":[{"key":"a","value":"a"},{"key":"c","value":"c"},{"key":"d/e","value":"d%2Fe"}],`; w.Code != 200 || !strings.HasPrefix(w.Body.String(), want) {

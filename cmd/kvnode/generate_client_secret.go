@@ -66,7 +66,7 @@ The client sends "Authorization: Bearer SECRET" with each request. The permissio
 
 // formatClientsFileLine formats one line of the clients file.
 func formatClientsFileLine(name, secret string, permissions, prefixes []string) string {
-	line := name + " " + auth.Hash(secret) + " " + strings.Join(permissions, ",")
+	line := name + " " + auth.HashSecret(secret) + " " + strings.Join(permissions, ",")
 	for _, prefix := range prefixes {
 		line += " " + strings.ReplaceAll(url.PathEscape(prefix), "%2F", "/")
 	}

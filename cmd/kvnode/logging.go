@@ -42,9 +42,9 @@ func (s settingSource) newLogger(o *nodeOptions, w io.Writer, level slog.Level) 
 	options := &slog.HandlerOptions{Level: level}
 	switch text := o.logFormat; {
 	case strings.EqualFold(text, "text") || text == "" && isTerminal(w):
-		return logbuf.Logger(slog.New(slog.NewTextHandler(w, options))), nil
+		return logbuf.NonBlocking(slog.New(slog.NewTextHandler(w, options))), nil
 	case strings.EqualFold(text, "json") || text == "":
-		return logbuf.Logger(slog.New(slog.NewJSONHandler(w, options))), nil
+		return logbuf.NonBlocking(slog.New(slog.NewJSONHandler(w, options))), nil
 	default:
 		return nil, s.invalidValueError(logFormat, "text or json is expected")
 	}

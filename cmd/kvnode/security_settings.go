@@ -54,7 +54,7 @@ func (s settingSource) resolveSecuritySettings(o *nodeOptions) (err error) {
 			return err
 		}
 	}
-	if _, name := s.lookup(certsDir); o.securityDir != "" && d.IsOpen() {
+	if _, name := s.lookup(certsDir); o.securityDir != "" && d.IsDisabled() {
 		return usagef("%s is %s, which contains no certificates or secrets; generate them with kvnode certs %[2]s HOST...", name, o.securityDir)
 	}
 	switch o.openPaths {

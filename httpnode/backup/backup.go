@@ -45,9 +45,9 @@ var (
 // Header describes the origin of a backup.
 type Header struct {
 	Cluster  string    `json:"cluster"`      // "" if the node belonged to no cluster
-	Address  string    `json:"address"`      // of the node
+	Address  string    `json:"address"`      // address of the node that was backed up
 	Shard    string    `json:"shard-id"`     // the shard that the node served, or ""
-	Epoch    uint64    `json:"epoch"`        // of its configuration
+	Epoch    uint64    `json:"epoch"`        // version of the node's cluster configuration
 	Position uint64    `json:"log-position"` // the log position of the snapshot
 	Time     time.Time `json:"time"`         // start of the backup, by the node's clock
 	Expected uint64    `json:"expected"`     // approximate number of entries
@@ -57,5 +57,5 @@ type Header struct {
 // Summary counts the entries of a backup.
 type Summary struct {
 	Keys      uint64 `json:"keys"`
-	Deletions uint64 `json:"deletions"` // tombstones; a key may also have an entry with another timestamp
+	Deletions uint64 `json:"deletions"` // tombstones; a deleted key may also have another entry
 }

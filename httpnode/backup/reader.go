@@ -20,7 +20,7 @@ import (
 // Reader reads a backup. Create one with NewReader.
 type Reader struct {
 	Header  Header
-	Summary Summary // of the entries read so far
+	Summary Summary // counts the entries read so far
 
 	from  *bufio.Reader
 	sum   *xxhash.Digest
@@ -36,7 +36,7 @@ func NewReader(from io.Reader) (*Reader, error) {
 		return nil, err
 	}
 	if string(line) != magic {
-		return nil, fmt.Errorf("%w: it begins with %q", ErrForeign, line)
+		return nil, fmt.Errorf("%w: the file begins with %q", ErrForeign, line)
 	}
 	first, err := r.from.ReadSlice('\n')
 	if err != nil {
@@ -46,13 +46,13 @@ func NewReader(from io.Reader) (*Reader, error) {
 	format, err := strconv.Atoi(strings.TrimSpace(string(first[len(magic):])))
 	switch {
 	case err != nil || format < 1:
-		return nil, fmt.Errorf("%w: its first line is %q", ErrForeign, first)
+		return nil, fmt.Errorf("%w: the first line is %q", ErrForeign, first)
 	case format > Format:
-		return nil, fmt.Errorf("%w: it has format %d, this release reads format %d", ErrNewer, format, Format)
+		return nil, fmt.Errorf("%w: the file has format %d, this release reads format %d", ErrNewer, format, Format)
 	}
-	kind, payload, err := r.next()
+	kind, payload, err := r.readBlock()
 	if err == nil && (kind != headerBlock || json.Unmarshal(payload, &r.Header) != nil) {
-		err = damaged("the header is missing")
+		err = damagedErrorf("the header is missing")
 	}
 	r.Header.Expiring = format > firstFormat
 	return r, err
@@ -62,7 +62,7 @@ func NewReader(from io.Reader) (*Reader, error) {
 // those of the underlying reader.
 func (r *Reader) Next() (core.Saved, error) {
 	for r.rest.Remaining() == 0 {
-		kind, payload, err := r.next()
+		kind, payload, err := r.readBlock()
 		switch {
 		case err != nil:
 			return core.Saved{}, err
@@ -71,12 +71,12 @@ func (r *Reader) Next() (core.Saved, error) {
 		case kind == summaryBlock:
 			return core.Saved{}, r.checkSummary(payload)
 		default:
-			return core.Saved{}, damaged("unexpected block of kind %q", kind)
+			return core.Saved{}, damagedErrorf("unexpected block of kind %q", kind)
 		}
 	}
 	s := core.ReadSaved(&r.rest)
 	if r.rest.Err() != nil {
-		return core.Saved{}, damaged("an entry cannot be decoded")
+		return core.Saved{}, damagedErrorf("an entry cannot be decoded")
 	}
 	if s.Deleted {
 		r.Summary.Deletions++
@@ -91,24 +91,24 @@ func (r *Reader) Next() (core.Saved, error) {
 func (r *Reader) checkSummary(payload []byte) error {
 	var want Summary
 	if json.Unmarshal(payload, &want) != nil || want != r.Summary {
-		return damaged("the summary is %s, but the contents are %+v", payload, r.Summary)
+		return damagedErrorf("the summary is %s, but the contents are %+v", payload, r.Summary)
 	}
 	_, err := r.from.ReadByte()
 	if err == nil {
-		return damaged("unexpected data after the last block")
+		return damagedErrorf("unexpected data after the last block")
 	}
 	return err
 }
 
-// next reads a block. The payload is valid until the next call.
-func (r *Reader) next() (kind byte, payload []byte, err error) {
+// readBlock reads a block. The payload is valid until the next call.
+func (r *Reader) readBlock() (kind byte, payload []byte, err error) {
 	var length [4]byte
 	if _, err := io.ReadFull(r.from, length[:]); err != nil {
 		return 0, nil, r.readError(err)
 	}
 	size := binary.BigEndian.Uint32(length[:])
 	if size == 0 || size > maxBlockSize {
-		return 0, nil, damaged("invalid block size of %d bytes", size)
+		return 0, nil, damagedErrorf("invalid block size of %d bytes", size)
 	}
 	r.block.Reset()
 	if _, err := io.CopyN(&r.block, r.from, int64(size)+8); err != nil {
@@ -118,7 +118,7 @@ func (r *Reader) next() (kind byte, payload []byte, err error) {
 	_, _ = r.sum.Write(length[:])
 	_, _ = r.sum.Write(text[:size])
 	if r.sum.Sum64() != binary.BigEndian.Uint64(text[size:]) {
-		return 0, nil, damaged("checksum mismatch")
+		return 0, nil, damagedErrorf("checksum mismatch")
 	}
 	_, _ = r.sum.Write(text[size:])
 	return text[0], text[1:size], nil
@@ -127,11 +127,11 @@ func (r *Reader) next() (kind byte, payload []byte, err error) {
 // readError converts an unexpected end of file to ErrDamaged.
 func (r *Reader) readError(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return damaged("it ends after %d entries", r.Summary.Keys+r.Summary.Deletions)
+		return damagedErrorf("the file ends after %d entries", r.Summary.Keys+r.Summary.Deletions)
 	}
 	return err
 }
 
-func damaged(format string, args ...any) error {
+func damagedErrorf(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrDamaged, fmt.Sprintf(format, args...))
 }

@@ -31,10 +31,10 @@ func NewWriter(to io.Writer, header Header) (*Writer, error) {
 	if _, err := to.Write(first); err != nil {
 		return nil, err
 	}
-	if err := w.encode(headerBlock, header); err != nil {
+	if err := w.writeJSONBlock(headerBlock, header); err != nil {
 		return nil, err
 	}
-	w.begin(entriesBlock)
+	w.beginBlock(entriesBlock)
 	return w, nil
 }
 
@@ -49,36 +49,36 @@ func (w *Writer) Add(s *core.Saved) error {
 	if len(w.block) < blockSize {
 		return nil
 	}
-	if err := w.flush(); err != nil {
+	if err := w.flushBlock(); err != nil {
 		return err
 	}
-	w.begin(entriesBlock)
+	w.beginBlock(entriesBlock)
 	return nil
 }
 
 // Close writes the remaining entries and the summary, without which the backup is incomplete. It does not close the
 // underlying writer.
 func (w *Writer) Close() error {
-	if err := w.flush(); err != nil {
+	if err := w.flushBlock(); err != nil {
 		return err
 	}
-	return w.encode(summaryBlock, w.summary)
+	return w.writeJSONBlock(summaryBlock, w.summary)
 }
 
-func (w *Writer) encode(kind byte, value any) error {
+func (w *Writer) writeJSONBlock(kind byte, value any) error {
 	text, err := json.Marshal(value)
 	if err != nil {
 		return err
 	}
-	w.begin(kind)
+	w.beginBlock(kind)
 	w.block = append(w.block, text...)
-	return w.flush()
+	return w.flushBlock()
 }
 
-func (w *Writer) begin(kind byte) { w.block = append(w.block[:0], 0, 0, 0, 0, kind) }
+func (w *Writer) beginBlock(kind byte) { w.block = append(w.block[:0], 0, 0, 0, 0, kind) }
 
-// flush writes the block.
-func (w *Writer) flush() error {
+// flushBlock fills in the length of the current block, appends its checksum and writes it.
+func (w *Writer) flushBlock() error {
 	binary.BigEndian.PutUint32(w.block, uint32(len(w.block)-4))
 	_, _ = w.sum.Write(w.block) // never fails
 	sum := w.sum.Sum64()

@@ -9,7 +9,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// Append queues records. It never waits for the disk.
+// Append queues records for the writer goroutine, which commits and syncs them. It returns the current durable position
+// and never waits for the disk.
 func (l *Log) Append(forget bool, records []core.Record, position core.Position) core.Position {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -18,7 +19,7 @@ func (l *Log) Append(forget bool, records []core.Record, position core.Position)
 	l.end = position
 	switch {
 	case !l.postponed:
-		l.want()
+		l.wakeWriterLocked()
 	case first && !l.wanted:
 		l.postponeTimer.Reset(maxPostpone)
 	}
@@ -26,8 +27,8 @@ func (l *Log) Append(forget bool, records []core.Record, position core.Position)
 	return l.durable
 }
 
-// maxPostpone is the longest delay for records that no output is waiting for. A sync costs as much as writing many
-// records, and it delays the syncs that clients are waiting for.
+// maxPostpone is the longest delay for records on which no response or message depends. They are delayed because a sync
+// costs as much as writing many records, and holds up the syncs that clients are waiting for.
 const maxPostpone = 10 * time.Millisecond
 
 // Postpone lets the records of the next Append wait until another Append or Hurry, for at most maxPostpone.
@@ -41,37 +42,37 @@ func (l *Log) Postpone() {
 func (l *Log) Hurry() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.want()
+	l.wakeWriterLocked()
 }
 
-// want wakes the writer. The caller holds the mutex.
-func (l *Log) want() {
+// wakeWriterLocked wakes the writer. The caller holds the mutex.
+func (l *Log) wakeWriterLocked() {
 	l.wanted = true
 	l.work.Signal()
 }
 
-// busyGroup is the number of records in a group at which the log is considered to be under load.
-const busyGroup = 16
+// busyGroupRecords is the number of records in a group at which the log is considered to be under load.
+const busyGroupRecords = 16
 
-// write is the group commit loop. The records appended during one commit form the next group.
-func (l *Log) write() {
+// runCommitLoop is the group commit loop. The records appended during one commit form the next group.
+func (l *Log) runCommitLoop() {
 	defer close(l.written)
 	batch := l.store.db.NewBatch()
-	for g, busy := new(group), false; ; {
-		position, more := l.take(g, busy)
+	for g, busy := new(commitGroup), false; ; {
+		position, more := l.takePendingGroup(g, busy)
 		if !more {
 			return
 		}
-		err := g.encode(batch, position)
+		err := g.addToBatch(batch, position)
 		if err == nil {
-			err = l.commit(batch, position)
+			err = l.commitAndSync(batch, position)
 		}
 		if err != nil {
 			l.store.fail(err)
 			return
 		}
 		batch.Reset()
-		busy = len(g.records) >= busyGroup
+		busy = len(g.records) >= busyGroupRecords
 		g.reset()
 		l.mu.Lock()
 		l.durable = position
@@ -80,7 +81,7 @@ func (l *Log) write() {
 	}
 }
 
-func (l *Log) commit(batch *pebble.Batch, position core.Position) error {
+func (l *Log) commitAndSync(batch *pebble.Batch, position core.Position) error {
 	l.committing <- struct{}{}
 	defer func() { <-l.committing }()
 	if err := batch.Commit(pebble.Sync); err != nil {
@@ -89,9 +90,9 @@ func (l *Log) commit(batch *pebble.Batch, position core.Position) error {
 	return l.watermark.setPosition(position)
 }
 
-// take waits for records to write and swaps them with the empty group g. more is false once the log is closing and
-// everything is written.
-func (l *Log) take(g *group, busy bool) (position core.Position, more bool) {
+// takePendingGroup waits until there are records to write, and swaps them into the empty group g. more is false once
+// the log is closing and everything is written.
+func (l *Log) takePendingGroup(g *commitGroup, busy bool) (position core.Position, more bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for (l.end == l.durable || !l.wanted) && !l.closing {

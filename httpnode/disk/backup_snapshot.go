@@ -23,33 +23,33 @@ const cancelCheckInterval = 256
 // Snapshot stops at the first error from a callback, when ctx ends, or when the log is closed. It returns that error,
 // ErrClosed or an operating system error.
 func (l *Log) Snapshot(ctx context.Context, begin func(core.Position) error, record func(core.Record) error) (err error) {
-	if !l.beginReading() {
+	if !l.registerSnapshot() {
 		return ErrClosed
 	}
 	defer l.reading.Done()
 	select {
 	case l.committing <- struct{}{}: // no unsynced commit is in progress
 	case <-l.store.failed: // the commit in progress may never finish
-		return l.explain(l.store.err())
+		return l.explainError(l.store.err())
 	}
 	snapshot := l.store.db.NewSnapshot()
 	<-l.committing
 	defer func() { err = errors.Join(err, snapshot.Close()) }()
 	if err := l.store.err(); err != nil {
-		return l.explain(err)
+		return l.explainError(err)
 	}
-	position, err := positionOf(snapshot)
+	position, err := readPosition(snapshot)
 	if err != nil {
-		return l.explain(err)
+		return l.explainError(err)
 	}
 	if err := begin(position); err != nil {
 		return err
 	}
-	return l.each(ctx, snapshot, record)
+	return l.forEachRecord(ctx, snapshot, record)
 }
 
-// beginReading registers a snapshot. It returns false if the log is not open.
-func (l *Log) beginReading() bool {
+// registerSnapshot registers a snapshot. It returns false if the log is not open.
+func (l *Log) registerSnapshot() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.closing || l.store == nil {
@@ -65,7 +65,7 @@ func (l *Log) isClosing() bool {
 	return l.closing
 }
 
-func positionOf(snapshot *pebble.Snapshot) (position core.Position, err error) {
+func readPosition(snapshot *pebble.Snapshot) (position core.Position, err error) {
 	value, closer, err := snapshot.Get(positionKey)
 	switch {
 	case errors.Is(err, pebble.ErrNotFound):
@@ -80,14 +80,14 @@ func positionOf(snapshot *pebble.Snapshot) (position core.Position, err error) {
 	return position, errors.Join(err, closer.Close())
 }
 
-func (l *Log) each(ctx context.Context, snapshot *pebble.Snapshot, record func(core.Record) error) (err error) {
+func (l *Log) forEachRecord(ctx context.Context, snapshot *pebble.Snapshot, record func(core.Record) error) (err error) {
 	iterator, err := snapshot.NewIter(&pebble.IterOptions{LowerBound: firstRecord, UpperBound: recordsEnd})
 	if err != nil {
-		return l.explain(err)
+		return l.explainError(err)
 	}
 	defer func() {
 		if closing := iterator.Close(); err == nil {
-			err = l.explain(closing)
+			err = l.explainError(closing)
 		}
 	}()
 	n := 0
@@ -102,7 +102,7 @@ func (l *Log) each(ctx context.Context, snapshot *pebble.Snapshot, record func(c
 		}
 		value, err := iterator.ValueAndErr()
 		if err != nil {
-			return l.explain(err)
+			return l.explainError(err)
 		}
 		if err := record(core.Record{Key: iterator.Key(), Value: value}); err != nil {
 			return err

@@ -9,13 +9,13 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// group holds the records of consecutive steps, which are committed as one batch.
-type group struct {
+// commitGroup holds the records of consecutive Append calls, which are committed as one Pebble batch.
+type commitGroup struct {
 	forget  bool // discard all earlier records
 	records []core.Record
 }
 
-func (g *group) add(forget bool, records []core.Record) {
+func (g *commitGroup) add(forget bool, records []core.Record) {
 	if forget {
 		g.reset()
 		g.forget = true
@@ -23,20 +23,20 @@ func (g *group) add(forget bool, records []core.Record) {
 	g.records = append(g.records, records...)
 }
 
-// maxSpare is the largest capacity, in records, that an empty group retains.
-const maxSpare = 1 << 12
+// maxSpareRecords is the largest capacity, in records, that an empty group retains.
+const maxSpareRecords = 1 << 12
 
-func (g *group) reset() {
+func (g *commitGroup) reset() {
 	clear(g.records) // let the GC free the keys and values
-	if g.records = g.records[:0]; cap(g.records) > maxSpare {
+	if g.records = g.records[:0]; cap(g.records) > maxSpareRecords {
 		g.records = nil
 	}
 	g.forget = false
 }
 
-// encode adds the group and its end position to an empty batch. Nearly every step overwrites the same few records,
-// those with one-byte keys, so only the last version of each is written.
-func (g *group) encode(batch *pebble.Batch, position core.Position) (err error) {
+// addToBatch adds the group's records and its end position to an empty Pebble batch. Nearly every Append overwrites the
+// same few records, those with one-byte keys, so only the last version of each of those is added.
+func (g *commitGroup) addToBatch(batch *pebble.Batch, position core.Position) (err error) {
 	if g.forget {
 		err = batch.DeleteRange(firstRecord, recordsEnd, nil)
 	}

@@ -12,10 +12,10 @@ import (
 // Pebble flushes and compacts in the background. When that fails, it retries immediately and forever, and it stalls
 // writes once the backlog is too large. These constants limit the retries and the logging.
 const (
-	retryInterval  = time.Second      // between attempts
-	failureTimeout = 10 * time.Second // an error other than "no space" is fatal after this long
-	logInterval    = time.Minute      // between identical log lines
-	slowAfter      = 5 * time.Second  // slower writes and syncs are logged
+	retryInterval     = time.Second      // pause before a failed flush or compaction is retried
+	failureTimeout    = 10 * time.Second // an error other than "no space" is fatal after this long
+	logInterval       = time.Minute      // minimum time between identical log lines
+	slowDiskThreshold = 5 * time.Second  // slower writes and syncs are logged
 )
 
 // backgroundStatus tracks failures of Pebble's flushes and compactions.
@@ -23,7 +23,7 @@ type backgroundStatus struct {
 	noSpaceIsFatal bool // do not wait for space to become free
 
 	mu       sync.Mutex
-	err      error     // of the last attempt; nil if it succeeded
+	err      error     // error of the last flush or compaction; nil if it succeeded
 	since    time.Time // first failure in the current series
 	last     time.Time // latest failure
 	logLimit logLimiter
@@ -48,7 +48,7 @@ func (s *logLimiter) allow() bool {
 
 // onBackgroundError handles a failed flush or compaction. While the store is being opened the first failure is fatal,
 // because opening waits for the flush.
-func (s *store) onBackgroundError(err error) {
+func (s *pebbleStore) onBackgroundError(err error) {
 	c := &s.background
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -67,7 +67,7 @@ func (s *store) onBackgroundError(err error) {
 }
 
 // onBackgroundDone clears the error after a successful flush or compaction. Failures also go to onBackgroundError.
-func (s *store) onBackgroundDone(err error) {
+func (s *pebbleStore) onBackgroundDone(err error) {
 	if err != nil {
 		return
 	}
@@ -82,9 +82,9 @@ func isNoSpace(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
-// outOfSpace reports whether background work is failing for lack of space. That can happen while the file system
+// isOutOfSpace reports whether background work is failing for lack of space. That can happen while the file system
 // reports free space, because of a quota or a lack of inodes.
-func (s *store) outOfSpace() bool {
+func (s *pebbleStore) isOutOfSpace() bool {
 	s.background.mu.Lock()
 	defer s.background.mu.Unlock()
 	return isNoSpace(s.background.err)
@@ -92,7 +92,7 @@ func (s *store) outOfSpace() bool {
 
 // throttleRetry waits until retryInterval has passed since the last failure. It must be called where Pebble holds no
 // lock.
-func (s *store) throttleRetry() {
+func (s *pebbleStore) throttleRetry() {
 	c := &s.background
 	c.mu.Lock()
 	wait := time.Duration(0)
@@ -110,7 +110,7 @@ func (s *store) throttleRetry() {
 }
 
 // onDiskSlow is called repeatedly while a disk operation is overdue.
-func (s *store) onDiskSlow(info vfs.DiskSlowInfo) {
+func (s *pebbleStore) onDiskSlow(info vfs.DiskSlowInfo) {
 	if s.slow.allow() {
 		s.logger.Warn("the disk is slow", "what", info.String())
 	}

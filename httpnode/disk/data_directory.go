@@ -20,13 +20,13 @@ const (
 	markerName    = "SEQUITUR"   // identifies a data directory and its format
 	lockName      = "LOCK"       // locked by the process that uses the directory
 	storeName     = "store"      // Pebble's directory
-	watermarkName = "POSITION"   // see watermark
+	watermarkName = "POSITION"   // records the synced position; see watermarkFile
 	tmpSuffix     = ".new"       // for a file that is still being written
 	asidePrefix   = "set-aside-" // followed by a timestamp; holds corrupt data that was set aside
 )
 
-// format is the version of the directory layout. Records are versioned separately.
-const format = 1
+// directoryFormat is the version of the directory layout. Records are versioned separately.
+const directoryFormat = 1
 
 // Contents of the marker file of a complete directory.
 const (
@@ -44,8 +44,8 @@ var (
 	ErrCorrupt  = errors.New("disk: corrupt data")
 )
 
-// claim creates the directory if necessary, locks it, and checks that it is a data directory or empty.
-func (l *Log) claim() (err error) {
+// lockDirectory creates the directory if necessary, locks it, and checks that it is a data directory or empty.
+func (l *Log) lockDirectory() (err error) {
 	if err := l.fs.MkdirAll(l.dir, 0o700); err != nil {
 		return l.dirError("cannot be created", err)
 	}
@@ -59,7 +59,7 @@ func (l *Log) claim() (err error) {
 			return err
 		}
 	} else if !begun {
-		if other := foreignFile(names); other != "" {
+		if other := firstForeignFile(names); other != "" {
 			return fmt.Errorf("%w: %s contains %s; specify a new or empty directory", ErrForeign, l.dir, other)
 		}
 	}
@@ -118,16 +118,16 @@ func syncDirectory(fs vfs.FS, dir string) error {
 
 func (l *Log) path(name string) string { return l.fs.PathJoin(l.dir, name) }
 
-func (l *Log) dirError(what string, err error) error {
+func (l *Log) dirError(problem string, err error) error {
 	if errors.Is(err, os.ErrPermission) {
-		return fmt.Errorf("disk: the data directory %s %s by user %d: change its owner, or specify another directory (%w)", l.dir, what, os.Getuid(), err)
+		return fmt.Errorf("disk: the data directory %s %s by user %d: change its owner, or specify another directory (%w)", l.dir, problem, os.Getuid(), err)
 	}
-	return fmt.Errorf("disk: the data directory %s %s: %w", l.dir, what, err)
+	return fmt.Errorf("disk: the data directory %s %s: %w", l.dir, problem, err)
 }
 
-// foreignFile returns the quoted name of a file that does not belong in a new data directory, or "". An interrupted
-// start may leave the lock and a temporary marker, and some file systems have a lost+found.
-func foreignFile(names []string) string {
+// firstForeignFile returns the quoted name of a file that does not belong in a new data directory, or "". An
+// interrupted start may leave the lock and a temporary marker, and some file systems have a lost+found.
+func firstForeignFile(names []string) string {
 	for _, name := range names {
 		if name != lockName && name != markerName+tmpSuffix && name != "lost+found" {
 			return strconv.Quote(name)
@@ -138,14 +138,14 @@ func foreignFile(names []string) string {
 
 // writeMarker writes the marker file. A marker is always written before any data.
 func (l *Log) writeMarker(text string) error {
-	if err := writeFile(l.fs, l.path(markerName), []byte(text)); err != nil {
+	if err := writeFileAtomically(l.fs, l.path(markerName), []byte(text)); err != nil {
 		return l.dirError("cannot be written", err)
 	}
 	return nil
 }
 
-// writeFile atomically and durably replaces the contents of a file.
-func writeFile(fs vfs.FS, path string, text []byte) error {
+// writeFileAtomically atomically and durably replaces the contents of a file.
+func writeFileAtomically(fs vfs.FS, path string, text []byte) error {
 	f, err := fs.Create(path+tmpSuffix, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return err
@@ -175,9 +175,9 @@ func (l *Log) checkMarker() error {
 	version, err := strconv.Atoi(strings.TrimSpace(string(number)))
 	switch {
 	case !found || err != nil || version < 1:
-		return fmt.Errorf("%w: %s contains %q instead of a format marker; if this is not a data directory, specify another one", ErrForeign, l.path(markerName), clip(text))
-	case version > format:
-		return fmt.Errorf("%w: %s has format %d, this release reads format %d; start the newer release again", ErrNewer, l.dir, version, format)
+		return fmt.Errorf("%w: %s contains %q instead of a format marker; if this is not a data directory, specify another one", ErrForeign, l.path(markerName), truncateForError(text))
+	case version > directoryFormat:
+		return fmt.Errorf("%w: %s has format %d, this release reads format %d; start the newer release again", ErrNewer, l.dir, version, directoryFormat)
 	}
 	return nil
 }
@@ -191,10 +191,10 @@ func readFile(fs vfs.FS, path string) ([]byte, error) {
 	return text, errors.Join(err, f.Close())
 }
 
-func clip(text []byte) []byte { return text[:min(len(text), 64)] }
+func truncateForError(text []byte) []byte { return text[:min(len(text), 64)] }
 
-// setAside renames the store, which keeps it for inspection and makes room for an empty one.
-func (l *Log) setAside() (path string, err error) {
+// moveStoreAside renames the store, which keeps it for inspection and makes room for an empty one.
+func (l *Log) moveStoreAside() (path string, err error) {
 	path = l.path(asidePrefix + time.Now().UTC().Format("20060102T150405.000"))
 	if err := l.fs.Rename(l.path(storeName), path); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return "", l.dirError("cannot be cleaned up", err)

@@ -15,8 +15,8 @@ import (
 // reject the directory too.
 const partialMarker = "Data directory of a Sequitur node, not whole: a restore is under way or was interrupted\n"
 
-// unitSize is the minimum number of bytes that are synced together.
-const unitSize = 1 << 20
+// fillBatchBytes is the minimum number of bytes of records that a Filling writes with one sync.
+const fillBatchBytes = 1 << 20
 
 // Filling is a data directory that is being filled with records, for example by a restore. Until Complete succeeds,
 // Open rejects the directory with ErrPartial, even after a crash or a power failure. A Filling is not safe for
@@ -24,9 +24,9 @@ const unitSize = 1 << 20
 type Filling struct {
 	log       *Log
 	position  core.Position
-	unit      []core.Record
-	size      int        // bytes in unit
-	flushSize int        // unit is flushed at this size
+	batch     []core.Record
+	size      int        // bytes of the records in batch
+	flushSize int        // batch is written when it reaches this size
 	reached   chan error // receives nil for each durable position, or one final error
 }
 
@@ -44,19 +44,19 @@ func Vacant(fs vfs.FS, dir string) error {
 	if err != nil {
 		return fmt.Errorf("disk: the data directory %s cannot be read: %w", dir, err)
 	}
-	if partial(fs, dir) {
+	if isPartialRestore(fs, dir) {
 		names = slices.DeleteFunc(names, func(name string) bool {
 			return name == markerName || name == storeName || name == watermarkName
 		})
 	}
-	if other := foreignFile(names); other != "" {
+	if other := firstForeignFile(names); other != "" {
 		return fmt.Errorf("%w: %s contains %s; restore into a new or empty directory", ErrOccupied, dir, other)
 	}
 	return nil
 }
 
-// partial reports whether dir is marked as incomplete.
-func partial(fs vfs.FS, dir string) bool {
+// isPartialRestore reports whether dir is marked as incomplete.
+func isPartialRestore(fs vfs.FS, dir string) bool {
 	text, err := readFile(fs, fs.PathJoin(dir, markerName))
 	return err == nil && string(text) == partialMarker
 }
@@ -69,7 +69,7 @@ func Fill(dir string, options Options) (*Filling, error) {
 	if err := l.open(); err != nil {
 		return nil, err
 	}
-	f := &Filling{log: l, flushSize: unitSize, reached: make(chan error, 1)}
+	f := &Filling{log: l, flushSize: fillBatchBytes, reached: make(chan error, 1)}
 	if _, _, err := l.Restore(); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
@@ -93,23 +93,23 @@ func (l *Log) prepareFill() error {
 			err = nil
 		}
 	}
-	return l.explain(err)
+	return l.explainError(err)
 }
 
 // Add adds a record. It may block until earlier records are durable. Each key may be added only once.
 func (f *Filling) Add(r core.Record) error {
-	f.unit = append(f.unit, r)
+	f.batch = append(f.batch, r)
 	if f.size += len(r.Key) + len(r.Value); f.size < f.flushSize {
 		return nil
 	}
 	return f.flush()
 }
 
-// flush makes a unit durable.
+// flush writes the collected records and waits until they are durable.
 func (f *Filling) flush() error {
 	f.position++
-	f.log.Append(false, f.unit, f.position)
-	f.unit, f.size = f.unit[:0], 0
+	f.log.Append(false, f.batch, f.position)
+	f.batch, f.size = f.batch[:0], 0
 	return <-f.reached
 }
 
@@ -119,7 +119,7 @@ func (f *Filling) Complete() error {
 		return err
 	}
 	if err := errors.Join(f.log.closeStore(), f.log.store.err()); err != nil {
-		return f.log.explain(err)
+		return f.log.explainError(err)
 	}
 	return f.log.writeMarker(completeMarker)
 }

@@ -26,7 +26,7 @@ var (
 	recordsEnd  = []byte{0xFF}
 )
 
-// Options of Open. The zero value is ready to use.
+// Options configures Open and Fill. The zero value is ready to use.
 type Options struct {
 	// SetAside moves corrupt data into a subdirectory, where it is kept, instead of failing. The node then starts
 	// without data.
@@ -49,14 +49,14 @@ type Log struct {
 	fs        vfs.FS
 	logger    *slog.Logger
 	setsAside bool
-	filling   bool // see Filling
+	filling   bool // the log belongs to a Filling
 	minFree   uint64
 	maxMemory uint64
-	lock      io.Closer // on the directory
+	lock      io.Closer // the lock on the data directory
 
-	watermark   *watermark
-	known       mark // the watermark found by Open
-	store       *store
+	watermark   *watermarkFile
+	known       durableMark // contents of the watermark file when the log was opened
+	store       *pebbleStore
 	storeClosed bool // set by closeStore
 	advanced    func(core.Position, error)
 	written     chan struct{} // closed when the writer exits; nil before Start
@@ -69,13 +69,13 @@ type Log struct {
 
 	mu            sync.Mutex
 	work          sync.Cond     // signalled when there is work for the writer, or on close
-	pending       group         // appended, but not yet taken by the writer
+	pending       commitGroup   // appended, but not yet taken by the writer
 	end           core.Position // position of the last Append
 	durable       core.Position
 	closing       bool
-	postponed     bool        // the next Append does not set wanted
-	wanted        bool        // pending is to be written now
-	postponeTimer *time.Timer // sets wanted; nil before Start
+	postponed     bool        // the records of the next Append may be written later
+	wanted        bool        // the writer must commit the pending records now
+	postponeTimer *time.Timer // calls Hurry after maxPostpone; nil before Start
 }
 
 // Open locks the data directory, creating it if necessary. It does not modify a directory that it rejects. It returns
@@ -98,16 +98,16 @@ func newLog(dir string, options Options) *Log {
 	if l.logger == nil {
 		l.logger = slog.New(slog.DiscardHandler)
 	}
-	l.logger = logbuf.Logger(l.logger) // logging must block neither Pebble nor startup
+	l.logger = logbuf.NonBlocking(l.logger) // logging must block neither Pebble nor startup
 	return l
 }
 
 func (l *Log) open() (err error) {
-	if err := l.claim(); err != nil {
+	if err := l.lockDirectory(); err != nil {
 		return err
 	}
 	if l.watermark, l.known, err = openWatermark(l.fs, l.path(watermarkName)); err != nil {
-		return errors.Join(l.explain(err), l.lock.Close())
+		return errors.Join(l.explainError(err), l.lock.Close())
 	}
 	return nil
 }
@@ -115,9 +115,9 @@ func (l *Log) open() (err error) {
 // Restore reads all records, before anything in the store is modified. It returns ErrCorrupt or an operating system
 // error.
 func (l *Log) Restore() ([]core.Record, core.Position, error) {
-	records, position, err := l.read()
+	records, position, err := l.readRecords()
 	if errors.Is(err, ErrCorrupt) && l.setsAside {
-		records, position, err = nil, 0, l.replace(err)
+		records, position, err = nil, 0, l.discardDamagedStore(err)
 	}
 	l.end, l.durable = position, position
 	if err == nil {
@@ -129,22 +129,24 @@ func (l *Log) Restore() ([]core.Record, core.Position, error) {
 	return records, position, nil
 }
 
-func (l *Log) openStore(readOnly bool) (*store, error) {
-	s, err := openStore(l, readOnly)
-	return s, l.explain(err)
+func (l *Log) openStore(readOnly bool) (*pebbleStore, error) {
+	s, err := openPebbleStore(l, readOnly)
+	return s, l.explainError(err)
 }
 
-func (l *Log) read() ([]core.Record, core.Position, error) {
+// readRecords opens the database read-only and returns all records and their position. It returns ErrCorrupt if data
+// that the watermark records as synced is missing.
+func (l *Log) readRecords() ([]core.Record, core.Position, error) {
 	switch info, err := l.fs.Stat(l.path(storeName)); {
 	case errors.Is(err, os.ErrNotExist) && l.known.position == 0:
 		return nil, 0, nil
 	case err != nil:
-		return nil, 0, l.explain(err)
+		return nil, 0, l.explainError(err)
 	case !info.IsDir():
-		return nil, 0, l.explain(fmt.Errorf("%s is not a directory", l.path(storeName)))
+		return nil, 0, l.explainError(fmt.Errorf("%s is not a directory", l.path(storeName)))
 	}
-	if whole, err := l.known.manifestIntact(l.fs, l.path(storeName)); err != nil || !whole {
-		return nil, 0, l.explain(cmp.Or(err, fmt.Errorf("the manifest %s does not match its recorded length or checksum", l.known.manifest)))
+	if whole, err := l.known.isManifestIntact(l.fs, l.path(storeName)); err != nil || !whole {
+		return nil, 0, l.explainError(cmp.Or(err, fmt.Errorf("the manifest %s does not match its recorded length or checksum", l.known.manifest)))
 	}
 	s, err := l.openStore(forReading)
 	switch {
@@ -153,19 +155,20 @@ func (l *Log) read() ([]core.Record, core.Position, error) {
 	case err != nil:
 		return nil, 0, err
 	}
-	records, position, err := s.read(l.countRestored)
+	records, position, err := s.readAllRecords(l.countRestored)
 	if err == nil && position < l.known.position {
 		err = fmt.Errorf("the data ends at position %d, but was synced up to %d", position, l.known.position)
 	}
-	return records, position, l.explain(errors.Join(err, s.close()))
+	return records, position, l.explainError(errors.Join(err, s.close()))
 }
 
-// checkUninitialized checks a store that has no manifest and no known durable data. That is legitimate only if the
-// first start crashed before Pebble had created the database, in which case no data file has contents.
+// checkUninitialized is called if Pebble's directory has no manifest and the watermark records no synced data. That is
+// legitimate only if the first start crashed before Pebble had created the database. It therefore returns ErrCorrupt if
+// any sstable or write-ahead log file has contents.
 func (l *Log) checkUninitialized() error {
 	names, err := l.fs.List(l.path(storeName))
 	if err != nil {
-		return l.explain(err)
+		return l.explainError(err)
 	}
 	for _, name := range names {
 		if !strings.HasSuffix(name, ".sst") && !strings.HasSuffix(name, ".log") {
@@ -173,10 +176,10 @@ func (l *Log) checkUninitialized() error {
 		}
 		info, err := l.fs.Stat(l.fs.PathJoin(l.path(storeName), name))
 		if err != nil {
-			return l.explain(err)
+			return l.explainError(err)
 		}
 		if info.Size() > 0 { // Pebble creates its first log before the manifest is valid, but writes to it only afterwards
-			return l.explain(fmt.Errorf("the database has the file %s but no manifest", name))
+			return l.explainError(fmt.Errorf("the database has the file %s but no manifest", name))
 		}
 	}
 	return nil
@@ -201,26 +204,26 @@ func (l *Log) countRestored() {
 // Restored returns the number of records that Restore has read so far. It may be called concurrently with Restore.
 func (l *Log) Restored() uint64 { return l.restored.Load() }
 
-// replace sets the damaged store aside, so that an empty one takes its place.
-func (l *Log) replace(damage error) error {
-	aside, err := l.setAside()
+// discardDamagedStore sets the damaged store aside, so that an empty one takes its place.
+func (l *Log) discardDamagedStore(damage error) error {
+	aside, err := l.moveStoreAside()
 	if err != nil {
 		return errors.Join(damage, err)
 	}
 	l.logger.Warn("corrupt data moved aside; the node starts empty", "directory", aside, "damage", damage)
-	return l.explain(l.watermark.clear())
+	return l.explainError(l.watermark.clear())
 }
 
 // Replace is called if the machine finds the restored records damaged. If Options.SetAside is set, it moves the store
 // aside and opens an empty one. Otherwise it returns ErrCorrupt. It may also return an operating system error.
 func (l *Log) Replace(damage error) error {
-	damage = l.explain(damage)
+	damage = l.explainError(damage)
 	if !l.setsAside {
 		return damage
 	}
 	err := l.store.close()
 	l.store = nil
-	if err = errors.Join(err, l.replace(damage)); err != nil {
+	if err = errors.Join(err, l.discardDamagedStore(damage)); err != nil {
 		return err
 	}
 	l.end, l.durable = 0, 0
@@ -228,12 +231,13 @@ func (l *Log) Replace(damage error) error {
 	return err
 }
 
-// Start starts the writer, which reports progress and failure to advanced.
+// Start starts the goroutine that writes and syncs appended records. The log calls advanced with each new durable
+// position, or with an error if writing fails.
 func (l *Log) Start(advanced func(core.Position, error)) {
 	l.advanced = advanced
 	l.written = make(chan struct{})
 	l.postponeTimer = time.AfterFunc(maxPostpone, l.Hurry)
-	go l.write()
+	go l.runCommitLoop()
 	go l.reportFailure()
 }
 
@@ -242,7 +246,7 @@ func (l *Log) Start(advanced func(core.Position, error)) {
 const DefaultMinFree = 256 << 20 // bytes
 
 // Space returns the free bytes of the file system and the minimum that must stay free. It may block.
-func (l *Log) Space() (free, least uint64, err error) {
+func (l *Log) Space() (free, minFree uint64, err error) {
 	usage, err := l.fs.GetDiskUsage(l.dir)
 	if err != nil {
 		return 0, 0, fmt.Errorf("disk: the file system of %s: %w", l.dir, err)
@@ -250,13 +254,13 @@ func (l *Log) Space() (free, least uint64, err error) {
 	if usage.TotalBytes == 0 { // for example ramfs and some network file systems
 		return 0, 0, fmt.Errorf("disk: the file system of %s does not report its size", l.dir)
 	}
-	if free, least = usage.AvailBytes, l.minFree; least == 0 {
-		least = min(DefaultMinFree, usage.TotalBytes/20)
+	if free, minFree = usage.AvailBytes, l.minFree; minFree == 0 {
+		minFree = min(DefaultMinFree, usage.TotalBytes/20)
 	}
-	if l.store.outOfSpace() {
+	if l.store.isOutOfSpace() {
 		free = 0
 	}
-	return free, least, nil
+	return free, minFree, nil
 }
 
 // reportFailure passes a failure of the store to advanced. It runs in its own goroutine, because Pebble may hold its
@@ -267,7 +271,7 @@ func (l *Log) reportFailure() {
 	case <-l.written:
 	}
 	if err := l.store.err(); err != nil {
-		l.advanced(0, l.explain(err))
+		l.advanced(0, l.explainError(err))
 	}
 }
 
@@ -287,7 +291,7 @@ func (l *Log) closeStore() error {
 		return nil
 	}
 	l.storeClosed = true
-	_ = l.store.guard(func() error { // reportFailure reports the error
+	_ = l.store.runUnlessFailed(func() error { // reportFailure reports the error
 		if l.written != nil {
 			<-l.written
 		}

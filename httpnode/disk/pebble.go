@@ -24,11 +24,11 @@ const (
 	cacheSize    = 1 << 20
 )
 
-// store is an open Pebble database.
-type store struct {
+// pebbleStore is an open Pebble database.
+type pebbleStore struct {
 	db        *pebble.DB
 	logger    *slog.Logger
-	watermark *watermark
+	watermark *watermarkFile
 	health    io.Closer     // stops the slow-disk checks
 	failed    chan struct{} // closed on a fatal error
 	ending    chan struct{} // closed when close is called
@@ -49,15 +49,15 @@ const (
 	forWriting = false
 )
 
-// openStore opens the log's database. When it opens for writing, it creates the database if necessary.
-func openStore(l *Log, readOnly bool) (*store, error) {
-	s := &store{logger: l.logger, watermark: l.watermark, failed: make(chan struct{}), ending: make(chan struct{})}
+// openPebbleStore opens the log's database. When it opens for writing, it creates the database if necessary.
+func openPebbleStore(l *Log, readOnly bool) (*pebbleStore, error) {
+	s := &pebbleStore{logger: l.logger, watermark: l.watermark, failed: make(chan struct{}), ending: make(chan struct{})}
 	s.background.noSpaceIsFatal = l.filling
 	// Pebble adds slow-disk checks only to its default file system.
 	var fs vfs.FS
-	fs, s.health = vfs.WithDiskHealthChecks(l.fs, slowAfter, nil, s.onDiskSlow)
-	err := s.guard(func() (err error) {
-		if s.db, err = pebble.Open(l.path(storeName), s.options(fs, readOnly, l.maxMemory)); err != nil {
+	fs, s.health = vfs.WithDiskHealthChecks(l.fs, slowDiskThreshold, nil, s.onDiskSlow)
+	err := s.runUnlessFailed(func() (err error) {
+		if s.db, err = pebble.Open(l.path(storeName), s.pebbleOptions(fs, readOnly, l.maxMemory)); err != nil {
 			return err // Pebble has cleaned up
 		}
 		s.open.Store(true)
@@ -78,9 +78,9 @@ func openStore(l *Log, readOnly bool) (*store, error) {
 	return s, nil
 }
 
-// guard calls f. If Pebble hits a fatal error meanwhile, f may never return. guard then abandons both f and the
-// database.
-func (s *store) guard(f func() error) error {
+// runUnlessFailed runs f in a new goroutine and returns its result. If Pebble hits a fatal error meanwhile, f may block
+// forever. In that case runUnlessFailed returns the fatal error after a second, and abandons both f and the database.
+func (s *pebbleStore) runUnlessFailed(f func() error) error {
 	result := make(chan error, 1)
 	go func() { result <- f() }()
 	select {
@@ -101,9 +101,9 @@ func (s *store) guard(f func() error) error {
 // reading it.
 const slabSize = 256 << 10
 
-// read returns all records and their position. It calls found once per record.
-func (s *store) read(found func()) (records []core.Record, position core.Position, err error) {
-	err = s.guard(func() error {
+// readAllRecords returns all records and their position. It calls found once per record.
+func (s *pebbleStore) readAllRecords(onRecord func()) (records []core.Record, position core.Position, err error) {
+	err = s.runUnlessFailed(func() error {
 		var slab []byte
 		iterator, err := s.db.NewIter(nil)
 		if err != nil {
@@ -122,7 +122,7 @@ func (s *store) read(found func()) (records []core.Record, position core.Positio
 				begin, middle := len(slab), len(slab)+len(key)
 				slab = append(append(slab, key...), value...)
 				records = append(records, core.Record{Key: slab[begin:middle:middle], Value: slab[middle:len(slab):len(slab)]})
-				found()
+				onRecord()
 			case len(key) == 1 && len(value) == 8:
 				position = core.Position(binary.BigEndian.Uint64(value))
 			default:
@@ -137,13 +137,13 @@ func (s *store) read(found func()) (records []core.Record, position core.Positio
 	return records, position, nil
 }
 
-func (s *store) options(fs vfs.FS, readOnly bool, memory uint64) *pebble.Options {
+func (s *pebbleStore) pebbleOptions(fs vfs.FS, readOnly bool, memory uint64) *pebble.Options {
 	tableSize := uint64(memTableSize)
 	if memory > 0 {
 		tableSize = min(tableSize, max(memory/64, memTableSize/16))
 	}
 	return &pebble.Options{
-		FS: fileSystem{fs, s}, ReadOnly: readOnly, Logger: s, CacheSize: cacheSize, MemTableSize: tableSize,
+		FS: monitoredFS{fs, s}, ReadOnly: readOnly, Logger: s, CacheSize: cacheSize, MemTableSize: tableSize,
 		// This format distinguishes a torn final write from corruption, so corruption is never mistaken for the end
 		// of the log.
 		FormatMajorVersion: pebble.FormatWALSyncChunks,
@@ -159,7 +159,7 @@ func (s *store) options(fs vfs.FS, readOnly bool, memory uint64) *pebble.Options
 }
 
 // fail records a fatal error. Only the first one is kept.
-func (s *store) fail(err error) {
+func (s *pebbleStore) fail(err error) {
 	s.once.Do(func() {
 		s.fault = err
 		close(s.failed)
@@ -167,7 +167,7 @@ func (s *store) fail(err error) {
 }
 
 // err returns the fatal error, or nil if the store is writable.
-func (s *store) err() error {
+func (s *pebbleStore) err() error {
 	select {
 	case <-s.failed:
 		return s.fault
@@ -177,25 +177,26 @@ func (s *store) err() error {
 }
 
 // close closes the database, if it can be closed.
-func (s *store) close() error {
+func (s *pebbleStore) close() error {
 	close(s.ending)
 	if s.stuck.Load() {
 		return s.health.Close()
 	}
-	return errors.Join(s.guard(s.db.Close), s.health.Close())
+	return errors.Join(s.runUnlessFailed(s.db.Close), s.health.Close())
 }
 
 // Infof, Errorf and Fatalf implement pebble.Logger.
-func (s *store) Infof(format string, args ...any) {
+func (s *pebbleStore) Infof(format string, args ...any) {
 	s.logger.Debug("pebble: " + fmt.Sprintf(format, args...))
 }
 
-func (s *store) Errorf(format string, args ...any) {
+func (s *pebbleStore) Errorf(format string, args ...any) {
 	s.logger.Warn("pebble: " + fmt.Sprintf(format, args...))
 }
 
-// Fatalf must not return. Goroutines that wait for the caller learn of the error through failed.
-func (s *store) Fatalf(format string, args ...any) {
+// Fatalf records a fatal error and never returns, as Pebble requires. Goroutines that wait for the caller learn of the
+// error through s.failed.
+func (s *pebbleStore) Fatalf(format string, args ...any) {
 	err := fmt.Errorf(format, args...)
 	for _, arg := range args { // keep the original error for errors.Is
 		if cause, ok := arg.(error); ok {
@@ -207,14 +208,14 @@ func (s *store) Fatalf(format string, args ...any) {
 
 // abandonGoroutine records a fatal error and blocks the calling Pebble goroutine forever. The goroutine must not even
 // exit: its deferred calls would unlock an unlocked mutex, which crashes the process.
-func (s *store) abandonGoroutine(err error) {
+func (s *pebbleStore) abandonGoroutine(err error) {
 	s.stuck.Store(true)
 	s.fail(err)
 	select {}
 }
 
-// explain turns an error from Pebble into a message for the operator.
-func (l *Log) explain(err error) error {
+// explainError turns an error from Pebble into a message for the operator.
+func (l *Log) explainError(err error) error {
 	switch {
 	case err == nil, errors.Is(err, ErrCorrupt):
 		return err

@@ -8,27 +8,28 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// fileSystem wraps the file system that Pebble uses, to intercept errors and manifest writes.
-type fileSystem struct {
+// monitoredFS wraps the file system that Pebble uses, to intercept errors and manifest writes.
+type monitoredFS struct {
 	vfs.FS
-	store *store
+	store *pebbleStore
 }
 
 // Lock does nothing. Log has already locked the parent directory, and a database that cannot be closed would never
 // release its own lock.
-func (fileSystem) Lock(string) (io.Closer, error) { return io.NopCloser(nil), nil }
+func (monitoredFS) Lock(string) (io.Closer, error) { return io.NopCloser(nil), nil }
 
 // OpenDir opens a directory, in order to sync it.
-func (fs fileSystem) OpenDir(name string) (vfs.File, error) {
+func (fs monitoredFS) OpenDir(name string) (vfs.File, error) {
 	d, err := fs.FS.OpenDir(name)
 	if err != nil {
 		return nil, err
 	}
-	return directory{d, fs.store}, nil
+	return monitoredDir{d, fs.store}, nil
 }
 
-// Create creates a file. It tracks manifests and write-ahead log files, and throttles retries for tables.
-func (fs fileSystem) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+// Create creates a file. It wraps manifests and write-ahead log files to monitor their writes. Before it creates an
+// sstable after a failure, it pauses, which slows down Pebble's retries.
+func (fs monitoredFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	if base := fs.PathBase(name); strings.HasPrefix(base, "MANIFEST-") {
 		return fs.createManifest(name, base, category)
 	}
@@ -39,39 +40,39 @@ func (fs fileSystem) Create(name string, category vfs.DiskWriteCategory) (vfs.Fi
 	return fs.wrapWAL(name, f, err)
 }
 
-func (fs fileSystem) createManifest(name, base string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	if err := fs.store.watermark.forget(base); err != nil {
+func (fs monitoredFS) createManifest(name, base string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	if err := fs.store.watermark.forgetManifest(base); err != nil {
 		return nil, err
 	}
 	f, err := fs.FS.Create(name, category)
 	if err != nil {
 		return nil, err
 	}
-	return &manifest{File: f, watermark: fs.store.watermark, name: base, sum: xxhash.New()}, nil
+	return &manifestFile{File: f, watermark: fs.store.watermark, name: base, sum: xxhash.New()}, nil
 }
 
 // ReuseForWrite recycles an obsolete file.
-func (fs fileSystem) ReuseForWrite(old, name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+func (fs monitoredFS) ReuseForWrite(old, name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	f, err := fs.FS.ReuseForWrite(old, name, category)
 	return fs.wrapWAL(name, f, err)
 }
 
 // wrapWAL wraps f in a walFile if it belongs to the write-ahead log. It also checks the error from creating such a
 // file.
-func (fs fileSystem) wrapWAL(name string, f vfs.File, err error) (vfs.File, error) {
+func (fs monitoredFS) wrapWAL(name string, f vfs.File, err error) (vfs.File, error) {
 	if !strings.HasSuffix(name, ".log") {
 		return f, err
 	}
-	if err = fs.store.checkWAL(err); err != nil {
+	if err = fs.store.blockOnWALError(err); err != nil {
 		return nil, err
 	}
 	return walFile{f, fs.store}, nil
 }
 
-// checkWAL returns err, except that it never returns from a write-ahead log error once the database is open. Given
-// such an error while it rotates the log, Pebble would panic in a way that no recover can keep from ending the
-// process.
-func (s *store) checkWAL(err error) error {
+// blockOnWALError handles the result of an operation on Pebble's write-ahead log. If err is not nil and the database is
+// open, it records a fatal error and blocks forever. Otherwise it returns err. If Pebble saw such an error while it
+// rotates the log, it would panic in a way that ends the process despite any recover.
+func (s *pebbleStore) blockOnWALError(err error) error {
 	if err != nil && s.open.Load() {
 		s.abandonGoroutine(err)
 	}
@@ -82,33 +83,33 @@ func (s *store) checkWAL(err error) error {
 // it, and Pebble writes anyway.
 type walFile struct {
 	vfs.File
-	store *store
+	store *pebbleStore
 }
 
 func (w walFile) Write(p []byte) (int, error) {
 	n, err := w.File.Write(p)
-	return n, w.store.checkWAL(err)
+	return n, w.store.blockOnWALError(err)
 }
 
-func (w walFile) Sync() error { return w.store.checkWAL(w.File.Sync()) }
+func (w walFile) Sync() error { return w.store.blockOnWALError(w.File.Sync()) }
 
-func (w walFile) SyncData() error { return w.store.checkWAL(w.File.SyncData()) }
+func (w walFile) SyncData() error { return w.store.blockOnWALError(w.File.SyncData()) }
 
 func (w walFile) SyncTo(length int64) (bool, error) {
 	full, err := w.File.SyncTo(length)
-	return full, w.store.checkWAL(err)
+	return full, w.store.blockOnWALError(err)
 }
 
 // Unwrap returns the underlying file system, as vfs.FS requires.
-func (fs fileSystem) Unwrap() vfs.FS { return fs.FS }
+func (fs monitoredFS) Unwrap() vfs.FS { return fs.FS }
 
-// directory is an open directory. It intercepts sync errors, on which Pebble would panic.
-type directory struct {
+// monitoredDir is an open directory. It intercepts sync errors, on which Pebble would panic.
+type monitoredDir struct {
 	vfs.File
-	store *store
+	store *pebbleStore
 }
 
-func (d directory) Sync() error {
+func (d monitoredDir) Sync() error {
 	err := d.File.Sync()
 	if err != nil {
 		d.store.abandonGoroutine(err)
@@ -116,25 +117,25 @@ func (d directory) Sync() error {
 	return nil
 }
 
-// manifest is the file in which Pebble lists its tables. Each sync records its size and checksum in the watermark.
+// manifestFile is the file in which Pebble lists its tables. Each sync records its size and checksum in the watermark.
 // Pebble uses it from one goroutine at a time.
-type manifest struct {
+type manifestFile struct {
 	vfs.File
-	watermark *watermark
+	watermark *watermarkFile
 	name      string
 	size      int
 	sum       *xxhash.Digest
 }
 
-func (m *manifest) Write(p []byte) (int, error) {
+func (m *manifestFile) Write(p []byte) (int, error) {
 	_, _ = m.sum.Write(p) // never fails
 	m.size += len(p)
 	return m.File.Write(p)
 }
 
-func (m *manifest) Sync() error {
+func (m *manifestFile) Sync() error {
 	if err := m.File.Sync(); err != nil {
 		return err
 	}
-	return m.watermark.update(func(to *mark) { to.manifest, to.size, to.sum = m.name, m.size, m.sum.Sum64() })
+	return m.watermark.update(func(to *durableMark) { to.manifest, to.size, to.sum = m.name, m.size, m.sum.Sum64() })
 }

@@ -12,44 +12,44 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// mark describes the data known to be durable: all records up to a position, and a prefix of Pebble's manifest with
-// the given size and checksum.
-type mark struct {
+// durableMark describes the data known to be durable: all records up to a position, and a prefix of Pebble's manifest
+// with the given size and checksum.
+type durableMark struct {
 	position core.Position
-	manifest string // name; "": none
+	manifest string // file name of the manifest; "" if none is recorded
 	size     int
 	sum      uint64 // xxhash
 }
 
-// A watermark stores a mark in a separate file. If the store or its manifest ends before the mark, it is corrupt.
-// Pebble alone would not notice, since it treats corruption at the end of a file as a torn write and continues
-// without that data.
+// watermarkFile stores a durableMark in a file outside Pebble's directory. If the database or its manifest ends before
+// the mark, synced data has been lost. Pebble alone would not notice, since it treats corruption at the end of a file
+// as a torn write and continues without that data.
 //
 // The file is written after each sync but is not synced itself, so it costs almost nothing. It survives a process
 // crash, and after a power failure it can only be too low.
-type watermark struct {
+type watermarkFile struct {
 	file vfs.File
 
 	mu   sync.Mutex
-	mark mark
+	mark durableMark
 }
 
 // openWatermark opens the watermark and also returns the stored mark, which is zero if it is missing or unreadable.
-func openWatermark(fs vfs.FS, path string) (*watermark, mark, error) {
+func openWatermark(fs vfs.FS, path string) (*watermarkFile, durableMark, error) {
 	text, err := readFile(fs, path)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		return nil, mark{}, err
+		return nil, durableMark{}, err
 	}
 	file, err := fs.OpenReadWrite(path, vfs.WriteCategoryUnspecified)
 	if err != nil {
-		return nil, mark{}, err
+		return nil, durableMark{}, err
 	}
 	found := decodeMark(text)
-	return &watermark{file: file, mark: found}, found, nil
+	return &watermarkFile{file: file, mark: found}, found, nil
 }
 
-// update changes the mark.
-func (w *watermark) update(change func(*mark)) error {
+// update calls change to modify the mark, and writes the result to the file without syncing it.
+func (w *watermarkFile) update(change func(*durableMark)) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	change(&w.mark)
@@ -57,42 +57,42 @@ func (w *watermark) update(change func(*mark)) error {
 	return err
 }
 
-func (w *watermark) setPosition(position core.Position) error {
-	return w.update(func(m *mark) { m.position = position })
+func (w *watermarkFile) setPosition(position core.Position) error {
+	return w.update(func(m *durableMark) { m.position = position })
 }
 
 // clear resets the mark for an empty store. It syncs, because the old mark could otherwise reappear after a power
 // failure and make the new store look corrupt.
-func (w *watermark) clear() error {
-	if err := w.update(func(m *mark) { *m = mark{} }); err != nil {
+func (w *watermarkFile) clear() error {
+	if err := w.update(func(m *durableMark) { *m = durableMark{} }); err != nil {
 		return err
 	}
 	return w.file.Sync()
 }
 
-// forget removes a manifest from the mark before a new file reuses its name. That happens if a process crashed
-// between creating a manifest and activating it. forget syncs, because a power failure could otherwise pair the new
-// file with the old mark.
-func (w *watermark) forget(manifest string) error {
+// forgetManifest removes the named manifest from the mark before Pebble creates a new file with the same name. That
+// happens if a process crashed between creating a manifest and activating it. The change is synced, because after a
+// power failure the new file could otherwise be checked against the old checksum.
+func (w *watermarkFile) forgetManifest(manifest string) error {
 	w.mu.Lock()
 	named := w.mark.manifest == manifest
 	w.mu.Unlock()
 	if !named {
 		return nil
 	}
-	if err := w.update(func(m *mark) { m.manifest, m.size, m.sum = "", 0, 0 }); err != nil {
+	if err := w.update(func(m *durableMark) { m.manifest, m.size, m.sum = "", 0, 0 }); err != nil {
 		return err
 	}
 	return w.file.Sync()
 }
 
-func (w *watermark) close() error { return w.file.Close() }
+func (w *watermarkFile) close() error { return w.file.Close() }
 
 // markSize is the size of an encoded mark in bytes: checksum, position, size, sum and a zero-padded name. It fits
 // into one sector, so a write cannot be torn.
 const markSize = 4*8 + 32
 
-func (m *mark) encode() []byte {
+func (m *durableMark) encode() []byte {
 	text := make([]byte, markSize)
 	binary.BigEndian.PutUint64(text[8:], uint64(m.position))
 	binary.BigEndian.PutUint64(text[16:], uint64(m.size))
@@ -102,23 +102,23 @@ func (m *mark) encode() []byte {
 	return text
 }
 
-func decodeMark(text []byte) (m mark) {
+func decodeMark(text []byte) (m durableMark) {
 	if len(text) != markSize || binary.BigEndian.Uint64(text) != xxhash.Sum64(text[8:]) {
-		return mark{}
+		return durableMark{}
 	}
 	name := text[32:]
 	for len(name) > 0 && name[len(name)-1] == 0 {
 		name = name[:len(name)-1]
 	}
-	return mark{
+	return durableMark{
 		position: core.Position(binary.BigEndian.Uint64(text[8:])), size: int(binary.BigEndian.Uint64(text[16:])),
 		sum: binary.BigEndian.Uint64(text[24:]), manifest: string(name),
 	}
 }
 
-// manifestIntact reports whether the manifest named in the mark has the recorded prefix. It also reports true if that
-// manifest no longer exists.
-func (m *mark) manifestIntact(fs vfs.FS, store string) (bool, error) {
+// isManifestIntact reports whether Pebble's manifest file still begins with the bytes whose size and checksum the mark
+// records. It also returns true if that file no longer exists.
+func (m *durableMark) isManifestIntact(fs vfs.FS, store string) (bool, error) {
 	if m.manifest == "" {
 		return true, nil
 	}

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// Entry is an audit log entry: a client's request and its result.
-type Entry struct {
+// AuditEntry is an audit log entry: a client's request and its result.
+type AuditEntry struct {
 	Client, Method, Path, Remote string
 	Status                       int // of the response; 0 if it was aborted
 }
@@ -22,8 +22,8 @@ type auditFile struct {
 	file *os.File
 }
 
-// openAudit opens or creates the audit log. It returns nil if path is empty.
-func openAudit(path string) (*auditFile, error) {
+// openAuditFile opens or creates the audit log. It returns nil if path is empty.
+func openAuditFile(path string) (*auditFile, error) {
 	if path == "" {
 		return nil, nil
 	}
@@ -62,8 +62,9 @@ func (a *auditFile) close() {
 	a.file.Close()
 }
 
-// Audit writes an entry to the audit log. It falls back to logger if there is no audit file or the write fails.
-func (g *Guard) Audit(logger *slog.Logger, node string, e *Entry) {
+// WriteAuditEntry writes an entry to the audit log. It falls back to logger if there is no audit file or the write
+// fails.
+func (g *Guard) WriteAuditEntry(logger *slog.Logger, node string, e *AuditEntry) {
 	attributes := []slog.Attr{
 		slog.String("client", e.Client), slog.String("method", e.Method), slog.String("path", e.Path), slog.Int("status", e.Status), slog.String("remote", e.Remote),
 	}

@@ -35,7 +35,7 @@ func NewCA() (*CA, error) {
 	if err != nil {
 		return nil, err
 	}
-	template := newTemplate("Authority of a Sequitur store", caValidity)
+	template := newCertificateTemplate("Authority of a Sequitur store", caValidity)
 	template.IsCA, template.BasicConstraintsValid, template.KeyUsage = true, true, x509.KeyUsageCertSign
 	signed, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
@@ -48,14 +48,14 @@ func NewCA() (*CA, error) {
 
 // ReadCA loads a CA from its PEM-encoded certificate and key.
 func ReadCA(certificate, key []byte) (*CA, error) {
-	pair, err := readPair(certificate, key)
+	pair, err := parseKeyPair(certificate, key)
 	if err != nil {
 		return nil, err
 	}
 	return &CA{PEM: certificate, certificate: pair.Leaf, key: pair.PrivateKey}, nil
 }
 
-func readPair(certificate, key []byte) (tls.Certificate, error) {
+func parseKeyPair(certificate, key []byte) (tls.Certificate, error) {
 	return tls.X509KeyPair(bytes.TrimPrefix(certificate, byteOrderMark), bytes.TrimPrefix(key, byteOrderMark))
 }
 
@@ -73,7 +73,7 @@ func (ca *CA) Issue(hosts ...string) (certificate, key []byte, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	if certificate, err = ca.sign(private.Public(), hosts); err != nil {
+	if certificate, err = ca.signCertificate(private.Public(), hosts); err != nil {
 		return nil, nil, err
 	}
 	key, err = encodeKey(private)
@@ -82,23 +82,23 @@ func (ca *CA) Issue(hosts ...string) (certificate, key []byte, err error) {
 
 // Renew issues a replacement for the certificate old, with the same key. It covers the old certificate's hosts and
 // those in more, and returns that list.
-func (ca *CA) Renew(old, key []byte, more ...string) (certificate []byte, hosts []string, err error) {
-	pair, err := readPair(old, key)
+func (ca *CA) Renew(old, key []byte, extraHosts ...string) (certificate []byte, hosts []string, err error) {
+	pair, err := parseKeyPair(old, key)
 	if err != nil {
 		return nil, nil, err
 	}
-	hosts = slices.Concat(pair.Leaf.DNSNames, more)
+	hosts = slices.Concat(pair.Leaf.DNSNames, extraHosts)
 	for _, ip := range pair.Leaf.IPAddresses {
 		hosts = append(hosts, ip.String())
 	}
 	slices.Sort(hosts)
 	hosts = slices.Compact(hosts)
-	certificate, err = ca.sign(pair.Leaf.PublicKey, hosts)
+	certificate, err = ca.signCertificate(pair.Leaf.PublicKey, hosts)
 	return certificate, hosts, err
 }
 
-func (ca *CA) sign(public crypto.PublicKey, hosts []string) ([]byte, error) {
-	template := newTemplate("Node of a Sequitur store", nodeValidity)
+func (ca *CA) signCertificate(public crypto.PublicKey, hosts []string) ([]byte, error) {
+	template := newCertificateTemplate("Node of a Sequitur store", nodeValidity)
 	template.KeyUsage = x509.KeyUsageDigitalSignature
 	template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
 	for _, host := range hosts {
@@ -112,7 +112,7 @@ func (ca *CA) sign(public crypto.PublicKey, hosts []string) ([]byte, error) {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: signed}), err
 }
 
-func newTemplate(name string, validFor time.Duration) *x509.Certificate {
+func newCertificateTemplate(name string, validFor time.Duration) *x509.Certificate {
 	var serial [16]byte
 	rand.Read(serial[:]) // never returns an error; it crashes instead
 	now := time.Now()

@@ -16,8 +16,8 @@ const (
 	expiryErrorThreshold = 7 * day
 )
 
-// Expires returns the expiry time of the certificate shown to clients, or the zero time if there is none.
-func (g *Guard) Expires() (end time.Time) {
+// CertificateExpiry returns the expiry time of the certificate shown to clients, or the zero time if there is none.
+func (g *Guard) CertificateExpiry() (end time.Time) {
 	if g != nil {
 		if s := g.current.Load().server; s != nil && s.certificate.Leaf != nil {
 			end = s.certificate.Leaf.NotAfter
@@ -29,7 +29,7 @@ func (g *Guard) Expires() (end time.Time) {
 // warnExpiry logs once a day that the certificate is about to expire or has expired. The certificate stays in use,
 // because some clients may still accept it.
 func (g *Guard) warnExpiry(now time.Time) {
-	end := g.Expires()
+	end := g.CertificateExpiry()
 	left := end.Sub(now)
 	if end.IsZero() || left > ExpiryWarningPeriod || now.Before(g.nextExpiryWarning) {
 		return

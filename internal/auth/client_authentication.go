@@ -33,45 +33,45 @@ func (g *Guard) Authorize(r *http.Request, permission Permission, prefix string)
 	}
 	var client *Client
 	if sent := r.Header["Authorization"]; len(sent) > 0 {
-		secret, ok := bearer(sent[0])
+		secret, ok := parseBearerSecret(sent[0])
 		if !ok || len(sent) > 1 {
 			return nil, &Denial{http.StatusUnauthorized, "Malformed Authorization header: send it once, in the form Bearer SECRET"}
 		}
-		if client = clients.Find(secret); client == nil {
+		if client = clients.Authenticate(secret); client == nil {
 			return nil, &Denial{http.StatusUnauthorized, "Unknown client secret"}
 		}
 	}
 	switch {
-	case client != nil && client.Can(permission, prefix):
+	case client != nil && client.HasPermission(permission, prefix):
 		return client, nil
-	case clients.anonymous != nil && permission != ListNodes && clients.anonymous.Can(permission, prefix):
+	case clients.anonymous != nil && permission != ListNodes && clients.anonymous.HasPermission(permission, prefix):
 		return cmp.Or(client, clients.anonymous), nil
 	case client == nil:
 		return nil, &Denial{http.StatusUnauthorized, "Authentication required: send the header Authorization: Bearer SECRET"}
-	case client.Has(permission):
+	case client.HasPermissionForSomeKeys(permission):
 		return client, &Denial{http.StatusForbidden, fmt.Sprintf("%s has no permission to %s these keys: they are outside its allowed prefixes", client.Name, permission)}
 	default:
 		return client, &Denial{http.StatusForbidden, fmt.Sprintf("%s has no permission to %s", client.Name, permission)}
 	}
 }
 
-// AuthorizeAny denies a request unless its client has the permission for at least some keys. It lets the caller reject
-// a request before reading a body that names the keys.
-func (g *Guard) AuthorizeAny(r *http.Request, permission Permission) *Denial {
+// AuthorizeForSomeKeys denies a request unless its client has the permission for at least some keys. It lets the caller
+// reject a request before reading a body that names the keys.
+func (g *Guard) AuthorizeForSomeKeys(r *http.Request, permission Permission) *Denial {
 	client, denied := g.Authorize(r, permission, "")
-	if denied == nil || client != nil && client.Has(permission) {
+	if denied == nil || client != nil && client.HasPermissionForSomeKeys(permission) {
 		return nil
 	}
 	known := client != nil || len(r.Header["Authorization"]) == 0
-	if all := g.current.Load().clients.anonymous; known && all != nil && all.Has(permission) {
+	if all := g.current.Load().clients.anonymous; known && all != nil && all.HasPermissionForSomeKeys(permission) {
 		return nil
 	}
 	return denied
 }
 
-// WhileAuthorized returns a context, derived from the request's, that is canceled when the client loses the permission.
-// It is meant for long-running responses. The caller must cancel it.
-func (g *Guard) WhileAuthorized(r *http.Request, permission Permission, prefix string) (context.Context, context.CancelFunc) {
+// ContextWhileAuthorized returns a context, derived from the request's, that is canceled when a reload of the clients
+// file takes the permission away from the client. It is meant for long-running responses. The caller must cancel it.
+func (g *Guard) ContextWhileAuthorized(r *http.Request, permission Permission, prefix string) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(r.Context())
 	if g == nil || g.config.ClientsFile == "" {
 		return ctx, cancel
@@ -93,8 +93,8 @@ func (g *Guard) WhileAuthorized(r *http.Request, permission Permission, prefix s
 	return ctx, cancel
 }
 
-// bearer returns the secret of an Authorization header.
-func bearer(header string) (secret string, ok bool) {
+// parseBearerSecret returns the secret of an Authorization header.
+func parseBearerSecret(header string) (secret string, ok bool) {
 	const scheme = "Bearer "
 	if len(header) <= len(scheme) || !strings.EqualFold(header[:len(scheme)], scheme) {
 		return "", false

@@ -11,7 +11,7 @@ import (
 	"strings"
 )
 
-// Permission is a client permission.
+// Permission is a kind of request that the clients file can allow a client to make.
 type Permission uint8
 
 // The permissions. Public marks requests that need none.
@@ -22,20 +22,21 @@ const (
 	Administer            // change membership and shards
 	Observe               // read status, metrics and membership
 	ListNodes             // list the nodes; implicit for every authenticated client
-	permissionsEnd
+	permissionCount
 )
 
-var permissionNames = [permissionsEnd]string{"", "read", "write", "administer", "observe", "list the nodes"}
+var permissionNames = [permissionCount]string{"", "read", "write", "administer", "observe", "list the nodes"}
 
 func (p Permission) String() string { return permissionNames[p] }
 
-// Anonymous replaces the hash in a line of the clients file that applies to clients without a secret.
+// Anonymous is written in place of the secret's hash, in a line of the clients file that grants permissions to clients
+// without a secret.
 const Anonymous = "-"
 
 // Clients is a parsed clients file: the known clients and their permissions.
 type Clients struct {
 	byHash    map[[hashIndexLen]byte]*Client
-	dummy     *Client // compared against when the secret is unknown
+	dummy     *Client // compared with unknown secrets, so that they take the same time
 	anonymous *Client // for clients without a secret; nil if no line allows them
 }
 
@@ -52,13 +53,13 @@ type Client struct {
 
 // grant holds the permissions from one line of the clients file.
 type grant struct {
-	permissions [permissionsEnd]bool
+	permissions [permissionCount]bool
 	prefixes    []string // key prefixes; empty means all keys
 }
 
-// ReadClients parses a clients file. Each line has a name, the Hash of the client's secret, comma-separated
-// permissions, and optionally URL-escaped key prefixes to which they are limited. Lines for the same client add up.
-// Lines that start with # are comments.
+// ReadClients parses a clients file. Each line has a name, the hash of the client's secret (see HashSecret),
+// comma-separated permissions, and optionally URL-escaped key prefixes to which they are limited. A client has the
+// permissions of all of its lines. Lines that start with # are comments.
 func ReadClients(text []byte) (*Clients, error) {
 	c := &Clients{byHash: make(map[[hashIndexLen]byte]*Client), dummy: new(Client)}
 	number := 0
@@ -68,18 +69,18 @@ func ReadClients(text []byte) (*Clients, error) {
 		if len(fields) == 0 || strings.HasPrefix(fields[0], "#") {
 			continue
 		}
-		if err := c.add(fields); err != nil {
+		if err := c.addLine(fields); err != nil {
 			return nil, fmt.Errorf("line %d: %w", number, err)
 		}
 	}
 	return c, nil
 }
 
-func (c *Clients) add(fields []string) error {
+func (c *Clients) addLine(fields []string) error {
 	if len(fields) < 3 {
 		return errors.New("expected a name, a secret hash and permissions; generate the line with kvnode client")
 	}
-	client, err := c.client(fields[0], fields[1])
+	client, err := c.findOrAddClient(fields[0], fields[1])
 	if err != nil {
 		return err
 	}
@@ -105,8 +106,8 @@ func (c *Clients) add(fields []string) error {
 	return nil
 }
 
-// client returns the client with the given name and hash, creating it if necessary.
-func (c *Clients) client(name, hash string) (*Client, error) {
+// findOrAddClient returns the client with the given name and hash, creating it if necessary.
+func (c *Clients) findOrAddClient(name, hash string) (*Client, error) {
 	if hash == Anonymous {
 		if c.anonymous == nil {
 			c.anonymous = &Client{Name: name}
@@ -129,9 +130,9 @@ func (c *Clients) client(name, hash string) (*Client, error) {
 	return client, nil
 }
 
-// Hash returns the hash under which a secret appears in the clients file. It is neither salted nor slow, because
+// HashSecret returns the hash under which a secret appears in the clients file. It is neither salted nor slow, because
 // secrets are random and cannot be guessed.
-func Hash(secret string) string {
+func HashSecret(secret string) string {
 	sum := sha256.Sum256([]byte(secret))
 	return base64.RawURLEncoding.EncodeToString(sum[:])
 }
@@ -139,8 +140,8 @@ func Hash(secret string) string {
 // Len returns the number of clients that have a secret.
 func (c *Clients) Len() int { return len(c.byHash) }
 
-// Find returns the client with the given secret, or nil. It takes the same time for known and unknown secrets.
-func (c *Clients) Find(secret string) *Client {
+// Authenticate returns the client with the given secret, or nil. It takes the same time for known and unknown secrets.
+func (c *Clients) Authenticate(secret string) *Client {
 	sum := sha256.Sum256([]byte(secret))
 	client := c.byHash[[hashIndexLen]byte(sum[:hashIndexLen])]
 	if client == nil {
@@ -152,9 +153,9 @@ func (c *Clients) Find(secret string) *Client {
 	return client
 }
 
-// Can reports whether the client has the permission for all keys with the given prefix. Only Read and Write depend on
-// the prefix.
-func (c *Client) Can(permission Permission, prefix string) bool {
+// HasPermission reports whether the client has the permission for all keys with the given prefix. Only Read and Write
+// depend on the prefix.
+func (c *Client) HasPermission(permission Permission, prefix string) bool {
 	if permission == ListNodes {
 		return true
 	}
@@ -167,7 +168,7 @@ func (c *Client) Can(permission Permission, prefix string) bool {
 	return false
 }
 
-// Has reports whether the client has the permission for at least some keys.
-func (c *Client) Has(permission Permission) bool {
+// HasPermissionForSomeKeys reports whether the client has the permission for at least some keys.
+func (c *Client) HasPermissionForSomeKeys(permission Permission) bool {
 	return slices.ContainsFunc(c.grants, func(g grant) bool { return g.permissions[permission] })
 }

@@ -10,7 +10,7 @@ import (
 )
 
 func TestReadClients(t *testing.T) {
-	hash := Hash("x")
+	hash := HashSecret("x")
 	for text, problem := range map[string]string{
 		"":                                          "",
 		"# a comment\n\n":                           "",
@@ -38,17 +38,17 @@ func TestBadSecretsCostNoMore(t *testing.T) {
 	secret := NewSecret()
 	var list strings.Builder
 	for range 1000 {
-		list.WriteString("other " + Hash(NewSecret()) + " read\n")
+		list.WriteString("other " + HashSecret(NewSecret()) + " read\n")
 	}
-	list.WriteString("a " + Hash(secret) + " read\n")
+	list.WriteString("a " + HashSecret(secret) + " read\n")
 	clients, err := ReadClients([]byte(list.String()))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if clients.Find(secret) == nil || clients.Find("") != nil || clients.Find(secret+"x") != nil {
+	if clients.Authenticate(secret) == nil || clients.Authenticate("") != nil || clients.Authenticate(secret+"x") != nil {
 		t.Error("the wrong client is found")
 	}
-	cost := func(secret string) float64 { return testing.AllocsPerRun(100, func() { clients.Find(secret) }) }
+	cost := func(secret string) float64 { return testing.AllocsPerRun(100, func() { clients.Authenticate(secret) }) }
 	if good := cost(secret); cost(NewSecret()) > good || cost(strings.Repeat("x", 30_000)) > good {
 		t.Errorf("bad secrets allocate more than a good one, which does %v times", good)
 	}
@@ -58,7 +58,7 @@ func TestBadSecretsCostNoMore(t *testing.T) {
 func BenchmarkAdmit(b *testing.B) {
 	secret := NewSecret()
 	file := filepath.Join(b.TempDir(), "clients")
-	if err := os.WriteFile(file, []byte("a "+Hash(secret)+" read app/\n"), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte("a "+HashSecret(secret)+" read app/\n"), 0o600); err != nil {
 		b.Fatal(err)
 	}
 	g, err := New(Config{ClientsFile: file}, slog.New(slog.DiscardHandler))

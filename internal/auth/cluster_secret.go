@@ -28,23 +28,23 @@ func NewSecret() string {
 
 // secretCredential derives a key pair from a secret. A node proves that it knows the secret by using the private key
 // in the TLS handshake.
-func secretCredential(secret string) (credential, error) {
+func secretCredential(secret string) (peerCredential, error) {
 	if len(secret) < minSecretLength {
-		return credential{}, fmt.Errorf("the cluster secret has %d characters, but must have at least %d and be random; generate one with openssl rand -hex 32", len(secret), minSecretLength)
+		return peerCredential{}, fmt.Errorf("the cluster secret has %d characters, but must have at least %d and be random; generate one with openssl rand -hex 32", len(secret), minSecretLength)
 	}
 	seed, err := hkdf.Key(sha256.New, []byte(secret), nil, "sequitur peer", ed25519.SeedSize)
 	if err != nil {
-		return credential{}, err
+		return peerCredential{}, err
 	}
 	private := ed25519.NewKeyFromSeed(seed)
 	public := private.Public().(ed25519.PublicKey)
 	template := &x509.Certificate{SerialNumber: big.NewInt(1), NotBefore: time.Unix(0, 0), NotAfter: time.Unix(1<<37, 0)}
 	certificate, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
 	if err != nil {
-		return credential{}, err
+		return peerCredential{}, err
 	}
 	name := sha256.Sum256(public)
-	return credential{
+	return peerCredential{
 		protocol:    peerProtocol + hex.EncodeToString(name[:16]),
 		certificate: tls.Certificate{Certificate: [][]byte{certificate}, PrivateKey: private},
 		check: func(chain []*x509.Certificate, _ time.Time) error {

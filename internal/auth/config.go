@@ -13,7 +13,7 @@ type Config struct {
 	// nodes, or the keywords "open" and "certificates". If it is empty, peers need certificates when CAFile is
 	// set, and no credentials otherwise.
 	Secret     string
-	SecretFile string // file with the contents of Secret; excludes Secret
+	SecretFile string // file to read Secret from; must not be set together with Secret
 
 	CertFile, KeyFile string // PEM; if empty, no TLS for clients
 	CAFile            string // PEM; a certificate from these CAs identifies a cluster node
@@ -21,7 +21,7 @@ type Config struct {
 
 	ClientsFile string   // see ReadClients; if empty, all clients may do everything
 	AuditFile   string   // logs each attempted change to the cluster; if empty, the node's log is used
-	OpenPaths   []string // need no client secret despite ClientsFile; nil means the health endpoints
+	OpenPaths   []string // URL paths that need no client secret; nil means the health endpoints
 }
 
 // Keywords for Config.Secret.
@@ -38,8 +38,13 @@ func (t *fileContents) equal(other *fileContents) bool {
 		bytes.Equal(t.ca, other.ca) && bytes.Equal(t.clients, other.clients)
 }
 
-// IsOpen reports whether c enables no security feature at all.
-func (c *Config) IsOpen() bool {
+// IsOpen is the same as IsDisabled.
+//
+// Deprecated: use [Config.IsDisabled].
+func (c *Config) IsOpen() bool { return c.IsDisabled() }
+
+// IsDisabled reports whether c enables no security feature at all: no TLS, no authentication and no audit log.
+func (c *Config) IsDisabled() bool {
 	return c.Secret == "" && c.SecretFile == "" && c.CertFile == "" && c.KeyFile == "" && c.CAFile == "" && c.ClientsFile == "" && c.AuditFile == "" && !c.PlainToo
 }
 
@@ -61,8 +66,8 @@ func (c *Config) validate() error {
 // byteOrderMark is ignored at the start of a file, where some editors add it.
 var byteOrderMark = []byte("\ufeff")
 
-// read reads all files.
-func (c *Config) read() (*fileContents, error) {
+// readFiles reads all files that the configuration names. It returns an error if one of them is empty.
+func (c *Config) readFiles() (*fileContents, error) {
 	t := &fileContents{secret: []byte(c.Secret)}
 	for _, file := range []struct {
 		name string

@@ -13,7 +13,7 @@ import (
 type Guard struct {
 	config  Config
 	logger  *slog.Logger
-	current atomic.Pointer[state]
+	current atomic.Pointer[loadedConfig]
 
 	loaded    *fileContents // contents from which current was built
 	lastErr   string        // error of the last reload, or ""
@@ -28,63 +28,64 @@ type Guard struct {
 	audit   *auditFile    // nil means the node's log
 }
 
-// state is the configuration parsed from one version of the files.
-type state struct {
+// loadedConfig is the configuration parsed from one version of the files.
+type loadedConfig struct {
 	peers   peerAuth
 	server  *serverTLS // nil if clients have no TLS
 	clients *Clients   // nil if all clients may do everything
 
-	replaced chan struct{} // closed when a newer state takes effect
+	replaced chan struct{} // closed when a reload replaces this configuration
 }
 
 // reloadInterval is how often the files are checked for changes.
 const reloadInterval = time.Second
 
-// New loads the files of config. It returns a nil *Guard if config.IsOpen.
+// New returns a Guard for config, and loads the files that config names. It returns a nil *Guard if config enables no
+// security feature.
 func New(config Config, logger *slog.Logger) (*Guard, error) {
-	if config.IsOpen() {
+	if config.IsDisabled() {
 		return nil, nil
 	}
 	if err := config.validate(); err != nil {
 		return nil, err
 	}
 	g := &Guard{config: config, logger: logger}
-	text, err := config.read()
+	files, err := config.readFiles()
 	if err != nil {
 		return nil, err
 	}
-	s, err := g.newState(text)
+	s, err := g.parseFiles(files)
 	if err != nil {
 		return nil, err
 	}
-	if g.audit, err = openAudit(config.AuditFile); err != nil {
+	if g.audit, err = openAuditFile(config.AuditFile); err != nil {
 		return nil, err
 	}
-	g.loaded = text
+	g.loaded = files
 	g.current.Store(s)
 	return g, nil
 }
 
-// newState parses the contents of the files.
-func (g *Guard) newState(text *fileContents) (*state, error) {
-	s := &state{replaced: make(chan struct{})}
+// parseFiles parses the contents of the certificate, secret and clients files.
+func (g *Guard) parseFiles(files *fileContents) (*loadedConfig, error) {
+	s := &loadedConfig{replaced: make(chan struct{})}
 	var err error
-	if s.server, err = newServerTLS(&g.config, text); err != nil {
+	if s.server, err = newServerTLS(&g.config, files); err != nil {
 		return nil, err
 	}
-	if s.peers, err = newPeerAuth(&g.config, text, s.server); err != nil {
+	if s.peers, err = newPeerAuth(&g.config, files, s.server); err != nil {
 		return nil, err
 	}
 	if g.config.ClientsFile != "" {
-		if s.clients, err = ReadClients(text.clients); err != nil {
+		if s.clients, err = ReadClients(files.clients); err != nil {
 			return nil, fmt.Errorf("%s: %w", g.config.ClientsFile, err)
 		}
 	}
 	return s, nil
 }
 
-// Watch starts a goroutine that reloads the files when they change, until Close.
-func (g *Guard) Watch() {
+// StartReloading starts a goroutine that reloads the files when they change, until Close.
+func (g *Guard) StartReloading() {
 	if g == nil || g.stop != nil {
 		return
 	}
@@ -122,27 +123,27 @@ func (g *Guard) Close() {
 // reload applies changes to the files. An error is logged only if the next reload finds it too, because a certificate
 // and its key may be written one after the other, and a file is briefly empty while it is rewritten.
 func (g *Guard) reload() {
-	text, s, err := g.loadIfChanged()
+	files, s, err := g.loadIfChanged()
 	switch {
 	case err != nil:
 		g.logReloadError(err.Error())
 		return
 	case s != nil:
-		g.loaded, g.nextExpiryWarning = text, time.Time{}
+		g.loaded, g.nextExpiryWarning = files, time.Time{}
 		close(g.current.Swap(s).replaced)
 		s.log(&g.config, g.logger, "security configuration reloaded", false)
 	}
 	g.lastErr, g.loggedErr = "", ""
 }
 
-// loadIfChanged reads the files and parses them. The state is nil if they have not changed.
-func (g *Guard) loadIfChanged() (*fileContents, *state, error) {
-	text, err := g.config.read()
-	if err != nil || text.equal(g.loaded) {
+// loadIfChanged reads the configuration files and parses them. It returns a nil *loadedConfig if they have not changed.
+func (g *Guard) loadIfChanged() (*fileContents, *loadedConfig, error) {
+	files, err := g.config.readFiles()
+	if err != nil || files.equal(g.loaded) {
 		return nil, nil, err
 	}
-	s, err := g.newState(text)
-	return text, s, err
+	s, err := g.parseFiles(files)
+	return files, s, err
 }
 
 // logReloadError logs an error once, when it has occurred in two consecutive reloads.
@@ -154,18 +155,18 @@ func (g *Guard) logReloadError(message string) {
 	g.lastErr = message
 }
 
-// LogConfig logs the security configuration at startup. Incomplete protection is a warning unless local is set,
-// meaning that only this machine can reach the node.
+// LogConfig logs the security configuration at startup. It logs a warning if TLS or authentication is partly or
+// entirely off, unless local is set, which means that only this host can reach the node.
 func (g *Guard) LogConfig(logger *slog.Logger, local bool) {
 	if g == nil {
-		new(state).log(new(Config), logger, "TLS and authentication are off, so anyone who can reach the port has full access; see kvnode certs --help", local)
+		new(loadedConfig).log(new(Config), logger, "TLS and authentication are off, so anyone who can reach the port has full access; see kvnode certs --help", local)
 		return
 	}
 	g.current.Load().log(&g.config, logger, "security configuration", local)
 }
 
 // log logs how peers and clients are authenticated.
-func (s *state) log(config *Config, logger *slog.Logger, message string, local bool) {
+func (s *loadedConfig) log(config *Config, logger *slog.Logger, message string, local bool) {
 	if s.clients != nil && s.peers.open && config.Secret == "" && config.SecretFile == "" {
 		logger.Error("clients are authenticated but peers are not, so anyone can read and write all keys through the peer protocol; give the nodes a cluster-secret")
 	}
@@ -176,7 +177,7 @@ func (s *state) log(config *Config, logger *slog.Logger, message string, local b
 	logger.Log(context.Background(), level, message, "peers", s.peers.String(), "clients", s.describeClients(config))
 }
 
-func (s *state) describeClients(c *Config) string {
+func (s *loadedConfig) describeClients(c *Config) string {
 	transport := "without TLS"
 	switch {
 	case s.server != nil && c.PlainToo:

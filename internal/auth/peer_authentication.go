@@ -16,8 +16,9 @@ import (
 // two nodes can negotiate one that both have.
 const peerProtocol = "sequitur-peer/"
 
-// A credential is one way for peers to prove that they belong to the cluster.
-type credential struct {
+// A peerCredential is one way for nodes to prove to each other that they belong to the cluster: a shared secret, or a
+// certificate from the cluster's CA.
+type peerCredential struct {
 	protocol    string
 	certificate tls.Certificate
 	check       func(chain []*x509.Certificate, at time.Time) error // verifies the other side
@@ -25,12 +26,12 @@ type credential struct {
 
 // peerAuth is the policy for authenticating peers.
 type peerAuth struct {
-	credentials []credential
+	credentials []peerCredential
 	open        bool // also accept peers without a credential
 }
 
-func newPeerAuth(config *Config, text *fileContents, s *serverTLS) (p peerAuth, err error) {
-	words := strings.Fields(string(text.secret))
+func newPeerAuth(config *Config, files *fileContents, s *serverTLS) (p peerAuth, err error) {
+	words := strings.Fields(string(files.secret))
 	if len(words) == 0 {
 		words = []string{keywordOpen}
 		if config.CAFile != "" {
@@ -38,15 +39,15 @@ func newPeerAuth(config *Config, text *fileContents, s *serverTLS) (p peerAuth, 
 		}
 	}
 	for _, word := range words {
-		var one credential
+		var cred peerCredential
 		switch word {
 		case keywordOpen:
 			p.open = true
 			continue
 		case keywordCertificates:
-			one, err = certificateCredential(config, text, s)
+			cred, err = certificateCredential(config, files, s)
 		default:
-			one, err = secretCredential(word)
+			cred, err = secretCredential(word)
 		}
 		if err != nil && config.SecretFile != "" {
 			err = fmt.Errorf("%s: %w", config.SecretFile, err)
@@ -54,8 +55,8 @@ func newPeerAuth(config *Config, text *fileContents, s *serverTLS) (p peerAuth, 
 		if err != nil {
 			return p, err
 		}
-		if !p.has(one.protocol) {
-			p.credentials = append(p.credentials, one)
+		if !p.hasProtocol(cred.protocol) {
+			p.credentials = append(p.credentials, cred)
 		}
 	}
 	return p, nil
@@ -63,15 +64,15 @@ func newPeerAuth(config *Config, text *fileContents, s *serverTLS) (p peerAuth, 
 
 // certificateCredential returns the credential for nodes with a certificate from the cluster's CAs. Host names are
 // not checked, because all nodes have the same privileges.
-func certificateCredential(config *Config, text *fileContents, s *serverTLS) (credential, error) {
+func certificateCredential(config *Config, files *fileContents, s *serverTLS) (peerCredential, error) {
 	if s == nil || config.CAFile == "" {
-		return credential{}, errors.New("authenticating peers by certificate requires a certificate, its key and the cluster's CA certificate")
+		return peerCredential{}, errors.New("authenticating peers by certificate requires a certificate, its key and the cluster's CA certificate")
 	}
-	roots, err := readRoots(config.CAFile, text.ca)
+	roots, err := parseCACertificates(config.CAFile, files.ca)
 	if err != nil {
-		return credential{}, err
+		return peerCredential{}, err
 	}
-	return credential{protocol: peerProtocol + "certificate", certificate: s.certificate, check: func(chain []*x509.Certificate, at time.Time) error {
+	return peerCredential{protocol: peerProtocol + "certificate", certificate: s.certificate, check: func(chain []*x509.Certificate, at time.Time) error {
 		intermediates := x509.NewCertPool()
 		for _, c := range chain[1:] {
 			intermediates.AddCert(c)
@@ -81,14 +82,14 @@ func certificateCredential(config *Config, text *fileContents, s *serverTLS) (cr
 	}}, nil
 }
 
-func (p *peerAuth) has(protocol string) bool {
-	return slices.ContainsFunc(p.credentials, func(one credential) bool { return one.protocol == protocol })
+func (p *peerAuth) hasProtocol(protocol string) bool {
+	return slices.ContainsFunc(p.credentials, func(cred peerCredential) bool { return cred.protocol == protocol })
 }
 
-// admits reports whether a connection belongs to a peer, given its TLS state and the time of its handshake.
-func (p *peerAuth) admits(c *tls.ConnectionState, at time.Time) bool {
-	return p.open || c != nil && slices.ContainsFunc(p.credentials, func(one credential) bool {
-		return one.protocol == c.NegotiatedProtocol && one.check(c.PeerCertificates, at) == nil
+// acceptsConnection reports whether a connection belongs to a peer, given its TLS state and the time of its handshake.
+func (p *peerAuth) acceptsConnection(c *tls.ConnectionState, at time.Time) bool {
+	return p.open || c != nil && slices.ContainsFunc(p.credentials, func(cred peerCredential) bool {
+		return cred.protocol == c.NegotiatedProtocol && cred.check(c.PeerCertificates, at) == nil
 	})
 }
 
@@ -110,34 +111,34 @@ func (p *peerAuth) String() string {
 // credential.
 func (p *peerAuth) serverConfig(offered []string) *tls.Config {
 	for i := range p.credentials {
-		if one := &p.credentials[i]; slices.Contains(offered, one.protocol) {
-			config := one.config()
-			config.NextProtos, config.ClientAuth = []string{one.protocol}, tls.RequireAnyClientCert
+		if cred := &p.credentials[i]; slices.Contains(offered, cred.protocol) {
+			config := cred.baseTLSConfig()
+			config.NextProtos, config.ClientAuth = []string{cred.protocol}, tls.RequireAnyClientCert
 			return config
 		}
 	}
 	return nil
 }
 
-// config returns the base TLS configuration for the credential.
-func (one *credential) config() *tls.Config {
+// baseTLSConfig returns the base TLS configuration for the credential.
+func (cred *peerCredential) baseTLSConfig() *tls.Config {
 	return &tls.Config{
 		MinVersion:                  tls.VersionTLS13,
-		Certificates:                []tls.Certificate{one.certificate},
+		Certificates:                []tls.Certificate{cred.certificate},
 		SessionTicketsDisabled:      true, // authenticate every connection afresh
 		DynamicRecordSizingDisabled: true,
 		VerifyConnection: func(c tls.ConnectionState) error {
 			if len(c.PeerCertificates) == 0 {
 				return errors.New("the peer presented no certificate")
 			}
-			return one.check(c.PeerCertificates, time.Now())
+			return cred.check(c.PeerCertificates, time.Now())
 		},
 	}
 }
 
 // clientConfig returns the TLS configuration for dialing a peer. The peer chooses the credential.
 func (p *peerAuth) clientConfig() *tls.Config {
-	chosen := func(protocol string) *credential {
+	chosen := func(protocol string) *peerCredential {
 		for i := range p.credentials {
 			if p.credentials[i].protocol == protocol {
 				return &p.credentials[i]
@@ -153,7 +154,7 @@ func (p *peerAuth) clientConfig() *tls.Config {
 	for i := range p.credentials {
 		config.NextProtos = append(config.NextProtos, p.credentials[i].protocol)
 	}
-	var agreed *credential
+	var agreed *peerCredential
 	config.VerifyConnection = func(c tls.ConnectionState) error {
 		if agreed = chosen(c.NegotiatedProtocol); agreed == nil {
 			return errors.New("the peer did not negotiate peer authentication")
@@ -186,8 +187,8 @@ type RejectedError struct{ Reason string }
 
 func (e *RejectedError) Error() string { return "auth: " + e.Reason }
 
-// Dial connects to a peer with dial, and performs mutual authentication if this node has credentials.
-func (g *Guard) Dial(ctx context.Context, dial func(context.Context) (net.Conn, error)) (net.Conn, error) {
+// DialPeer connects to a peer with dial, and performs mutual authentication if this node has credentials.
+func (g *Guard) DialPeer(ctx context.Context, dial func(context.Context) (net.Conn, error)) (net.Conn, error) {
 	conn, err := dial(ctx)
 	if g == nil || err != nil {
 		return conn, err
@@ -213,7 +214,8 @@ func (g *Guard) Dial(ctx context.Context, dial func(context.Context) (net.Conn, 
 	return nil, &RejectedError{reason}
 }
 
-// handshakeRejection explains a permanent handshake failure. It returns "" if the error may be temporary.
+// handshakeRejection returns an explanation if err means that the TLS handshake with a peer failed because of
+// credentials. It returns "" for an error that may be temporary.
 func handshakeRejection(err error) string {
 	var plain tls.RecordHeaderError
 	var opErr *net.OpError
@@ -223,13 +225,13 @@ func handshakeRejection(err error) string {
 		return "this node requires peer authentication, but the peer has none configured"
 	case errors.As(err, &opErr) && opErr.Op == "remote error":
 		return "the peer rejected this node's credentials (" + opErr.Err.Error() + "); compare CLUSTER_SECRET or the certificates on both nodes"
-	case errors.As(err, &wrong), err != nil && !isNetwork(err):
+	case errors.As(err, &wrong), err != nil && !isNetworkError(err):
 		return "this node rejected the peer's credentials: " + err.Error()
 	}
 	return ""
 }
 
-func isNetwork(err error) bool {
+func isNetworkError(err error) bool {
 	var network net.Error
 	return errors.As(err, &network) || errors.Is(err, context.Canceled) || errors.Is(err, net.ErrClosed) || strings.HasSuffix(err.Error(), "EOF")
 }

@@ -33,7 +33,7 @@ func TestBrokenFiles(t *testing.T) {
 	}
 	files := map[string][]byte{
 		config.SecretFile: []byte("certificates " + secret), config.CertFile: cert, config.KeyFile: key, config.CAFile: ca.PEM,
-		config.ClientsFile: []byte("a " + Hash(secret) + " read\n"),
+		config.ClientsFile: []byte("a " + HashSecret(secret) + " read\n"),
 	}
 	for path, text := range files {
 		write(path, text)
@@ -137,7 +137,7 @@ func TestWindowsFiles(t *testing.T) {
 		}
 		doors[i], err = New(Config{
 			SecretFile: file("secret", secret+" certificates\n"), CertFile: file("cert", string(cert)), KeyFile: file("key", string(key)),
-			CAFile: file("ca", string(ca.PEM)), ClientsFile: file("clients", "a "+Hash(secret)+" read\n"),
+			CAFile: file("ca", string(ca.PEM)), ClientsFile: file("clients", "a "+HashSecret(secret)+" read\n"),
 		}, slog.New(slog.DiscardHandler))
 		if err != nil {
 			t.Fatal(err)
@@ -147,7 +147,7 @@ func TestWindowsFiles(t *testing.T) {
 	if want, got := plain.peers.credentials[0].protocol, marked.peers.credentials[0].protocol; got != want {
 		t.Errorf("the secret is another one: %s, not %s", got, want)
 	}
-	if marked.clients.Find(secret) == nil {
+	if marked.clients.Authenticate(secret) == nil {
 		t.Error("the client is not known")
 	}
 }

@@ -40,10 +40,10 @@ func newLoggedDoor(t *testing.T, config Config) (*Guard, *strings.Builder) {
 
 func TestWarnsDailyBeforeExpiry(t *testing.T) {
 	g, logged := newLoggedDoor(t, writeCertFiles(t, t.TempDir()))
-	if time.Until(g.Expires()) > 825*day {
-		t.Errorf("Apple systems reject a certificate that expires at %v", g.Expires())
+	if time.Until(g.CertificateExpiry()) > 825*day {
+		t.Errorf("Apple systems reject a certificate that expires at %v", g.CertificateExpiry())
 	}
-	for now := time.Now(); now.Before(g.Expires().Add(2 * day)); now = now.Add(time.Hour) {
+	for now := time.Now(); now.Before(g.CertificateExpiry().Add(2 * day)); now = now.Add(time.Hour) {
 		g.warnExpiry(now)
 	}
 	if text := logged.String(); strings.Count(text, "level=WARN") != 23 || strings.Count(text, "level=ERROR") != 9 {
@@ -55,12 +55,12 @@ func TestCAIsReplaced(t *testing.T) {
 	dir := t.TempDir()
 	g, _ := newLoggedDoor(t, writeCertFiles(t, dir))
 	conn := connectPeers(t, g, g)
-	if conn.lastValid = conn.lastValid.Add(-gracePeriod); !conn.IsPeer() {
+	if conn.lastValid = conn.lastValid.Add(-gracePeriod); !conn.AcceptsPeerMessages() {
 		t.Error("a peer with a certificate is turned away")
 	}
 	writeCertFiles(t, dir)
 	g.reload()
-	if conn.lastValid = conn.lastValid.Add(-gracePeriod); conn.IsPeer() {
+	if conn.lastValid = conn.lastValid.Add(-gracePeriod); conn.AcceptsPeerMessages() {
 		t.Error("a peer keeps its connection, though its authority is not trusted any more")
 	}
 }
@@ -73,7 +73,7 @@ func TestAuditIsRotated(t *testing.T) {
 	}
 	g, logged := newLoggedDoor(t, config)
 	for _, name := range []string{"first", "second"} {
-		g.Audit(g.logger, "node1", &Entry{Client: name})
+		g.WriteAuditEntry(g.logger, "node1", &AuditEntry{Client: name})
 		rotated := filepath.Join(dir, name)
 		if err := os.Rename(config.AuditFile, rotated); err != nil {
 			t.Fatal(err)

@@ -16,11 +16,11 @@ type serverTLS struct {
 }
 
 // newServerTLS returns nil if no certificate is configured.
-func newServerTLS(config *Config, text *fileContents) (*serverTLS, error) {
+func newServerTLS(config *Config, files *fileContents) (*serverTLS, error) {
 	if config.CertFile == "" {
 		return nil, nil
 	}
-	certificate, err := tls.X509KeyPair(text.cert, text.key)
+	certificate, err := tls.X509KeyPair(files.cert, files.key)
 	if err != nil {
 		return nil, fmt.Errorf("%s and %s are not a certificate and its key: %w", config.CertFile, config.KeyFile, err)
 	}
@@ -39,8 +39,8 @@ func (g *Guard) FailedHandshakes() uint64 {
 	return g.refused.Load()
 }
 
-// readRoots parses PEM-encoded CA certificates.
-func readRoots(name string, text []byte) (*x509.CertPool, error) {
+// parseCACertificates parses PEM-encoded CA certificates.
+func parseCACertificates(name string, text []byte) (*x509.CertPool, error) {
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM(text) {
 		return nil, fmt.Errorf("%s contains no PEM certificate", name)
@@ -53,8 +53,8 @@ var (
 	errNoTLS        = errors.New("auth: this node has no certificate for clients")
 )
 
-// serverConfig chooses the peer or client TLS configuration for a ClientHello.
-func (c *Conn) serverConfig(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+// selectTLSConfig chooses the peer or client TLS configuration for a ClientHello.
+func (c *Conn) selectTLSConfig(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 	g := c.guard
 	s := g.current.Load()
 	if config := s.peers.serverConfig(hello.SupportedProtos); config != nil {
@@ -65,7 +65,7 @@ func (c *Conn) serverConfig(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 				g.refused.Add(1)
 				return err
 			}
-			c.lastValid, c.handshakeAt, c.checkedState, c.valid = time.Now(), time.Now(), s, true
+			c.lastValid, c.handshakeAt, c.checkedConfig, c.valid = time.Now(), time.Now(), s, true
 			return nil
 		}
 		return config, nil

@@ -16,15 +16,16 @@ type Conn struct {
 	tlsConn  atomic.Pointer[tls.Conn]
 	tlsState atomic.Pointer[tls.ConnectionState]
 
-	// Peer authentication state. It needs no lock, because the first Read and the calls of IsPeer never overlap.
-	handshakeAt  time.Time // time of the handshake
-	checkedState *state    // state that the credential was last checked against
-	valid        bool      // result of that check
-	lastValid    time.Time // when the credential was last found valid
+	// Peer authentication state. It needs no lock, because the first Read and the calls of AcceptsPeerMessages never
+	// overlap.
+	handshakeAt   time.Time     // time of the handshake
+	checkedConfig *loadedConfig // configuration that the credential was last checked against
+	valid         bool          // result of that check
+	lastValid     time.Time     // when the credential was last found valid
 }
 
-// Accept wraps an accepted connection in a *Conn. A nil Guard returns conn unchanged.
-func (g *Guard) Accept(conn net.Conn) net.Conn {
+// WrapConn wraps an accepted connection in a *Conn. A nil Guard returns conn unchanged.
+func (g *Guard) WrapConn(conn net.Conn) net.Conn {
 	if g == nil {
 		return conn
 	}
@@ -51,7 +52,7 @@ func (c *Conn) Read(p []byte) (int, error) {
 	if p[0] != handshakeRecord {
 		return n, err
 	}
-	secured := tls.Server(&prefixedConn{Conn: c.Conn, prefix: append([]byte(nil), p[:n]...)}, &tls.Config{GetConfigForClient: c.serverConfig})
+	secured := tls.Server(&prefixedConn{Conn: c.Conn, prefix: append([]byte(nil), p[:n]...)}, &tls.Config{GetConfigForClient: c.selectTLSConfig})
 	c.tlsConn.Store(secured)
 	return secured.Read(p)
 }
@@ -91,12 +92,12 @@ func (c *Conn) TLS() *tls.ConnectionState {
 	return c.tlsState.Load()
 }
 
-// IsPeer reports whether peer messages are accepted on the connection. If its credential is no longer accepted, the
-// connection stays valid for gracePeriod, so that a peer that has not yet seen the change loses no messages. The
-// credential counts from the handshake, because the configuration may change before the first request.
-func (c *Conn) IsPeer() bool {
-	if s := c.guard.current.Load(); s != c.checkedState {
-		c.checkedState, c.valid = s, s.peers.admits(c.TLS(), c.handshakeAt)
+// AcceptsPeerMessages reports whether the other end of the connection may send peer messages. If a reload has removed
+// its credential, it still may for gracePeriod, so that a peer that has not yet seen the change loses no messages. The
+// credential is first checked during the TLS handshake, because the configuration may change before the first request.
+func (c *Conn) AcceptsPeerMessages() bool {
+	if s := c.guard.current.Load(); s != c.checkedConfig {
+		c.checkedConfig, c.valid = s, s.peers.acceptsConnection(c.TLS(), c.handshakeAt)
 	}
 	now := time.Now()
 	if c.valid {

@@ -39,11 +39,11 @@ func TestGracePeriod(t *testing.T) {
 			conn := connectPeers(t, here, there)
 			write(c.then)
 			here.reload()
-			if !conn.IsPeer() {
+			if !conn.AcceptsPeerMessages() {
 				t.Error("a peer that proved itself is turned away")
 			}
 			conn.lastValid = conn.lastValid.Add(-gracePeriod)
-			if conn.IsPeer() {
+			if conn.AcceptsPeerMessages() {
 				t.Error("what is not accepted any more is taken for ever")
 			}
 		})
@@ -62,7 +62,7 @@ func connectPeers(t *testing.T, here, there *Guard) *Conn {
 	go func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
-		conn, err := there.Dial(ctx, func(ctx context.Context) (net.Conn, error) {
+		conn, err := there.DialPeer(ctx, func(ctx context.Context) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "tcp", listener.Addr().String())
 		})
 		if err == nil {
@@ -76,7 +76,7 @@ func connectPeers(t *testing.T, here, there *Guard) *Conn {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { accepted.Close() })
-	conn := here.Accept(accepted).(*Conn)
+	conn := here.WrapConn(accepted).(*Conn)
 	if _, err := io.ReadFull(conn, make([]byte, 1)); err != nil {
 		t.Fatal(err)
 	}

@@ -23,12 +23,13 @@ type waiter struct {
 	granted chan struct{}
 }
 
-// freeOfCharge is the size up to which nothing is taken from a budget.
-const freeOfCharge = 4 << 10
+// maxExemptBytes is the size up to which a request does not count against a budget.
+const maxExemptBytes = 4 << 10
 
-// Take raises *held to at least size, and reports whether there was enough. If not, it changes nothing.
-func (b *Budget) Take(held *int64, size int64) bool {
-	if size <= freeOfCharge || size <= *held {
+// TryAcquire takes enough bytes from the budget to raise *held, the caller's share, to at least size. It returns false,
+// and changes nothing, if the budget does not have that many bytes left.
+func (b *Budget) TryAcquire(held *int64, size int64) bool {
+	if size <= maxExemptBytes || size <= *held {
 		return true
 	}
 	b.mu.Lock()
@@ -41,10 +42,10 @@ func (b *Budget) Take(held *int64, size int64) bool {
 	return true
 }
 
-// Give returns *held bytes to the budget and sets *held to zero.
-func (b *Budget) Give(held *int64) { b.lower(held, 0) }
+// ReleaseHeld returns *held bytes to the budget and sets *held to zero.
+func (b *Budget) ReleaseHeld(held *int64) { b.shrinkHeld(held, 0) }
 
-func (b *Budget) lower(held *int64, size int64) {
+func (b *Budget) shrinkHeld(held *int64, size int64) {
 	if size >= *held {
 		return
 	}
@@ -52,12 +53,13 @@ func (b *Budget) lower(held *int64, size int64) {
 	defer b.mu.Unlock()
 	b.used -= *held - size
 	*held = size
-	b.grant()
+	b.grantWaitersLocked()
 }
 
-// grant serves the waiters in order of arrival, so that a large one does not starve. Small ones may overtake: they
-// should not wait for the memory that a large one needs.
-func (b *Budget) grant() {
+// grantWaitersLocked gives free memory to the waiters in order of arrival, so that a large request does not starve.
+// Small requests may overtake a blocked one, so that they do not wait for the memory that a large one needs. The caller
+// holds b.mu.
+func (b *Budget) grantWaitersLocked() {
 	blocked := false
 	b.waiters = slices.DeleteFunc(b.waiters, func(w *waiter) bool {
 		if w.size > b.Limit-b.used || blocked && w.size > b.Limit/32 {
@@ -70,8 +72,9 @@ func (b *Budget) grant() {
 	})
 }
 
-// await takes size bytes as soon as they are free, and reports whether that happened in time.
-func (b *Budget) await(ctx context.Context, size int64, timeout time.Duration) bool {
+// waitAndAcquire takes size bytes from the budget as soon as they are free. It returns false if the timeout passes or
+// ctx ends first.
+func (b *Budget) waitAndAcquire(ctx context.Context, size int64, timeout time.Duration) bool {
 	b.mu.Lock()
 	if len(b.waiters) == 0 && size <= b.Limit-b.used {
 		b.used += size
@@ -80,7 +83,7 @@ func (b *Budget) await(ctx context.Context, size int64, timeout time.Duration) b
 	}
 	w := &waiter{size: size, granted: make(chan struct{})}
 	b.waiters = append(b.waiters, w)
-	b.grant()
+	b.grantWaitersLocked()
 	b.mu.Unlock()
 
 	timer := time.NewTimer(timeout)
@@ -98,7 +101,7 @@ func (b *Budget) await(ctx context.Context, size int64, timeout time.Duration) b
 		return true
 	}
 	b.waiters = slices.Delete(b.waiters, i, i+1)
-	b.grant()
+	b.grantWaitersLocked()
 	return false
 }
 
@@ -125,28 +128,28 @@ type Reservation struct {
 	held   int64
 }
 
-// Reserve returns an empty reservation.
-func (b *Budget) Reserve() Reservation { return Reservation{budget: b} }
+// NewReservation returns an empty reservation.
+func (b *Budget) NewReservation() Reservation { return Reservation{budget: b} }
 
-func (r *Reservation) capped(size int64) int64 { return min(size, r.budget.Limit/4*3) }
+func (r *Reservation) capSize(size int64) int64 { return min(size, r.budget.Limit/4*3) }
 
-// Try raises the reservation to at least size without waiting, and reports whether it could.
-func (r *Reservation) Try(size int64) bool { return r.budget.Take(&r.held, r.capped(size)) }
+// TryGrow raises the reservation to at least size without waiting, and reports whether it could.
+func (r *Reservation) TryGrow(size int64) bool { return r.budget.TryAcquire(&r.held, r.capSize(size)) }
 
-// Wait is like Try, but an empty reservation waits up to timeout for the memory. One that holds memory never waits, so
-// two reservations cannot wait for each other.
-func (r *Reservation) Wait(ctx context.Context, size int64, timeout time.Duration) bool {
-	if size = r.capped(size); r.held > 0 || size <= freeOfCharge {
-		return r.Try(size)
+// GrowOrWait is like TryGrow, but if the reservation is empty, it waits up to timeout for the memory. A reservation
+// that already holds memory never waits, so two reservations cannot wait for each other.
+func (r *Reservation) GrowOrWait(ctx context.Context, size int64, timeout time.Duration) bool {
+	if size = r.capSize(size); r.held > 0 || size <= maxExemptBytes {
+		return r.TryGrow(size)
 	}
-	if r.budget.await(ctx, size, timeout) {
+	if r.budget.waitAndAcquire(ctx, size, timeout) {
 		r.held = size
 	}
 	return r.held > 0
 }
 
 // Shrink lowers the reservation to at most size.
-func (r *Reservation) Shrink(size int64) { r.budget.lower(&r.held, size) }
+func (r *Reservation) Shrink(size int64) { r.budget.shrinkHeld(&r.held, size) }
 
-// Release returns all of the reservation.
+// Release returns all of the reserved memory to the budget.
 func (r *Reservation) Release() { r.Shrink(0) }

@@ -15,8 +15,8 @@ func TestWaitersInOrder(t *testing.T) {
 		b := &Budget{Limit: 64 * unit}
 		requests, granted := make([]Reservation, 4), make([]bool, 4)
 		for i, size := range []int64{40, 40, 10, 1} {
-			requests[i] = b.Reserve()
-			go func() { granted[i] = requests[i].Wait(t.Context(), size*unit, time.Minute) }()
+			requests[i] = b.NewReservation()
+			go func() { granted[i] = requests[i].GrowOrWait(t.Context(), size*unit, time.Minute) }()
 			synctest.Wait()
 		}
 		if want := []bool{true, false, false, true}; !slices.Equal(granted, want) {
@@ -32,17 +32,17 @@ func TestWaitersInOrder(t *testing.T) {
 func TestWaiterGivesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &Budget{Limit: 64 * unit}
-		holder, cancelled, late, next := b.Reserve(), b.Reserve(), b.Reserve(), b.Reserve()
-		holder.Try(40 * unit)
+		holder, cancelled, late, next := b.NewReservation(), b.NewReservation(), b.NewReservation(), b.NewReservation()
+		holder.TryGrow(40 * unit)
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
-		if cancelled.Wait(ctx, 40*unit, time.Minute) {
+		if cancelled.GrowOrWait(ctx, 40*unit, time.Minute) {
 			t.Error("a cancelled request got memory that is in use")
 		}
-		go late.Wait(t.Context(), 40*unit, time.Second)
+		go late.GrowOrWait(t.Context(), 40*unit, time.Second)
 		synctest.Wait()
 		begin := time.Now()
-		if !next.Wait(t.Context(), 10*unit, time.Minute) || time.Since(begin) != time.Second || b.Used() != 50*unit {
+		if !next.GrowOrWait(t.Context(), 10*unit, time.Minute) || time.Since(begin) != time.Second || b.Used() != 50*unit {
 			t.Errorf("%d bytes in use after %v, want 50 MiB when the earlier waiter times out", b.Used(), time.Since(begin))
 		}
 	})
@@ -51,10 +51,10 @@ func TestWaiterGivesUp(t *testing.T) {
 func TestHolderNeverWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &Budget{Limit: 64 * unit}
-		one, other := b.Reserve(), b.Reserve()
-		one.Try(30 * unit)
-		other.Try(30 * unit)
-		if begin := time.Now(); one.Wait(t.Context(), 40*unit, time.Minute) || time.Since(begin) != 0 {
+		one, other := b.NewReservation(), b.NewReservation()
+		one.TryGrow(30 * unit)
+		other.TryGrow(30 * unit)
+		if begin := time.Now(); one.GrowOrWait(t.Context(), 40*unit, time.Minute) || time.Since(begin) != 0 {
 			t.Errorf("a holder waited %v, or got memory that is in use", time.Since(begin))
 		}
 	})
@@ -62,8 +62,8 @@ func TestHolderNeverWaits(t *testing.T) {
 
 func TestLargerThanLimit(t *testing.T) {
 	b := &Budget{Limit: 64 * unit}
-	huge, second, small := b.Reserve(), b.Reserve(), b.Reserve()
-	if got := []bool{huge.Try(100 * unit), second.Try(100 * unit), small.Try(unit)}; !slices.Equal(got, []bool{true, false, true}) {
+	huge, second, small := b.NewReservation(), b.NewReservation(), b.NewReservation()
+	if got := []bool{huge.TryGrow(100 * unit), second.TryGrow(100 * unit), small.TryGrow(unit)}; !slices.Equal(got, []bool{true, false, true}) {
 		t.Errorf("granted %v, want one huge request and the small one", got)
 	}
 	huge.Release()

@@ -12,20 +12,23 @@ import (
 
 // States of a connection.
 const (
-	fresh     = iota // nothing was read yet
-	delegated        // net/http is handling one request
-	idle             // net/http is waiting for the next request and has read none of it
-	handedOff        // net/http gets all further bytes
+	stateFresh     = iota // nothing was read yet
+	stateDelegated        // net/http is handling one request
+	stateIdle             // net/http is waiting for the next request and has read none of it
+	stateHandedOff        // net/http gets all further bytes
 )
 
 const (
-	// window is the number of bytes of a request that are examined. It equals the read size of net/http.
-	window = 4 << 10
-	// minRequestStart is the number of bytes that end a connection's idle state, as in net/http.
+	// maxInspectedBytes is how much of a request the fast path examines to decide whether it can serve it. It equals
+	// the read size of net/http.
+	maxInspectedBytes = 4 << 10
+	// minRequestStart is how many bytes of a new request must arrive before a connection no longer counts as idle.
+	// net/http uses the same number.
 	minRequestStart = 4
 )
 
-// conn wraps a connection of the server. The server reads from it in one goroutine at a time.
+// conn wraps a connection that the http.Server has accepted, and intercepts its reads. The server reads from it in one
+// goroutine at a time.
 type conn struct {
 	net.Conn
 	fast      *Server
@@ -33,16 +36,16 @@ type conn struct {
 	remaining int64        // bytes of the delegated request that the server has yet to read
 	ahead     []byte       // read from Conn, but not yet served or passed on
 	ctx       disconnectContext
-	exchange  *exchange // nil until the connection is idle
+	buffers   *connBuffers // nil until the connection is idle
 
 	posted, delegatedPost bool // whether the last request, and the last delegated one, was a POST
 }
 
-// exchange holds the buffers that are reused for all requests of a connection.
-type exchange struct {
-	request  request
-	response response
-	renewed  time.Time // when the deadlines were set; zero if they were changed elsewhere since
+// connBuffers holds the buffers that are reused for all requests of a connection.
+type connBuffers struct {
+	request  reusableRequest
+	response responseWriter
+	renewed  time.Time // when the fast path last set the deadlines; zero if other code has changed them
 }
 
 // onConnState handles a state change reported by the server.
@@ -51,38 +54,40 @@ func (c *conn) onConnState(state http.ConnState) {
 	case state == http.StateClosed:
 		c.ctx.cancel()
 	case state == http.StateHijacked:
-		c.state.Store(handedOff)
-	case state != http.StateIdle || c.state.Load() != delegated:
+		c.state.Store(stateHandedOff)
+	case state != http.StateIdle || c.state.Load() != stateDelegated:
 	case c.remaining == 0:
-		c.state.Store(idle)
+		c.state.Store(stateIdle)
 	default:
-		c.state.Store(handedOff)
+		c.state.Store(stateHandedOff)
 	}
 }
 
-// Read returns the bytes of the requests that the server must handle. It serves plain requests itself while it waits.
+// Read returns the bytes of those requests that net/http must handle. While it waits for one, it serves simple requests
+// itself; see parseRequest.
 func (c *conn) Read(p []byte) (n int, err error) {
-	if state := c.state.Load(); state == fresh || state == idle {
-		if err = c.await(p, state == idle); err != nil {
+	if state := c.state.Load(); state == stateFresh || state == stateIdle {
+		if err = c.serveUntilDelegation(p, state == stateIdle); err != nil {
 			return 0, err
 		}
 	}
 	switch {
-	case c.state.Load() == handedOff:
-		return c.pass(p)
+	case c.state.Load() == stateHandedOff:
+		return c.readForServer(p)
 	case c.remaining > 0:
-		n, err = c.pass(p[:min(int64(len(p)), c.remaining)])
+		n, err = c.readForServer(p[:min(int64(len(p)), c.remaining)])
 		c.remaining -= int64(n)
 		return n, err
 	case len(c.ahead) == 0: // the server's background read, which only detects a disconnect
-		n, err = c.Conn.Read(p[:min(len(p), window)])
+		n, err = c.Conn.Read(p[:min(len(p), maxInspectedBytes)])
 		c.ahead = bytes.Clone(p[:n])
 	}
 	return 0, err
 }
 
-// pass reads for the server, starting with any buffered bytes.
-func (c *conn) pass(p []byte) (int, error) {
+// readForServer reads on behalf of net/http. It first returns any bytes that the fast path has already read from the
+// connection.
+func (c *conn) readForServer(p []byte) (int, error) {
 	if len(c.ahead) == 0 {
 		return c.Conn.Read(p)
 	}
@@ -93,20 +98,21 @@ func (c *conn) pass(p []byte) (int, error) {
 	return n, nil
 }
 
-// await returns when a request for the server has arrived, after moving the connection to the state delegated or
-// handedOff. Until then it serves plain requests, if mayServe is set. It uses the server's read buffer.
-func (c *conn) await(buf []byte, mayServe bool) error {
-	if len(buf) < window {
-		buf = make([]byte, window)
+// serveUntilDelegation reads requests until one arrives that net/http must handle, and then sets the connection's state
+// to stateDelegated or stateHandedOff. If mayServe is set, it serves simple requests itself until then. buf is the read
+// buffer of net/http.
+func (c *conn) serveUntilDelegation(buf []byte, mayServe bool) error {
+	if len(buf) < maxInspectedBytes {
+		buf = make([]byte, maxInspectedBytes)
 	}
-	var r *request
+	var r *reusableRequest
 	if mayServe {
-		if c.exchange == nil {
-			c.exchange = new(exchange)
-			c.exchange.request.begin(&c.ctx, c.RemoteAddr().String())
-			c.exchange.response.begin(c.Conn, c.fast.server.WriteTimeout)
+		if c.buffers == nil {
+			c.buffers = new(connBuffers)
+			c.buffers.request.init(&c.ctx, c.RemoteAddr().String())
+			c.buffers.response.init(c.Conn, c.fast.server.WriteTimeout)
 		}
-		r, c.exchange.renewed = &c.exchange.request, time.Time{}
+		r, c.buffers.renewed = &c.buffers.request, time.Time{}
 	}
 	for {
 		n := copy(buf, c.ahead)
@@ -116,24 +122,25 @@ func (c *conn) await(buf []byte, mayServe bool) error {
 				return err
 			}
 		}
-		length, plain := parse(buf[:n], c.fast.prefix, r)
+		length, simple := parseRequest(buf[:n], c.fast.prefix, r)
 		if length < int64(n) { // unknown length, or the client is pipelining
 			c.handOff(buf[:n])
 			return nil
 		}
-		if c.posted = bytes.HasPrefix(buf[:n], []byte("POST ")); !plain {
+		if c.posted = bytes.HasPrefix(buf[:n], []byte("POST ")); !simple {
 			c.remaining, c.ahead, c.delegatedPost = length, bytes.Clone(buf[:n]), c.posted
-			c.state.Store(delegated)
+			c.state.Store(stateDelegated)
 			return nil
 		}
-		if !c.serve() {
+		if !c.serveRequest() {
 			return io.EOF
 		}
 	}
 }
 
-// handOff passes the connection to the server permanently, starting with text. The server skips up to four CR or LF
-// bytes after a POST, but it knows only the last delegated request. handOff adjusts the bytes to compensate.
+// handOff leaves the connection to net/http permanently; text holds the bytes that were already read. net/http skips up
+// to four CR or LF bytes after a POST, but it does not know about requests that the fast path has served. handOff
+// therefore removes or adds such bytes, so that the result is the same as without the fast path.
 func (c *conn) handOff(text []byte) {
 	const skipped = "\r\n\r\n" // at most
 	if c.posted {
@@ -144,15 +151,16 @@ func (c *conn) handOff(text []byte) {
 		c.ahead = []byte(skipped)
 	}
 	c.ahead = append(c.ahead, text...)
-	c.state.Store(handedOff)
+	c.state.Store(stateHandedOff)
 }
 
-// serve calls the handler for the parsed request, sends the response, and reports whether the connection stays open.
-func (c *conn) serve() bool {
-	e, server := c.exchange, c.fast.server
+// serveRequest calls the handler for the parsed request, sends the response, and reports whether the connection stays
+// open.
+func (c *conn) serveRequest() bool {
+	e, server := c.buffers, c.fast.server
 	c.fast.busy.Add(1)
 	defer c.fast.busy.Add(-1)
-	c.handle()
+	c.callHandler()
 	// Renewing the deadlines costs as much as parsing a request, so do it about once a second. They are minutes away,
 	// and may expire a second early.
 	now := time.Now()
@@ -164,13 +172,13 @@ func (c *conn) serve() bool {
 	return e.response.finish(now)
 }
 
-// handle calls the handler. A panic propagates through Read to the server, which closes the connection.
-func (c *conn) handle() {
-	e := c.exchange
-	c.ctx.enter()
+// callHandler calls the handler. A panic propagates through Read to the server, which closes the connection.
+func (c *conn) callHandler() {
+	e := c.buffers
+	c.ctx.handlerStarted()
 	defer func() {
-		var watched bool
-		if c.ahead, watched = c.ctx.leave(); watched {
+		var detecting bool
+		if c.ahead, detecting = c.ctx.handlerReturned(); detecting {
 			e.renewed = time.Time{}
 		}
 	}()

@@ -84,7 +84,7 @@ func waiting(d time.Duration, ended chan<- time.Duration) http.HandlerFunc {
 			ended <- time.Since(begin)
 		case <-time.After(d):
 		}
-		if _, short := w.(*response); short {
+		if _, short := w.(*responseWriter); short {
 			w.Write([]byte("short"))
 		}
 	}
@@ -92,7 +92,7 @@ func waiting(d time.Duration, ended chan<- time.Duration) http.HandlerFunc {
 
 func TestClientDisconnects(t *testing.T) {
 	for _, goes := range []time.Duration{0, time.Second, 2 * idleTimeout} {
-		for _, before := range []time.Duration{0, watchDelay / 2, time.Second} {
+		for _, before := range []time.Duration{0, detectionDelay / 2, time.Second} {
 			synctest.Test(t, func(t *testing.T) {
 				ended := make(chan time.Duration, 1)
 				wait := before
@@ -102,14 +102,14 @@ func TestClientDisconnects(t *testing.T) {
 				wait = time.Hour
 				c.send(plainGet)
 				time.Sleep(goes)
-				if synctest.Wait(); !c.fast.Busy() {
+				if synctest.Wait(); !c.fast.IsBusy() {
 					t.Error("not busy while a handler waits")
 				}
 				c.Close()
-				if took := <-ended; took < goes || took > max(goes, 2*watchDelay) {
+				if took := <-ended; took < goes || took > max(goes, 2*detectionDelay) {
 					t.Errorf("the client goes after %v, and the context ends after %v", goes, took)
 				}
-				if synctest.Wait(); c.fast.Busy() {
+				if synctest.Wait(); c.fast.IsBusy() {
 					t.Error("busy without a connection")
 				}
 			})
@@ -117,20 +117,20 @@ func TestClientDisconnects(t *testing.T) {
 	}
 }
 
-// TestClientDisconnectsAtOnce checks that after WatchClient a disconnect is detected immediately, even if extra bytes follow
+// TestClientDisconnectsAtOnce checks that after DetectDisconnectNow a disconnect is detected immediately, even if extra bytes follow
 // the request.
 func TestClientDisconnectsAtOnce(t *testing.T) {
 	for _, text := range []string{plainGet, plainGet + "\r\n", "GET /other HTTP/1.1\r\nHost: h\r\n\r\n\r\n"} {
 		synctest.Test(t, func(t *testing.T) {
 			ended := make(chan time.Duration, 1)
 			c := connect(t, func(w http.ResponseWriter, r *http.Request) {
-				WatchClient(r.Context())
+				DetectDisconnectNow(r.Context())
 				waiting(time.Hour, ended)(w, r)
 			})
 			c.send(text)
-			time.Sleep(watchDelay / 10)
+			time.Sleep(detectionDelay / 10)
 			c.Close()
-			if took := <-ended; took != watchDelay/10 {
+			if took := <-ended; took != detectionDelay/10 {
 				t.Errorf("%q: the context ends after %v", text, took)
 			}
 		})
@@ -205,10 +205,10 @@ func TestShutdownClosesIdle(t *testing.T) {
 
 // TestAllocations checks that a request needs only two allocations: the head as a string, and the URL.
 func TestAllocations(t *testing.T) {
-	var r request
-	r.begin(t.Context(), "")
+	var r reusableRequest
+	r.init(t.Context(), "")
 	text := []byte("PUT /k/a HTTP/1.1\r\nHost: h\r\nUser-Agent: " + strings.Repeat("x", 40) + "\r\nContent-Length: 2\r\n\r\n{}")
-	if n := testing.AllocsPerRun(100, func() { parse(text, "/k/", &r) }); n > 2 || r.ContentLength != 2 {
+	if n := testing.AllocsPerRun(100, func() { parseRequest(text, "/k/", &r) }); n > 2 || r.ContentLength != 2 {
 		t.Errorf("%v allocations, and a body of %d bytes", n, r.ContentLength)
 	}
 }

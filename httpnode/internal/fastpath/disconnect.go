@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// watchDelay delays the goroutine that detects a disconnect. It starts once a handler has waited between one and two
-// times this long. Most requests complete much sooner.
-const watchDelay = 25 * time.Millisecond
+// detectionDelay is how long a handler must have waited before a goroutine starts to check whether its client has
+// disconnected. The actual delay is between one and two times this value. Most requests complete much sooner.
+const detectionDelay = 25 * time.Millisecond
 
 // disconnectContext is the context of all requests on a connection. It is canceled when the connection is closed, or
 // when the client disconnects while a handler is waiting.
@@ -29,90 +29,93 @@ type disconnectContext struct {
 	read            []byte
 }
 
-func (h *disconnectContext) begin(ctx context.Context, conn net.Conn) {
-	h.Context, h.cancel = context.WithCancel(ctx)
-	h.conn = conn
+func (d *disconnectContext) init(ctx context.Context, conn net.Conn) {
+	d.Context, d.cancel = context.WithCancel(ctx)
+	d.conn = conn
 }
 
-// Done also starts the timer for disconnect detection, since only a handler that is about to wait calls it.
-func (h *disconnectContext) Done() <-chan struct{} {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.running && !h.armed && h.reading == nil {
-		h.arm(watchDelay)
+// Done implements context.Context. It also starts the timer for disconnect detection, since only a handler that is
+// about to wait calls it.
+func (d *disconnectContext) Done() <-chan struct{} {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.running && !d.armed && d.reading == nil {
+		d.armTimer(detectionDelay)
 	}
-	return h.Context.Done()
+	return d.Context.Done()
 }
 
-// WatchClient starts disconnect detection for a request's context immediately instead of after a delay. It is for a
-// handler that is about to wait, and must not act once its client is gone.
-func WatchClient(ctx context.Context) {
+// DetectDisconnectNow starts disconnect detection for a request's context immediately instead of after a delay. It is
+// for a handler that is about to wait, and must not act once its client is gone.
+func DetectDisconnectNow(ctx context.Context) {
 	if h, ok := ctx.(*disconnectContext); ok {
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		h.arm(0)
+		h.armTimer(0)
 	}
 }
 
-// arm sets the timer. Requests never stop it, so a busy connection sets it once for many requests.
-func (h *disconnectContext) arm(after time.Duration) {
-	h.armed, h.startedAfterArm = true, false
-	if h.timer == nil {
-		h.timer = time.AfterFunc(after, h.watch)
+// armTimer schedules disconnect detection after the given delay. The timer is not stopped when a request completes, so
+// a busy connection sets it only once for many requests.
+func (d *disconnectContext) armTimer(after time.Duration) {
+	d.armed, d.startedAfterArm = true, false
+	if d.timer == nil {
+		d.timer = time.AfterFunc(after, d.detectDisconnect)
 	} else {
-		h.timer.Reset(after)
+		d.timer.Reset(after)
 	}
 }
 
-// enter records that a handler has started.
-func (h *disconnectContext) enter() {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.running, h.startedAfterArm = true, true
+// handlerStarted records that a handler has started.
+func (d *disconnectContext) handlerStarted() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.running, d.startedAfterArm = true, true
 }
 
-// leave records that the handler has returned. If watched is true, the read deadline has changed, and ahead holds any
-// bytes read from the next request.
-func (h *disconnectContext) leave() (ahead []byte, watched bool) {
-	h.mu.Lock()
-	reading := h.reading
-	h.running, h.reading = false, nil
-	h.mu.Unlock()
+// handlerReturned records that the handler has returned, and stops disconnect detection. detecting is true if detection
+// had started. In that case the read deadline has changed, and ahead holds any bytes of the next request that were
+// read.
+func (d *disconnectContext) handlerReturned() (ahead []byte, detecting bool) {
+	d.mu.Lock()
+	reading := d.reading
+	d.running, d.reading = false, nil
+	d.mu.Unlock()
 	if reading == nil {
 		return nil, false
 	}
-	_ = h.conn.SetReadDeadline(time.Unix(1, 0)) // it fails if the connection is closed, and then the read does too
+	_ = d.conn.SetReadDeadline(time.Unix(1, 0)) // it fails if the connection is closed, and then the read does too
 	<-reading
-	return h.read, true
+	return d.read, true
 }
 
-// watch runs when the timer fires. If the handler has waited long enough, it reads from the connection to detect a
-// disconnect.
-func (h *disconnectContext) watch() {
-	reading := h.beginReading()
+// detectDisconnect runs when the timer fires. If the handler has waited long enough, it reads from the connection to
+// detect a disconnect.
+func (d *disconnectContext) detectDisconnect() {
+	reading := d.tryStartDetection()
 	if reading == nil {
 		return
 	}
 	defer close(reading)
 	buf := make([]byte, 1)
-	n, err := h.conn.Read(buf)
-	if h.read = buf[:n]; err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
-		h.cancel()
+	n, err := d.conn.Read(buf)
+	if d.read = buf[:n]; err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
+		d.cancel()
 	}
 }
 
-func (h *disconnectContext) beginReading() chan struct{} {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.armed = false
+func (d *disconnectContext) tryStartDetection() chan struct{} {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.armed = false
 	switch {
-	case !h.running, h.reading != nil:
-	case h.startedAfterArm:
-		h.arm(watchDelay)
+	case !d.running, d.reading != nil:
+	case d.startedAfterArm:
+		d.armTimer(detectionDelay)
 	default:
-		_ = h.conn.SetReadDeadline(time.Time{}) // as in leave
-		h.reading = make(chan struct{})
-		return h.reading
+		_ = d.conn.SetReadDeadline(time.Time{}) // on a closed connection the read fails too
+		d.reading = make(chan struct{})
+		return d.reading
 	}
 	return nil
 }

@@ -114,7 +114,7 @@ func play(segments []string, attached bool) (answers string, short int) {
 	}
 	server := &http.Server{ErrorLog: slog.NewLogLogger(slog.DiscardHandler, slog.LevelDebug), IdleTimeout: time.Minute, ReadHeaderTimeout: time.Minute}
 	server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if _, ok := w.(*response); ok {
+		if _, ok := w.(*responseWriter); ok {
 			short++
 		}
 		echo(w, r)
@@ -170,18 +170,18 @@ var requests = map[string]int{
 	"PUT /k/a HTTP/1.1\r\nHost: h\r\nContent-Length: 6000\r\n\r\n" + strings.Repeat(plainGet, 200):        3,
 	"PUT /k/a?unread HTTP/1.1\r\nHost: h\r\nContent-Length: 6000\r\n\r\n" + strings.Repeat(plainGet, 200): 3,
 
-	"GET /k/a HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n":                      1,
-	"GET /k/a HTTP/1.1\r\n\r\n":                                                      1,
-	"GET /k/a HTTP/1.1\r\nHost: h\r\nHost: h\r\n\r\n":                                1,
-	"GET /k/a HTTP/1.1\r\nHost: h h\r\n\r\n":                                         1,
-	"GET /k/%zz HTTP/1.1\r\nHost: h\r\n\r\n":                                         1,
-	"GET /k/a b HTTP/1.1\r\nHost: h\r\n\r\n":                                         1,
-	"GET /k/a HTTP/1.0\r\nConnection: keep-alive\r\n\r\n":                            1,
-	"GET /k/a HTTP/1.1\nHost: h\n\n":                                                 1,
-	"GET /k/a HTTP/1.1\r\nHost: h\n\r\n" + plainGet:                                  1,
-	"GET /k/a HTTP/1.1\r\nHost: h\r\nX: a\r\n b\r\n\r\n":                             1,
-	"GET /k/a HTTP/1.1\r\nHost: h\r\nX: \x00\r\n\r\n":                                1,
-	"GET /k/a HTTP/1.1\r\nHost: h\r\nX: " + strings.Repeat("x", window) + "\r\n\r\n": 1,
+	"GET /k/a HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n":                                 1,
+	"GET /k/a HTTP/1.1\r\n\r\n":                                                                 1,
+	"GET /k/a HTTP/1.1\r\nHost: h\r\nHost: h\r\n\r\n":                                           1,
+	"GET /k/a HTTP/1.1\r\nHost: h h\r\n\r\n":                                                    1,
+	"GET /k/%zz HTTP/1.1\r\nHost: h\r\n\r\n":                                                    1,
+	"GET /k/a b HTTP/1.1\r\nHost: h\r\n\r\n":                                                    1,
+	"GET /k/a HTTP/1.0\r\nConnection: keep-alive\r\n\r\n":                                       1,
+	"GET /k/a HTTP/1.1\nHost: h\n\n":                                                            1,
+	"GET /k/a HTTP/1.1\r\nHost: h\n\r\n" + plainGet:                                             1,
+	"GET /k/a HTTP/1.1\r\nHost: h\r\nX: a\r\n b\r\n\r\n":                                        1,
+	"GET /k/a HTTP/1.1\r\nHost: h\r\nX: \x00\r\n\r\n":                                           1,
+	"GET /k/a HTTP/1.1\r\nHost: h\r\nX: " + strings.Repeat("x", maxInspectedBytes) + "\r\n\r\n": 1,
 	"\r\n" + plainGet: 1,
 	"POST /k/a HTTP/1.1\r\nHost: h\r\n\r\n\r\n":                                                                  1,
 	"PUT /k/a HTTP/1.1\r\nHost: h\r\nContent-Length : 31\r\n\r\n" + plainGet:                                     1,
@@ -251,7 +251,7 @@ func TestSameAsServer(t *testing.T) {
 
 func FuzzSameAsServer(f *testing.F) {
 	for request := range requests {
-		if len(request) < window {
+		if len(request) < maxInspectedBytes {
 			f.Add(request+plainGet, []byte{byte(len(request))})
 		}
 	}

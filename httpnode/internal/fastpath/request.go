@@ -10,49 +10,51 @@ import (
 	"strings"
 )
 
-// request is an http.Request that is reused for all requests of a connection.
-type request struct {
+// reusableRequest is an http.Request that is reused for all requests of a connection.
+type reusableRequest struct {
 	http.Request
 	blank  http.Request // the fields common to all those requests
-	body   body
+	body   bodyReader
 	values []string // backing array for the header values
 }
 
-// maxNames bounds the header fields of a plain request, because an idle connection keeps their memory.
-const maxNames = 64
+// maxHeaderFields is the most header fields that a request on the fast path may have. It is limited because an idle
+// connection keeps their memory.
+const maxHeaderFields = 64
 
-type body struct{ bytes.Reader }
+type bodyReader struct{ bytes.Reader }
 
-func (*body) Close() error { return nil }
+func (*bodyReader) Close() error { return nil }
 
-func (r *request) begin(ctx context.Context, remote string) {
+func (r *reusableRequest) init(ctx context.Context, remote string) {
 	blank := &http.Request{Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, Header: http.Header{}, Body: http.NoBody, RemoteAddr: remote}
 	r.blank = *blank.WithContext(ctx)
 }
 
-// parse examines the request at the start of text. It returns the request's length, or 0 unless the head is complete
-// and so regular that net/http would compute the same length.
+// parseRequest examines the HTTP request at the start of text and returns its length in bytes. The length is 0 if the
+// request line and headers are incomplete, or so unusual that net/http might compute a different length.
 //
-// A request is plain if, in addition, it has arrived completely, its path has the prefix, and it needs no special
-// handling by the server. parse stores a plain request in r. If r is nil, no request is plain.
-func parse(text []byte, prefix string, r *request) (length int64, plain bool) {
+// A request is simple, and can be served on the fast path, if its length is known, it has arrived completely, its path
+// begins with prefix, and it needs no special handling by net/http. parseRequest stores a simple request in r. If r is
+// nil, no request counts as simple.
+func parseRequest(text []byte, prefix string, r *reusableRequest) (length int64, simple bool) {
 	end := bytes.Index(text, []byte("\r\n\r\n"))
 	if end < 0 {
 		return 0, false
 	}
 	line, fields, _ := strings.Cut(string(text[:end+2]), "\r\n")
-	method, target, ok := parseLine(line)
+	method, target, ok := parseRequestLine(line)
 	if !ok {
 		return 0, false
 	}
-	if plain = r != nil && method != http.MethodHead && strings.HasPrefix(target, prefix); plain {
+	if simple = r != nil && method != http.MethodHead && strings.HasPrefix(target, prefix); simple {
 		r.Request, r.values = r.blank, r.values[:0]
 		clear(r.Header)
 	}
 	content, hosts := int64(-1), 0
 	for fields != "" {
 		line, fields, _ = strings.Cut(fields, "\r\n")
-		name, value, ok := parseField(line)
+		name, value, ok := parseHeaderLine(line)
 		if !ok {
 			return 0, false
 		}
@@ -66,28 +68,28 @@ func parse(text []byte, prefix string, r *request) (length int64, plain bool) {
 			}
 			content = int64(n)
 		case "Expect", "Pragma", "Trailer":
-			plain = false
+			simple = false
 		case "Connection":
-			plain = plain && strings.EqualFold(value, "keep-alive")
+			simple = simple && strings.EqualFold(value, "keep-alive")
 		case "Host":
-			if hosts++; plain {
-				r.Host, plain = value, allInClass(value, inHost)
+			if hosts++; simple {
+				r.Host, simple = value, allInClass(value, inHost)
 			}
 			continue
 		}
-		if plain = plain && len(r.values) < maxNames; plain {
-			r.add(name, value)
+		if simple = simple && len(r.values) < maxHeaderFields; simple {
+			r.addHeader(name, value)
 		}
 	}
 	head := int64(end) + 4
-	if length = head + max(content, 0); !plain || hosts != 1 || length > int64(len(text)) {
+	if length = head + max(content, 0); !simple || hosts != 1 || length > int64(len(text)) {
 		return length, false
 	}
-	return length, r.complete(method, target, text[head:length])
+	return length, r.setTargetAndBody(method, target, text[head:length])
 }
 
-// complete fills in everything but the header. It returns false if the target is malformed.
-func (r *request) complete(method, target string, content []byte) (ok bool) {
+// setTargetAndBody sets the request's method, URL and body. It returns false if target is not a valid request URI.
+func (r *reusableRequest) setTargetAndBody(method, target string, content []byte) (ok bool) {
 	var err error
 	r.URL, err = url.ParseRequestURI(target)
 	r.Method, r.RequestURI = method, target
@@ -98,7 +100,7 @@ func (r *request) complete(method, target string, content []byte) (ok bool) {
 	return err == nil
 }
 
-func (r *request) add(name, value string) {
+func (r *reusableRequest) addHeader(name, value string) {
 	if before := r.Header[name]; before != nil {
 		r.Header[name] = append(before, value)
 		return
@@ -108,8 +110,8 @@ func (r *request) add(name, value string) {
 	r.Header[name] = r.values[n-1 : n : n]
 }
 
-// parseLine reads the first line of a request.
-func parseLine(line string) (method, target string, ok bool) {
+// parseRequestLine reads the first line of a request.
+func parseRequestLine(line string) (method, target string, ok bool) {
 	method, line, _ = strings.Cut(line, " ")
 	switch method {
 	case http.MethodGet, http.MethodPut, http.MethodPost, http.MethodDelete, http.MethodHead:
@@ -118,8 +120,8 @@ func parseLine(line string) (method, target string, ok bool) {
 	return method, target, ok && strings.HasPrefix(target, "/") && allInClass(target, inTarget)
 }
 
-// parseField parses a header line and canonicalizes its name.
-func parseField(line string) (name, value string, ok bool) {
+// parseHeaderLine parses a header line and canonicalizes its name.
+func parseHeaderLine(line string) (name, value string, ok bool) {
 	name, value, ok = strings.Cut(line, ":")
 	if !ok || name == "" || !allInClass(name, inName) || !allInClass(value, inValue) {
 		return "", "", false
@@ -153,9 +155,9 @@ var byteClasses = func() (p [256]uint8) {
 }()
 
 // allInClass reports whether all bytes of text belong to the class.
-func allInClass(text string, place uint8) bool {
+func allInClass(text string, class uint8) bool {
 	for i := range len(text) {
-		if byteClasses[text[i]]&place == 0 {
+		if byteClasses[text[i]]&class == 0 {
 			return false
 		}
 	}

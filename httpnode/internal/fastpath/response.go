@@ -11,50 +11,51 @@ import (
 	"time"
 )
 
-// response is the ResponseWriter of a connection. It buffers a response and sends it with one write. A large body
+// responseWriter is the ResponseWriter of a connection. It buffers a response and sends it with one write. A large body
 // with a Content-Length is sent as it is written, so that a slow client does not pin a copy of it. The output is
 // identical to that of net/http, except that it never uses chunked encoding.
-type response struct {
+type responseWriter struct {
 	conn    net.Conn
-	timeout time.Duration // for writing a response; 0: none
+	timeout time.Duration // time limit for writing a response; 0: none
 	header  http.Header
-	names   []string // of the header, sorted
+	names   []string // sorted names of the header fields
 
 	status             int // 0: the header is not written yet
 	hasLength, hasType bool
 	closes             bool
-	sent               bool   // the head has been written
-	err                error  // of the first write that failed
-	*parts                    // nil between responses, so that an idle connection holds no buffers
-	date               []byte // the cached Date header line,
-	second             int64  // for this Unix time
+	sent               bool   // the status line and headers have been written
+	err                error  // error of the first write that failed
+	*responseBuffers          // nil between responses, so that an idle connection holds no buffers
+	date               []byte // cached Date header line
+	second             int64  // Unix time for which date was formatted
 }
 
-// parts holds the buffers of a response.
-type parts struct{ head, body []byte }
+// responseBuffers holds the buffers of a response.
+type responseBuffers struct{ head, body []byte }
 
 const (
-	maxCopied   = 8 << 10  // the rest of a larger body is sent with a second write
-	maxBuffered = 32 << 10 // bytes of a body with a Content-Length
+	maxCopied   = 8 << 10  // body bytes sent with the headers; the rest takes a second write
+	maxBuffered = 32 << 10 // a larger body with a Content-Length is written without buffering
 	maxPooled   = 2 << 20  // a larger body buffer is not reused
 )
 
-var partsPool = sync.Pool{New: func() any { return new(parts) }}
+var responseBuffersPool = sync.Pool{New: func() any { return new(responseBuffers) }}
 
-var lineEnds = strings.NewReplacer("\r", " ", "\n", " ")
+var newlineReplacer = strings.NewReplacer("\r", " ", "\n", " ")
 
-func (w *response) begin(conn net.Conn, timeout time.Duration) {
+func (w *responseWriter) init(conn net.Conn, timeout time.Duration) {
 	w.conn, w.timeout, w.header = conn, timeout, http.Header{}
 }
 
-func (w *response) Header() http.Header { return w.header }
+func (w *responseWriter) Header() http.Header { return w.header }
 
-// WriteHeader formats the head. It does not support informational (1xx) statuses.
-func (w *response) WriteHeader(status int) {
+// WriteHeader formats the status line and the headers into the buffer. It does not support informational (1xx)
+// statuses.
+func (w *responseWriter) WriteHeader(status int) {
 	if w.status != 0 {
 		return
 	}
-	w.status, w.parts = status, partsPool.Get().(*parts)
+	w.status, w.responseBuffers = status, responseBuffersPool.Get().(*responseBuffers)
 	w.hasLength, w.hasType, w.closes = false, false, false
 	w.names = w.names[:0]
 	for name := range w.header {
@@ -79,7 +80,7 @@ func (w *response) WriteHeader(status int) {
 		}
 		for _, value := range values {
 			if !allInClass(value, inValue) {
-				value = lineEnds.Replace(value)
+				value = newlineReplacer.Replace(value)
 			}
 			head = append(append(head, name...), ": "...)
 			head = append(append(head, textproto.TrimString(value)...), "\r\n"...)
@@ -88,11 +89,11 @@ func (w *response) WriteHeader(status int) {
 	w.head, w.body = head, w.body[:0]
 }
 
-func (w *response) hasBody() bool {
+func (w *responseWriter) hasBody() bool {
 	return w.status != http.StatusNoContent && w.status != http.StatusNotModified
 }
 
-func (w *response) Write(p []byte) (int, error) {
+func (w *responseWriter) Write(p []byte) (int, error) {
 	w.WriteHeader(http.StatusOK)
 	if !w.hasBody() {
 		return 0, http.ErrBodyNotAllowed
@@ -104,7 +105,7 @@ func (w *response) Write(p []byte) (int, error) {
 	if !w.sent {
 		now := time.Now()
 		_ = w.conn.SetWriteDeadline(deadlineAfter(now, w.timeout)) // on a closed connection the write fails too
-		w.send(now)
+		w.writeBuffered(now)
 	}
 	if w.err != nil {
 		return 0, w.err
@@ -115,20 +116,20 @@ func (w *response) Write(p []byte) (int, error) {
 }
 
 // finish sends the rest of the response, and reports whether the connection stays open.
-func (w *response) finish(now time.Time) bool {
+func (w *responseWriter) finish(now time.Time) bool {
 	if w.WriteHeader(http.StatusOK); !w.sent {
-		w.send(now)
+		w.writeBuffered(now)
 	}
 	if cap(w.body) <= maxPooled {
-		partsPool.Put(w.parts)
+		responseBuffersPool.Put(w.responseBuffers)
 	}
-	w.status, w.parts, w.sent = 0, nil, false
+	w.status, w.responseBuffers, w.sent = 0, nil, false
 	clear(w.header)
 	return w.err == nil && !w.closes
 }
 
-// send writes the head and the buffered part of the body.
-func (w *response) send(now time.Time) {
+// writeBuffered writes the status line, the headers and the buffered part of the body to the connection.
+func (w *responseWriter) writeBuffered(now time.Time) {
 	w.sent = true
 	if second := now.Unix(); second != w.second {
 		w.second, w.date = second, append(now.UTC().AppendFormat(append(w.date[:0], "Date: "...), http.TimeFormat), "\r\n"...)

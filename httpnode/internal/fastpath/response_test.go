@@ -10,8 +10,8 @@ import (
 // TestLargeBodyIsNotGathered checks that a large body reaches the connection before the handler returns.
 func TestLargeBodyIsNotGathered(t *testing.T) {
 	conn, body := new(script), bytes.Repeat([]byte("x"), 2*maxBuffered)
-	var w response
-	w.begin(conn, time.Minute)
+	var w responseWriter
+	w.init(conn, time.Minute)
 	w.Header().Set("Content-Type", "text/plain")
 	w.Header().Set("Content-Length", strconv.Itoa(len(body)))
 	for _, part := range [][]byte{body[:1], body[1 : len(body)-1], body[len(body)-1:]} {

@@ -25,19 +25,19 @@ func Attach(server *http.Server, prefix string) *Server {
 		if before != nil {
 			ctx = before(ctx, c.Conn)
 		}
-		c.ctx.begin(context.WithValue(ctx, http.LocalAddrContextKey, c.LocalAddr()), c.Conn)
+		c.ctx.init(context.WithValue(ctx, http.LocalAddrContextKey, c.LocalAddr()), c.Conn)
 		return ctx
 	}
 	server.ConnState = func(accepted net.Conn, state http.ConnState) { accepted.(*conn).onConnState(state) }
 	return s
 }
 
-// Serve must be called instead of the server's Serve.
+// Serve accepts connections on l and serves them with the fast path. It must be called instead of http.Server.Serve.
 func (s *Server) Serve(l net.Listener) error { return s.server.Serve(listener{l, s}) }
 
-// Busy reports whether the fast path is serving a request. The server considers such a connection idle, so Shutdown
+// IsBusy reports whether the fast path is serving a request. The server considers such a connection idle, so Shutdown
 // does not wait for it.
-func (s *Server) Busy() bool { return s.busy.Load() > 0 }
+func (s *Server) IsBusy() bool { return s.busy.Load() > 0 }
 
 type listener struct {
 	net.Listener

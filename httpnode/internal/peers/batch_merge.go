@@ -20,9 +20,9 @@ type batchMerger struct {
 	writes  []store.Version
 }
 
-// merge merges as many leading messages as possible, and returns the result and their number. The result is valid
-// until the next call.
-func (j *batchMerger) merge(messages []queued) (_ *wire.Message, n int) {
+// merge combines as many replication batches from the start of messages as possible into one message. It returns that
+// message, which is valid until the next call, and the number of messages that it replaces.
+func (m *batchMerger) merge(messages []queuedMessage) (_ *wire.Message, n int) {
 	first := messages[0].message
 	last, ok := first.Body.(*wire.Batch)
 	if !ok {
@@ -30,7 +30,7 @@ func (j *batchMerger) merge(messages []queued) (_ *wire.Message, n int) {
 	}
 	writes, weight := len(last.Writes), messages[0].size
 	for n = 1; n < len(messages); n++ {
-		next, ok := continues(first, last, messages[n].message)
+		next, ok := asContinuation(first, last, messages[n].message)
 		if !ok {
 			break
 		}
@@ -43,22 +43,23 @@ func (j *batchMerger) merge(messages []queued) (_ *wire.Message, n int) {
 	if n == 1 {
 		return first, 1
 	}
-	j.message, j.batch = *first, *first.Body.(*wire.Batch)
-	j.message.Body = &j.batch
-	j.writes = j.writes[:0]
+	m.message, m.batch = *first, *first.Body.(*wire.Batch)
+	m.message.Body = &m.batch
+	m.writes = m.writes[:0]
 	for _, q := range messages[:n] {
-		j.writes = append(j.writes, q.message.Body.(*wire.Batch).Writes...)
+		m.writes = append(m.writes, q.message.Body.(*wire.Batch).Writes...)
 	}
-	j.batch.To, j.batch.Writes = last.To, j.writes
-	return &j.message, n
+	m.batch.To, m.batch.Writes = last.To, m.writes
+	return &m.message, n
 }
 
 // releaseBuffers drops the references to the merged writes.
-func (j *batchMerger) releaseBuffers() { clear(j.writes[:cap(j.writes)]) }
+func (m *batchMerger) releaseBuffers() { clear(m.writes[:cap(m.writes)]) }
 
-// continues returns the batch in message, and reports whether it has the same header as first and starts where last
-// ends in the same stream.
-func continues(first *wire.Message, last *wire.Batch, message *wire.Message) (*wire.Batch, bool) {
+// asContinuation returns the replication batch in message, and reports whether it can be merged with the batches before
+// it. It can if message has the same header as first, and its batch starts where last ends in the same replication
+// stream.
+func asContinuation(first *wire.Message, last *wire.Batch, message *wire.Message) (*wire.Batch, bool) {
 	next, ok := message.Body.(*wire.Batch)
 	if !ok || next.Replica != last.Replica || next.From != last.To || next.Slots != last.Slots {
 		return nil, false

@@ -56,9 +56,9 @@ func TestJoin(t *testing.T) {
 		{"large ones", []*wire.Message{writeBatch(10, 12, maxMergedBytes/2)}, 1},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			messages := []queued{{writeBatch(0, 10, 1), estimateSize(writeBatch(0, 10, 1))}}
+			messages := []queuedMessage{{writeBatch(0, 10, 1), estimateSize(writeBatch(0, 10, 1))}}
 			for _, m := range test.rest {
-				messages = append(messages, queued{m, estimateSize(m)})
+				messages = append(messages, queuedMessage{m, estimateSize(m)})
 			}
 			var before, want []byte
 			for _, q := range messages {
@@ -108,7 +108,7 @@ func TestTransportMerges(t *testing.T) {
 	}
 	tr.Flush()
 	tr.senders.Wait()
-	for _, f := range tr.Figures() {
+	for _, f := range tr.Stats() {
 		if f.Sent != writes+1 || f.Bodies != 1 || f.Dropped != 0 {
 			t.Errorf("%d messages in %d bodies, %d dropped", f.Sent, f.Bodies, f.Dropped)
 		}

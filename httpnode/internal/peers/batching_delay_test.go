@@ -22,9 +22,9 @@ func busyPeer(n uint64) *peer {
 
 func (p *peer) takeBatches(n uint64) {
 	for seq := range n {
-		p.push(batch(seq+1, 10))
+		p.enqueue(batch(seq+1, 10))
 	}
-	p.take()
+	p.takeQueue()
 	p.releaseBuffers()
 }
 
@@ -47,21 +47,21 @@ func TestGather(t *testing.T) {
 		{"somebody waits", busyBatch, 0, heartbeat(1), nil, 0},
 		{"somebody begins to wait", busyBatch, 0, batch(100, 10), heartbeat(1), early},
 		{"more writes", busyBatch, 0, batch(100, 10), batch(101, 10), gatherInterval},
-		{"a body is full", busyBatch, 0, batch(100, batchBytes), nil, 0},
-		{"a body becomes full", busyBatch, 0, batch(100, 10), batch(101, batchBytes), early},
+		{"a body is full", busyBatch, 0, batch(100, maxBodyBytes), nil, 0},
+		{"a body becomes full", busyBatch, 0, batch(100, 10), batch(101, maxBodyBytes), early},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				p := busyPeer(test.last)
 				time.Sleep(test.idle)
 				if test.next != nil {
-					p.push(test.next)
+					p.enqueue(test.next)
 				}
 				if test.late != nil {
-					time.AfterFunc(early, func() { p.push(test.late) })
+					time.AfterFunc(early, func() { p.enqueue(test.late) })
 				}
 				begin := time.Now()
-				p.gather(nil)
+				p.gatherMessages(nil)
 				if took := time.Since(begin); took != test.want {
 					t.Errorf("waited %v, want %v", took, test.want)
 				}
@@ -77,21 +77,21 @@ func TestGatherEnds(t *testing.T) {
 		closing := make(chan struct{})
 		wantPause := func(want time.Duration) {
 			t.Helper()
-			p.push(batch(100, 10))
+			p.enqueue(batch(100, 10))
 			begin := time.Now()
-			if p.gather(closing); time.Since(begin) != want {
+			if p.gatherMessages(closing); time.Since(begin) != want {
 				t.Errorf("waited %v, want %v", time.Since(begin), want)
 			}
-			p.take()
+			p.takeQueue()
 			p.takeBatches(busyBatch)
 		}
-		p.push(batch(100, 10))
+		p.enqueue(batch(100, 10))
 		if !p.startGather() {
 			t.Fatal("no pause")
 		}
-		p.push(heartbeat(1))
-		p.endWait() // as if the timer had just expired
-		p.take()
+		p.enqueue(heartbeat(1))
+		p.clearSenderWaiting() // as if the timer had just expired
+		p.takeQueue()
 		p.takeBatches(busyBatch)
 		wantPause(gatherInterval)
 		time.AfterFunc(time.Millisecond, func() { close(closing) })

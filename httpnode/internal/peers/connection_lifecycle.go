@@ -15,57 +15,58 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/auth"
 )
 
-// A request stays open while bodies keep coming. Each body is one chunk, which is cheaper for both sides than a
-// request of its own. The request ends when it has been idle for a while or reaches these limits, so that its
-// response confirms delivery. The next request starts without waiting for that response.
+// An HTTP request to a peer stays open while there are messages to send. Each group of messages, called a body, is one
+// chunk of the request, which is cheaper for both nodes than a separate request. The request ends when it has been idle
+// for a while or reaches these limits, so that its response confirms delivery. The next request starts without waiting
+// for that response.
 const (
-	maxRequestAge      = 500 * time.Millisecond // from its start to its last chunk
+	maxRequestAge      = 500 * time.Millisecond // longest time from a request's start to its last chunk
 	maxRequestBytes    = 1 << 20                // no more chunks are added beyond this
 	maxPendingRequests = 2                      // the sender waits when this many await a response
 
-	renewRetryDelay = time.Second // after a replacement connection could not be dialed
+	renewRetryDelay = time.Second // wait after a failure to dial a replacement connection
 )
 
-// link is the persistent connection to a peer, dialed on first use. It speaks plain HTTP/1.1, which any server
+// peerLink is the persistent connection to a peer, dialed on first use. It speaks plain HTTP/1.1, which any server
 // understands. It does not use http.Client, which cannot pipeline requests, and whose per-connection goroutines would
 // cost more than the rest of a message's path. A link is not safe for concurrent use.
-type link struct {
-	address string
-	header  []byte // request line and headers of every request
-	dialer  Dialer
-	ctx     context.Context // canceling it aborts all deliveries
-	readers *sync.WaitGroup // goroutines that read responses
-	returns *returnSignal   // fires when the peer returns after a silence
-	guard   *auth.Guard     // nil if peers do not authenticate
+type peerLink struct {
+	address   string
+	header    []byte // request line and headers of every request
+	dialer    Dialer
+	ctx       context.Context  // canceling it aborts all deliveries
+	readers   *sync.WaitGroup  // goroutines that read responses
+	reachable *reachableSignal // fires when the peer is heard from after a silence
+	guard     *auth.Guard      // nil if peers do not authenticate
 
 	buf []byte
 	peerConn
 
 	mu             sync.Mutex
-	detachedCounts deliveryCounts // from detached connections
+	detachedCounts deliveryCounts // traffic of replaced connections that finished in the background
 }
 
-func newLink(alive context.Context, dialer Dialer, readers *sync.WaitGroup, self, address string) *link {
-	l := &link{address: address, dialer: dialer, ctx: alive, readers: readers, returns: newReturnSignal()}
-	l.peer = l.returns
+func newPeerLink(ctx context.Context, dialer Dialer, readers *sync.WaitGroup, self, address string) *peerLink {
+	l := &peerLink{address: address, dialer: dialer, ctx: ctx, readers: readers, reachable: newReachableSignal()}
+	l.peerReachable = l.reachable
 	l.header = fmt.Appendf(nil, "POST %s HTTP/1.1\r\nHost: %s\r\n%s: %s\r\n%s: %v\r\nTransfer-Encoding: chunked\r\n\r\n",
 		Path, address, FromHeader, self, ReleaseHeader, release.Current)
 	return l
 }
 
-// ready blocks until a body may be sent. While too many requests are pending, it waits up to timeout for each
+// prepareToSend blocks until a body may be sent. While too many requests are pending, it waits up to timeout for each
 // response. It is not an error if the peer has closed an idle connection.
 //
-// It returns a *rejection if the peer rejects a request, and another error if the peer does not respond. In both
+// It returns a *rejectionError if the peer rejects a request, and another error if the peer does not respond. In both
 // cases the connection is closed and all pending requests count as lost.
-func (l *link) ready(timeout time.Duration) error {
+func (l *peerLink) prepareToSend(timeout time.Duration) error {
 	err := l.drainResponses()
 	if unsent := l.unsent; err == nil && unsent != nil {
 		l.unsent = nil
 		err = l.write(timeout, unsent)
 	}
 	if err == nil && len(l.pending) > 0 && isClosed(l.overdue) {
-		l.detach(timeout)
+		l.detachConn(timeout)
 	}
 	if err == nil && l.open && (time.Since(l.begun) >= maxRequestAge || l.size >= maxRequestBytes) {
 		err = l.endRequest(timeout)
@@ -76,10 +77,10 @@ func (l *link) ready(timeout time.Duration) error {
 	switch {
 	case err == nil:
 		if l.guard != nil && l.conn != nil && !l.open && time.Since(l.dialled) >= auth.ConnLifetime {
-			l.renew(timeout)
+			l.renewConn(timeout)
 		}
 		return nil
-	case l.responded && !errors.As(err, new(*rejection)) && !errors.Is(err, errNoResponse) && !isTimeout(err):
+	case l.responded && !errors.As(err, new(*rejectionError)) && !errors.Is(err, errNoResponse) && !isTimeout(err):
 		l.close() // the next body uses a new connection
 		return nil
 	default:
@@ -88,16 +89,16 @@ func (l *link) ready(timeout time.Duration) error {
 	}
 }
 
-// transmit sends one body that holds the given number of messages. It must follow ready, and does not replace the
-// connection that ready left, so the body can be encoded for the release at the other end. It returns the same errors
-// as ready.
-func (l *link) transmit(body []byte, messages int, timeout time.Duration) error {
-	err := l.dial()
+// sendBody sends one body that holds the given number of messages. prepareToSend must be called first. sendBody never
+// replaces an existing connection, so the caller can encode the body for the release that the peer has reported on that
+// connection. It returns the same errors as prepareToSend.
+func (l *peerLink) sendBody(body []byte, messages int, timeout time.Duration) error {
+	err := l.ensureConnected()
 	if err != nil {
-		l.lost.add(traffic{messages, 1})
+		l.lost.add(trafficCount{messages, 1})
 		return err
 	}
-	if err = l.write(timeout, l.chunk(body, messages)); err != nil {
+	if err = l.write(timeout, l.encodeChunk(body, messages)); err != nil {
 		l.close()
 	}
 	if cap(l.buf) > maxPooled {
@@ -106,28 +107,28 @@ func (l *link) transmit(body []byte, messages int, timeout time.Duration) error 
 	return err
 }
 
-// chunk records a body as pending and returns its chunked encoding, preceded by the request header if no request is
-// open. It returns a single slice because with TLS each write becomes a separate record and packet.
-func (l *link) chunk(body []byte, messages int) []byte {
+// encodeChunk records a body as pending and returns its chunked encoding, preceded by the request header if no request
+// is open. It returns a single slice because with TLS each write becomes a separate record and packet.
+func (l *peerLink) encodeChunk(body []byte, messages int) []byte {
 	l.buf = l.buf[:0]
 	if !l.open {
 		l.buf = append(l.buf, l.header...)
 		l.open, l.begun, l.size = true, time.Now(), 0
 		if len(l.pending) == 0 {
-			l.overdue = l.peer.nextReturn()
+			l.overdue = l.peerReachable.nextReachable()
 		}
-		l.pending = append(l.pending, traffic{})
+		l.pending = append(l.pending, trafficCount{})
 	}
 	l.size += len(body)
-	l.pending[len(l.pending)-1].add(traffic{messages, 1})
+	l.pending[len(l.pending)-1].add(trafficCount{messages, 1})
 	l.buf = append(strconv.AppendInt(l.buf, int64(len(body)), 16), "\r\n"...)
 	l.buf = append(append(l.buf, body...), "\r\n"...)
 	return l.buf
 }
 
-// finish ends the last request and waits up to timeout for each outstanding response. It returns the same errors as
-// ready.
-func (l *link) finish(timeout time.Duration) (err error) {
+// finishRequests ends the last request and waits up to timeout for each outstanding response. It returns the same
+// errors as prepareToSend.
+func (l *peerLink) finishRequests(timeout time.Duration) (err error) {
 	if l.open {
 		err = l.endRequest(timeout)
 	}
@@ -140,26 +141,26 @@ func (l *link) finish(timeout time.Duration) (err error) {
 	return err
 }
 
-// awaitOrDetach waits until no more than most requests are pending. If the peer returns after a silence first, it
-// detaches the connection instead.
-func (l *link) awaitOrDetach(most int, timeout time.Duration) error {
+// awaitOrDetach waits until at most maxPending requests await a response. If a silent peer is heard from again before
+// that, it stops waiting and calls detachConn, so that the next send uses a new connection.
+func (l *peerLink) awaitOrDetach(maxPending int, timeout time.Duration) error {
 	begin := time.Now()
-	err := l.awaitResponses(most, timeout, true)
+	err := l.awaitResponses(maxPending, timeout, true)
 	if errors.Is(err, errOverdue) {
-		l.detach(timeout - time.Since(begin))
+		l.detachConn(timeout - time.Since(begin))
 		return nil
 	}
 	return err
 }
 
-// detach makes the next body use a new connection. Requests in flight on the old one get up to timeout to complete in
-// the background, because they may be about to arrive and are never resent.
-func (l *link) detach(timeout time.Duration) {
+// detachConn makes the next send use a new connection. Requests in flight on the old connection get up to timeout to
+// complete in the background, because they may be about to arrive and are never resent.
+func (l *peerLink) detachConn(timeout time.Duration) {
 	old := l.peerConn
 	old.deliveryCounts = deliveryCounts{}
-	l.peerConn = peerConn{peer: l.returns, deliveryCounts: l.deliveryCounts}
+	l.peerConn = peerConn{peerReachable: l.reachable, deliveryCounts: l.deliveryCounts}
 	l.readers.Go(func() {
-		_ = old.finish(timeout) // close counts the pending requests as lost
+		_ = old.finishRequests(timeout) // close counts the pending requests as lost
 		old.close()
 		l.mu.Lock()
 		defer l.mu.Unlock()
@@ -168,7 +169,7 @@ func (l *link) detach(timeout time.Duration) {
 }
 
 // takeCounts returns the traffic that was delivered and lost since the last call.
-func (l *link) takeCounts() (arrived, lost traffic) {
+func (l *peerLink) takeCounts() (arrived, lost trafficCount) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.add(l.detachedCounts)
@@ -177,44 +178,47 @@ func (l *link) takeCounts() (arrived, lost traffic) {
 	return arrived, lost
 }
 
-// renew switches to a new connection, which is authenticated with the newest credentials. If dialing fails, the old
+// renewConn switches to a new connection, which is authenticated with the newest credentials. If dialing fails, the old
 // connection is used for another renewRetryDelay.
-func (l *link) renew(timeout time.Duration) {
-	conn, err := l.connect(nil)
+func (l *peerLink) renewConn(timeout time.Duration) {
+	conn, err := l.dialAndAuthenticate(nil)
 	if err != nil {
 		l.dialled = l.dialled.Add(renewRetryDelay)
 		return
 	}
-	l.detach(timeout)
-	l.adopt(conn)
+	l.detachConn(timeout)
+	l.useConn(conn)
 }
 
-func (l *link) dial() error {
+// ensureConnected dials the peer unless there is a connection. If a silent peer is heard from during the attempt, it
+// aborts the attempt and dials once more.
+func (l *peerLink) ensureConnected() error {
 	if l.conn != nil {
 		return nil
 	}
-	returned := l.returns.nextReturn()
-	conn, err := l.connect(returned)
-	if err != nil && isClosed(returned) {
-		conn, err = l.connect(nil)
+	reachable := l.reachable.nextReachable()
+	conn, err := l.dialAndAuthenticate(reachable)
+	if err != nil && isClosed(reachable) {
+		conn, err = l.dialAndAuthenticate(nil)
 	}
 	if err != nil {
 		return err
 	}
-	l.adopt(conn)
+	l.useConn(conn)
 	return nil
 }
 
-// adopt starts using a new connection.
-func (l *link) adopt(conn net.Conn) {
-	answers, theirs := make(chan error, maxPendingRequests+1), new(atomic.Uint32)
-	l.conn, l.responses, l.peerRelease, l.writeDeadline, l.responded, l.dialled = conn, answers, theirs, time.Time{}, false, time.Now()
+// useConn starts using a new connection.
+func (l *peerLink) useConn(conn net.Conn) {
+	results, peerRelease := make(chan error, maxPendingRequests+1), new(atomic.Uint32)
+	l.conn, l.responses, l.peerRelease, l.writeDeadline, l.responded, l.dialled = conn, results, peerRelease, time.Time{}, false, time.Now()
 	l.stopAfterFunc = context.AfterFunc(l.ctx, func() { conn.Close() })
-	l.readers.Go(func() { readResponses(conn, answers, theirs) })
+	l.readers.Go(func() { readResponses(conn, results, peerRelease) })
 }
 
-// connect dials and authenticates a connection. Closing giveUp aborts it.
-func (l *link) connect(giveUp <-chan struct{}) (net.Conn, error) {
+// dialAndAuthenticate opens a connection to the peer and authenticates it. Closing the channel giveUp aborts the
+// attempt.
+func (l *peerLink) dialAndAuthenticate(giveUp <-chan struct{}) (net.Conn, error) {
 	ctx, cancel := context.WithCancel(l.ctx)
 	defer cancel()
 	go func() {
@@ -224,8 +228,8 @@ func (l *link) connect(giveUp <-chan struct{}) (net.Conn, error) {
 		case <-ctx.Done():
 		}
 	}()
-	return l.guard.Dial(ctx, func(ctx context.Context) (net.Conn, error) {
+	return l.guard.DialPeer(ctx, func(ctx context.Context) (net.Conn, error) {
 		conn, err := l.dialer.DialContext(ctx, "tcp", l.address)
-		return socket.Quick(conn), err
+		return socket.WithRawSyscalls(conn), err
 	})
 }

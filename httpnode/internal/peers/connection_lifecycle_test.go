@@ -27,10 +27,10 @@ import (
 const longTimeout = 20 * time.Second
 
 // testLink returns a link to address that is closed when the test ends.
-func testLink(t *testing.T, address string) *link {
+func testLink(t *testing.T, address string) *peerLink {
 	ctx, cancel := context.WithCancel(context.Background())
 	var readers sync.WaitGroup
-	l := newLink(ctx, new(net.Dialer), &readers, testAddress, address)
+	l := newPeerLink(ctx, new(net.Dialer), &readers, testAddress, address)
 	t.Cleanup(func() {
 		l.close()
 		cancel()
@@ -46,7 +46,7 @@ func startServer(t *testing.T, handler http.HandlerFunc) (address string) {
 	return server.Listener.Addr().String()
 }
 
-func wantCounts(t *testing.T, l *link, arrived, lost traffic) {
+func wantCounts(t *testing.T, l *peerLink, arrived, lost trafficCount) {
 	t.Helper()
 	if a, b := l.takeCounts(); a != arrived || b != lost {
 		t.Errorf("%+v arrived, %+v lost; want %+v, %+v", a, b, arrived, lost)
@@ -88,7 +88,7 @@ func TestLinkStreams(t *testing.T) {
 	if len(requests) != 1 || <-requests != testAddress {
 		t.Errorf("%d more requests", len(requests))
 	}
-	wantCounts(t, l, traffic{}, traffic{})
+	wantCounts(t, l, trafficCount{}, trafficCount{})
 	l.begun = l.begun.Add(-maxRequestAge) // make the request expire
 	pass("next")
 	close(answer)
@@ -97,10 +97,10 @@ func TestLinkStreams(t *testing.T) {
 	}
 	l.size = maxRequestBytes
 	pass("third")
-	if err := l.finish(longTimeout); err != nil {
+	if err := l.finishRequests(longTimeout); err != nil {
 		t.Error(err)
 	}
-	wantCounts(t, l, traffic{10, 5}, traffic{})
+	wantCounts(t, l, trafficCount{10, 5}, trafficCount{})
 	if len(requests) != 2 {
 		t.Errorf("%d requests", len(requests))
 	}
@@ -124,14 +124,14 @@ func TestLinkSilent(t *testing.T) {
 	if err := l.send([]byte("body"), 1, timeout); !errors.Is(err, errNoResponse) || l.conn != nil {
 		t.Errorf("%v", err)
 	}
-	wantCounts(t, l, traffic{}, traffic{maxPendingRequests, maxPendingRequests}) // the transport counts bodies that the link never sent
+	wantCounts(t, l, trafficCount{}, trafficCount{maxPendingRequests, maxPendingRequests}) // the transport counts bodies that the link never sent
 	if err := l.send([]byte("body"), 1, timeout); err != nil {
 		t.Error(err)
 	}
-	if err := l.finish(timeout); !errors.Is(err, errNoResponse) || l.conn != nil {
+	if err := l.finishRequests(timeout); !errors.Is(err, errNoResponse) || l.conn != nil {
 		t.Errorf("%v", err)
 	}
-	wantCounts(t, l, traffic{}, traffic{1, 1})
+	wantCounts(t, l, trafficCount{}, trafficCount{1, 1})
 }
 
 // TestLinkDiscardsUnsent tests a peer that starts reading only after the link has given up. Data in flight must be
@@ -166,7 +166,7 @@ func TestLinkRefused(t *testing.T) {
 		w.Header().Set("Connection", "close")
 		fail(w, http.StatusBadRequest, <-refusing)
 	}))
-	refused := new(rejection)
+	refused := new(rejectionError)
 	refusing <- "it is wrong"
 	err := l.send([]byte("body"), 1, longTimeout)
 	for deadline := time.Now().Add(5 * time.Second); err == nil && time.Now().Before(deadline); time.Sleep(time.Millisecond) {
@@ -182,7 +182,7 @@ func TestLinkRefused(t *testing.T) {
 	if err := l.send([]byte("body"), 1, longTimeout); err != nil {
 		t.Fatal(err)
 	}
-	if err := l.finish(longTimeout); !errors.As(err, &refused) || refused.reason != "it is wrong again" {
+	if err := l.finishRequests(longTimeout); !errors.As(err, &refused) || refused.reason != "it is wrong again" {
 		t.Errorf("%v", err)
 	}
 }
@@ -204,7 +204,7 @@ func TestLinkUnsolicited(t *testing.T) {
 			t.Errorf("%d answers to a request that has no end: %v", answers, err)
 		}
 		l.close()
-		wantCounts(t, l, traffic{}, traffic{1, 1})
+		wantCounts(t, l, trafficCount{}, trafficCount{1, 1})
 	}
 }
 
@@ -258,12 +258,12 @@ func TestLinkBoundsResponses(t *testing.T) {
 		if err := l.send([]byte("body"), 1, longTimeout); err != nil {
 			t.Fatal(err)
 		}
-		if err := l.finish(longTimeout); err != nil {
+		if err := l.finishRequests(longTimeout); err != nil {
 			t.Error(err)
 		}
 		<-ended
 		l.readers.Wait() // Transport.Close waits for this too
-		wantCounts(t, l, traffic{1, 1}, traffic{})
+		wantCounts(t, l, trafficCount{1, 1}, trafficCount{})
 	}
 }
 
@@ -274,14 +274,14 @@ func TestLinkRejectionBeforeWriteError(t *testing.T) {
 	other.Close()
 	answers := make(chan error, maxPendingRequests+1)
 	l.conn, l.responses, l.stopAfterFunc = conn, answers, func() bool { return true }
-	l.pending, l.open, l.begun = []traffic{{3, 1}, {4, 2}}, true, time.Now()
+	l.pending, l.open, l.begun = []trafficCount{{3, 1}, {4, 2}}, true, time.Now()
 	answers <- nil
-	answers <- &rejection{reason: "it is wrong"}
-	if refused := (*rejection)(nil); !errors.As(l.write(time.Second, []byte("body")), &refused) || refused.reason != "it is wrong" {
+	answers <- &rejectionError{reason: "it is wrong"}
+	if refused := (*rejectionError)(nil); !errors.As(l.write(time.Second, []byte("body")), &refused) || refused.reason != "it is wrong" {
 		t.Errorf("%v", refused)
 	}
 	l.close()
-	wantCounts(t, l, traffic{3, 1}, traffic{4, 2})
+	wantCounts(t, l, trafficCount{3, 1}, trafficCount{4, 2})
 }
 
 // TestTransportBacksOff checks that the sender backs off, instead of dialing for every message, when the peer closes
@@ -323,7 +323,7 @@ func TestTransportBacksOff(t *testing.T) {
 		tr.Close(time.Second)
 		listener.Close()
 		server.Wait()
-		if got := tr.Figures()[0]; took < (dials-1)*minBackoff || got.Sent != 0 || got.Dropped != messages {
+		if got := tr.Stats()[0]; took < (dials-1)*minBackoff || got.Sent != 0 || got.Dropped != messages {
 			t.Errorf("%q: dialled %d times in %v, %d messages, figures %+v", words, dials, took, messages, got)
 		}
 	}
@@ -361,7 +361,7 @@ func TestTransportKeepsUntried(t *testing.T) {
 		t.Errorf("received %d", got)
 	}
 	tr.Close(longTimeout)
-	if got := tr.Figures()[0]; got.Sent != 1 || got.Dropped != 1 {
+	if got := tr.Stats()[0]; got.Sent != 1 || got.Dropped != 1 {
 		t.Errorf("figures %+v", got)
 	}
 }
@@ -401,14 +401,14 @@ func TestLinkConnectionClose(t *testing.T) {
 		if err := l.send([]byte("body"), 1, longTimeout); err != nil {
 			t.Fatal(err)
 		}
-		if err := l.finish(longTimeout); err != nil {
+		if err := l.finishRequests(longTimeout); err != nil {
 			t.Fatal(err)
 		}
 		for deadline := time.Now().Add(5 * time.Second); len(l.responses) == 0 && time.Now().Before(deadline); {
 			time.Sleep(time.Millisecond)
 		}
 	}
-	wantCounts(t, l, traffic{3, 3}, traffic{})
+	wantCounts(t, l, trafficCount{3, 3}, trafficCount{})
 }
 
 // TestTransportLingers checks that a steady stream of messages shares one request, that each is delivered
@@ -434,7 +434,7 @@ func TestTransportLingers(t *testing.T) {
 		last = time.Now()
 	}
 	tr.senders.Wait()
-	if got := tr.Figures()[0]; got.Sent != 5 || got.Bodies != 5 || got.Dropped != 0 || len(ended) == 0 || len(ended) > 1+late {
+	if got := tr.Stats()[0]; got.Sent != 5 || got.Bodies != 5 || got.Dropped != 0 || len(ended) == 0 || len(ended) > 1+late {
 		t.Errorf("figures %+v, %d requests, %d of them because messages came late", got, len(ended), late)
 	}
 }
@@ -447,7 +447,7 @@ func TestTransportTooLarge(t *testing.T) {
 	tr := newTransport(testAddress, slog.New(slog.DiscardHandler))
 	large := &wire.Message{From: 1, To: 2, Body: &wire.Reply{Value: make([]byte, maxFrame)}}
 	for i := range uint64(3) {
-		for tr.send(to, large); tr.Figures()[0].Queued > 0; { // wait until the sender has taken it on its own
+		for tr.send(to, large); tr.Stats()[0].Queued > 0; { // wait until the sender has taken it on its own
 			time.Sleep(time.Millisecond)
 		}
 		for epoch := range uint64(2) {
@@ -458,7 +458,7 @@ func TestTransportTooLarge(t *testing.T) {
 		}
 	}
 	tr.Close(longTimeout)
-	if got := tr.Figures()[0]; got.Sent != 6 || got.Dropped != 3 {
+	if got := tr.Stats()[0]; got.Sent != 6 || got.Dropped != 3 {
 		t.Errorf("figures %+v", got)
 	}
 }
@@ -474,7 +474,7 @@ func TestPeerPaused(t *testing.T) {
 		if err := l.send(part, 1, longTimeout); err != nil {
 			t.Fatal(err)
 		}
-		if err := l.awaitResponses(0, longTimeout, false); err == nil || errors.Is(err, errNoResponse) || errors.As(err, new(*rejection)) {
+		if err := l.awaitResponses(0, longTimeout, false); err == nil || errors.Is(err, errNoResponse) || errors.As(err, new(*rejectionError)) {
 			t.Errorf("%d of %d bytes: %v", len(part), len(frame), err)
 		}
 	}
@@ -490,7 +490,7 @@ func TestLinkRenewFails(t *testing.T) {
 	}))
 	pass := func() {
 		t.Helper()
-		if err := errors.Join(l.send([]byte("body"), 1, longTimeout), l.finish(longTimeout)); err != nil {
+		if err := errors.Join(l.send([]byte("body"), 1, longTimeout), l.finishRequests(longTimeout)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -506,7 +506,7 @@ func TestLinkRenewFails(t *testing.T) {
 		return syscall.EMFILE
 	}}
 	pass()
-	wantCounts(t, l, traffic{2, 2}, traffic{})
+	wantCounts(t, l, trafficCount{2, 2}, trafficCount{})
 	if tried == 0 {
 		t.Error("no other connection was wanted")
 	}

@@ -69,7 +69,7 @@ func TestTransportUnreachable(t *testing.T) {
 		{call(syscall.EHOSTUNREACH), 0},
 		{call(syscall.ETIMEDOUT), 0},
 		{dial(context.Canceled), 0},
-		{&rejection{reason: "it starts", temporary: true}, 0},
+		{&rejectionError{reason: "it starts", temporary: true}, 0},
 		{errNoResponse, 0},
 	}
 	for _, test := range tests {
@@ -77,7 +77,7 @@ func TestTransportUnreachable(t *testing.T) {
 			lines := new(logLines)
 			tr := newTransport("a:1", lines.logger())
 			defer tr.Close(0)
-			p := newPeer("b:1", newLink(tr.ctx, tr.dialer("b:1"), &tr.readers, "a:1", "b:1"))
+			p := newPeer("b:1", newPeerLink(tr.ctx, tr.dialerFor("b:1"), &tr.readers, "a:1", "b:1"))
 			fail := func(want int) {
 				t.Helper()
 				for range 3 {
@@ -90,7 +90,7 @@ func TestTransportUnreachable(t *testing.T) {
 			fail(0)
 			time.Sleep(localErrorGrace)
 			fail(test.want)
-			p.link.arrived = traffic{1, 1}
+			p.link.arrived = trafficCount{1, 1}
 			p.updateStats(0)
 			fail(test.want)
 			time.Sleep(localErrorGrace)

@@ -8,9 +8,10 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode/internal/socket"
 )
 
-// Waking a sender goroutine costs more than writing a small body: another thread starts, looks for work, and sleeps
-// again. So while the sender lingers, the goroutine that received messages or synced the log writes the next messages
-// itself. It never blocks on the network: bytes that the kernel does not accept immediately are left for the sender.
+// Waking a peer's sender goroutine costs more than writing a few messages: another thread starts, looks for work, and
+// sleeps again. So while the sender is idle, the goroutine that has just received messages or synced the log writes the
+// next messages itself. It never blocks on the network: bytes that the kernel does not accept immediately are left for
+// the sender.
 
 // maxDirectBytes is the largest estimated size of a queue that is written directly.
 const maxDirectBytes = 64 << 10
@@ -18,19 +19,19 @@ const maxDirectBytes = 64 << 10
 // FlushDirectly is like Flush, but writes small queues from the calling goroutine if it can do so without blocking.
 func (t *Transport) FlushDirectly() {
 	for p := t.claimIdleLink(); p != nil; p = t.claimIdleLink() {
-		n := t.encode(p, p.batch) // encodes the whole batch, which is far below batchBytes
-		whole := p.link.offer(p.body, n)
+		n := t.encodeBody(p, p.batch) // encodes the whole batch, which is far below maxBodyBytes
+		whole := p.link.sendWithoutBlocking(p.body, n)
 		p.releaseBuffers()
 		p.linkMu.Unlock()
 		if !whole {
-			p.wake()
+			p.wakeSender()
 		}
 	}
 	t.Flush()
 }
 
-// claimIdleLink takes the queue of a peer that can be written to directly, and returns the peer with linkMu locked.
-// It returns nil if there is no such peer.
+// claimIdleLink finds a peer whose queued messages the calling goroutine can write itself, and moves them to the peer's
+// batch. It returns that peer with linkMu locked, or nil if there is no such peer.
 func (t *Transport) claimIdleLink() *peer {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -38,7 +39,7 @@ func (t *Transport) claimIdleLink() *peer {
 		if !p.linkMu.TryLock() {
 			continue
 		}
-		if p.takeDirectly() {
+		if p.tryTakeQueueForDirectWrite() {
 			t.waiting = slices.Delete(t.waiting, i, i+1)
 			return p
 		}
@@ -47,31 +48,32 @@ func (t *Transport) claimIdleLink() *peer {
 	return nil
 }
 
-// takeDirectly takes the queue on behalf of a lingering sender and reports whether it did. It leaves the queue alone
-// if it is large, or if the sender would gather more messages first.
-func (p *peer) takeDirectly() bool {
+// tryTakeQueueForDirectWrite moves the queued messages to p.batch if the sender goroutine is idle, and reports whether
+// it did. It leaves the queue alone if it is large, or if the sender would wait to batch more messages.
+func (p *peer) tryTakeQueueForDirectWrite() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.lingering || len(p.queue) == 0 || p.urgent == 0 && len(p.batch) >= busyBatch || p.bytes > maxDirectBytes || !p.link.canOffer() {
+	if !p.lingering || len(p.queue) == 0 || p.urgent == 0 && len(p.batch) >= busyBatch || p.bytes > maxDirectBytes || !p.link.canWriteNow() {
 		return false
 	}
 	p.wakeScheduled = false
-	p.takeQueue()
+	p.takeQueueLocked()
 	return true
 }
 
-// canOffer reports whether a body can be written immediately, that is, ready would have nothing to do.
-func (l *link) canOffer() bool {
-	_, offerer := l.conn.(socket.Offerer)
-	return offerer && l.open && l.unsent == nil && l.deferredErr == nil && len(l.responses) == 0 && !isClosed(l.overdue) &&
+// canWriteNow reports whether a body can be written without blocking: a request is open, and prepareToSend would have
+// nothing to do.
+func (l *peerLink) canWriteNow() bool {
+	_, nonBlocking := l.conn.(socket.NonBlockingWriter)
+	return nonBlocking && l.open && l.unsent == nil && l.deferredErr == nil && len(l.responses) == 0 && !isClosed(l.overdue) &&
 		l.size < maxRequestBytes && time.Since(l.begun) < maxRequestAge
 }
 
-// offer is a non-blocking transmit. It reports whether the whole body was written; any remainder is sent before the
-// next write.
-func (l *link) offer(body []byte, messages int) (whole bool) {
-	chunk := l.chunk(body, messages)
-	if n := l.conn.(socket.Offerer).Offer(chunk); n < len(chunk) {
+// sendWithoutBlocking is like sendBody, but writes only what the kernel accepts immediately. It reports whether the
+// whole body was written. Any remainder is sent before the next write.
+func (l *peerLink) sendWithoutBlocking(body []byte, messages int) (whole bool) {
+	chunk := l.encodeChunk(body, messages)
+	if n := l.conn.(socket.NonBlockingWriter).TryWrite(chunk); n < len(chunk) {
 		l.unsent = bytes.Clone(chunk[n:])
 	}
 	return l.unsent == nil

@@ -26,7 +26,7 @@ type recordingConn struct {
 	mu             sync.Mutex
 	text           []byte
 	writes, offers int
-	room           int // bytes accepted per Offer
+	room           int // bytes accepted per TryWrite
 }
 
 func (c *recordingConn) Write(p []byte) (int, error) {
@@ -36,7 +36,7 @@ func (c *recordingConn) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func (c *recordingConn) Offer(p []byte) int {
+func (c *recordingConn) TryWrite(p []byte) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p = p[:min(len(p), c.room)]
@@ -53,7 +53,7 @@ func newRecordedTransport(t *testing.T, room int) (*Transport, *recordingConn) {
 	transport := NewTransport(testAddress, slog.New(slog.DiscardHandler), nil, c)
 	t.Cleanup(func() { transport.Close(time.Second) })
 	transport.Queue(otherAddress, heartbeat(1))
-	transport.Heard(otherAddress, release.Current)
+	transport.RecordMessageFrom(otherAddress, release.Current)
 	transport.Flush()
 	synctest.Wait()
 	return transport, c
@@ -82,7 +82,7 @@ func (c *recordingConn) want(t *testing.T, n uint64, writes, offers int) {
 }
 
 func (t *Transport) replyDirectly(messages ...*wire.Message) {
-	t.Heard(otherAddress, release.Current)
+	t.RecordMessageFrom(otherAddress, release.Current)
 	for _, message := range messages {
 		t.Queue(otherAddress, message)
 	}

@@ -64,9 +64,9 @@ func fail(w http.ResponseWriter, status int, reason string) {
 }
 
 // send sends a body as soon as the link is ready, as Transport.sendBatch does.
-func (l *link) send(body []byte, messages int, timeout time.Duration) error {
-	if err := l.ready(timeout); err != nil {
+func (l *peerLink) send(body []byte, messages int, timeout time.Duration) error {
+	if err := l.prepareToSend(timeout); err != nil {
 		return err
 	}
-	return l.transmit(body, messages, timeout)
+	return l.sendBody(body, messages, timeout)
 }

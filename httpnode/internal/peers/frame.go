@@ -15,11 +15,12 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
 )
 
-// A body is a sequence of frames. A frame is a 4-byte big-endian length followed by the encoded message.
+// A body is a group of messages that is sent as one HTTP chunk. It consists of frames, each of which is a 4-byte
+// big-endian length followed by one encoded message.
 const (
-	frameHeader = 4
-	maxFrame    = 64 << 20 // bytes; far above any message that the machine sends
-	batchBytes  = 1 << 20  // no more frames are added to a body of this size
+	frameHeader  = 4
+	maxFrame     = 64 << 20 // bytes; far above any message that the machine sends
+	maxBodyBytes = 1 << 20  // no more frames are added to a body of this size
 )
 
 var (
@@ -49,7 +50,7 @@ type frameReader struct {
 	held   int64         // bytes reserved from the frame budget
 }
 
-// frameBuffer is small because every open request holds a buffer of this size.
+// frameBuffer is the size of a frameReader's read buffer. It is small because every open request holds one.
 const frameBuffer = 4 << 10
 
 var (
@@ -57,17 +58,17 @@ var (
 	largePool       = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 )
 
-// release returns the budget and the buffer that the last frames used.
-func (f *frameReader) release(b *budget.Budget) {
-	b.Give(&f.held)
-	if f.large != nil && f.large.Cap() <= batchBytes {
+// releaseMemory returns the memory of the frames read so far to the budget b, and the large-frame buffer to its pool.
+func (f *frameReader) releaseMemory(b *budget.Budget) {
+	b.ReleaseHeld(&f.held)
+	if f.large != nil && f.large.Cap() <= maxBodyBytes {
 		largePool.Put(f.large)
 	}
 	f.large = nil
 }
 
-// ready reports whether the next frame is fully buffered, so that next will not block.
-func (f *frameReader) ready() bool {
+// hasBufferedFrame reports whether the next frame is fully buffered, so that readFrame will not block.
+func (f *frameReader) hasBufferedFrame() bool {
 	if f.reader.Buffered() < frameHeader {
 		return false
 	}
@@ -75,9 +76,9 @@ func (f *frameReader) ready() bool {
 	return int64(f.reader.Buffered()-frameHeader) >= int64(binary.BigEndian.Uint32(header))
 }
 
-// next reads one frame, which is valid until the next call. It returns io.EOF at the end of the body, errFrame for a
-// malformed or truncated frame, ErrBusy if allow rejects the frame's size, and the reader's error on a timeout.
-func (f *frameReader) next(allow func(size int64) bool) ([]byte, error) {
+// readFrame reads one frame, which is valid until the next call. It returns io.EOF at the end of the body, errFrame for
+// a malformed or truncated frame, ErrBusy if allow rejects the frame's size, and the reader's error on a timeout.
+func (f *frameReader) readFrame(allow func(size int64) bool) ([]byte, error) {
 	header, err := f.reader.Peek(frameHeader)
 	switch {
 	case err == io.EOF && len(header) == 0:
@@ -89,7 +90,7 @@ func (f *frameReader) next(allow func(size int64) bool) ([]byte, error) {
 	if size > maxFrame {
 		return nil, errFrame
 	}
-	whole := f.ready()
+	whole := f.hasBufferedFrame()
 	if !allow(size) {
 		return nil, ErrBusy
 	}
@@ -110,7 +111,7 @@ func (f *frameReader) next(allow func(size int64) bool) ([]byte, error) {
 	return f.large.Bytes(), nil
 }
 
-// truncationError returns the error that next reports when the reader fails in the middle of a frame.
+// truncationError returns the error that readFrame reports when the reader fails in the middle of a frame.
 func truncationError(err error) error {
 	if isTimeout(err) {
 		return err

@@ -19,49 +19,51 @@ import (
 
 // peerConn is one connection to a peer, with the state of its pipelined requests.
 type peerConn struct {
-	peer *returnSignal
+	peerReachable *reachableSignal
 
-	conn          net.Conn        // nil if not connected
-	stopAfterFunc func() bool     // stops conn from being closed with the transport
-	peerRelease   *atomic.Uint32  // release in the last response on conn; nil without conn
-	responses     <-chan error    // one result per request, in order, then the error that ended conn
-	responded     bool            // a response has arrived on conn
-	deferredErr   error           // error from recordResponse, returned by drainResponses
-	pending       []traffic       // requests awaiting a response
-	overdue       <-chan struct{} // closed if the peer has returned since the last response or the oldest pending request
-	open          bool            // the last request has not ended
-	begun         time.Time       // when the last request began
-	size          int             // body bytes in the last request
-	writeDeadline time.Time       // current write deadline
-	dialled       time.Time       // when conn was dialed
-	unsent        []byte          // remainder of a partly offered chunk; ready writes it
+	conn          net.Conn       // nil if not connected
+	stopAfterFunc func() bool    // cancels the callback that closes conn when the transport closes
+	peerRelease   *atomic.Uint32 // the peer's release, from its last response; nil if not connected
+	responses     <-chan error   // one result per request, in order, then the error that ended conn
+	responded     bool           // a response has arrived on conn
+	deferredErr   error          // error from recordResponse, returned by drainResponses
+	pending       []trafficCount // requests awaiting a response
+	// overdue is closed if the peer has become reachable again since the last response, or since the oldest pending
+	// request began.
+	overdue       <-chan struct{}
+	open          bool      // the body of the last request is still open for more chunks
+	begun         time.Time // when the last request began
+	size          int       // body bytes in the last request
+	writeDeadline time.Time // current write deadline
+	dialled       time.Time // when conn was dialed
+	unsent        []byte    // bytes left over from a non-blocking write; prepareToSend writes them
 
-	deliveryCounts // since the last takeCounts
+	deliveryCounts // counted since the last call of takeCounts
 }
 
-// traffic counts messages and bodies, for example those of one request.
-type traffic struct{ messages, bodies int }
+// trafficCount counts peer messages, and the bodies (HTTP chunks) that carry them.
+type trafficCount struct{ messages, bodies int }
 
-func (s *traffic) add(more traffic) {
+func (s *trafficCount) add(more trafficCount) {
 	s.messages += more.messages
 	s.bodies += more.bodies
 }
 
 // deliveryCounts counts delivered and lost traffic.
-type deliveryCounts struct{ arrived, lost traffic }
+type deliveryCounts struct{ arrived, lost trafficCount }
 
 func (t *deliveryCounts) add(more deliveryCounts) {
 	t.arrived.add(more.arrived)
 	t.lost.add(more.lost)
 }
 
-// rejection is an error response from a peer. Temporary rejections are not logged as warnings.
-type rejection struct {
+// rejectionError is an error response from a peer. Temporary rejections are not logged as warnings.
+type rejectionError struct {
 	reason    string
 	temporary bool
 }
 
-func (r *rejection) Error() string { return "peers: rejected by the peer: " + r.reason }
+func (r *rejectionError) Error() string { return "peers: rejected by the peer: " + r.reason }
 
 var (
 	errNoResponse  = errors.New("peers: no response from the peer")
@@ -71,48 +73,50 @@ var (
 
 const endOfRequest = "0\r\n\r\n"
 
-// release returns the peer's release, or zero if it has not responded yet or is older than 0.4.0. The result holds
-// for this connection only: the next one may reach a node that was downgraded.
-func (l *peerConn) release() release.Number {
-	if l.peerRelease == nil {
+// remoteRelease returns the peer's release, or zero if it has not responded yet or is older than 0.4.0. The result
+// holds for this connection only: the next one may reach a node that was downgraded.
+func (c *peerConn) remoteRelease() release.Number {
+	if c.peerRelease == nil {
 		return 0
 	}
-	return release.Number(l.peerRelease.Load())
+	return release.Number(c.peerRelease.Load())
 }
 
-// finish ends the last request and waits up to timeout for each outstanding response. Unlike link.finish, it keeps
-// waiting when the peer returns.
-func (l *peerConn) finish(timeout time.Duration) (err error) {
-	if l.open {
-		err = l.endRequest(timeout)
+// finishRequests ends the last request and waits up to timeout for each outstanding response. Unlike
+// peerLink.finishRequests, it keeps waiting on this connection when the peer becomes reachable again.
+func (c *peerConn) finishRequests(timeout time.Duration) (err error) {
+	if c.open {
+		err = c.endRequest(timeout)
 	}
 	if err == nil {
-		err = l.awaitResponses(0, timeout, false)
+		err = c.awaitResponses(0, timeout, false)
 	}
 	return err
 }
 
 // endRequest writes the final chunk of the last request.
-func (l *peerConn) endRequest(timeout time.Duration) error {
-	l.open = false
-	return l.write(timeout, []byte(endOfRequest))
+func (c *peerConn) endRequest(timeout time.Duration) error {
+	c.open = false
+	return c.write(timeout, []byte(endOfRequest))
 }
 
-// write writes a part of a request.
-func (l *peerConn) write(timeout time.Duration, part []byte) error {
+// write writes some bytes of a request to the connection. If that fails because the peer has rejected the request, it
+// returns the rejection.
+func (c *peerConn) write(timeout time.Duration, part []byte) error {
 	var err error
-	if by := time.Now().Add(timeout); by.Sub(l.writeDeadline) > timeout/4 { // moving the deadline costs as much as a small body
-		l.writeDeadline, err = by, l.conn.SetWriteDeadline(by)
+	// Extend the deadline only occasionally, because doing so costs as much as a small write.
+	if by := time.Now().Add(timeout); by.Sub(c.writeDeadline) > timeout/4 {
+		c.writeDeadline, err = by, c.conn.SetWriteDeadline(by)
 	}
 	if err == nil {
-		_, err = l.conn.Write(part)
+		_, err = c.conn.Write(part)
 	}
 	if err == nil {
 		return nil
 	}
 	// A peer that rejects a request closes the connection during the write. Prefer its response, which has the
 	// reason.
-	if rejected := l.awaitResponses(0, rejectionWait, false); rejected != nil && !errors.Is(rejected, errNoResponse) {
+	if rejected := c.awaitResponses(0, rejectionWait, false); rejected != nil && !errors.Is(rejected, errNoResponse) {
 		return rejected
 	}
 	return err
@@ -122,48 +126,49 @@ func (l *peerConn) write(timeout time.Duration, part []byte) error {
 const rejectionWait = 50 * time.Millisecond
 
 // recordResponse handles a response, and saves any error for drainResponses to return.
-func (l *peerConn) recordResponse(answer error) {
-	l.deferredErr = cmp.Or(l.deferredErr, l.handleResponse(answer))
+func (c *peerConn) recordResponse(result error) {
+	c.deferredErr = cmp.Or(c.deferredErr, c.handleResponse(result))
 }
 
 // drainResponses handles the responses that have arrived, without blocking.
-func (l *peerConn) drainResponses() error {
-	for l.deferredErr == nil {
+func (c *peerConn) drainResponses() error {
+	for c.deferredErr == nil {
 		select {
-		case err := <-l.responses:
-			if err := l.handleResponse(err); err != nil {
+		case err := <-c.responses:
+			if err := c.handleResponse(err); err != nil {
 				return err
 			}
 		default:
 			return nil
 		}
 	}
-	return l.deferredErr
+	return c.deferredErr
 }
 
-// awaitResponses waits until no more than most requests are pending. If eager is set, it returns errOverdue as soon
-// as the peer returns after a silence, because a new connection is faster then.
-func (l *peerConn) awaitResponses(most int, timeout time.Duration, eager bool) error {
-	if len(l.pending) <= most {
+// awaitResponses waits until at most maxPending requests await a response. If stopIfReachable is set, it returns
+// errOverdue as soon as a silent peer is heard from again, because a new connection is then faster than waiting for TCP
+// to retransmit.
+func (c *peerConn) awaitResponses(maxPending int, timeout time.Duration, stopIfReachable bool) error {
+	if len(c.pending) <= maxPending {
 		return nil
 	}
 	timer := time.NewTimer(timeout)
 	defer timer.Stop()
-	for len(l.pending) > most {
+	for len(c.pending) > maxPending {
 		var overdue <-chan struct{}
-		if eager {
-			overdue = l.overdue
+		if stopIfReachable {
+			overdue = c.overdue
 		}
 		select {
 		case <-overdue:
 			return errOverdue
-		case err := <-l.responses:
-			if err := l.handleResponse(err); err != nil {
+		case err := <-c.responses:
+			if err := c.handleResponse(err); err != nil {
 				return err
 			}
 			timer.Reset(timeout)
 		case <-timer.C:
-			if err := l.drainResponses(); err != nil || len(l.pending) <= most { // this process may have been paused
+			if err := c.drainResponses(); err != nil || len(c.pending) <= maxPending { // this process may have been paused
 				return err
 			}
 			return errNoResponse
@@ -173,40 +178,41 @@ func (l *peerConn) awaitResponses(most int, timeout time.Duration, eager bool) e
 }
 
 // handleResponse matches a response to the oldest pending request.
-func (l *peerConn) handleResponse(err error) error {
-	switch ended := len(l.pending); {
+func (c *peerConn) handleResponse(err error) error {
+	switch ended := len(c.pending); {
 	case err != nil:
 		return err
-	case ended == 0, ended == 1 && l.open:
+	case ended == 0, ended == 1 && c.open:
 		return errUnsolicited
 	}
-	l.responded = true
-	l.arrived.add(l.pending[0])
-	l.pending = append(l.pending[:0], l.pending[1:]...)
-	l.overdue = l.peer.nextReturn()
+	c.responded = true
+	c.arrived.add(c.pending[0])
+	c.pending = append(c.pending[:0], c.pending[1:]...)
+	c.overdue = c.peerReachable.nextReachable()
 	return nil
 }
 
-// close closes the connection and counts pending requests as lost. The next body dials again.
-func (l *peerConn) close() {
-	unanswered := len(l.pending) > 0
-	for _, s := range l.pending {
-		l.lost.add(s)
+// close closes the connection and counts the messages of pending requests as lost. The next send dials a new
+// connection.
+func (c *peerConn) close() {
+	unanswered := len(c.pending) > 0
+	for _, s := range c.pending {
+		c.lost.add(s)
 	}
-	l.pending, l.open, l.deferredErr, l.unsent = l.pending[:0], false, nil, nil
-	if l.conn == nil {
+	c.pending, c.open, c.deferredErr, c.unsent = c.pending[:0], false, nil, nil
+	if c.conn == nil {
 		return
 	}
-	l.stopAfterFunc()
-	if conn, ok := auth.NetConn(l.conn).(interface{ SetLinger(int) error }); ok && unanswered {
+	c.stopAfterFunc()
+	if conn, ok := auth.NetConn(c.conn).(interface{ SetLinger(int) error }); ok && unanswered {
 		_ = conn.SetLinger(0) // discard unsent data: the kernel would retry for minutes and deliver a write late
 	}
-	l.conn.Close()
-	l.conn, l.responses, l.stopAfterFunc, l.peerRelease = nil, nil, nil, nil
+	c.conn.Close()
+	c.conn, c.responses, c.stopAfterFunc, c.peerRelease = nil, nil, nil, nil
 }
 
 // parseRejection extracts the reason from a response whose status is not 204.
-func parseRejection(response *http.Response) *rejection {
+func parseRejection(response *http.Response) *rejectionError {
 	var body struct {
 		Error string `json:"error"`
 	}
@@ -214,7 +220,7 @@ func parseRejection(response *http.Response) *rejection {
 	if json.Unmarshal(bytes.TrimSpace(text), &body) != nil || body.Error == "" {
 		body.Error = fmt.Sprintf("unexpected HTTP status %d; the server is not a Sequitur node", response.StatusCode)
 	}
-	return &rejection{reason: body.Error, temporary: response.StatusCode == http.StatusServiceUnavailable}
+	return &rejectionError{reason: body.Error, temporary: response.StatusCode == http.StatusServiceUnavailable}
 }
 
 // Limits on a peer's responses.
@@ -223,15 +229,15 @@ const (
 	rejectionBodyTimeout = time.Second // for reading the body of a rejection
 )
 
-// readResponses reads responses from conn and sends nil for each 204. Its last value is the error that ended the
-// connection.
-func readResponses(conn net.Conn, answers chan<- error, theirs *atomic.Uint32) {
+// readResponses reads HTTP responses from conn, and sends nil to results for each 204. The last value that it sends is
+// the error that ended the connection.
+func readResponses(conn net.Conn, results chan<- error, peerRelease *atomic.Uint32) {
 	defer conn.Close()
 	bound := &io.LimitedReader{R: conn}
 	reader := bufio.NewReader(bound)
-	tell := func(err error) (heard bool) {
+	report := func(err error) (heard bool) {
 		select {
-		case answers <- err:
+		case results <- err:
 			return true
 		default: // more responses than requests
 			return false
@@ -239,25 +245,25 @@ func readResponses(conn net.Conn, answers chan<- error, theirs *atomic.Uint32) {
 	}
 	for {
 		bound.N = maxResponseBytes
-		last, err := readResponse(conn, reader, theirs)
-		if !tell(err) || err != nil {
+		last, err := readResponse(conn, reader, peerRelease)
+		if !report(err) || err != nil {
 			return
 		}
 		if last {
-			tell(io.EOF)
+			report(io.EOF)
 			return
 		}
 	}
 }
 
 // readResponse reads one response. last is true if no more will follow.
-func readResponse(conn net.Conn, reader *bufio.Reader, theirs *atomic.Uint32) (last bool, err error) {
+func readResponse(conn net.Conn, reader *bufio.Reader, peerRelease *atomic.Uint32) (last bool, err error) {
 	response, err := http.ReadResponse(reader, nil)
 	if err != nil {
 		return true, err
 	}
 	if response.StatusCode == http.StatusNoContent {
-		theirs.Store(uint32(release.Parse(response.Header.Get(ReleaseHeader))))
+		peerRelease.Store(uint32(release.Parse(response.Header.Get(ReleaseHeader))))
 		return response.Close, response.Body.Close()
 	}
 	// Do not close the body: that would read all of it.

@@ -20,13 +20,13 @@ import (
 
 func TestReturns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newReturnSignal()
+		r := newReachableSignal()
 		for _, step := range []struct {
 			silent time.Duration
 			want   bool
 		}{{0, true}, {0, false}, {silenceThreshold - 1, false}, {silenceThreshold - 1, false}, {silenceThreshold, true}, {1, false}, {time.Hour, true}} {
 			time.Sleep(step.silent)
-			if got := r.observe(); got != step.want {
+			if got := r.recordMessage(); got != step.want {
 				t.Errorf("heard after %v: returned %v", step.silent, got)
 			}
 		}
@@ -59,7 +59,7 @@ func testReturn(t *testing.T, itself bool) {
 	from := "other:1"
 	if itself {
 		from = to
-		n.transport.anyPeer.observe() // other peers were never silent
+		n.transport.anyPeer.recordMessage() // other peers were never silent
 	}
 	frame, _ := AppendFrame(nil, heartbeat(0), release.Current)
 	w, r := httptest.NewRecorder(), httptest.NewRequest("POST", Path, bytes.NewReader(frame))
@@ -96,21 +96,21 @@ func TestLinkOverdue(t *testing.T) {
 		t.Fatal(err)
 	}
 	first := l.conn
-	l.returns.broadcast()
-	if err := l.finish(longTimeout); err != nil || l.conn != nil {
+	l.reachable.broadcast()
+	if err := l.finishRequests(longTimeout); err != nil || l.conn != nil {
 		t.Errorf("the connection is %v, error %v", l.conn, err)
 	}
-	wantCounts(t, l, traffic{}, traffic{})
+	wantCounts(t, l, trafficCount{}, trafficCount{})
 	if err := l.send([]byte("body"), 3, longTimeout); err != nil || l.conn == first {
 		t.Errorf("the connection is the same, error %v", err)
 	}
 	close(loose)
-	if err := l.finish(longTimeout); err != nil {
+	if err := l.finishRequests(longTimeout); err != nil {
 		t.Error(err)
 	}
 	l.close()
 	l.readers.Wait()
-	wantCounts(t, l, traffic{5, 2}, traffic{})
+	wantCounts(t, l, trafficCount{5, 2}, trafficCount{})
 }
 
 // TestLinkRedialsOnReturn checks that a hanging dial is restarted when the peer returns, instead of running for its full
@@ -124,15 +124,15 @@ func TestLinkRedialsOnReturn(t *testing.T) {
 		}
 		return ctx.Err()
 	}}
-	l := newLink(t.Context(), dialer, &readers, testAddress, startServer(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) }))
+	l := newPeerLink(t.Context(), dialer, &readers, testAddress, startServer(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) }))
 	var peer sync.WaitGroup
 	peer.Go(func() {
 		for len(dialling) == 0 {
 			time.Sleep(time.Millisecond)
 		}
-		l.returns.broadcast()
+		l.reachable.broadcast()
 	})
-	if err := l.dial(); err != nil || len(dialling) != 2 {
+	if err := l.ensureConnected(); err != nil || len(dialling) != 2 {
 		t.Errorf("dialled %d times: %v", len(dialling), err)
 	}
 	peer.Wait()
@@ -144,9 +144,9 @@ func TestLinkRedialsOnReturn(t *testing.T) {
 func TestBackoffEndsOnReturn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		tr := newTransport(testAddress, slog.New(slog.DiscardHandler))
-		r, begin := newReturnSignal(), time.Now()
+		r, begin := newReachableSignal(), time.Now()
 		time.AfterFunc(maxBackoff/2, r.broadcast)
-		tr.backoff(maxBackoff, r.nextReturn())
+		tr.sleepBeforeRetry(maxBackoff, r.nextReachable())
 		if took := time.Since(begin); took != maxBackoff/2 {
 			t.Errorf("the pause took %v", took)
 		}

@@ -25,7 +25,7 @@ type Receiver struct {
 
 	feed      func([]*wire.Message) error
 	transport *Transport
-	timeout   time.Duration // for one request
+	timeout   time.Duration // time limit for one request
 
 	mu     sync.Mutex
 	warned map[string]struct{} // senders whose protocol version was logged
@@ -34,7 +34,7 @@ type Receiver struct {
 // Limits on incoming requests, which anyone who can reach the port may send.
 const (
 	MaxFrames   = 256 << 20        // default byte limit for all frames being read
-	peerTimeout = 10 * time.Second // for one request; a healthy sender ends it much sooner
+	peerTimeout = 10 * time.Second // time limit for one request; a healthy peer needs far less
 )
 
 // NewReceiver returns a receiver for the node that owns transport. The receiver passes messages to feed, and flushes
@@ -52,47 +52,47 @@ const maxWarned = 1024
 // Receive feeds the messages of a request to the machine as they arrive, until the body ends. The caller writes the
 // response, which is 204 if there is no error. The error is ErrBusy, an error from feed, or the reason why a message
 // is malformed.
-func (v *Receiver) Receive(w http.ResponseWriter, r *http.Request) error {
+func (rc *Receiver) Receive(w http.ResponseWriter, r *http.Request) error {
 	// If w does not support deadlines, the server's own timeout still applies.
 	connection := http.NewResponseController(w)
-	_ = connection.SetReadDeadline(time.Now().Add(v.timeout))
+	_ = connection.SetReadDeadline(time.Now().Add(rc.timeout))
 	// On shutdown, do not wait for the request to end.
 	defer context.AfterFunc(r.Context(), func() { _ = connection.SetReadDeadline(time.Unix(1, 0)) })()
 	in := frameReaderPool.Get().(*frameReader)
 	in.reader.Reset(r.Body)
 	defer func() {
-		in.release(&v.Frames)
+		in.releaseMemory(&rc.Frames)
 		in.reader.Reset(nil)
 		frameReaderPool.Put(in)
 	}()
 	w.Header().Set(ReleaseHeader, release.Current.String())
-	err := v.readMessages(in, r.Header.Get(FromHeader), release.Parse(r.Header.Get(ReleaseHeader)))
-	if isTimeout(err) { // the sender was paused; do not send it a rejection
+	err := rc.readMessages(in, r.Header.Get(FromHeader), release.Parse(r.Header.Get(ReleaseHeader)))
+	if isTimeout(err) { // the peer may only have been paused, so abort instead of rejecting it
 		panic(http.ErrAbortHandler)
 	}
 	if err != nil {
 		w.Header().Set("Connection", "close") // otherwise the response would wait for the end of the body
-		v.log(r, err)
+		rc.logRejectedRequest(r, err)
 	}
 	return err
 }
 
 // readMessages feeds the messages of a body as they arrive, up to the first malformed one. It skips messages of
 // unknown kinds.
-func (v *Receiver) readMessages(in *frameReader, from string, peerVersion release.Number) error {
+func (rc *Receiver) readMessages(in *frameReader, from string, peerVersion release.Number) error {
 	var messages []*wire.Message
 	for size := 0; ; {
-		if !in.ready() || len(messages) == maxFeedBatch || size > batchBytes {
+		if !in.hasBufferedFrame() || len(messages) == maxFeedBatch || size > maxBodyBytes {
 			if len(messages) > 0 {
-				v.transport.Heard(from, peerVersion) // before feeding, because the machine may respond
+				rc.transport.RecordMessageFrom(from, peerVersion) // before feeding, because the machine may respond
 			}
-			if err := v.feedAndFlush(messages); err != nil {
+			if err := rc.feedAndFlush(messages); err != nil {
 				return err
 			}
 			messages, size = messages[:0], 0
-			in.release(&v.Frames)
+			in.releaseMemory(&rc.Frames)
 		}
-		frame, err := in.next(func(n int64) bool { return v.Frames.Take(&in.held, n) })
+		frame, err := in.readFrame(func(n int64) bool { return rc.Frames.TryAcquire(&in.held, n) })
 		if errors.Is(err, io.EOF) {
 			return nil // earlier messages were fed above, since no frame was ready
 		}
@@ -101,11 +101,11 @@ func (v *Receiver) readMessages(in *frameReader, from string, peerVersion releas
 			message, err = wire.Decode(frame)
 		}
 		if errors.Is(err, wire.ErrUnknownKind) {
-			v.Unknown.Add(1)
+			rc.Unknown.Add(1)
 			continue
 		}
 		if err != nil {
-			return cmp.Or(v.feedAndFlush(messages), err)
+			return cmp.Or(rc.feedAndFlush(messages), err)
 		}
 		messages = append(messages, message)
 		size += len(frame)
@@ -113,32 +113,32 @@ func (v *Receiver) readMessages(in *frameReader, from string, peerVersion releas
 }
 
 // feedAndFlush feeds messages to the machine and sends its responses.
-func (v *Receiver) feedAndFlush(messages []*wire.Message) error {
-	defer v.transport.FlushDirectly()
-	return v.feed(messages)
+func (rc *Receiver) feedAndFlush(messages []*wire.Message) error {
+	defer rc.transport.FlushDirectly()
+	return rc.feed(messages)
 }
 
-// log logs a rejected request. A protocol version mismatch is a warning, once per peer; other errors are debug
-// messages.
-func (v *Receiver) log(r *http.Request, err error) {
-	from, logger := r.Header.Get(FromHeader), v.transport.logger
+// logRejectedRequest logs a rejected request. A protocol version mismatch is a warning, once per peer; other errors are
+// debug messages.
+func (rc *Receiver) logRejectedRequest(r *http.Request, err error) {
+	from, logger := r.Header.Get(FromHeader), rc.transport.logger
 	if version := (*wire.VersionError)(nil); !errors.As(err, &version) {
 		logger.Debug("rejected messages from a peer", "peer", from, "remote", r.RemoteAddr, "error", err)
-	} else if v.shouldWarn(from) {
+	} else if rc.shouldWarn(from) {
 		logger.Warn(strings.TrimPrefix(err.Error(), "wire: "), "peer", from, "remote", r.RemoteAddr)
 	}
 }
 
-func (v *Receiver) shouldWarn(from string) bool {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	_, known := v.warned[from]
-	if known || len(v.warned) >= maxWarned {
+func (rc *Receiver) shouldWarn(from string) bool {
+	rc.mu.Lock()
+	defer rc.mu.Unlock()
+	_, known := rc.warned[from]
+	if known || len(rc.warned) >= maxWarned {
 		return false
 	}
-	if v.warned == nil {
-		v.warned = make(map[string]struct{})
+	if rc.warned == nil {
+		rc.warned = make(map[string]struct{})
 	}
-	v.warned[from] = struct{}{}
+	rc.warned[from] = struct{}{}
 	return true
 }

@@ -11,19 +11,22 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/auth"
 )
 
-// To the machine, a peer that rejects this node looks like one that is down. The transport can see the difference,
-// which matters: that peer is running, and accepts writes that never reach this node.
+// The state machine cannot distinguish a peer that rejects this node's messages from one that is down, but the
+// transport can. The difference matters, because a rejecting peer is running and accepts writes that never reach this
+// node.
 
-// recordRejection records the reason if err is a rejection, and logs it at most once per reportInterval.
+// recordRejection records the reason if err is a rejection, and logs it at most once per warningInterval.
 func (t *Transport) recordRejection(p *peer, err error) {
 	message, reason := "peer authentication failed", auth.RejectionReason(err)
-	if refused := (*rejection)(nil); errors.As(err, &refused) && !refused.temporary {
+	if refused := (*rejectionError)(nil); errors.As(err, &refused) && !refused.temporary {
 		message, reason = "a peer rejects this node's messages", refused.reason
 	}
-	if dial := (*net.OpError)(nil); reason != "" || errors.As(err, &dial) && dial.Op == "dial" { // other errors keep the reason: a reset may hide a rejection
+	// Only a rejection or a failed dial replaces the reason. Other errors keep it, because a connection reset may hide
+	// a rejection.
+	if dial := (*net.OpError)(nil); reason != "" || errors.As(err, &dial) && dial.Op == "dial" {
 		p.setRejectReason(reason)
 	}
-	if reason != "" && time.Since(p.rejectLoggedAt) >= reportInterval {
+	if reason != "" && time.Since(p.rejectLoggedAt) >= warningInterval {
 		p.rejectLoggedAt = time.Now()
 		t.logger.Warn(message, "peer", p.address, "reason", reason)
 	}
@@ -45,9 +48,10 @@ func (p *peer) lastRejectReason() string {
 	return p.rejectReason
 }
 
-// ShutOut returns an explanation if more members reject this node than are on its side, and "" otherwise. In a tie,
-// the side that started later is shut out, which is the one that has never received a message from the other.
-func (t *Transport) ShutOut(c *view.Configuration, up func(member int) bool) string {
+// RejectedByPeersReason returns an explanation if the members that reject this node outnumber the other members that
+// are up, and "" otherwise. In a tie, the node counts as rejected only if it has never received a message from a
+// rejecting member, which means that its side started later.
+func (t *Transport) RejectedByPeersReason(c *view.Configuration, up func(member int) bool) string {
 	if c == nil {
 		return ""
 	}

@@ -74,7 +74,7 @@ func TestUnknownKindsAreSkipped(t *testing.T) {
 	}
 	n.transport.cancel()                       // prevent dialing
 	n.transport.Queue("later:1", heartbeat(0)) // make the peer known
-	if _, heard := n.transport.Release("later:1"); heard {
+	if _, heard := n.transport.PeerRelease("later:1"); heard {
 		t.Error("a peer is heard that has said nothing")
 	}
 	w, r := httptest.NewRecorder(), httptest.NewRequest("POST", Path, bytes.NewReader(body))
@@ -87,7 +87,7 @@ func TestUnknownKindsAreSkipped(t *testing.T) {
 	if got := w.Header().Get(ReleaseHeader); got != release.Current.String() {
 		t.Errorf("the answer names the release %q", got)
 	}
-	if got, heard := n.transport.Release("later:1"); got.String() != "0.9.1" || !heard {
+	if got, heard := n.transport.PeerRelease("later:1"); got.String() != "0.9.1" || !heard {
 		t.Errorf("the peer runs %v, heard: %t", got, heard)
 	}
 }

@@ -33,60 +33,62 @@ type peer struct {
 	release   release.Number // the peer's release, as of its last message
 
 	mu            sync.Mutex
-	queue         []queued
+	queue         []queuedMessage
 	bytes         int  // estimated size of the queue
 	urgent        int  // queued messages that cannot wait
 	reads         int  // urgent messages that are reads
 	readInFlight  bool // a read was sent since the peer's last message
 	sending       bool
 	wakeScheduled bool   // the sender is about to be started or woken
-	gathering     bool   // the sender is waiting in gather
-	lingering     bool   // the sender is waiting in linger
+	gathering     bool   // the sender is waiting in gatherMessages
+	lingering     bool   // the sender is waiting in lingerForMessages
 	nonMember     bool   // not a cluster member, so the idle timeout is short
 	dropped       uint64 // total messages dropped
 	droppedLogged uint64 // dropped messages already logged
 	sent          uint64 // messages delivered
 	bodies        uint64 // bodies delivered
-	rejectReason  string // why the last attempt was rejected, by either side
+	rejectReason  string // why the peer or this node rejected the last attempt to connect or send
 	idleTimer     *time.Timer
 
 	wakeup chan struct{} // wakes a waiting sender; capacity 1
-	timer  *time.Timer   // ends lingering
+	timer  *time.Timer   // ends the wait in lingerForMessages
 
-	// Owned by the sender, which holds linkMu except while it lingers. Guarded by mu while there is no sender.
+	// The sender goroutine owns the following fields, and holds linkMu except while it waits in lingerForMessages.
+	// While there is no sender, mu guards them.
 	linkMu            sync.Mutex
-	link              *link
-	rejectLoggedAt    time.Time // last logged rejection; zero after a delivery
-	failingSince      time.Time // first of the current failures; zero after a delivery
-	unreachableLogged bool      // the peer was logged as unreachable
-	lossLoggedAt      time.Time // when losses were last logged
-	takenAt           time.Time // when the queue was last taken
-	batch             []queued  // messages taken from the queue
+	link              *peerLink
+	rejectLoggedAt    time.Time       // last logged rejection; zero after a delivery
+	failingSince      time.Time       // first of the current failures; zero after a delivery
+	unreachableLogged bool            // the peer was logged as unreachable
+	lossLoggedAt      time.Time       // when losses were last logged
+	takenAt           time.Time       // when the queue was last taken
+	batch             []queuedMessage // messages taken from the queue
 	merger            batchMerger
 	body              []byte
 }
 
-type queued struct {
+type queuedMessage struct {
 	message *wire.Message
 	size    int
 }
 
-func newPeer(address string, link *link) *peer {
+func newPeer(address string, link *peerLink) *peer {
 	return &peer{address: address, link: link, wakeup: make(chan struct{}, 1), timer: time.NewTimer(lingerTime)}
 }
 
-// push queues a message and drops the oldest ones if the queue exceeds its limits. Recent messages are worth more
-// than old ones, and the machine recovers from every loss. push reports whether the caller must call start.
-func (p *peer) push(message *wire.Message) (call bool) {
-	q := queued{message, estimateSize(message)}
+// enqueue queues a message and drops the oldest ones if the queue exceeds its limits. Recent messages are worth more
+// than old ones, and the state machine recovers from every loss. It reports whether the caller must call
+// wakeOrClaimSender.
+func (p *peer) enqueue(message *wire.Message) (mustWake bool) {
+	q := queuedMessage{message, estimateSize(message)}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.queue = append(p.queue, q)
 	p.bytes += q.size
-	if !canWait(message) {
+	if !canDelay(message) {
 		p.urgent++
 	}
-	if isRead(message) {
+	if isForwardedRead(message) {
 		p.reads++
 	}
 	p.interruptGather()
@@ -101,7 +103,7 @@ func (p *peer) push(message *wire.Message) (call bool) {
 		p.queue = p.queue[drop:]
 	}
 	if p.lingering && p.isHoldingReadsLocked() {
-		if p.reads == 1 && isRead(message) {
+		if p.reads == 1 && isForwardedRead(message) {
 			p.timer.Reset(readHoldTime)
 		}
 		return false
@@ -109,33 +111,34 @@ func (p *peer) push(message *wire.Message) (call bool) {
 	return p.scheduleWake()
 }
 
-// scheduleWake reports whether the caller must call start, and if so records that the call is pending. The caller
-// holds p.mu.
+// scheduleWake reports whether the sender goroutine must be started or woken. If so, it records that the caller will do
+// that with wakeOrClaimSender. The caller holds p.mu.
 func (p *peer) scheduleWake() bool {
-	call := !p.wakeScheduled && (!p.sending || p.lingering)
-	p.wakeScheduled = p.wakeScheduled || call
-	return call
+	mustWake := !p.wakeScheduled && (!p.sending || p.lingering)
+	p.wakeScheduled = p.wakeScheduled || mustWake
+	return mustWake
 }
 
-// start wakes a lingering sender. It returns true if there is no sender, in which case the caller must start one.
-func (p *peer) start() (none bool) {
+// wakeOrClaimSender wakes the peer's sender goroutine if it is idle. If there is no sender, it marks one as running and
+// returns true, and the caller must start it.
+func (p *peer) wakeOrClaimSender() (mustStart bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	none = !p.sending
+	mustStart = !p.sending
 	p.wakeScheduled, p.sending = false, true
-	p.endLinger()
-	return none
+	p.wakeSenderLocked()
+	return mustStart
 }
 
-// wake wakes the sender if it is lingering.
-func (p *peer) wake() {
+// wakeSender wakes the sender goroutine if it is waiting in lingerForMessages.
+func (p *peer) wakeSender() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.endLinger()
+	p.wakeSenderLocked()
 }
 
-// endLinger is wake for callers that hold p.mu.
-func (p *peer) endLinger() {
+// wakeSenderLocked is wakeSender for callers that hold p.mu.
+func (p *peer) wakeSenderLocked() {
 	if p.lingering {
 		p.lingering = false
 		p.wakeup <- struct{}{}
@@ -154,19 +157,19 @@ func (p *peer) stopIfEmpty() bool {
 	return true
 }
 
-// take moves the queue into p.batch. It returns false if the queue is empty.
-func (p *peer) take() (ok bool) {
+// takeQueue moves the queue into p.batch. It returns false if the queue is empty.
+func (p *peer) takeQueue() (ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.queue) == 0 {
 		return false
 	}
-	p.takeQueue()
+	p.takeQueueLocked()
 	return true
 }
 
-// takeQueue is take for callers that hold p.mu.
-func (p *peer) takeQueue() {
+// takeQueueLocked is takeQueue for callers that hold p.mu.
+func (p *peer) takeQueueLocked() {
 	p.takenAt = time.Now()
 	p.batch, p.queue = p.queue, p.batch[:0]
 	p.readInFlight = p.readInFlight || p.reads > 0
@@ -175,7 +178,7 @@ func (p *peer) takeQueue() {
 
 // releaseBuffers drops the references to the taken messages, and any oversized body buffer.
 func (p *peer) releaseBuffers() {
-	clear(p.batch) // keep the length, which shows how busy the sender is
+	clear(p.batch) // keep the length, which gatherMessages uses to detect load
 	p.merger.releaseBuffers()
 	if cap(p.body) > maxPooled {
 		p.body = nil
@@ -189,32 +192,32 @@ func (p *peer) startIdleTimer() {
 		timeout = forgetTimeout
 	}
 	if p.idleTimer == nil {
-		p.idleTimer = time.AfterFunc(timeout, p.idleExpired)
+		p.idleTimer = time.AfterFunc(timeout, p.onIdleTimeout)
 	} else {
 		p.idleTimer.Reset(timeout)
 	}
 }
 
-func (p *peer) idleExpired() {
-	if p.closeIdle() && p.onIdle != nil {
+func (p *peer) onIdleTimeout() {
+	if p.closeConnIfIdle() && p.onIdle != nil {
 		p.onIdle(p)
 	}
 }
 
 // setNonMember records whether the peer is outside the cluster, and adjusts its idle timer.
-func (p *peer) setNonMember(stranger bool) {
+func (p *peer) setNonMember(nonMember bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.nonMember != stranger {
-		p.nonMember = stranger
+	if p.nonMember != nonMember {
+		p.nonMember = nonMember
 		if !p.sending && p.idleTimer != nil {
 			p.startIdleTimer()
 		}
 	}
 }
 
-// closeIdle closes the connection unless a sender is active or scheduled, and reports whether the peer was idle.
-func (p *peer) closeIdle() bool {
+// closeConnIfIdle closes the connection unless a sender is active or scheduled, and reports whether the peer was idle.
+func (p *peer) closeConnIfIdle() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.sending || p.wakeScheduled {
@@ -226,9 +229,9 @@ func (p *peer) closeIdle() bool {
 	return true
 }
 
-// retire releases the resources of an idle peer and reports whether it was idle.
-func (p *peer) retire() bool {
-	if !p.closeIdle() {
+// releaseIfIdle releases the resources of an idle peer and reports whether it was idle.
+func (p *peer) releaseIfIdle() bool {
+	if !p.closeConnIfIdle() {
 		return false
 	}
 	p.mu.Lock()
@@ -239,14 +242,14 @@ func (p *peer) retire() bool {
 	return true
 }
 
-// updateStats adds the link's counts to the peer's stats, plus unsent messages that never reached the link. It
-// reports whether anything was delivered.
-func (p *peer) updateStats(unsent int) (arrives bool) {
+// updateStats adds the link's delivery counts to the peer's statistics. unsent is the number of additional messages
+// that were dropped without being written. It reports whether anything was delivered.
+func (p *peer) updateStats(unsent int) (delivered bool) {
 	arrived, lost := p.link.takeCounts()
-	if arrived == (traffic{}) && lost.messages+unsent == 0 { // the common case: responses are infrequent
+	if arrived == (trafficCount{}) && lost.messages+unsent == 0 { // the common case: responses are infrequent
 		return false
 	}
-	if arrives = arrived.bodies > 0; arrives {
+	if delivered = arrived.bodies > 0; delivered {
 		p.setRejectReason("")
 		p.rejectLoggedAt, p.failingSince, p.unreachableLogged = time.Time{}, time.Time{}, false
 	}
@@ -255,11 +258,12 @@ func (p *peer) updateStats(unsent int) (arrives bool) {
 	p.sent += uint64(arrived.messages)
 	p.bodies += uint64(arrived.bodies)
 	p.dropped += uint64(lost.messages + unsent)
-	return arrives
+	return delivered
 }
 
-// reached reports whether anything was ever delivered. Until then, it marks all losses as already logged.
-func (p *peer) reached() bool {
+// wasEverReached reports whether any message has ever been delivered to the peer. If not, it marks the messages dropped
+// so far as logged, so that they never cause a warning.
+func (p *peer) wasEverReached() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.bodies == 0 {
@@ -277,20 +281,20 @@ func (p *peer) takeDropped() uint64 {
 	return n
 }
 
-// Figures holds the statistics of the traffic to one peer.
-type Figures struct {
+// PeerStats holds the statistics of the traffic to one peer.
+type PeerStats struct {
 	Address             string
 	Queued, QueuedBytes int
 	Sent, Bodies        uint64 // messages and bodies delivered
 	Dropped             uint64
-	Stranger            bool // the peer is not a cluster member
+	NonMember           bool // the peer is not a cluster member
 }
 
-func (p *peer) stats() Figures {
+func (p *peer) stats() PeerStats {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return Figures{
+	return PeerStats{
 		Address: p.address, Queued: len(p.queue), QueuedBytes: p.bytes, Sent: p.sent, Bodies: p.bodies, Dropped: p.dropped,
-		Stranger: p.nonMember,
+		NonMember: p.nonMember,
 	}
 }

@@ -19,7 +19,7 @@ import (
 // The path and headers of requests between peers.
 const (
 	Path       = "/sequitur/peer"
-	FromHeader = "Sequitur-Node" // address of the sending node, for logs and for Transport.Heard
+	FromHeader = "Sequitur-Node" // address of the sending node; see Transport.RecordMessageFrom
 
 	// ReleaseHeader carries a node's release in its requests and responses, since 0.4.0.
 	ReleaseHeader = "Sequitur-Release"
@@ -27,11 +27,11 @@ const (
 
 const (
 	dialTimeout     = time.Second
-	deliverTimeout  = 3 * time.Second  // for writing a body, and for a response
-	reportInterval  = time.Minute      // minimum time between loss warnings for one peer
-	localErrorGrace = 10 * time.Second // before a local dial error is logged: names often resolve a little late
-	idleTimeout     = 90 * time.Second // until an idle connection is closed
-	forgetTimeout   = 5 * time.Second  // until an idle non-member is closed and forgotten
+	deliverTimeout  = 3 * time.Second  // time limit for a write, and for each response
+	warningInterval = time.Minute      // minimum time between loss warnings for one peer
+	localErrorGrace = 10 * time.Second // log local dial errors only after this; DNS names often appear late
+	idleTimeout     = 90 * time.Second // an idle connection is closed after this time
+	forgetTimeout   = 5 * time.Second  // an idle peer that is not a member is removed after this time
 	maxPeers        = 1024             // addresses remembered; idle ones are evicted at this limit
 )
 
@@ -47,8 +47,8 @@ type Transport struct {
 
 	mu      sync.Mutex
 	peers   map[string]*peer
-	anyPeer returnSignal        // detects the first message after all peers were silent
-	members map[string]struct{} // nil until there is a configuration; then all peers count as members
+	anyPeer reachableSignal     // detects the first message after all peers were silent
+	members map[string]struct{} // nil until SetMembers is called; while nil, all peers count as members
 	waiting []*peer             // peers with messages whose sender must be started or woken
 	closed  bool
 	closing chan struct{} // closed by Close
@@ -68,21 +68,21 @@ func NewTransport(self string, logger *slog.Logger, guard *auth.Guard, network D
 	return t
 }
 
-// dialer returns the dialer to use for the peer at address to.
-func (t *Transport) dialer(to string) Dialer {
+// dialerFor returns the dialer to use for the peer at address to.
+func (t *Transport) dialerFor(to string) Dialer {
 	if t.network != nil {
 		return t.network
 	}
 	d := &net.Dialer{Timeout: dialTimeout}
-	if own := loopback(t.self); own != nil && loopback(to) != nil { // 127.x.y.z cannot reach anything else, not even ::1
+	if own := loopbackIPv4(t.self); own != nil && loopbackIPv4(to) != nil { // 127.x.y.z cannot reach anything else, not even ::1
 		// Bind the source address, so that nodes on 127.x.y.z see each other under their own addresses.
 		d.LocalAddr = &net.TCPAddr{IP: own}
 	}
 	return d
 }
 
-// loopback returns the IP address of an address in 127.0.0.0/8, and nil for any other.
-func loopback(address string) net.IP {
+// loopbackIPv4 returns the IP address of an address in 127.0.0.0/8, and nil for any other.
+func loopbackIPv4(address string) net.IP {
 	at, err := netip.ParseAddrPort(address)
 	if err != nil || !at.Addr().Is4() || !at.Addr().IsLoopback() {
 		return nil
@@ -97,47 +97,47 @@ func (t *Transport) Queue(to string, message *wire.Message) {
 	defer t.mu.Unlock()
 	p := t.peers[to]
 	if p == nil {
-		t.forgetIdle()
+		t.evictIdlePeersIfFull()
 		if len(t.peers) >= maxPeers {
 			return
 		}
-		p = newPeer(to, newLink(t.ctx, t.dialer(to), &t.readers, t.self, to))
+		p = newPeer(to, newPeerLink(t.ctx, t.dialerFor(to), &t.readers, t.self, to))
 		p.link.guard = t.guard
-		p.onIdle = t.forget
+		p.onIdle = t.removeIdleNonMember
 		p.setNonMember(t.isNonMember(to))
 		t.peers[to] = p
 	}
-	if !t.closed && p.push(message) {
+	if !t.closed && p.enqueue(message) {
 		t.waiting = append(t.waiting, p)
 	}
 }
 
-// Heard records that a message has arrived from a peer that runs the given release. If the peer was silent before,
-// delivery to it is retried immediately. If all peers were silent, this node was cut off, and all of them are
+// RecordMessageFrom records that a message has arrived from a peer that runs the given release. If the peer was silent
+// before, delivery to it is retried immediately. If all peers were silent, this node was cut off, and all of them are
 // retried.
-func (t *Transport) Heard(address string, peerVersion release.Number) {
+func (t *Transport) RecordMessageFrom(address string, peerVersion release.Number) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	p := t.peers[address]
 	if p != nil {
 		p.contacted, p.release = true, peerVersion
-		if p.heard() {
+		if p.onMessageReceived() {
 			t.waiting = append(t.waiting, p)
 		}
 	}
-	returned := p != nil && p.link.returns.observe()
-	if t.anyPeer.observe() {
+	reachable := p != nil && p.link.reachable.recordMessage()
+	if t.anyPeer.recordMessage() {
 		for _, p := range t.peers {
-			p.link.returns.broadcast()
+			p.link.reachable.broadcast()
 		}
-	} else if returned {
-		p.link.returns.broadcast()
+	} else if reachable {
+		p.link.reachable.broadcast()
 	}
 }
 
-// Follow sets the current members of the cluster. Connections to other addresses are closed soon, but not
+// SetMembers sets the current members of the cluster. Connections to other addresses are closed soon, but not
 // immediately, because a removed node learns of its removal from a final message.
-func (t *Transport) Follow(members []string) {
+func (t *Transport) SetMembers(members []string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.members = make(map[string]struct{}, len(members))
@@ -154,11 +154,11 @@ func (t *Transport) isNonMember(address string) bool {
 	return t.members != nil && !member
 }
 
-// forget removes a peer that is idle and not a member.
-func (t *Transport) forget(p *peer) {
+// removeIdleNonMember removes a peer that is idle and not a member.
+func (t *Transport) removeIdleNonMember(p *peer) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.peers[p.address] == p && t.isNonMember(p.address) && p.retire() {
+	if t.peers[p.address] == p && t.isNonMember(p.address) && p.releaseIfIdle() {
 		delete(t.peers, p.address)
 	}
 }
@@ -168,22 +168,22 @@ func (t *Transport) Flush() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for i, p := range t.waiting {
-		if p.start() {
-			t.senders.Go(func() { t.deliver(p) })
+		if p.wakeOrClaimSender() {
+			t.senders.Go(func() { t.runSender(p) })
 		}
 		t.waiting[i] = nil
 	}
 	t.waiting = t.waiting[:0]
 }
 
-// forgetIdle evicts idle peers when the table is full. The limit is needed because addresses also come from incoming
-// messages.
-func (t *Transport) forgetIdle() {
+// evictIdlePeersIfFull evicts idle peers when the table is full. The limit is needed because addresses also come from
+// incoming messages.
+func (t *Transport) evictIdlePeersIfFull() {
 	if len(t.peers) < maxPeers {
 		return
 	}
 	for address, p := range t.peers {
-		if p.retire() {
+		if p.releaseIfIdle() {
 			delete(t.peers, address)
 		}
 	}
@@ -204,31 +204,31 @@ func (t *Transport) Close(timeout time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, p := range t.peers {
-		p.retire()
+		p.releaseIfIdle()
 	}
 }
 
-// deliver is the sender goroutine of a peer. It sends queued messages until the queue has been empty for a while.
-func (t *Transport) deliver(p *peer) {
+// runSender is the sender goroutine of a peer. It sends queued messages until the queue has been empty for a while.
+func (t *Transport) runSender(p *peer) {
 	p.linkMu.Lock()
 	defer p.linkMu.Unlock()
 	for delay := minBackoff; ; {
 		// Yield to goroutines that are about to queue messages, so that bodies grow with the load.
 		runtime.Gosched()
-		p.gather(t.closing)
+		p.gatherMessages(t.closing)
 		unsent := 0
-		err := p.link.ready(deliverTimeout) // on error, the messages stay queued
+		err := p.link.prepareToSend(deliverTimeout) // on error, the messages stay queued
 		switch {
 		case err != nil:
-		case p.link.open && p.isHoldingReads() && p.linger(t.closing):
+		case p.link.open && p.isHoldingReads() && p.lingerForMessages(t.closing):
 			continue
-		case p.take():
+		case p.takeQueue():
 			unsent, err = t.sendBatch(p)
 			p.releaseBuffers()
-		case p.link.open && p.linger(t.closing):
+		case p.link.open && p.lingerForMessages(t.closing):
 			continue
 		case len(p.link.pending) > 0:
-			err = p.link.finish(deliverTimeout)
+			err = p.link.finishRequests(deliverTimeout)
 		case p.stopIfEmpty():
 			return
 		}
@@ -238,7 +238,7 @@ func (t *Transport) deliver(p *peer) {
 		t.logLosses(p)
 		if err != nil {
 			t.logFailure(p, err)
-			t.backoff(delay, p.link.returns.nextReturn())
+			t.sleepBeforeRetry(delay, p.link.reachable.nextReachable())
 			delay = min(2*delay, maxBackoff)
 		}
 	}
@@ -249,12 +249,12 @@ func (t *Transport) deliver(p *peer) {
 func (t *Transport) sendBatch(p *peer) (unsent int, err error) {
 	rest := p.batch
 	for len(rest) > 0 && err == nil {
-		if err = p.link.ready(deliverTimeout); err != nil {
+		if err = p.link.prepareToSend(deliverTimeout); err != nil {
 			break
 		}
-		n := t.encode(p, rest)
+		n := t.encodeBody(p, rest)
 		if len(p.body) > 0 {
-			err = p.link.transmit(p.body, n, deliverTimeout)
+			err = p.link.sendBody(p.body, n, deliverTimeout)
 		} else { // an empty chunk would end the request
 			unsent += n
 		}
@@ -263,13 +263,13 @@ func (t *Transport) sendBatch(p *peer) (unsent int, err error) {
 	return unsent + len(rest), err
 }
 
-// encode encodes as many messages as fit into p.body, and returns their number.
-func (t *Transport) encode(p *peer, messages []queued) (n int) {
+// encodeBody encodes as many messages as fit into p.body, and returns their number.
+func (t *Transport) encodeBody(p *peer, messages []queuedMessage) (n int) {
 	p.body = p.body[:0]
-	for n < len(messages) && len(p.body) < batchBytes {
+	for n < len(messages) && len(p.body) < maxBodyBytes {
 		message, joined := p.merger.merge(messages[n:])
 		var ok bool
-		if p.body, ok = AppendFrame(p.body, message, p.link.release()); !ok {
+		if p.body, ok = AppendFrame(p.body, message, p.link.remoteRelease()); !ok {
 			t.logger.Error("a message is too large for the peer protocol", "bytes", estimateSize(message))
 		}
 		n += joined
@@ -299,25 +299,25 @@ func isLocalDialError(err error) bool {
 		!errors.Is(err, syscall.ECONNREFUSED) && !errors.Is(err, syscall.EHOSTUNREACH) && !errors.Is(err, syscall.ECONNRESET)
 }
 
-// backoff sleeps for pause, or until the peer returns. It does not sleep once the transport is closing, so that
-// queued messages get one last attempt.
-func (t *Transport) backoff(pause time.Duration, returned <-chan struct{}) {
+// sleepBeforeRetry sleeps for pause, or until reachable is closed because the peer was heard from again. It does not
+// sleep once the transport is closing, so that queued messages get one last attempt.
+func (t *Transport) sleepBeforeRetry(pause time.Duration, reachable <-chan struct{}) {
 	timer := time.NewTimer(pause)
 	defer timer.Stop()
 	select {
 	case <-timer.C:
-	case <-returned:
+	case <-reachable:
 	case <-t.closing:
 	}
 }
 
-// logLosses logs dropped messages at most once per reportInterval. It skips a peer that was never reached: that peer
+// logLosses logs dropped messages at most once per warningInterval. It skips a peer that was never reached: that peer
 // has not started yet, which the machine reports more clearly.
 func (t *Transport) logLosses(p *peer) {
-	if !p.reached() {
+	if !p.wasEverReached() {
 		return
 	}
-	if now := time.Now(); now.Sub(p.lossLoggedAt) >= reportInterval {
+	if now := time.Now(); now.Sub(p.lossLoggedAt) >= warningInterval {
 		if n := p.takeDropped(); n > 0 {
 			p.lossLoggedAt = now
 			t.logger.Warn("messages to a peer were lost", "peer", p.address, "messages", n)
@@ -325,9 +325,9 @@ func (t *Transport) logLosses(p *peer) {
 	}
 }
 
-// Release returns the release given in the peer's last message, which is zero before 0.4.0. heard is false if no
-// message has arrived.
-func (t *Transport) Release(address string) (peerVersion release.Number, heard bool) {
+// PeerRelease returns the software release that the peer reported with its last message, or zero for a release before
+// 0.4.0. heard is false if no message has arrived from the peer.
+func (t *Transport) PeerRelease(address string) (peerVersion release.Number, heard bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if p := t.peers[address]; p != nil {
@@ -336,11 +336,11 @@ func (t *Transport) Release(address string) (peerVersion release.Number, heard b
 	return 0, false
 }
 
-// Figures returns the statistics of all peers.
-func (t *Transport) Figures() []Figures {
+// Stats returns the statistics of all peers.
+func (t *Transport) Stats() []PeerStats {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	all := make([]Figures, 0, len(t.peers))
+	all := make([]PeerStats, 0, len(t.peers))
 	for _, p := range t.peers {
 		all = append(all, p.stats())
 	}

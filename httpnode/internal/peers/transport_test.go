@@ -130,7 +130,7 @@ func TestTransportLosses(t *testing.T) {
 		tr.senders.Wait()
 		status.Store(http.StatusServiceUnavailable)
 	}
-	if got := tr.Figures()[0]; got.Sent != 1 || got.Bodies != 1 || got.Dropped != 3 {
+	if got := tr.Stats()[0]; got.Sent != 1 || got.Bodies != 1 || got.Dropped != 3 {
 		t.Errorf("figures %+v", got)
 	}
 	tr.Close(time.Second)
@@ -154,7 +154,7 @@ func TestTransportTogether(t *testing.T) {
 	}
 	tr.Flush()
 	tr.senders.Wait()
-	if got := tr.Figures()[0]; got.Sent != 10 || got.Bodies != 1 {
+	if got := tr.Stats()[0]; got.Sent != 10 || got.Bodies != 1 {
 		t.Errorf("%d messages in %d bodies, want 10 in 1", got.Sent, got.Bodies)
 	}
 	tr.Close(time.Second)
@@ -179,7 +179,7 @@ func TestLinkStale(t *testing.T) {
 	if got := p.stats(); got.Sent != 2 || got.Dropped != 0 {
 		t.Errorf("%d delivered, %d lost; want 2, 0", got.Sent, got.Dropped)
 	}
-	p.closeIdle()
+	p.closeConnIfIdle()
 	if p.link.conn != nil {
 		t.Error("a connection that rests too long stays open")
 	}
@@ -233,7 +233,7 @@ func TestPeerQueueBytes(t *testing.T) {
 	p := &peer{}
 	big := &wire.Message{From: 1, To: 2, Body: &wire.Batch{Writes: []store.Version{{Value: make([]byte, maxQueuedBytes/4)}}}}
 	for i := range 10 {
-		if call := p.push(big); call != (i == 0) || call && !p.start() {
+		if call := p.enqueue(big); call != (i == 0) || call && !p.wakeOrClaimSender() {
 			t.Errorf("push %d wants a sender: %v", i, call)
 		}
 	}
@@ -241,11 +241,11 @@ func TestPeerQueueBytes(t *testing.T) {
 		t.Errorf("%d queued, %d bytes, dropped %d", len(p.queue), p.bytes, p.dropped)
 	}
 	huge := &wire.Message{From: 1, To: 2, Body: &wire.Forward{Value: make([]byte, 2*maxQueuedBytes)}}
-	p.push(huge)
-	if !p.take() || len(p.batch) != 1 || p.batch[0].message != huge {
+	p.enqueue(huge)
+	if !p.takeQueue() || len(p.batch) != 1 || p.batch[0].message != huge {
 		t.Error("a message above the bound is not kept alone")
 	}
-	if p.take() || !p.stopIfEmpty() || !p.retire() || p.bytes != 0 {
+	if p.takeQueue() || !p.stopIfEmpty() || !p.releaseIfIdle() || p.bytes != 0 {
 		t.Error("an empty queue keeps its sender")
 	}
 }
@@ -289,7 +289,7 @@ func TestTransportFollows(t *testing.T) {
 	rest := func() { // simulate the idle timeout
 		for _, address := range []string{stays, goes} {
 			if p := peer(address); p != nil {
-				p.idleExpired()
+				p.onIdleTimeout()
 			}
 		}
 	}
@@ -299,19 +299,19 @@ func TestTransportFollows(t *testing.T) {
 	if len(received) != 2 || peer(goes) != first {
 		t.Fatalf("%d received, the peer is %v", len(received), peer(goes))
 	}
-	tr.Follow([]string{stays, goes})
+	tr.SetMembers([]string{stays, goes})
 	both()
-	tr.Follow([]string{stays})
+	tr.SetMembers([]string{stays})
 	tr.send(goes, heartbeat(3))
 	tr.senders.Wait()
 	rest()
-	if len(received) != 5 || peer(goes) != nil || peer(stays) == nil || len(tr.Figures()) != 1 {
-		t.Errorf("%d received; peers %v", len(received), tr.Figures())
+	if len(received) != 5 || peer(goes) != nil || peer(stays) == nil || len(tr.Stats()) != 1 {
+		t.Errorf("%d received; peers %v", len(received), tr.Stats())
 	}
 	for deadline := time.Now().Add(5 * time.Second); open.Load() > 0 && time.Now().Before(deadline); {
 		time.Sleep(time.Millisecond)
 	}
-	if open.Load() != 0 { // idleExpired closes idle connections to members too
+	if open.Load() != 0 { // onIdleTimeout closes idle connections to members too
 		t.Errorf("%d connections are open", open.Load())
 	}
 	tr.send(goes, heartbeat(4)) // a response to a non-member
@@ -319,7 +319,7 @@ func TestTransportFollows(t *testing.T) {
 	if p := peer(goes); p == nil || !p.nonMember {
 		t.Errorf("the peer is %+v", p)
 	}
-	tr.Follow([]string{stays, goes})
+	tr.SetMembers([]string{stays, goes})
 	rest()
 	if p := peer(goes); p == nil || p.nonMember {
 		t.Errorf("a member is forgotten: %+v", p)
@@ -347,7 +347,7 @@ func TestFrames(t *testing.T) {
 	all := func(int64) bool { return true }
 	in := &frameReader{reader: bufio.NewReader(bytes.NewReader(body))}
 	for i := range uint64(3) {
-		frame, err := in.next(all)
+		frame, err := in.readFrame(all)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -355,12 +355,12 @@ func TestFrames(t *testing.T) {
 			t.Errorf("frame %d: %+v, %v", i, message, err)
 		}
 	}
-	if _, err := in.next(all); !errors.Is(err, io.EOF) {
+	if _, err := in.readFrame(all); !errors.Is(err, io.EOF) {
 		t.Errorf("at the end: %v", err)
 	}
 	for _, bad := range []string{"\x00", "\x00\x00\x00\x01", "\x04\x00\x00\x01", "\xff\xff\xff\xff", "\x00\x00\x00\x02a"} {
 		in := &frameReader{reader: bufio.NewReader(strings.NewReader(bad)), large: new(bytes.Buffer)}
-		if _, err := in.next(all); !errors.Is(err, errFrame) {
+		if _, err := in.readFrame(all); !errors.Is(err, errFrame) {
 			t.Errorf("%q: %v", bad, err)
 		}
 		if in.large.Cap() > 1<<10 {

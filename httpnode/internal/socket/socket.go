@@ -4,24 +4,24 @@
 // idle period wakes the runtime's monitor thread (sysmon), which then polls every 20 µs and hands the processor of a
 // slow call to another thread. A node that serves bursts from its peers spends a third of its time on this.
 //
-// socket_linux.go has the system calls. On other systems connections are left unchanged (socket_other.go). They also
-// are under the race detector, which derives the order of events from Go's own calls.
+// socket_linux.go has the system calls. On other systems, connections are left unchanged (socket_other.go). The same
+// holds under the race detector, which needs Go's own system calls to see the order of events.
 package socket
 
 import "net"
 
-// Offerer is a connection that supports non-blocking writes.
-type Offerer interface {
-	// Offer writes as much of p as the kernel accepts immediately. On an error it returns 0 and leaves the error for
+// NonBlockingWriter is a connection that supports non-blocking writes.
+type NonBlockingWriter interface {
+	// TryWrite writes as much of p as the kernel accepts immediately. On an error it returns 0 and leaves the error for
 	// the next Write.
-	Offer(p []byte) (n int)
+	TryWrite(p []byte) (n int)
 }
 
-// Quick returns a connection that behaves like conn but uses raw system calls where possible. For a TCP connection on
-// Linux, the result is an Offerer.
-func Quick(conn net.Conn) net.Conn {
+// WithRawSyscalls returns a connection that behaves like conn but uses raw system calls where possible. For a TCP
+// connection on Linux, the result is an NonBlockingWriter.
+func WithRawSyscalls(conn net.Conn) net.Conn {
 	if tcp, ok := conn.(*net.TCPConn); ok {
-		return quick(tcp)
+		return wrapTCPConn(tcp)
 	}
 	return conn
 }

@@ -18,21 +18,21 @@ import (
 // raw call.
 const maxSyscallBytes = 256 << 10
 
-// maxStreak is how many consecutive reads may bypass the runtime. The next read is an ordinary one and wakes the
-// monitor thread, which is the only thing that preempts a goroutine that never blocks.
-const maxStreak = 16
+// maxConsecutiveRawReads is how many consecutive reads may bypass the runtime. The next read is an ordinary one and
+// wakes the monitor thread, which is the only thing that preempts a goroutine that never blocks.
+const maxConsecutiveRawReads = 16
 
-type conn struct {
+type rawSyscallConn struct {
 	*net.TCPConn
 	raw     syscall.RawConn
-	in, out direction
+	in, out transferState
 }
 
-// direction holds the state for either the reads or the writes of a connection.
-type direction struct {
+// transferState holds the state for either the reads or the writes of a connection.
+type transferState struct {
 	mu       sync.Mutex
 	trap     uintptr
-	try      func(fd uintptr) (done bool) // d.call, bound once because a method value allocates
+	try      func(fd uintptr) (done bool) // d.trySyscall, bound once because a method value allocates
 	p        []byte
 	blocking bool
 	n        int
@@ -40,17 +40,17 @@ type direction struct {
 	streak   int // reads since the last one that had to wait
 }
 
-func quick(tcp *net.TCPConn) net.Conn {
+func wrapTCPConn(tcp *net.TCPConn) net.Conn {
 	raw, err := tcp.SyscallConn()
 	if err != nil {
 		return tcp
 	}
-	c := &conn{TCPConn: tcp, raw: raw, in: direction{trap: unix.SYS_RECVFROM}, out: direction{trap: unix.SYS_SENDTO}}
-	c.in.try, c.out.try = c.in.call, c.out.call
+	c := &rawSyscallConn{TCPConn: tcp, raw: raw, in: transferState{trap: unix.SYS_RECVFROM}, out: transferState{trap: unix.SYS_SENDTO}}
+	c.in.try, c.out.try = c.in.trySyscall, c.out.trySyscall
 	return c
 }
 
-func (d *direction) call(fd uintptr) (done bool) {
+func (d *transferState) trySyscall(fd uintptr) (done bool) {
 	for {
 		n, _, errno := syscall.RawSyscall6(d.trap, fd, uintptr(unsafe.Pointer(&d.p[0])), uintptr(min(len(d.p), maxSyscallBytes)), 0, 0, 0)
 		if d.errno = errno; errno == 0 {
@@ -67,8 +67,8 @@ func (d *direction) call(fd uintptr) (done bool) {
 }
 
 // transfer reads or writes some bytes of p, which must not be empty. The caller holds d.mu.
-func (c *conn) transfer(d *direction, p []byte, waits bool) (n int, err error) {
-	d.p, d.blocking, d.n, d.errno = p, waits, 0, 0
+func (c *rawSyscallConn) transfer(d *transferState, p []byte, blocking bool) (n int, err error) {
+	d.p, d.blocking, d.n, d.errno = p, blocking, 0, 0
 	op := "read"
 	if d == &c.in {
 		err = c.raw.Read(d.try)
@@ -86,13 +86,13 @@ func (c *conn) transfer(d *direction, p []byte, waits bool) (n int, err error) {
 	return 0, &net.OpError{Op: op, Net: "tcp", Source: c.LocalAddr(), Addr: c.RemoteAddr(), Err: err}
 }
 
-func (c *conn) Read(p []byte) (int, error) {
+func (c *rawSyscallConn) Read(p []byte) (int, error) {
 	if len(p) == 0 {
 		return c.TCPConn.Read(p)
 	}
 	c.in.mu.Lock()
 	defer c.in.mu.Unlock()
-	if c.in.streak++; c.in.streak > maxStreak {
+	if c.in.streak++; c.in.streak > maxConsecutiveRawReads {
 		c.in.streak = 0
 		return c.TCPConn.Read(p)
 	}
@@ -103,7 +103,7 @@ func (c *conn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func (c *conn) Write(p []byte) (n int, err error) {
+func (c *rawSyscallConn) Write(p []byte) (n int, err error) {
 	c.out.mu.Lock()
 	defer c.out.mu.Unlock()
 	for n < len(p) && err == nil {
@@ -114,7 +114,7 @@ func (c *conn) Write(p []byte) (n int, err error) {
 	return n, err
 }
 
-func (c *conn) Offer(p []byte) (n int) {
+func (c *rawSyscallConn) TryWrite(p []byte) (n int) {
 	if len(p) == 0 || !c.out.mu.TryLock() {
 		return 0
 	}

@@ -4,4 +4,4 @@ package socket
 
 import "net"
 
-func quick(tcp *net.TCPConn) net.Conn { return tcp }
+func wrapTCPConn(tcp *net.TCPConn) net.Conn { return tcp }

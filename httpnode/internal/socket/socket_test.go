@@ -33,11 +33,11 @@ func pair(t *testing.T) (near net.Conn, far *net.TCPConn) {
 // TestEcho sends more data than the kernel's buffers hold, in both directions at once.
 func TestEcho(t *testing.T) {
 	near, far := pair(t)
-	c := Quick(near)
+	c := WithRawSyscalls(near)
 	sent := make([]byte, 24<<20)
 	rand.Read(sent)
 	go func() {
-		echo := Quick(far)
+		echo := WithRawSyscalls(far)
 		_, _ = io.Copy(struct{ io.Writer }{echo}, struct{ io.Reader }{echo}) // an error shows up in the echoed data
 		echo.Close()
 	}()
@@ -59,7 +59,7 @@ func TestSameErrors(t *testing.T) {
 		"deadline": func(near net.Conn, _ *net.TCPConn) error { return near.SetDeadline(time.Now().Add(time.Millisecond)) },
 	} {
 		var results [2]string
-		for i, wrap := range []func(net.Conn) net.Conn{Quick, func(c net.Conn) net.Conn { return c }} {
+		for i, wrap := range []func(net.Conn) net.Conn{WithRawSyscalls, func(c net.Conn) net.Conn { return c }} {
 			near, far := pair(t)
 			c := wrap(near)
 			if err := trouble(c, far); err != nil {

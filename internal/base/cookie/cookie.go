@@ -14,23 +14,25 @@ import (
 )
 
 const (
-	prefix = "sequitur-"
-	// nameSuffixLen is the number of trailing token characters, which encode the MAC, that go into the cookie's name.
+	namePrefix = "sequitur-"
+	// nameSuffixLen is the number of characters from the end of a token that go into its cookie's name. They encode the
+	// token's MAC, so they differ between tokens.
 	nameSuffixLen = 11
-	// MaxToken is the longest token that fits: browsers keep up to 4,096 bytes of a cookie, its attributes included.
-	MaxToken = 4000
-	// maxDeleted limits the cookies that one response deletes, at 54 bytes each. By default nginx fails with 502 if the headers of a
-	// response exceed 4 KiB, and the client would then never get rid of its cookies.
+	// MaxTokenLength is the longest token that fits: browsers keep up to 4,096 bytes of a cookie, its attributes
+	// included.
+	MaxTokenLength = 4000
+	// maxDeleted limits how many cookies one response deletes; each takes 54 bytes of header. By default nginx fails
+	// with 502 if the headers of a response exceed 4 KiB, and the client would then never get rid of its cookies.
 	maxDeleted = 32
 )
 
-// Sent returns the tokens that came with a request as cookies.
-func Sent(r *http.Request) (tokens []string) {
+// RequestTokens returns the tokens that came with a request as cookies.
+func RequestTokens(r *http.Request) (tokens []string) {
 	if len(r.Header["Cookie"]) == 0 {
 		return nil
 	}
 	for _, cookie := range r.Cookies() {
-		if strings.HasPrefix(cookie.Name, prefix) && cookie.Name == name(cookie.Value) {
+		if strings.HasPrefix(cookie.Name, namePrefix) && cookie.Name == nameForToken(cookie.Value) {
 			tokens = append(tokens, cookie.Value)
 		}
 	}
@@ -38,21 +40,22 @@ func Sent(r *http.Request) (tokens []string) {
 }
 
 // optInCookie is the name of the cookie that marks a client that uses cookie sessions but may have no token yet.
-const optInCookie = prefix + "session"
+const optInCookie = namePrefix + "session"
 
-// Wants reports whether the client keeps its session in cookies, whether or not they are valid.
-func Wants(r *http.Request) bool {
-	return len(r.Header["Cookie"]) > 0 && slices.ContainsFunc(r.Cookies(), func(c *http.Cookie) bool { return strings.HasPrefix(c.Name, prefix) })
+// UsesCookieSession reports whether the request has any of this package's cookies, valid or not, which means that the
+// client keeps its session in cookies.
+func UsesCookieSession(r *http.Request) bool {
+	return len(r.Header["Cookie"]) > 0 && slices.ContainsFunc(r.Cookies(), func(c *http.Cookie) bool { return strings.HasPrefix(c.Name, namePrefix) })
 }
 
-// Begin sets the cookie that makes the client keep its session in cookies from now on.
-func Begin(header http.Header, r *http.Request) {
-	header.Add("Set-Cookie", optInCookie+"=cookie"+attributes(r))
+// SetOptInCookie sets the cookie that makes the client keep its session in cookies from now on.
+func SetOptInCookie(header http.Header, r *http.Request) {
+	header.Add("Set-Cookie", optInCookie+"=cookie"+cookieAttributes(r))
 }
 
-// attributes returns the cookie attributes for the client that sent r. If the client uses TLS, the cookie is Secure.
-// Behind a proxy, X-Forwarded-Proto indicates whether it does.
-func attributes(r *http.Request) string {
+// cookieAttributes returns the cookie attributes for the client that sent r. If the client uses TLS, the cookie is
+// Secure. Behind a proxy, X-Forwarded-Proto indicates whether it does.
+func cookieAttributes(r *http.Request) string {
 	const always = "; Path=/; HttpOnly; SameSite=Lax"
 	scheme, _, _ := strings.Cut(r.Header.Get("X-Forwarded-Proto"), ",")
 	if strings.EqualFold(scheme, "https") || scheme == "" && r.TLS != nil {
@@ -61,15 +64,16 @@ func attributes(r *http.Request) string {
 	return always
 }
 
-// Keep sets cookies for tokens and deletes those for sent, the tokens of the request, which tokens must cover. If a
-// token is too long for a cookie, Keep leaves all cookies unchanged.
-func Keep(header http.Header, r *http.Request, tokens, sent []string) {
-	if slices.ContainsFunc(tokens, func(token string) bool { return len(token) > MaxToken }) {
+// ReplaceTokens adds response headers that store tokens in cookies and delete the cookies for sent, the tokens that
+// came with the request. The new tokens must cover the sent ones. If a token is too long for a cookie, ReplaceTokens
+// leaves all cookies unchanged.
+func ReplaceTokens(header http.Header, r *http.Request, tokens, sent []string) {
+	if slices.ContainsFunc(tokens, func(token string) bool { return len(token) > MaxTokenLength }) {
 		return
 	}
 	for _, token := range tokens {
 		if !slices.Contains(sent, token) {
-			header.Add("Set-Cookie", name(token)+"="+token+attributes(r))
+			header.Add("Set-Cookie", nameForToken(token)+"="+token+cookieAttributes(r))
 		}
 	}
 	covered := slices.DeleteFunc(slices.Clone(sent), func(old string) bool { return slices.Contains(tokens, old) })
@@ -79,8 +83,8 @@ func Keep(header http.Header, r *http.Request, tokens, sent []string) {
 		covered = slices.Concat(covered[first:], covered[:first])[:maxDeleted]
 	}
 	for _, old := range covered {
-		header.Add("Set-Cookie", name(old)+"=; Path=/; Max-Age=0")
+		header.Add("Set-Cookie", nameForToken(old)+"=; Path=/; Max-Age=0")
 	}
 }
 
-func name(token string) string { return prefix + token[max(0, len(token)-nameSuffixLen):] }
+func nameForToken(token string) string { return namePrefix + token[max(0, len(token)-nameSuffixLen):] }

@@ -31,7 +31,7 @@ func TestNothingIsForgotten(t *testing.T) {
 				for _, cookie := range kept.Cookies(at) {
 					r.AddCookie(cookie)
 				}
-				inFlight = append(inFlight, Sent(r))
+				inFlight = append(inFlight, RequestTokens(r))
 				continue
 			}
 			i := rapid.IntRange(0, len(inFlight)-1).Draw(t, "which")
@@ -47,7 +47,7 @@ func TestNothingIsForgotten(t *testing.T) {
 				}
 			}
 			header := http.Header{}
-			Keep(header, new(http.Request), tokensOf(seen), covered)
+			ReplaceTokens(header, new(http.Request), tokensOf(seen), covered)
 			kept.SetCookies(at, (&http.Response{Header: header}).Cookies())
 			for c := range seen {
 				received[c] = true
@@ -94,11 +94,11 @@ func TestKeep(t *testing.T) {
 		{[]string{one}, nil, []string{"sequitur--this-store=" + one + "; Path=/; HttpOnly; SameSite=Lax"}},
 		{[]string{one}, []string{one}, nil},
 		{[]string{one}, []string{two, one}, []string{"sequitur-token-of-it=; Path=/; Max-Age=0"}},
-		{[]string{two, strings.Repeat("x", MaxToken+1)}, []string{one}, nil},
+		{[]string{two, strings.Repeat("x", MaxTokenLength+1)}, []string{one}, nil},
 		{nil, []string{one}, []string{"sequitur--this-store=; Path=/; Max-Age=0"}},
 	} {
 		header := http.Header{}
-		Keep(header, new(http.Request), test.tokens, test.covered)
+		ReplaceTokens(header, new(http.Request), test.tokens, test.covered)
 		if got := header["Set-Cookie"]; !slices.Equal(got, test.want) {
 			t.Errorf("%.50q in place of %v: %q, want %q", test.tokens, test.covered, got, test.want)
 		}
@@ -114,7 +114,7 @@ func TestBurst(t *testing.T) {
 	at := &url.URL{Scheme: "http", Host: "store", Path: "/"}
 	respond := func(n int, sent []string) {
 		header := http.Header{}
-		Keep(header, new(http.Request), []string{fmt.Sprintf("%060d", n)}, sent)
+		ReplaceTokens(header, new(http.Request), []string{fmt.Sprintf("%060d", n)}, sent)
 		var text strings.Builder
 		if err := header.Write(&text); err != nil || text.Len() > 2048 {
 			t.Fatalf("response %d has %d bytes of cookies, want at most 2048: %v", n, text.Len(), err)
@@ -147,7 +147,7 @@ func TestBurst(t *testing.T) {
 // TestSent checks that unrelated and damaged cookies are ignored.
 func TestSent(t *testing.T) {
 	r := &http.Request{Header: http.Header{"Cookie": {`id=3; sequitur--this-store=a-token-of-this-store; sequitur-x=y`, "sequitur--this-store=changed"}}}
-	if got := Sent(r); !slices.Equal(got, []string{"a-token-of-this-store"}) {
+	if got := RequestTokens(r); !slices.Equal(got, []string{"a-token-of-this-store"}) {
 		t.Errorf("sent: %q", got)
 	}
 }
@@ -160,7 +160,7 @@ func TestSecure(t *testing.T) {
 	}{{"http://a/", "", false}, {"https://a/", "", true}, {"http://a/", "HTTPS, http", true}, {"https://a/", "http", false}} {
 		r, header := httptest.NewRequest(http.MethodGet, test.url, nil), http.Header{}
 		r.Header.Set("X-Forwarded-Proto", test.forwarded)
-		if Keep(header, r, []string{"token"}, nil); strings.HasSuffix(header.Get("Set-Cookie"), "; Secure") != test.secure {
+		if ReplaceTokens(header, r, []string{"token"}, nil); strings.HasSuffix(header.Get("Set-Cookie"), "; Secure") != test.secure {
 			t.Errorf("%+v: %q", test, header)
 		}
 	}

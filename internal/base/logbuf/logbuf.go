@@ -14,150 +14,150 @@ const (
 	drainTimeout = 300 * time.Millisecond // for writing the last lines
 )
 
-// Logger returns a logger that writes to the handler of logger without blocking. A logger that is already spooled is
-// returned unchanged.
-func Logger(logger *slog.Logger) *slog.Logger {
+// NonBlocking returns a logger that queues its records, and writes them to the handler of logger in the background. If
+// logger already does so, it is returned unchanged.
+func NonBlocking(logger *slog.Logger) *slog.Logger {
 	if queueOf(logger) != nil {
 		return logger
 	}
 	h := logger.Handler()
-	return slog.New(handler{Handler: h, queue: &queue{handler: h}})
+	return slog.New(queueingHandler{Handler: h, queue: &lineQueue{handler: h}})
 }
 
-// Lost returns the number of lines that logger, and the loggers derived from it, could not write.
-func Lost(logger *slog.Logger) uint64 {
-	s := queueOf(logger)
-	if s == nil {
+// DroppedLines returns the number of lines that logger, and the loggers derived from it, could not write.
+func DroppedLines(logger *slog.Logger) uint64 {
+	q := queueOf(logger)
+	if q == nil {
 		return 0
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.lost
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.lost
 }
 
 // Drain waits briefly for queued lines to be written. It returns immediately if an earlier call timed out and the
 // output is still stuck.
 func Drain(logger *slog.Logger) {
-	if s := queueOf(logger); s != nil {
-		s.drain()
+	if q := queueOf(logger); q != nil {
+		q.drain()
 	}
 }
 
-func queueOf(logger *slog.Logger) *queue {
-	h, _ := logger.Handler().(handler)
+func queueOf(logger *slog.Logger) *lineQueue {
+	h, _ := logger.Handler().(queueingHandler)
 	return h.queue
 }
 
-// handler queues records for the wrapped handler, which carries the logger's attributes.
-type handler struct {
+// queueingHandler queues records for the wrapped handler, which carries the logger's attributes.
+type queueingHandler struct {
 	slog.Handler
-	queue *queue
+	queue *lineQueue
 }
 
 // Handle implements slog.Handler.
-func (h handler) Handle(ctx context.Context, record slog.Record) error {
-	h.queue.add(line{ctx: context.WithoutCancel(ctx), handler: h.Handler, record: record.Clone()})
+func (h queueingHandler) Handle(ctx context.Context, record slog.Record) error {
+	h.queue.add(queuedLine{ctx: context.WithoutCancel(ctx), handler: h.Handler, record: record.Clone()})
 	return nil
 }
 
 // WithAttrs implements slog.Handler.
-func (h handler) WithAttrs(attributes []slog.Attr) slog.Handler {
-	return handler{Handler: h.Handler.WithAttrs(attributes), queue: h.queue}
+func (h queueingHandler) WithAttrs(attributes []slog.Attr) slog.Handler {
+	return queueingHandler{Handler: h.Handler.WithAttrs(attributes), queue: h.queue}
 }
 
 // WithGroup implements slog.Handler.
-func (h handler) WithGroup(name string) slog.Handler {
-	return handler{Handler: h.Handler.WithGroup(name), queue: h.queue}
+func (h queueingHandler) WithGroup(name string) slog.Handler {
+	return queueingHandler{Handler: h.Handler.WithGroup(name), queue: h.queue}
 }
 
-// line is a queued record, or a placeholder for dropped ones.
-type line struct {
+// queuedLine is a queued record, or a placeholder for dropped ones.
+type queuedLine struct {
 	ctx     context.Context //nolint:containedctx // the handler may want its values
 	handler slog.Handler
 	record  slog.Record
 	dropped uint64
 }
 
-// queue holds lines, with a writer goroutine that runs while the queue is not empty.
-type queue struct {
-	handler    slog.Handler // without attributes
+// lineQueue holds lines, with a writer goroutine that runs while the queue is not empty.
+type lineQueue struct {
+	handler    slog.Handler // the original handler, used to report dropped lines
 	unreported uint64       // lost lines not yet logged; owned by the goroutine
 
 	mu    sync.Mutex
-	lines []line
-	lost  uint64        // total
+	lines []queuedLine
+	lost  uint64        // total number of lines dropped or not written
 	idle  chan struct{} // closed when the goroutine exits; nil if none is running
 	stuck chan struct{} // the idle channel on which drain timed out
 }
 
-func (s *queue) add(l line) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.lines) >= maxQueued {
-		if s.lines[len(s.lines)-1].dropped == 0 {
-			s.lines = append(s.lines, line{})
+func (q *lineQueue) add(l queuedLine) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if len(q.lines) >= maxQueued {
+		if q.lines[len(q.lines)-1].dropped == 0 {
+			q.lines = append(q.lines, queuedLine{})
 		}
-		s.lines[len(s.lines)-1].dropped++
-		s.lost++
+		q.lines[len(q.lines)-1].dropped++
+		q.lost++
 		return
 	}
-	s.lines = append(s.lines, l)
-	if s.idle == nil {
-		s.idle = make(chan struct{})
-		go s.write()
+	q.lines = append(q.lines, l)
+	if q.idle == nil {
+		q.idle = make(chan struct{})
+		go q.writeLines()
 	}
 }
 
-// write writes lines until the queue is empty. After a gap it logs the number of lost lines, as soon as the output
+// writeLines writes lines until the queue is empty. If lines were dropped, it logs their number as soon as the output
 // works again.
-func (s *queue) write() {
-	for l, more := s.next(); more; l, more = s.next() {
-		s.unreported += l.dropped
-		if s.unreported > 0 && s.report() == nil {
-			s.unreported = 0
+func (q *lineQueue) writeLines() {
+	for l, more := q.popLine(); more; l, more = q.popLine() {
+		q.unreported += l.dropped
+		if q.unreported > 0 && q.logDroppedCount() == nil {
+			q.unreported = 0
 		}
-		if l.dropped == 0 && (s.unreported > 0 || l.handler.Handle(l.ctx, l.record) != nil) {
-			s.unreported++
-			s.mu.Lock()
-			s.lost++
-			s.mu.Unlock()
+		if l.dropped == 0 && (q.unreported > 0 || l.handler.Handle(l.ctx, l.record) != nil) {
+			q.unreported++
+			q.mu.Lock()
+			q.lost++
+			q.mu.Unlock()
 		}
 	}
 }
 
-// next removes the oldest line. If more is false, the goroutine must exit.
-func (s *queue) next() (l line, more bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.lines) == 0 {
-		s.lines = nil
-		close(s.idle)
-		s.idle = nil
-		return line{}, false
+// popLine removes and returns the oldest line. If the queue is empty, more is false and the writer goroutine must exit.
+func (q *lineQueue) popLine() (l queuedLine, more bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if len(q.lines) == 0 {
+		q.lines = nil
+		close(q.idle)
+		q.idle = nil
+		return queuedLine{}, false
 	}
-	l, s.lines[0] = s.lines[0], line{}
-	s.lines = s.lines[1:]
+	l, q.lines[0] = q.lines[0], queuedLine{}
+	q.lines = q.lines[1:]
 	return l, true
 }
 
-func (s *queue) report() error {
+func (q *lineQueue) logDroppedCount() error {
 	record := slog.NewRecord(time.Now(), slog.LevelError, "log lines were dropped because the log could not be written", 0)
-	record.AddAttrs(slog.Uint64("lines", s.unreported))
-	return s.handler.Handle(context.Background(), record)
+	record.AddAttrs(slog.Uint64("lines", q.unreported))
+	return q.handler.Handle(context.Background(), record)
 }
 
-func (s *queue) drain() {
-	s.mu.Lock()
-	idle, stuck := s.idle, s.stuck
-	s.mu.Unlock()
+func (q *lineQueue) drain() {
+	q.mu.Lock()
+	idle, stuck := q.idle, q.stuck
+	q.mu.Unlock()
 	if idle == nil || idle == stuck {
 		return
 	}
 	select {
 	case <-idle:
 	case <-time.After(drainTimeout):
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.stuck = idle
+		q.mu.Lock()
+		defer q.mu.Unlock()
+		q.stuck = idle
 	}
 }

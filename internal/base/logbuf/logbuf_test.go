@@ -39,7 +39,7 @@ func (r *reader) messages() []string {
 
 func newLogger() (*slog.Logger, *reader) {
 	r := new(reader)
-	return Logger(slog.New(slog.NewTextHandler(r, nil))), r
+	return NonBlocking(slog.New(slog.NewTextHandler(r, nil))), r
 }
 
 const missing = `"log lines were dropped because the log could not be written" lines=`
@@ -49,7 +49,7 @@ func want(t *testing.T, logger *slog.Logger, lost uint64, got []string, lines ..
 	if fmt.Sprintf("%q", got) != fmt.Sprintf("%q", lines) {
 		t.Errorf("the log has %q, want %q", got, lines)
 	}
-	if n := Lost(logger); n != lost {
+	if n := DroppedLines(logger); n != lost {
 		t.Errorf("%d lines are lost, want %d", n, lost)
 	}
 }
@@ -65,7 +65,7 @@ func TestPausedReader(t *testing.T) {
 		for i := range maxQueued + 17 {
 			logger.With("node", "a").WithGroup("g").Info("line", "i", i)
 		}
-		if n := Lost(logger); n != 17 {
+		if n := DroppedLines(logger); n != 17 {
 			t.Errorf("%d lines are lost, want 17", n)
 		}
 		Drain(logger)
@@ -106,7 +106,7 @@ func TestBrokenReader(t *testing.T) {
 // TestOneBuffer checks that Logger does not wrap a spooled logger again.
 func TestOneBuffer(t *testing.T) {
 	logger, _ := newLogger()
-	if child := logger.With("node", "a"); Logger(child) != child || queueOf(child) != queueOf(logger) {
+	if child := logger.With("node", "a"); NonBlocking(child) != child || queueOf(child) != queueOf(logger) {
 		t.Error("a second queue")
 	}
 }

@@ -123,7 +123,7 @@ func testBadInput(t *testing.T, d *driver) {
 func testSecuredCluster(t *testing.T, d *driver) {
 	dir, secret := t.TempDir(), auth.NewSecret()
 	file := func(text []byte) string {
-		path := filepath.Join(dir, auth.Hash(string(text))[10:20])
+		path := filepath.Join(dir, auth.HashSecret(string(text))[10:20])
 		must(t, os.WriteFile(path, text, 0o600))
 		return path
 	}
@@ -134,7 +134,7 @@ func testSecuredCluster(t *testing.T, d *driver) {
 		must(t, err)
 		listener, err := net.Listen("tcp", "127.0.0.1:0")
 		must(t, err)
-		clients := file([]byte("app " + auth.Hash(secret) + " read,write app/\n"))
+		clients := file([]byte("app " + auth.HashSecret(secret) + " read,write app/\n"))
 		node, err := httpnode.New(httpnode.Config{
 			Machine: core.Config{Address: listener.Addr().String()}, Listener: listener,
 			Doors: httpnode.Security{CertFile: file(cert), KeyFile: file(key), ClientsFile: clients},
