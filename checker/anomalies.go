@@ -27,21 +27,21 @@ const (
 	anomalyBytesPerTransaction = 700
 	anomalyBytesPerElement     = 300 // per element that was read but never appended
 
-	anomalySteps = 1 << 28 // default if Limits.Steps is 0
+	defaultAnomalySteps = 1 << 28 // default if Limits.Steps is 0
 )
 
-// anomalies is the result of findAnomalies.
-type anomalies struct {
+// anomalyResults holds the anomalies that findAnomalies found, and the reasons why a level remains undecided.
+type anomalyResults struct {
 	found   []Anomaly // the clearest first
-	weakest []Level   // for each of them: the weakest level that forbids it
+	weakest []Level   // for each anomaly: the weakest level that forbids it
 
 	// Reasons why a level is undecided even if no anomaly violates it. The first applies to all three levels, the
 	// second to snapshot isolation, the third to strict serializability. Empty means no such reason.
 	undecidedReason, snapshotReason, realTimeReason string
 }
 
-// verdict decides SnapshotIsolation, Serializable or StrictSerializable.
-func (a anomalies) verdict(level Level) Verdict {
+// verdictFor returns the verdict on level, which must be SnapshotIsolation, Serializable or StrictSerializable.
+func (a anomalyResults) verdictFor(level Level) Verdict {
 	v := Verdict{Level: level, Read: None, Stale: None, Newer: None}
 	if i := slices.IndexFunc(a.weakest, level.Implies); i >= 0 {
 		found := a.found[i]
@@ -62,42 +62,42 @@ func (a anomalies) verdict(level Level) Verdict {
 	return v
 }
 
-func (a *anomalies) add(anomaly Anomaly, weakest Level) {
+func (a *anomalyResults) add(anomaly Anomaly, weakest Level) {
 	a.found, a.weakest = append(a.found, anomaly), append(a.weakest, weakest)
 }
 
 // findAnomalies finds the anomalies of a history. If the history has only lists with unique elements, it finds every
 // anomaly that affects a verdict. Otherwise it finds only those that are certain.
-func findAnomalies(h History, limits Limits) anomalies {
+func findAnomalies(h History, limits Limits) anomalyResults {
 	// The graph's arcs, at most a dozen per operation, must be numbered in 31 bits.
-	n, most := len(h.Operations), min(limits.operations(), 1<<26)
+	n, most := len(h.Operations), min(limits.operationLimit(), 1<<26)
 	if n > most {
-		return anomalies{undecidedReason: "the history has " + plural(n, "operation") + ", and the limit is " +
-			decimal(int64(most)) + "; check a shorter one"}
+		return anomalyResults{undecidedReason: "the history has " + formatCount(n, "operation") + ", and the limit is " +
+			formatInt(int64(most)) + "; check a shorter one"}
 	}
 	transactions := h.Transactions()
 	need := int64(n)*anomalyBytesPerOperation + int64(len(transactions))*anomalyBytesPerTransaction
-	if need > limits.bytes() {
+	if need > limits.byteLimit() {
 		return anomaliesOutOfMemory(need)
 	}
 	x := newAnomalyFinder(h, transactions)
-	for _, ops := range x.byKey() {
-		if need := need + x.strayElements(ops)*anomalyBytesPerElement; need > limits.bytes() {
+	for _, ops := range x.operationsByKey() {
+		if need := need + x.maxUnappendedElements(ops)*anomalyBytesPerElement; need > limits.byteLimit() {
 			return anomaliesOutOfMemory(need)
 		}
-		x.examine(ops)
+		x.examineKey(ops)
 	}
-	x.addTailEdges()
+	x.addUnorderedWriteEdges()
 	x.addSessionEdges()
 	x.addTokenEdges()
 	x.addRealTimeEdges()
-	x.addNonCycles()
-	x.addCycles(x.graph.Tangles(), limits)
+	x.addNonCycleAnomalies()
+	x.addCycleAnomalies(x.graph.CyclicSubgraph(), limits)
 	return x.result
 }
 
-func anomaliesOutOfMemory(need int64) anomalies {
-	return anomalies{undecidedReason: "the search for anomalies may need " + decimal(need>>20+1) +
+func anomaliesOutOfMemory(need int64) anomalyResults {
+	return anomalyResults{undecidedReason: "the search for anomalies may need " + formatInt(need>>20+1) +
 		" MiB, which exceeds the memory limit; raise the limit or check a shorter history"}
 }
 
@@ -113,17 +113,17 @@ type anomalyFinder struct {
 	position []int32        // by append: its 1-based position in that list, or 0
 
 	graph     *adya.Graph
-	tails     []anomalyTail
+	unordered []unorderedWrites
 	nonCycles map[string]Anomaly // anomalies other than cycles, by name
-	result    anomalies
+	result    anomalyResults
 }
 
-// anomalyTail is a set of writes to one key that follow a known version, in an order that no read reveals.
-type anomalyTail struct {
-	last   int   // the append that they follow, or None
-	reads  []int // the reads of that version
-	writes []int // grouped by transaction
-	rivals bool  // whether to search for their order
+// unorderedWrites is a set of writes to one key that follow a known version, in an order that no read reveals.
+type unorderedWrites struct {
+	last        int   // the append that they follow, or None
+	reads       []int // the reads of that version
+	writes      []int // grouped by transaction
+	searchOrder bool  // whether to search for their order
 }
 
 func newAnomalyFinder(h History, transactions [][]int) *anomalyFinder {
@@ -142,8 +142,8 @@ func newAnomalyFinder(h History, transactions [][]int) *anomalyFinder {
 	return x
 }
 
-// byKey returns the operations of each key, grouped by transaction. It omits unacknowledged reads.
-func (x *anomalyFinder) byKey() [][]int {
+// operationsByKey returns the operations of each key, grouped by transaction. It omits unacknowledged reads.
+func (x *anomalyFinder) operationsByKey() [][]int {
 	var keys [][]int
 	numbers := make(map[string]int)
 	for _, ops := range x.transactions {
@@ -163,9 +163,9 @@ func (x *anomalyFinder) byKey() [][]int {
 	return keys
 }
 
-// strayElements returns an upper bound on the number of elements that the search stores for a key in addition to the
-// appended ones.
-func (x *anomalyFinder) strayElements(ops []int) (stray int64) {
+// maxUnappendedElements returns an upper bound on the number of elements in the list reads among ops that no append
+// accounts for. They need memory in addition to the appended elements.
+func (x *anomalyFinder) maxUnappendedElements(ops []int) (stray int64) {
 	var longest List
 	for _, i := range ops {
 		if list := x.ops[i].List; len(list.encoded) > len(longest.encoded) {
@@ -198,11 +198,11 @@ func (x *anomalyFinder) strayElements(ops []int) (stray int64) {
 	return stray
 }
 
-// examine derives the anomalies and dependency edges from the operations of one key.
-func (x *anomalyFinder) examine(ops []int) {
+// examineKey derives the anomalies and dependency edges from the operations of one key.
+func (x *anomalyFinder) examineKey(ops []int) {
 	listed := func(i int) bool { return x.ops[i].Kind == Append || x.ops[i].Kind == ReadList }
-	list := slices.ContainsFunc(ops, func(i int) bool { return listed(i) && !x.failed(i) })
-	register := slices.ContainsFunc(ops, func(i int) bool { return !listed(i) && !x.failed(i) })
+	list := slices.ContainsFunc(ops, func(i int) bool { return listed(i) && !x.hasFailed(i) })
+	register := slices.ContainsFunc(ops, func(i int) bool { return !listed(i) && !x.hasFailed(i) })
 	switch {
 	case list && register:
 		x.markUndecidable(ops[0], "is used as a list and as a register")
@@ -214,10 +214,11 @@ func (x *anomalyFinder) examine(ops []int) {
 	}
 }
 
-// markUndecidable records that the key of operation i prevents any level from being proved.
+// markUndecidable records that no isolation level can be proved to hold, because of the key of operation i. why
+// completes the sentence "the key x ...".
 func (x *anomalyFinder) markUndecidable(i int, why string) {
 	if x.result.undecidedReason == "" {
-		x.result.undecidedReason = "no violation was found, but the key " + anomalyText(x.ops[i].Key) + " " + why +
+		x.result.undecidedReason = "no violation was found, but the key " + quoteIfNeeded(x.ops[i].Key) + " " + why +
 			"; only lists with unique elements can prove that the level holds"
 	}
 }
@@ -226,20 +227,20 @@ func (x *anomalyFinder) markUndecidable(i int, why string) {
 func (x *anomalyFinder) countAnomaly(name string, explain func(*anomalyExplainer)) {
 	found, known := x.nonCycles[name]
 	if !known {
-		story := x.newExplainer()
-		explain(story)
-		found = story.anomaly(name)
+		explainer := x.newExplainer()
+		explain(explainer)
+		found = explainer.buildAnomaly(name)
 	}
 	found.Count++
 	x.nonCycles[name] = found
 }
 
-func (x *anomalyFinder) failed(i int) bool {
+func (x *anomalyFinder) hasFailed(i int) bool {
 	return x.ops[i].Outcome != Acknowledged && x.ops[i].Outcome != Indeterminate
 }
 
-// happened reports whether operation i definitely took effect. Call it only after all keys are examined.
-func (x *anomalyFinder) happened(i int) bool {
+// tookEffect reports whether operation i definitely took effect. Call it only after all keys are examined.
+func (x *anomalyFinder) tookEffect(i int) bool {
 	return x.ops[i].Outcome == Acknowledged || x.seenBy[x.owner[i]] != None
 }
 
@@ -253,7 +254,7 @@ func (x *anomalyFinder) markSeen(write, read int) {
 func (x *anomalyFinder) sameTransaction(i, j int) bool { return x.owner[i] == x.owner[j] }
 
 // eachTransaction splits the operations of a key by transaction and calls visit for each group.
-func (x *anomalyFinder) eachTransaction(ops []int, visit func(turn []int)) {
+func (x *anomalyFinder) eachTransaction(ops []int, visit func(group []int)) {
 	begin := 0
 	for i := range ops {
 		if i+1 == len(ops) || !x.sameTransaction(ops[i], ops[i+1]) {
@@ -263,26 +264,26 @@ func (x *anomalyFinder) eachTransaction(ops []int, visit func(turn []int)) {
 	}
 }
 
-// addTailEdges adds the edges into the writes of each tail. It must run after all keys are examined, because only
-// then is it known which of these writes took effect.
-func (x *anomalyFinder) addTailEdges() {
-	for _, tail := range x.tails {
-		writes := slices.DeleteFunc(tail.writes, func(i int) bool { return !x.happened(i) })
+// addUnorderedWriteEdges adds the dependency edges into the writes whose order no read reveals. It must run after all
+// keys are examined, because only then is it known which of these writes took effect.
+func (x *anomalyFinder) addUnorderedWriteEdges() {
+	for _, tail := range x.unordered {
+		writes := slices.DeleteFunc(tail.writes, func(i int) bool { return !x.tookEffect(i) })
 		writes = slices.CompactFunc(writes, x.sameTransaction)
 		if tail.last != None {
 			for _, write := range writes {
 				x.graph.Add(adya.WW, tail.last, write)
 			}
 		}
-		x.graph.Miss(tail.reads, writes)
-		if tail.rivals {
-			x.graph.Rivals(writes)
+		x.graph.AddAntiDependencies(tail.reads, writes)
+		if tail.searchOrder {
+			x.graph.AddUnorderedWrites(writes)
 		}
 	}
 }
 
-// addNonCycles adds the anomalies that are not cycles to the result, simplest first. Every level forbids them.
-func (x *anomalyFinder) addNonCycles() {
+// addNonCycleAnomalies adds the anomalies that are not cycles to the result, simplest first. Every level forbids them.
+func (x *anomalyFinder) addNonCycleAnomalies() {
 	for _, name := range []string{
 		anomalyGarbage, anomalyAborted, anomalyDirty, anomalyDuplicate, anomalyFuture,
 		anomalyIntermediate, anomalyInternal, anomalyIncompatible, anomalyLost,
@@ -293,16 +294,16 @@ func (x *anomalyFinder) addNonCycles() {
 	}
 }
 
-// addCycles adds the cycles to the result. If nothing found so far violates snapshot isolation, it also searches the
-// possible orders of the unordered writes, since each order may lead to a violation.
-func (x *anomalyFinder) addCycles(tangles adya.Tangles, limits Limits) {
-	for _, f := range tangles.Cycles() {
-		story := x.newExplainer()
-		story.cycle(f.Class, f.Cycle)
-		found := story.anomaly(f.Class.String())
+// addCycleAnomalies adds the cycles to the result. If nothing found so far violates snapshot isolation, it also
+// searches the possible orders of the unordered writes, since each order may lead to a violation.
+func (x *anomalyFinder) addCycleAnomalies(cyclic adya.CyclicSubgraph, limits Limits) {
+	for _, f := range cyclic.Cycles() {
+		explainer := x.newExplainer()
+		explainer.explainCycle(f.Class, f.Cycle)
+		found := explainer.buildAnomaly(f.Class.String())
 		found.Count = f.Count
 		switch {
-		case f.Class.Reach != adya.Data:
+		case f.Class.Scope != adya.Data:
 			x.result.add(found, StrictSerializable)
 		case f.Class.Shape == adya.G2:
 			x.result.add(found, Serializable)
@@ -315,12 +316,12 @@ func (x *anomalyFinder) addCycles(tangles adya.Tangles, limits Limits) {
 	}
 	steps := limits.Steps
 	if steps <= 0 {
-		steps = anomalySteps
+		steps = defaultAnomalySteps
 	}
-	cases, decided := tangles.Arrange(steps)
+	cases, decided := cyclic.FindWriteOrder(steps)
 	if !decided {
 		x.result.snapshotReason = "the search for an order of the unobserved writes ran out of steps; " +
-			"raise the limit of " + decimal(steps) + ", or read every key at the end"
+			"raise the limit of " + formatInt(steps) + ", or read every key at the end"
 	}
 	if cases == nil {
 		return
@@ -329,9 +330,9 @@ func (x *anomalyFinder) addCycles(tangles adya.Tangles, limits Limits) {
 	for _, cycle := range cases {
 		class.Shape = max(class.Shape, adya.Classify(cycle).Shape)
 	}
-	story := x.newExplainer()
-	story.alternatives(cases)
-	found := story.anomaly(class.String())
+	explainer := x.newExplainer()
+	explainer.explainAlternativeCycles(cases)
+	found := explainer.buildAnomaly(class.String())
 	found.Count = 1
 	x.result.add(found, SnapshotIsolation)
 }

@@ -112,17 +112,17 @@ func (b anomalyBrute) mayStart(t int, m anomalyMoment) bool {
 
 func (b anomalyBrute) precedes(i, j int) bool {
 	x, y := b.h.Operations[i], b.h.Operations[j]
-	origin, known := b.h.origins()[y.After]
+	origin, known := b.h.tokenOrigins()[y.After]
 	return x.Outcome == Acknowledged && (x.Session == y.Session && i < j ||
 		x.Returned != 0 && x.Returned < y.Invoked ||
 		known && int(origin) == i)
 }
 
 // anomalyConfirm fails if the exhaustive search contradicts a verdict, or the history an edge.
-func anomalyConfirm(t *testing.T, h History, a anomalies) {
+func anomalyConfirm(t *testing.T, h History, a anomalyResults) {
 	t.Helper()
 	for _, level := range anomalyLevels() {
-		if v := a.verdict(level); v.Status != Undecided && v.OK() != anomalyExplains(h, level) {
+		if v := a.verdictFor(level); v.Status != Undecided && v.OK() != anomalyExplains(h, level) {
 			t.Fatalf("%v: %v, but the search says otherwise\n%s%s", level, v.Status, v.Story, anomalyNotation(h))
 		}
 	}

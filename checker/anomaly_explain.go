@@ -6,69 +6,73 @@ import (
 	"github.com/sequitur-kv/sequitur/checker/internal/adya"
 )
 
-func (s *anomalyExplainer) garbage(read int, text string) {
-	s.begin("a transaction read a value that was never written", read)
+func (s *anomalyExplainer) explainGarbageRead(read int, text string) {
+	s.setSummary("a transaction read a value that was never written", read)
 	s.marked[text] = true
-	s.addLine(s.read(read), ", but no transaction wrote ", anomalyText(text), " to ", s.key(read))
+	s.addLine(s.describeRead(read), ", but no transaction wrote ", quoteIfNeeded(text), " to ", s.formatKey(read))
 }
 
-func (s *anomalyExplainer) aborted(read, write int) {
-	s.begin("a transaction read a write of a failed transaction", write, read)
-	s.addLine(s.read(read), ", but only ", s.label(write), " ", s.wrote(write), ", and that transaction failed")
+func (s *anomalyExplainer) explainAbortedRead(read, write int) {
+	s.setSummary("a transaction read a write of a failed transaction", write, read)
+	s.addLine(s.describeRead(read), ", but only ", s.transactionLabel(write), " ", s.describeWrite(write),
+		", and that transaction failed")
 }
 
-func (s *anomalyExplainer) dirty(read, aborted, write int) {
-	s.begin("a transaction appended to a write of a failed transaction", aborted, write, read)
-	s.addLine(s.read(read), ": ", s.label(write), " appended ", s.written(write), " to a list with the ",
-		s.written(aborted), " of ", s.label(aborted), ", which failed")
+// explainDirtyUpdate explains a list in which a committed append follows an element of a failed transaction.
+func (s *anomalyExplainer) explainDirtyUpdate(read, aborted, write int) {
+	s.setSummary("a transaction appended to a write of a failed transaction", aborted, write, read)
+	s.addLine(s.describeRead(read), ": ", s.transactionLabel(write), " appended ", s.formatWrittenValue(write),
+		" to a list with the ", s.formatWrittenValue(aborted), " of ", s.transactionLabel(aborted), ", which failed")
 }
 
-func (s *anomalyExplainer) duplicate(read int, e *anomalyElement) {
+func (s *anomalyExplainer) explainDuplicateElement(read int, e *listElement) {
 	const sentence = "a list contains an element more often than it was appended"
 	if e.op != None {
-		s.begin(sentence, e.op)
+		s.setSummary(sentence, e.op)
 	}
-	s.begin(sentence, read)
+	s.setSummary(sentence, read)
 	s.marked[e.text] = true
-	s.addLine(s.read(read), ", but the history has ", plural(e.appends, "append"), " of ", anomalyText(e.text),
-		" to ", s.key(read), " that did not fail")
+	s.addLine(s.describeRead(read), ", but the history has ", formatCount(e.appends, "append"), " of ",
+		quoteIfNeeded(e.text), " to ", s.formatKey(read), " that did not fail")
 }
 
-func (s *anomalyExplainer) future(read, write int) {
-	s.begin("a transaction read one of its own later writes", read, write)
-	s.addLine(s.read(read), " before it ", s.wrote(write))
+func (s *anomalyExplainer) explainFutureRead(read, write int) {
+	s.setSummary("a transaction read one of its own later writes", read, write)
+	s.addLine(s.describeRead(read), " before it ", s.describeWrite(write))
 }
 
-func (s *anomalyExplainer) intermediate(read, write, next int) {
-	s.begin("a transaction read an intermediate state of another transaction", write, next, read)
-	s.addLine(s.read(read), ", as it was after ", s.label(write), " ", s.wrote(write), " and before it ", s.wrote(next))
+func (s *anomalyExplainer) explainIntermediateRead(read, write, next int) {
+	s.setSummary("a transaction read an intermediate state of another transaction", write, next, read)
+	s.addLine(s.describeRead(read), ", as it was after ", s.transactionLabel(write), " ", s.describeWrite(write),
+		" and before it ", s.describeWrite(next))
 }
 
-// missedOwnWrites explains a read that does not reflect the earlier writes of its own transaction.
-func (s *anomalyExplainer) missedOwnWrites(read int, own []int) {
-	s.begin("a transaction's read does not reflect its own earlier writes", append(slices.Clone(own), read)...)
+// explainMissedOwnWrites explains a read that does not reflect the earlier writes of its own transaction.
+func (s *anomalyExplainer) explainMissedOwnWrites(read int, own []int) {
+	s.setSummary("a transaction's read does not reflect its own earlier writes", append(slices.Clone(own), read)...)
 	if s.ops[read].Kind != ReadList {
-		s.addLine(s.read(read), " after it ", s.wrote(own[0]))
+		s.addLine(s.describeRead(read), " after it ", s.describeWrite(own[0]))
 		return
 	}
 	appended := ""
 	for _, i := range own {
-		appended += " " + s.written(i)
+		appended += " " + s.formatWrittenValue(i)
 	}
-	s.addLine(s.read(read), ", which does not end with its own appends:", appended)
+	s.addLine(s.describeRead(read), ", which does not end with its own appends:", appended)
 }
 
-func (s *anomalyExplainer) unrepeatable(first, second int) {
-	s.begin("a key changed between two reads of one transaction", first, second)
+func (s *anomalyExplainer) explainNonRepeatableRead(first, second int) {
+	s.setSummary("a key changed between two reads of one transaction", first, second)
 	s.markDifference(first, second)
-	s.addLine(s.read(first), " and then ", s.found(second), ", which its own writes do not explain")
+	s.addLine(s.describeRead(first), " and then ", s.formatReadResult(second), ", which its own writes do not explain")
 }
 
-func (s *anomalyExplainer) forked(first, second int) {
-	s.begin("two reads of a list disagree about the order of its appends", first, second)
+// explainDivergentLists explains two reads of a list of which neither is a prefix of the other.
+func (s *anomalyExplainer) explainDivergentLists(first, second int) {
+	s.setSummary("two reads of a list disagree about the order of its appends", first, second)
 	at, a, b := s.markDifference(first, second)
-	s.addLine("element ", decimal(int64(at+1)), " of ", s.key(first), " is ", anomalyText(a), " for ", s.label(first),
-		" and ", anomalyText(b), " for ", s.label(second))
+	s.addLine("element ", formatInt(int64(at+1)), " of ", s.formatKey(first), " is ", quoteIfNeeded(a), " for ",
+		s.transactionLabel(first), " and ", quoteIfNeeded(b), " for ", s.transactionLabel(second))
 }
 
 // markDifference finds the first index at which two lists differ. It marks the two elements for display and returns
@@ -84,20 +88,20 @@ func (s *anomalyExplainer) markDifference(first, second int) (at int, a, b strin
 	return None, "", ""
 }
 
-func (s *anomalyExplainer) reordered(read, first, second int) {
-	s.begin("a list has the appends of a transaction out of order", first, second, read)
-	s.addLine(s.read(read), ", with no ", s.written(first), " before ", s.written(second), ", but ",
-		s.label(first), " appended ", s.written(first), " first")
+func (s *anomalyExplainer) explainReorderedAppends(read, first, second int) {
+	s.setSummary("a list has the appends of a transaction out of order", first, second, read)
+	s.addLine(s.describeRead(read), ", with no ", s.formatWrittenValue(first), " before ", s.formatWrittenValue(second),
+		", but ", s.transactionLabel(first), " appended ", s.formatWrittenValue(first), " first")
 }
 
-func (s *anomalyExplainer) lost(read, write, otherRead, otherWrite int) {
-	s.begin("two transactions read the same list and both appended to it", read, write, otherRead, otherWrite)
-	s.addLine(s.label(read), " and ", s.label(otherRead), " both read ", s.found(read),
+func (s *anomalyExplainer) explainLostUpdate(read, write, otherRead, otherWrite int) {
+	s.setSummary("two transactions read the same list and both appended to it", read, write, otherRead, otherWrite)
+	s.addLine(s.transactionLabel(read), " and ", s.transactionLabel(otherRead), " both read ", s.formatReadResult(read),
 		", so the one that appended later had not seen the append of the other")
 }
 
-// cycle explains a dependency cycle between transactions.
-func (s *anomalyExplainer) cycle(class adya.Class, cycle []adya.Step) {
+// explainCycle explains a dependency cycle between transactions.
+func (s *anomalyExplainer) explainCycle(class adya.Class, cycle []adya.Step) {
 	sentence := [...]string{
 		adya.G0:           "the order of the transactions' writes has a cycle",
 		adya.G1c:          "a transaction read from one that comes after it",
@@ -107,10 +111,10 @@ func (s *anomalyExplainer) cycle(class adya.Class, cycle []adya.Step) {
 	}[class.Shape] + [...]string{
 		adya.Process: ", given session order and tokens",
 		adya.Time:    ", given real-time order",
-	}[class.Reach]
-	cycle = s.shorten(cycle)
+	}[class.Scope]
+	cycle = s.mergeWriteWriteEdges(cycle)
 	for _, step := range cycle {
-		s.begin(sentence, step.From, step.To)
+		s.setSummary(sentence, step.From, step.To)
 		kind := [...]EdgeKind{
 			adya.WW: ListOrder, adya.WR: ReadsFrom, adya.RW: Missed,
 			adya.Session: SessionOrder, adya.Token: Handed, adya.RealTime: RealTime,
@@ -118,11 +122,11 @@ func (s *anomalyExplainer) cycle(class adya.Class, cycle []adya.Step) {
 		s.edges = append(s.edges, Edge{From: step.From, To: step.To, Kind: kind, Read: None})
 	}
 	s.addLine("each must precede the next, which forms a cycle:")
-	s.arrows(cycle)
+	s.writeCycleEdges(cycle)
 }
 
-// shorten merges consecutive write-write edges along one list into a single edge.
-func (s *anomalyExplainer) shorten(cycle []adya.Step) []adya.Step {
+// mergeWriteWriteEdges merges consecutive write-write edges along one list into a single edge.
+func (s *anomalyExplainer) mergeWriteWriteEdges(cycle []adya.Step) []adya.Step {
 	joins := func(a, b adya.Step) bool {
 		return a.Kind == adya.WW && b.Kind == adya.WW && s.ops[a.To].Key == s.ops[b.From].Key &&
 			s.position[a.To] != 0 && s.position[a.To] <= s.position[b.From] && !s.sameTransaction(a.From, b.To)
@@ -141,27 +145,27 @@ func (s *anomalyExplainer) shorten(cycle []adya.Step) []adya.Step {
 	return short
 }
 
-// alternatives explains writes whose order is unknown, where every order closes one of the given cycles. The anomaly
-// has no Edges, because no single cycle is certain.
-func (s *anomalyExplainer) alternatives(cases [][]adya.Step) {
+// explainAlternativeCycles explains writes whose order is unknown, where every order closes one of the given cycles.
+// The anomaly has no Edges, because no single cycle is certain.
+func (s *anomalyExplainer) explainAlternativeCycles(cases [][]adya.Step) {
 	const sentence = "in every order of some writes to a key, a transaction missed a write that precedes it"
-	told := cases[:min(len(cases), anomalyShown)]
-	for _, step := range slices.Concat(told...) {
-		s.begin(sentence, step.From, step.To)
+	shown := cases[:min(len(cases), maxShownItems)]
+	for _, step := range slices.Concat(shown...) {
+		s.setSummary(sentence, step.From, step.To)
 	}
-	for i, cycle := range told {
+	for i, cycle := range shown {
 		if i == 0 {
 			s.addLine("no read reveals that order, and every order closes a cycle; either")
 		} else {
 			s.addLine("or")
 		}
-		s.arrows(cycle)
+		s.writeCycleEdges(cycle)
 	}
-	if rest := cases[len(told):]; len(rest) > 0 {
-		s.addLine("or one of ", plural(len(rest), "more cycle"))
+	if rest := cases[len(shown):]; len(rest) > 0 {
+		s.addLine("or one of ", formatCount(len(rest), "more cycle"))
 		for _, step := range slices.Concat(rest...) {
-			s.cite(step.From)
-			s.cite(step.To)
+			s.addToWitness(step.From)
+			s.addToWitness(step.To)
 		}
 	}
 }

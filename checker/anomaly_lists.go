@@ -6,48 +6,48 @@ import (
 	"github.com/sequitur-kv/sequitur/checker/internal/adya"
 )
 
-// anomalyElement is an element that was appended to a list, or read in it.
-type anomalyElement struct {
+// listElement is an element that was appended to a list, or read in it.
+type listElement struct {
 	text    string
 	appends int // number of its appends that did not fail
-	op      int // one of those, else one that failed, else None
+	op      int // an append that did not fail, else one that failed, else None
 
 	// Within the transaction that appended it: the previous element, and the next append or None.
-	previous *anomalyElement
+	previous *listElement
 	followed int
 
 	lastRead, times int // the last resolved read that contains it, or None; and how often
 }
 
-// unique reports whether the element has exactly one append, so that reads can be attributed to it.
-func (e *anomalyElement) unique() bool { return e.appends == 1 }
+// isUnique reports whether the element has exactly one append, so that reads can be attributed to it.
+func (e *listElement) isUnique() bool { return e.appends == 1 }
 
-// anomalySequence is a list that was read, with each element resolved to its append. It is reused for all prefixes of
+// resolvedList is a list that was read, with each element resolved to its append. It is reused for all prefixes of
 // the list.
-type anomalySequence struct {
-	elements []*anomalyElement
+type resolvedList struct {
+	elements []*listElement
 	appends  []int // by element; None if ambiguous or a repetition
 	twice    int   // first index at which an element occurs too often, or the length
 }
 
-// anomalyList examines one key that holds a list.
-type anomalyList struct {
+// listAnomalyFinder finds the anomalies and dependency edges of one key that holds a list.
+type listAnomalyFinder struct {
 	*anomalyFinder
-	elements   map[string]*anomalyElement
+	elements   map[string]*listElement
 	longest    int // the read of the longest list, or None
-	order      anomalySequence
+	order      resolvedList
 	following  []int // by prefix length: the first append after that prefix, or None
-	tail       anomalyTail
+	unobserved unorderedWrites
 	disordered bool
 	updates    map[List][]int // by list: read, append, … of the first two transactions that extended it
 }
 
 func (x *anomalyFinder) examineList(ops []int) {
-	l := anomalyList{
-		anomalyFinder: x, elements: make(map[string]*anomalyElement), longest: None,
-		tail: anomalyTail{last: None, rivals: true}, updates: make(map[List][]int),
+	l := listAnomalyFinder{
+		anomalyFinder: x, elements: make(map[string]*listElement), longest: None,
+		unobserved: unorderedWrites{last: None, searchOrder: true}, updates: make(map[List][]int),
 	}
-	x.eachTransaction(ops, l.collect)
+	x.eachTransaction(ops, l.collectAppends)
 	most := -1
 	for _, i := range ops {
 		if op := &x.ops[i]; op.Kind == ReadList && len(op.List.encoded) > most {
@@ -56,7 +56,7 @@ func (x *anomalyFinder) examineList(ops []int) {
 	}
 	if l.longest != None {
 		x.longest[x.ops[l.longest].Key] = l.longest
-		l.order = l.resolve(l.longest)
+		l.order = l.resolveElements(l.longest)
 		l.addOrderEdges()
 		x.eachTransaction(ops, l.examineTransaction)
 	}
@@ -64,38 +64,38 @@ func (x *anomalyFinder) examineList(ops []int) {
 		if x.ops[i].Kind != Append {
 			continue
 		}
-		if e := l.element(x.ops[i].Version); e.unique() && e.op == i && e.lastRead == None {
-			l.tail.writes = append(l.tail.writes, i)
+		if e := l.elementFor(x.ops[i].Version); e.isUnique() && e.op == i && e.lastRead == None {
+			l.unobserved.writes = append(l.unobserved.writes, i)
 		}
 	}
-	x.tails = append(x.tails, l.tail)
+	x.unordered = append(x.unordered, l.unobserved)
 }
 
-func (l *anomalyList) element(text string) *anomalyElement {
+func (l *listAnomalyFinder) elementFor(text string) *listElement {
 	e := l.elements[text]
 	if e == nil {
-		e = &anomalyElement{text: text, op: None, followed: None, lastRead: None}
+		e = &listElement{text: text, op: None, followed: None, lastRead: None}
 		l.elements[text] = e
 	}
 	return e
 }
 
-// collect records the appends of one transaction.
-func (l *anomalyList) collect(turn []int) {
-	var previous *anomalyElement
-	for _, i := range turn {
+// collectAppends records the appends of one transaction.
+func (l *listAnomalyFinder) collectAppends(txOps []int) {
+	var previous *listElement
+	for _, i := range txOps {
 		if l.ops[i].Kind != Append {
 			continue
 		}
-		e := l.element(l.ops[i].Version)
-		if l.failed(i) {
+		e := l.elementFor(l.ops[i].Version)
+		if l.hasFailed(i) {
 			if e.op == None {
 				e.op = i
 			}
 			continue
 		}
-		if e.appends++; !e.unique() {
-			l.markUndecidable(i, "had "+anomalyText(e.text)+" appended more than once")
+		if e.appends++; !e.isUnique() {
+			l.markUndecidable(i, "had "+quoteIfNeeded(e.text)+" appended more than once")
 		}
 		if previous != nil {
 			previous.followed = i
@@ -104,22 +104,24 @@ func (l *anomalyList) collect(turn []int) {
 	}
 }
 
-// resolve finds the append of each element that a read returned.
-func (l *anomalyList) resolve(read int) anomalySequence {
-	s := anomalySequence{twice: None}
+// resolveElements finds the append of each element that a read returned.
+func (l *listAnomalyFinder) resolveElements(read int) resolvedList {
+	s := resolvedList{twice: None}
 	for text := range l.ops[read].List.All() {
-		e, op := l.element(text), None
+		e, op := l.elementFor(text), None
 		if e.lastRead != read {
 			e.lastRead, e.times = read, 0
 		}
 		if e.times++; e.times > max(e.appends, 1) && s.twice == None {
 			s.twice = len(s.elements)
 		}
-		if e.unique() && e.times == 1 {
+		if e.isUnique() && e.times == 1 {
 			op = e.op
 			l.markSeen(op, read)
-			if before := e.previous; before != nil && before.unique() && before.lastRead != read {
-				l.disorder(func(story *anomalyExplainer) { story.reordered(read, before.op, op) })
+			if before := e.previous; before != nil && before.isUnique() && before.lastRead != read {
+				l.countIncompatibleOrder(func(explainer *anomalyExplainer) {
+					explainer.explainReorderedAppends(read, before.op, op)
+				})
 			}
 		}
 		s.elements, s.appends = append(s.elements, e), append(s.appends, op)
@@ -130,16 +132,16 @@ func (l *anomalyList) resolve(read int) anomalySequence {
 	return s
 }
 
-// disorder counts an incompatible-order anomaly, at most once per key.
-func (l *anomalyList) disorder(tell func(*anomalyExplainer)) {
+// countIncompatibleOrder counts an incompatible-order anomaly, at most once per key.
+func (l *listAnomalyFinder) countIncompatibleOrder(explain func(*anomalyExplainer)) {
 	if !l.disordered {
 		l.disordered = true
-		l.countAnomaly(anomalyIncompatible, tell)
+		l.countAnomaly(anomalyIncompatible, explain)
 	}
 }
 
 // addOrderEdges adds an edge from each append of the longest list to the next.
-func (l *anomalyList) addOrderEdges() {
+func (l *listAnomalyFinder) addOrderEdges() {
 	aborted := None
 	for at, op := range l.order.appends {
 		if e := l.order.elements[at]; e.appends == 0 && aborted == None {
@@ -149,13 +151,15 @@ func (l *anomalyList) addOrderEdges() {
 			continue
 		}
 		if aborted != None && l.ops[op].Outcome == Acknowledged {
-			l.countAnomaly(anomalyDirty, func(story *anomalyExplainer) { story.dirty(l.longest, aborted, op) })
+			l.countAnomaly(anomalyDirty, func(explainer *anomalyExplainer) {
+				explainer.explainDirtyUpdate(l.longest, aborted, op)
+			})
 			aborted = None
 		}
-		if l.tail.last != None {
-			l.graph.Add(adya.WW, l.tail.last, op)
+		if l.unobserved.last != None {
+			l.graph.Add(adya.WW, l.unobserved.last, op)
 		}
-		l.tail.last, l.position[op] = op, int32(at+1)
+		l.unobserved.last, l.position[op] = op, int32(at+1)
 	}
 	l.following = append(slices.Clone(l.order.appends), None)
 	for at := len(l.following) - 2; at >= 0; at-- {
@@ -166,10 +170,10 @@ func (l *anomalyList) addOrderEdges() {
 }
 
 // examineTransaction examines the reads of one transaction.
-func (l *anomalyList) examineTransaction(turn []int) {
+func (l *listAnomalyFinder) examineTransaction(txOps []int) {
 	var own []int                   // its appends so far
 	earlier, earlierSeen := None, 0 // its last read, and the number of foreign elements in it
-	for _, i := range turn {
+	for _, i := range txOps {
 		if l.ops[i].Kind == Append {
 			own = append(own, i)
 			continue
@@ -179,16 +183,20 @@ func (l *anomalyList) examineTransaction(turn []int) {
 			continue
 		}
 		if earlier != None && (seen != earlierSeen || !l.ops[i].List.HasPrefix(l.ops[earlier].List)) {
-			l.countAnomaly(anomalyInternal, func(story *anomalyExplainer) { story.unrepeatable(earlier, i) })
+			l.countAnomaly(anomalyInternal, func(explainer *anomalyExplainer) {
+				explainer.explainNonRepeatableRead(earlier, i)
+			})
 		}
 		earlier, earlierSeen = i, seen
 	}
-	if read := turn[0]; l.ops[read].Kind == ReadList && len(own) > 0 {
+	if read := txOps[0]; l.ops[read].Kind == ReadList && len(own) > 0 {
 		list := l.ops[read].List
 		if others := l.updates[list]; len(others) < 4 {
 			l.updates[list] = append(others, read, own[0])
 			if len(others) > 0 {
-				l.countAnomaly(anomalyLost, func(story *anomalyExplainer) { story.lost(others[0], others[1], read, own[0]) })
+				l.countAnomaly(anomalyLost, func(explainer *anomalyExplainer) {
+					explainer.explainLostUpdate(others[0], others[1], read, own[0])
+				})
 			}
 		}
 	}
@@ -196,28 +204,32 @@ func (l *anomalyList) examineTransaction(turn []int) {
 
 // examineRead finds the anomalies and edges of a read. own lists the earlier appends of the same transaction. It
 // returns the number of elements before those appends, and whether the read is consistent with its own transaction.
-func (l *anomalyList) examineRead(read int, own []int) (seen int, sound bool) {
+func (l *listAnomalyFinder) examineRead(read int, own []int) (seen int, sound bool) {
 	list, s := l.ops[read].List, l.order
 	fits := l.ops[l.longest].List.HasPrefix(list)
 	if !fits {
-		l.disorder(func(story *anomalyExplainer) { story.forked(min(read, l.longest), max(read, l.longest)) })
-		s = l.resolve(read)
+		l.countIncompatibleOrder(func(explainer *anomalyExplainer) {
+			explainer.explainDivergentLists(min(read, l.longest), max(read, l.longest))
+		})
+		s = l.resolveElements(read)
 	}
 	length := 0
 	for range list.All() {
 		length++
 	}
 	if s.twice < length {
-		l.countAnomaly(anomalyDuplicate, func(story *anomalyExplainer) { story.duplicate(read, s.elements[s.twice]) })
+		l.countAnomaly(anomalyDuplicate, func(explainer *anomalyExplainer) {
+			explainer.explainDuplicateElement(read, s.elements[s.twice])
+		})
 	}
 	future := l.examineElements(read, s.elements[:length])
 	seen = length - len(own)
-	appended := func(e *anomalyElement, op int) bool { return e.text == l.ops[op].Version }
+	appended := func(e *listElement, op int) bool { return e.text == l.ops[op].Version }
 	switch {
 	case future:
 		return 0, false
 	case seen < 0 || !slices.EqualFunc(s.elements[seen:length], own, appended):
-		l.countAnomaly(anomalyInternal, func(story *anomalyExplainer) { story.missedOwnWrites(read, own) })
+		l.countAnomaly(anomalyInternal, func(explainer *anomalyExplainer) { explainer.explainMissedOwnWrites(read, own) })
 		return 0, false
 	}
 	for _, op := range slices.Backward(s.appends[:seen]) {
@@ -227,36 +239,40 @@ func (l *anomalyList) examineRead(read int, own []int) (seen int, sound bool) {
 		}
 	}
 	if seen > 0 {
-		if e := s.elements[seen-1]; e.unique() && e.followed != None && !l.sameTransaction(e.op, read) {
-			l.countAnomaly(anomalyIntermediate, func(story *anomalyExplainer) { story.intermediate(read, e.op, e.followed) })
+		if e := s.elements[seen-1]; e.isUnique() && e.followed != None && !l.sameTransaction(e.op, read) {
+			l.countAnomaly(anomalyIntermediate, func(explainer *anomalyExplainer) {
+				explainer.explainIntermediateRead(read, e.op, e.followed)
+			})
 			return seen, true
 		}
 	}
 	switch {
-	case !fits || len(own) > 0: // missing elements follow its own append, which is a stronger edge
+	case !fits || len(own) > 0: // the edge from its own append covers the missing elements
 	case l.following[length] != None:
 		l.graph.Add(adya.RW, read, l.following[length])
 	default:
-		l.tail.reads = append(l.tail.reads, read)
+		l.unobserved.reads = append(l.unobserved.reads, read)
 	}
 	return seen, true
 }
 
 // examineElements counts one anomaly for each kind of impossible element in a read. It reports whether the read
 // contains an element that its own transaction appends later.
-func (l *anomalyList) examineElements(read int, elements []*anomalyElement) (future bool) {
+func (l *listAnomalyFinder) examineElements(read int, elements []*listElement) (future bool) {
 	garbage, aborted := false, false
 	for _, e := range elements {
 		switch {
 		case e.op == None && !garbage:
 			garbage = true
-			l.countAnomaly(anomalyGarbage, func(story *anomalyExplainer) { story.garbage(read, e.text) })
+			l.countAnomaly(anomalyGarbage, func(explainer *anomalyExplainer) {
+				explainer.explainGarbageRead(read, e.text)
+			})
 		case e.op != None && e.appends == 0 && !aborted:
 			aborted = true
-			l.countAnomaly(anomalyAborted, func(story *anomalyExplainer) { story.aborted(read, e.op) })
-		case e.unique() && e.op > read && l.sameTransaction(e.op, read) && !future:
+			l.countAnomaly(anomalyAborted, func(explainer *anomalyExplainer) { explainer.explainAbortedRead(read, e.op) })
+		case e.isUnique() && e.op > read && l.sameTransaction(e.op, read) && !future:
 			future = true
-			l.countAnomaly(anomalyFuture, func(story *anomalyExplainer) { story.future(read, e.op) })
+			l.countAnomaly(anomalyFuture, func(explainer *anomalyExplainer) { explainer.explainFutureRead(read, e.op) })
 		}
 	}
 	return future

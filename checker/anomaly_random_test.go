@@ -92,8 +92,8 @@ func TestAnomaliesAgainstAllExecutions(t *testing.T) {
 		a := findAnomalies(h, Limits{})
 		anomalyConfirm(t, h, a)
 		for _, level := range anomalyLevels() {
-			hits[level.String()+" "+a.verdict(level).Status.String()]++
-			if a.verdict(level).Status == Undecided {
+			hits[level.String()+" "+a.verdictFor(level).Status.String()]++
+			if a.verdictFor(level).Status == Undecided {
 				t.Fatalf("%v is undecided\n%s", level, anomalyNotation(h))
 			}
 		}
@@ -131,10 +131,10 @@ func TestAnomaliesThatAreSure(t *testing.T) {
 		blurred := anomalyBlur(rng, h)
 		a := findAnomalies(h, Limits{})
 		anomalyConfirm(t, h, a)
-		if blurred && a.verdict(SnapshotIsolation).OK() {
+		if blurred && a.verdictFor(SnapshotIsolation).OK() {
 			t.Fatalf("holds\n%s", anomalyNotation(h))
 		}
-		if blurred && a.verdict(Serializable).Status == Violated {
+		if blurred && a.verdictFor(Serializable).Status == Violated {
 			violated++
 		}
 	}
@@ -185,7 +185,7 @@ func TestStrictSerializabilityImpliesTheWeakLevels(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 49))
 	for range anomalyRuns(2_000) {
 		h := anomalyRandom(rng)
-		if !findAnomalies(h, Limits{}).verdict(StrictSerializable).OK() {
+		if !findAnomalies(h, Limits{}).verdictFor(StrictSerializable).OK() {
 			continue
 		}
 		for _, level := range slices.DeleteFunc(Levels(), func(l Level) bool { return !StrictSerializable.Implies(l) }) {

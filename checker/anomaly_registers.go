@@ -2,55 +2,57 @@ package checker
 
 import "github.com/sequitur-kv/sequitur/checker/internal/adya"
 
-// anomalyVersion is a version of a register.
-type anomalyVersion struct {
+// registerVersion records which operations wrote, read and overwrote one version of a register.
+type registerVersion struct {
 	writes   int   // number of its writes that did not fail
-	op       int   // one of those, else one that failed
+	op       int   // a write that did not fail, else one that failed
 	followed int   // the next write of the key in the transaction of op, or None
 	reads    []int // the reads that returned it
 	updates  []int // the writes of the transactions that had read it
 }
 
-// anomalyRegister examines one key that holds a register. Little is known about the order of its writes: all of them
-// follow the initial state, and each follows the version that its transaction read.
-type anomalyRegister struct {
+// registerAnomalyFinder finds the anomalies and dependency edges of one key that holds a register. Little is known
+// about the order of its writes: all of them follow the initial state, and each follows the version that its
+// transaction read.
+type registerAnomalyFinder struct {
 	*anomalyFinder
-	versions       map[string]*anomalyVersion
-	written        []*anomalyVersion
-	initial        anomalyVersion
+	versions       map[string]*registerVersion
+	written        []*registerVersion
+	initial        registerVersion
 	all            []int // the writes that did not fail
 	emptied        bool  // an empty read may have seen a deletion, not the initial state
 	hasUnversioned bool  // a read may have returned a write without a version
 }
 
 func (x *anomalyFinder) examineRegister(ops []int) {
-	r := anomalyRegister{anomalyFinder: x, versions: make(map[string]*anomalyVersion)}
-	x.eachTransaction(ops, r.collect)
+	r := registerAnomalyFinder{anomalyFinder: x, versions: make(map[string]*registerVersion)}
+	x.eachTransaction(ops, r.collectWrites)
 	x.eachTransaction(ops, r.examineTransaction)
 	for _, v := range r.written {
 		if len(v.updates) > 0 {
-			x.tails = append(x.tails, anomalyTail{last: None, reads: v.reads, writes: v.updates, rivals: true})
+			x.unordered = append(x.unordered, unorderedWrites{last: None, reads: v.reads, writes: v.updates,
+				searchOrder: true})
 		}
 	}
-	x.tails = append(x.tails,
-		anomalyTail{last: None, reads: r.initial.reads, writes: r.all},
-		anomalyTail{last: None, writes: r.initial.updates, rivals: true})
+	x.unordered = append(x.unordered,
+		unorderedWrites{last: None, reads: r.initial.reads, writes: r.all},
+		unorderedWrites{last: None, writes: r.initial.updates, searchOrder: true})
 }
 
-// collect records the writes of one transaction.
-func (r *anomalyRegister) collect(turn []int) {
-	var previous *anomalyVersion
-	for _, i := range turn {
+// collectWrites records the writes of one transaction.
+func (r *registerAnomalyFinder) collectWrites(txOps []int) {
+	var previous *registerVersion
+	for _, i := range txOps {
 		op := &r.ops[i]
 		if !op.Kind.Writes() {
 			continue
 		}
 		v := r.versions[op.Version]
 		if v == nil {
-			v = &anomalyVersion{op: i, followed: None}
+			v = &registerVersion{op: i, followed: None}
 			r.versions[op.Version], r.written = v, append(r.written, v)
 		}
-		if r.failed(i) {
+		if r.hasFailed(i) {
 			continue
 		}
 		if previous != nil {
@@ -64,21 +66,23 @@ func (r *anomalyRegister) collect(turn []int) {
 }
 
 // examineTransaction examines the reads of one transaction. A Swap is a read followed by a write.
-func (r *anomalyRegister) examineTransaction(turn []int) {
-	var source *anomalyVersion // the version that it read from another transaction
-	earlier, own := None, None // that read, and its last write
-	for _, i := range turn {
+func (r *registerAnomalyFinder) examineTransaction(txOps []int) {
+	var source *registerVersion // the version that it read from another transaction
+	earlier, own := None, None  // that read, and its last write
+	for _, i := range txOps {
 		op := &r.ops[i]
 		if op.Outcome != Acknowledged {
 			return
 		}
 		reads := op.Kind == Read || op.Kind == Swap
 		if reads && own != None {
-			r.examineOwn(i, own)
+			r.examineReadOfOwnWrite(i, own)
 		} else if reads {
 			if v := r.examineRead(i); v != nil {
 				if source != nil && v != source {
-					r.countAnomaly(anomalyInternal, func(story *anomalyExplainer) { story.unrepeatable(earlier, i) })
+					r.countAnomaly(anomalyInternal, func(explainer *anomalyExplainer) {
+						explainer.explainNonRepeatableRead(earlier, i)
+					})
 				}
 				source, earlier = v, i
 			}
@@ -100,17 +104,19 @@ func observedVersion(op *Operation) string {
 	return op.Version
 }
 
-// examineOwn examines a read that follows a write of its own transaction.
-func (r *anomalyRegister) examineOwn(read, write int) {
+// examineReadOfOwnWrite examines a read that follows a write of its own transaction.
+func (r *registerAnomalyFinder) examineReadOfOwnWrite(read, write int) {
 	found, own := observedVersion(&r.ops[read]), &r.ops[write]
 	if found != own.Version && own.Version != "" && (found != "" || own.Kind != Delete) {
-		r.countAnomaly(anomalyInternal, func(story *anomalyExplainer) { story.missedOwnWrites(read, []int{write}) })
+		r.countAnomaly(anomalyInternal, func(explainer *anomalyExplainer) {
+			explainer.explainMissedOwnWrites(read, []int{write})
+		})
 	}
 }
 
 // examineRead returns the version that a read observed from another transaction, or nil if that is ambiguous or
 // anomalous.
-func (r *anomalyRegister) examineRead(read int) *anomalyVersion {
+func (r *registerAnomalyFinder) examineRead(read int) *registerVersion {
 	found := observedVersion(&r.ops[read])
 	v := r.versions[found]
 	switch {
@@ -119,14 +125,16 @@ func (r *anomalyRegister) examineRead(read int) *anomalyVersion {
 		return &r.initial
 	case found == "", v != nil && v.writes > 1, (v == nil || v.writes == 0) && r.hasUnversioned:
 	case v == nil:
-		r.countAnomaly(anomalyGarbage, func(story *anomalyExplainer) { story.garbage(read, found) })
+		r.countAnomaly(anomalyGarbage, func(explainer *anomalyExplainer) { explainer.explainGarbageRead(read, found) })
 	case v.writes == 0:
-		r.countAnomaly(anomalyAborted, func(story *anomalyExplainer) { story.aborted(read, v.op) })
+		r.countAnomaly(anomalyAborted, func(explainer *anomalyExplainer) { explainer.explainAbortedRead(read, v.op) })
 	case r.sameTransaction(v.op, read):
-		r.countAnomaly(anomalyFuture, func(story *anomalyExplainer) { story.future(read, v.op) })
+		r.countAnomaly(anomalyFuture, func(explainer *anomalyExplainer) { explainer.explainFutureRead(read, v.op) })
 	case v.followed != None:
 		r.markSeen(v.op, read)
-		r.countAnomaly(anomalyIntermediate, func(story *anomalyExplainer) { story.intermediate(read, v.op, v.followed) })
+		r.countAnomaly(anomalyIntermediate, func(explainer *anomalyExplainer) {
+			explainer.explainIntermediateRead(read, v.op, v.followed)
+		})
 	default:
 		r.markSeen(v.op, read)
 		r.graph.Add(adya.WR, v.op, read)

@@ -76,7 +76,7 @@ func runAnomalies(t *testing.T, d *datadriven.TestData) string {
 	anomalyConfirm(t, h, a)
 	var b strings.Builder
 	for _, level := range anomalyLevels() {
-		v := a.verdict(level)
+		v := a.verdictFor(level)
 		name, _, _ := strings.Cut(v.Story, ":")
 		fmt.Fprintln(&b, strings.TrimSpace(fmt.Sprintf("%v: %v %s", level, v.Status, name)))
 		if d.HasArg("reasons") && v.Reason != "" {

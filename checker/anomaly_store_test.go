@@ -136,7 +136,7 @@ func TestStoresShowOnlyWhatTheirLevelAllows(t *testing.T) {
 				}
 			}
 			for _, level := range c.holds {
-				if v := a.verdict(level); !v.OK() {
+				if v := a.verdictFor(level); !v.OK() {
 					t.Fatalf("%v, seed %d: %v is %v: %s%s", c.store, seed, level, v.Status, v.Reason, v.Story)
 				}
 			}
@@ -153,7 +153,7 @@ func BenchmarkAnomalies(b *testing.B) {
 			h := anomalySimulate(1, level, 100_000, 20, 100)
 			b.ReportAllocs()
 			for b.Loop() {
-				if v := findAnomalies(h, Limits{}).verdict(SnapshotIsolation); v.Status == Undecided {
+				if v := findAnomalies(h, Limits{}).verdictFor(SnapshotIsolation); v.Status == Undecided {
 					b.Fatal(v.Reason)
 				}
 			}

@@ -69,37 +69,46 @@
 //
 // # Reading order
 //
-//	history.go, list.go                the input
-//	level.go, verdict.go               levels and results; report.go for several levels
-//	judge.go                           Judge and Check: selecting the levels and their algorithms
-//	check.go, budget.go                CheckCausal, the steps from a history to a verdict, and their limits
-//	index.go, versions.go              validating and indexing a history; matching reads to writes
-//	unversioned.go, tokens.go          matching reads to writes without a version; the origin of a token
-//	links.go, list_order.go            the dependencies of each transaction; the order of appends
-//	graph.go, vector_clocks.go         the nodes in topological order; their vector clocks
-//	converge.go, conflicts.go          causal convergence; conflicts between writes, and their cycles
-//	isolation.go                       read committed and read atomic
-//	stale.go                           causal, and the session guarantees
-//	views.go                           PRAM and causal memory
-//	choose.go, choose_search.go        reads that match several writes; the exhaustive search
-//	guess.go, guess_plan.go            the heuristic replay that guesses their writes; its order
-//	guess_pick.go, guess_backtrack.go  picking a write for a read; undoing wrong picks
-//	witness.go, shortest_path.go       the shortest witness of a violation; shrink.go minimizes cycles
-//	invalid_reads.go                   reads that no level allows
-//	lost_updates.go                    lost updates, which most levels allow
-//	anomalies.go                       Elle's anomalies and the three levels they decide; cycles: internal/adya
-//	anomaly_lists.go                   dependencies from lists; anomaly_registers.go for registers
-//	anomaly_order.go                   dependencies from sessions, tokens and real time
-//	anomaly_explain.go                 the explanation of each anomaly; anomaly_format.go has the helpers
-//	explain.go, explain_report.go      explanations of verdicts and of reports; times: internal/timetext
-//	explain_operations.go              their text for operations; explain_transactions.go for transactions
-//	stream.go, stream_window.go        Stream, the incremental check; the operations that it retains
-//	stream_proof.go, stream_arcs.go    the proof that a stream is consistent; its write order
-//	stream_whole.go                    a history that fits in memory although its check does not
-//	stream_evict.go                    evicting operations; stream_evictionlog.go remembers them
-//	stream_violations.go               violations that do not depend on evicted operations
-//	agreement.go                       CheckAgreement: do the replicas hold the same data?
-//	final.go, final_explain.go         CheckNothingLost: was any acknowledged write lost?
+//	history.go                    the input; list.go for the results of list reads
+//	level.go                      the consistency and isolation levels
+//	verdict.go                    the result for one level; report.go for several levels
+//	judge.go                      Judge and Check: selecting the levels and their algorithms
+//	check_causal.go               CheckCausal, and the steps from a history to a verdict
+//	budget.go                     the limits on memory and steps
+//	history_index.go              validating and indexing a history
+//	version_table.go              matching reads to writes; unversioned_writes.go for writes without a version
+//	tokens.go                     finding the operation that first received each token
+//	dependency_links.go           the dependencies of each transaction; list_order.go for the order of appends
+//	causal_graph.go               the transactions in topological order; vector_clocks.go has their clocks
+//	causal_convergence.go         checking causal convergence
+//	write_conflicts.go            constraints on the order of writes, and their cycles
+//	read_committed_atomic.go      checking read committed and read atomic
+//	stale_reads.go                checking Causal and the session guarantees
+//	pram_causal_memory.go         checking PRAM and causal memory
+//	ambiguous_reads.go            reads that match several writes
+//	ambiguous_reads_search.go     the exhaustive search for their writes
+//	ambiguous_guess.go            the heuristic that guesses their writes by replaying the history
+//	ambiguous_guess_plan.go       the order of that replay
+//	ambiguous_guess_pick.go       picking a write for one read
+//	ambiguous_guess_backtrack.go  detecting and undoing wrong picks
+//	witness.go                    the witness of a violation
+//	witness_path.go               finding its shortest path; witness_shrink.go minimizes cycles
+//	invalid_reads.go              reads that no level allows
+//	lost_updates.go               lost updates, which most levels allow
+//	anomalies.go                  Elle's anomalies and the three levels they decide; cycles: internal/adya
+//	anomaly_lists.go              dependencies from lists; anomaly_registers.go for registers
+//	anomaly_order_edges.go        dependencies from sessions, tokens and real time
+//	anomaly_explain.go            the explanation of each anomaly; anomaly_format.go has the helpers
+//	explain.go                    explaining a verdict; explain_report.go for a report
+//	explain_operations.go         formatting operations; explain_transactions.go for transactions
+//	stream.go                     Stream, the incremental check
+//	stream_window.go              the operations that a stream retains
+//	stream_proof.go               the proof that a stream is consistent; stream_proof_order.go orders its writes
+//	stream_recheck.go             a history that fits in memory although its check does not
+//	stream_evict.go               evicting operations; stream_evictionlog.go remembers them
+//	stream_violations.go          violations that do not depend on evicted operations
+//	replica_agreement.go          CheckAgreement, which compares the contents of replicas
+//	lost_writes.go                CheckNothingLost, which finds lost writes; lost_writes_explain.go explains them
 //
 // # Sources
 //

@@ -68,7 +68,7 @@ func compareWithOracle(h checker.History) (all checker.Report, found *disagreeme
 			found = &disagreement{"panic", fmt.Sprint(r)}
 		}
 	}()
-	c := comparison{history: h, held: oracle.DecideAll(h), untold: oracle.Untold(h)}
+	c := comparison{history: h, held: oracle.DecideAll(h), untold: oracle.HasUnattributedRead(h)}
 	if all, found = c.check("in one pass", oracle.Levels()); found != nil {
 		return all, found
 	}
@@ -102,7 +102,7 @@ func compareWithOracle(h checker.History) (all checker.Report, found *disagreeme
 
 type comparison struct {
 	history   checker.History
-	held      oracle.Held
+	held      oracle.LevelSet
 	untold    bool
 	confirmed []checker.Verdict // their witnesses need no second look
 }

@@ -15,14 +15,14 @@ var ErrForeign = errors.New("checker: the verdict belongs to a different history
 // Explain writes a description of the verdict: the violated guarantee, the operations involved, and the reason for
 // each edge. h must be the history that was checked. The error is ErrForeign or the writer's error.
 func (v Verdict) Explain(w io.Writer, h History) error {
-	if v.foreign(h) {
+	if v.isForOtherHistory(h) {
 		return ErrForeign
 	}
 	var b strings.Builder
-	subject := v.Level.subject(h)
+	subject := v.Level.nameInSentence(h)
 	switch v.Status {
 	case Holds:
-		b.WriteString(subject + " holds: " + h.size() + "\n")
+		b.WriteString(subject + " holds: " + h.formatOperationCount() + "\n")
 	case Violated:
 		b.WriteString(subject + " is violated")
 		if v.Guarantee != 0 && v.Guarantee.String() != subject {
@@ -37,8 +37,8 @@ func (v Verdict) Explain(w io.Writer, h History) error {
 	return err
 }
 
-// subject returns the name of the level as the subject of a sentence about h.
-func (l Level) subject(h History) string {
+// nameInSentence returns the name of the level as the subject of a sentence about h.
+func (l Level) nameInSentence(h History) string {
 	switch {
 	case l == CausalConvergence && slices.ContainsFunc(h.Operations, func(op Operation) bool { return op.Transaction != 0 }):
 		return "transactional causal consistency"
@@ -54,9 +54,9 @@ func (l Level) subject(h History) string {
 func (v Verdict) explainViolation(b *strings.Builder, h History) {
 	switch {
 	case v.Story != "":
-		b.WriteString(indented(v.Story))
-	case v.Rule == ThinAirRead || v.isPlain(h):
-		v.explainPlain(b, newDescriber(h, v.mentioned()))
+		b.WriteString(indentLines(v.Story))
+	case v.Rule == ThinAirRead || v.hasOnlyStandaloneOperations(h):
+		v.explainStandaloneOperations(b, newOperationFormatter(h, v.mentionedOperations()))
 	default:
 		v.explainTransactions(b, h)
 	}
@@ -65,8 +65,8 @@ func (v Verdict) explainViolation(b *strings.Builder, h History) {
 	}
 }
 
-// foreign reports whether the verdict cannot belong to h.
-func (v Verdict) foreign(h History) bool {
+// isForOtherHistory reports whether the verdict cannot belong to h.
+func (v Verdict) isForOtherHistory(h History) bool {
 	if v.Status != Violated {
 		return false
 	}
@@ -82,143 +82,153 @@ func (v Verdict) foreign(h History) bool {
 		}
 	}
 	unfounded := func(e Edge) bool { return (e.Kind == Conflict || e.Kind == ListOrder) && outside(e.Read) }
-	return len(v.Edges) == 0 || slices.ContainsFunc(v.Edges, unfounded) || slices.ContainsFunc(v.mentioned(), outside)
+	return len(v.Edges) == 0 || slices.ContainsFunc(v.Edges, unfounded) ||
+		slices.ContainsFunc(v.mentionedOperations(), outside)
 }
 
-// arrow is one line of an explanation: from precedes to, for the reason why.
-type arrow struct {
+// explanationEdge is one line of an explanation, printed as an arrow: from precedes to, for the reason why.
+type explanationEdge struct {
 	from, to, why string
 	indent        int
 }
 
-func (v Verdict) explainPlain(b *strings.Builder, s describer) {
+func (v Verdict) explainStandaloneOperations(b *strings.Builder, s operationFormatter) {
 	switch v.Rule {
 	case ThinAirRead:
-		explainThinAir(b, s, v.Read)
+		explainThinAirRead(b, s, v.Read)
 		return
 	case CyclicCO:
 		b.WriteString("  an operation precedes itself; each arrow follows from session order or from a read:\n")
 	case CyclicCF:
 		b.WriteString("  no order of the writes satisfies every session: each must precede the next, which forms a cycle:\n")
 	default:
-		b.WriteString("  " + v.summary(s) + ":\n")
+		b.WriteString("  " + v.staleReadSummary(s) + ":\n")
 	}
-	writeArrows(b, s.arrows(v.Edges, v.Read, 0))
+	writeExplanationEdges(b, s.explainEdges(v.Edges, v.Read, 0))
 }
 
-// summary returns a one-sentence description of a stale read.
-func (v Verdict) summary(s describer) string {
+// staleReadSummary returns a one-sentence description of a stale read.
+func (v Verdict) staleReadSummary(s operationFormatter) string {
 	op := s.history.Operations[v.Read]
-	read := s.assignment(op.Key, v.Stale) + s.from(v.Read)
-	replaced := s.noun(v.Newer) + " replaced " + s.noun(v.Stale)
+	read := s.formatKeyValue(op.Key, v.Stale) + s.fromNodeSuffix(v.Read)
+	replaced := s.writeAsNoun(v.Newer) + " replaced " + s.writeAsNoun(v.Stale)
 	if v.Stale == None {
-		replaced = s.noun(v.Newer) + " had been written before"
+		replaced = s.writeAsNoun(v.Newer) + " had been written before"
 		if s.history.Operations[v.Newer].Kind == Delete {
 			replaced = "it had been written and deleted before"
 		}
 	}
-	session := "session " + s.name(v.Read)
+	session := "session " + s.sessionName(v.Read)
 	switch v.Guarantee {
 	case ReadYourWrites:
-		did := "wrote " + s.assignment(op.Key, v.Newer)
+		did := "wrote " + s.formatKeyValue(op.Key, v.Newer)
 		if s.history.Operations[v.Newer].Kind == Delete {
-			did = "deleted " + clip(op.Key)
+			did = "deleted " + truncateText(op.Key)
 		}
-		return session + " " + did + s.at(v.Newer) + " and later read " + read + ", although " + replaced
+		return session + " " + did + s.atNodeSuffix(v.Newer) + " and later read " + read + ", although " + replaced
 	case MonotonicReads:
 		first := v.Edges[len(v.Edges)-1].From
-		return session + " read " + s.assignment(op.Key, v.Newer) + s.from(first) + " and later " + read + ", although " + replaced
+		return session + " read " + s.formatKeyValue(op.Key, v.Newer) + s.fromNodeSuffix(first) + " and later " + read +
+			", although " + replaced
 	case MonotonicWrites:
 		later := v.Edges[len(v.Edges)-2].From
-		return session + " read " + read + ", although it had seen " + s.noun(later) + ", which session " + s.name(later) +
-			" wrote after " + s.noun(v.Newer) + ", and " + replaced
+		return session + " read " + read + ", although it had seen " + s.writeAsNoun(later) + ", which session " +
+			s.sessionName(later) + " wrote after " + s.writeAsNoun(v.Newer) + ", and " + replaced
 	default:
 	}
 	later := v.Edges[len(v.Edges)-2].From
-	return session + " read " + read + ", although it had seen " + s.noun(later) + ", which causally depends on " +
-		s.noun(v.Newer) + ", and " + replaced
+	return session + " read " + read + ", although it had seen " + s.writeAsNoun(later) + ", which causally depends on " +
+		s.writeAsNoun(v.Newer) + ", and " + replaced
 }
 
-func explainThinAir(b *strings.Builder, s describer, r int) {
+func explainThinAirRead(b *strings.Builder, s operationFormatter, r int) {
 	op := s.history.Operations[r]
 	value := ""
 	if op.Value != "" {
-		value = " = \"" + clip(op.Value) + "\""
+		value = " = \"" + truncateText(op.Value) + "\""
 	}
-	b.WriteString("  session " + s.name(r) + " read " + clip(op.Key) + value + " (version " + clip(op.Version) + ")" +
-		s.source(r, "from") + ", but no write of the history created this version\n")
+	b.WriteString("  session " + s.sessionName(r) + " read " + truncateText(op.Key) + value + " (version " +
+		truncateText(op.Version) + ")" +
+		s.locationPhrase(r, "from") + ", but no write of the history created this version\n")
 	for i, other := range s.history.Operations {
 		if other.Kind == Read || other.Key != op.Key {
 			continue
 		}
 		switch {
 		case other.Outcome == Failed && other.Version == op.Version:
-			b.WriteString("    session " + s.name(i) + " sent it" + s.source(i, "to") + ", but that write failed\n")
+			b.WriteString("    session " + s.sessionName(i) + " sent it" + s.locationPhrase(i, "to") +
+				", but that write failed\n")
 		case other.Outcome == Indeterminate && other.Version == "":
-			b.WriteString("    session " + s.name(i) + " sent a " + other.Kind.String() + " of " + clip(op.Key) + s.source(i, "to") +
+			b.WriteString("    session " + s.sessionName(i) + " sent a " + other.Kind.String() + " of " +
+				truncateText(op.Key) + s.locationPhrase(i, "to") +
 				" whose outcome and version it never learned; if that is the one, record the version\n")
 		}
 	}
 	if op.Note != "" {
-		b.WriteString("    " + printable(op.Note) + "\n")
+		b.WriteString("    " + escapeUnprintable(op.Note) + "\n")
 	}
 }
 
-// arrows converts edges to arrows. A read and the write that follows it become one arrow. last is the read at which
-// the path ends, or None.
-func (s describer) arrows(edges []Edge, last, indent int) []arrow {
-	var arrows []arrow
+// explainEdges converts the edges of a witness to lines of the explanation. A read and the write that follows it become
+// one line. last is the read at which the path ends, or None.
+func (s operationFormatter) explainEdges(edges []Edge, last, indent int) []explanationEdge {
+	var arrows []explanationEdge
 	add := func(from, to, why string) {
-		arrows = append(arrows, arrow{from: from, to: to, why: why, indent: indent})
+		arrows = append(arrows, explanationEdge{from: from, to: to, why: why, indent: indent})
 	}
 	for i := 0; i < len(edges); i++ {
 		e := edges[i]
 		switch {
 		case e.Kind == Initial:
-			add(s.label(None), s.label(e.To), "every key is initially absent; session "+s.name(e.To)+" "+s.wrote(e.To)+s.place(e.To))
+			add(s.writeLabel(None), s.writeLabel(e.To), "every key is initially absent; session "+s.sessionName(e.To)+
+				" "+s.describeWrite(e.To)+s.locationSuffix(e.To))
 		case e.Kind == ReadsFrom && i+1 < len(edges) && edges[i+1].To != last:
 			write := edges[i+1].To
-			add(s.label(e.From), s.label(write), "session "+s.name(write)+" had read "+s.noun(e.From)+s.place(e.To)+
-				" when it "+s.wrote(write)+s.place(write))
+			add(s.writeLabel(e.From), s.writeLabel(write),
+				"session "+s.sessionName(write)+" had read "+s.writeAsNoun(e.From)+s.locationSuffix(e.To)+
+					" when it "+s.describeWrite(write)+s.locationSuffix(write))
 			i++
 		case e.Kind == ReadsFrom:
-			add(s.label(e.From), s.name(e.To), s.name(e.To)+" read it"+s.source(e.To, "from"))
+			add(s.writeLabel(e.From), s.sessionName(e.To), s.sessionName(e.To)+" read it"+s.locationPhrase(e.To, "from"))
 		case e.Kind == Conflict:
-			add(s.label(e.From), s.label(e.To), "session "+s.name(e.Read)+" read "+s.noun(e.To)+s.place(e.Read)+
-				" when it had seen "+s.noun(e.From)+":")
-			arrows = append(arrows, s.arrows(e.Past, e.Read, indent+2)...)
+			add(s.writeLabel(e.From), s.writeLabel(e.To),
+				"session "+s.sessionName(e.Read)+" read "+s.writeAsNoun(e.To)+s.locationSuffix(e.Read)+
+					" when it had seen "+s.writeAsNoun(e.From)+":")
+			arrows = append(arrows, s.explainEdges(e.Past, e.Read, indent+2)...)
 		case e.To == last:
 			if s.history.Operations[e.From].Kind != Read {
-				add(s.label(e.From), s.name(e.To), s.name(e.To)+" "+s.did(e.From)+" itself"+s.source(e.From, "at"))
+				add(s.writeLabel(e.From), s.sessionName(e.To),
+					s.sessionName(e.To)+" "+s.describeOwnWrite(e.From)+" itself"+s.locationPhrase(e.From, "at"))
 			}
-			add(s.name(e.To), s.name(e.To), s.response(last))
+			add(s.sessionName(e.To), s.sessionName(e.To), s.describeResponse(last))
 		default:
-			add(s.label(e.From), s.label(e.To), "session "+s.name(e.From)+" "+s.wrote(e.From)+s.place(e.From)+
-				" before it "+s.wrote(e.To)+s.place(e.To))
+			add(s.writeLabel(e.From), s.writeLabel(e.To),
+				"session "+s.sessionName(e.From)+" "+s.describeWrite(e.From)+s.locationSuffix(e.From)+
+					" before it "+s.describeWrite(e.To)+s.locationSuffix(e.To))
 		}
 	}
 	return arrows
 }
 
-// response describes the response to the final read r.
-func (s describer) response(r int) string {
+// describeResponse describes the response to the final read r.
+func (s operationFormatter) describeResponse(r int) string {
 	op := s.history.Operations[r]
 	who := "the read"
 	if op.Node != "" {
-		who = printable(op.Node)
+		who = escapeUnprintable(op.Node)
 	}
 	what := "nothing"
 	if op.Version != "" {
-		what = "version " + clip(op.Version)
+		what = "version " + truncateText(op.Version)
 		if op.Value != "" {
-			what = clip(op.Value)
+			what = truncateText(op.Value)
 		}
 	}
 	text := who + " returned " + what
-	if instant := s.instant(r); instant != "" {
+	if instant := s.formatOperationTime(r); instant != "" {
 		text += " at " + instant
 	}
-	for _, remark := range []string{s.line(r), printable(op.Note)} {
+	for _, remark := range []string{s.formatSourceLine(r), escapeUnprintable(op.Note)} {
 		if remark != "" {
 			text += ": " + remark
 		}
@@ -226,24 +236,24 @@ func (s describer) response(r int) string {
 	return text
 }
 
-// did returns the verb phrase for a session's own write, which the arrow already names.
-func (s describer) did(i int) string {
+// describeOwnWrite returns the verb phrase for a write that the same line has already named, such as "wrote it".
+func (s operationFormatter) describeOwnWrite(i int) string {
 	if op := s.history.Operations[i]; op.Kind == Delete {
-		return "deleted " + clip(op.Key)
+		return "deleted " + truncateText(op.Key)
 	}
 	return "wrote it"
 }
 
-// at returns " at " and the node of a write, or "" if the node is unknown.
-func (s describer) at(i int) string {
+// atNodeSuffix returns " at " and the node of a write, or "" if the node is unknown.
+func (s operationFormatter) atNodeSuffix(i int) string {
 	if node := s.history.Operations[i].Node; node != "" {
-		return " at " + printable(node)
+		return " at " + escapeUnprintable(node)
 	}
 	return ""
 }
 
-// writeArrows writes the arrows in aligned columns.
-func writeArrows(b *strings.Builder, arrows []arrow) {
+// writeExplanationEdges writes one line for each edge, in aligned columns.
+func writeExplanationEdges(b *strings.Builder, arrows []explanationEdge) {
 	left, right := 0, 0
 	for _, a := range arrows {
 		left = max(left, a.indent+utf8.RuneCountInString(a.from))
@@ -251,14 +261,14 @@ func writeArrows(b *strings.Builder, arrows []arrow) {
 	}
 	for _, a := range arrows {
 		b.WriteString("    " + strings.Repeat(" ", a.indent) + a.from)
-		pad(b, left-a.indent-utf8.RuneCountInString(a.from))
+		writeSpaces(b, left-a.indent-utf8.RuneCountInString(a.from))
 		b.WriteString(" → " + a.to)
-		pad(b, right-utf8.RuneCountInString(a.to))
+		writeSpaces(b, right-utf8.RuneCountInString(a.to))
 		b.WriteString("   " + a.why + "\n")
 	}
 }
 
-func pad(b *strings.Builder, n int) {
+func writeSpaces(b *strings.Builder, n int) {
 	for range n {
 		b.WriteByte(' ')
 	}

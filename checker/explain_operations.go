@@ -10,33 +10,34 @@ import (
 	"github.com/sequitur-kv/sequitur/checker/internal/timetext"
 )
 
-// maxShown is the maximum number of characters of a value, and of listed keys, in an explanation.
+// maxShown is the maximum number of characters that an explanation shows of a value, and the maximum number of keys
+// that it lists.
 const maxShown = 32
 
-func decimal(n int64) string { return strconv.FormatInt(n, 10) }
+func formatInt(n int64) string { return strconv.FormatInt(n, 10) }
 
-// plural formats a count with its noun.
-func plural(n int, thing string) string {
+// formatCount formats a count with its noun.
+func formatCount(n int, thing string) string {
 	if n == 1 {
 		return "1 " + thing
 	}
-	return decimal(int64(n)) + " " + thing + "s"
+	return formatInt(int64(n)) + " " + thing + "s"
 }
 
-// seconds formats nanoseconds with three decimals: as seconds, or as the time of day if they are a date.
-func seconds(ns int64) string { return timetext.For(0, ns).Text(ns) }
+// formatTime formats nanoseconds with three decimals: as seconds, or as the time of day if they are a date.
+func formatTime(ns int64) string { return timetext.NewScale(0, ns).Format(ns) }
 
-// clip truncates text to maxShown characters and makes it printable.
-func clip(text string) string {
+// truncateText truncates text to maxShown characters and makes it printable.
+func truncateText(text string) string {
 	if utf8.RuneCountInString(text) <= maxShown {
-		return printable(text)
+		return escapeUnprintable(text)
 	}
 	runes := []rune(text)
-	return printable(string(runes[:maxShown-1])) + "…"
+	return escapeUnprintable(string(runes[:maxShown-1])) + "…"
 }
 
-// printable escapes the characters that a terminal would not display.
-func printable(text string) string {
+// escapeUnprintable escapes the characters that a terminal would not display.
+func escapeUnprintable(text string) string {
 	if utf8.ValidString(text) && !strings.ContainsFunc(text, func(r rune) bool { return !strconv.IsGraphic(r) }) {
 		return text
 	}
@@ -44,16 +45,16 @@ func printable(text string) string {
 	return quoted[1 : len(quoted)-1]
 }
 
-// describer formats the operations of one witness.
-type describer struct {
+// operationFormatter formats the operations of a violation for its explanation.
+type operationFormatter struct {
 	history History
 	keyed   bool // the witness writes several keys: labels name the key
 	exact   bool // values do not distinguish the writes of the witness: labels use versions
 }
 
-// newDescriber returns a describer whose labels distinguish the operations of witness.
-func newDescriber(h History, witness []int) describer {
-	s := describer{history: h}
+// newOperationFormatter returns a describer whose labels distinguish the operations of witness.
+func newOperationFormatter(h History, witness []int) operationFormatter {
+	s := operationFormatter{history: h}
 	for i, a := range witness {
 		for _, b := range witness[:i] {
 			x, y := h.Operations[a], h.Operations[b]
@@ -61,84 +62,85 @@ func newDescriber(h History, witness []int) describer {
 				continue
 			}
 			s.keyed = s.keyed || x.Key != y.Key
-			s.exact = s.exact || x.Key == y.Key && s.content(a) == s.content(b)
+			s.exact = s.exact || x.Key == y.Key && s.writtenContent(a) == s.writtenContent(b)
 		}
 	}
 	return s
 }
 
-// content returns the value of a write, its version if it has no value, or "delete".
-func (s describer) content(i int) string {
+// writtenContent returns the value of a write, its version if it has no value, or "delete".
+func (s operationFormatter) writtenContent(i int) string {
 	op := s.history.Operations[i]
 	switch {
 	case op.Kind == Delete && s.exact && op.Version != "":
-		return "delete " + clip(op.Version)
+		return "delete " + truncateText(op.Version)
 	case op.Kind == Delete:
 		return "delete"
 	case op.Value == "" || s.exact:
-		return clip(cmp.Or(op.Version, op.Value))
+		return truncateText(cmp.Or(op.Version, op.Value))
 	}
-	return clip(op.Value)
+	return truncateText(op.Value)
 }
 
-// label returns the short name of a write, for arrows and sentences.
-func (s describer) label(i int) string {
+// writeLabel returns the short name of a write, for arrows and sentences.
+func (s operationFormatter) writeLabel(i int) string {
 	switch {
 	case i == None:
 		return "nothing"
 	case s.keyed:
-		return clip(s.history.Operations[i].Key) + "=" + s.content(i)
+		return truncateText(s.history.Operations[i].Key) + "=" + s.writtenContent(i)
 	}
-	return s.content(i)
+	return s.writtenContent(i)
 }
 
-// noun describes a write as the object of a sentence.
-func (s describer) noun(i int) string {
+// writeAsNoun describes a write as the object of a sentence.
+func (s operationFormatter) writeAsNoun(i int) string {
 	if i != None && s.history.Operations[i].Kind == Delete {
 		op := s.history.Operations[i]
 		if s.exact && op.Version != "" {
-			return "the delete of " + clip(op.Key) + " (version " + clip(op.Version) + ")"
+			return "the delete of " + truncateText(op.Key) + " (version " + truncateText(op.Version) + ")"
 		}
-		return "the delete of " + clip(op.Key)
+		return "the delete of " + truncateText(op.Key)
 	}
-	return s.label(i)
+	return s.writeLabel(i)
 }
 
-// assignment formats a write, or the result of a read, as key = content.
-func (s describer) assignment(key string, write int) string {
+// formatKeyValue formats the data of a write as "key = value". write may be None for the initial state.
+func (s operationFormatter) formatKeyValue(key string, write int) string {
 	switch {
 	case write == None:
-		return clip(key) + " = nothing"
+		return truncateText(key) + " = nothing"
 	case s.history.Operations[write].Kind == Delete:
-		return clip(key) + " = nothing (deleted)"
+		return truncateText(key) + " = nothing (deleted)"
 	case s.exact && s.history.Operations[write].Value != "":
-		return clip(key) + " = " + strconv.Quote(s.content(write)) + " (version " + clip(s.history.Operations[write].Version) + ")"
+		return truncateText(key) + " = " + strconv.Quote(s.writtenContent(write)) + " (version " +
+			truncateText(s.history.Operations[write].Version) + ")"
 	}
-	return clip(key) + " = " + strconv.Quote(s.content(write))
+	return truncateText(key) + " = " + strconv.Quote(s.writtenContent(write))
 }
 
-// name returns the name of an operation's session.
-func (s describer) name(i int) string {
-	return printable(s.history.SessionName(s.history.Operations[i].Session))
+// sessionName returns the name of an operation's session.
+func (s operationFormatter) sessionName(i int) string {
+	return escapeUnprintable(s.history.SessionName(s.history.Operations[i].Session))
 }
 
-// wrote describes a write as a verb phrase.
-func (s describer) wrote(i int) string {
+// describeWrite describes a write as a verb phrase.
+func (s operationFormatter) describeWrite(i int) string {
 	op := s.history.Operations[i]
 	switch {
 	case op.Kind == Delete && op.Outcome == Indeterminate:
-		return "sent " + s.noun(i) + " without learning its outcome"
+		return "sent " + s.writeAsNoun(i) + " without learning its outcome"
 	case op.Kind == Delete:
-		return "deleted " + clip(op.Key)
+		return "deleted " + truncateText(op.Key)
 	case op.Outcome == Indeterminate:
-		return "sent " + s.label(i) + " without learning its outcome"
+		return "sent " + s.writeLabel(i) + " without learning its outcome"
 	}
-	return "wrote " + s.label(i)
+	return "wrote " + s.writeLabel(i)
 }
 
-// instant returns the time of an operation's response, or of its request if there was no response. It returns "" if
-// the time is unknown.
-func (s describer) instant(i int) string {
+// formatOperationTime returns the time of an operation's response, or of its request if there was no response. It
+// returns "" if the time is unknown.
+func (s operationFormatter) formatOperationTime(i int) string {
 	op := s.history.Operations[i]
 	at := op.Invoked
 	if op.Returned != 0 && op.Outcome != Indeterminate {
@@ -147,48 +149,48 @@ func (s describer) instant(i int) string {
 	if 0 <= at && at < 1_000_000 { // would print as 0.000 s, and may be just an event number
 		return ""
 	}
-	return seconds(at)
+	return formatTime(at)
 }
 
-// line returns the source line of an operation, or "" if unknown.
-func (s describer) line(i int) string {
+// formatSourceLine returns the source line of an operation, or "" if unknown.
+func (s operationFormatter) formatSourceLine(i int) string {
 	if line := s.history.Operations[i].Line; line > 0 {
-		return "line " + decimal(int64(line))
+		return "line " + formatInt(int64(line))
 	}
 	return ""
 }
 
-// place returns the line, node and time of an operation in parentheses, after a space. It returns "" if all are
-// unknown.
-func (s describer) place(i int) string {
-	parts := []string{s.line(i), printable(s.history.Operations[i].Node), s.instant(i)}
+// locationSuffix returns the line, node and time of an operation in parentheses, after a space. It returns "" if
+// all are unknown.
+func (s operationFormatter) locationSuffix(i int) string {
+	parts := []string{s.formatSourceLine(i), escapeUnprintable(s.history.Operations[i].Node), s.formatOperationTime(i)}
 	if parts = slices.DeleteFunc(parts, func(part string) bool { return part == "" }); len(parts) == 0 {
 		return ""
 	}
 	return " (" + strings.Join(parts, ", ") + ")"
 }
 
-// source returns the node, time and line of an operation as a phrase: " from n2 at 4.001 s".
-func (s describer) source(i int, preposition string) string {
+// locationPhrase returns the node, time and line of an operation as a phrase: " from n2 at 4.001 s".
+func (s operationFormatter) locationPhrase(i int, preposition string) string {
 	phrase := ""
 	if node := s.history.Operations[i].Node; node != "" {
-		phrase = " " + preposition + " " + printable(node)
+		phrase = " " + preposition + " " + escapeUnprintable(node)
 	}
-	if instant := s.instant(i); instant != "" {
+	if instant := s.formatOperationTime(i); instant != "" {
 		phrase += " at " + instant
 	}
-	if line := s.line(i); line != "" {
+	if line := s.formatSourceLine(i); line != "" {
 		phrase += " (" + line + ")"
 	}
 	return phrase
 }
 
-// performed describes an operation in the past tense: "read x=1".
-func (s describer) performed(i int) string {
+// describeOperation describes an operation in the past tense: "read x=1".
+func (s operationFormatter) describeOperation(i int) string {
 	op := s.history.Operations[i]
-	key, content := clip(op.Key), "nothing"
+	key, content := truncateText(op.Key), "nothing"
 	if op.Version != "" || op.Kind.Writes() {
-		content = clip(cmp.Or(op.Value, op.Version, "something"))
+		content = truncateText(cmp.Or(op.Value, op.Version, "something"))
 	}
 	switch op.Kind {
 	case Write:
@@ -196,7 +198,8 @@ func (s describer) performed(i int) string {
 	case Delete:
 		return "deleted " + key
 	case Swap:
-		return "swapped " + key + " from " + clip(cmp.Or(op.Expected, "nothing")) + " to " + clip(cmp.Or(op.Version, op.Value))
+		return "swapped " + key + " from " + truncateText(cmp.Or(op.Expected, "nothing")) + " to " +
+			truncateText(cmp.Or(op.Version, op.Value))
 	case Append:
 		return "appended " + content + " to " + key
 	case ReadList:
@@ -205,7 +208,7 @@ func (s describer) performed(i int) string {
 			elements = append([]string{"…"}, elements[len(elements)-7:]...)
 		}
 		for i := range elements {
-			elements[i] = clip(elements[i])
+			elements[i] = truncateText(elements[i])
 		}
 		content = "[" + strings.Join(elements, " ") + "]"
 	case Read:
@@ -213,10 +216,10 @@ func (s describer) performed(i int) string {
 	return "read " + key + "=" + content
 }
 
-// from returns " from " and the node that served a read, or "" if the node is unknown.
-func (s describer) from(i int) string {
+// fromNodeSuffix returns " from " and the node that served a read, or "" if the node is unknown.
+func (s operationFormatter) fromNodeSuffix(i int) string {
 	if node := s.history.Operations[i].Node; node != "" {
-		return " from " + printable(node)
+		return " from " + escapeUnprintable(node)
 	}
 	return ""
 }

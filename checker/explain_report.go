@@ -13,7 +13,7 @@ import (
 func (r Report) Explain(w io.Writer, h History) error {
 	var b strings.Builder
 	if len(r.Verdicts) != 1 {
-		r.tabulate(&b, h)
+		r.writeLevelTable(&b, h)
 	}
 	var told []Verdict
 	for _, v := range r.Verdicts {
@@ -37,12 +37,13 @@ func (r Report) Explain(w io.Writer, h History) error {
 	return err
 }
 
-// followsFrom reports whether another violation explains this one.
+// followsFrom reports whether the violation v needs no explanation of its own, because other violates a weaker level or
+// has the same witness.
 func (v Verdict) followsFrom(other Verdict) bool {
 	return v.Level.Implies(other.Level) || slices.Equal(v.Witness, other.Witness)
 }
 
-func (r Report) tabulate(b *strings.Builder, h History) {
+func (r Report) writeLevelTable(b *strings.Builder, h History) {
 	for _, v := range r.Verdicts {
 		status := v.Status.String()
 		switch {
@@ -57,7 +58,7 @@ func (r Report) tabulate(b *strings.Builder, h History) {
 	for _, level := range r.Strongest() {
 		names = append(names, level.String())
 	}
-	switch operations := h.size(); len(names) {
+	switch operations := h.formatOperationCount(); len(names) {
 	case 0:
 		b.WriteString("\n" + operations + "; none of these levels is known to hold\n")
 	case 1:
@@ -70,7 +71,7 @@ func (r Report) tabulate(b *strings.Builder, h History) {
 func (r Report) explainAnomaly(b *strings.Builder, a Anomaly) {
 	b.WriteString("\n" + strings.TrimRight(a.Story, "\n") + "\n")
 	if a.Count > 1 {
-		b.WriteString("  The history has " + decimal(int64(a.Count-1)) + " more of this kind.\n")
+		b.WriteString("  The history has " + formatInt(int64(a.Count-1)) + " more of this kind.\n")
 	}
 	switch {
 	case r.Status() != Holds:
@@ -82,8 +83,8 @@ func (r Report) explainAnomaly(b *strings.Builder, a Anomaly) {
 	}
 }
 
-// indented indents each non-empty line by two spaces.
-func indented(text string) string {
+// indentLines indents each non-empty line by two spaces.
+func indentLines(text string) string {
 	var b strings.Builder
 	for line := range strings.Lines(strings.TrimRight(text, "\n") + "\n") {
 		if line != "\n" {

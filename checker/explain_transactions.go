@@ -8,21 +8,22 @@ import (
 // transactionExplainer explains a witness that involves transactions, swaps, lists or tokens. It lists the
 // transactions as T1, T2, … and then the edges between them.
 type transactionExplainer struct {
-	describer
+	operationFormatter
 	level  Level
 	groups [][]int        // the operations of the witness, grouped by transaction
 	names  map[int]string // by operation: the name of its transaction
 }
 
-// isPlain reports whether the witness has only standalone reads, writes and deletions.
-func (v Verdict) isPlain(h History) bool {
+// hasOnlyStandaloneOperations reports whether the witness has only standalone reads, writes and deletions.
+func (v Verdict) hasOnlyStandaloneOperations(h History) bool {
 	var plain func(e Edge) bool
 	plain = func(e Edge) bool {
 		return e.Kind <= Initial && !slices.ContainsFunc(e.Past, func(p Edge) bool { return !plain(p) })
 	}
-	return v.Rule <= CyclicCF && plain(Edge{Past: v.Edges}) && !slices.ContainsFunc(v.mentioned(), func(i int) bool {
-		return h.Operations[i].Kind > Delete || len(h.transactionOf(i)) > 1
-	})
+	return v.Rule <= CyclicCF && plain(Edge{Past: v.Edges}) &&
+		!slices.ContainsFunc(v.mentionedOperations(), func(i int) bool {
+			return h.Operations[i].Kind > Delete || len(h.transactionOf(i)) > 1
+		})
 }
 
 // transactionOf returns the operations of the transaction that an operation belongs to.
@@ -38,33 +39,35 @@ func (h History) transactionOf(operation int) []int {
 			}
 		}
 	}
-	return ascending(all)
+	return sortedUniqueOperations(all)
 }
 
 func (v Verdict) explainTransactions(b *strings.Builder, h History) {
-	t := transactionExplainer{describer: newDescriber(h, nil), level: v.Level, names: make(map[int]string)}
+	t := transactionExplainer{
+		operationFormatter: newOperationFormatter(h, nil), level: v.Level, names: make(map[int]string),
+	}
 	told := v
 	if v.Guessed {
-		told.Witness = nil // it also covers the other assignments
+		told.Witness = nil // the witness also covers the other possible writes, which are not shown
 	}
-	mentioned := told.mentioned()
+	mentioned := told.mentionedOperations()
 	for _, i := range mentioned {
 		if t.names[i] == "" {
 			t.groups = append(t.groups, h.transactionOf(i))
 			for _, member := range t.groups[len(t.groups)-1] {
-				t.names[member] = "T" + decimal(int64(len(t.groups)))
+				t.names[member] = "T" + formatInt(int64(len(t.groups)))
 			}
 		}
 	}
-	b.WriteString("  " + t.summary(v) + ":\n")
+	b.WriteString("  " + t.violationSummary(v) + ":\n")
 	for _, group := range t.groups {
-		b.WriteString("    " + t.names[group[0]] + "  " + t.describe(group, mentioned) + "\n")
+		b.WriteString("    " + t.names[group[0]] + "  " + t.describeTransaction(group, mentioned) + "\n")
 	}
 	b.WriteString("\n")
-	writeArrows(b, t.arrows(v.Edges, 0))
+	writeExplanationEdges(b, t.explainEdges(v.Edges, 0))
 }
 
-func (t transactionExplainer) summary(v Verdict) string {
+func (t transactionExplainer) violationSummary(v Verdict) string {
 	switch {
 	case v.Rule == CyclicCO && len(v.Edges) == 1:
 		return t.names[v.Edges[0].To] + " read one of its own later writes"
@@ -77,61 +80,63 @@ func (t transactionExplainer) summary(v Verdict) string {
 	case v.Rule == CyclicCF:
 		return "no order of the writes satisfies all reads"
 	case v.Rule == CyclicHB:
-		return "no order of the writes satisfies the reads of session " + t.name(v.Edges[len(v.Edges)-1].Read)
+		return "no order of the writes satisfies the reads of session " + t.sessionName(v.Edges[len(v.Edges)-1].Read)
 	}
-	return t.names[v.Read] + " " + t.performed(v.Read) + ", although it had to see that " + t.names[v.Newer] + " " +
-		t.performed(v.Newer)
+	return t.names[v.Read] + " " + t.describeOperation(v.Read) + ", although it had to see that " + t.names[v.Newer] +
+		" " + t.describeOperation(v.Newer)
 }
 
-// describe describes a transaction: in full if it is short, otherwise only the mentioned operations.
-func (t transactionExplainer) describe(group, mentioned []int) string {
+// describeTransaction describes a transaction: in full if it is short, otherwise only the mentioned operations.
+func (t transactionExplainer) describeTransaction(group, mentioned []int) string {
 	var parts []string
 	for _, i := range group {
 		if _, found := slices.BinarySearch(mentioned, i); found || len(group) <= 4 {
 			if op := t.history.Operations[i]; op.Kind.Writes() || op.Outcome == Acknowledged {
-				parts = append(parts, t.performed(i))
+				parts = append(parts, t.describeOperation(i))
 			}
 		} else if len(parts) == 0 || parts[len(parts)-1] != "…" {
 			parts = append(parts, "…")
 		}
 	}
-	text := "session " + t.name(group[0]) + t.place(group[0]) + " " + strings.Join(parts, ", ")
+	text := "session " + t.sessionName(group[0]) + t.locationSuffix(group[0]) + " " + strings.Join(parts, ", ")
 	if t.history.Operations[group[0]].Outcome == Indeterminate {
 		text += ", without learning the outcome"
 	}
 	return text
 }
 
-func (t transactionExplainer) arrows(edges []Edge, indent int) (arrows []arrow) {
+func (t transactionExplainer) explainEdges(edges []Edge, indent int) (arrows []explanationEdge) {
 	for _, e := range edges {
 		from := t.names[e.From]
 		if e.From == None {
 			from = "nothing"
 		}
-		arrows = append(arrows, arrow{from: from, to: t.names[e.To], why: t.why(e), indent: indent})
-		arrows = append(arrows, t.arrows(e.Past, indent+2)...)
+		arrows = append(arrows, explanationEdge{from: from, to: t.names[e.To], why: t.edgeReason(e), indent: indent})
+		arrows = append(arrows, t.explainEdges(e.Past, indent+2)...)
 	}
 	return arrows
 }
 
-func (t transactionExplainer) why(e Edge) string {
+func (t transactionExplainer) edgeReason(e Edge) string {
 	from, to := t.names[e.From], t.names[e.To]
 	switch e.Kind {
 	case Initial:
-		return "every key is initially absent; " + to + " " + t.performed(e.To)
+		return "every key is initially absent; " + to + " " + t.describeOperation(e.To)
 	case SessionOrder:
-		return "session " + t.name(e.To) + " ran them in this order"
+		return "session " + t.sessionName(e.To) + " ran them in this order"
 	case Handed:
 		return to + " was sent with the token that " + from + " got"
 	case ListOrder:
-		order := "shows " + t.content(e.From) + " before "
+		order := "shows " + t.writtenContent(e.From) + " before "
 		if !slices.Contains(slices.Collect(t.history.Operations[e.Read].List.All()), t.history.Operations[e.To].Version) {
-			order = "has " + t.content(e.From) + ", and not yet "
+			order = "has " + t.writtenContent(e.From) + ", and not yet "
 		}
-		return "the list " + clip(t.history.Operations[e.To].Key) + " that " + t.names[e.Read] + " read " + order + t.content(e.To)
+		return "the list " + truncateText(t.history.Operations[e.To].Key) + " that " + t.names[e.Read] + " read " +
+			order + t.writtenContent(e.To)
 	case Conflict:
-		return "both wrote " + clip(e.Key) + "; " + t.names[e.Read] + " read it from " + to + " when it had to see " + from + ":"
+		return "both wrote " + truncateText(e.Key) + "; " + t.names[e.Read] + " read it from " + to +
+			" when it had to see " + from + ":"
 	case ReadsFrom, Missed, RealTime:
 	}
-	return to + " saw that " + from + " " + t.performed(e.From) + t.source(e.To, "from")
+	return to + " saw that " + from + " " + t.describeOperation(e.From) + t.locationPhrase(e.To, "from")
 }

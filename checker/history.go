@@ -150,12 +150,12 @@ type History struct {
 	_ struct{}
 }
 
-// size formats the number of operations.
-func (h History) size() string {
+// formatOperationCount formats the number of operations.
+func (h History) formatOperationCount() string {
 	if h.Omitted > 0 {
-		return decimal(int64(len(h.Operations))+h.Omitted) + " operations"
+		return formatInt(int64(len(h.Operations))+h.Omitted) + " operations"
 	}
-	return plural(len(h.Operations), "operation")
+	return formatCount(len(h.Operations), "operation")
 }
 
 // SessionName returns the display name of a session: its entry in Sessions, a letter, or S and the number.
@@ -166,7 +166,7 @@ func (h History) SessionName(session int) string {
 	if session >= 0 && session < 26 {
 		return string(rune('A' + session))
 	}
-	return "S" + decimal(int64(session))
+	return "S" + formatInt(int64(session))
 }
 
 // Transactions returns the operations of each transaction, as indices into Operations. An operation

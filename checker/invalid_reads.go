@@ -5,53 +5,57 @@ import (
 	"strings"
 )
 
-// impossible returns the verdict on a read that no level allows.
-func (g *graph) impossible(l *link) Verdict {
+// invalidReadVerdict returns the verdict on a read that no level allows.
+func (g *causalGraph) invalidReadVerdict(l *dependencyLink) Verdict {
 	read, origin := int(l.operation), int(l.origin)
-	s := newDescriber(g.history, nil)
-	v := violation(ThinAirRead, ThinAir)
-	did := "session " + s.name(read) + " " + s.performed(read) + s.place(read)
+	s := newOperationFormatter(g.history, nil)
+	v := newViolation(ThinAirRead, ThinAir)
+	description := "session " + s.sessionName(read) + " " + s.describeOperation(read) + s.locationSuffix(read)
 	switch l.kind {
-	case intermediate:
+	case linkIntermediate:
 		final := int(g.lastWriteIn(g.transaction[origin], l.key))
-		v = violation(IntermediateRead, DirtyRead)
-		v.Witness, v.Edges = []int{origin, final}, []Edge{l.edge()}
-		v.Story = did + ", which its writer never committed:\n  session " + s.name(origin) + " " + s.performed(origin) +
-			s.place(origin) + ", and in the same transaction " + s.performed(final) + s.place(final)
-	case notOwn:
-		v = violation(InternalRead, ReadYourWrites)
+		v = newViolation(IntermediateRead, DirtyRead)
+		v.Witness, v.Edges = []int{origin, final}, []Edge{l.toEdge()}
+		v.Story = description + ", which its writer never committed:\n  session " + s.sessionName(origin) + " " +
+			s.describeOperation(origin) +
+			s.locationSuffix(origin) + ", and in the same transaction " + s.describeOperation(final) +
+			s.locationSuffix(final)
+	case linkMissedOwnWrite:
+		v = newViolation(InternalRead, ReadYourWrites)
 		v.Newer = origin
-		if g.history.Operations[origin].Version == "" { // it would fit, if no other write had the version
-			v.Stale = int(g.versions.find(g.index, l.key, g.history.Operations[read].wanted()))
+		if g.history.Operations[origin].Version == "" { // its own write would match, but another write has the version
+			v.Stale = int(g.versions.firstWriteOf(g.historyIndex, l.key, g.history.Operations[read].readVersion()))
 		}
-		v.Story = did + ", although earlier in the same transaction it " + s.performed(origin) + s.place(origin)
-	case incompatible:
-		v = violation(IncompatibleLists, NoListOrder)
+		v.Story = description + ", although earlier in the same transaction it " + s.describeOperation(origin) +
+			s.locationSuffix(origin)
+	case linkIncompatible:
+		v = newViolation(IncompatibleLists, NoListOrder)
 		v.Witness = []int{origin}
 		switch {
 		case origin == read:
-			v.Story = did + ", which has an element twice"
-		case g.is(l.origin, writing):
-			v.Story = did + ", which has the appends of one transaction out of order, or only the later ones:\n  session " +
-				s.name(origin) + " " + s.performed(origin) + s.place(origin) + " before its next append"
+			v.Story = description + ", which has an element twice"
+		case g.hasTrait(l.origin, traitWrite):
+			v.Story = description + ", which has the appends of one transaction out of order, or only the later ones:\n  session " +
+				s.sessionName(origin) + " " + s.describeOperation(origin) + s.locationSuffix(origin) +
+				" before its next append"
 		default:
-			v.Story = did + ", and session " + s.name(origin) + " " + s.performed(origin) + s.place(origin) +
-				": neither list is a prefix of the other"
+			v.Story = description + ", and session " + s.sessionName(origin) + " " + s.describeOperation(origin) +
+				s.locationSuffix(origin) + ": neither list is a prefix of the other"
 		}
 	default:
-		g.unwritten(&v, read, did)
+		g.explainUnwrittenRead(&v, read, description)
 	}
 	v.Read = read
 	return v
 }
 
-// unwritten completes the verdict on a read that matches no write. For a plain read it leaves Story empty, and
-// Explain generates the text.
-func (g *graph) unwritten(v *Verdict, read int, did string) {
+// explainUnwrittenRead completes the verdict on a read that matches no write. For a plain read it leaves Story empty,
+// and Explain generates the text.
+func (g *causalGraph) explainUnwrittenRead(v *Verdict, read int, description string) {
 	op := g.history.Operations[read]
-	version := op.wanted()
+	version := op.readVersion()
 	for element := range op.List.All() {
-		if version = element; g.versions.find(g.index, g.key[read], element) == None {
+		if version = element; g.versions.firstWriteOf(g.historyIndex, g.key[read], element) == None {
 			break
 		}
 	}
@@ -61,27 +65,28 @@ func (g *graph) unwritten(v *Verdict, read int, did string) {
 	if failed != None {
 		v.Witness = []int{failed}
 	}
-	switch s := newDescriber(g.history, nil); {
-	case failed == None && g.tooFewWrites(v, int32(read), did):
+	switch s := newOperationFormatter(g.history, nil); {
+	case failed == None && g.explainTooFewWrites(v, int32(read), description):
 	case op.Kind == Read && g.next == nil:
 	case failed == None:
-		v.Story = did + ", but no write of the history created " + clip(version)
+		v.Story = description + ", but no write of the history created " + truncateText(version)
 	default:
 		v.Guarantee = DirtyRead
-		v.Story = did + ", which its writer never committed:\n  session " + s.name(failed) + " " + s.performed(failed) +
-			s.place(failed) + ", but that write failed"
+		v.Story = description + ", which its writer never committed:\n  session " + s.sessionName(failed) + " " +
+			s.describeOperation(failed) + s.locationSuffix(failed) + ", but that write failed"
 	}
 }
 
-// revertedRead returns the verdict on three reads in which a session sees one version, another, and the first again.
-func (g *graph) revertedRead(reads []*link) Verdict {
-	v := violation(RevertedRead, MonotonicReads)
+// revertedReadVerdict returns the verdict on three reads in which a session sees one version, another, and the first
+// again.
+func (g *causalGraph) revertedReadVerdict(reads []*dependencyLink) Verdict {
+	v := newViolation(RevertedRead, MonotonicReads)
 	v.Read, v.Stale, v.Newer = int(reads[2].operation), int(reads[2].origin), int(reads[1].origin)
-	s := newDescriber(g.history, nil)
-	lines := []string{"session " + s.name(v.Read) + " went back to a version that it had seen replaced:"}
+	s := newOperationFormatter(g.history, nil)
+	lines := []string{"session " + s.sessionName(v.Read) + " went back to a version that it had seen replaced:"}
 	for _, l := range reads {
-		v.Edges = append(v.Edges, l.edge())
-		lines = append(lines, "  it "+s.performed(int(l.operation))+s.place(int(l.operation)))
+		v.Edges = append(v.Edges, l.toEdge())
+		lines = append(lines, "  it "+s.describeOperation(int(l.operation))+s.locationSuffix(int(l.operation)))
 	}
 	v.Story = strings.Join(lines, "\n")
 	return v

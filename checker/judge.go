@@ -14,14 +14,14 @@ func Judge(history History, options Options) (Report, error) {
 			return Report{}, fmt.Errorf("%w: unknown level %d", ErrMalformed, level)
 		}
 	}
-	c, err := newCheck(history, options.Limits)
+	c, err := newHistoryCheck(history, options.Limits)
 	if err != nil {
 		return Report{}, err
 	}
-	j := levelChecker{check: c, history: history, options: options}
+	j := levelChecker{historyCheck: c, history: history, options: options}
 	wanted := options.Levels
 	if len(wanted) == 0 {
-		wanted = append(j.suitable(), j.refuted()...)
+		wanted = append(j.applicableLevels(), j.violatedIsolationLevels()...)
 	}
 	for _, level := range slices.Backward(Levels()) {
 		if slices.Contains(wanted, level) {
@@ -31,25 +31,25 @@ func Judge(history History, options Options) (Report, error) {
 	slices.Reverse(j.verdicts)
 	for i, v := range j.verdicts {
 		if v.Status == Undecided {
-			j.verdicts[i] = j.infer(v)
+			j.verdicts[i] = j.inferFromOtherLevels(v)
 		}
 	}
-	return Report{Verdicts: j.verdicts, Anomalies: j.anomalies()}, nil
+	return Report{Verdicts: j.verdicts, Anomalies: j.collectAnomalies()}, nil
 }
 
 // levelChecker checks several levels, skipping those that a stronger level already implies.
 type levelChecker struct {
-	*check
+	*historyCheck
 	history  History
 	options  Options
 	verdicts []Verdict
 
-	linearized *Verdict   // nil unless infer has needed it
-	searched   *anomalies // nil until searchAnomalies is called
+	linearized *Verdict        // nil unless inferFromOtherLevels has needed it
+	searched   *anomalyResults // nil until searchAnomalies is called
 }
 
-// suitable returns the levels that apply to this kind of history.
-func (j *levelChecker) suitable() []Level {
+// applicableLevels returns the levels that apply to this kind of history.
+func (j *levelChecker) applicableLevels() []Level {
 	levels := []Level{
 		LevelReadYourWrites, LevelMonotonicReads, LevelMonotonicWrites, LevelWritesFollowReads, CausalConvergence,
 	}
@@ -65,39 +65,39 @@ func (j *levelChecker) suitable() []Level {
 	return append(levels, PRAM, Causal, CausalMemory)
 }
 
-// refuted returns the isolation levels that a history of read/write transactions violates. The others are not
-// reported, because only lists can prove that they hold.
-func (j *levelChecker) refuted() []Level {
+// violatedIsolationLevels returns the isolation levels that a history of read/write transactions violates. The others
+// are not reported, because only lists can prove that they hold.
+func (j *levelChecker) violatedIsolationLevels() []Level {
 	if j.index == nil || j.index.next == nil || j.index.lists {
 		return nil
 	}
 	return slices.DeleteFunc([]Level{SnapshotIsolation, Serializable, StrictSerializable}, func(level Level) bool {
-		return j.searchAnomalies().verdict(level).Status != Violated
+		return j.searchAnomalies().verdictFor(level).Status != Violated
 	})
 }
 
 func (j *levelChecker) decide(level Level) Verdict {
-	v := holds()
+	v := holdsVerdict()
 	switch {
 	case slices.ContainsFunc(j.verdicts, func(other Verdict) bool { return other.OK() && other.Level.Implies(level) }):
 	case j.index == nil:
 		v = j.refusal
 	case level == Linearizable && j.options.Linearizer == nil:
-		v = undecided("Options.Linearizer is nil; set it to Judge of package checker/linear")
+		v = undecidedVerdict("Options.Linearizer is nil; set it to Judge of package checker/linear")
 	case level == Linearizable:
 		v = j.options.Linearizer(j.history, j.limits)
 	case level >= SnapshotIsolation:
-		v = j.searchAnomalies().verdict(level)
+		v = j.searchAnomalies().verdictFor(level)
 	default:
-		v = j.check.decide(level)
+		v = j.historyCheck.decide(level)
 	}
 	v.Level = level
 	return v
 }
 
-// infer tries to settle an undecided level: it is violated if a weaker level is, and it holds if the history is
-// linearizable. A linearization is often easy to find even when matching reads to writes is hard.
-func (j *levelChecker) infer(v Verdict) Verdict {
+// inferFromOtherLevels tries to settle an undecided level: it is violated if a weaker level is, and it holds if the
+// history is linearizable. A linearization is often easy to find even when matching reads to writes is hard.
+func (j *levelChecker) inferFromOtherLevels(v Verdict) Verdict {
 	for _, other := range j.verdicts {
 		if other.Status == Violated && v.Level.Implies(other.Level) {
 			other.Level = v.Level
@@ -111,7 +111,7 @@ func (j *levelChecker) infer(v Verdict) Verdict {
 			j.linearized = &linearized
 		}
 		if j.linearized.OK() {
-			inferred := holds()
+			inferred := holdsVerdict()
 			inferred.Level = v.Level
 			return inferred
 		}
@@ -119,20 +119,20 @@ func (j *levelChecker) infer(v Verdict) Verdict {
 	return v
 }
 
-func (j *levelChecker) searchAnomalies() *anomalies {
+func (j *levelChecker) searchAnomalies() *anomalyResults {
 	if j.searched == nil {
 		limits := j.limits
 		if j.index != nil && j.index.lists { // the links of the list elements stay in memory
-			limits.Bytes = max(1, limits.bytes()-linkBytes*int64(j.index.linksHeld()))
+			limits.Bytes = max(1, limits.byteLimit()-linkBytes*int64(j.index.allocatedLinks()))
 		}
 		j.searched = new(findAnomalies(j.history, limits))
 	}
 	return j.searched
 }
 
-// anomalies returns one anomaly of each name. Register anomalies other than lost updates are included only if a level
-// required the search.
-func (j *levelChecker) anomalies() []Anomaly {
+// collectAnomalies returns one anomaly of each name. Register anomalies other than lost updates are included only if a
+// level required the search.
+func (j *levelChecker) collectAnomalies() []Anomaly {
 	var found []Anomaly
 	if j.searched != nil || j.index != nil && j.index.lists {
 		found = j.searchAnomalies().found
@@ -144,7 +144,7 @@ func (j *levelChecker) anomalies() []Anomaly {
 	if g == nil {
 		return found
 	}
-	for _, lost := range g.lostUpdates() {
+	for _, lost := range g.findLostUpdates() {
 		if i := slices.IndexFunc(found, func(a Anomaly) bool { return a.Name == lost.Name }); i >= 0 {
 			found[i].Count += lost.Count
 		} else {

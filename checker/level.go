@@ -37,8 +37,8 @@ func Levels() []Level {
 	}
 }
 
-// describe returns the name of the level, and the levels that it implies directly.
-func (l Level) describe() (name string, implied []Level) {
+// definition returns the name of the level, and the levels that it implies directly.
+func (l Level) definition() (name string, implied []Level) {
 	switch l {
 	case LevelReadYourWrites:
 		return "read your writes", nil
@@ -74,13 +74,13 @@ func (l Level) describe() (name string, implied []Level) {
 
 // String returns the name of the level.
 func (l Level) String() string {
-	name, _ := l.describe()
+	name, _ := l.definition()
 	return name
 }
 
 // Implies reports whether every history that satisfies l also satisfies other.
 func (l Level) Implies(other Level) bool {
-	_, implied := l.describe()
+	_, implied := l.definition()
 	return l == other || slices.ContainsFunc(implied, func(next Level) bool { return next.Implies(other) })
 }
 

@@ -9,14 +9,15 @@ type listOrders struct {
 }
 
 // newListOrders derives the list orders from x. If the history is unsupported, it sets x.unsupported and returns nil.
-func newListOrders(x *index) *listOrders {
+func newListOrders(x *historyIndex) *listOrders {
 	keys := len(x.keys)
 	o := &listOrders{
-		longest: nones(keys), elements: make([][]int32, keys), before: nones(len(x.key)), repeated: nones(keys),
+		longest: filledWithNone(keys), elements: make([][]int32, keys), before: filledWithNone(len(x.key)),
+		repeated: filledWithNone(keys),
 	}
-	first := nones(keys)
+	first := filledWithNone(keys)
 	for i := range int32(len(x.key)) {
-		if !x.is(i, reading|writing) {
+		if !x.hasTrait(i, traitRead|traitWrite) {
 			continue
 		}
 		op, key := &x.history.Operations[i], x.key[i]
@@ -24,13 +25,15 @@ func newListOrders(x *index) *listOrders {
 			first[key] = i
 		}
 		switch other := first[key]; {
-		case x.is(i, listing) != x.is(other, listing):
-			x.unsupported = x.locate(int(other)) + " and " + x.locate(int(i)) + " use " + clip(op.Key) +
+		case x.hasTrait(i, traitList) != x.hasTrait(other, traitList):
+			x.unsupported = x.operationLocation(int(other)) + " and " + x.operationLocation(int(i)) + " use " +
+				truncateText(op.Key) +
 				" as a list and as a single value; only linearizability is decided for such a key"
 			return nil
 		case op.Kind == Append && x.versions.duplicates[i] != nil:
-			x.unsupported = x.locate(int(i)) + " and " + x.locate(int(x.versions.duplicates[i][1])) + " append " +
-				clip(op.Version) + " to " + clip(op.Key) + "; give every append a unique element"
+			x.unsupported = x.operationLocation(int(i)) + " and " +
+				x.operationLocation(int(x.versions.duplicates[i][1])) + " append " +
+				truncateText(op.Version) + " to " + truncateText(op.Key) + "; give every append a unique element"
 			return nil
 		case op.Kind == ReadList:
 			if r := o.longest[key]; r == None || len(op.List.encoded) > len(x.history.Operations[r].List.encoded) {
@@ -38,20 +41,20 @@ func newListOrders(x *index) *listOrders {
 			}
 		}
 	}
-	o.chain(x)
+	o.resolveAppendOrder(x)
 	return o
 }
 
-// chain resolves each element to its append and fills in before.
-func (o *listOrders) chain(x *index) {
+// resolveAppendOrder resolves each element to its append and fills in before.
+func (o *listOrders) resolveAppendOrder(x *historyIndex) {
 	seen := make([]bool, len(x.key))
-	last := nones(len(o.longest))
+	last := filledWithNone(len(o.longest))
 	for key, read := range o.longest {
 		if read == None {
 			continue
 		}
 		for element := range x.history.Operations[read].List.All() {
-			w := x.versions.find(x, int32(key), element)
+			w := x.versions.firstWriteOf(x, int32(key), element)
 			switch {
 			case w == None:
 			case !seen[w]:
@@ -63,29 +66,29 @@ func (o *listOrders) chain(x *index) {
 		}
 	}
 	for i := range int32(len(x.key)) {
-		if x.is(i, listing) && x.is(i, writing) && !seen[i] {
+		if x.hasTrait(i, traitList) && x.hasTrait(i, traitWrite) && !seen[i] {
 			o.before[i] = last[x.key[i]]
 		}
 	}
 }
 
-// linkList makes the links of an append, or of a read of a list.
-func (l *linker) linkList(t, i int32) {
+// linkList adds the dependency links of operation i, an append or a list read in transaction t.
+func (l *linkBuilder) linkList(t, i int32) {
 	switch before := l.orders.before[i]; {
-	case l.is(i, reading):
+	case l.hasTrait(i, traitRead):
 		l.linkElements(t, i)
 	case before == None:
 	case l.transaction[before] != t:
-		l.add(appended, i, before)
+		l.addLink(linkAppendOrder, i, before)
 	case before > i:
-		l.add(incompatible, l.orders.longest[l.key[i]], i)
+		l.addLink(linkIncompatible, l.orders.longest[l.key[i]], i)
 	}
 }
 
-func (l *linker) linkElements(t, read int32) {
+func (l *linkBuilder) linkElements(t, read int32) {
 	key, list := l.key[read], l.history.Operations[read].List
 	if longest := l.orders.longest[key]; !l.history.Operations[longest].List.HasPrefix(list) {
-		l.add(incompatible, read, longest)
+		l.addLink(linkIncompatible, read, longest)
 		return
 	}
 	length := int32(0)
@@ -93,28 +96,28 @@ func (l *linker) linkElements(t, read int32) {
 		length++
 	}
 	if twice := l.orders.repeated[key]; twice != None && twice < length {
-		l.add(incompatible, read, read)
+		l.addLink(linkIncompatible, read, read)
 		return
 	}
-	elements, own := l.orders.elements[key][:length], l.ownWrite(t, read)
+	elements, own := l.orders.elements[key][:length], l.latestOwnWrite(t, read)
 	last := int32(None)
 	for _, w := range elements {
 		switch {
 		case w == None:
-			l.add(unwritten, read, None)
+			l.addLink(linkUnwritten, read, None)
 			return
 		case last != None && l.transaction[last] != l.transaction[w] && (l.transaction[last] != t || last > read):
-			l.add(contained, read, last)
+			l.addLink(linkListElement, read, last)
 		}
 		last = w
 	}
 	switch {
 	case own != None && last != own:
-		l.add(notOwn, read, own)
+		l.addLink(linkMissedOwnWrite, read, own)
 	case own != None:
-	case last != None && l.is(last, replaced) && l.transaction[last] != t:
-		l.add(intermediate, read, last)
+	case last != None && l.hasTrait(last, traitOverwritten) && l.transaction[last] != t:
+		l.addLink(linkIntermediate, read, last)
 	default:
-		l.add(returned, read, last)
+		l.addLink(linkReadsFrom, read, last)
 	}
 }

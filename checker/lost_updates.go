@@ -1,21 +1,22 @@
 package checker
 
-// lostUpdates finds two clients that read the same version of a key and then both wrote the key: in
+// findLostUpdates finds two clients that read the same version of a key and then both wrote the key: in
 // one transaction, or with their next operation.
-func (g *graph) lostUpdates() []Anomaly {
-	if g.broken != nil || len(g.cycles) > 0 {
+func (g *causalGraph) findLostUpdates() []Anomaly {
+	if g.invalidRead != nil || len(g.cycles) > 0 {
 		return nil
 	}
 	type update struct{ read, write int32 }
 	first := make(map[[2]int32]update) // by key and source
 	lost := Anomaly{Name: "lost-update"}
-	for n := range g.nodes() {
+	for n := range g.nodeCount() {
 		reader := n
-		if g.next == nil && len(g.into(n)) == 0 && g.before[n] != None && g.wrote[g.before[n]] == 0 {
+		if g.next == nil && len(g.linksInto(n)) == 0 && g.before[n] != None && g.wrote[g.before[n]] == 0 {
 			reader = g.before[n]
 		}
-		for _, l := range g.into(reader) {
-			if g.wrote[n] == 0 || l.kind != returned || g.is(l.operation, listing) || !g.writes(n, l.key) {
+		for _, l := range g.linksInto(reader) {
+			if g.wrote[n] == 0 || l.kind != linkReadsFrom || g.hasTrait(l.operation, traitList) ||
+				!g.writesKey(n, l.key) {
 				continue
 			}
 			this, version := update{l.operation, g.writeOf(n, l.key)}, [2]int32{l.key, l.from}
@@ -32,16 +33,16 @@ func (g *graph) lostUpdates() []Anomaly {
 	if lost.Count == 0 {
 		return nil
 	}
-	s := newDescriber(g.history, nil)
-	lost.Story = lost.Name + ": two sessions changed " + clip(g.history.Operations[lost.Witness[0]].Key) +
+	s := newOperationFormatter(g.history, nil)
+	lost.Story = lost.Name + ": two sessions changed " + truncateText(g.history.Operations[lost.Witness[0]].Key) +
 		" on the basis of the same version, so one change is lost:"
 	for i := 0; i < len(lost.Witness); i += 2 {
 		read, write := lost.Witness[i], lost.Witness[i+1]
-		lost.Story += "\n  session " + s.name(read) + " " + s.performed(read) + s.place(read)
+		lost.Story += "\n  session " + s.sessionName(read) + " " + s.describeOperation(read) + s.locationSuffix(read)
 		if write != read {
-			lost.Story += " and " + s.performed(write) + s.place(write)
+			lost.Story += " and " + s.describeOperation(write) + s.locationSuffix(write)
 		}
 	}
-	lost.Witness = ascending(lost.Witness)
+	lost.Witness = sortedUniqueOperations(lost.Witness)
 	return []Anomaly{lost}
 }

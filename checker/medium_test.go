@@ -96,7 +96,7 @@ func cutMedium(h checker.History, witness []int) (cut checker.History) {
 // mediumHistory returns a history of a causal store in which up to two reads are changed.
 func mediumHistory(rng *rand.Rand) checker.History {
 	oneOf := func(values ...int) int { return values[rng.IntN(len(values))] }
-	percent := func(values ...int) sample.Share { return sample.Share(oneOf(values...)) * sample.Percent }
+	percent := func(values ...int) sample.Probability { return sample.Probability(oneOf(values...)) * sample.Percent }
 	o := sample.Options{
 		Seed: rng.Uint64(), Sessions: oneOf(2, 3, 5, 12, 40), Replicas: oneOf(2, 3, 5, 12), Keys: oneOf(1, 2, 3, 8, 30),
 		Lag: oneOf(3, 20, 150), Partition: oneOf(-1, 15, 60, 150), Transaction: oneOf(0, 0, 0, 2, 4, 20),

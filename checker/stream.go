@@ -34,24 +34,24 @@ type Stream struct {
 	total   int64 // operations so far
 	err     error
 
-	window
-	evictions evictionLog
-	forgot    bool // the window is no longer the whole history
+	operationWindow
+	evictions  evictionLog
+	hasEvicted bool // the window is no longer the whole history
 
 	// The proof that the history holds: see stream_proof.go.
 	reach         int64
 	settled       []settledNode
-	arcs          []arc
+	arcs          []orderArc
 	places        int64             // the next one
-	assumedAbsent map[uint64]bool   // names that the proof assumes will never arrive
-	claims        map[uint64]uint64 // see proof.claim
+	assumedAbsent map[uint64]bool   // dependency hashes that the proof assumes will never arrive
+	claims        map[uint64]uint64 // see proofRound.claimVersion
 	proofFailure  string            // why the proof was abandoned, if it was
 
-	looked  int64    // the total at the last Look
-	seen    *finding // the violation that Look has found; Close does not depend on it
-	found   *finding // a violation
-	orphan  *finding // a read whose write has not arrived
-	stopped bool     // operations are no longer kept
+	looked  int64            // the total at the last Look
+	seen    *streamViolation // the violation that Look has found; Close does not depend on it
+	found   *streamViolation // a violation
+	orphan  *streamViolation // a read whose write has not arrived
+	stopped bool             // operations are no longer kept
 }
 
 // NewStream returns an empty stream. If Options.Levels is empty, the stream checks all levels that apply to the
@@ -59,15 +59,15 @@ type Stream struct {
 func NewStream(options Options) *Stream {
 	s := &Stream{options: options}
 	s.options.Levels = slices.Clone(options.Levels)
-	bytes := s.bytes()
-	s.window = newWindow(bytes-bytes/4, options.Limits.operations())
+	bytes := s.memoryLimit()
+	s.operationWindow = newOperationWindow(bytes-bytes/4, options.Limits.operationLimit())
 	s.evictions = newEvictionLog(bytes / 4)
-	s.reach = min(bytes>>13, int64(options.Limits.operations()/8))
+	s.reach = min(bytes>>13, int64(options.Limits.operationLimit()/8))
 	_, s.err = Judge(History{}, Options{Levels: options.Levels})
 	return s
 }
 
-func (s *Stream) bytes() int64 {
+func (s *Stream) memoryLimit() int64 {
 	if s.options.Limits.Bytes <= 0 {
 		return 256 << 20
 	}
@@ -87,18 +87,18 @@ func (s *Stream) add(op *Operation) error {
 	if err := s.validate(op); err != nil {
 		return err
 	}
-	if !s.stopped && !s.fits(op) {
+	if !s.stopped && !s.hasRoomFor(op) {
 		if err := s.makeRoom(op); err != nil {
 			return err
 		}
 	}
-	s.invalidate(op)
-	if c := s.clients[op.Session]; c.continues(op) && c.sealed {
+	s.retractFindings(op)
+	if c := s.sessions[op.Session]; c.isInLatestTransaction(op) && c.sealed {
 		s.seen, s.found, s.orphan, s.proofFailure = nil, nil, nil, ""
-		s.stop(s.tooFar("the transaction of " + locate(op, s.total) + " began"))
+		s.stopChecking(s.tooOldReason("the transaction of " + streamLocation(op, s.total) + " began"))
 	}
 	if !s.stopped {
-		s.append(op, s.total)
+		s.appendOperation(op, s.total)
 	}
 	s.total++
 	return nil
@@ -109,31 +109,31 @@ func (s *Stream) validate(op *Operation) error {
 	alone := [1]Operation{*op}
 	alone[0].Session, alone[0].Line = 0, 0
 	problem := ""
-	c := s.clients[op.Session]
-	switch err := (&index{history: History{Operations: alone[:], Exact: s.Exact}}).validate(0); {
+	c := s.sessions[op.Session]
+	switch err := (&historyIndex{history: History{Operations: alone[:], Exact: s.Exact}}).validateOperation(0); {
 	case err != nil:
 		_, problem, _ = strings.Cut(err.Error(), "operation 0: ")
 	case op.Session < 0 || op.Session > math.MaxInt32:
 		problem = fmt.Sprintf("invalid session number %d; number the sessions from 0", op.Session)
-	case c.continues(op) && c.outcome != op.Outcome:
+	case c.isInLatestTransaction(op) && c.outcome != op.Outcome:
 		problem = fmt.Sprintf("it is %s, but its transaction is %s; a transaction has one outcome", op.Outcome, c.outcome)
 	default:
 		return nil
 	}
-	return fmt.Errorf("%w: %s: %s", ErrMalformed, locate(op, s.total), problem)
+	return fmt.Errorf("%w: %s: %s", ErrMalformed, streamLocation(op, s.total), problem)
 }
 
-// Name gives a session its name for explanations.
+// Name sets the name that explanations use for a session.
 func (s *Stream) Name(session int, name string) {
 	if !s.stopped {
-		s.name(session, name)
+		s.setSessionName(session, name)
 	}
 }
 
 // End marks the current transaction of a session as complete, and allows the session's name to be evicted with its
 // operations. Call it when a session ends; otherwise both stay in memory forever.
 func (s *Stream) End(session int) {
-	if c := s.clients[session]; c != nil {
+	if c := s.sessions[session]; c != nil {
 		c.transaction, c.ended = 0, true
 	}
 }
@@ -167,7 +167,7 @@ func (s *Stream) Violation() (Report, History) {
 	}
 	history := found.history
 	history.Omitted = s.total - int64(len(history.Operations))
-	return s.report(found), history
+	return s.buildReport(found), history
 }
 
 // Close ends the history. It returns the report, and the operations that the report refers to. Their
@@ -177,28 +177,29 @@ func (s *Stream) Close() (Report, History, error) {
 		return Report{}, History{}, s.err
 	}
 	defer func() { *s = Stream{err: ErrClosed, stopped: true} }()
-	if !s.forgot {
-		return s.checkWhole()
+	if !s.hasEvicted {
+		return s.checkWholeHistory()
 	}
-	if err := s.conclude(); err != nil {
+	if err := s.finishCheck(); err != nil {
 		return Report{}, History{}, err
 	}
 	if s.found != nil {
 		report, history := s.Violation()
 		return report, history, nil
 	}
-	history := s.history(s.operations)
+	history := s.historyOf(s.operations)
 	history.Omitted = s.total - int64(len(history.Operations))
-	return s.report(nil), history, nil
+	return s.buildReport(nil), history, nil
 }
 
-// conclude completes the proof, or else looks for a violation for the last time.
-func (s *Stream) conclude() (err error) {
+// finishCheck runs at the end of the history. It completes the consistency proof, or else looks for a violation one
+// last time.
+func (s *Stream) finishCheck() (err error) {
 	if s.found != nil || s.stopped {
 		return nil
 	}
 	if s.proofFailure == "" {
-		p, err := s.prove(len(s.operations), 0)
+		p, err := s.provePrefix(len(s.operations), 0)
 		if err != nil {
 			return err
 		}
@@ -212,17 +213,18 @@ func (s *Stream) conclude() (err error) {
 	return err
 }
 
-// makeRoom evicts operations so that op fits, preferably those that the proof no longer needs.
+// makeRoom evicts operations so that op fits in the window. It prefers those that the consistency proof no longer
+// needs.
 func (s *Stream) makeRoom(op *Operation) (err error) {
-	if !s.forgot && s.mostlyText() { // so few operations fit that the default reach would evict none
+	if !s.hasEvicted && s.isMostlyText() { // so few operations fit that the default reach would evict none
 		s.reach = min(s.reach, int64(len(s.operations)/8))
 	}
-	s.forgot = true
-	s.dropEchoes()
-	roomy := func() bool { return s.hasHeadroom() && s.fits(op) }
+	s.hasEvicted = true
+	s.clearEchoedTokens()
+	roomy := func() bool { return s.hasHeadroom() && s.hasRoomFor(op) }
 	reason := ""
 	if s.found == nil && s.proofFailure == "" {
-		if reason, err = s.settle(); err != nil || roomy() {
+		if reason, err = s.advanceProof(); err != nil || roomy() {
 			return err
 		}
 	}
@@ -232,43 +234,47 @@ func (s *Stream) makeRoom(op *Operation) (err error) {
 		}
 	}
 	if reason == "" {
-		reason = s.tooMuch(op)
+		reason = s.outOfMemoryReason(op)
 	}
-	switch here := locate(op, s.total); {
+	switch here := streamLocation(op, s.total); {
 	case s.found != nil && s.Exact:
-		s.stop("the check stopped at a violation before " + here + ", which a later write retracted; " + s.advice())
+		s.stopChecking("the check stopped at a violation before " + here + ", which a later write retracted; " +
+			s.raiseLimitHint())
 		return nil
 	case s.lists:
-		s.stop("lists are decided only while the whole history fits in memory, which it does not at " + here + "; " + s.advice())
+		s.stopChecking("lists are decided only while the whole history fits in memory, which it does not at " + here +
+			"; " + s.raiseLimitHint())
 		return nil
 	case s.proofFailure == "":
 		if s.proofFailure = reason; s.found != nil {
-			s.proofFailure = "a write retracted a violation before " + here + ", but came too late for a proof; " + s.advice()
+			s.proofFailure = "a write retracted a violation before " + here + ", but came too late for a proof; " +
+				s.raiseLimitHint()
 		}
 		s.orphan, err = s.findViolation(findOrphan)
 	}
-	if s.dropOldest(); !s.fits(op) {
-		s.stop(s.tooMuch(op))
+	if s.dropOldest(); !s.hasRoomFor(op) {
+		s.stopChecking(s.outOfMemoryReason(op))
 	}
 	return err
 }
 
-// stop discards the window. Later operations are still counted, and may still retract a violation.
-func (s *Stream) stop(reason string) {
+// stopChecking discards all retained operations. Later operations are still counted, and may still retract a violation.
+func (s *Stream) stopChecking(reason string) {
 	if s.proofFailure == "" {
 		s.proofFailure = reason
 	}
-	s.forgot, s.stopped = true, true
-	s.window, s.evictions = window{transactions: s.transactions}, evictionLog{}
+	s.hasEvicted, s.stopped = true, true
+	s.operationWindow, s.evictions = operationWindow{transactions: s.transactions}, evictionLog{}
 	s.settled, s.arcs, s.assumedAbsent, s.claims = nil, nil, nil, nil
 }
 
-// invalidate retracts the findings and the proof that assumed that an operation like op would never arrive.
-func (s *Stream) invalidate(op *Operation) {
+// retractFindings discards the violations, and abandons the consistency proof, if they assumed that an operation like
+// op would never arrive.
+func (s *Stream) retractFindings(op *Operation) {
 	if !s.Violated() && s.orphan == nil && len(s.assumedAbsent) == 0 {
 		return
 	}
-	for name := range s.provides(op) {
+	for name := range s.providedHashes(op) {
 		if s.found != nil && s.found.reads[name] {
 			s.found = nil
 		}
@@ -279,42 +285,43 @@ func (s *Stream) invalidate(op *Operation) {
 			s.orphan = nil
 		}
 		if s.assumedAbsent[name] && s.proofFailure == "" {
-			s.proofFailure = s.tooFar("an operation that depends on " + locate(op, s.total) + " arrived")
+			s.proofFailure = s.tooOldReason("an operation that depends on " + streamLocation(op, s.total) + " arrived")
 		}
 	}
 }
 
-func (s *Stream) advice() string {
-	if int64(s.options.Limits.operations()) < s.bytes()/heldBytes {
+// raiseLimitHint returns the end of a message that tells the user which limit to raise.
+func (s *Stream) raiseLimitHint() string {
+	if int64(s.options.Limits.operationLimit()) < s.memoryLimit()/retainedOperationBytes {
 		return "raise Limits.Operations"
 	}
 	return "raise Limits.Bytes"
 }
 
-func (s *Stream) tooFar(what string) string {
-	return what + " longer ago than the stream remembers; " + s.advice()
+func (s *Stream) tooOldReason(what string) string {
+	return what + " longer ago than the stream remembers; " + s.raiseLimitHint()
 }
 
-func (s *Stream) tooMuch(op *Operation) string {
+func (s *Stream) outOfMemoryReason(op *Operation) string {
 	what := "the keys and the sessions"
-	if s.mostlyText() || int64(op.textBytes()) > s.room/8 {
+	if s.isMostlyText() || int64(op.textBytes()) > s.room/8 {
 		what = "the large values"
 	}
-	return "at " + locate(op, s.total) + " " + what + " exceed the stream's memory; " + s.advice()
+	return "at " + streamLocation(op, s.total) + " " + what + " exceed the stream's memory; " + s.raiseLimitHint()
 }
 
-// report assembles the verdicts of a stream that has evicted operations.
-func (s *Stream) report(found *finding) Report {
+// buildReport assembles the verdicts of a stream that has evicted operations.
+func (s *Stream) buildReport(found *streamViolation) Report {
 	var report Report
-	for _, level := range s.wanted() {
-		v := holds()
+	for _, level := range s.levelsToReport() {
+		v := holdsVerdict()
 		switch {
 		case found != nil:
-			v = found.verdict(level)
+			v = found.verdictFor(level)
 		case !CausalConvergence.Implies(level):
-			v = undecided("a stream decides it only while the whole history fits in memory; " + s.advice())
+			v = undecidedVerdict("a stream decides it only while the whole history fits in memory; " + s.raiseLimitHint())
 		case s.proofFailure != "":
-			v = undecided(s.proofFailure)
+			v = undecidedVerdict(s.proofFailure)
 		}
 		v.Level = level
 		report.Verdicts = append(report.Verdicts, v)
@@ -322,8 +329,8 @@ func (s *Stream) report(found *finding) Report {
 	return report
 }
 
-// wanted returns the levels to report for a stream that has evicted operations.
-func (s *Stream) wanted() []Level {
+// levelsToReport returns the levels to report for a stream that has evicted operations.
+func (s *Stream) levelsToReport() []Level {
 	return slices.DeleteFunc(Levels(), func(level Level) bool {
 		switch {
 		case len(s.options.Levels) > 0:
@@ -337,10 +344,10 @@ func (s *Stream) wanted() []Level {
 	})
 }
 
-// locate names an operation of a stream by its line, or else by how many came before it.
-func locate(op *Operation, ordinal int64) string {
+// streamLocation names an operation of a stream by its line, or else by how many came before it.
+func streamLocation(op *Operation, ordinal int64) string {
 	if op.Line > 0 {
-		return "line " + decimal(int64(op.Line))
+		return "line " + formatInt(int64(op.Line))
 	}
-	return "operation " + decimal(ordinal)
+	return "operation " + formatInt(ordinal)
 }

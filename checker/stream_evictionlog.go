@@ -2,17 +2,19 @@ package checker
 
 import "iter"
 
-// Kinds of names. A name is a hash of something that one operation provides and another may depend on.
+// Kinds of dependency hashes. A dependency hash identifies something that one operation provides and another may depend
+// on, such as a version or a token.
 const (
-	versionName = iota + 1 // a version of a key; "" for a deletion
-	valueName              // the value of a write without a version; "" for any
-	blankName              // a write of a key without a version and without a value
-	tokenName
-	ordinalName // an operation itself
+	hashOfVersion    = iota + 1 // a version of a key; "" for a deletion
+	hashOfValue                 // the value of a write without a version; "" for any
+	hashOfBlankWrite            // a write of a key without a version and without a value
+	hashOfToken
+	hashOfOrdinal // an operation itself
 )
 
-// nameOf hashes a name with FNV-1a and a final round that mixes all bits.
-func nameOf(kind uint64, key, text string) uint64 {
+// dependencyHash returns the hash that identifies a version, value or token, depending on kind. It uses FNV-1a and a
+// final round that mixes all bits.
+func dependencyHash(kind uint64, key, text string) uint64 {
 	const prime = 0x100000001b3
 	h := 0xcbf29ce484222325 + kind
 	for _, part := range [...]string{key, text} {
@@ -26,33 +28,33 @@ func nameOf(kind uint64, key, text string) uint64 {
 	return h ^ h>>29
 }
 
-// provides returns the names by which other operations may depend on op.
-func (s *Stream) provides(op *Operation) iter.Seq[uint64] {
+// providedHashes yields the dependency hashes of the version, value and token that op provides to other operations.
+func (s *Stream) providedHashes(op *Operation) iter.Seq[uint64] {
 	return func(yield func(uint64) bool) {
 		writes := op.Kind.Writes() && op.Outcome <= Indeterminate
-		if writes && op.Version != "" && !yield(nameOf(versionName, op.Key, op.Version)) {
+		if writes && op.Version != "" && !yield(dependencyHash(hashOfVersion, op.Key, op.Version)) {
 			return
 		}
-		if writes && !s.Exact && op.Kind == Delete && !yield(nameOf(versionName, op.Key, "")) {
+		if writes && !s.Exact && op.Kind == Delete && !yield(dependencyHash(hashOfVersion, op.Key, "")) {
 			return
 		}
 		if writes && !s.Exact && op.Kind != Delete && op.Version == "" {
-			own := nameOf(valueName, op.Key, op.Value)
+			own := dependencyHash(hashOfValue, op.Key, op.Value)
 			if op.Value == "" {
-				own = nameOf(blankName, op.Key, "")
+				own = dependencyHash(hashOfBlankWrite, op.Key, "")
 			}
-			if !yield(own) || !yield(nameOf(valueName, op.Key, "")) {
+			if !yield(own) || !yield(dependencyHash(hashOfValue, op.Key, "")) {
 				return
 			}
 		}
 		if op.Token != "" && op.Token != op.After && op.Outcome == Acknowledged {
-			yield(nameOf(tokenName, "", op.Token))
+			yield(dependencyHash(hashOfToken, "", op.Token))
 		}
 	}
 }
 
-// eviction records an evicted operation under one of its names.
-type eviction struct {
+// evictionRecord records an evicted operation under one of its dependency hashes.
+type evictionRecord struct {
 	name    uint64
 	ordinal int64
 	line    int32
@@ -63,10 +65,10 @@ type eviction struct {
 
 const evictionBytes = 32
 
-// evictionLog remembers the most recently evicted names in a ring. Names that drop out of the ring go into a Bloom
-// filter, which can still show that a name was never evicted.
+// evictionLog remembers the dependency hashes of the most recently evicted operations in a ring buffer. Hashes that
+// drop out of the ring go into a Bloom filter, which can still show that a hash was never evicted.
 type evictionLog struct {
-	ring   []eviction
+	ring   []evictionRecord
 	size   int // capacity of the ring
 	next   int // index of the oldest entry, once the ring is full
 	filter []uint64
@@ -78,24 +80,24 @@ func newEvictionLog(bytes int64) evictionLog {
 	return evictionLog{size: int(max(1, bytes*3/4/evictionBytes)), words: int(max(1, bytes/4/8))}
 }
 
-// bits returns the filter bits of a name. They are in one word, so a lookup is one memory access.
-func (g *evictionLog) bits(name uint64) (word *uint64, mask uint64) {
+// filterBits returns the Bloom filter bits of a hash. They are in one word, so a lookup is one memory access.
+func (g *evictionLog) filterBits(name uint64) (word *uint64, mask uint64) {
 	return &g.filter[(name>>32)*uint64(g.words)>>32], 1<<(name&63) | 1<<(name>>6&63)
 }
 
 func (s *Stream) logEviction(op *Operation, session int, ordinal int64) {
-	for name := range s.provides(op) {
-		s.evictions.add(eviction{
-			name: name, ordinal: ordinal, line: int32(max(0, min(op.Line, never))), session: int32(session),
+	for name := range s.providedHashes(op) {
+		s.evictions.add(evictionRecord{
+			name: name, ordinal: ordinal, line: int32(max(0, min(op.Line, afterAllNodes))), session: int32(session),
 			kind: op.Kind, outcome: op.Outcome,
 		})
 	}
 }
 
-func (g *evictionLog) add(dead eviction) {
+func (g *evictionLog) add(dead evictionRecord) {
 	if n := len(g.ring); n < g.size {
 		if n == cap(g.ring) {
-			g.ring = append(make([]eviction, 0, min(8*n+16, g.size)), g.ring...)
+			g.ring = append(make([]evictionRecord, 0, min(8*n+16, g.size)), g.ring...)
 		}
 		g.ring = append(g.ring, dead)
 		return
@@ -103,25 +105,26 @@ func (g *evictionLog) add(dead eviction) {
 	if g.filter == nil {
 		g.filter = make([]uint64, g.words)
 	}
-	word, mask := g.bits(g.ring[g.next].name)
+	word, mask := g.filterBits(g.ring[g.next].name)
 	*word |= mask
 	g.ring[g.next], g.next = dead, (g.next+1)%g.size
 }
 
-// mayHaveDropped reports whether name may have been evicted so long ago that it has dropped out of the ring.
+// mayHaveDropped reports whether an operation with the dependency hash name may have been evicted so long ago that only
+// the Bloom filter remembers it.
 func (g *evictionLog) mayHaveDropped(name uint64) bool {
 	if g.filter == nil {
 		return false
 	}
-	word, mask := g.bits(name)
+	word, mask := g.filterBits(name)
 	return *word&mask == mask
 }
 
-// evictionMatch is the number of ring entries for a name, and the index of one of them.
+// evictionMatch is the number of eviction log entries for a dependency hash, and the index of one of them.
 type evictionMatch struct{ count, at int32 }
 
-// search fills in the matches for the given names.
-func (g *evictionLog) search(names map[uint64]evictionMatch) {
+// findMatches looks up each dependency hash in the map in the ring buffer, and stores the result in the map.
+func (g *evictionLog) findMatches(names map[uint64]evictionMatch) {
 	if len(names) == 0 {
 		return
 	}

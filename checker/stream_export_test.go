@@ -6,4 +6,4 @@ func (s *Stream) Shrink(reach, evictions int) {
 }
 
 // Forgot reports whether a stream has had to make room.
-func (s *Stream) Forgot() bool { return s.forgot }
+func (s *Stream) Forgot() bool { return s.hasEvicted }

@@ -56,7 +56,7 @@ func TestStreamNeverContradictsExhaustiveSearch(t *testing.T) {
 		h := oracle.Random(rng)
 		n := narrow{3 + rng.IntN(8), rng.IntN(3), 1 + rng.IntN(8), rng.IntN(8)}
 		wrong := func(h checker.History) bool {
-			held, surely := oracle.DecideAll(h), oracle.DecideSurely(h)
+			held, surely := oracle.DecideAll(h), oracle.DecideAllStrictly(h)
 			report, _ := n.check(t, h, oracle.Levels())
 			return slices.ContainsFunc(report.Verdicts, func(v checker.Verdict) bool {
 				return v.OK() && !surely.Has(v.Level) || v.Status == checker.Violated && held.Has(v.Level)
@@ -79,10 +79,10 @@ func TestStreamNeverContradictsExhaustiveSearch(t *testing.T) {
 
 // medium returns a history of some hundred operations that holds.
 func medium(rng *rand.Rand) checker.History {
-	maybe := func(share sample.Share) sample.Share { return share * sample.Share(rng.IntN(2)) }
+	maybe := func(share sample.Probability) sample.Probability { return share * sample.Probability(rng.IntN(2)) }
 	o := sample.Options{
 		Seed: rng.Uint64(), Operations: 500, Sessions: 2 + rng.IntN(5), Keys: 1 + rng.IntN(24),
-		Lag: 1 + rng.IntN(3), Partition: rng.IntN(8) - 2, Writes: sample.Share(10+rng.IntN(80)) * sample.Percent,
+		Lag: 1 + rng.IntN(3), Partition: rng.IntN(8) - 2, Writes: sample.Probability(10+rng.IntN(80)) * sample.Percent,
 		Swaps: maybe(20 * sample.Percent), Timeouts: maybe(5 * sample.Percent), Tokens: maybe(20 * sample.Percent),
 		Transaction: rng.IntN(2) * rng.IntN(3), Deletions: maybe(maybe(5 * sample.Percent)),
 	}

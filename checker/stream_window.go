@@ -7,22 +7,22 @@ import (
 
 // Estimated memory per item of a stream, in bytes.
 const (
-	heldBytes       = 560 // an operation, its mark, its copy in findViolation, and a check's tables
-	tableBytes      = 280 // the part of heldBytes that is used only during a check
-	clientBytes     = 120
-	arcBytes        = 16
-	assumptionBytes = 40
+	retainedOperationBytes = 560 // an operation, its metadata, its copy in findViolation, and a check's tables
+	tableBytes             = 280 // the part of retainedOperationBytes that is used only during a check
+	streamSessionBytes     = 120
+	arcBytes               = 16
+	assumptionBytes        = 40
 )
 
-// window holds the operations that a stream retains, in order of arrival. Its sessions are numbered without gaps.
-// Each transaction has a unique number, so that two transactions do not merge when the operations between them are
-// evicted.
-type window struct {
+// operationWindow holds the operations that a stream retains, in order of arrival. Its sessions are numbered without
+// gaps. Each transaction has a unique number, so that two transactions do not merge when the operations between them
+// are evicted.
+type operationWindow struct {
 	operations []Operation
-	marks      []mark
-	clients    map[int]*client // by the caller's number
-	known      []*client       // the same clients, as a slice
-	numbered   []*client       // by the number in operations
+	metadata   []operationMetadata
+	sessions   map[int]*streamSession // by the caller's number
+	known      []*streamSession       // the same sessions, as a slice
+	numbered   []*streamSession       // by the number in operations
 
 	transactions int  // number of transactions so far
 	lists        bool // a list operation has been added
@@ -32,21 +32,21 @@ type window struct {
 	maxOperations int   // limit on len(operations)
 }
 
-// mark is the window's metadata for an operation.
-type mark struct {
+// operationMetadata is the window's metadata for an operation.
+type operationMetadata struct {
 	ordinal int64 // how many operations came before it
 
-	// Once its transaction is settled: the write that it read, and the operation whose token it used.
-	// Both are indices or gone; the source may be None.
+	// Once its transaction is settled: the write that it read, and the operation whose token it used. Both are indices
+	// or evictedOperation; the source may be None.
 	source, tokenOrigin int32
 	settled             bool
 }
 
-// gone stands for an operation that was evicted or never existed.
-const gone = -2
+// evictedOperation replaces the index of an operation that was evicted or never existed.
+const evictedOperation = -2
 
-// client is a session.
-type client struct {
+// streamSession is the state that a Stream keeps for one client session.
+type streamSession struct {
 	session int // the caller's number
 	number  int // in the window, or None while it has no operation there
 	name    string
@@ -58,16 +58,16 @@ type client struct {
 	sealed                  bool // the stream has treated it as complete
 }
 
-// continues reports whether op belongs to the client's latest transaction. c may be nil.
-func (c *client) continues(op *Operation) bool {
+// isInLatestTransaction reports whether op belongs to the session's latest transaction. c may be nil.
+func (c *streamSession) isInLatestTransaction(op *Operation) bool {
 	return c != nil && op.Transaction != 0 && op.Transaction == c.transaction
 }
 
-func newWindow(bytes int64, operations int) window {
-	return window{clients: make(map[int]*client), room: bytes, maxOperations: operations}
+func newOperationWindow(bytes int64, operations int) operationWindow {
+	return operationWindow{sessions: make(map[int]*streamSession), room: bytes, maxOperations: operations}
 }
 
-func (op *Operation) texts() [9]*string {
+func (op *Operation) stringFields() [9]*string {
 	return [...]*string{
 		&op.Key, &op.Value, &op.Version, &op.Expected, &op.List.encoded, &op.Token, &op.After, &op.Node, &op.Note,
 	}
@@ -78,46 +78,46 @@ func (op *Operation) textBytes() int {
 		len(op.Token) + len(op.After) + len(op.Node) + len(op.Note)
 }
 
-func (op *Operation) cost() int64 { return heldBytes + int64(op.textBytes()) }
+func (op *Operation) retainedBytes() int64 { return retainedOperationBytes + int64(op.textBytes()) }
 
-func (w *window) fits(op *Operation) bool {
-	return len(w.operations) < w.maxOperations && w.used+op.cost() <= w.room
+func (w *operationWindow) hasRoomFor(op *Operation) bool {
+	return len(w.operations) < w.maxOperations && w.used+op.retainedBytes() <= w.room
 }
 
 // hasHeadroom reports whether at least an eighth of the window is free, which makes the cost of the next round
 // worthwhile.
-func (w *window) hasHeadroom() bool {
+func (w *operationWindow) hasHeadroom() bool {
 	return len(w.operations) <= w.maxOperations-w.maxOperations/8 && w.used <= w.room-w.room/8
 }
 
-func (w *window) client(session int) *client {
-	c := w.clients[session]
+func (w *operationWindow) sessionState(session int) *streamSession {
+	c := w.sessions[session]
 	if c == nil {
-		c = &client{session: session, number: None}
-		w.clients[session], w.known = c, append(w.known, c)
-		w.used += clientBytes
+		c = &streamSession{session: session, number: None}
+		w.sessions[session], w.known = c, append(w.known, c)
+		w.used += streamSessionBytes
 	}
 	return c
 }
 
-func (w *window) name(session int, name string) {
-	if c := w.client(session); c.name != name {
+func (w *operationWindow) setSessionName(session int, name string) {
+	if c := w.sessionState(session); c.name != name {
 		w.used += int64(len(name) - len(c.name))
 		c.name = strings.Clone(name)
 	}
 }
 
-// number returns the number of a client in the window, and gives it one if need be.
-func (w *window) number(c *client) int {
+// sessionNumber returns the number of session c within the window, and assigns one if c has none.
+func (w *operationWindow) sessionNumber(c *streamSession) int {
 	if c.number == None {
 		c.number, w.numbered = len(w.numbered), append(w.numbered, c)
 	}
 	return c.number
 }
 
-func (w *window) append(op *Operation, ordinal int64) {
-	c := w.client(op.Session)
-	if !c.continues(op) {
+func (w *operationWindow) appendOperation(op *Operation, ordinal int64) {
+	c := w.sessionState(op.Session)
+	if !c.isInLatestTransaction(op) {
 		c.transaction, c.renumbered, c.outcome, c.sealed = op.Transaction, 0, op.Outcome, false
 		if op.Transaction != 0 {
 			w.transactions = max(w.transactions+1, 1) // it may overflow with 32 bits
@@ -125,20 +125,20 @@ func (w *window) append(op *Operation, ordinal int64) {
 		}
 	}
 	if n := len(w.operations); n == cap(w.operations) {
-		grown := make([]Operation, n, min(4*n+16, w.maxOperations, int(min(w.room/heldBytes, 1<<30))))
+		grown := make([]Operation, n, min(4*n+16, w.maxOperations, int(min(w.room/retainedOperationBytes, 1<<30))))
 		copy(grown, w.operations)
 		w.operations = grown
 	}
-	w.operations, w.marks = append(w.operations, *op), append(w.marks, mark{ordinal: ordinal})
-	w.used += op.cost()
+	w.operations, w.metadata = append(w.operations, *op), append(w.metadata, operationMetadata{ordinal: ordinal})
+	w.used += op.retainedBytes()
 	w.lists = w.lists || op.Kind == Append || op.Kind == ReadList
 	w.deletions, c.ended = w.deletions || op.Kind == Delete, false
 
 	kept := &w.operations[len(w.operations)-1]
-	kept.Session, kept.Transaction = w.number(c), c.renumbered
+	kept.Session, kept.Transaction = w.sessionNumber(c), c.renumbered
 	var b strings.Builder
 	b.Grow(op.textBytes())
-	for _, text := range kept.texts() {
+	for _, text := range kept.stringFields() {
 		if start := b.Len(); *text == "" {
 			*text = "" // even an empty substring keeps its parent alive
 		} else {
@@ -148,27 +148,29 @@ func (w *window) append(op *Operation, ordinal int64) {
 	}
 }
 
-// unfinished reports whether more operations of an operation's transaction may come.
-func (w *window) unfinished(op *Operation) bool {
+// isTransactionOpen reports whether more operations of op's transaction may still arrive.
+func (w *operationWindow) isTransactionOpen(op *Operation) bool {
 	c := w.numbered[op.Session]
 	return c.transaction != 0 && op.Transaction == c.renumbered
 }
 
-// dropEchoes clears the tokens that merely echo one sent by the same transaction. Otherwise, evicting part of the
-// transaction could make it look like the token's origin.
-func (w *window) dropEchoes() {
-	for i, echo := range (History{Operations: w.operations}).echoes() {
+// clearEchoedTokens clears the tokens that merely echo one sent by the same transaction. Otherwise, evicting part of
+// the transaction could make it look like the token's origin.
+func (w *operationWindow) clearEchoedTokens() {
+	for i, echo := range (History{Operations: w.operations}).echoedTokens() {
 		if echo {
 			w.operations[i].Token = ""
 		}
 	}
 }
 
-// locate names an operation of the window.
-func (w *window) locate(i int32) string { return locate(&w.operations[i], w.marks[i].ordinal) }
+// operationLocation names an operation of the window.
+func (w *operationWindow) operationLocation(i int32) string {
+	return streamLocation(&w.operations[i], w.metadata[i].ordinal)
+}
 
-// history returns operations of the window with the names of their sessions.
-func (s *Stream) history(operations []Operation) History {
+// historyOf returns a History of the given window operations, with the names of their sessions.
+func (s *Stream) historyOf(operations []Operation) History {
 	h := History{Operations: operations, Exact: s.Exact, Sessions: make([]string, len(s.numbered))}
 	for i, c := range s.numbered {
 		h.Sessions[i] = s.sessionName(c.session)
@@ -177,15 +179,16 @@ func (s *Stream) history(operations []Operation) History {
 }
 
 // sessionName names a session by the caller's number.
-func (w *window) sessionName(session int) string {
-	if c := w.clients[session]; c != nil && c.name != "" {
+func (w *operationWindow) sessionName(session int) string {
+	if c := w.sessions[session]; c != nil && c.name != "" {
 		return c.name
 	}
 	return History{}.SessionName(session)
 }
 
-// compact evicts the operations that keep does not select. It returns the new index of each operation, or gone.
-func (s *Stream) compact(keep []bool) (moved []int32) {
+// evictUnkept evicts the operations that keep does not select. It returns the new index of each operation, or
+// evictedOperation.
+func (s *Stream) evictUnkept(keep []bool) (moved []int32) {
 	moved = make([]int32, len(keep))
 	numbered, n := slices.Clone(s.numbered), int32(0)
 	for _, c := range numbered {
@@ -195,46 +198,47 @@ func (s *Stream) compact(keep []bool) (moved []int32) {
 	for i := range s.operations {
 		op := &s.operations[i]
 		c := numbered[op.Session]
-		if op.Transaction == c.renumbered && (!keep[i] || s.marks[i].settled) {
+		if op.Transaction == c.renumbered && (!keep[i] || s.metadata[i].settled) {
 			c.sealed = true
 		}
 		if !keep[i] {
-			moved[i] = gone
-			s.logEviction(op, c.session, s.marks[i].ordinal)
+			moved[i] = evictedOperation
+			s.logEviction(op, c.session, s.metadata[i].ordinal)
 			continue
 		}
-		op.Session = s.number(c)
-		s.used += op.cost()
-		moved[i], s.operations[n], s.marks[n] = n, *op, s.marks[i]
+		op.Session = s.sessionNumber(c)
+		s.used += op.retainedBytes()
+		moved[i], s.operations[n], s.metadata[n] = n, *op, s.metadata[i]
 		n++
 	}
 	clear(s.operations[n:])
-	s.operations, s.marks = s.operations[:n], s.marks[:n]
-	s.known = slices.DeleteFunc(s.known, func(c *client) bool {
+	s.operations, s.metadata = s.operations[:n], s.metadata[:n]
+	s.known = slices.DeleteFunc(s.known, func(c *streamSession) bool {
 		if c.number == None && (c.ended || c.transaction == 0 && c.name == "") {
-			delete(s.clients, c.session)
+			delete(s.sessions, c.session)
 			return true
 		}
-		s.used += clientBytes + int64(len(c.name))
+		s.used += streamSessionBytes + int64(len(c.name))
 		return false
 	})
 	return moved
 }
 
-// swapToWrite turns a Swap into a plain Write, for a transaction whose reads are being dropped.
-func (op *Operation) swapToWrite() {
+// convertSwapToWrite turns a Swap into a plain Write, for a transaction whose reads are being dropped.
+func (op *Operation) convertSwapToWrite() {
 	if op.Kind == Swap {
 		op.Kind, op.Expected = Write, ""
 	}
 }
 
-// dropOldest makes room without a proof. It keeps the newer half of the window and, space permitting, the last
-// earlier write of each key, which is the write that a stale read would contradict.
+// dropOldest evicts operations after the consistency proof has been abandoned. It keeps the newer half of the window
+// and, space permitting, the last earlier write of each key, which is the write that a stale read would contradict.
 func (s *Stream) dropOldest() {
 	s.settled, s.arcs, s.assumedAbsent, s.claims = nil, nil, nil, nil
 	half, spare := len(s.operations), s.room/2
-	for ; half > 0 && len(s.operations)-half < s.maxOperations/2 && spare >= s.operations[half-1].cost(); half-- {
-		spare -= s.operations[half-1].cost()
+	for ; half > 0 && len(s.operations)-half < s.maxOperations/2 &&
+		spare >= s.operations[half-1].retainedBytes(); half-- {
+		spare -= s.operations[half-1].retainedBytes()
 	}
 	old := make(map[int]bool) // transactions
 	for i := range half {
@@ -244,16 +248,16 @@ func (s *Stream) dropOldest() {
 	spare = s.room / 4
 	for i := len(keep) - 1; i >= 0; i-- {
 		op := &s.operations[i]
-		s.marks[i].settled = i < half || op.Transaction != 0 && old[op.Transaction]
+		s.metadata[i].settled = i < half || op.Transaction != 0 && old[op.Transaction]
 		switch {
-		case !s.marks[i].settled:
+		case !s.metadata[i].settled:
 			keep[i] = true
 		case op.Kind.Writes() && op.Outcome == Acknowledged && !written[op.Key] && len(written) < s.maxOperations/4:
-			if spare -= op.cost(); spare >= 0 {
+			if spare -= op.retainedBytes(); spare >= 0 {
 				keep[i], written[op.Key] = true, true
-				op.swapToWrite()
+				op.convertSwapToWrite()
 			}
 		}
 	}
-	s.compact(keep)
+	s.evictUnkept(keep)
 }

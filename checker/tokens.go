@@ -2,23 +2,23 @@ package checker
 
 import "slices"
 
-// origins maps each token to its origin: the first acknowledged operation that received it other than as an echo. It
-// returns nil if no operation was sent with a token.
-func (h History) origins() map[string]int32 {
+// tokenOrigins maps each token to its origin: the first acknowledged operation that received it other than as an echo.
+// It returns nil if no operation was sent with a token.
+func (h History) tokenOrigins() map[string]int32 {
 	var origins map[string]int32
-	for i, echo := range h.echoes() {
+	for i, echo := range h.echoedTokens() {
 		if op := &h.Operations[i]; op.Token != "" && op.Outcome == Acknowledged && !echo {
 			if _, seen := origins[op.Token]; !seen {
-				origins = put(origins, op.Token, int32(i))
+				origins = setInMap(origins, op.Token, int32(i))
 			}
 		}
 	}
 	return origins
 }
 
-// echoes returns for each operation whether it got a token that it or its transaction was sent with.
+// echoedTokens returns for each operation whether it got a token that it or its transaction was sent with.
 // It is nil if no operation was sent with a token.
-func (h History) echoes() []bool {
+func (h History) echoedTokens() []bool {
 	all := h.Operations
 	if !slices.ContainsFunc(all, func(op Operation) bool { return op.After != "" }) {
 		return nil

@@ -5,24 +5,24 @@ import (
 	"slices"
 )
 
-// never is later than every node.
-const never = math.MaxInt32
+// afterAllNodes is a node number that is greater than that of every real node.
+const afterAllNodes = math.MaxInt32
 
-// clock is a vector clock with one component per slot. Node t is in the clock's past if the component for the slot of
-// t's lane is greater than t.
-type clock []int32
+// vectorClock has one component, or slot, for each active session chain (see causalGraph). Node t is in the clock's
+// past if the component for t's chain is greater than t.
+type vectorClock []int32
 
-// clockPass visits the nodes in order and computes their vector clocks. It keeps only live state:
+// vectorClockPass visits the nodes in order and computes their vector clocks. It keeps only live state:
 //
 //   - A node's clock is kept only until the last node that depends on it has been visited.
-//   - A lane has a slot only from its first write until no later query can concern its writes. The next lane reuses
-//     the slot without clearing it, since old components are less than all of its nodes.
-type clockPass struct {
-	*graph
-	horizon []int32 // by node: the earliest node that it or a later one queries, or never
+//   - A session chain has a slot only from its first write until no later query can concern its writes. The next
+//     chain reuses the slot without clearing it, since old components are less than all of its nodes.
+type vectorClockPass struct {
+	*causalGraph
+	horizon []int32 // by node: the earliest node that it or a later one queries, or afterAllNodes
 
-	slot  []int32 // by lane, or None
-	owner []int32 // by slot: the lane that has it at the node being visited
+	slot  []int32 // by chain, or None
+	owner []int32 // by slot: the chain that has it at the node being visited
 	width int     // number of slots
 
 	// A row is the clock of a node. With layers = 2 it also holds a second clock for the visitor's own use, which is
@@ -35,19 +35,22 @@ type clockPass struct {
 	spent  int64   // bytes of the rows
 
 	passed []int32 // by key: how many of its writers are before the node being visited
-	taken  []int32 // by slot: the last call of lastWriters that took a write of it
+	taken  []int32 // by slot: the last call of eachLastWriter that took a write of it
 	calls  int32
 }
 
-// newClockPass prepares a pass. needs returns the earliest node that the visitor will query at node n, or never.
-func newClockPass(g *graph, layers int, needs func(n int32) int32) *clockPass {
-	n := len(g.of)
+// newVectorClockPass prepares a pass. needs returns the earliest node that the visitor will query at node n, or
+// afterAllNodes.
+func newVectorClockPass(g *causalGraph, layers int, needs func(n int32) int32) *vectorClockPass {
+	n := len(g.transactionAt)
 	if g.scratch == nil {
 		g.scratch = make([]int32, 3*n)
 	}
-	s := &clockPass{graph: g, layers: layers, horizon: g.scratch[:n], row: g.scratch[n : 2*n], users: g.scratch[2*n:]}
-	earliest := int32(never)
-	for n := g.nodes() - 1; n >= 0; n-- {
+	s := &vectorClockPass{
+		causalGraph: g, layers: layers, horizon: g.scratch[:n], row: g.scratch[n : 2*n], users: g.scratch[2*n:],
+	}
+	earliest := int32(afterAllNodes)
+	for n := g.nodeCount() - 1; n >= 0; n-- {
 		earliest = min(earliest, needs(n))
 		s.horizon[n] = earliest
 	}
@@ -56,100 +59,101 @@ func newClockPass(g *graph, layers int, needs func(n int32) int32) *clockPass {
 
 // run calls visit for each node up to the last one that has queries. past is the node's causal past, without the node
 // itself. run returns false if it exceeds the budget.
-func (s *clockPass) run(visit func(n int32, past clock)) bool {
-	end, _ := slices.BinarySearch(s.horizon, never)
+func (s *vectorClockPass) run(visit func(n int32, past vectorClock)) bool {
+	end, _ := slices.BinarySearch(s.horizon, afterAllNodes)
 	if end == 0 {
 		return true
 	}
 	s.assignSlots(int32(end))
-	s.countUsers(int32(end))
+	s.countClockUsers(int32(end))
 	s.passed = make([]int32, len(s.keys))
-	defer func() { s.budget.release(s.spent) }()
+	defer func() { s.budget.releaseBytes(s.spent) }()
 	for n := range int32(end) {
-		past := s.inherit(n)
-		if s.budget.exhausted() {
+		past := s.inheritClock(n)
+		if s.budget.isOutOfMemory() {
 			return false
 		}
-		links := s.into(n)
+		links := s.linksInto(n)
 		for i := range links {
-			if l := &links[i]; l.kind.causal() && l.from != None && !s.surelyKnows(past, l.from) {
-				past.join(s.clock(l.from))
+			if l := &links[i]; l.kind.isCausal() && l.from != None && !s.isDefinitelyInPast(past, l.from) {
+				past.join(s.clockOf(l.from))
 			}
 		}
 		visit(n, past)
 		if s.wrote[n] > 0 {
-			slot := s.slot[s.lane[n]]
-			past[slot], s.owner[slot] = n+1, s.lane[n]
+			slot := s.slot[s.chain[n]]
+			past[slot], s.owner[slot] = n+1, s.chain[n]
 		}
 		for i := range links {
-			if l := &links[i]; l.kind.causal() && l.from != None {
-				s.release(l.from)
+			if l := &links[i]; l.kind.isCausal() && l.from != None {
+				s.releaseClock(l.from)
 			}
 		}
-		s.release(n)
+		s.releaseClock(n)
 	}
-	return !s.budget.exhausted()
+	return !s.budget.isOutOfMemory()
 }
 
-func (s *clockPass) assignSlots(end int32) {
-	s.slot = nones(len(s.laneSession))
-	lastWrite := make([]int32, len(s.laneSession))
+func (s *vectorClockPass) assignSlots(end int32) {
+	s.slot = filledWithNone(len(s.chainSession))
+	lastWrite := make([]int32, len(s.chainSession))
 	for n := range end {
-		last := &lastWrite[s.lane[n]]
+		last := &lastWrite[s.chain[n]]
 		*last = max(*last, n*int32(min(s.wrote[n], 1))) // avoids an unpredictable branch
 	}
 	var free []int32
 	forgotten := int32(0)
 	for n := range end {
-		if s.slot[s.lane[n]] != None || s.wrote[n] == 0 {
+		if s.slot[s.chain[n]] != None || s.wrote[n] == 0 {
 			continue
 		}
 		for ; forgotten < min(n, s.horizon[n]); forgotten++ {
-			if lane := s.lane[forgotten]; s.wrote[forgotten] > 0 && lastWrite[lane] == forgotten {
-				free = append(free, s.slot[lane])
+			if chain := s.chain[forgotten]; s.wrote[forgotten] > 0 && lastWrite[chain] == forgotten {
+				free = append(free, s.slot[chain])
 			}
 		}
 		if len(free) == 0 {
 			free = append(free, int32(s.width))
 			s.width++
 		}
-		s.slot[s.lane[n]], free = free[len(free)-1], free[:len(free)-1]
+		s.slot[s.chain[n]], free = free[len(free)-1], free[:len(free)-1]
 	}
-	s.owner, s.taken = nones(s.width), make([]int32, s.width)
+	s.owner, s.taken = filledWithNone(s.width), make([]int32, s.width)
 }
 
-func (s *clockPass) countUsers(end int32) {
+func (s *vectorClockPass) countClockUsers(end int32) {
 	for n := range end {
 		s.users[n] = 1 // itself
 		if before := s.before[n]; before != None {
 			s.users[before]++
 		}
-		for _, l := range s.into(n) {
-			if l.kind.causal() && l.from != None {
+		for _, l := range s.linksInto(n) {
+			if l.kind.isCausal() && l.from != None {
 				s.users[l.from]++
 			}
 		}
 	}
 }
 
-// inherit gives node n the row of its predecessor in the session, or a copy if that row is still needed.
-func (s *clockPass) inherit(n int32) clock {
+// inheritClock initializes the clock of node n from that of its predecessor in the session. It reuses the predecessor's
+// memory unless another node still needs that clock.
+func (s *vectorClockPass) inheritClock(n int32) vectorClock {
 	before := s.before[n]
 	switch {
 	case before == None:
-		s.row[n] = s.newRow()
+		s.row[n] = s.allocateClockRow()
 		clear(s.rows[s.row[n]])
 	case s.users[before] == 1:
 		s.row[n] = s.row[before]
 	default:
-		s.row[n] = s.newRow()
+		s.row[n] = s.allocateClockRow()
 		copy(s.rows[s.row[n]], s.rows[s.row[before]])
 		s.users[before]--
 	}
-	return s.clock(n)
+	return s.clockOf(n)
 }
 
-func (s *clockPass) newRow() int32 {
+func (s *vectorClockPass) allocateClockRow() int32 {
 	if len(s.free) == 0 {
 		size, count := s.layers*s.width, min(8+len(s.rows)/4, 256)
 		block := make([]int32, size*count)
@@ -159,44 +163,46 @@ func (s *clockPass) newRow() int32 {
 		}
 		bytes := int64(count) * int64(4*size+rowBytes)
 		s.spent += bytes
-		s.budget.spend(bytes)
+		s.budget.chargeBytes(bytes)
 	}
 	row := s.free[len(s.free)-1]
 	s.free = s.free[:len(s.free)-1]
 	return row
 }
 
-func (s *clockPass) release(n int32) {
+func (s *vectorClockPass) releaseClock(n int32) {
 	if s.users[n]--; s.users[n] == 0 {
 		s.free = append(s.free, s.row[n])
 	}
 }
 
-// clock returns the clock of the node being visited, or of one that it has a causal link to.
-func (s *clockPass) clock(n int32) clock { return s.rows[s.row[n]][:s.width] }
+// clockOf returns the clock of the node being visited, or of one that it has a causal link to.
+func (s *vectorClockPass) clockOf(n int32) vectorClock { return s.rows[s.row[n]][:s.width] }
 
-// second returns the visitor's clock of the node being visited.
-func (s *clockPass) second(n int32) clock { return s.rows[s.row[n]][s.width:] }
+// auxiliaryClock returns the second clock of the node being visited, which is reserved for the visit function.
+func (s *vectorClockPass) auxiliaryClock(n int32) vectorClock { return s.rows[s.row[n]][s.width:] }
 
-func (c clock) join(other clock) {
+func (c vectorClock) join(other vectorClock) {
 	c = c[:len(other)]
 	for i, component := range other {
 		c[i] = max(c[i], component)
 	}
 }
 
-// knows reports whether node t is in the past of c. t must write, and must not be before the horizon.
-func (s *clockPass) knows(c clock, t int32) bool { return c[s.slot[s.lane[t]]] > t }
+// isInPast reports whether node t is in the causal past of clock c. t must contain a write, and must not be earlier
+// than the nodes that were announced to newVectorClockPass.
+func (s *vectorClockPass) isInPast(c vectorClock, t int32) bool { return c[s.slot[s.chain[t]]] > t }
 
-// surelyKnows is like knows for any node. It may return a false negative for a node before the horizon.
-func (s *clockPass) surelyKnows(c clock, t int32) bool {
-	slot := s.slot[s.lane[t]]
-	return slot != None && s.owner[slot] == s.lane[t] && c[slot] > t
+// isDefinitelyInPast is like isInPast, but accepts any node. It may return false for a node that is in the past but is
+// too early to be tracked.
+func (s *vectorClockPass) isDefinitelyInPast(c vectorClock, t int32) bool {
+	slot := s.slot[s.chain[t]]
+	return slot != None && s.owner[slot] == s.chain[t] && c[slot] > t
 }
 
-// lastWriters calls found with each lane's last writer of key in the past of c. It skips writers before the node from
-// and, if except is not nil, those in the past of except. n is the current node.
-func (s *clockPass) lastWriters(n, key, from int32, c, except clock, found func(t int32)) {
+// eachLastWriter calls found with each session chain's last writer of key in the past of c. It skips writers before the
+// node from and, if except is not nil, those in the past of except. n is the current node.
+func (s *vectorClockPass) eachLastWriter(n, key, from int32, c, except vectorClock, found func(t int32)) {
 	writers := s.writersOf(key)
 	passed := int(s.passed[key])
 	for passed < len(writers) && writers[passed] < n {
@@ -206,26 +212,26 @@ func (s *clockPass) lastWriters(n, key, from int32, c, except clock, found func(
 	longerThan := func(count int) bool { return passed > count && writers[passed-1-count] >= from }
 	slots := s.width
 	if except != nil && longerThan(s.width/4) {
-		slots, from = c.beyond(except, from)
+		slots, from = c.slotsAheadOf(except, from)
 	}
 	if longerThan(8 * slots) {
-		s.searchWriters(key, from, c, except, found)
+		s.binarySearchLastWriters(key, from, c, except, found)
 		return
 	}
 	s.calls++
 	for i := passed - 1; i >= 0 && writers[i] >= from; i-- {
 		t := writers[i]
-		if slot := s.slot[s.lane[t]]; c[slot] > t && s.taken[slot] != s.calls && (except == nil || except[slot] <= t) {
+		if slot := s.slot[s.chain[t]]; c[slot] > t && s.taken[slot] != s.calls && (except == nil || except[slot] <= t) {
 			s.taken[slot] = s.calls
 			found(t)
 		}
 	}
 }
 
-// beyond returns the number of slots in which c is ahead of other, and the earliest node that may be in c's past but
-// not in other's, or from if that is later.
-func (c clock) beyond(other clock, from int32) (slots int, earliest int32) {
-	earliest = never
+// slotsAheadOf returns the number of slots in which c is ahead of other, and the earliest node that may be in c's past
+// but not in other's, or from if that is later.
+func (c vectorClock) slotsAheadOf(other vectorClock, from int32) (slots int, earliest int32) {
+	earliest = afterAllNodes
 	for i, component := range other {
 		if c[i] > component {
 			slots, earliest = slots+1, min(earliest, component)
@@ -234,48 +240,49 @@ func (c clock) beyond(other clock, from int32) (slots int, earliest int32) {
 	return slots, max(from, earliest)
 }
 
-// searchWriters implements lastWriters by binary search, for a key with too many writers to scan.
-func (s *clockPass) searchWriters(key, from int32, c, except clock, found func(t int32)) {
-	sorted := s.writersByLane(key)
-	for slot, lane := range s.owner {
+// binarySearchLastWriters implements eachLastWriter by binary search, for a key with too many writers to scan.
+func (s *vectorClockPass) binarySearchLastWriters(key, from int32, c, except vectorClock, found func(t int32)) {
+	sorted := s.writersByChain(key)
+	for slot, chain := range s.owner {
 		least := from
 		if except != nil {
 			least = max(least, except[slot])
 		}
-		if lane == None || c[slot] <= least {
+		if chain == None || c[slot] <= least {
 			continue
 		}
-		i, _ := slices.BinarySearch(sorted, uint64(lane)<<32|uint64(c[slot]))
-		if i > 0 && sorted[i-1] >= uint64(lane)<<32|uint64(least) {
+		i, _ := slices.BinarySearch(sorted, uint64(chain)<<32|uint64(c[slot]))
+		if i > 0 && sorted[i-1] >= uint64(chain)<<32|uint64(least) {
 			found(int32(uint32(sorted[i-1])))
 		}
 	}
 }
 
-// pastQuery is a query whether the node earlier, which writes, is in the causal past of the node later.
-type pastQuery struct{ earlier, later int32 }
+// causalPastQuery is a query whether the node earlier, which must contain a write, is in the causal past of the node
+// later.
+type causalPastQuery struct{ earlier, later int32 }
 
-// inPast evaluates all queries in one clock pass. ok is false if it exceeds the budget.
-func (g *graph) inPast(questions []pastQuery) (yes []bool, ok bool) {
-	yes = make([]bool, len(questions))
-	first, next := nones(len(g.of)), make([]int32, len(questions))
-	for i, q := range questions {
-		if g.lane[q.earlier] == g.lane[q.later] || q.earlier > q.later {
+// evaluatePastQueries evaluates all queries in one clock pass. ok is false if it exceeds the budget.
+func (g *causalGraph) evaluatePastQueries(queries []causalPastQuery) (yes []bool, ok bool) {
+	yes = make([]bool, len(queries))
+	first, next := filledWithNone(len(g.transactionAt)), make([]int32, len(queries))
+	for i, q := range queries {
+		if g.chain[q.earlier] == g.chain[q.later] || q.earlier > q.later {
 			yes[i] = q.earlier < q.later
 		} else {
 			next[i], first[q.later] = first[q.later], int32(i)
 		}
 	}
-	s := newClockPass(g, 1, func(n int32) int32 {
-		earliest := int32(never)
+	s := newVectorClockPass(g, 1, func(n int32) int32 {
+		earliest := int32(afterAllNodes)
 		for i := first[n]; i != None; i = next[i] {
-			earliest = min(earliest, questions[i].earlier)
+			earliest = min(earliest, queries[i].earlier)
 		}
 		return earliest
 	})
-	return yes, s.run(func(n int32, past clock) {
+	return yes, s.run(func(n int32, past vectorClock) {
 		for i := first[n]; i != None; i = next[i] {
-			yes[i] = s.knows(past, questions[i].earlier)
+			yes[i] = s.isInPast(past, queries[i].earlier)
 		}
 	})
 }

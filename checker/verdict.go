@@ -232,7 +232,7 @@ type Limits struct {
 	_ struct{}
 }
 
-func (l Limits) operations() int {
+func (l Limits) operationLimit() int {
 	const most = 1 << 30
 	if l.Operations <= 0 || l.Operations > most {
 		return most
@@ -240,14 +240,14 @@ func (l Limits) operations() int {
 	return l.Operations
 }
 
-func (l Limits) bytes() int64 {
+func (l Limits) byteLimit() int64 {
 	if l.Bytes <= 0 {
 		return 1 << 30
 	}
 	return l.Bytes
 }
 
-func (l Limits) steps() int64 {
+func (l Limits) stepLimit() int64 {
 	if l.Steps <= 0 {
 		return 200_000_000
 	}

@@ -31,15 +31,15 @@ func Verdict(w io.Writer, title string, h checker.History, v checker.Verdict) er
 		edges = append(slices.Clip(edges), checker.Edge{From: checker.None, To: v.Read, Kind: checker.ReadsFrom})
 	}
 	if v.Rule == checker.NotLinearizable && len(edges) == 0 {
-		edges = inRealTime(h, v.Witness)
+		edges = realTimeEdges(h, v.Witness)
 	}
-	return page(w, title, h, witness{headline, story, edges, v.Witness})
+	return writePage(w, title, h, witness{headline, story, edges, v.Witness})
 }
 
-// inRealTime returns an edge to each operation from the last one that returned before it was sent.
-func inRealTime(h checker.History, operations []int) []checker.Edge {
+// realTimeEdges returns an edge to each operation from the last one that returned before it was sent.
+func realTimeEdges(h checker.History, operations []int) []checker.Edge {
 	operations = slices.DeleteFunc(slices.Clone(operations[:min(len(operations), maxSteps)]), func(i int) bool {
-		return i < 0 || i >= len(h.Operations) // diagram rejects them
+		return i < 0 || i >= len(h.Operations) // buildDiagram rejects them
 	})
 	var edges []checker.Edge
 	for _, to := range operations {
@@ -60,7 +60,7 @@ func inRealTime(h checker.History, operations []int) []checker.Edge {
 
 // Anomaly is like Verdict, for an anomaly.
 func Anomaly(w io.Writer, title string, h checker.History, a checker.Anomaly) error {
-	return page(w, title, h, witness{"anomaly " + a.Name, a.Story, a.Edges, a.Witness})
+	return writePage(w, title, h, witness{"anomaly " + a.Name, a.Story, a.Edges, a.Witness})
 }
 
 type witness struct {
@@ -78,9 +78,10 @@ func (w witness) arrows() []picture.Arrow {
 		for _, e := range edges {
 			if ends := [2]int{e.From, e.To}; !known[ends] && e.From != e.To {
 				known[ends] = true
-				text, concluded := reason(e.Kind)
+				text, inferred := arrowLabel(e.Kind)
 				arrows = append(arrows, picture.Arrow{
-					From: e.From, To: e.To, Text: text, Strong: true, Dashed: concluded, Along: e.Kind == checker.SessionOrder,
+					From: e.From, To: e.To, Text: text, Strong: true, Dashed: inferred,
+					Along: e.Kind == checker.SessionOrder,
 				})
 			}
 			add(e.Past)
@@ -93,8 +94,9 @@ func (w witness) arrows() []picture.Arrow {
 	return arrows
 }
 
-// steps returns the operations in the order of the arrows, and then the others.
-func (w witness) steps(arrows []picture.Arrow) []int {
+// orderedOperations returns the operations of the witness: first those at the ends of the arrows, in that order, and
+// then the others.
+func (w witness) orderedOperations(arrows []picture.Arrow) []int {
 	var steps []int
 	known := make(map[int]bool)
 	add := func(operations ...int) {
@@ -111,24 +113,24 @@ func (w witness) steps(arrows []picture.Arrow) []int {
 	return steps
 }
 
-func page(w io.Writer, title string, h checker.History, wit witness) error {
-	d, err := diagram(h, wit)
+func writePage(w io.Writer, title string, h checker.History, wit witness) error {
+	d, err := buildDiagram(h, wit)
 	if err != nil {
 		return err
 	}
 	return d.WriteHTML(w, title)
 }
 
-func diagram(h checker.History, wit witness) (*picture.Diagram, error) {
+func buildDiagram(h checker.History, wit witness) (*picture.Diagram, error) {
 	arrows := wit.arrows()
-	steps := wit.steps(arrows)
+	steps := wit.orderedOperations(arrows)
 	if len(steps) == 0 {
 		return nil, ErrNoWitness
 	}
 	if slices.ContainsFunc(steps, func(i int) bool { return i < checker.None || i >= len(h.Operations) }) {
 		return nil, checker.ErrForeign
 	}
-	s := choose(h, steps[:min(len(steps), maxSteps)])
+	s := selectOperations(h, steps[:min(len(steps), maxSteps)])
 	d := &picture.Diagram{Verdict: wit.headline, Story: wit.story, Points: make([]picture.Point, len(s.shown))}
 	lines := make(map[int]int) // by session; those of the witness come first
 	for _, i := range slices.Concat(s.steps, s.shown) {
@@ -141,11 +143,11 @@ func diagram(h checker.History, wit witness) (*picture.Diagram, error) {
 			lines[session], d.Names = len(d.Names), append(d.Names, name)
 		}
 		p, _ := slices.BinarySearch(s.shown, i)
-		d.Points[p] = label(h, i)
+		d.Points[p] = labeledPoint(h, i)
 		d.Points[p].Line, d.Points[p].Step = lines[session], slices.Index(s.steps, i)+1
 		d.Points[p].Group, d.Points[p].Skipped = s.group[i], s.skipped[i]
 	}
-	for _, a := range append(arrows, s.readings(arrows)...) {
+	for _, a := range append(arrows, s.readsFromArrows(arrows)...) {
 		from, hasFrom := slices.BinarySearch(s.shown, a.From)
 		to, hasTo := slices.BinarySearch(s.shown, a.To)
 		if a.From, a.To = from, to; hasFrom && hasTo {
@@ -153,7 +155,7 @@ func diagram(h checker.History, wit witness) (*picture.Diagram, error) {
 		}
 	}
 	order := "ordered so that reads follow their writes"
-	if place(d, h, s.shown) {
+	if layOutPoints(d, h, s.shown) {
 		order = "ordered by their times, not to scale"
 	}
 	shown := len(s.shown)
@@ -167,15 +169,15 @@ func diagram(h checker.History, wit witness) (*picture.Diagram, error) {
 	return d, nil
 }
 
-// readings returns an arrow to each read from its write, unless the witness has it.
-func (s *selection) readings(witness []picture.Arrow) []picture.Arrow {
+// readsFromArrows returns an arrow to each read from its write, unless the witness has it.
+func (s *operationSelection) readsFromArrows(witness []picture.Arrow) []picture.Arrow {
 	var arrows []picture.Arrow
 	for _, read := range s.shown {
 		write, known := s.source[read]
 		if !known || slices.ContainsFunc(witness, func(a picture.Arrow) bool { return a.From == write && a.To == read }) {
 			continue
 		}
-		text, _ := reason(checker.ReadsFrom)
+		text, _ := arrowLabel(checker.ReadsFrom)
 		strong := slices.Contains(s.steps, read) && slices.Contains(s.steps, write)
 		arrows = append(arrows, picture.Arrow{From: write, To: read, Text: text, Strong: strong})
 	}

@@ -42,7 +42,7 @@ func TestDiagram(t *testing.T) {
 	}}
 	h.Operations[5].Transaction, h.Operations[6].Transaction = 9, 9
 	past := []checker.Edge{{From: 6, To: 4, Kind: checker.Handed}}
-	d, err := diagram(h, witness{edges: []checker.Edge{{From: 6, To: 5, Kind: checker.Conflict, Read: 4, Past: past}}})
+	d, err := buildDiagram(h, witness{edges: []checker.Edge{{From: 6, To: 5, Kind: checker.Conflict, Read: 4, Past: past}}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,7 +94,7 @@ func TestPlaces(t *testing.T) {
 			t.Fatal(seed, v.Status, err)
 		}
 		wit := witness{edges: v.Edges}
-		d, err := diagram(h, wit)
+		d, err := buildDiagram(h, wit)
 		if err != nil || strings.Contains(d.Summary, "times") != timed {
 			t.Fatal(seed, d.Summary, err)
 		}
@@ -103,7 +103,7 @@ func TestPlaces(t *testing.T) {
 				t.Fatalf("seed %d: %+v leads back\n%s", seed, a, outline(d))
 			}
 		}
-		shown := choose(h, wit.steps(wit.arrows())).shown
+		shown := selectOperations(h, wit.orderedOperations(wit.arrows())).shown
 		for i, p := range d.Points {
 			for j, q := range d.Points {
 				if i < j && p.Line == q.Line && q.At-p.At < 0.999 {
@@ -159,7 +159,7 @@ func TestRealTime(t *testing.T) {
 	}
 	h.Operations[2].Outcome = checker.Indeterminate
 	var got []int
-	for _, e := range inRealTime(h, []int{0, 1, 2, 3}) {
+	for _, e := range realTimeEdges(h, []int{0, 1, 2, 3}) {
 		got = append(got, e.From, e.To)
 	}
 	if !slices.Equal(got, []int{0, 2, 1, 3}) {

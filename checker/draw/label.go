@@ -11,8 +11,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/picture"
 )
 
-// reason returns the label of an arrow, and whether the edge is inferred rather than observed.
-func reason(kind checker.EdgeKind) (text string, concluded bool) {
+// arrowLabel returns the label of an arrow, and whether the edge is inferred rather than observed.
+func arrowLabel(kind checker.EdgeKind) (text string, inferred bool) {
 	switch kind {
 	case checker.SessionOrder:
 		return "then", false
@@ -34,13 +34,13 @@ func reason(kind checker.EdgeKind) (text string, concluded bool) {
 	return kind.String(), true
 }
 
-// label returns the point of an operation with its texts.
-func label(h checker.History, i int) picture.Point {
+// labeledPoint returns the diagram point for operation i, with its label and details.
+func labeledPoint(h checker.History, i int) picture.Point {
 	if i == checker.None {
 		return picture.Point{Verb: "every key", Text: "is absent"}
 	}
 	op := &h.Operations[i]
-	p := picture.Point{Verb: op.Kind.String(), Text: effect(op), Unsure: op.Outcome == checker.Indeterminate}
+	p := picture.Point{Verb: op.Kind.String(), Text: formatKeyAndValue(op), Unsure: op.Outcome == checker.Indeterminate}
 	if op.Outcome == checker.Failed || op.Outcome == checker.Unmet {
 		p.Verb = op.Outcome.String() + " " + p.Verb
 	}
@@ -51,12 +51,12 @@ func label(h checker.History, i int) picture.Point {
 	}
 	fact("Line", strconv.Itoa(op.Line), op.Line > 0)
 	fact("Index", strconv.Itoa(i), op.Line <= 0)
-	fact("Key", op.Key, clip(op.Key) != op.Key)
-	fact("Version", op.Version, op.Version != "" && (op.Value != "" || clip(op.Version) != op.Version))
+	fact("Key", op.Key, truncateLabel(op.Key) != op.Key)
+	fact("Version", op.Version, op.Version != "" && (op.Value != "" || truncateLabel(op.Version) != op.Version))
 	fact("List", op.List.String(), op.Kind == checker.ReadList)
 	fact("Outcome", op.Outcome.String(), true)
-	fact("Sent", instant(op.Invoked), op.Invoked != 0 || op.Returned != 0)
-	fact("Returned", instant(op.Returned), op.Returned != 0 && !p.Unsure)
+	fact("Sent", formatTime(op.Invoked), op.Invoked != 0 || op.Returned != 0)
+	fact("Returned", formatTime(op.Returned), op.Returned != 0 && !p.Unsure)
 	fact("Node", op.Node, op.Node != "")
 	fact("After token", op.After, op.After != "")
 	fact("Token", op.Token, op.Token != "")
@@ -64,24 +64,24 @@ func label(h checker.History, i int) picture.Point {
 	return p
 }
 
-// sessionName returns the name of a line. It prefixes a bare number, which would look like a step number.
+// sessionName returns the label of a session's line. It prefixes a bare number, which would look like a step number.
 func sessionName(h checker.History, session int) string {
-	name := clip(h.SessionName(session))
+	name := truncateLabel(h.SessionName(session))
 	if _, err := strconv.Atoi(name); err == nil {
 		return "session " + name
 	}
 	return name
 }
 
-// effect returns the key of an operation and the value written or read.
-func effect(op *checker.Operation) string {
+// formatKeyAndValue returns the key of an operation and the value written or read.
+func formatKeyAndValue(op *checker.Operation) string {
 	content := func(text string) string {
 		if text == "" {
 			return "nothing"
 		}
-		return clip(text)
+		return truncateLabel(text)
 	}
-	key, value := clip(op.Key), op.Value
+	key, value := truncateLabel(op.Key), op.Value
 	if value == "" {
 		value = op.Version
 	}
@@ -98,12 +98,12 @@ func effect(op *checker.Operation) string {
 		if len(elements) > most+1 {
 			elements = append([]string{"…"}, elements[len(elements)-most:]...)
 		}
-		return key + " = [" + clip(strings.Join(elements, " ")) + "]"
+		return key + " = [" + truncateLabel(strings.Join(elements, " ")) + "]"
 	}
 	return key + " = " + content(value)
 }
 
-func clip(text string) string { return truncate(text, 40) }
+func truncateLabel(text string) string { return truncate(text, 40) }
 
 // truncate shortens text to the given number of characters, plus an ellipsis.
 func truncate(text string, most int) string {
@@ -115,8 +115,8 @@ func truncate(text string, most int) string {
 	return text
 }
 
-// instant formats a time to the microsecond, or exactly if it is less than a millisecond.
-func instant(ns int64) string {
+// formatTime formats a time to the microsecond, or exactly if it is less than a millisecond.
+func formatTime(ns int64) string {
 	if d := time.Duration(ns); d.Abs() < time.Millisecond {
 		return words.Seconds(d)
 	}

@@ -11,13 +11,14 @@ import (
 
 // Horizontal distances, in units of one label's width.
 const (
-	margin = 0.6  // before the first point
-	slant  = 0.7  // minimum from the start of an arrow to its end
-	moment = 0.12 // minimum between two distinct times
+	leftMargin    = 0.6  // before the first point
+	minArrowWidth = 0.7  // minimum from the start of an arrow to its end
+	minTimeGap    = 0.12 // minimum between two distinct times
 )
 
-// place positions the points, one for each shown operation. It reports whether it could order them by time.
-func place(d *picture.Diagram, h checker.History, shown []int) bool {
+// layOutPoints sets the horizontal position of the point of each shown operation. It reports whether it could order
+// them by time.
+func layOutPoints(d *picture.Diagram, h checker.History, shown []int) bool {
 	untimed := func(i int) bool {
 		return i != checker.None && h.Operations[i].Invoked == 0 && h.Operations[i].Returned == 0
 	}
@@ -29,17 +30,17 @@ func place(d *picture.Diagram, h checker.History, shown []int) bool {
 	return true
 }
 
-// after returns the earliest position for a point that follows another one on its line.
-func after(previous float64, p *picture.Point) float64 {
+// nextPositionOnLine returns the earliest position for a point that follows another one on its line.
+func nextPositionOnLine(previous float64, p *picture.Point) float64 {
 	if p.Skipped > 0 {
 		return previous + 1.3
 	}
 	return previous + 1
 }
 
-// shownAt returns the time of an operation's point. A write is shown at its request and a read at its response, so
+// displayTime returns the time of an operation's point. A write is shown at its request and a read at its response, so
 // that arrows point forward.
-func shownAt(op *checker.Operation) int64 {
+func displayTime(op *checker.Operation) int64 {
 	if op.Kind.Writes() {
 		return op.Invoked
 	}
@@ -48,7 +49,7 @@ func shownAt(op *checker.Operation) int64 {
 
 // placeByTimes positions the points so that all requests and responses are in time order.
 func placeByTimes(d *picture.Diagram, h checker.History, shown []int) {
-	const request, point, answer = 0, 1, 2
+	const request, point, response = 0, 1, 2
 	type mark struct {
 		time        int64
 		what, point int
@@ -57,39 +58,39 @@ func placeByTimes(d *picture.Diagram, h checker.History, shown []int) {
 	latest := make([]int64, len(d.Names)) // by line: a transaction keeps the order of its operations
 	for p, i := range shown {
 		if i == checker.None {
-			d.Points[p].At = margin
+			d.Points[p].At = leftMargin
 			continue
 		}
 		op, line := &h.Operations[i], d.Points[p].Line
 		if p == slices.IndexFunc(d.Points, func(q picture.Point) bool { return q.Line == line }) {
-			latest[line] = shownAt(op)
+			latest[line] = displayTime(op)
 		}
-		latest[line] = max(latest[line], shownAt(op))
-		d.Points[p].Time = instant(latest[line])
+		latest[line] = max(latest[line], displayTime(op))
+		d.Points[p].Time = formatTime(latest[line])
 		marks = append(marks, mark{latest[line], point, p})
 		if op.Returned > op.Invoked && op.Outcome != checker.Indeterminate {
-			marks = append(marks, mark{op.Invoked, request, p}, mark{op.Returned, answer, p})
+			marks = append(marks, mark{op.Invoked, request, p}, mark{op.Returned, response, p})
 		}
 	}
 	slices.SortStableFunc(marks, func(a, b mark) int { return cmp.Or(cmp.Compare(a.time, b.time), a.what-b.what) })
 
-	at, last := margin, make(map[int]float64) // by line: the place of its latest point
+	at, last := leftMargin, make(map[int]float64) // by line: the place of its latest point
 	if shown[0] == checker.None {
-		at += slant
+		at += minArrowWidth
 	}
 	for i, m := range marks {
 		if i > 0 && m.time > marks[i-1].time {
-			at += moment
+			at += minTimeGap
 		}
 		p := &d.Points[m.point]
 		pointNow := m.what == point || m.what == request && h.Operations[shown[m.point]].Kind.Writes()
 		if previous, has := last[p.Line]; has && pointNow {
-			at = max(at, after(previous, p))
+			at = max(at, nextPositionOnLine(previous, p))
 		}
 		switch m.what {
 		case request:
 			p.From = at
-		case answer:
+		case response:
 			p.Until = at
 		default:
 			p.At, last[p.Line] = at, at
@@ -108,13 +109,13 @@ func placeByArrows(d *picture.Diagram) {
 	last := make(map[int]int)                // by line
 	for p := range d.Points {
 		if previous, has := last[d.Points[p].Line]; has {
-			bounds[p] = append(bounds[p], bound{previous, after(0, &d.Points[p])})
+			bounds[p] = append(bounds[p], bound{previous, nextPositionOnLine(0, &d.Points[p])})
 		}
 		last[d.Points[p].Line] = p
 	}
 	for _, a := range d.Arrows {
 		if !a.Dashed {
-			bounds[a.To] = append(bounds[a.To], bound{a.From, slant})
+			bounds[a.To] = append(bounds[a.To], bound{a.From, minArrowWidth})
 		}
 	}
 	unplaced := func(p picture.Point) bool { return p.At == 0 }
@@ -127,7 +128,7 @@ func placeByArrows(d *picture.Diagram) {
 				break
 			}
 		}
-		at := margin
+		at := leftMargin
 		for _, b := range bounds[next] {
 			at = max(at, d.Points[b.point].At+b.distance)
 		}
@@ -136,7 +137,7 @@ func placeByArrows(d *picture.Diagram) {
 	shortenArrows(d)
 }
 
-// shortenArrows moves the writes on lines without a part in the witness towards their reads.
+// shortenArrows moves the writes of sessions that are not part of the witness closer to the reads that returned them.
 func shortenArrows(d *picture.Diagram) {
 	next := make(map[int]*picture.Point) // by line
 	for i := len(d.Points) - 1; i >= 0; i-- {
@@ -145,11 +146,11 @@ func shortenArrows(d *picture.Diagram) {
 			continue
 		}
 		if following := next[p.Line]; following != nil {
-			latest = following.At - after(0, following)
+			latest = following.At - nextPositionOnLine(0, following)
 		}
 		for _, a := range d.Arrows {
 			if a.From == i {
-				latest = min(latest, d.Points[a.To].At-slant)
+				latest = min(latest, d.Points[a.To].At-minArrowWidth)
 			}
 		}
 		if next[p.Line] = p; !math.IsInf(latest, 1) {

@@ -10,11 +10,11 @@ import (
 const (
 	maxSteps   = 200 // maximum operations of a witness that are shown
 	extraLines = 2   // sessions beyond the witness's, for writes that were read
-	fewSteps   = 5   // a witness up to this long shows two neighbours per side, a longer one one
+	fewSteps   = 5   // up to this length, two neighbours per side are shown instead of one
 )
 
-// selection is the set of operations that a picture shows, as indices into the history.
-type selection struct {
+// operationSelection is the set of operations that a picture shows, as indices into the history.
+type operationSelection struct {
 	history checker.History
 	steps   []int        // the witness; checker.None is the initial state
 	chosen  map[int]bool //
@@ -24,9 +24,10 @@ type selection struct {
 	skipped map[int]int  // by operation: how many of its session are left out just before it
 }
 
-// choose selects the witness, the neighbours in its sessions, and the writes that they have read.
-func choose(h checker.History, steps []int) *selection {
-	s := &selection{
+// selectOperations selects the operations to show: the witness, its neighbours in the same sessions, and the writes
+// that any of these have read.
+func selectOperations(h checker.History, steps []int) *operationSelection {
+	s := &operationSelection{
 		history: h, steps: steps, chosen: make(map[int]bool),
 		source: make(map[int]int), group: make(map[int]int), skipped: make(map[int]int),
 	}
@@ -34,23 +35,23 @@ func choose(h checker.History, steps []int) *selection {
 		s.chosen[i] = true
 	}
 	s.addNeighbours()
-	s.addSources()
-	s.shown = s.sorted()
-	s.count()
+	s.addSourceWrites()
+	s.shown = s.sortedIndices()
+	s.findGroupsAndGaps()
 	return s
 }
 
-func (s *selection) sorted() []int {
+func (s *operationSelection) sortedIndices() []int {
 	return slices.Sorted(maps.Keys(s.chosen)) //nolint:forbidigo // they are sorted at once
 }
 
-// operations returns the chosen ones in ascending order, without the initial state.
-func (s *selection) operations() []int {
-	return slices.DeleteFunc(s.sorted(), func(i int) bool { return i == checker.None })
+// operations returns the indices of the selected operations in ascending order, without the initial state.
+func (s *operationSelection) operations() []int {
+	return slices.DeleteFunc(s.sortedIndices(), func(i int) bool { return i == checker.None })
 }
 
 // sessions returns the sessions of the chosen operations.
-func (s *selection) sessions() map[int]bool {
+func (s *operationSelection) sessions() map[int]bool {
 	sessions := make(map[int]bool)
 	for _, i := range s.operations() {
 		sessions[s.history.Operations[i].Session] = true
@@ -58,7 +59,7 @@ func (s *selection) sessions() map[int]bool {
 	return sessions
 }
 
-func (s *selection) addNeighbours() {
+func (s *operationSelection) addNeighbours() {
 	reach := 1
 	if len(s.steps) <= fewSteps {
 		reach = 2
@@ -78,11 +79,11 @@ func (s *selection) addNeighbours() {
 	}
 }
 
-type version struct{ key, name string }
+type keyVersion struct{ key, name string }
 
-// found returns the version that an operation read, if any.
-func found(op *checker.Operation) (version, bool) {
-	v := version{key: op.Key}
+// versionRead returns the version that an operation read, if any.
+func versionRead(op *checker.Operation) (keyVersion, bool) {
+	v := keyVersion{key: op.Key}
 	switch {
 	case op.Outcome != checker.Acknowledged:
 	case op.Kind == checker.Read:
@@ -97,17 +98,18 @@ func found(op *checker.Operation) (version, bool) {
 	return v, v.name != ""
 }
 
-// addSources adds the writes that were read, starting with those for the witness, up to the limit on lines.
-func (s *selection) addSources() {
-	writes, reads := make(map[version][]int), s.operations()
+// addSourceWrites selects the writes that the selected reads returned, starting with the reads of the witness. It adds
+// at most extraLines sessions.
+func (s *operationSelection) addSourceWrites() {
+	writes, reads := make(map[keyVersion][]int), s.operations()
 	for _, i := range reads {
-		if v, ok := found(&s.history.Operations[i]); ok {
+		if v, ok := versionRead(&s.history.Operations[i]); ok {
 			writes[v] = nil
 		}
 	}
 	for i := range s.history.Operations {
 		if op := &s.history.Operations[i]; op.Kind.Writes() && op.Outcome != checker.Unmet {
-			v := version{op.Key, op.Version}
+			v := keyVersion{op.Key, op.Version}
 			if fitting, wanted := writes[v]; wanted && len(fitting) < 2 {
 				writes[v] = append(fitting, i)
 			}
@@ -119,7 +121,7 @@ func (s *selection) addSources() {
 		if read == checker.None {
 			continue
 		}
-		v, _ := found(&s.history.Operations[read])
+		v, _ := versionRead(&s.history.Operations[read])
 		if len(writes[v]) != 1 || writes[v][0] == read {
 			continue
 		}
@@ -130,8 +132,8 @@ func (s *selection) addSources() {
 	}
 }
 
-// count finds the transactions of the chosen operations, and the number of omitted operations between them.
-func (s *selection) count() {
+// findGroupsAndGaps finds the transactions of the chosen operations, and the number of omitted operations between them.
+func (s *operationSelection) findGroupsAndGaps() {
 	type line struct{ skipped, transaction, group int }
 	sessions, lines := s.sessions(), make(map[int]line)
 	for i := range s.history.Operations {

@@ -25,32 +25,33 @@ func capabilitiesOf(f Format) capabilities {
 	case EDN, JepsenJSON, JepsenLog:
 		return capabilities{kinds: true, failures: true}
 	case Plume:
-		return capabilities{failures: true, key: isNumber, version: isPositive}
+		return capabilities{failures: true, key: isCanonicalNumber, version: isPositiveNumber}
 	case AWDIT:
-		return capabilities{session: byPlace, key: isNumber, version: isPositive}
+		return capabilities{session: byPlace, key: isCanonicalNumber, version: isPositiveNumber}
 	case DBCop, DBCopJSON:
-		return capabilities{failures: true, session: byPlace, key: isNumber, version: isPositive}
+		return capabilities{failures: true, session: byPlace, key: isCanonicalNumber, version: isPositiveNumber}
 	case DBCopText:
-		return capabilities{failures: true, session: byPlace, key: isIdentifier, version: isPositive}
+		return capabilities{failures: true, session: byPlace, key: isIdentifier, version: isPositiveNumber}
 	case Cobra:
 		file := func(number int) string { return "T" + byPlace(number) }
-		return capabilities{session: file, key: isNumber, version: isCobraVersion}
+		return capabilities{session: file, key: isCanonicalNumber, version: isCobraVersion}
 	case JSONLines, Viper, Auto:
 	}
 	return capabilities{details: true, kinds: true, failures: true}
 }
 
-// isNumber reports whether a name is the usual way to write a number from 0 that Java can read.
-func isNumber(name string) bool {
+// isCanonicalNumber reports whether name is a non-negative decimal integer without leading zeros that fits in a Java
+// long.
+func isCanonicalNumber(name string) bool {
 	_, err := strconv.ParseInt(name, 10, 64)
 	return isDigits(name) && err == nil && (name[0] != '0' || name == "0")
 }
 
-func isPositive(name string) bool { return name != "0" && isNumber(name) }
+func isPositiveNumber(name string) bool { return name != "0" && isCanonicalNumber(name) }
 
 func isCobraVersion(name string) bool {
 	special := []uint64{cobraInitial, cobraNull, cobraUnknown, cobraFence, cobraNoFence}
-	return isPositive(name) && !slices.Contains(special, numberOf(name))
+	return isPositiveNumber(name) && !slices.Contains(special, parseUintOrZero(name))
 }
 
 // Adapt returns a copy of a history without the details that the format cannot represent, such as times and notes,
@@ -60,27 +61,28 @@ func isCobraVersion(name string) bool {
 func Adapt(f Format, h checker.History) (adapted checker.History, remarks []string) {
 	f, _ = Parse(string(f)) // Write rejects an unknown format
 	h.Operations, h.Sessions = slices.Clone(h.Operations), slices.Clone(h.Sessions)
-	a := newAdapter(f, h, true)
-	a.run()
-	return a.h, a.remarks
+	a := newHistoryAdapter(f, h, true)
+	a.fitAll()
+	return a.h, a.warnings
 }
 
-// adapter makes a history fit a format, or only finds out whether it does.
-type adapter struct {
+// historyAdapter changes a history so that a format can represent it. If change is false, it only finds out whether a
+// change is needed.
+type historyAdapter struct {
 	format Format
 	capabilities
-	h       checker.History
-	change  bool
-	lost    string // the first thing that does not fit
-	remarks []string
+	h        checker.History
+	change   bool
+	lost     string // the first thing that does not fit
+	warnings []string
 }
 
-func newAdapter(f Format, h checker.History, change bool) *adapter {
-	return &adapter{format: f, capabilities: capabilitiesOf(f), h: h, change: change}
+func newHistoryAdapter(f Format, h checker.History, change bool) *historyAdapter {
+	return &historyAdapter{format: f, capabilities: capabilitiesOf(f), h: h, change: change}
 }
 
-// run reports whether something does not fit.
-func (a *adapter) run() bool {
+// fitAll adapts every aspect of the history to the format, and reports whether the format cannot represent something.
+func (a *historyAdapter) fitAll() bool {
 	a.fitFailures()
 	a.fitDetails()
 	a.fitTimes()
@@ -90,17 +92,17 @@ func (a *adapter) run() bool {
 	return a.lost != ""
 }
 
-// lose records that the format cannot represent something, and reports whether to change the history.
-func (a *adapter) lose(what, remedy string) bool {
+// recordLoss records that the format cannot represent something, and reports whether to change the history.
+func (a *historyAdapter) recordLoss(what, remedy string) bool {
 	if a.lost == "" {
 		a.lost = what
 	}
-	a.remarks = append(a.remarks, "the format "+string(a.format)+" cannot represent "+what+"; "+remedy)
+	a.warnings = append(a.warnings, "the format "+string(a.format)+" cannot represent "+what+"; "+remedy)
 	return a.change
 }
 
-// has reports whether some operation has a property.
-func (a *adapter) has(property func(*checker.Operation) bool) bool {
+// anyOperation reports whether some operation has a property.
+func (a *historyAdapter) anyOperation(property func(*checker.Operation) bool) bool {
 	for i := range a.h.Operations {
 		if property(&a.h.Operations[i]) {
 			return true
@@ -109,15 +111,15 @@ func (a *adapter) has(property func(*checker.Operation) bool) bool {
 	return false
 }
 
-func (a *adapter) each(change func(*checker.Operation)) {
-	a.has(func(op *checker.Operation) bool { change(op); return false })
+func (a *historyAdapter) eachOperation(change func(*checker.Operation)) {
+	a.anyOperation(func(op *checker.Operation) bool { change(op); return false })
 }
 
-// renumber gives each transaction a unique number, so that two do not merge when the operations between them are
-// removed.
-func (a *adapter) renumber() {
-	for n, node := range a.h.Transactions() {
-		for _, i := range node {
+// renumberTransactions gives each transaction a unique number, so that two do not merge when the operations between
+// them are removed.
+func (a *historyAdapter) renumberTransactions() {
+	for n, transaction := range a.h.Transactions() {
+		for _, i := range transaction {
 			if op := &a.h.Operations[i]; op.Transaction != 0 {
 				op.Transaction = n + 1
 			}
@@ -125,15 +127,16 @@ func (a *adapter) renumber() {
 	}
 }
 
-func (a *adapter) fitFailures() {
+func (a *historyAdapter) fitFailures() {
 	failed := func(op *checker.Operation) bool { return op.Outcome == checker.Failed }
-	if !a.failures && a.has(failed) && a.lose("failed operations", "they are dropped") {
-		a.renumber()
+	if !a.failures && a.anyOperation(failed) && a.recordLoss("failed operations", "they are dropped") {
+		a.renumberTransactions()
 		a.h.Operations = slices.DeleteFunc(a.h.Operations, func(op checker.Operation) bool { return failed(&op) })
 	}
 	joined := func(op *checker.Operation) bool { return failed(op) && op.Transaction != 0 }
-	if a.format == Plume && a.has(joined) && a.lose("failed transactions", "their operations are written separately") {
-		a.each(func(op *checker.Operation) {
+	if a.format == Plume && a.anyOperation(joined) &&
+		a.recordLoss("failed transactions", "their operations are written separately") {
+		a.eachOperation(func(op *checker.Operation) {
 			if failed(op) {
 				op.Transaction = 0
 			}
@@ -141,10 +144,10 @@ func (a *adapter) fitFailures() {
 	}
 }
 
-func (a *adapter) fitDetails() {
+func (a *historyAdapter) fitDetails() {
 	deletes := func(op *checker.Operation) bool { return op.Kind == checker.Delete }
-	if a.format != JSONLines && a.h.Exact && a.has(deletes) &&
-		a.lose("that an empty read saw the initial state", "it may now match any deletion") {
+	if a.format != JSONLines && a.h.Exact && a.anyOperation(deletes) &&
+		a.recordLoss("that an empty read saw the initial state", "it may now match any deletion") {
 		a.h.Exact = false
 	}
 	if a.details {
@@ -158,44 +161,45 @@ func (a *adapter) fitDetails() {
 		{"node names", func(op *checker.Operation) *string { return &op.Node }},
 		{"notes", func(op *checker.Operation) *string { return &op.Note }},
 	} {
-		if a.has(func(op *checker.Operation) bool { return *detail.field(op) != "" }) &&
-			a.lose(detail.name, "they are dropped") {
-			a.each(func(op *checker.Operation) { *detail.field(op) = "" })
+		if a.anyOperation(func(op *checker.Operation) bool { return *detail.field(op) != "" }) &&
+			a.recordLoss(detail.name, "they are dropped") {
+			a.eachOperation(func(op *checker.Operation) { *detail.field(op) = "" })
 		}
 	}
-	if a.has(func(op *checker.Operation) bool { return !op.Stamp.IsZero() }) && a.lose("stamps", "they are dropped") {
-		a.each(func(op *checker.Operation) { op.Stamp = checker.Stamp{} })
+	if a.anyOperation(func(op *checker.Operation) bool { return !op.Stamp.IsZero() }) &&
+		a.recordLoss("stamps", "they are dropped") {
+		a.eachOperation(func(op *checker.Operation) { op.Stamp = checker.Stamp{} })
 	}
 }
 
-func (a *adapter) fitTimes() {
-	if a.details || !a.has(hasTimes) {
+func (a *historyAdapter) fitTimes() {
+	if a.details || !a.anyOperation(hasTimes) {
 		return
 	}
 	if !a.kinds {
-		if a.lose("times", "they are dropped") {
-			a.each(func(op *checker.Operation) { op.Invoked, op.Returned = 0, 0 })
+		if a.recordLoss("times", "they are dropped") {
+			a.eachOperation(func(op *checker.Operation) { op.Invoked, op.Returned = 0, 0 })
 		}
 		return
 	}
-	nodes := a.h.Transactions()
+	transactions := a.h.Transactions()
 	spans := make([][2]int64, len(a.h.Operations)) // by the first operation of a transaction
-	for _, node := range nodes {
-		spans[node[0]] = a.span(node)
+	for _, transaction := range transactions {
+		spans[transaction[0]] = a.transactionSpan(transaction)
 	}
-	a.setTimes(nodes, spans, "times within a transaction, or a start without an end",
+	a.setTimes(transactions, spans, "times within a transaction, or a start without an end",
 		"the earliest and the latest time are used")
 	if a.format != JepsenLog {
 		return
 	}
-	events := moments(a.h, nodes, false)
-	if separates(a.h, events) {
-		a.lose("several sessions that each get a response and send a request at the same time",
+	events := orderedEvents(a.h, transactions, false)
+	if ordersSimultaneousEvents(a.h, events) {
+		a.recordLoss("several sessions that each get a response and send a request at the same time",
 			"they are put in an order, so a real-time level that held may now be violated")
 	}
 	var n int64
 	for _, m := range events {
-		if span := &spans[m.node[0]]; !m.completion {
+		if span := &spans[m.transaction[0]]; !m.completion {
 			n++
 			span[0] = n
 		} else if *span != [2]int64{} {
@@ -203,12 +207,12 @@ func (a *adapter) fitTimes() {
 			span[1] = n
 		}
 	}
-	a.setTimes(nodes, spans, "times", "the order of the events replaces them")
+	a.setTimes(transactions, spans, "times", "the order of the events replaces them")
 }
 
-// span returns the first and the last time of a transaction.
-func (a *adapter) span(node []int) (span [2]int64) {
-	for _, i := range node {
+// transactionSpan returns the first and the last time of a transaction.
+func (a *historyAdapter) transactionSpan(transaction []int) (span [2]int64) {
+	for _, i := range transaction {
 		if op := &a.h.Operations[i]; hasTimes(op) && span == [2]int64{} {
 			span = [2]int64{op.Invoked, max(op.Invoked, op.Returned)}
 		} else if hasTimes(op) {
@@ -219,15 +223,15 @@ func (a *adapter) span(node []int) (span [2]int64) {
 }
 
 // setTimes gives each operation the span of its transaction.
-func (a *adapter) setTimes(nodes [][]int, spans [][2]int64, what, remedy string) {
+func (a *historyAdapter) setTimes(transactions [][]int, spans [][2]int64, what, remedy string) {
 	told := false
-	for _, node := range nodes {
-		for _, i := range node {
-			op, span := &a.h.Operations[i], spans[node[0]]
+	for _, transaction := range transactions {
+		for _, i := range transaction {
+			op, span := &a.h.Operations[i], spans[transaction[0]]
 			if span == [2]int64{op.Invoked, op.Returned} {
 				continue
 			}
-			if !told && !a.lose(what, remedy) {
+			if !told && !a.recordLoss(what, remedy) {
 				return
 			}
 			op.Invoked, op.Returned, told = span[0], span[1], true
@@ -235,7 +239,7 @@ func (a *adapter) setTimes(nodes [][]int, spans [][2]int64, what, remedy string)
 	}
 }
 
-func (a *adapter) fitSessions() {
+func (a *historyAdapter) fitSessions() {
 	seen := make(map[string]bool)
 	for s := range sessionCount(a.h) {
 		name, fits := a.h.SessionName(s), true
@@ -244,10 +248,10 @@ func (a *adapter) fitSessions() {
 			fits = s >= len(a.h.Sessions) || a.h.Sessions[s] == "" || name == a.session(s)
 		case !a.details:
 			name = sessionNumber(a.h, s)
-			fits = isNumber(name)
+			fits = isCanonicalNumber(name)
 		}
 		if !fits || a.session == nil && seen[name] {
-			if a.lose("the session name "+strconv.Quote(name), "the sessions are named by their order") {
+			if a.recordLoss("the session name "+strconv.Quote(name), "the sessions are named by their order") {
 				a.h.Sessions = nil
 			}
 			return
@@ -256,39 +260,39 @@ func (a *adapter) fitSessions() {
 	}
 }
 
-func (a *adapter) fitKeys() {
+func (a *historyAdapter) fitKeys() {
 	var odd string
-	if a.key == nil || !a.has(func(op *checker.Operation) bool { odd = op.Key; return !a.key(odd) }) ||
-		!a.lose("the key "+strconv.Quote(odd), "the keys are numbered in the order of their first use") {
+	if a.key == nil || !a.anyOperation(func(op *checker.Operation) bool { odd = op.Key; return !a.key(odd) }) ||
+		!a.recordLoss("the key "+strconv.Quote(odd), "the keys are numbered in the order of their first use") {
 		return
 	}
-	numbers := numbering{}
-	a.each(func(op *checker.Operation) {
-		if op.Key = numbers.of(op.Key); a.format == DBCopText {
+	numbers := nameNumbering{}
+	a.eachOperation(func(op *checker.Operation) {
+		if op.Key = numbers.numberFor(op.Key); a.format == DBCopText {
 			op.Key = "k" + op.Key
 		}
 	})
 }
 
-func (a *adapter) fitVersions() {
+func (a *historyAdapter) fitVersions() {
 	var odd string
 	isOdd := func(version string) bool { odd = version; return version != "" && !a.version(version) }
 	hasOdd := func(op *checker.Operation) bool {
 		// In Text, an outcome or a detail may follow the key of a deletion at once.
 		return isOdd(op.Expected) || isOdd(op.Version) || op.Kind == checker.Delete && isDetail(op.Version)
 	}
-	if a.version == nil || !a.has(hasOdd) ||
-		!a.lose("the version "+strconv.Quote(odd), "the versions are numbered in the order of their first use") {
+	if a.version == nil || !a.anyOperation(hasOdd) ||
+		!a.recordLoss("the version "+strconv.Quote(odd), "the versions are numbered in the order of their first use") {
 		return
 	}
-	numbers := numbering{}
+	numbers := nameNumbering{}
 	version := func(name string) string {
 		if name == "" {
 			return ""
 		}
-		return numbers.of(name)
+		return numbers.numberFor(name)
 	}
-	a.each(func(op *checker.Operation) {
+	a.eachOperation(func(op *checker.Operation) {
 		var elements []string
 		for element := range op.List.All() {
 			elements = append(elements, version(element))
@@ -297,10 +301,10 @@ func (a *adapter) fitVersions() {
 	})
 }
 
-// numbering gives names the numbers from 1.
-type numbering map[string]string
+// nameNumbering assigns consecutive numbers from 1 to names.
+type nameNumbering map[string]string
 
-func (n numbering) of(name string) string {
+func (n nameNumbering) numberFor(name string) string {
 	if n[name] == "" {
 		n[name] = strconv.Itoa(len(n) + 1)
 	}

@@ -12,18 +12,18 @@ import (
 // awditParser reads lines such as "r KEY VALUE". Lines of - separate transactions, and lines of =
 // sessions.
 type awditParser struct {
-	in *input
-	numbers
-	ops []checker.Operation // of the transaction that has not ended
+	in *inputBuffer
+	numericHistoryBuilder
+	ops []checker.Operation // the operations of the open transaction
 }
 
-func (p *awditParser) step() error {
+func (p *awditParser) parseNext() error {
 	if len(p.out.sessions) == 0 {
 		p.nextSession()
 	}
 	line, err := p.in.nextLine()
 	if errors.Is(err, io.EOF) && p.out.allowTruncated && len(p.ops) > 0 {
-		return atLine(p.in.line, errLast)
+		return withLineNumber(p.in.line, errMaybeTruncatedTransaction)
 	} else if err != nil {
 		if errors.Is(err, io.EOF) {
 			p.endTransaction()
@@ -38,12 +38,12 @@ func (p *awditParser) step() error {
 		p.endTransaction()
 		p.nextSession()
 	default:
-		return p.in.lineError(p.add(line))
+		return p.in.lineError(p.parseOperation(line))
 	}
 	return nil
 }
 
-func (p *awditParser) add(line []byte) error {
+func (p *awditParser) parseOperation(line []byte) error {
 	key, rest := cutNumber(line[1:])
 	value, rest := cutNumber(rest)
 	verb := line[0] | ' ' // in lower case
@@ -53,27 +53,27 @@ func (p *awditParser) add(line []byte) error {
 	if p.in.unterminated && !p.out.allowTruncated {
 		p.out.warnUnterminated(p.in.line)
 	}
-	p.ops = append(p.ops, p.operation(verb == 'w', key, value, p.in.line))
+	p.ops = append(p.ops, p.newOperation(verb == 'w', key, value, p.in.line))
 	return nil
 }
 
 func (p *awditParser) endTransaction() {
-	p.out.node(p.ops, len(p.out.sessions)-1, checker.Acknowledged)
+	p.out.addOperations(p.ops, len(p.out.sessions)-1, checker.Acknowledged)
 	p.ops = p.ops[:0]
 }
 
-func writeAWDIT(w printer, h checker.History, nodes [][]int) {
-	for s, session := range bySession(h, nodes) {
+func writeAWDIT(w bufferedPrinter, h checker.History, transactions [][]int) {
+	for s, session := range transactionsBySession(h, transactions) {
 		if s > 0 {
-			w.put("=====\n")
+			w.print("=====\n")
 		}
-		for t, node := range session {
+		for t, transaction := range session {
 			if t > 0 {
-				w.put("-----\n")
+				w.print("-----\n")
 			}
-			for _, i := range node {
+			for _, i := range transaction {
 				op := &h.Operations[i]
-				w.printf("%c %s %s\n", op.Kind.String()[0], op.Key, orZero(op.Version))
+				w.printf("%c %s %s\n", op.Kind.String()[0], op.Key, versionOrZero(op.Version))
 			}
 		}
 	}

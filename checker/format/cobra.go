@@ -28,19 +28,19 @@ const (
 //
 // Keys and values are hashes. The id of a write is its version.
 type cobraParser struct {
-	in      *input
-	out     *output
+	in      *inputBuffer
+	out     *parserOutput
 	session int
 	open    bool
 	id      uint64 // of the open transaction
 	ops     []checker.Operation
 }
 
-func (p *cobraParser) step() error {
+func (p *cobraParser) parseNext() error {
 	start := p.in.offset()
-	if !p.in.need(1) {
-		if p.open || !p.in.ended() {
-			return &Error{Offset: start, Err: p.in.missing("a transaction")}
+	if !p.in.ensureBytes(1) {
+		if p.open || !p.in.reachedEOF() {
+			return &Error{Offset: start, Err: p.in.unexpectedEndError("a transaction")}
 		}
 		return io.EOF
 	}
@@ -56,7 +56,7 @@ func (p *cobraParser) step() error {
 	case letter != 'C' && letter != 'A':
 		return &Error{Offset: start, Err: fmt.Errorf("expected R, W, C or A, found %q", p.in.rest[:1])}
 	}
-	record, err := p.in.take(1+8*count, "a transaction")
+	record, err := p.in.takeBytes(1+8*count, "a transaction")
 	if err != nil {
 		return err
 	}
@@ -66,29 +66,29 @@ func (p *cobraParser) step() error {
 	}
 	switch {
 	case letter == 'R':
-		p.add(checker.Read, n[0], n[1], n[2], n[3])
+		p.addOperation(checker.Read, n[0], n[1], n[2], n[3])
 	case letter == 'W':
-		p.add(checker.Write, p.id, n[0], n[1], n[2])
+		p.addOperation(checker.Write, p.id, n[0], n[1], n[2])
 	case letter == 'S':
 		if p.open {
-			p.out.count("transaction", "without an end, taken as aborted")
-			p.end(checker.Failed)
+			p.out.countWarning("transaction", "without an end, taken as aborted")
+			p.endTransaction(checker.Failed)
 		}
 		p.open, p.id = true, n[0]
 	case n[0] != p.id:
 		err := fmt.Errorf("expected the end of transaction %d, found the end of %d", p.id, n[0])
 		return &Error{Offset: start, Err: err}
 	case letter == 'C':
-		p.end(checker.Acknowledged)
+		p.endTransaction(checker.Acknowledged)
 	default:
-		p.end(checker.Failed)
+		p.endTransaction(checker.Failed)
 	}
 	return nil
 }
 
-func (p *cobraParser) add(kind checker.Kind, writer, write, key, value uint64) {
+func (p *cobraParser) addOperation(kind checker.Kind, writer, write, key, value uint64) {
 	var buffer [48]byte
-	op := checker.Operation{Kind: kind, Key: p.out.key(strconv.AppendUint(buffer[:0], key, 10))}
+	op := checker.Operation{Kind: kind, Key: p.out.internKey(strconv.AppendUint(buffer[:0], key, 10))}
 	version := strconv.AppendUint(buffer[:0], write, 10)
 	switch {
 	case kind == checker.Read && (write == cobraInitial || write == cobraNull || writer == cobraInitial):
@@ -98,44 +98,45 @@ func (p *cobraParser) add(kind checker.Kind, writer, write, key, value uint64) {
 	case write == cobraFence, write == cobraNoFence:
 		version = strconv.AppendUint(append(version, '@'), writer, 10)
 	}
-	op.Version = p.out.text(version)
+	op.Version = p.out.copyString(version)
 	p.ops = append(p.ops, op)
 }
 
-func (p *cobraParser) end(outcome checker.Outcome) {
-	p.out.node(p.ops, p.session, outcome)
+func (p *cobraParser) endTransaction(outcome checker.Outcome) {
+	p.out.addOperations(p.ops, p.session, outcome)
 	p.open, p.ops = false, p.ops[:0]
 }
 
-// cobraWriters returns for each key and version the id of the first transaction that writes it.
-func cobraWriters(h checker.History, nodes [][]int) map[[2]string]uint64 {
+// cobraWriters returns, for each key and version, the id of the first transaction that writes it.
+func cobraWriters(h checker.History, transactions [][]int) map[[2]string]uint64 {
 	writers := make(map[[2]string]uint64)
-	for _, node := range nodes {
-		for _, i := range node {
+	for _, transaction := range transactions {
+		for _, i := range transaction {
 			if op := &h.Operations[i]; op.Kind == checker.Write && writers[[2]string{op.Key, op.Version}] == 0 {
-				writers[[2]string{op.Key, op.Version}] = cobraID(node)
+				writers[[2]string{op.Key, op.Version}] = cobraTransactionID(transaction)
 			}
 		}
 	}
 	return writers
 }
 
-// cobraID returns an id for a transaction that differs from all special ids.
-func cobraID(node []int) uint64 { return 1<<32 + uint64(node[0]) }
+// cobraTransactionID returns an id for a transaction that differs from all special ids.
+func cobraTransactionID(transaction []int) uint64 { return 1<<32 + uint64(transaction[0]) }
 
-// writeCobra writes the log of a session. If versions are repeated, it uses no ids.
-func writeCobra(w printer, h checker.History, session [][]int, writers map[[2]string]uint64, repeated bool) {
+// writeCobra writes one session's log in Cobra's binary format. If repeated is set, some version is written more than
+// once, and the writes are identified by their values instead of by ids.
+func writeCobra(w bufferedPrinter, h checker.History, session [][]int, writers map[[2]string]uint64, repeated bool) {
 	record := func(letter byte, numbers ...uint64) {
-		w.put(string(letter))
+		w.print(string(letter))
 		for _, n := range numbers {
-			w.number(binary.BigEndian, n)
+			w.writeUint64(binary.BigEndian, n)
 		}
 	}
-	for _, node := range session {
-		record('S', cobraID(node))
-		for _, i := range node {
+	for _, transaction := range session {
+		record('S', cobraTransactionID(transaction))
+		for _, i := range transaction {
 			op := &h.Operations[i]
-			key, value := numberOf(op.Key), numberOf(op.Version)
+			key, value := parseUintOrZero(op.Key), parseUintOrZero(op.Version)
 			writer, write := writers[[2]string{op.Key, op.Version}], value
 			if repeated {
 				writer, write = cobraUnknown, cobraUnknown
@@ -149,6 +150,6 @@ func writeCobra(w printer, h checker.History, session [][]int, writers map[[2]st
 				record('R', writer, write, key, value)
 			}
 		}
-		record('C', cobraID(node))
+		record('C', cobraTransactionID(transaction))
 	}
 }

@@ -15,56 +15,56 @@ import (
 // strings follow their count. An event is a flag for a write, the key, the value and a flag for
 // success. Another such flag ends a transaction.
 //
-// Nothing is allocated by a count, so a wrong one only ends in an error.
+// The parser never allocates memory based on a count, so a corrupt count only causes an error.
 type bincodeParser struct {
-	in *input
-	numbers
+	in *inputBuffer
+	numericHistoryBuilder
 	begun                  bool
 	sessions, transactions uint64 // remaining in the file, and in the current session
 	ops                    []checker.Operation
 }
 
-func (p *bincodeParser) step() (err error) {
+func (p *bincodeParser) parseNext() (err error) {
 	switch {
 	case !p.begun:
 		p.begun = true
-		return p.header()
+		return p.readHeader()
 	case p.transactions > 0:
 		p.transactions--
-		return p.transaction()
+		return p.readTransaction()
 	case p.sessions > 0:
 		p.sessions--
 		p.nextSession()
-		p.transactions, err = p.count("transactions")
+		p.transactions, err = p.readCount("transactions")
 		return err
-	case p.in.need(1):
+	case p.in.ensureBytes(1):
 		return &Error{Offset: p.in.offset(), Err: errors.New("the file should end here, after the last session")}
-	case !p.in.ended():
+	case !p.in.reachedEOF():
 		return &Error{Offset: p.in.offset(), Err: p.in.err}
 	}
 	return io.EOF
 }
 
-func (p *bincodeParser) header() (err error) {
-	if _, err := p.in.take(5*8, "dbcop's header"); err != nil {
+func (p *bincodeParser) readHeader() (err error) {
+	if _, err := p.in.takeBytes(5*8, "dbcop's header"); err != nil {
 		return err
 	}
 	for range 3 {
-		length, err := p.count("bytes of a string in dbcop's header")
+		length, err := p.readCount("bytes of a string in dbcop's header")
 		for ; length > 0 && err == nil; length -= min(length, 4096) {
-			_, err = p.in.take(int(min(length, 4096)), "dbcop's header")
+			_, err = p.in.takeBytes(int(min(length, 4096)), "dbcop's header")
 		}
 		if err != nil {
 			return err
 		}
 	}
-	p.sessions, err = p.count("sessions")
+	p.sessions, err = p.readCount("sessions")
 	return err
 }
 
-// count reads the number of some things.
-func (p *bincodeParser) count(things string) (uint64, error) {
-	b, err := p.in.take(8, "a number")
+// readCount reads an 8-byte count. things names what is counted, for the error message.
+func (p *bincodeParser) readCount(things string) (uint64, error) {
+	b, err := p.in.takeBytes(8, "a number")
 	if err != nil {
 		return 0, err
 	}
@@ -75,43 +75,43 @@ func (p *bincodeParser) count(things string) (uint64, error) {
 	return n, nil
 }
 
-// flag reads a byte that is 0 or 1.
-func (p *bincodeParser) flag(meaning string) (bool, error) {
-	b, err := p.in.take(1, "a transaction")
+// readFlag reads a byte that is 0 or 1.
+func (p *bincodeParser) readFlag(meaning string) (bool, error) {
+	b, err := p.in.takeBytes(1, "a transaction")
 	if err == nil && b[0] > 1 {
 		err = &Error{Offset: p.in.offset() - 1, Err: fmt.Errorf("expected 0 or 1 for %s, found %d", meaning, b[0])}
 	}
 	return err == nil && b[0] == 1, err
 }
 
-func (p *bincodeParser) transaction() error {
-	events, err := p.count("events")
+func (p *bincodeParser) readTransaction() error {
+	events, err := p.readCount("events")
 	for p.ops = p.ops[:0]; events > 0 && err == nil; events-- {
-		err = p.event()
+		err = p.readEvent()
 	}
 	if err != nil {
 		return err
 	}
-	committed, err := p.flag("the success of a transaction")
+	committed, err := p.readFlag("the success of a transaction")
 	if err == nil {
-		addDBCop(p.out, p.ops, committed)
+		addDBCopTransaction(p.out, p.ops, committed)
 	}
 	return err
 }
 
-func (p *bincodeParser) event() error {
-	write, err := p.flag("a read or a write")
+func (p *bincodeParser) readEvent() error {
+	write, err := p.readFlag("a read or a write")
 	if err != nil {
 		return err
 	}
-	b, err := p.in.take(16, "a transaction")
+	b, err := p.in.takeBytes(16, "a transaction")
 	if err != nil {
 		return err
 	}
 	var key, value [20]byte
-	op := p.operation(write, strconv.AppendUint(key[:0], binary.LittleEndian.Uint64(b), 10),
+	op := p.newOperation(write, strconv.AppendUint(key[:0], binary.LittleEndian.Uint64(b), 10),
 		strconv.AppendUint(value[:0], binary.LittleEndian.Uint64(b[8:]), 10), 0)
-	success, err := p.flag("the success of an event")
+	success, err := p.readFlag("the success of an event")
 	if !success {
 		op.Outcome = checker.Failed
 	}
@@ -119,24 +119,24 @@ func (p *bincodeParser) event() error {
 	return err
 }
 
-// addDBCop adds a transaction to the latest session. Operations that have failed within a committed
-// transaction go before it.
-func addDBCop(out *output, ops []checker.Operation, committed bool) {
+// addDBCopTransaction adds a transaction to the latest session. If a committed transaction contains failed operations,
+// they are added before it as standalone operations.
+func addDBCopTransaction(out *parserOutput, ops []checker.Operation, committed bool) {
 	session := len(out.sessions) - 1
 	if !committed {
-		out.node(ops, session, checker.Failed)
+		out.addOperations(ops, session, checker.Failed)
 		return
 	}
 	kept := ops[:0]
 	for i := range ops {
 		if ops[i].Outcome == checker.Failed {
-			out.node(ops[i:i+1], session, checker.Failed)
-			out.count("event", "without success in committed transactions, taken as failed")
+			out.addOperations(ops[i:i+1], session, checker.Failed)
+			out.countWarning("event", "without success in committed transactions, taken as failed")
 		} else {
 			kept = append(kept, ops[i])
 		}
 	}
-	out.node(kept, session, checker.Acknowledged)
+	out.addOperations(kept, session, checker.Acknowledged)
 }
 
 // dbcopEpoch is the placeholder for the times that dbcop's header requires.
@@ -151,41 +151,41 @@ func dbcopParameters(h checker.History, sessions [][][]int) [5]int {
 	}
 	for _, session := range sessions {
 		transactions = max(transactions, len(session))
-		for _, node := range session {
-			events = max(events, len(node))
+		for _, txn := range session {
+			events = max(events, len(txn))
 		}
 	}
 	return [5]int{0, len(sessions), len(keys), transactions, events}
 }
 
-func writeBincode(w printer, h checker.History, nodes [][]int) {
-	number := func(n uint64) { w.number(binary.LittleEndian, n) }
+func writeBincode(w bufferedPrinter, h checker.History, txns [][]int) {
+	number := func(n uint64) { w.writeUint64(binary.LittleEndian, n) }
 	flag := func(set bool) {
 		if set {
-			w.put("\x01")
+			w.print("\x01")
 		} else {
-			w.put("\x00")
+			w.print("\x00")
 		}
 	}
-	sessions := bySession(h, nodes)
+	sessions := transactionsBySession(h, txns)
 	for _, n := range dbcopParameters(h, sessions) {
 		number(uint64(n))
 	}
 	for _, text := range []string{"converted", dbcopEpoch, dbcopEpoch} {
 		number(uint64(len(text)))
-		w.put(text)
+		w.print(text)
 	}
 	number(uint64(len(sessions)))
 	for _, session := range sessions {
 		number(uint64(len(session)))
-		for _, node := range session {
-			committed := h.Operations[node[0]].Outcome == checker.Acknowledged
-			number(uint64(len(node)))
-			for _, i := range node {
+		for _, txn := range session {
+			committed := h.Operations[txn[0]].Outcome == checker.Acknowledged
+			number(uint64(len(txn)))
+			for _, i := range txn {
 				op := &h.Operations[i]
 				flag(op.Kind == checker.Write)
-				number(numberOf(op.Key))
-				number(numberOf(op.Version))
+				number(parseUintOrZero(op.Key))
+				number(parseUintOrZero(op.Version))
 				flag(committed) // some programs look only at this flag
 			}
 			flag(committed)
@@ -193,8 +193,8 @@ func writeBincode(w printer, h checker.History, nodes [][]int) {
 	}
 }
 
-// numberOf parses name as a number, or returns 0.
-func numberOf(name string) uint64 {
+// parseUintOrZero parses name as a number, or returns 0.
+func parseUintOrZero(name string) uint64 {
 	n, _ := strconv.ParseUint(name, 10, 64)
 	return n
 }

@@ -11,70 +11,71 @@ import (
 // dbcopJSONParser reads an array of sessions, alone or as the field "data" of an object. A session
 // is an array of {"events":[…],"committed":true}.
 type dbcopJSONParser struct {
-	*scanner
-	numbers
+	*valueScanner
+	numericHistoryBuilder
 	depth   int  // 1 among the sessions, 2 among the transactions of one
 	wrapped bool // the sessions are in an object
 	ops     []checker.Operation
 }
 
-func (p *dbcopJSONParser) step() error {
+func (p *dbcopJSONParser) parseNext() error {
 	if p.depth == 0 {
-		return p.begin()
+		return p.skipToFirstSession()
 	}
 	c, err := p.peekWithin("the sessions")
 	switch {
 	case err != nil:
 		return err
 	case c == ',':
-		p.skip()
+		p.skipByte()
 	case c == ']':
-		p.skip()
+		p.skipByte()
 		if p.depth--; p.depth == 0 {
-			return p.end()
+			return p.readTrailer()
 		}
 	case p.depth == 2:
-		return p.transaction()
+		return p.readTransaction()
 	case c == '[':
-		p.skip()
+		p.skipByte()
 		p.nextSession()
 		p.depth++
 	default:
-		return p.unexpected("[ for a session")
+		return p.syntaxError("[ for a session")
 	}
 	return nil
 }
 
-// begin goes to the first session.
-func (p *dbcopJSONParser) begin() error {
+// skipToFirstSession consumes the input up to and including the opening bracket of the array of sessions.
+func (p *dbcopJSONParser) skipToFirstSession() error {
 	c, err := p.peek()
 	if err != nil {
 		return err
 	}
 	if p.wrapped = c == '{'; p.wrapped {
-		p.skip()
+		p.skipByte()
 		if found, err := p.findField("data"); err != nil || !found {
-			return cmp.Or(err, atLine(p.line, errors.New(`the object has no field "data" with the sessions`)))
+			return cmp.Or(err, withLineNumber(p.line, errors.New(`the object has no field "data" with the sessions`)))
 		}
 	}
 	p.depth = 1
-	return p.expect('[', "the sessions")
+	return p.expectByte('[', "the sessions")
 }
 
-// end reads the input after the last session.
-func (p *dbcopJSONParser) end() error {
+// readTrailer reads the input after the last session.
+func (p *dbcopJSONParser) readTrailer() error {
 	if p.wrapped {
 		if found, err := p.findField("data"); err != nil || found {
-			return cmp.Or(err, atLine(p.line, errors.New(`the object has the field "data" twice`)))
+			return cmp.Or(err, withLineNumber(p.line, errors.New(`the object has the field "data" twice`)))
 		}
 	}
 	if _, err := p.peek(); err != nil {
 		return err
 	}
-	return p.unexpected("the end of the file")
+	return p.syntaxError("the end of the file")
 }
 
-// findField goes to the value of a field of the outermost object, or behind that object.
+// findField advances to the value of the named field of the outermost object. If there is no such field, it advances
+// past the end of the object.
 func (p *dbcopJSONParser) findField(name string) (found bool, err error) {
 	for {
 		c, err := p.peekWithin("an object")
@@ -82,48 +83,49 @@ func (p *dbcopJSONParser) findField(name string) (found bool, err error) {
 			return false, err
 		}
 		if c == ',' || c == '}' {
-			if p.skip(); c == '}' {
+			if p.skipByte(); c == '}' {
 				return false, nil
 			}
 		}
-		field, err := p.record()
+		field, err := p.readRecord()
 		if err != nil {
 			return false, err
 		}
-		if err := p.expect(':', "an object"); err != nil || field.is(name) {
+		if err := p.expectByte(':', "an object"); err != nil || field.isWord(name) {
 			return err == nil, err
 		}
-		if _, err := p.record(); err != nil {
+		if _, err := p.readRecord(); err != nil {
 			return false, err
 		}
 	}
 }
 
-func (p *dbcopJSONParser) transaction() error {
-	t, err := p.record()
+func (p *dbcopJSONParser) readTransaction() error {
+	t, err := p.readRecord()
 	if err != nil {
 		return err
 	}
 	events, committed := t.field("events"), cmp.Or(t.field("committed"), t.field("success"))
 	if !events.isSequence() || !committed.isBool() {
-		return atLine(t.line, fmt.Errorf(`%s is not {"events":[…],"committed":true or false}`, t))
+		return withLineNumber(t.line, fmt.Errorf(`%s is not {"events":[…],"committed":true or false}`, t))
 	}
 	p.ops = p.ops[:0]
 	for i := range events.items {
-		op, ok := p.event(&events.items[i])
+		op, ok := p.parseEvent(&events.items[i])
 		if !ok {
 			const expected = `{"Read":{"variable":…,"version":…}} or the same with "Write"`
-			return atLine(op.Line, fmt.Errorf("%s is not %s", &events.items[i], expected))
+			return withLineNumber(op.Line, fmt.Errorf("%s is not %s", &events.items[i], expected))
 		}
 		p.ops = append(p.ops, op)
 	}
-	addDBCop(p.out, p.ops, committed.is("true"))
+	addDBCopTransaction(p.out, p.ops, committed.isWord("true"))
 	return nil
 }
 
-// event reads an event. The first dbcop wrote {"write":true,"variable":1,"value":2,"success":true}.
-func (p *dbcopJSONParser) event(event *value) (op checker.Operation, ok bool) {
-	body, write := event, event.field("write").is("true")
+// parseEvent converts an event to an operation. Early versions of dbcop wrote
+// {"write":true,"variable":1,"value":2,"success":true}.
+func (p *dbcopJSONParser) parseEvent(event *parsedValue) (op checker.Operation, ok bool) {
+	body, write := event, event.field("write").isWord("true")
 	if !event.field("write").isBool() {
 		body, write = cmp.Or(event.field("Write"), event.field("Read")), event.field("Write") != nil
 	}
@@ -131,34 +133,34 @@ func (p *dbcopJSONParser) event(event *value) (op checker.Operation, ok bool) {
 	if !key.isScalar() || version == nil || !version.isScalar() && (write || !version.isNil()) {
 		return checker.Operation{Line: event.line}, false
 	}
-	op = p.operation(write, key.text, version.text, event.line)
-	if body.field("success").is("false") {
+	op = p.newOperation(write, key.text, version.text, event.line)
+	if body.field("success").isWord("false") {
 		op.Outcome = checker.Failed
 	}
 	return op, !write || op.Version != ""
 }
 
-func writeDBCopJSON(w printer, h checker.History, nodes [][]int) {
-	sessions := bySession(h, nodes)
+func writeDBCopJSON(w bufferedPrinter, h checker.History, transactions [][]int) {
+	sessions := transactionsBySession(h, transactions)
 	n := dbcopParameters(h, sessions)
 	w.printf(`{"params":{"id":%d,"n_node":%d,"n_variable":%d,"n_transaction":%d,"n_event":%d},`,
 		n[0], n[1], n[2], n[3], n[4])
 	w.printf(`"info":"converted","start":%[1]q,"end":%[1]q,"data":[`, dbcopEpoch)
 	for s, session := range sessions {
-		w.put(unlessFirst(s, ",") + "\n[")
-		for t, node := range session {
-			w.put(unlessFirst(t, ",") + "\n" + `{"events":[`)
-			for e, i := range node {
+		w.print(separatorUnlessFirst(s, ",") + "\n[")
+		for t, transaction := range session {
+			w.print(separatorUnlessFirst(t, ",") + "\n" + `{"events":[`)
+			for e, i := range transaction {
 				op, verb := &h.Operations[i], "Read"
 				if op.Kind == checker.Write {
 					verb = "Write"
 				}
 				w.printf(`%s{%q:{"variable":%s,"version":%s}}`,
-					unlessFirst(e, ","), verb, op.Key, cmp.Or(op.Version, "null"))
+					separatorUnlessFirst(e, ","), verb, op.Key, cmp.Or(op.Version, "null"))
 			}
-			w.printf(`],"committed":%t}`, h.Operations[node[0]].Outcome == checker.Acknowledged)
+			w.printf(`],"committed":%t}`, h.Operations[transaction[0]].Outcome == checker.Acknowledged)
 		}
-		w.put("\n]")
+		w.print("\n]")
 	}
-	w.put("\n]}\n")
+	w.print("\n]}\n")
 }

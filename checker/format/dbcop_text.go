@@ -7,15 +7,15 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// dbcopTextParser reads transactions such as [x:=1 y==2 z==?], with ! behind an aborted one. Lines
-// of - separate sessions.
+// dbcopTextParser reads transactions such as [x:=1 y==2 z==?], with ! after an aborted one. Lines of - separate
+// sessions.
 type dbcopTextParser struct {
-	in *input
-	numbers
+	in *inputBuffer
+	numericHistoryBuilder
 	ops []checker.Operation
 }
 
-func (p *dbcopTextParser) step() error {
+func (p *dbcopTextParser) parseNext() error {
 	if len(p.out.sessions) == 0 {
 		p.nextSession()
 	}
@@ -29,13 +29,13 @@ func (p *dbcopTextParser) step() error {
 		return nil
 	}
 	for !isComment(line) && err == nil {
-		line, err = p.transaction(line)
+		line, err = p.parseTransaction(line)
 	}
 	return p.in.lineError(err)
 }
 
-// transaction reads the transaction that a text begins with, and returns the rest.
-func (p *dbcopTextParser) transaction(text []byte) ([]byte, error) {
+// parseTransaction parses the transaction at the start of text, and returns the rest.
+func (p *dbcopTextParser) parseTransaction(text []byte) ([]byte, error) {
 	events, rest, closed := bytes.Cut(text[1:], []byte("]"))
 	if text[0] != '[' || !closed {
 		return nil, fmt.Errorf("%.100q is neither a transaction in brackets, such as [x:=1 y==2], nor a line of -", text)
@@ -50,7 +50,7 @@ func (p *dbcopTextParser) transaction(text []byte) ([]byte, error) {
 			return nil, fmt.Errorf("%.100q is not KEY:=NUMBER, KEY==NUMBER or KEY==?", event)
 		}
 		value, _ = cutNumber(value)
-		p.ops = append(p.ops, p.operation(write, key, value, p.in.line))
+		p.ops = append(p.ops, p.newOperation(write, key, value, p.in.line))
 	}
 	if len(rest) == 0 && p.in.unterminated { // a ! may be missing
 		if p.out.allowTruncated {
@@ -59,11 +59,11 @@ func (p *dbcopTextParser) transaction(text []byte) ([]byte, error) {
 		p.out.warnUnterminated(p.in.line)
 	}
 	rest, aborted := bytes.CutPrefix(rest, []byte("!"))
-	addDBCop(p.out, p.ops, !aborted)
+	addDBCopTransaction(p.out, p.ops, !aborted)
 	return skipSpace(rest), nil
 }
 
-// isIdentifier reports whether a name has only letters, digits and _, and no digit at first.
+// isIdentifier reports whether a name has only letters, digits and _, and does not start with a digit.
 func isIdentifier(name string) bool {
 	for i, c := range []byte(name) {
 		if c != '_' && (c|' ')-'a' >= 26 && (i == 0 || c-'0' > 9) {
@@ -73,14 +73,14 @@ func isIdentifier(name string) bool {
 	return name != ""
 }
 
-func writeDBCopText(w printer, h checker.History, nodes [][]int) {
-	for s, session := range bySession(h, nodes) {
+func writeDBCopText(w bufferedPrinter, h checker.History, transactions [][]int) {
+	for s, session := range transactionsBySession(h, transactions) {
 		if s > 0 {
-			w.put("---\n")
+			w.print("---\n")
 		}
-		for _, node := range session {
+		for _, transaction := range session {
 			before := "["
-			for _, i := range node {
+			for _, i := range transaction {
 				switch op := &h.Operations[i]; {
 				case op.Kind == checker.Write:
 					w.printf("%s%s:=%s", before, op.Key, op.Version)
@@ -91,10 +91,10 @@ func writeDBCopText(w printer, h checker.History, nodes [][]int) {
 				}
 				before = " "
 			}
-			if h.Operations[node[0]].Outcome == checker.Failed {
-				w.put("]!\n")
+			if h.Operations[transaction[0]].Outcome == checker.Failed {
+				w.print("]!\n")
 			} else {
-				w.put("]\n")
+				w.print("]\n")
 			}
 		}
 	}

@@ -11,7 +11,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// maxWindow bounds the memory for zstd. It is what the program zstd accepts by default.
+// maxWindow is the largest zstd window that is accepted, which bounds the decoder's memory. The zstd program has the
+// same default.
 const maxWindow = 128 << 20
 
 // decompress returns the content of a gzip or zstd stream, or the stream itself if it is not compressed.
@@ -33,7 +34,7 @@ func decompress(in *bufio.Reader) (*bufio.Reader, error) {
 		return in, nil
 	}
 	if err != nil {
-		return nil, &Error{Err: u.explain(err)}
+		return nil, &Error{Err: u.rewriteError(err)}
 	}
 	return bufio.NewReader(&u), nil
 }
@@ -48,17 +49,17 @@ type decompressor struct {
 func (u *decompressor) Read(p []byte) (n int, err error) {
 	if u.err == nil {
 		n, err = u.content.Read(p)
-		u.err = u.explain(err)
+		u.err = u.rewriteError(err)
 	}
 	return n, u.err
 }
 
-func (u *decompressor) explain(err error) error {
+func (u *decompressor) rewriteError(err error) error {
 	switch {
 	case err == nil, errors.Is(err, io.EOF):
 		return err
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		return truncatedIn("its " + u.name + " stream")
+		return truncationError("its " + u.name + " stream")
 	case errors.Is(err, zstd.ErrWindowSizeExceeded), errors.Is(err, zstd.ErrDecoderSizeExceeded):
 		return fmt.Errorf("its zstd stream needs a window of more than %d MiB; decompress it first", maxWindow>>20)
 	}

@@ -12,12 +12,12 @@ import (
 )
 
 const (
-	maxHead  = 16 << 20 // bounds the comments and the foreign lines of a log that detect looks past
-	maxFirst = 32 << 10 // bounds how much of a line, or of the first record, it looks at
+	maxDetectBytes     = 16 << 20 // how many bytes of comments and unrelated log lines detection skips
+	maxDetectLineBytes = 32 << 10 // how many bytes of a line or of the first record it examines
 )
 
-// prepare decompresses and decodes a source, and detects its format if f is Auto.
-func prepare(source io.Reader, f Format) (*input, Format, error) {
+// openInput decompresses and decodes a source, and detects its format if f is Auto.
+func openInput(source io.Reader, f Format) (*inputBuffer, Format, error) {
 	raw := bufio.NewReader(source)
 	content, err := decompress(raw)
 	if err != nil {
@@ -29,10 +29,10 @@ func prepare(source io.Reader, f Format) (*input, Format, error) {
 	var decoded io.Reader = content
 	if f != DBCop && f != Cobra {
 		if decoded, err = lines.Decode(content); err != nil {
-			return nil, f, atLine(1, withoutPath(err))
+			return nil, f, withLineNumber(1, withoutPath(err))
 		}
 	}
-	in := newInput(decoded)
+	in := newInputBuffer(decoded)
 	in.verbatim = decoded == io.Reader(raw)
 	if f == Auto {
 		f = detectText(in)
@@ -60,27 +60,27 @@ func detectBinary(content *bufio.Reader) Format {
 
 // detectText detects the format of a text from its first significant line. The fallback is Text, whose errors
 // describe the expected syntax.
-func detectText(in *input) Format {
+func detectText(in *inputBuffer) Format {
 	inLog := false
-	for start := 0; start < maxHead; {
+	for start := 0; start < maxDetectBytes; {
 		line, end := peekLine(in, start)
 		if end == start {
 			break
 		}
 		text := strings.TrimSpace(strings.TrimPrefix(string(line), byteOrderMark))
-		row, _ := split(nil, text)
+		row, _ := splitWords(nil, text)
 		_, isEvent := cutLogLine([]byte(text))
 		switch {
 		case isEvent:
 			return JepsenLog
 		case inLog:
-		case isTagged(text):
+		case isTaggedEDNRecord(text):
 			return EDN
 		case isTextComment(text), text[0] == ';', strings.HasPrefix(text, "//"), strings.Trim(text, "-=") == "":
-		case hasVerb(row):
+		case hasOperationWord(row):
 			return Text
 		case strings.ContainsRune("[({", rune(text[0])):
-			return detectBrackets(in, start)
+			return detectBracketedFormat(in, start)
 		case strings.ContainsRune("rwRW", rune(text[0])) && strings.HasPrefix(strings.TrimSpace(text[1:]), "("):
 			return Plume
 		case len(row) == 3 && strings.Contains("r w R W", row[0]) && isDigits(row[1]):
@@ -95,30 +95,32 @@ func detectText(in *input) Format {
 	return Text
 }
 
-// peekLine returns the line at an index of in.rest, or its first part, and the index after that.
-func peekLine(in *input, start int) (line []byte, end int) {
+// peekLine returns the line that starts at index start of in.rest, and the index after it, without consuming it. A line
+// longer than maxDetectLineBytes is cut off at that length.
+func peekLine(in *inputBuffer, start int) (line []byte, end int) {
 	for searched := start; ; {
-		limit := min(len(in.rest), start+maxFirst)
-		if n := lineEnd(in.rest[searched:limit]); n >= 0 {
+		limit := min(len(in.rest), start+maxDetectLineBytes)
+		if n := indexLineEnd(in.rest[searched:limit]); n >= 0 {
 			return in.rest[start : searched+n], searched + n + 1
 		}
-		if searched = limit; limit == start+maxFirst || !in.fill() {
+		if searched = limit; limit == start+maxDetectLineBytes || !in.fill() {
 			return in.rest[start:limit], limit
 		}
 	}
 }
 
-// isTagged reports whether line begins a tagged record such as #jepsen.history.Op{:index 0, not a comment.
-func isTagged(line string) bool {
+// isTaggedEDNRecord reports whether line begins a tagged record such as #jepsen.history.Op{:index 0, not a comment.
+func isTaggedEDNRecord(line string) bool {
 	tag, rest, found := strings.Cut(line, "{")
 	return found && strings.HasPrefix(tag, "#") && !strings.Contains(strings.TrimSpace(tag), " ") &&
 		strings.Contains(tag, ".") && (rest == "" || rest[0] == ':')
 }
 
-// detectBrackets returns the format of a text that has a bracket in the line at start.
-func detectBrackets(in *input, start int) Format {
+// detectBracketedFormat detects the format of a text whose first significant line, at index start, begins with a
+// bracket.
+func detectBracketedFormat(in *inputBuffer, start int) Format {
 	var first []byte // the lines up to the first closing brace
-	for at := start; at < maxHead && len(first) < maxFirst; {
+	for at := start; at < maxDetectBytes && len(first) < maxDetectLineBytes; {
 		line, end := peekLine(in, at)
 		if end == at {
 			break

@@ -14,8 +14,8 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// openDirectory reads the file of a directory that has the usual name of a history, or else the
-// logs of sessions in it.
+// openDirectory opens a history that is stored in a directory: either a file with a conventional name such as
+// history.edn, or else one log file per session.
 func openDirectory(path string, f Format) (*Reader, error) {
 	entries, err := os.ReadDir(path)
 	if err != nil {
@@ -24,7 +24,7 @@ func openDirectory(path string, f Format) (*Reader, error) {
 	var histories, logs []string
 	usual := []string{"history.bincode", "history.edn", "history.jsonl", "history.json", "history.txt"}
 	for _, entry := range entries {
-		switch name := plainName(entry.Name()); {
+		switch name := normalizeFileName(entry.Name()); {
 		case entry.IsDir(), strings.HasPrefix(name, "."):
 		case slices.Contains(usual, name):
 			histories = append(histories, entry.Name())
@@ -34,16 +34,16 @@ func openDirectory(path string, f Format) (*Reader, error) {
 	}
 	if len(histories) > 0 && f != Cobra && f != Viper {
 		name := slices.MinFunc(histories, func(a, b string) int {
-			return slices.Index(usual, plainName(a)) - slices.Index(usual, plainName(b))
+			return slices.Index(usual, normalizeFileName(a)) - slices.Index(usual, normalizeFileName(b))
 		})
-		return openWithin(path, name, f)
+		return openFileInDirectory(path, name, f)
 	}
 	// T2.log comes before T10.log.
 	slices.SortFunc(logs, func(a, b string) int {
-		return cmp.Or(len(plainName(a))-len(plainName(b)), strings.Compare(a, b))
+		return cmp.Or(len(normalizeFileName(a))-len(normalizeFileName(b)), strings.Compare(a, b))
 	})
 	if f == Auto {
-		if f = detectLogs(path, logs); f == Auto && allEmpty(path, logs) {
+		if f = detectSessionLogFormat(path, logs); f == Auto && allLogsEmpty(path, logs) {
 			f = Cobra // any format will do for reporting ErrEmpty
 		}
 	}
@@ -51,38 +51,38 @@ func openDirectory(path string, f Format) (*Reader, error) {
 		return nil, errors.New("is a directory")
 	}
 	r := &Reader{format: f, bound: math.MaxInt}
-	p := &logsParser{format: f, out: &r.out, directory: path, names: logs}
+	p := &sessionLogsParser{format: f, out: &r.out, directory: path, names: logs}
 	r.parser, r.closer, r.out.whole = p, p, true
 	return r, nil
 }
 
-// plainName returns the name of a file in lower case, without a compression extension.
-func plainName(name string) string {
+// normalizeFileName returns the name of a file in lower case, without a compression extension.
+func normalizeFileName(name string) string {
 	return strings.TrimSuffix(strings.TrimSuffix(strings.ToLower(name), ".gz"), ".zst")
 }
 
-// openWithin reads one file of a directory.
-func openWithin(directory, name string, f Format) (*Reader, error) {
+// openFileInDirectory reads one file of a directory.
+func openFileInDirectory(directory, name string, f Format) (*Reader, error) {
 	path := filepath.Join(directory, name)
 	if info, err := os.Stat(path); err == nil && info.IsDir() { // a link
-		return nil, inFile(name, errors.New("is a directory"))
+		return nil, withFileName(name, errors.New("is a directory"))
 	}
 	r, err := Open(path, f)
 	if err != nil {
-		return nil, inFile(name, err)
+		return nil, withFileName(name, err)
 	}
 	r.file = name
 	return r, nil
 }
 
-// detectLogs returns Cobra or Viper if one of the logs has that format, or else Auto.
-func detectLogs(directory string, logs []string) Format {
+// detectSessionLogFormat returns Cobra or Viper if one of the logs has that format, or else Auto.
+func detectSessionLogFormat(directory string, logs []string) Format {
 	for _, name := range logs {
 		file, err := os.Open(filepath.Join(directory, name))
 		if err != nil {
 			continue
 		}
-		_, f, err := prepare(file, Auto)
+		_, f, err := openInput(file, Auto)
 		file.Close()
 		if err == nil && (f == Cobra || f == Viper) {
 			return f
@@ -91,15 +91,15 @@ func detectLogs(directory string, logs []string) Format {
 	return Auto
 }
 
-func allEmpty(directory string, logs []string) bool {
+func allLogsEmpty(directory string, logs []string) bool {
 	return !slices.ContainsFunc(logs, func(name string) bool {
 		info, err := os.Stat(filepath.Join(directory, name))
 		return err != nil || info.Size() > 0 || !isDigits(strings.TrimSuffix(name[1:], ".log"))
 	})
 }
 
-// inFile adds the name of a file of a directory to an error.
-func inFile(name string, err error) error {
+// withFileName adds to err the name of the file, within a directory, in which it occurred.
+func withFileName(name string, err error) error {
 	if name == "" || errors.Is(err, io.EOF) || errors.Is(err, ErrEmpty) {
 		return err
 	}
@@ -107,13 +107,13 @@ func inFile(name string, err error) error {
 		placed.File = name
 		return placed
 	}
-	return fmt.Errorf("%s: %w", word(name), withoutPath(err))
+	return fmt.Errorf("%s: %w", quoteWordIfNeeded(name), withoutPath(err))
 }
 
-// logsParser reads the logs of Cobra or Viper, one for each session.
-type logsParser struct {
+// sessionLogsParser reads the logs of Cobra or Viper, one for each session.
+type sessionLogsParser struct {
 	format    Format
-	out       *output
+	out       *parserOutput
 	directory string
 	names     []string // of the logs that have not been opened
 
@@ -122,55 +122,55 @@ type logsParser struct {
 	log  parser
 }
 
-func newSessionLog(f Format, in *input, out *output, name string) parser {
+func newSessionLogParser(f Format, in *inputBuffer, out *parserOutput, name string) parser {
 	if f == Cobra {
-		return &cobraParser{in: in, out: out, session: out.session([]byte(name))}
+		return &cobraParser{in: in, out: out, session: out.sessionNumber([]byte(name))}
 	}
-	return &viperParser{scanner: newScanner(in, true), out: out, session: out.session([]byte(name))}
+	return &viperParser{valueScanner: newValueScanner(in, true), out: out, session: out.sessionNumber([]byte(name))}
 }
 
-func (p *logsParser) step() error {
+func (p *sessionLogsParser) parseNext() error {
 	if p.log == nil {
-		return p.openNext()
+		return p.openNextLog()
 	}
-	err := p.log.step()
+	err := p.log.parseNext()
 	if err == nil {
 		return nil
 	}
-	if err = inFile(p.name, err); errors.Is(err, io.EOF) || p.out.tolerateTruncation(err) {
+	if err = withFileName(p.name, err); errors.Is(err, io.EOF) || p.out.tolerateTruncation(err) {
 		return p.Close()
 	}
 	return err
 }
 
-func (p *logsParser) openNext() (err error) {
+func (p *sessionLogsParser) openNextLog() (err error) {
 	if len(p.names) == 0 {
 		return io.EOF
 	}
 	p.name, p.names = p.names[0], p.names[1:]
 	if p.file, err = os.Open(filepath.Join(p.directory, p.name)); err != nil {
-		return inFile(p.name, err)
+		return withFileName(p.name, err)
 	}
-	in, _, err := prepare(p.file, p.format)
+	in, _, err := openInput(p.file, p.format)
 	if err != nil {
-		return inFile(p.name, err)
+		return withFileName(p.name, err)
 	}
 	session, _, _ := strings.Cut(p.name, ".")
 	if _, taken := p.out.numbers[session]; taken {
 		session = p.name
 	}
-	p.log = newSessionLog(p.format, in, p.out, session)
+	p.log = newSessionLogParser(p.format, in, p.out, session)
 	return nil
 }
 
-func (p *logsParser) finish(ops []checker.Operation) {
+func (p *sessionLogsParser) finish(ops []checker.Operation) {
 	if p.format == Viper {
 		finishViper(p.out, ops)
 	}
 }
 
 // Close closes the open log.
-func (p *logsParser) Close() error {
+func (p *sessionLogsParser) Close() error {
 	file := p.file
 	if p.file, p.log = nil, nil; file == nil {
 		return nil

@@ -33,7 +33,7 @@ func (e *Error) Error() string {
 		place = "byte " + strconv.FormatInt(e.Offset, 10)
 	}
 	if e.File != "" {
-		place = word(e.File) + ", " + place
+		place = quoteWordIfNeeded(e.File) + ", " + place
 	}
 	if errors.Is(e.Err, errTooLong) {
 		return place + " " + e.Err.Error()
@@ -44,8 +44,8 @@ func (e *Error) Error() string {
 // Unwrap returns the underlying error.
 func (e *Error) Unwrap() error { return e.Err }
 
-// atLine adds a line number to err, unless it is nil or already has a position.
-func atLine(line int, err error) error {
+// withLineNumber adds a line number to err, unless it is nil or already has a position.
+func withLineNumber(line int, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -55,8 +55,10 @@ func atLine(line int, err error) error {
 	return &Error{Line: max(line, 1), Err: err}
 }
 
-// truncatedIn returns the error for an input that ends in the middle of the named element.
-func truncatedIn(what string) error { return fmt.Errorf("%w in the middle of %s", ErrTruncated, what) }
+// truncationError returns the error for an input that ends in the middle of the named element.
+func truncationError(what string) error {
+	return fmt.Errorf("%w in the middle of %s", ErrTruncated, what)
+}
 
 // withoutPath strips the path, which the caller knows, from an error.
 func withoutPath(err error) error {

@@ -10,16 +10,16 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// event is an invocation or a completion in a Jepsen history. Missing fields are nil.
-type event struct {
+// jepsenEvent is an invocation or a completion in a Jepsen history. Missing fields are nil.
+type jepsenEvent struct {
 	line                         int
-	kind, f, value, key, process *value
-	time                         *value
+	kind, f, value, key, process *parsedValue
+	time                         *parsedValue
 	unmet                        bool // a failed cas that found another value
 }
 
-// request is an invocation without a completion so far.
-type request struct {
+// jepsenInvocation is an invocation whose completion has not been read yet.
+type jepsenInvocation struct {
 	line  int
 	f     string
 	time  int64
@@ -27,64 +27,67 @@ type request struct {
 	ops   []checker.Operation
 }
 
-// jepsen pairs invocations with completions to form operations, which it emits in completion order.
-type jepsen struct {
-	out     *output
-	pending map[int]*request // by session
+// jepsenConverter pairs invocations with completions to form operations, which it emits in completion order.
+type jepsenConverter struct {
+	out     *parserOutput
+	pending map[int]*jepsenInvocation // by session
 
 	events  int64
 	byOrder bool  // the events have no times, so their numbers are their times
-	latest  int64 // of the times
+	latest  int64 // the greatest time so far
 
 	// Whether a read of nil is a list read depends on the other operations.
 	appends, writes bool
 	written         map[string]bool // keys that are registers
-	joined          joined
+	joined          concatenatedKeys
 }
 
-func newJepsen(out *output) *jepsen {
-	return &jepsen{out: out, pending: make(map[int]*request), written: make(map[string]bool), joined: joined{}}
+func newJepsenConverter(out *parserOutput) *jepsenConverter {
+	return &jepsenConverter{
+		out: out, pending: make(map[int]*jepsenInvocation), written: make(map[string]bool), joined: concatenatedKeys{},
+	}
 }
 
-// add takes an event.
-func (j *jepsen) add(e *event) error {
+// addEvent processes one invocation or completion.
+func (j *jepsenConverter) addEvent(e *jepsenEvent) error {
 	outcome := checker.Acknowledged
 	switch {
-	case e.process.is("nemesis"):
-		j.out.count("event", "of the nemesis ignored")
+	case e.process.isWord("nemesis"):
+		j.out.countWarning("event", "of the nemesis ignored")
 		return nil
-	case e.kind.is("info"):
+	case e.kind.isWord("info"):
 		outcome = checker.Indeterminate
-	case e.kind.is("fail"):
+	case e.kind.isWord("fail"):
 		outcome = checker.Failed
-	case !e.kind.is("ok") && !e.kind.is("invoke"):
+	case !e.kind.isWord("ok") && !e.kind.isWord("invoke"):
 		return fmt.Errorf("the type of the event is %s; it must be invoke, ok, fail or info", e.kind)
 	}
 	if e.process.isNil() {
 		j.out.warn("events without a process are treated as one session")
 	}
-	session := j.out.session(e.process.name())
-	now, timed, err := j.clock(e, session)
+	session := j.out.sessionNumber(e.process.canonicalText())
+	now, timed, err := j.eventTime(e, session)
 	if err != nil {
 		return err
 	}
-	if !e.kind.is("invoke") {
-		return j.complete(e, session, outcome, now, timed)
+	if !e.kind.isWord("invoke") {
+		return j.completeInvocation(e, session, outcome, now, timed)
 	}
 	if j.pending[session] != nil {
-		j.abandon(session)
+		j.abandonInvocation(session)
 	}
-	ops, err := j.operations(e, false)
-	j.pending[session] = &request{line: e.line, f: string(e.f.name()), time: now, timed: timed, ops: ops}
+	ops, err := j.eventOperations(e, false)
+	j.pending[session] = &jepsenInvocation{line: e.line, f: string(e.f.canonicalText()), time: now, timed: timed,
+		ops: ops}
 	if err != nil {
 		delete(j.pending, session)
 	}
 	return err
 }
 
-// clock returns the time of an event, if that is known.
-func (j *jepsen) clock(e *event, session int) (now int64, timed bool, err error) {
-	if !e.kind.is("invoke") && j.pending[session] == nil {
+// eventTime returns the time of an event, if that is known.
+func (j *jepsenConverter) eventTime(e *jepsenEvent, session int) (now int64, timed bool, err error) {
+	if !e.kind.isWord("invoke") && j.pending[session] == nil {
 		return 0, false, nil
 	}
 	if j.events++; j.events == 1 {
@@ -102,17 +105,19 @@ func (j *jepsen) clock(e *event, session int) (now int64, timed bool, err error)
 	return now, timed, nil
 }
 
-// complete takes the completion of a request.
-func (j *jepsen) complete(e *event, session int, outcome checker.Outcome, now int64, timed bool) (err error) {
+// completeInvocation matches the completion e with the pending invocation of its session, and emits their operations.
+func (j *jepsenConverter) completeInvocation(
+	e *jepsenEvent, session int, outcome checker.Outcome, now int64, timed bool,
+) (err error) {
 	r := j.pending[session]
-	if r != nil && !strings.EqualFold(r.f, string(e.f.name())) {
+	if r != nil && !strings.EqualFold(r.f, string(e.f.canonicalText())) {
 		return fmt.Errorf("process %s completes %s, but in line %d it has invoked %.100s", e.process, e.f,
-			r.line, word(r.f))
+			r.line, quoteWordIfNeeded(r.f))
 	}
 	var ops []checker.Operation
-	if r != nil && (outcome != checker.Acknowledged || e.value.isNil() && onlyWrites(r.ops)) {
+	if r != nil && (outcome != checker.Acknowledged || e.value.isNil() && hasOnlyWrites(r.ops)) {
 		ops = r.ops // the value of such a completion may be an error, or missing
-	} else if ops, err = j.operations(e, true); err != nil {
+	} else if ops, err = j.eventOperations(e, true); err != nil {
 		return err
 	}
 	if r != nil && len(ops) == 1 && len(r.ops) == 1 && e.value.isNil() {
@@ -128,24 +133,24 @@ func (j *jepsen) complete(e *event, session int, outcome checker.Outcome, now in
 	case outcome == checker.Failed && e.unmet && len(ops) == 1 && ops[0].Kind == checker.Swap:
 		outcome = checker.Unmet
 	case outcome == checker.Indeterminate:
-		j.out.count("request", "with an unknown outcome, which may or may not have happened")
+		j.out.countWarning("request", "with an unknown outcome, which may or may not have happened")
 	}
 	if r == nil {
-		j.out.count("completion", "without an invocation, and so without times")
+		j.out.countWarning("completion", "without an invocation, and so without times")
 	}
 	for i := range ops {
 		ops[i].Line = e.line
 	}
 	delete(j.pending, session)
-	j.emit(ops, session, outcome)
+	j.emitTransaction(ops, session, outcome)
 	return nil
 }
 
-func onlyWrites(ops []checker.Operation) bool {
+func hasOnlyWrites(ops []checker.Operation) bool {
 	return !slices.ContainsFunc(ops, func(op checker.Operation) bool { return !op.Kind.Writes() })
 }
 
-func (j *jepsen) setTimes(ops []checker.Operation, invoked, returned int64) {
+func (j *jepsenConverter) setTimes(ops []checker.Operation, invoked, returned int64) {
 	if j.byOrder {
 		j.out.warn("the events have no times; their order is used instead, one nanosecond per event")
 	}
@@ -154,49 +159,51 @@ func (j *jepsen) setTimes(ops []checker.Operation, invoked, returned int64) {
 	}
 }
 
-// abandon ends a request that has no completion.
-func (j *jepsen) abandon(session int) {
+// abandonInvocation emits the pending invocation of a session with an unknown outcome, because its completion is
+// missing.
+func (j *jepsenConverter) abandonInvocation(session int) {
 	r := j.pending[session]
 	delete(j.pending, session)
 	if r.timed {
 		j.setTimes(r.ops, r.time, max(r.time, j.latest))
 	}
-	j.out.count("request", "without a completion, which may or may not have happened")
-	j.emit(r.ops, session, checker.Indeterminate)
+	j.out.countWarning("request", "without a completion, which may or may not have happened")
+	j.emitTransaction(r.ops, session, checker.Indeterminate)
 }
 
-// maxHeld limits how many initial reads of nil are held back until the first write or append.
-const maxHeld = 10_000
+// maxHeldNilReads limits how many initial reads of nil are held back until the first write or append.
+const maxHeldNilReads = 10_000
 
-// emit adds a transaction to the output.
-func (j *jepsen) emit(ops []checker.Operation, session int, outcome checker.Outcome) {
+// emitTransaction adds a transaction to the output.
+func (j *jepsenConverter) emitTransaction(ops []checker.Operation, session int, outcome checker.Outcome) {
 	out := j.out
-	out.node(ops, session, outcome)
+	out.addOperations(ops, session, outcome)
 	if out.whole {
 		return
 	}
-	if out.held += len(ops); j.appends || j.writes || out.held > maxHeld {
-		j.release()
+	if out.held += len(ops); j.appends || j.writes || out.held > maxHeldNilReads {
+		j.releaseHeldReads()
 	}
 }
 
-// release decides, from the operations so far, which of the held reads are list reads.
-func (j *jepsen) release() {
+// releaseHeldReads emits the reads that were held back, after deciding from the operations so far which of them are
+// list reads.
+func (j *jepsenConverter) releaseHeldReads() {
 	for i := len(j.out.ops) - j.out.held; i < len(j.out.ops); i++ {
-		j.settle(&j.out.ops[i])
+		j.convertToListRead(&j.out.ops[i])
 	}
 	j.out.held = 0
 }
 
-// settle turns a read into a list read if its key is a list.
-func (j *jepsen) settle(op *checker.Operation) {
+// convertToListRead turns a read into a list read if its key is a list.
+func (j *jepsenConverter) convertToListRead(op *checker.Operation) {
 	if op.Kind != checker.Read {
 		return
 	}
 	if parts := j.joined[op.Key]; parts != nil && parts.appended {
-		list, unique := parts.split(op.Version)
+		list, unique := parts.splitIntoParts(op.Version)
 		if !unique {
-			j.out.count("get", "whose string can be split into the written values in several ways; one is chosen")
+			j.out.countWarning("get", "whose string can be split into the written values in several ways; one is chosen")
 		}
 		op.Kind, op.Version, op.List = checker.ReadList, "", list
 	} else if op.Version == "" && j.appends && !j.written[op.Key] {
@@ -204,21 +211,22 @@ func (j *jepsen) settle(op *checker.Operation) {
 	}
 }
 
-// end handles the error that ended the events, and returns it.
-func (j *jepsen) end(err error) error {
+// endInput handles the error that ended the input, and returns it. At the end of the file, it emits the invocations
+// that have no completion.
+func (j *jepsenConverter) endInput(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, ErrTruncated) && j.out.allowTruncated {
 		for session := range j.out.sessions {
 			if j.pending[session] != nil {
-				j.abandon(session)
+				j.abandonInvocation(session)
 			}
 		}
-		j.release()
+		j.releaseHeldReads()
 	}
 	return err
 }
 
-func (j *jepsen) finish(ops []checker.Operation) {
+func (j *jepsenConverter) finish(ops []checker.Operation) {
 	for i := range ops {
-		j.settle(&ops[i])
+		j.convertToListRead(&ops[i])
 	}
 }

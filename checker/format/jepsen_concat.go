@@ -6,24 +6,24 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// joined tracks the keys of a store whose get returns the last put and all later appends, concatenated.
-type joined map[string]*parts
+// concatenatedKeys tracks the keys of a store whose get returns the last put and all later appends, concatenated.
+type concatenatedKeys map[string]*concatenatedParts
 
-// parts are the strings that were put or appended to a key.
-type parts struct {
+// concatenatedParts holds the strings that were put or appended to one key.
+type concatenatedParts struct {
 	appended bool
 	known    map[string]bool
 	lengths  []int // of the known ones, ascending
 }
 
-// note records the string that an operation put or appended.
-func (j joined) note(op *checker.Operation) {
+// recordWrite records the string that an operation put or appended.
+func (j concatenatedKeys) recordWrite(op *checker.Operation) {
 	if op.Kind == checker.Read || op.Version == "" {
 		return
 	}
 	p := j[op.Key]
 	if p == nil {
-		p = &parts{known: make(map[string]bool)}
+		p = &concatenatedParts{known: make(map[string]bool)}
 		j[op.Key] = p
 	}
 	p.appended, p.known[op.Version] = p.appended || op.Kind == checker.Append, true
@@ -32,9 +32,9 @@ func (j joined) note(op *checker.Operation) {
 	}
 }
 
-// split splits text into known parts, and reports whether that split is unique. A remainder that was never written
-// becomes the last element, which the checker then reports as a thin-air read.
-func (p *parts) split(text string) (list checker.List, unique bool) {
+// splitIntoParts splits text into known parts, and reports whether that split is unique. A remainder that was never
+// written becomes the last element, which the checker then reports as a thin-air read.
+func (p *concatenatedParts) splitIntoParts(text string) (list checker.List, unique bool) {
 	// For each prefix of the text: the length of its last part, and whether other splits exist.
 	type prefix struct {
 		last    int

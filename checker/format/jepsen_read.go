@@ -7,26 +7,26 @@ import (
 	"io"
 )
 
-// eventParser reads Jepsen's events as maps of EDN or as objects of JSON: one after the other, or
-// in a sequence.
-type eventParser struct {
-	*scanner
-	*jepsen
-	closer byte // of the sequence that is open, or 0
+// jepsenEventParser reads Jepsen events that are EDN maps or JSON objects, either one after the other or enclosed in a
+// sequence.
+type jepsenEventParser struct {
+	*valueScanner
+	*jepsenConverter
+	closer byte // the closing bracket of the open sequence, or 0
 }
 
-func (p *eventParser) step() error {
-	if err := p.event(); err != nil {
-		return p.end(err)
+func (p *jepsenEventParser) parseNext() error {
+	if err := p.readNextToken(); err != nil {
+		return p.endInput(err)
 	}
 	return nil
 }
 
-func (p *eventParser) event() error {
+func (p *jepsenEventParser) readNextToken() error {
 	c, err := p.peek()
 	switch {
 	case errors.Is(err, io.EOF) && p.closer != 0:
-		return atLine(p.line, truncatedIn(fmt.Sprintf("the events: %c must follow", p.closer)))
+		return withLineNumber(p.line, truncationError(fmt.Sprintf("the events: %c must follow", p.closer)))
 	case err != nil:
 		return err
 	case p.closer != 0 && c == p.closer:
@@ -36,49 +36,49 @@ func (p *eventParser) event() error {
 	case p.closer == 0 && c == '(':
 		p.closer = ')'
 	case c == '{', c == '#' && !p.json:
-		return p.record()
+		return p.readEvent()
 	case c != ',':
-		return p.unexpected("{, which begins an event")
+		return p.syntaxError("{, which begins an event")
 	}
-	p.skip()
+	p.skipByte()
 	return nil
 }
 
-func (p *eventParser) record() error {
-	v, err := p.scanner.record()
+func (p *jepsenEventParser) readEvent() error {
+	v, err := p.valueScanner.readRecord()
 	switch {
 	case err != nil, v.isNil(): // #_ has discarded it
 		return err
 	case v.shape != mapping:
-		return atLine(v.line, fmt.Errorf("%s is not an event such as {:type :ok, :f :read, :value 1, :process 0}", v))
+		return withLineNumber(v.line, fmt.Errorf("%s is not an event such as {:type :ok, :f :read, :value 1, :process 0}", v))
 	}
-	e := event{
+	e := jepsenEvent{
 		line: v.line, kind: v.field("type"), f: v.field("f"), value: v.field("value"), key: v.field("key"),
-		process: v.field("process"), time: v.field("time"), unmet: v.field("error").is("unmet"),
+		process: v.field("process"), time: v.field("time"), unmet: v.field("error").isWord("unmet"),
 	}
-	return atLine(v.line, p.add(&e))
+	return withLineNumber(v.line, p.addEvent(&e))
 }
 
-// logParser reads Jepsen's events as lines: a process, a type, a function, a value and perhaps an
+// jepsenLogParser reads Jepsen's events as lines: a process, a type, a function, a value and perhaps an
 // error. In a log they follow the name of a logger, and lines of other loggers are left out.
-type logParser struct {
-	in *input
-	*jepsen
-	table bool // the last event had nothing before it
+type jepsenLogParser struct {
+	in *inputBuffer
+	*jepsenConverter
+	table bool // the last event had no logger prefix
 
-	rest    input // of the line
-	scanner scanner
+	rest    inputBuffer // of the line
+	scanner valueScanner
 }
 
-// logLine is a line with an event.
-type logLine struct {
-	logged           bool // something stands before the process
+// jepsenLogLine holds the fields of a log line that contains a Jepsen event.
+type jepsenLogLine struct {
+	logged           bool // a logger prefix precedes the process
 	process, kind, f []byte
 	rest             []byte
 }
 
-// cutLogLine finds the event in a line.
-func cutLogLine(line []byte) (l logLine, ok bool) {
+// cutLogLine splits a log line into the fields of a Jepsen event, and reports whether it contains one.
+func cutLogLine(line []byte) (l jepsenLogLine, ok bool) {
 	rest := line
 	for n := 0; n < 16 && len(rest) > 0; n++ {
 		var field []byte
@@ -90,8 +90,8 @@ func cutLogLine(line []byte) (l logLine, ok bool) {
 		l.process, l.logged = field, start > 0 && !isDigits(bytes.TrimSpace(line[:start]))
 		l.kind, l.rest = cutField(rest)
 		l.f, l.rest = cutField(l.rest)
-		if kind := (value{shape: keyword, text: l.kind}); len(l.f) > 1 && l.f[0] == ':' &&
-			(kind.is(":invoke") || kind.is(":ok") || kind.is(":fail") || kind.is(":info")) {
+		if kind := (parsedValue{shape: keyword, text: l.kind}); len(l.f) > 1 && l.f[0] == ':' &&
+			(kind.isWord(":invoke") || kind.isWord(":ok") || kind.isWord(":fail") || kind.isWord(":info")) {
 			return l, !l.logged || bytes.Contains(line[:start], []byte("jepsen"))
 		}
 	}
@@ -107,7 +107,8 @@ func cutField(text []byte) (field, rest []byte) {
 	return text[:end], skipSpace(text[end:])
 }
 
-// looksLikeEvent reports whether the logger for events has written a line, and begun with a process.
+// looksLikeEvent reports whether line comes from one of Jepsen's event loggers and its message starts with a process
+// number.
 func looksLikeEvent(line []byte) bool {
 	for _, logger := range []string{"jepsen.util", "jepsen.print"} {
 		if _, message, found := bytes.Cut(line, []byte(logger)); found {
@@ -118,18 +119,18 @@ func looksLikeEvent(line []byte) bool {
 	return false
 }
 
-func (p *logParser) step() error {
+func (p *jepsenLogParser) parseNext() error {
 	line, err := p.in.nextLine()
 	if err == nil {
-		err = p.in.lineError(p.line(bytes.TrimSpace(line)))
+		err = p.in.lineError(p.parseLine(bytes.TrimSpace(line)))
 	}
 	if err != nil {
-		return p.end(err)
+		return p.endInput(err)
 	}
 	return nil
 }
 
-func (p *logParser) line(line []byte) error {
+func (p *jepsenLogParser) parseLine(line []byte) error {
 	l, ok := cutLogLine(line)
 	switch {
 	case isComment(line):
@@ -137,7 +138,7 @@ func (p *logParser) line(line []byte) error {
 	case p.in.unterminated && p.out.allowTruncated:
 		return errUnterminated
 	case !ok && !p.table && !looksLikeEvent(line):
-		p.out.count("line", "of the log without an event ignored")
+		p.out.countWarning("line", "of the log without an event ignored")
 		return nil
 	case !ok, len(l.rest) == 0:
 		return fmt.Errorf("%.100q is not PROCESS :TYPE :FUNCTION VALUE, as in 0 :ok :read 3", line)
@@ -145,24 +146,24 @@ func (p *logParser) line(line []byte) error {
 		p.out.warnUnterminated(p.in.line)
 	}
 	p.table = !l.logged
-	e := event{
-		line: p.in.line, process: &value{shape: atom, text: bytes.TrimPrefix(l.process, []byte(":"))},
-		kind: &value{shape: keyword, text: l.kind[1:]}, f: &value{shape: keyword, text: l.f[1:]},
+	e := jepsenEvent{
+		line: p.in.line, process: &parsedValue{shape: atom, text: bytes.TrimPrefix(l.process, []byte(":"))},
+		kind: &parsedValue{shape: keyword, text: l.kind[1:]}, f: &parsedValue{shape: keyword, text: l.f[1:]},
 	}
-	if e.process.is("nemesis") { // its value may be anything
-		return p.add(&e)
+	if e.process.isWord("nemesis") { // its value may be anything
+		return p.addEvent(&e)
 	}
 	// The space ends an atom.
-	p.rest = input{buffer: append(append(p.rest.buffer[:0], l.rest...), ' '), err: io.EOF}
+	p.rest = inputBuffer{buffer: append(append(p.rest.buffer[:0], l.rest...), ' '), err: io.EOF}
 	p.rest.rest, p.scanner.source, p.scanner.line = p.rest.buffer, &p.rest, p.in.line
 	var err error
-	if e.value, err = p.scanner.record(); err != nil {
+	if e.value, err = p.scanner.readRecord(); err != nil {
 		return fmt.Errorf("%.100q is not a valid EDN value", l.rest)
 	}
-	// A cas that fails for another reason has an error, behind its value or in place of it.
-	e.unmet = e.kind.is("fail") && e.f.is("cas") && e.value.isSequence() && len(skipSpace(p.rest.rest)) == 0
+	// A cas that fails for another reason has an error, after its value or in place of it.
+	e.unmet = e.kind.isWord("fail") && e.f.isWord("cas") && e.value.isSequence() && len(skipSpace(p.rest.rest)) == 0
 	if e.unmet {
-		p.out.count("failed cas operation", "without an error, taken to have found another value")
+		p.out.countWarning("failed cas operation", "without an error, taken to have found another value")
 	}
-	return p.add(&e)
+	return p.addEvent(&e)
 }

@@ -9,70 +9,72 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// moment is the invocation or the completion of a transaction.
-type moment struct {
-	node       []int
-	completion bool
+// transactionEvent is the invocation or the completion of a transaction.
+type transactionEvent struct {
+	transaction []int
+	completion  bool
 
-	// Its sort key: the time, but no earlier than the previous moments of its session.
+	// Its sort key: the time, but no earlier than the previous events of its session.
 	time int64
-	turn int
+	rank int
 }
 
-// The order of moments with equal times. Operations that touch count as overlapping, so invocations come before
-// completions, except within a session.
+// The order of events with equal times. Operations whose intervals share an endpoint count as overlapping, so
+// invocations come before completions, except within a session.
 const (
-	early   = iota // invocations
-	between        // a session's completions, and its invocations that follow them
-	late           // the other completions
+	rankInvocation    = iota // invocations
+	rankWithinSession        // a session's completions, and its invocations that follow them
+	rankCompletion           // the other completions
 )
 
-// moments returns the events of a history in order. A transaction without times gets an invocation only if all is
+// orderedEvents returns the events of a history in order. A transaction without times gets an invocation only if all is
 // true.
-func moments(h checker.History, nodes [][]int, all bool) []moment {
-	var events []moment
-	last := make(map[int]moment) // by session
-	add := func(op *checker.Operation, m moment) {
-		if before, known := last[op.Session]; known && compareMoments(m, before) < 0 {
-			m.time, m.turn = before.time, before.turn
+func orderedEvents(h checker.History, transactions [][]int, all bool) []transactionEvent {
+	var events []transactionEvent
+	last := make(map[int]transactionEvent) // by session
+	add := func(op *checker.Operation, m transactionEvent) {
+		if before, known := last[op.Session]; known && compareEvents(m, before) < 0 {
+			m.time, m.rank = before.time, before.rank
 		}
 		events, last[op.Session] = append(events, m), m
 	}
-	for _, node := range nodes {
-		op := &h.Operations[node[0]]
-		invocation, completion := moment{node, false, op.Invoked, early}, moment{node, true, op.Returned, late}
+	for _, transaction := range transactions {
+		op := &h.Operations[transaction[0]]
+		invocation := transactionEvent{transaction, false, op.Invoked, rankInvocation}
+		completion := transactionEvent{transaction, true, op.Returned, rankCompletion}
 		if !hasTimes(op) {
-			invocation.time, completion.time, completion.turn = math.MinInt64, math.MinInt64, early
+			invocation.time, completion.time, completion.rank = math.MinInt64, math.MinInt64, rankInvocation
 		}
 		if all || hasTimes(op) {
 			add(op, invocation)
 		}
 		add(op, completion)
 	}
-	next := make(map[int]moment) // by session
+	next := make(map[int]transactionEvent) // by session
 	for i := range slices.Backward(events) {
 		m := &events[i]
-		session := h.Operations[m.node[0]].Session
-		if after := next[session]; m.turn == late && (!m.completion || after.turn == between && after.time == m.time) {
-			m.turn = between
+		session := h.Operations[m.transaction[0]].Session
+		if after := next[session]; m.rank == rankCompletion &&
+			(!m.completion || after.rank == rankWithinSession && after.time == m.time) {
+			m.rank = rankWithinSession
 		}
 		next[session] = *m
 	}
-	slices.SortStableFunc(events, compareMoments)
+	slices.SortStableFunc(events, compareEvents)
 	return events
 }
 
-func compareMoments(a, b moment) int {
-	return cmp.Or(cmp.Compare(a.time, b.time), cmp.Compare(a.turn, b.turn))
+func compareEvents(a, b transactionEvent) int {
+	return cmp.Or(cmp.Compare(a.time, b.time), cmp.Compare(a.rank, b.rank))
 }
 
-// separates reports whether events order a response before a request that another session sent at the same time. This
-// is unavoidable if two sessions each get a response and send a request at one time.
-func separates(h checker.History, events []moment) bool {
+// ordersSimultaneousEvents reports whether events order a response before a request that another session sent at the
+// same time. This is unavoidable if two sessions each get a response and send a request at one time.
+func ordersSimultaneousEvents(h checker.History, events []transactionEvent) bool {
 	var first *checker.Operation // the first to return at the latest time so far
 	several := false             // other sessions returned then, too
 	for _, m := range events {
-		switch op := &h.Operations[m.node[0]]; {
+		switch op := &h.Operations[m.transaction[0]]; {
 		case !hasTimes(op):
 		case !m.completion:
 			if first != nil && first.Returned == op.Invoked && (several || first.Session != op.Session) {
@@ -90,27 +92,27 @@ func separates(h checker.History, events []moment) bool {
 
 func hasTimes(op *checker.Operation) bool { return op.Invoked != 0 || op.Returned != 0 }
 
-// notation is how EDN or JSON write values.
-type notation struct {
+// jepsenNotation formats the values of Jepsen events as EDN or JSON.
+type jepsenNotation struct {
 	json      bool
 	registers bool // no transactions and no lists: the functions are read, write and cas
 	keyless   bool // and there is only one register
 }
 
-func writeJepsen(w printer, f Format, h checker.History, nodes [][]int) {
-	n := notation{json: f == JepsenJSON, registers: len(nodes) == len(h.Operations), keyless: true}
+func writeJepsen(w bufferedPrinter, f Format, h checker.History, transactions [][]int) {
+	n := jepsenNotation{json: f == JepsenJSON, registers: len(transactions) == len(h.Operations), keyless: true}
 	for i := range h.Operations {
 		op := &h.Operations[i]
 		n.registers = n.registers && op.Kind != checker.Append && op.Kind != checker.ReadList
-		n.keyless = n.keyless && op.Key == onlyRegister
+		n.keyless = n.keyless && op.Key == defaultRegisterKey
 	}
-	for index, m := range moments(h, nodes, f != JepsenLog) {
-		op := &h.Operations[m.node[0]]
+	for index, m := range orderedEvents(h, transactions, f != JepsenLog) {
+		op := &h.Operations[m.transaction[0]]
 		kind, time := "invoke", op.Invoked
 		if m.completion {
 			kind, time = [...]string{"ok", "info", "fail", "fail"}[op.Outcome-checker.Acknowledged], op.Returned
 		}
-		function, content := n.content(h, m)
+		function, content := n.functionAndValue(h, m)
 		process, problem := sessionNumber(h, op.Session), ""
 		switch unmet := m.completion && op.Outcome == checker.Unmet; f {
 		case JepsenLog:
@@ -123,7 +125,7 @@ func writeJepsen(w printer, f Format, h checker.History, nodes [][]int) {
 				problem = `,"error":"unmet"`
 			}
 			w.printf(`%s{"index":%d,"time":%d,"type":%q,"process":%s,"f":%q,"value":%s%s}`,
-				cmp.Or(unlessFirst(index, ",\n"), "["), index, time, kind, process, function, content, problem)
+				cmp.Or(separatorUnlessFirst(index, ",\n"), "["), index, time, kind, process, function, content, problem)
 		default:
 			if unmet {
 				problem = ", :error :unmet"
@@ -133,28 +135,28 @@ func writeJepsen(w printer, f Format, h checker.History, nodes [][]int) {
 		}
 	}
 	if n.json {
-		w.put("]\n")
+		w.print("]\n")
 	}
 }
 
-// content returns the function and the value of an event.
-func (n notation) content(h checker.History, m moment) (function, content string) {
-	if op := &h.Operations[m.node[0]]; n.registers || op.Kind == checker.Swap {
-		switch content = n.result(op, m); op.Kind {
+// functionAndValue returns the function and the value of an event.
+func (n jepsenNotation) functionAndValue(h checker.History, m transactionEvent) (function, content string) {
+	if op := &h.Operations[m.transaction[0]]; n.registers || op.Kind == checker.Swap {
+		switch content = n.formatResult(op, m); op.Kind {
 		case checker.Read:
 			function = "read"
 		case checker.Swap:
-			function, content = "cas", n.vector(n.version(op.Expected), content)
+			function, content = "cas", n.formatVector(n.formatVersion(op.Expected), content)
 		default:
 			function = "write"
 		}
 		if !n.keyless {
-			content = n.vector(n.scalar(op.Key), content)
+			content = n.formatVector(n.formatScalar(op.Key), content)
 		}
 		return function, content
 	}
 	var steps []string
-	for _, i := range m.node {
+	for _, i := range m.transaction {
 		op, verb := &h.Operations[i], "r"
 		if op.Kind == checker.Append {
 			verb = "append"
@@ -162,48 +164,49 @@ func (n notation) content(h checker.History, m moment) (function, content string
 			verb = "w"
 		}
 		if n.json {
-			verb = quote(verb)
+			verb = quoteJSON(verb)
 		} else {
 			verb = ":" + verb
 		}
-		steps = append(steps, n.vector(verb, n.scalar(op.Key), n.result(op, m)))
+		steps = append(steps, n.formatVector(verb, n.formatScalar(op.Key), n.formatResult(op, m)))
 	}
-	return "txn", n.vector(steps...)
+	return "txn", n.formatVector(steps...)
 }
 
-// result returns the value that an operation wrote, or the value read as of moment m.
-func (n notation) result(op *checker.Operation, m moment) string {
+// formatResult returns the value that an operation wrote, or the value that it read as event m shows it: nil in an
+// invocation.
+func (n jepsenNotation) formatResult(op *checker.Operation, m transactionEvent) string {
 	switch {
 	case !op.Kind.Writes() && !m.completion:
-		return n.version("")
+		return n.formatVersion("")
 	case op.Kind == checker.ReadList:
 		var elements []string
 		for element := range op.List.All() {
-			elements = append(elements, n.scalar(element))
+			elements = append(elements, n.formatScalar(element))
 		}
-		return n.vector(elements...)
+		return n.formatVector(elements...)
 	}
-	return n.version(op.Version)
+	return n.formatVersion(op.Version)
 }
 
-func (n notation) version(name string) string {
+func (n jepsenNotation) formatVersion(name string) string {
 	switch {
 	case name != "":
-		return n.scalar(name)
+		return n.formatScalar(name)
 	case n.json:
 		return "null"
 	}
 	return "nil"
 }
 
-func (notation) scalar(name string) string {
-	if isNumber(strings.TrimPrefix(name, "-")) && name != "-0" {
+func (jepsenNotation) formatScalar(name string) string {
+	if isCanonicalNumber(strings.TrimPrefix(name, "-")) && name != "-0" {
 		return name
 	}
-	return quote(name)
+	return quoteJSON(name)
 }
 
-func (n notation) vector(items ...string) string {
+func (n jepsenNotation) formatVector(items ...string) string {
 	if n.json {
 		return "[" + strings.Join(items, ",") + "]"
 	}

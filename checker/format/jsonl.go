@@ -12,66 +12,66 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// maxUnknownFields limits the number of unknown fields that get a remark.
+// maxUnknownFields limits the number of unknown fields that get a warning.
 const maxUnknownFields = 10
 
 // jsonLinesParser reads the format JSONLines.
 type jsonLinesParser struct {
-	*scanner
-	out           *output
+	*valueScanner
+	out           *parserOutput
 	begun         bool
 	last          map[int]int // by session: the number of its latest transaction
 	unknownFields []string    // fields outside of the schema
 	ops           []checker.Operation
 }
 
-func newJSONLinesParser(in *input, out *output) parser {
-	return &jsonLinesParser{scanner: newScanner(in, true), out: out, last: make(map[int]int)}
+func newJSONLinesParser(in *inputBuffer, out *parserOutput) parser {
+	return &jsonLinesParser{valueScanner: newValueScanner(in, true), out: out, last: make(map[int]int)}
 }
 
-func (p *jsonLinesParser) step() error {
+func (p *jsonLinesParser) parseNext() error {
 	c, err := p.peek()
 	if err != nil {
 		return err
 	}
 	if c != '{' {
-		return p.unexpected("an object, one in each line")
+		return p.syntaxError("an object, one in each line")
 	}
-	record, err := p.record()
+	record, err := p.readRecord()
 	if err != nil {
 		return err
 	}
 	if record.field("sessions") != nil || record.field("exact") != nil {
-		return atLine(record.line, p.header(record))
+		return withLineNumber(record.line, p.parseHeader(record))
 	}
 	p.begun = true
-	return atLine(record.line, p.add(record))
+	return withLineNumber(record.line, p.parseRecord(record))
 }
 
-// header takes {"sessions":[…],"exact":true}.
-func (p *jsonLinesParser) header(record *value) error {
+// parseHeader parses the header line {"sessions":[…],"exact":true}.
+func (p *jsonLinesParser) parseHeader(record *parsedValue) error {
 	sessions, exact := record.field("sessions"), record.field("exact")
 	if sessions != nil && !sessions.isSequence() || exact != nil && !exact.isBool() || record.field("session") != nil {
 		return fmt.Errorf(`%s is not a header such as {"sessions":["a","b"],"exact":false}`, record)
 	}
-	if p.begun && exact.is("true") != p.out.exact {
+	if p.begun && exact.isWord("true") != p.out.exact {
 		return errors.New(`"exact" must come before the first operation`)
 	}
-	p.out.exact = exact.is("true")
+	p.out.exact = exact.isWord("true")
 	for i := 0; sessions.item(i) != nil; i++ {
-		p.out.session(sessions.item(i).name())
+		p.out.sessionNumber(sessions.item(i).canonicalText())
 	}
 	return nil
 }
 
-// add takes an operation or a transaction.
-func (p *jsonLinesParser) add(record *value) error {
+// parseRecord parses a line that holds one operation or one transaction.
+func (p *jsonLinesParser) parseRecord(record *parsedValue) error {
 	name, ops := record.field("session"), record.field("ops")
 	if !name.isScalar() {
 		return errors.New(`the field "session" is missing; it is a string or a number`)
 	}
-	shared := checker.Operation{Session: p.out.session(name.text), Outcome: checker.Acknowledged, Line: record.line}
-	if outcome := record.field("outcome"); !outcome.isNil() && !outcome.is("ok") {
+	shared := checker.Operation{Session: p.out.sessionNumber(name.text), Outcome: checker.Acknowledged, Line: record.line}
+	if outcome := record.field("outcome"); !outcome.isNil() && !outcome.isWord("ok") {
 		if shared.Outcome = outcomeNamed(string(outcome.text)); shared.Outcome == 0 {
 			return fmt.Errorf("the outcome %s is not ok, unknown, failed or unmet", outcome)
 		}
@@ -80,7 +80,7 @@ func (p *jsonLinesParser) add(record *value) error {
 		if record.field("txn") != nil {
 			return errors.New(`"txn" requires "ops": a transaction is one line, {"session":…,"ops":[…]}`)
 		}
-		if err := p.operation(&shared, record, "session", "outcome"); err != nil {
+		if err := p.parseOperation(&shared, record, "session", "outcome"); err != nil {
 			return err
 		}
 		p.out.ops, p.last[shared.Session] = append(p.out.ops, shared), 0
@@ -89,8 +89,8 @@ func (p *jsonLinesParser) add(record *value) error {
 	if !ops.isSequence() || record.field("op") != nil {
 		return errors.New(`a transaction has an array of operations in "ops", and no "op"`)
 	}
-	if err := cmp.Or(p.number(&shared, record.field("txn")),
-		p.details(&shared, record, "session", "outcome", "ops", "txn")); err != nil {
+	if err := cmp.Or(p.assignTransactionNumber(&shared, record.field("txn")),
+		p.parseOptionalFields(&shared, record, "session", "outcome", "ops", "txn")); err != nil {
 		return err
 	}
 	p.ops = p.ops[:0]
@@ -100,7 +100,7 @@ func (p *jsonLinesParser) add(record *value) error {
 			return errors.New(`a transaction has one "session" and one "outcome", which belong next to "ops"`)
 		}
 		p.ops = append(p.ops, shared)
-		if err := p.operation(&p.ops[i], item); err != nil {
+		if err := p.parseOperation(&p.ops[i], item); err != nil {
 			return err
 		}
 	}
@@ -108,9 +108,9 @@ func (p *jsonLinesParser) add(record *value) error {
 	return nil
 }
 
-// number assigns a transaction its number: the one in the line, or else one that differs from the session's previous
-// one.
-func (p *jsonLinesParser) number(op *checker.Operation, txn *value) error {
+// assignTransactionNumber assigns a transaction its number: the one in the line, or else one that differs from the
+// session's previous one.
+func (p *jsonLinesParser) assignTransactionNumber(op *checker.Operation, txn *parsedValue) error {
 	if txn == nil {
 		if p.out.transactions++; p.out.transactions == p.last[op.Session] {
 			p.out.transactions++
@@ -125,8 +125,8 @@ func (p *jsonLinesParser) number(op *checker.Operation, txn *value) error {
 	return nil
 }
 
-// operation fills in an operation. The caller has read the fields that it names.
-func (p *jsonLinesParser) operation(op *checker.Operation, record *value, read ...string) error {
+// parseOperation fills in op from a JSON object. read lists the fields that the caller has already handled.
+func (p *jsonLinesParser) parseOperation(op *checker.Operation, record *parsedValue, read ...string) error {
 	verb, key := record.field("op"), record.field("key")
 	if !verb.isScalar() || kindNamed(string(verb.text)) == 0 {
 		return fmt.Errorf(`"op" is %s; it must be read, write, delete, swap, append or list`, verb)
@@ -134,17 +134,17 @@ func (p *jsonLinesParser) operation(op *checker.Operation, record *value, read .
 	if !key.isScalar() {
 		return errors.New(`the field "key" is missing; it is a string or a number`)
 	}
-	op.Kind, op.Key = kindNamed(string(verb.text)), p.out.key(key.text)
-	if err := p.versions(op, record); err != nil {
+	op.Kind, op.Key = kindNamed(string(verb.text)), p.out.internKey(key.text)
+	if err := p.parseVersions(op, record); err != nil {
 		return err
 	}
 	var all [8]string
 	read = append(append(all[:0], "op", "key", "version", "value", "expected", "list"), read...)
-	return cmp.Or(p.details(op, record, read...), checkOperation(op))
+	return cmp.Or(p.parseOptionalFields(op, record, read...), checkOperation(op))
 }
 
-// versions fills in the versions that an operation wrote and read.
-func (p *jsonLinesParser) versions(op *checker.Operation, record *value) error {
+// parseVersions fills in the versions that an operation wrote and read.
+func (p *jsonLinesParser) parseVersions(op *checker.Operation, record *parsedValue) error {
 	version, content := record.field("version"), record.field("value")
 	expected, list := record.field("expected"), record.field("list")
 	if version == nil {
@@ -159,31 +159,32 @@ func (p *jsonLinesParser) versions(op *checker.Operation, record *value) error {
 	case op.Kind != checker.ReadList && list != nil, op.Kind == checker.ReadList && !list.isSequence() && acknowledged:
 		return errors.New(`an array in "list" is required for the "op" list and not allowed otherwise`)
 	}
-	op.Version, op.Expected = p.out.version(version), p.out.version(expected)
+	op.Version, op.Expected = p.out.versionFromValue(version), p.out.versionFromValue(expected)
 	if !content.isNil() {
-		op.Value = p.out.text(content.name())
+		op.Value = p.out.copyString(content.canonicalText())
 	}
 	op.List = listOf(list)
 	return nil
 }
 
-// details fills in the optional fields, and warns about fields that are neither optional nor listed in read.
-func (p *jsonLinesParser) details(op *checker.Operation, record *value, read ...string) (err error) {
+// parseOptionalFields fills in the optional fields, and warns about fields that are neither optional nor listed in
+// read.
+func (p *jsonLinesParser) parseOptionalFields(op *checker.Operation, record *parsedValue, read ...string) (err error) {
 	for i := 0; i < len(record.items) && err == nil; i += 2 {
 		name, v := &record.items[i], &record.items[i+1]
 		for j := 0; j < i && j < 64; j += 2 {
-			if name.isScalar() && record.items[j].is(string(name.text)) {
+			if name.isScalar() && record.items[j].isWord(string(name.text)) {
 				return fmt.Errorf("the field %s appears twice", name)
 			}
 		}
-		if slices.ContainsFunc(read, name.is) || v.isNil() {
+		if slices.ContainsFunc(read, name.isWord) || v.isNil() {
 			continue
 		}
-		if name.is("stamp") && v.shape == atom { // as a number, 7.10 would be 7.1
+		if name.isWord("stamp") && v.shape == atom { // as a number, 7.10 would be 7.1
 			return errors.New(`"stamp" must be a string, such as "7.1"`)
 		}
-		if at := slices.IndexFunc(detailNames, name.is); at >= 0 {
-			err = setDetail(op, detailNames[at]+"="+string(v.name()))
+		if at := slices.IndexFunc(detailNames, name.isWord); at >= 0 {
+			err = setDetail(op, detailNames[at]+"="+string(v.canonicalText()))
 		} else if field := name.String(); len(p.unknownFields) < maxUnknownFields && !slices.Contains(p.unknownFields, field) {
 			p.unknownFields = append(p.unknownFields, field)
 			p.out.warn("the field " + strconv.Quote(strings.Trim(field, `"`)) + " is unknown here, and is ignored")
@@ -192,22 +193,22 @@ func (p *jsonLinesParser) details(op *checker.Operation, record *value, read ...
 	return err
 }
 
-// version converts a value to a version. Only nil means absent: an empty string becomes two quote characters.
-func (o *output) version(v *value) string {
+// versionFromValue converts a value to a version. Only nil means absent: an empty string becomes two quote characters.
+func (o *parserOutput) versionFromValue(v *parsedValue) string {
 	if v.isNil() {
 		return ""
 	}
-	return cmp.Or(o.text(v.name()), `""`)
+	return cmp.Or(o.copyString(v.canonicalText()), `""`)
 }
 
 // listOf returns the items of a sequence as a list.
-func listOf(v *value) checker.List {
+func listOf(v *parsedValue) checker.List {
 	if !v.isSequence() {
 		return checker.List{}
 	}
 	elements := make([]string, len(v.items))
 	for i := range elements {
-		elements[i] = cmp.Or(string(v.items[i].name()), `""`)
+		elements[i] = cmp.Or(string(v.items[i].canonicalText()), `""`)
 	}
 	return checker.NewList(elements...)
 }

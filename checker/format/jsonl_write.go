@@ -6,57 +6,57 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-func writeJSONLines(w printer, h checker.History, nodes [][]int) {
-	w.put(`{"sessions":[`)
+func writeJSONLines(w bufferedPrinter, h checker.History, transactions [][]int) {
+	w.print(`{"sessions":[`)
 	for s := range sessionCount(h) {
-		w.put(unlessFirst(s, ",") + quote(h.SessionName(s)))
+		w.print(separatorUnlessFirst(s, ",") + quoteJSON(h.SessionName(s)))
 	}
 	w.printf(`],"exact":%t}`+"\n", h.Exact)
-	for _, node := range nodes {
-		first := &h.Operations[node[0]]
-		w.put(`{"session":` + quote(h.SessionName(first.Session)) + ",")
+	for _, transaction := range transactions {
+		first := &h.Operations[transaction[0]]
+		w.print(`{"session":` + quoteJSON(h.SessionName(first.Session)) + ",")
 		if first.Transaction == 0 {
 			writeJSONFields(w, first)
 		} else {
 			w.printf(`"txn":%d,"ops":[`, first.Transaction)
-			for n, i := range node {
-				w.put(unlessFirst(n, ",") + "{")
+			for n, i := range transaction {
+				w.print(separatorUnlessFirst(n, ",") + "{")
 				writeJSONFields(w, &h.Operations[i])
-				w.put("}")
+				w.print("}")
 			}
-			w.put("]")
+			w.print("]")
 		}
 		if first.Outcome != checker.Acknowledged {
 			w.printf(`,"outcome":%q`, outcomeName(first.Outcome))
 		}
-		w.put("}\n")
+		w.print("}\n")
 	}
 }
 
-func writeJSONFields(w printer, op *checker.Operation) {
+func writeJSONFields(w bufferedPrinter, op *checker.Operation) {
 	orNull := func(version string) string {
 		if version == "" {
 			return "null"
 		}
-		return quote(version)
+		return quoteJSON(version)
 	}
-	w.printf(`"op":%q,"key":%s`, kindName(op.Kind), quote(op.Key))
+	w.printf(`"op":%q,"key":%s`, kindName(op.Kind), quoteJSON(op.Key))
 	if op.Kind == checker.Swap {
-		w.put(`,"expected":` + orNull(op.Expected))
+		w.print(`,"expected":` + orNull(op.Expected))
 	}
 	if op.Kind == checker.ReadList {
-		w.put(`,"list":[`)
+		w.print(`,"list":[`)
 		for i, element := range slices.Collect(op.List.All()) {
-			w.put(unlessFirst(i, ",") + quote(element))
+			w.print(separatorUnlessFirst(i, ",") + quoteJSON(element))
 		}
-		w.put("]")
+		w.print("]")
 	}
 	if op.Kind != checker.ReadList || op.Value != "" {
-		w.put(`,"version":` + orNull(op.Version))
+		w.print(`,"version":` + orNull(op.Version))
 	}
-	for name, text := range details(op) {
+	for name, text := range operationDetails(op) {
 		if name != "start" && name != "end" {
-			text = quote(text)
+			text = quoteJSON(text)
 		}
 		w.printf(",%q:%s", name, text)
 	}

@@ -30,7 +30,7 @@ func specimen(random *rand.Rand) string {
 	h, _ = Adapt(f, h)
 	var b strings.Builder
 	if f == Cobra {
-		w := printer{bufio.NewWriter(&b)}
+		w := bufferedPrinter{bufio.NewWriter(&b)}
 		writeCobra(w, h, h.Transactions(), cobraWriters(h, h.Transactions()), false)
 		_ = w.Flush()
 	} else if err := Write(&b, f, h); err != nil {

@@ -13,8 +13,8 @@ import (
 
 // plumeParser reads lines such as r(key,value,session,transaction).
 type plumeParser struct {
-	in *input
-	numbers
+	in *inputBuffer
+	numericHistoryBuilder
 	sessions map[string]*plumeSession
 	current  *plumeSession // of the last line
 }
@@ -35,10 +35,10 @@ type plumeSession struct {
 	earlier   map[string]bool
 }
 
-func (p *plumeParser) step() error {
+func (p *plumeParser) parseNext() error {
 	line, err := p.in.nextLine()
 	if err != nil {
-		return p.end(err)
+		return p.endInput(err)
 	}
 	if line = skipSpace(line); isComment(line) {
 		return nil
@@ -46,9 +46,9 @@ func (p *plumeParser) step() error {
 	kind, fields, ok := splitPlume(line)
 	if !ok {
 		const expected = "r(KEY,VALUE,SESSION,TRANSACTION) or w(…) with four whole numbers"
-		return p.end(p.in.lineError(fmt.Errorf("%.100q is not %s", line, expected)))
+		return p.endInput(p.in.lineError(fmt.Errorf("%.100q is not %s", line, expected)))
 	}
-	return atLine(p.in.line, p.add(kind, &fields))
+	return withLineNumber(p.in.line, p.addOperation(kind, &fields))
 }
 
 // splitPlume returns the parts of a line.
@@ -71,40 +71,41 @@ func splitPlume(line []byte) (kind checker.Kind, fields [4][]byte, ok bool) {
 	return kind, fields, kind != 0 && len(rest) > 0 && rest[0] == ')' && len(skipSpace(rest[1:])) == 0
 }
 
-func (p *plumeParser) add(kind checker.Kind, fields *[4][]byte) error {
+func (p *plumeParser) addOperation(kind checker.Kind, fields *[4][]byte) error {
 	out, id, s := p.out, fields[3], p.current
 	if s == nil || s.name != string(fields[2]) {
-		s = p.session(fields[2])
+		s = p.sessionNamed(fields[2])
 	}
 	transaction := 0
 	switch {
 	case string(id) == "-1":
-		p.abort(s, p.operation(kind == checker.Write, fields[0], fields[1], p.in.line))
+		p.addAbortedOperation(s, p.newOperation(kind == checker.Write, fields[0], fields[1], p.in.line))
 		return nil
 	case s.id != string(id):
-		if err := p.begin(s, id); err != nil {
+		if err := p.beginTransaction(s, id); err != nil {
 			return err
 		}
 	case s != p.current && !out.whole:
 		return fmt.Errorf("transaction %.100s continues after lines of another one; "+
 			"this history must be read whole, not streamed", id)
 	default:
-		transaction = p.join(s)
+		transaction = p.extendTransaction(s)
 	}
 	p.current = s
 	out.held++
 	out.ops = append(out.ops, checker.Operation{})
 	op := &out.ops[len(out.ops)-1]
 	op.Session, op.Kind, op.Outcome, op.Transaction = s.number, kind, checker.Acknowledged, transaction
-	op.Key, op.Version, op.Line = p.key(fields[0]), out.text(fields[1]), p.in.line
+	op.Key, op.Version, op.Line = p.internKey(fields[0]), out.copyString(fields[1]), p.in.line
 	if !out.whole && op.Version == "0" {
-		return p.settle(op)
+		return p.resolveZeroVersion(op)
 	}
 	return nil
 }
 
-// abort adds an operation of an aborted transaction, as soon as that splits no other transaction.
-func (p *plumeParser) abort(s *plumeSession, op checker.Operation) {
+// addAbortedOperation adds an operation of an aborted transaction. It is held back while adding it would split another
+// transaction.
+func (p *plumeParser) addAbortedOperation(s *plumeSession, op checker.Operation) {
 	op.Session, op.Outcome = s.number, checker.Failed
 	if op.Version == "0" && op.Kind == checker.Read {
 		op.Version = ""
@@ -113,47 +114,48 @@ func (p *plumeParser) abort(s *plumeSession, op checker.Operation) {
 		s = p.current
 	}
 	if s.aborted = append(s.aborted, op); p.current == nil {
-		p.release(s)
+		p.flushTransaction(s)
 	}
 }
 
-// end ends the last transactions, also if the input is cut off.
-func (p *plumeParser) end(err error) error {
+// endInput completes the open transactions when the input ends or is truncated, and returns the error to report.
+func (p *plumeParser) endInput(err error) error {
 	if errors.Is(err, io.EOF) && p.out.allowTruncated && p.out.held > 0 {
-		err = atLine(p.in.line, errLast)
+		err = withLineNumber(p.in.line, errMaybeTruncatedTransaction)
 	}
 	if !errors.Is(err, io.EOF) {
-		p.out.dropHeld()
+		p.out.dropUnfinishedTransaction()
 	}
 	for _, name := range p.out.sessions {
-		p.release(p.sessions[name])
+		p.flushTransaction(p.sessions[name])
 	}
 	return err
 }
 
-// release ends the transaction of the last line, and the latest one of a session.
-func (p *plumeParser) release(s *plumeSession) {
+// flushTransaction marks the transaction of the last line as complete, and adds the aborted operations that were held
+// back for session s.
+func (p *plumeParser) flushTransaction(s *plumeSession) {
 	p.out.ops, p.out.held, s.aborted = append(p.out.ops, s.aborted...), 0, s.aborted[:0]
 }
 
-func (p *plumeParser) session(name []byte) *plumeSession {
+func (p *plumeParser) sessionNamed(name []byte) *plumeSession {
 	s := p.sessions[string(name)]
 	if s == nil {
-		s = &plumeSession{name: string(name), number: p.out.session(name)}
+		s = &plumeSession{name: string(name), number: p.out.sessionNumber(name)}
 		p.sessions[s.name] = s
 	}
 	return s
 }
 
-// begin starts a transaction.
-func (p *plumeParser) begin(s *plumeSession, id []byte) error {
+// beginTransaction starts a transaction.
+func (p *plumeParser) beginTransaction(s *plumeSession, id []byte) error {
 	if p.out.whole || p.current == nil {
-		p.release(s)
+		p.flushTransaction(s)
 	} else {
-		p.release(p.current)
+		p.flushTransaction(p.current)
 	}
 	last := s.id
-	s.id, s.first, s.transaction = p.out.text(id), len(p.out.ops), 0
+	s.id, s.first, s.transaction = p.out.copyString(id), len(p.out.ops), 0
 	ascends := cmp.Or(len(s.id)-len(last), strings.Compare(s.id, last)) > 0
 	if !p.out.whole && !ascends {
 		p.out.warn("the transaction ids of a session do not ascend; an id that recurs is treated as a new transaction")
@@ -177,8 +179,9 @@ func (p *plumeParser) begin(s *plumeSession, id []byte) error {
 	return nil
 }
 
-// join returns the number of the latest transaction of a session, which gets another operation.
-func (p *plumeParser) join(s *plumeSession) int {
+// extendTransaction returns the number of the latest transaction of session s, to which another operation is being
+// added. A transaction gets its number with its second operation.
+func (p *plumeParser) extendTransaction(s *plumeSession) int {
 	if s.transaction == 0 {
 		if !p.out.whole {
 			s.first = len(p.out.ops) - p.out.held
@@ -190,16 +193,16 @@ func (p *plumeParser) join(s *plumeSession) int {
 	return s.transaction
 }
 
-func writePlume(w printer, h checker.History, nodes [][]int) {
-	for id, node := range nodes {
-		for _, i := range node {
+func writePlume(w bufferedPrinter, h checker.History, txns [][]int) {
+	for id, txn := range txns {
+		for _, i := range txn {
 			op := &h.Operations[i]
 			transaction := strconv.Itoa(id)
 			if op.Outcome == checker.Failed {
 				transaction = "-1"
 			}
 			w.printf("%c(%s,%s,%s,%s)\n",
-				op.Kind.String()[0], op.Key, orZero(op.Version), sessionNumber(h, op.Session), transaction)
+				op.Kind.String()[0], op.Key, versionOrZero(op.Version), sessionNumber(h, op.Session), transaction)
 		}
 	}
 }

@@ -11,43 +11,49 @@ import (
 
 // A parser reads one format.
 type parser interface {
-	// step reads a record, and adds its operations to the output. It returns io.EOF after the last one.
-	step() error
+	// parseNext reads a record, and adds its operations to the output. It returns io.EOF after the last one.
+	parseNext() error
 }
 
-// A finisher is a parser that can do better when it sees the whole history.
-type finisher interface {
+// wholeHistoryParser is a parser that can interpret some operations better once the whole history has been read.
+type wholeHistoryParser interface {
 	finish(ops []checker.Operation)
 }
 
 // newParser returns the parser for a format other than Auto.
-func newParser(f Format, in *input, out *output) parser {
+func newParser(f Format, in *inputBuffer, out *parserOutput) parser {
 	switch f {
 	case JSONLines:
 		return newJSONLinesParser(in, out)
 	case EDN, JepsenJSON:
-		return &eventParser{scanner: newScanner(in, f == JepsenJSON), jepsen: newJepsen(out)}
+		return &jepsenEventParser{
+			valueScanner: newValueScanner(in, f == JepsenJSON), jepsenConverter: newJepsenConverter(out),
+		}
 	case JepsenLog:
-		return &logParser{in: in, jepsen: newJepsen(out)}
+		return &jepsenLogParser{in: in, jepsenConverter: newJepsenConverter(out)}
 	case Plume:
-		return &plumeParser{in: in, numbers: newNumbers(out), sessions: make(map[string]*plumeSession)}
+		return &plumeParser{
+			in: in, numericHistoryBuilder: newNumericHistoryBuilder(out), sessions: make(map[string]*plumeSession),
+		}
 	case Text, Auto:
 		return newTextParser(in, out)
 	case AWDIT, DBCop, DBCopJSON, DBCopText, Cobra, Viper:
 	}
-	out.whole = true // these have one session after the other
+	out.whole = true // these formats list one session after the other
 	switch f {
 	case AWDIT:
-		return &awditParser{in: in, numbers: newNumbers(out)}
+		return &awditParser{in: in, numericHistoryBuilder: newNumericHistoryBuilder(out)}
 	case DBCop:
-		return &bincodeParser{in: in, numbers: newNumbers(out)}
+		return &bincodeParser{in: in, numericHistoryBuilder: newNumericHistoryBuilder(out)}
 	case DBCopJSON:
-		return &dbcopJSONParser{scanner: newScanner(in, true), numbers: newNumbers(out)}
+		return &dbcopJSONParser{
+			valueScanner: newValueScanner(in, true), numericHistoryBuilder: newNumericHistoryBuilder(out),
+		}
 	case DBCopText:
-		return &dbcopTextParser{in: in, numbers: newNumbers(out)}
+		return &dbcopTextParser{in: in, numericHistoryBuilder: newNumericHistoryBuilder(out)}
 	default:
 		out.warn("this is the log of one session; to read all sessions, name their directory")
-		return &logsParser{format: f, out: out, log: newSessionLog(f, in, out, "1")}
+		return &sessionLogsParser{format: f, out: out, log: newSessionLogParser(f, in, out, "1")}
 	}
 }
 
@@ -55,7 +61,7 @@ func newParser(f Format, in *input, out *output) parser {
 type Reader struct {
 	format Format
 	parser parser
-	out    output
+	out    parserOutput
 	next   int   // of out.ops
 	begun  bool  // Next has returned an operation
 	err    error // applies after out.ops
@@ -63,7 +69,7 @@ type Reader struct {
 	file   string // within the directory that was opened, if it is one file
 
 	bound int // maximum number of operations in out
-	in    *input
+	in    *inputBuffer
 	size  int64 // of all of in, or 0 if that is unknown
 }
 
@@ -97,7 +103,7 @@ func NewReader(source io.Reader, f Format) (*Reader, error) {
 		return nil, err
 	}
 	r := &Reader{bound: math.MaxInt}
-	if r.in, r.format, err = prepare(source, f); err != nil {
+	if r.in, r.format, err = openInput(source, f); err != nil {
 		return nil, err
 	}
 	if r.in.verbatim {
@@ -150,7 +156,7 @@ func (r *Reader) Next() (checker.Operation, error) {
 		if r.next > 0 {
 			r.out.ops, r.next = r.out.ops[:copy(r.out.ops, r.out.ops[r.next:])], 0
 		}
-		r.step()
+		r.readRecord()
 	}
 	r.next, r.begun = r.next+1, true
 	return r.out.ops[r.next-1], nil
@@ -160,9 +166,9 @@ func (r *Reader) Next() (checker.Operation, error) {
 // last transaction that Next returned is complete.
 func (r *Reader) Buffered() int { return len(r.out.ops) - r.out.held - r.next }
 
-// step lets the parser read a record.
-func (r *Reader) step() {
-	err := r.parser.step()
+// readRecord has the parser read one record, and saves any error in r.err.
+func (r *Reader) readRecord() {
+	err := r.parser.parseNext()
 	if len(r.out.ops)-r.next > r.bound {
 		r.out.ops, r.out.held, r.next, r.err = nil, 0, 0, ErrTooMany
 		return
@@ -170,7 +176,7 @@ func (r *Reader) step() {
 	if err == nil {
 		return
 	}
-	err = inFile(r.file, err)
+	err = withFileName(r.file, err)
 	found := r.begun || r.Buffered() > 0
 	if found && r.out.tolerateTruncation(err) {
 		err = io.EOF
@@ -178,45 +184,45 @@ func (r *Reader) step() {
 	if !found && errors.Is(err, io.EOF) {
 		err = ErrEmpty
 	}
-	r.out.dropHeld()
+	r.out.dropUnfinishedTransaction()
 	r.err = err
 }
 
 // readToEnd reads all records into r.out.
 func (r *Reader) readToEnd() {
 	for r.err == nil {
-		if ops := r.out.ops; len(ops) >= sample && cap(ops)-len(ops) < spare {
-			r.out.ops = append(allocOperations(min(r.estimate(), r.bound)+spare), ops...)
+		if ops := r.out.ops; len(ops) >= estimateSampleSize && cap(ops)-len(ops) < spareOperations {
+			r.out.ops = append(allocOperations(min(r.estimateOperationCount(), r.bound)+spareOperations), ops...)
 		}
-		r.step()
+		r.readRecord()
 	}
 	switch {
 	case !errors.Is(r.err, io.EOF):
 		r.out.ops, r.next = nil, 0
 	case r.out.whole:
-		if f, ok := r.parser.(finisher); ok {
+		if f, ok := r.parser.(wholeHistoryParser); ok {
 			f.finish(r.out.ops)
 		}
 		// Truncation between two records is detectable only in formats with an explicit end.
 		if r.out.cut || r.out.allowTruncated && r.format != DBCop && r.format != DBCopJSON {
-			r.out.dropOrphans()
+			r.out.dropReadsWithoutWrites()
 		}
 	}
 }
 
 const (
-	sample = 4096 // the operations from which the number of all is estimated
-	spare  = 256  // room for the operations of the next record
+	estimateSampleSize = 4096 // operations to read before estimating the total
+	spareOperations    = 256  // room for the operations of the next record
 )
 
-// estimate estimates the total number of operations, so that a long slice is not copied repeatedly.
-func (r *Reader) estimate() int {
+// estimateOperationCount estimates the total number of operations, so that a long slice is not copied repeatedly.
+func (r *Reader) estimateOperationCount() int {
 	have := float64(len(r.out.ops))
 	if r.size <= 0 || r.in.offset() > r.size {
 		return int(2 * have)
 	}
 	all := have * float64(r.size) / float64(r.in.offset())
-	return int(min(max(all+(all-have)/16, 1.125*have), 1024*have)) + sample
+	return int(min(max(all+(all-have)/16, 1.125*have), 1024*have)) + estimateSampleSize
 }
 
 // ReadAll returns the operations that Next has not returned, as a history. If Next was never called, it also handles
@@ -243,7 +249,7 @@ func (r *Reader) Exact() bool { return r.out.exact }
 
 // Warnings returns warnings about the input so far, one sentence each. They describe data that was dropped and
 // assumptions that were made, and should be shown to the user.
-func (r *Reader) Warnings() []string { return r.out.sentences() }
+func (r *Reader) Warnings() []string { return r.out.formatWarnings() }
 
 // Close closes the files that Open opened.
 func (r *Reader) Close() error {

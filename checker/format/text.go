@@ -16,8 +16,8 @@ import (
 
 // textParser reads the format Text.
 type textParser struct {
-	in    *input
-	out   *output
+	in    *inputBuffer
+	out   *parserOutput
 	row   []string
 	open  map[int]*openTransaction // by session
 	spare []checker.Operation      // memory for the next transaction
@@ -32,26 +32,26 @@ type openTransaction struct {
 	ops  []checker.Operation
 }
 
-func newTextParser(in *input, out *output) parser {
+func newTextParser(in *inputBuffer, out *parserOutput) parser {
 	return &textParser{
 		in: in, out: out, open: make(map[int]*openTransaction), appended: make(map[string]int), bracketed: make(map[string]int),
 	}
 }
 
-func (p *textParser) step() error {
+func (p *textParser) parseNext() error {
 	raw, err := p.in.nextLine()
 	if err != nil {
-		return p.end(err)
+		return p.checkOpenTransactions(err)
 	}
 	line := strings.TrimSpace(string(raw))
 	if isTextComment(line) {
 		return nil
 	}
 	if p.in.unterminated && p.out.allowTruncated {
-		return atLine(p.in.line, errUnterminated)
+		return withLineNumber(p.in.line, errUnterminated)
 	}
-	if err := p.add(line); err != nil {
-		return atLine(p.in.line, err)
+	if err := p.parseLine(line); err != nil {
+		return withLineNumber(p.in.line, err)
 	}
 	if last := p.row[len(p.row)-1]; p.in.unterminated && outcomeNamed(last) == 0 {
 		p.out.warnUnterminated(p.in.line)
@@ -62,8 +62,9 @@ func (p *textParser) step() error {
 // isTextComment reports whether a trimmed line is empty or a comment.
 func isTextComment(line string) bool { return strings.Trim(line, ",; \t") == "" || line[0] == '#' }
 
-// end looks for transactions that the end of the input has left open.
-func (p *textParser) end(err error) error {
+// checkOpenTransactions returns a truncation error if err is io.EOF and a transaction is still open. Otherwise it
+// returns err.
+func (p *textParser) checkOpenTransactions(err error) error {
 	if !errors.Is(err, io.EOF) || len(p.open) == 0 {
 		return err
 	}
@@ -71,34 +72,34 @@ func (p *textParser) end(err error) error {
 	for _, t := range p.open {
 		first = min(first, t.line)
 	}
-	return atLine(first, truncatedIn("the transaction that begins here: commit or abort must follow"))
+	return withLineNumber(first, truncationError("the transaction that begins here: commit or abort must follow"))
 }
 
-// add takes a line.
-func (p *textParser) add(line string) (err error) {
+// parseLine parses one line that is neither empty nor a comment.
+func (p *textParser) parseLine(line string) (err error) {
 	if !utf8.ValidString(line) {
 		return errors.New("invalid UTF-8; save the file as UTF-8")
 	}
 	if strings.ContainsFunc(line, func(r rune) bool { return r != '\t' && unicode.IsControl(r) }) {
 		return fmt.Errorf("%.100q has a control character; remove it", line)
 	}
-	if p.row, err = split(p.row, line); err != nil {
+	if p.row, err = splitWords(p.row, line); err != nil {
 		return err
 	}
-	if !hasVerb(p.row) {
+	if !hasOperationWord(p.row) {
 		return fmt.Errorf("the second word of %.100q is not read, write or delete; "+
 			"if this is a header or a comment, start the line with #", line)
 	}
-	session := p.out.session([]byte(p.row[0]))
+	session := p.out.sessionNumber([]byte(p.row[0]))
 	if kindNamed(p.row[1]) == 0 {
-		return p.bracket(session, line)
+		return p.parseTransactionBoundary(session, line)
 	}
 	op := checker.Operation{Session: session, Kind: kindNamed(p.row[1]), Outcome: checker.Acknowledged, Line: p.in.line}
 	if err := parseTextOperation(&op, p.row, line); err != nil {
 		return err
 	}
-	op.Key = p.out.key([]byte(op.Key))
-	if err := p.checkBrackets(&op); err != nil {
+	op.Key = p.out.internKey([]byte(op.Key))
+	if err := p.rejectListReadAsRead(&op); err != nil {
 		return err
 	}
 	t := p.open[session]
@@ -113,8 +114,9 @@ func (p *textParser) add(line string) (err error) {
 	return nil
 }
 
-// checkBrackets finds "read x [1]" where "list x [1]" was meant. It would be a read out of thin air.
-func (p *textParser) checkBrackets(op *checker.Operation) error {
+// rejectListReadAsRead returns an error for "read x [1]" where "list x [1]" was meant, which would otherwise be
+// reported as a read of a value that was never written.
+func (p *textParser) rejectListReadAsRead(op *checker.Operation) error {
 	switch {
 	case op.Kind == checker.Append:
 		p.appended[op.Key] = op.Line
@@ -127,11 +129,11 @@ func (p *textParser) checkBrackets(op *checker.Operation) error {
 		return nil
 	}
 	const advice = "line %d appends to %.100q, so it is a list; write list instead of read"
-	return atLine(p.bracketed[op.Key], fmt.Errorf(advice, p.appended[op.Key], op.Key))
+	return withLineNumber(p.bracketed[op.Key], fmt.Errorf(advice, p.appended[op.Key], op.Key))
 }
 
-// bracket takes a line that begins or ends a transaction.
-func (p *textParser) bracket(session int, line string) error {
+// parseTransactionBoundary parses a begin, commit or abort line.
+func (p *textParser) parseTransactionBoundary(session int, line string) error {
 	verb, outcome, t := strings.ToLower(p.row[1]), checker.Acknowledged, p.open[session]
 	switch {
 	case verb == "commit" && len(p.row) == 3 && outcomeNamed(p.row[2]) != 0:
@@ -150,7 +152,7 @@ func (p *textParser) bracket(session int, line string) error {
 	case t == nil:
 		return fmt.Errorf("%.100q has no transaction to %s; begin must come first", p.row[0], verb)
 	default:
-		p.out.transaction(t.ops, session, outcome)
+		p.out.addTransaction(t.ops, session, outcome)
 		delete(p.open, session)
 		p.spare = t.ops[:0]
 	}
@@ -201,7 +203,7 @@ func parseTextOperation(op *checker.Operation, row []string, line string) error 
 	return checkOperation(op)
 }
 
-// setVersions takes the words between the key and the details.
+// setVersions sets the version, expected version or list of op from the words that follow the key.
 func setVersions(op *checker.Operation, versions []string) error {
 	if op.Kind == checker.ReadList {
 		elements, rest, err := cutList(versions[0])
@@ -281,7 +283,7 @@ func setDetail(op *checker.Operation, word string) (err error) {
 	return err
 }
 
-// parseTime returns nanoseconds.
+// parseTime parses an integer, a duration or an RFC 3339 time, and returns it in nanoseconds.
 func parseTime(text string) (int64, error) {
 	if n, err := strconv.ParseInt(text, 10, 64); err == nil {
 		return n, nil

@@ -13,7 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// kindNamed returns the kind of operations with a name, or 0.
+// kindNamed returns the operation kind with the given name, or 0 if there is none.
 func kindNamed(name string) checker.Kind {
 	switch strings.ToLower(name) {
 	case "read":
@@ -40,7 +40,7 @@ func kindName(kind checker.Kind) string {
 	return kind.String()
 }
 
-// outcomeNamed returns the outcome with a name, or 0.
+// outcomeNamed returns the outcome with the given name, or 0 if there is none.
 func outcomeNamed(name string) checker.Outcome {
 	switch strings.ToLower(name) {
 	case "unknown":
@@ -61,37 +61,38 @@ func outcomeName(outcome checker.Outcome) string {
 	return outcome.String()
 }
 
-// hasVerb reports whether the second word of a row is an operation kind, begin, commit or abort.
-func hasVerb(row []string) bool {
+// hasOperationWord reports whether the second word of a row is an operation kind, begin, commit or abort.
+func hasOperationWord(row []string) bool {
 	return len(row) >= 2 &&
 		(kindNamed(row[1]) != 0 || slices.Contains([]string{"begin", "commit", "abort"}, strings.ToLower(row[1])))
 }
 
-// hasPlainVerb reports whether the second word of a row is read, write or delete.
-func hasPlainVerb(row []string) bool {
+// hasBasicOperationWord reports whether the second word of a row is read, write or delete.
+func hasBasicOperationWord(row []string) bool {
 	return len(row) >= 2 && kindNamed(row[1]) != 0 && kindNamed(row[1]) <= checker.Delete
 }
 
-// split splits a line into words: at the tabs, semicolons or commas around its verb, or else at
+// splitWords splits a line into words: at the tabs, semicolons or commas around its verb, or else at
 // white space. It may use the memory of row.
-func split(row []string, line string) ([]string, error) {
+func splitWords(row []string, line string) ([]string, error) {
 	spaced, spacedErr := splitAtSpace(row[:0], line)
 	for _, comma := range "\t;," {
 		if !strings.ContainsRune(line, comma) {
 			continue
 		}
 		// In "a write k 1,list" the comma is part of the version.
-		row, err := cells(line, comma)
-		if hasPlainVerb(row) || hasVerb(row) && (!hasVerb(spaced) || strings.EqualFold(row[1], spaced[1])) {
+		row, err := splitCSVLine(line, comma)
+		if hasBasicOperationWord(row) ||
+			hasOperationWord(row) && (!hasOperationWord(spaced) || strings.EqualFold(row[1], spaced[1])) {
 			return row, err
 		}
 	}
 	return spaced, spacedErr
 }
 
-// cells splits a line as spreadsheets write it, and leaves out empty cells. With an error it
-// returns those before it.
-func cells(line string, comma rune) ([]string, error) {
+// splitCSVLine splits a line of CSV with the given separator, and omits empty cells. On an error it also returns the
+// cells before it.
+func splitCSVLine(line string, comma rune) ([]string, error) {
 	reader := csv.NewReader(strings.NewReader(line))
 	reader.Comma, reader.TrimLeadingSpace = comma, true
 	row, err := reader.Read()
@@ -104,8 +105,8 @@ func cells(line string, comma rune) ([]string, error) {
 	return slices.DeleteFunc(row, func(cell string) bool { return cell == "" }), err
 }
 
-// splitAtSpace splits a line at white space. A word in quotes is as in Go or JSON. The brackets of
-// a list make one word. With an error it returns the words before it.
+// splitAtSpace splits a line at white space. A quoted word uses the escapes of Go or JSON. A list in brackets counts as
+// one word. On an error it also returns the words before it.
 func splitAtSpace(row []string, line string) ([]string, error) {
 	for line != "" {
 		word, rest, err := line, "", error(nil)
@@ -127,7 +128,7 @@ func splitAtSpace(row []string, line string) ([]string, error) {
 	return row, nil
 }
 
-// cutQuoted returns the word in quotes that a text begins with, and the rest.
+// cutQuoted unquotes the quoted word at the start of text, and returns it and the rest of text.
 func cutQuoted(text string) (word, rest string, err error) {
 	quoted, err := strconv.QuotedPrefix(text)
 	if err != nil {
@@ -137,7 +138,7 @@ func cutQuoted(text string) (word, rest string, err error) {
 	return word, text[len(quoted):], err
 }
 
-// cutList returns the elements in the brackets that a text begins with, and the rest.
+// cutList parses the bracketed list at the start of text, and returns its elements and the rest of text.
 func cutList(text string) (elements []string, rest string, err error) {
 	between := func(r rune) bool { return r == ',' || unicode.IsSpace(r) }
 	rest, ok := strings.CutPrefix(text, "[")
@@ -162,8 +163,8 @@ func cutList(text string) (elements []string, rest string, err error) {
 	return nil, "", fmt.Errorf("%.100q is not a list; write its elements in brackets, as in [1 2]", text)
 }
 
-// word returns a text as one word: in quotes if it needs them.
-func word(text string) string {
+// quoteWordIfNeeded returns text as one word of the text format, quoting it if necessary.
+func quoteWordIfNeeded(text string) string {
 	odd := func(r rune) bool {
 		return r == ' ' || r == utf8.RuneError || !unicode.IsPrint(r) || strings.ContainsRune(`"#,;[]`, r)
 	}

@@ -10,10 +10,10 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-func writeText(w printer, h checker.History, nodes [][]int) {
-	for _, node := range nodes {
-		first := &h.Operations[node[0]]
-		session, outcome := word(h.SessionName(first.Session)), ""
+func writeText(w bufferedPrinter, h checker.History, transactions [][]int) {
+	for _, transaction := range transactions {
+		first := &h.Operations[transaction[0]]
+		session, outcome := quoteWordIfNeeded(h.SessionName(first.Session)), ""
 		if first.Outcome != checker.Acknowledged {
 			outcome = " " + outcomeName(first.Outcome)
 		}
@@ -21,52 +21,52 @@ func writeText(w printer, h checker.History, nodes [][]int) {
 			writeTextLine(w, session, first, outcome)
 			continue
 		}
-		w.put(session + " begin\n")
-		for _, i := range node {
+		w.print(session + " begin\n")
+		for _, i := range transaction {
 			writeTextLine(w, session, &h.Operations[i], "")
 		}
 		if first.Outcome == checker.Failed {
-			w.put(session + " abort\n")
+			w.print(session + " abort\n")
 		} else {
-			w.put(session + " commit" + outcome + "\n")
+			w.print(session + " commit" + outcome + "\n")
 		}
 	}
 }
 
-func writeTextLine(w printer, session string, op *checker.Operation, outcome string) {
+func writeTextLine(w bufferedPrinter, session string, op *checker.Operation, outcome string) {
 	orDash := func(version string) string {
 		if version == "" {
 			return "-"
 		}
-		return word(version)
+		return quoteWordIfNeeded(version)
 	}
-	w.printf("%s %s %s ", session, kindName(op.Kind), word(op.Key))
+	w.printf("%s %s %s ", session, kindName(op.Kind), quoteWordIfNeeded(op.Key))
 	if op.Kind == checker.Swap {
-		w.put(orDash(op.Expected) + " ")
+		w.print(orDash(op.Expected) + " ")
 	}
 	if op.Kind == checker.ReadList {
-		w.put("[")
+		w.print("[")
 		for i, element := range slices.Collect(op.List.All()) {
-			w.put(unlessFirst(i, " ") + word(element))
+			w.print(separatorUnlessFirst(i, " ") + quoteWordIfNeeded(element))
 		}
-		w.put("]")
+		w.print("]")
 	} else {
-		w.put(orDash(op.Version))
+		w.print(orDash(op.Version))
 	}
-	w.put(outcome)
-	for name, text := range details(op) {
-		w.put(" " + word(name+"="+text))
+	w.print(outcome)
+	for name, text := range operationDetails(op) {
+		w.print(" " + quoteWordIfNeeded(name+"="+text))
 	}
-	w.put("\n")
+	w.print("\n")
 }
 
-// isTextVersion reports whether Text can have a name as a version.
+// isTextVersion reports whether the text format can represent version. It reserves "-" and "unknown".
 func isTextVersion(version string) bool {
 	return version != "-" && !strings.EqualFold(version, "unknown")
 }
 
-// details returns the details that an operation has, by the names in detailNames.
-func details(op *checker.Operation) iter.Seq2[string, string] {
+// operationDetails yields the name and text of each optional field that is set in op, in the order of detailNames.
+func operationDetails(op *checker.Operation) iter.Seq2[string, string] {
 	var start, end, stamp string
 	if op.Invoked != 0 || op.Returned != 0 {
 		start, end = strconv.FormatInt(op.Invoked, 10), strconv.FormatInt(op.Returned, 10)

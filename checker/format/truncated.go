@@ -10,12 +10,12 @@ import (
 
 // These errors are returned only with AllowTruncated, since a complete file may end in the same way.
 var (
-	errUnterminated = fmt.Errorf("%w, or its last line has no newline", ErrTruncated)
-	errLast         = fmt.Errorf("%w, or the last transaction ends here", ErrTruncated)
+	errUnterminated              = fmt.Errorf("%w, or its last line has no newline", ErrTruncated)
+	errMaybeTruncatedTransaction = fmt.Errorf("%w, or the last transaction ends here", ErrTruncated)
 )
 
 // tolerateTruncation turns a truncation error into a warning if AllowTruncated was called, and reports whether it did.
-func (o *output) tolerateTruncation(err error) bool {
+func (o *parserOutput) tolerateTruncation(err error) bool {
 	if !o.allowTruncated || !errors.Is(err, ErrTruncated) {
 		return false
 	}
@@ -28,16 +28,16 @@ func (o *output) tolerateTruncation(err error) bool {
 }
 
 // warnUnterminated warns about a last line that has no newline and would also parse if it were truncated.
-func (o *output) warnUnterminated(line int) {
+func (o *parserOutput) warnUnterminated(line int) {
 	o.warn(fmt.Sprintf("line %d has no newline; if the file was truncated, that line may be incomplete", line))
 }
 
-// dropHeld discards the unfinished transaction.
-func (o *output) dropHeld() { o.ops, o.held = o.ops[:len(o.ops)-o.held], 0 }
+// dropUnfinishedTransaction discards the unfinished transaction.
+func (o *parserOutput) dropUnfinishedTransaction() { o.ops, o.held = o.ops[:len(o.ops)-o.held], 0 }
 
-// dropOrphans removes the reads whose writes may have been lost to truncation, since they would look like thin-air
-// reads.
-func (o *output) dropOrphans() {
+// dropReadsWithoutWrites removes the reads whose writes may have been lost to truncation, since they would look like
+// thin-air reads.
+func (o *parserOutput) dropReadsWithoutWrites() {
 	written := make(map[[2]string]bool) // by key and version, or by key and value
 	for i := range o.ops {
 		if op := &o.ops[i]; op.Kind.Writes() {
@@ -52,7 +52,7 @@ func (o *output) dropOrphans() {
 	for i := range o.ops {
 		if op := &o.ops[i]; op.Kind == checker.Swap && op.Outcome != checker.Unmet && lost(op.Key, op.Expected) {
 			op.Kind, op.Expected = checker.Write, ""
-			o.count("read", remark)
+			o.countWarning("read", remark)
 		}
 	}
 	o.ops = slices.DeleteFunc(o.ops, func(op checker.Operation) bool {
@@ -61,7 +61,7 @@ func (o *output) dropOrphans() {
 			orphan = orphan || lost(op.Key, element)
 		}
 		if orphan {
-			o.count("read", remark)
+			o.countWarning("read", remark)
 		}
 		return orphan
 	})

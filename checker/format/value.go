@@ -6,41 +6,43 @@ import (
 	"strconv"
 )
 
-// shape is the type of a value.
-type shape uint8
+// valueKind is the type of a value.
+type valueKind uint8
 
 const (
-	null     shape = iota // nil or null
-	atom                  // a number, a symbol, true or false
-	keyword               // its text omits the colon
-	quoted                // a string
-	sequence              // a vector, a list or an array
-	mapping               // its items alternate between names and values
+	null     valueKind = iota // nil or null
+	atom                      // a number, a symbol, true or false
+	keyword                   // its text omits the colon
+	quoted                    // a string
+	sequence                  // a vector, a list or an array
+	mapping                   // its items alternate between names and values
 	set
 )
 
-// value is a value of EDN or JSON. It is valid until its scanner reads the next record. The methods
-// accept nil, which stands for a value that is not there.
-type value struct {
-	shape shape
+// parsedValue is a value of EDN or JSON. It is valid until its scanner reads the next record. The methods accept nil,
+// which stands for a missing value.
+type parsedValue struct {
+	shape valueKind
 	line  int
 	text  []byte
-	items []value
+	items []parsedValue
 }
 
-func (v *value) isNil() bool      { return v == nil || v.shape == null }
-func (v *value) isScalar() bool   { return v != nil && v.shape >= atom && v.shape <= quoted }
-func (v *value) isSequence() bool { return v != nil && v.shape == sequence }
-func (v *value) isPair() bool     { return v.isSequence() && len(v.items) == 2 }
-func (v *value) isBool() bool     { return v != nil && v.shape == atom && (v.is("true") || v.is("false")) }
+func (v *parsedValue) isNil() bool      { return v == nil || v.shape == null }
+func (v *parsedValue) isScalar() bool   { return v != nil && v.shape >= atom && v.shape <= quoted }
+func (v *parsedValue) isSequence() bool { return v != nil && v.shape == sequence }
+func (v *parsedValue) isPair() bool     { return v.isSequence() && len(v.items) == 2 }
+func (v *parsedValue) isBool() bool {
+	return v != nil && v.shape == atom && (v.isWord("true") || v.isWord("false"))
+}
 
-// is reports whether the value is a word of ASCII, in any letter case, and whether as a keyword or not.
-func (v *value) is(word string) bool {
+// isWord reports whether v is a scalar whose text equals word, ignoring case. A keyword matches without its colon.
+func (v *parsedValue) isWord(word string) bool {
 	return v.isScalar() && len(v.text) == len(word) && (string(v.text) == word || bytes.EqualFold(v.text, []byte(word)))
 }
 
 // item returns an item of a sequence, or nil.
-func (v *value) item(i int) *value {
+func (v *parsedValue) item(i int) *parsedValue {
 	if !v.isSequence() || i >= len(v.items) {
 		return nil
 	}
@@ -48,20 +50,20 @@ func (v *value) item(i int) *value {
 }
 
 // field returns the value with a name in a mapping, or nil.
-func (v *value) field(name string) *value {
+func (v *parsedValue) field(name string) *parsedValue {
 	if v == nil || v.shape != mapping {
 		return nil
 	}
 	for i := 0; i < len(v.items); i += 2 {
-		if v.items[i].is(name) {
+		if v.items[i].isWord(name) {
 			return &v.items[i+1]
 		}
 	}
 	return nil
 }
 
-// integer returns the whole number that the value is.
-func (v *value) integer() (n int64, ok bool) {
+// integer returns the value of v as an integer, and reports whether it is one.
+func (v *parsedValue) integer() (n int64, ok bool) {
 	if v == nil || v.shape != atom {
 		return 0, false
 	}
@@ -69,8 +71,9 @@ func (v *value) integer() (n int64, ok bool) {
 	return n, err == nil
 }
 
-// name returns the value as the name of a key or a version. EDN and JSON give the same names.
-func (v *value) name() []byte {
+// canonicalText returns the text that represents v as a key or version. Equal values give the same text in EDN and
+// JSON.
+func (v *parsedValue) canonicalText() []byte {
 	if v.isScalar() {
 		return v.text
 	}
@@ -78,26 +81,26 @@ func (v *value) name() []byte {
 }
 
 // appendTo appends the value as text. If sorted is true, mappings and sets are in canonical order.
-func (v *value) appendTo(b []byte, sorted bool) []byte {
+func (v *parsedValue) appendTo(b []byte, sorted bool) []byte {
 	switch {
 	case v.isNil():
 		return append(b, "nil"...)
 	case v.isScalar():
-		return append(b, word(string(v.text))...)
+		return append(b, quoteWordIfNeeded(string(v.text))...)
 	}
-	brackets := map[shape][2]string{sequence: {"[", "]"}, mapping: {"{", "}"}, set: {"#{", "}"}}[v.shape]
+	brackets := map[valueKind][2]string{sequence: {"[", "]"}, mapping: {"{", "}"}, set: {"#{", "}"}}[v.shape]
 	b = append(b, brackets[0]...)
 	if sorted && v.shape != sequence {
 		return append(v.appendSorted(b), brackets[1]...)
 	}
 	for i := range v.items {
-		b = v.items[i].appendTo(append(b, unlessFirst(i, " ")...), sorted)
+		b = v.items[i].appendTo(append(b, separatorUnlessFirst(i, " ")...), sorted)
 	}
 	return append(b, brackets[1]...)
 }
 
 // String returns the beginning of the value for a message, without control characters.
-func (v *value) String() string {
+func (v *parsedValue) String() string {
 	text := v.appendTo(nil, false)
 	if short := fmt.Sprintf("%.100s", text); len(short) < len(text) {
 		return short + "…"

@@ -10,46 +10,47 @@ import (
 // transaction. The flag of a write indicates success. The flag of a read is ignored, because the programs that write
 // these logs use it in opposite ways.
 type viperParser struct {
-	*scanner
-	out     *output
+	*valueScanner
+	out     *parserOutput
 	session int
 	ops     []checker.Operation
 }
 
-func (p *viperParser) step() error {
+func (p *viperParser) parseNext() error {
 	if _, err := p.peek(); err != nil {
 		return err
 	}
-	t, err := p.record()
+	t, err := p.readRecord()
 	if err != nil {
 		return err
 	}
 	events := t.field("value")
 	if !events.isSequence() {
-		return atLine(t.line, fmt.Errorf(`%s is not {"value":[…]}`, t))
+		return withLineNumber(t.line, fmt.Errorf(`%s is not {"value":[…]}`, t))
 	}
 	p.ops = p.ops[:0]
 	for i := range events.items {
 		event := &events.items[i]
 		verb, key, version := event.item(0), event.item(1), event.item(2)
-		if !verb.is("r") && !verb.is("w") || !key.isScalar() || !version.isScalar() || len(version.text) == 0 {
-			return atLine(t.line, fmt.Errorf(`%s is not ["r",KEY,VALUE,FLAG] or the same with "w"`, event))
+		if !verb.isWord("r") && !verb.isWord("w") || !key.isScalar() || !version.isScalar() || len(version.text) == 0 {
+			return withLineNumber(t.line, fmt.Errorf(`%s is not ["r",KEY,VALUE,FLAG] or the same with "w"`, event))
 		}
-		op := checker.Operation{Kind: checker.Read, Key: p.out.key(key.text), Version: p.out.text(version.text)}
-		if op.Line = t.line; verb.is("w") {
-			if op.Kind = checker.Write; event.item(3).is("false") {
+		op := checker.Operation{Kind: checker.Read, Key: p.out.internKey(key.text),
+			Version: p.out.copyString(version.text)}
+		if op.Line = t.line; verb.isWord("w") {
+			if op.Kind = checker.Write; event.item(3).isWord("false") {
 				op.Outcome = checker.Failed
 			}
 		}
 		p.ops = append(p.ops, op)
 	}
-	addDBCop(p.out, p.ops, true)
+	addDBCopTransaction(p.out, p.ops, true)
 	return nil
 }
 
 // finishViper infers the initial values, which the logs omit. A key's initial value is the first one that is read but
 // never written.
-func finishViper(out *output, ops []checker.Operation) {
+func finishViper(out *parserOutput, ops []checker.Operation) {
 	written := make(map[[2]string]bool)
 	for i := range ops {
 		if ops[i].Kind == checker.Write {
@@ -64,7 +65,7 @@ func finishViper(out *output, ops []checker.Operation) {
 		}
 		if initial[op.Key] == "" {
 			initial[op.Key] = op.Version
-			out.count("value", "never written, treated as initial: one per key")
+			out.countWarning("value", "never written, treated as initial: one per key")
 		}
 		if op.Version == initial[op.Key] {
 			op.Version = ""

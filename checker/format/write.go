@@ -22,28 +22,28 @@ var ErrUnrepresentable = errors.New("cannot represent")
 // Three things that do not affect a verdict are not preserved: Operation.Line, the interleaving of sessions, and,
 // except in JSONLines, the numbers of sessions and transactions.
 func Write(w io.Writer, f Format, h checker.History) error {
-	f, nodes, err := writable(f, h)
+	f, transactions, err := validateForWriting(f, h)
 	if err != nil {
 		return err
 	}
-	buffer := printer{bufio.NewWriterSize(w, 64<<10)}
+	buffer := bufferedPrinter{bufio.NewWriterSize(w, 64<<10)}
 	switch f {
 	case Text:
-		writeText(buffer, h, nodes)
+		writeText(buffer, h, transactions)
 	case JSONLines:
-		writeJSONLines(buffer, h, nodes)
+		writeJSONLines(buffer, h, transactions)
 	case EDN, JepsenJSON, JepsenLog:
-		writeJepsen(buffer, f, h, nodes)
+		writeJepsen(buffer, f, h, transactions)
 	case Plume:
-		writePlume(buffer, h, nodes)
+		writePlume(buffer, h, transactions)
 	case AWDIT:
-		writeAWDIT(buffer, h, nodes)
+		writeAWDIT(buffer, h, transactions)
 	case DBCop:
-		writeBincode(buffer, h, nodes)
+		writeBincode(buffer, h, transactions)
 	case DBCopJSON:
-		writeDBCopJSON(buffer, h, nodes)
+		writeDBCopJSON(buffer, h, transactions)
 	case DBCopText:
-		writeDBCopText(buffer, h, nodes)
+		writeDBCopText(buffer, h, transactions)
 	case Cobra, Viper, Auto:
 		return fmt.Errorf("a history in the format %s is a directory; name one", f)
 	}
@@ -52,7 +52,7 @@ func Write(w io.Writer, f Format, h checker.History) error {
 
 // WriteDir is Write for the format Cobra, into a directory that is new or empty.
 func WriteDir(path string, f Format, h checker.History) error {
-	f, nodes, err := writable(f, h)
+	f, transactions, err := validateForWriting(f, h)
 	if err != nil {
 		return err
 	}
@@ -67,39 +67,40 @@ func WriteDir(path string, f Format, h checker.History) error {
 	} else if len(entries) > 0 {
 		return errors.New("the directory is not empty; its logs would become part of the history")
 	}
-	writers, writes := cobraWriters(h, nodes), 0
+	writers, writes := cobraWriters(h, transactions), 0
 	for i := range h.Operations {
 		if h.Operations[i].Kind == checker.Write {
 			writes++
 		}
 	}
-	for s, session := range bySession(h, nodes) {
+	for s, session := range transactionsBySession(h, transactions) {
 		name := "T" + strconv.Itoa(s+1) + ".log"
 		file, err := os.Create(filepath.Join(path, name))
 		if err != nil {
-			return inFile(name, err)
+			return withFileName(name, err)
 		}
-		buffer := printer{bufio.NewWriter(file)}
+		buffer := bufferedPrinter{bufio.NewWriter(file)}
 		writeCobra(buffer, h, session, writers, writes > len(writers))
 		if err := errors.Join(buffer.Flush(), file.Close()); err != nil {
-			return inFile(name, err)
+			return withFileName(name, err)
 		}
 	}
 	return nil
 }
 
-// printer writes to a buffer, which keeps the first error for Flush.
-type printer struct{ *bufio.Writer }
+// bufferedPrinter writes to a buffer, which keeps the first error for Flush.
+type bufferedPrinter struct{ *bufio.Writer }
 
-func (p printer) put(text string)                    { _, _ = p.WriteString(text) }
-func (p printer) printf(layout string, parts ...any) { fmt.Fprintf(p, layout, parts...) }
+func (p bufferedPrinter) print(text string)                  { _, _ = p.WriteString(text) }
+func (p bufferedPrinter) printf(layout string, parts ...any) { fmt.Fprintf(p, layout, parts...) }
 
-func (p printer) number(order binary.AppendByteOrder, n uint64) {
+func (p bufferedPrinter) writeUint64(order binary.AppendByteOrder, n uint64) {
 	_, _ = p.Write(order.AppendUint64(p.AvailableBuffer(), n))
 }
 
-// writable returns the transactions of a history, if a format can say all of it.
-func writable(f Format, h checker.History) (Format, [][]int, error) {
+// validateForWriting checks that format f can represent all of h. It returns the canonical name of the format and the
+// transactions of h.
+func validateForWriting(f Format, h checker.History) (Format, [][]int, error) {
 	f, err := Parse(string(f))
 	switch {
 	case err != nil:
@@ -109,38 +110,40 @@ func writable(f Format, h checker.History) (Format, [][]int, error) {
 	case len(h.Operations) == 0:
 		return f, nil, ErrEmpty
 	}
-	nodes := h.Transactions()
-	for _, node := range nodes {
-		for _, i := range node {
+	transactions := h.Transactions()
+	for _, transaction := range transactions {
+		for _, i := range transaction {
 			op := &h.Operations[i]
-			if err := checkWritten(h, op, &h.Operations[node[0]]); err != nil {
-				return f, nil, fmt.Errorf("%s: %w", place(h, i), err)
+			if err := validateWrittenOperation(h, op, &h.Operations[transaction[0]]); err != nil {
+				return f, nil, fmt.Errorf("%s: %w", operationLocation(h, i), err)
 			}
-			if what := unsupported(f, op, len(node) > 1); what != "" {
-				return f, nil, fmt.Errorf("the format %s %w %s, as in %s", f, ErrUnrepresentable, what, place(h, i))
+			if what := unsupportedFeature(f, op, len(transaction) > 1); what != "" {
+				return f, nil, fmt.Errorf("the format %s %w %s, as in %s", f, ErrUnrepresentable, what,
+					operationLocation(h, i))
 			}
 		}
 	}
-	if i := movedToken(h, nodes); i >= 0 {
+	if i := findMovedTokenOrigin(h, transactions); i >= 0 {
 		const what = "which of two overlapping transactions got a token first"
-		return f, nil, fmt.Errorf("the format %s %w %s, as in %s", f, ErrUnrepresentable, what, place(h, i))
+		return f, nil, fmt.Errorf("the format %s %w %s, as in %s", f, ErrUnrepresentable, what, operationLocation(h, i))
 	}
-	if a := newAdapter(f, h, false); a.run() {
+	if a := newHistoryAdapter(f, h, false); a.fitAll() {
 		return f, nil, fmt.Errorf("the format %s %w %s", f, ErrUnrepresentable, a.lost)
 	}
-	return f, nodes, nil
+	return f, transactions, nil
 }
 
-// place names an operation in a message.
-func place(h checker.History, i int) string {
+// operationLocation names an operation in a message.
+func operationLocation(h checker.History, i int) string {
 	if line := h.Operations[i].Line; line > 0 {
 		return "line " + strconv.Itoa(line)
 	}
 	return "operation " + strconv.Itoa(i)
 }
 
-// checkWritten rejects an operation that no reader would accept. first is the first operation of its transaction.
-func checkWritten(h checker.History, op, first *checker.Operation) error {
+// validateWrittenOperation rejects an operation that no reader would accept. first is the first operation of its
+// transaction.
+func validateWrittenOperation(h checker.History, op, first *checker.Operation) error {
 	switch {
 	case op.Kind < checker.Read || op.Kind > checker.ReadList:
 		return errors.New("it has no kind")
@@ -148,7 +151,7 @@ func checkWritten(h checker.History, op, first *checker.Operation) error {
 		return errors.New("it has no outcome")
 	case op.Outcome != first.Outcome:
 		return errors.New("it has a different outcome than its transaction")
-	case !isSession(h, op.Session):
+	case !isValidSessionNumber(h, op.Session):
 		return fmt.Errorf("invalid session number %d; number the sessions from 0 without large gaps", op.Session)
 	case op.Kind != checker.Swap && op.Expected != "", op.Kind != checker.ReadList && op.List != checker.List{},
 		op.Kind == checker.ReadList && op.Version != "":
@@ -162,13 +165,13 @@ func checkWritten(h checker.History, op, first *checker.Operation) error {
 	return checkOperation(op)
 }
 
-// isSession reports whether a number is small enough to have a table of all sessions up to it.
-func isSession(h checker.History, session int) bool {
+// isValidSessionNumber reports whether session is non-negative and small enough to index a table of all sessions.
+func isValidSessionNumber(h checker.History, session int) bool {
 	return session >= 0 && session < len(h.Sessions)+len(h.Operations)+1<<16
 }
 
-// unsupported returns the feature of op that the format cannot represent and Adapt does not remove, or "".
-func unsupported(f Format, op *checker.Operation, inTransaction bool) string {
+// unsupportedFeature returns the feature of op that the format cannot represent and Adapt does not remove, or "".
+func unsupportedFeature(f Format, op *checker.Operation, inTransaction bool) string {
 	can := capabilitiesOf(f)
 	switch {
 	case f == Text && op.Transaction != 0 && op.Outcome != checker.Acknowledged && op.Version == "" &&
@@ -196,12 +199,12 @@ func unsupported(f Format, op *checker.Operation, inTransaction bool) string {
 	return ""
 }
 
-// movedToken returns an operation that is the first one to get its token only when transactions
-// are written one after the other, or -1.
-func movedToken(h checker.History, nodes [][]int) int {
+// findMovedTokenOrigin returns an operation that would wrongly become the first to receive its token if the
+// transactions were written one after the other, or -1 if there is none.
+func findMovedTokenOrigin(h checker.History, transactions [][]int) int {
 	first := make(map[string]int) // by token: the operation that is written first
-	for _, node := range nodes {
-		for _, i := range node {
+	for _, transaction := range transactions {
+		for _, i := range transaction {
 			op := &h.Operations[i]
 			if op.Token == "" || op.Outcome != checker.Acknowledged {
 				continue
@@ -216,11 +219,11 @@ func movedToken(h checker.History, nodes [][]int) int {
 	return -1
 }
 
-// sessionCount returns the number of sessions, with those that have a name and no operation.
+// sessionCount returns the number of sessions, including those that have a name but no operations.
 func sessionCount(h checker.History) int {
 	count := len(h.Sessions)
 	for i := range h.Operations {
-		if s := h.Operations[i].Session; isSession(h, s) {
+		if s := h.Operations[i].Session; isValidSessionNumber(h, s) {
 			count = max(count, s+1)
 		}
 	}
@@ -235,18 +238,18 @@ func sessionNumber(h checker.History, session int) string {
 	return strconv.Itoa(session)
 }
 
-// bySession returns the transactions of each session.
-func bySession(h checker.History, nodes [][]int) [][][]int {
+// transactionsBySession returns the transactions of each session.
+func transactionsBySession(h checker.History, transactions [][]int) [][][]int {
 	sessions := make([][][]int, sessionCount(h))
-	for _, node := range nodes {
-		s := h.Operations[node[0]].Session
-		sessions[s] = append(sessions[s], node)
+	for _, transaction := range transactions {
+		s := h.Operations[transaction[0]].Session
+		sessions[s] = append(sessions[s], transaction)
 	}
 	return sessions
 }
 
-// unlessFirst returns the separator that goes before the item with an index.
-func unlessFirst(i int, separator string) string {
+// separatorUnlessFirst returns separator, or "" if i is 0.
+func separatorUnlessFirst(i int, separator string) string {
 	if i == 0 {
 		return ""
 	}

@@ -33,17 +33,17 @@
 //
 // # Reading order
 //
-//	judge.go         Judge and Check; the limits, and how parts share them
-//	timeline.go      transactions, their times, and the order that times do not show
-//	unversioned.go   matching reads to writes without a version
-//	parts.go         which keys must be searched together
-//	model.go         keys, versions and lists as numbers; the effects of an operation
-//	plan.go          facts derived without a search, mainly about unknown outcomes
-//	search.go        the search from window to window
-//	window.go        one window, as a model for porcupine; bits.go has its sets
-//	moves.go         which steps are worth trying
-//	relaxation.go    weaker forms of a part, used to diagnose a violation
-//	witness.go       the culprit, and the operations needed to show the violation
-//	alternatives.go  the values that the culprit could have read
-//	explain.go       the explanation; format.go has the helpers
+//	judge.go           Judge and Check; the limits, and how parts share them
+//	timeline.go        transactions, their times, and the order that times do not show
+//	unversioned.go     matching reads to writes without a version
+//	partition.go       which keys must be searched together
+//	model.go           keys, versions and lists as numbers; the effects of an operation
+//	plan.go            facts derived without a search, mainly about unknown outcomes
+//	search.go          the search from window to window
+//	window.go          one window, as a model for porcupine; task_set.go has its sets
+//	window_moves.go    which steps are worth trying
+//	relaxation.go      weaker forms of a part, used to diagnose a violation
+//	witness.go         the culprit, and the operations needed to show the violation
+//	explain_values.go  the values that the culprit could have read
+//	explain.go         the explanation; explain_format.go has the helpers
 package linear

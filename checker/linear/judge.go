@@ -25,13 +25,13 @@ const (
 	bytesOfContent   = 160
 )
 
-// stride is the number of new tasks that porcupine gets at a time, so that its sets fit in one word.
-const stride = 32
+// tasksPerWindow is the number of new tasks that porcupine gets at a time, so that its sets fit in one word.
+const tasksPerWindow = 32
 
 // Judge decides whether a history is linearizable. It can be used as checker.Options.Linearizer. A history that is
 // malformed, has no times or exceeds the limits is Undecided, and Reason gives the remedy.
 func Judge(h checker.History, limits checker.Limits) checker.Verdict {
-	return checkHistory(h, limits, stride)
+	return checkHistory(h, limits, tasksPerWindow)
 }
 
 // Check fails a test, with an explanation, unless a history is linearizable. A history that is
@@ -70,41 +70,42 @@ func checkHistory(h checker.History, limits checker.Limits, stride int) checker.
 	j := checkRun{limits: limits, stride: stride, steps: limits.Steps, room: limits.Bytes - bytesInTimeline*n}
 	switch {
 	case len(h.Operations) > limits.Operations:
-		return undecided(fmt.Sprintf("the history has %d operations, and the limit is %d; raise it, or "+
+		return undecidedVerdict(fmt.Sprintf("the history has %d operations, and the limit is %d; raise it, or "+
 			"record a shorter history", n, limits.Operations))
 	case j.room < 0:
-		return undecided(j.outOfMemory(fmt.Sprintf("a history of %d operations", n)))
+		return undecidedVerdict(j.outOfMemoryReason(fmt.Sprintf("a history of %d operations", n)))
 	}
 	t, err := newTimeline(h)
 	if err != nil {
-		return undecided(err.Error())
+		return undecidedVerdict(err.Error())
 	}
-	return t.qualify(j.checkTimeline(t))
+	return t.adjustForUnattributedReads(j.checkTimeline(t))
 }
 
-// checkTimeline checks the whole timeline.
+// checkTimeline decides whether the whole history is linearizable. It checks independent keys separately.
 func (j *checkRun) checkTimeline(t *timeline) checker.Verdict {
-	s := t.byKeys()
-	parts := t.parts(s)
-	if v := j.checkParts(t, parts); !v.OK() || !t.byTies(s) {
+	s := t.groupByKeys()
+	parts := t.splitIntoParts(s)
+	if v := j.checkParts(t, parts); !v.OK() || !t.mergeGroupsByTies(s) {
 		return v
 	}
-	// Each key has an order, but ties may make the orders incompatible. They are compatible if no node needs to take
-	// effect at its very last moment. Keys are searched together only if that fails.
-	if early := t.withEarlyReturns(); early != nil && !slices.ContainsFunc(parts, func(p part) bool {
+	// Each key has a valid order, but orderings between operations with equal times may make these orders incompatible.
+	// They are compatible if no operation needs to take effect exactly at its response time. Keys are searched together
+	// only if that fails.
+	if early := t.withEarlyReturns(); early != nil && !slices.ContainsFunc(parts, func(p historyPart) bool {
 		return j.checkPart(early, p, j.steps/2).status != checker.Holds
 	}) {
-		return verdict(checker.Holds)
+		return newVerdict(checker.Holds)
 	}
-	return j.checkParts(t, t.parts(s))
+	return j.checkParts(t, t.splitIntoParts(s))
 }
 
-// checkParts checks the parts. Each first gets its share of the steps, so that a hard part does not hide a violation
-// in another. The hard parts then get the remaining steps.
-func (j *checkRun) checkParts(t *timeline, parts []part) checker.Verdict {
+// checkParts checks independent parts of the history. Each part first gets its share of the steps, so that a hard part
+// does not hide a violation in another. The hard parts then get the remaining steps.
+func (j *checkRun) checkParts(t *timeline, parts []historyPart) checker.Verdict {
 	type retry struct {
-		part
-		attempt
+		historyPart
+		partResult
 	}
 	var hard []retry
 	nodes := len(t.nodes)
@@ -116,55 +117,55 @@ func (j *checkRun) checkParts(t *timeline, parts []part) checker.Verdict {
 		nodes -= len(p.nodes)
 		switch a := j.checkPart(t, p, share); a.status {
 		case checker.Violated:
-			return j.explain(t, p, a.reached)
+			return j.violationVerdict(t, p, a.reached)
 		case checker.Undecided:
 			hard = append(hard, retry{p, a})
 		case checker.Holds:
 		}
 	}
-	v := verdict(checker.Holds)
+	v := newVerdict(checker.Holds)
 	for _, r := range hard {
 		if !r.full && j.steps > r.steps {
-			r.attempt = j.checkPart(t, r.part, j.steps)
+			r.partResult = j.checkPart(t, r.historyPart, j.steps)
 		}
 		if r.status == checker.Violated {
-			return j.explain(t, r.part, r.reached)
+			return j.violationVerdict(t, r.historyPart, r.reached)
 		}
 		if r.status == checker.Undecided && v.OK() {
-			v = undecided(j.undecidedReason(t, r.part, r.attempt))
+			v = undecidedVerdict(j.undecidedReason(t, r.historyPart, r.partResult))
 		}
 	}
 	return v
 }
 
-// attempt is the result of searching one part.
-type attempt struct {
+// partResult is the result of searching one part.
+type partResult struct {
 	status  checker.Status
 	reached int64 // the responses up to this time have an order
 	steps   int64 // the budget that it was given
 	full    bool  // it ran out of memory
 }
 
-func (j *checkRun) checkPart(t *timeline, p part, steps int64) attempt {
-	m, room := j.model(t, p)
+func (j *checkRun) checkPart(t *timeline, p historyPart, steps int64) partResult {
+	m, room := j.buildModel(t, p)
 	if room < 0 {
-		return attempt{reached: never, full: true}
+		return partResult{reached: beforeAllTimes, full: true}
 	}
 	budget := bounded.Budget{Steps: steps, Bytes: room}
-	status, reached := m.decide(m.tasks, j.stride, &budget)
+	status, reached := m.searchForOrder(m.tasks, j.stride, &budget)
 	j.steps -= steps - max(budget.Steps, 0)
-	return attempt{status: status, reached: reached, steps: steps, full: budget.Bytes < 0}
+	return partResult{status: status, reached: reached, steps: steps, full: budget.Bytes < 0}
 }
 
-// model returns the model of a part and the memory that remains, which is negative if the model does not fit.
-func (j *checkRun) model(t *timeline, p part) (*model, int64) {
+// buildModel returns the model of a part and the memory that remains, which is negative if the model does not fit.
+func (j *checkRun) buildModel(t *timeline, p historyPart) (*partModel, int64) {
 	room := j.room
 	for _, i := range p.nodes {
 		for range t.operations(t.nodes[i]) {
 			room -= bytesInModel
 		}
 	}
-	m := newModel(t, p, room/bytesOfContent)
+	m := newPartModel(t, p, room/bytesOfContent)
 	if m == nil {
 		return nil, -1
 	}
@@ -172,32 +173,34 @@ func (j *checkRun) model(t *timeline, p part) (*model, int64) {
 }
 
 // undecidedReason returns why a part is undecided.
-func (j *checkRun) undecidedReason(t *timeline, p part, a attempt) string {
-	what := "the search for an order of " + t.subject(p)
-	if a.reached != never {
-		what += " beyond " + t.scale(a.reached).Text(a.reached)
+func (j *checkRun) undecidedReason(t *timeline, p historyPart, a partResult) string {
+	what := "the search for an order of " + t.describePart(p)
+	if a.reached != beforeAllTimes {
+		what += " beyond " + t.timeScale(a.reached).Format(a.reached)
 	}
 	if a.full {
-		return j.outOfMemory(what)
+		return j.outOfMemoryReason(what)
 	}
-	return fmt.Sprintf("%s takes more than %d steps; raise the limit on steps, or %s", what, j.limits.Steps, easier)
+	return fmt.Sprintf("%s takes more than %d steps; raise the limit on steps, or %s", what, j.limits.Steps,
+		easierHistoryHint)
 }
 
-const easier = "record a history with fewer clients on a key, fewer timeouts, or a unique value for each write"
+const easierHistoryHint = "record a history with fewer clients on a key, fewer timeouts, or a unique value for each write"
 
-func (j *checkRun) outOfMemory(what string) string {
-	return fmt.Sprintf("%s needs more than %s; raise the limit on memory, or %s", what, size(j.limits.Bytes), easier)
+func (j *checkRun) outOfMemoryReason(what string) string {
+	return fmt.Sprintf("%s needs more than %s; raise the limit on memory, or %s", what, formatBytes(j.limits.Bytes),
+		easierHistoryHint)
 }
 
-func verdict(status checker.Status) checker.Verdict {
+func newVerdict(status checker.Status) checker.Verdict {
 	return checker.Verdict{
 		Level: checker.Linearizable, Status: status,
 		Read: checker.None, Stale: checker.None, Newer: checker.None,
 	}
 }
 
-func undecided(reason string) checker.Verdict {
-	v := verdict(checker.Undecided)
+func undecidedVerdict(reason string) checker.Verdict {
+	v := newVerdict(checker.Undecided)
 	v.Reason = reason
 	return v
 }

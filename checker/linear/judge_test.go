@@ -251,9 +251,9 @@ func TestThinning(t *testing.T) {
 		{1, false, true, "[[1 2]]"},
 		{1, true, false, "[[2]]"},
 	} {
-		s := search{budget: &bounded.Budget{Steps: 100}, width: c.width, optimistic: c.generous}
+		s := windowedSearch{budget: &bounded.Budget{Steps: 100}, width: c.width, optimistic: c.generous}
 		var got [][]int32
-		for _, st := range s.thin([]*configuration{{used: []int32{1, 2, 4}}, {used: []int32{1, 2}}, {used: []int32{2, 3}}}) {
+		for _, st := range s.pruneBoundaryStates([]*boundaryState{{used: []int32{1, 2, 4}}, {used: []int32{1, 2}}, {used: []int32{2, 3}}}) {
 			got = append(got, st.used)
 		}
 		if fmt.Sprint(got) != c.want || s.lossy != c.blurred {

@@ -8,11 +8,11 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/bounded"
 )
 
-// diagnoser explains a violation by checking relaxations of a part. If a relaxation has no order, the part has none
-// either.
-type diagnoser struct {
+// violationDiagnoser explains a violation by checking relaxations, which are weaker forms of the violating part of the
+// history. If a relaxation is not linearizable, neither is the part.
+type violationDiagnoser struct {
 	*timeline
-	*model
+	*partModel
 	stride      int
 	steps, room int64
 	responses   []int32 // the tasks that returned, in response order
@@ -24,17 +24,17 @@ type diagnoser struct {
 // its interval.
 type relaxation struct {
 	last    int // an index into responses
-	kept    func(*task) bool
-	effects []effect // of the last task, if they are not its own
-	waived  []int32  // operations whose demands do not count
+	kept    func(*searchTask) bool
+	effects []keyEffect // of the last task, if they are not its own
+	waived  []int32     // operations whose reads are ignored
 }
 
-func (q relaxation) waives(e effect) bool { return slices.Contains(q.waived, e.operation) }
+func (q relaxation) ignoresRead(e keyEffect) bool { return slices.Contains(q.waived, e.operation) }
 
-func everything(*task) bool { return true }
+func keepAllTasks(*searchTask) bool { return true }
 
-func newDiagnoser(t *timeline, m *model, stride int, steps, room int64) *diagnoser {
-	in := &diagnoser{timeline: t, model: m, stride: stride, steps: steps, room: room}
+func newViolationDiagnoser(t *timeline, m *partModel, stride int, steps, room int64) *violationDiagnoser {
+	in := &violationDiagnoser{timeline: t, partModel: m, stride: stride, steps: steps, room: room}
 	for i := range m.tasks {
 		if m.tasks[i].mode != unknown {
 			in.responses = append(in.responses, int32(i))
@@ -49,65 +49,71 @@ func newDiagnoser(t *timeline, m *model, stride int, steps, room int64) *diagnos
 }
 
 // responseAt returns the task with the given rank among the responses.
-func (in *diagnoser) responseAt(rank int) *task { return &in.tasks[in.responses[rank]] }
+func (in *violationDiagnoser) responseAt(rank int) *searchTask { return &in.tasks[in.responses[rank]] }
 
-// known returns the tasks that had been called by the time of the response with rank last.
-func (in *diagnoser) known(last int) []task {
-	return in.tasks[:firstOf(0, len(in.tasks), func(i int) bool { return in.tasks[i].call > in.responseAt(last).ret })]
+// tasksCalledBy returns the tasks that had been called by the time of the response with rank last.
+func (in *violationDiagnoser) tasksCalledBy(last int) []searchTask {
+	return in.tasks[:exponentialSearch(0, len(in.tasks),
+		func(i int) bool { return in.tasks[i].call > in.responseAt(last).ret })]
 }
 
-func (in *diagnoser) hasReturned(t *task, last int) bool { return int(in.rank[t.id]) <= last }
+func (in *violationDiagnoser) hasReturned(t *searchTask, last int) bool {
+	return int(in.rank[t.id]) <= last
+}
 
-func (in *diagnoser) operation(e effect) *checker.Operation {
+func (in *violationDiagnoser) operationOf(e keyEffect) *checker.Operation {
 	return &in.history.Operations[e.operation]
 }
 
-// run checks a relaxation. It spends at most half of the remaining steps, so that a hard one leaves some for others.
-func (in *diagnoser) run(q relaxation) checker.Status {
+// checkRelaxation checks a relaxation. It spends at most half of the remaining steps, so that a hard one leaves some
+// for others.
+func (in *violationDiagnoser) checkRelaxation(q relaxation) checker.Status {
 	steps := in.steps / 2
 	if steps < int64(len(in.tasks)) {
 		return checker.Undecided
 	}
 	budget := bounded.Budget{Steps: steps - int64(len(in.tasks)), Bytes: in.room}
-	status, _ := in.decide(in.tasksFor(q), in.stride, &budget)
+	status, _ := in.searchForOrder(in.tasksFor(q), in.stride, &budget)
 	in.steps -= steps - max(budget.Steps, 0)
 	return status
 }
 
-func (in *diagnoser) violated(q relaxation) bool { return in.run(q) == checker.Violated }
+func (in *violationDiagnoser) isViolated(q relaxation) bool {
+	return in.checkRelaxation(q) == checker.Violated
+}
 
 // tasksFor returns the tasks of a relaxation.
-func (in *diagnoser) tasksFor(q relaxation) []task {
-	known := in.known(q.last)
-	start := forever // the first call that is kept
-	if i := firstKept(known, q.kept); i >= 0 {
+func (in *violationDiagnoser) tasksFor(q relaxation) []searchTask {
+	known := in.tasksCalledBy(q.last)
+	start := afterAllTimes // the first call that is kept
+	if i := indexOfFirstKept(known, q.kept); i >= 0 {
 		start = known[i].call
 	}
-	register := in.keys == 1 && !slices.ContainsFunc(known, func(t task) bool {
-		return slices.ContainsFunc(t.effects, func(e effect) bool { return e.verb == add })
+	register := in.keys == 1 && !slices.ContainsFunc(known, func(t searchTask) bool {
+		return slices.ContainsFunc(t.effects, func(e keyEffect) bool { return e.kind == add })
 	})
 	offered := make([]bool, 2*len(in.last))
-	tasks := make([]task, 0, len(known))
+	tasks := make([]searchTask, 0, len(known))
 	for i := range known {
 		t, kept, answered := known[i], q.kept(&known[i]), in.hasReturned(&known[i], q.last)
-		if (!kept || !answered) && !t.writes() {
+		if (!kept || !answered) && !t.hasWrite() {
 			continue
 		}
 		switch {
 		case !answered:
-			t.mode, t.ret = unknown, forever
-			t.effects = without(t.effects, func(e effect) bool { return !in.operation(e).Kind.Writes() })
+			t.mode, t.ret = unknown, afterAllTimes
+			t.effects = copyWithout(t.effects, func(e keyEffect) bool { return !in.operationOf(e).Kind.Writes() })
 		case !kept:
 			t.mode = possible
 		case t.id == in.responses[q.last] && q.effects != nil:
 			t.effects = q.effects
 		}
-		t.effects = without(t.effects, func(e effect) bool { return !e.writes() && (!kept || q.waives(e)) })
+		t.effects = copyWithout(t.effects, func(e keyEffect) bool { return !e.isWrite() && (!kept || q.ignoresRead(e)) })
 		if len(t.effects) == 0 {
 			continue
 		}
 		if t.after = nil; kept {
-			t.after = in.keptBefore(&known[i], q)
+			t.after = in.keptPredecessors(&known[i], q)
 		}
 		if register && t.mode == possible && t.ret < start {
 			// Only the last write before the kept tasks matters, so one per content is enough.
@@ -122,11 +128,12 @@ func (in *diagnoser) tasksFor(q relaxation) []task {
 	return tasks
 }
 
-// keptBefore returns the kept tasks that are tied before a task, also over others of its session.
-func (in *diagnoser) keptBefore(t *task, q relaxation) (before []int32) {
-	session := func(t *task) int { return in.operation(t.effects[0]).Session }
+// keptPredecessors returns the tasks that relaxation q keeps and that must precede t, either directly or through
+// omitted tasks of t's session.
+func (in *violationDiagnoser) keptPredecessors(t *searchTask, q relaxation) (before []int32) {
+	session := func(t *searchTask) int { return in.operationOf(t.effects[0]).Session }
 	lost := func(id int32) bool { return !in.hasReturned(&in.tasks[id], q.last) || !q.kept(&in.tasks[id]) }
-	before = without(t.after, lost)
+	before = copyWithout(t.after, lost)
 	for {
 		at := slices.IndexFunc(t.after, func(id int32) bool {
 			return id < t.id && session(&in.tasks[id]) == session(t)
@@ -143,7 +150,7 @@ func (in *diagnoser) keptBefore(t *task, q relaxation) (before []int32) {
 	}
 }
 
-func firstKept(tasks []task, kept func(*task) bool) int {
+func indexOfFirstKept(tasks []searchTask, kept func(*searchTask) bool) int {
 	for i := range tasks {
 		if kept(&tasks[i]) {
 			return i
@@ -152,17 +159,17 @@ func firstKept(tasks []task, kept func(*task) bool) int {
 	return -1
 }
 
-// without is like slices.DeleteFunc, but does not modify its argument.
-func without[E any](all []E, unwanted func(E) bool) []E {
+// copyWithout is like slices.DeleteFunc, but does not modify its argument.
+func copyWithout[E any](all []E, unwanted func(E) bool) []E {
 	if !slices.ContainsFunc(all, unwanted) {
 		return all
 	}
 	return slices.DeleteFunc(slices.Clone(all), unwanted)
 }
 
-// firstOf returns the first number in [from, to) for which the monotone predicate holds, or to. It uses exponential
-// search, trying numbers near from first.
-func firstOf(from, to int, holds func(int) bool) int {
+// exponentialSearch returns the first number in [from, to) for which the monotone predicate holds, or to. It uses
+// exponential search, trying numbers near from first.
+func exponentialSearch(from, to int, holds func(int) bool) int {
 	for leap := 1; from < to; leap = min(2*leap, to) {
 		try := from + min(leap-1, (to-from)/2)
 		if holds(try) {

@@ -8,45 +8,50 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/bounded"
 )
 
-// configuration is one possible state at a cut, the boundary between two windows.
-type configuration struct {
-	held []content // by key
-	done []int32   // the open tasks that have to take effect and did, ascending
-	used []int32   // the open optional tasks that took effect, ascending
+// boundaryState is one possible state of the search at a cut, which is the boundary between two search windows.
+type boundaryState struct {
+	held []keyContent // by key
+	done []int32      // the open tasks that have to take effect and did, ascending
+	used []int32      // the open optional tasks that took effect, ascending
 }
 
-func (s *configuration) bytes() int64 { return 160 + 9*int64(len(s.held)+len(s.done)+len(s.used)) }
+func (s *boundaryState) estimatedBytes() int64 {
+	return 160 + 9*int64(len(s.held)+len(s.done)+len(s.used))
+}
 
-// search goes through a plan from cut to cut.
-type search struct {
-	*plan
+// windowedSearch searches for a linearization one time window at a time, carrying all possible states from each window
+// into the next.
+type windowedSearch struct {
+	*searchPlan
 	budget *bounded.Budget
 	stride int // how many new tasks a window has
 
-	// There can be very many configurations that differ only in the optional tasks that they used. Only width of them
+	// There can be very many boundary states that differ only in the optional tasks that they used. Only width of them
 	// pass a cut. The others are dropped, which may miss orders. An optimistic search instead merges them by marking
 	// tasks as unused again, which may find orders that do not exist.
 	width      int
 	optimistic bool
-	lossy      bool // configurations have been dropped
+	lossy      bool // boundary states have been dropped
 
-	open           []task // called before the cut, and not over
-	configurations []*configuration
-	reached        int64 // the last cut with a configuration
+	open           []searchTask // called before the cut, and not finished
+	boundaryStates []*boundaryState
+	reached        int64 // the last cut with a possible state
 
 	taskSlot, keySlot []int32 // the indices of tasks and keys in the window, or -1
 }
 
-// decide determines whether tasks, which it modifies, have an order. If not, the responses up to the time reached
-// have one.
-func (m *model) decide(tasks []task, stride int, budget *bounded.Budget) (_ checker.Status, reached int64) {
-	p := newPlan(m, tasks, budget)
+// searchForOrder determines whether tasks, which it modifies, are linearizable. If they are not, the responses up to
+// the time reached still are.
+func (m *partModel) searchForOrder(
+	tasks []searchTask, stride int, budget *bounded.Budget,
+) (_ checker.Status, reached int64) {
+	p := newSearchPlan(m, tasks, budget)
 	for width := 1; ; width *= 4 {
-		s := search{plan: p, budget: budget, stride: stride, width: width}
-		found := s.run()
+		s := windowedSearch{searchPlan: p, budget: budget, stride: stride, width: width}
+		found := s.findOrder()
 		if !found && s.lossy && !budget.Spent() {
-			g := search{plan: p, budget: budget, stride: stride, width: width, optimistic: true}
-			if g.run() {
+			g := windowedSearch{searchPlan: p, budget: budget, stride: stride, width: width, optimistic: true}
+			if g.findOrder() {
 				continue
 			}
 		}
@@ -54,87 +59,87 @@ func (m *model) decide(tasks []task, stride int, budget *bounded.Budget) (_ chec
 		case budget.Spent():
 			return checker.Undecided, s.reached
 		case found:
-			return checker.Holds, forever
+			return checker.Holds, afterAllTimes
 		}
 		return checker.Violated, s.reached
 	}
 }
 
-// run reports whether it found an order.
-func (s *search) run() bool {
+// findOrder searches all windows in turn, and reports whether it found a linearization.
+func (s *windowedSearch) findOrder() bool {
 	s.taskSlot = slices.Repeat([]int32{-1}, len(s.tasks))
 	s.keySlot = slices.Repeat([]int32{-1}, int(s.keys))
-	start := &configuration{held: make([]content, s.keys)}
+	start := &boundaryState{held: make([]keyContent, s.keys)}
 	for key := range s.keys {
-		start.held[key] = initial(key)
+		start.held[key] = initialContent(key)
 	}
-	s.configurations, s.reached = []*configuration{start}, never
+	s.boundaryStates, s.reached = []*boundaryState{start}, beforeAllTimes
 	room := s.budget.Bytes
-	for rest := s.todo; len(rest) > 0 && len(s.configurations) > 0; {
+	for rest := s.todo; len(rest) > 0 && len(s.boundaryStates) > 0; {
 		n := s.stride
-		if slices.ContainsFunc(s.open, func(t task) bool { return t.optional() }) {
-			n = max(1, n/8) // configurations are pruned only at cuts
+		if slices.ContainsFunc(s.open, func(t searchTask) bool { return t.isOptional() }) {
+			n = max(1, n/8) // boundary states are pruned only at cuts
 		}
 		for n = min(n, len(rest)); n < len(rest) && rest[n].call == rest[n-1].call; {
 			n++
 		}
-		cut := forever
+		cut := afterAllTimes
 		if n < len(rest) {
 			cut = rest[n].call - 1
 		}
 		s.open, rest = append(s.open, rest[:n]...), rest[n:]
-		s.configurations = s.thin(s.cross(cut))
+		s.boundaryStates = s.pruneBoundaryStates(s.searchWindowUpTo(cut))
 		if s.budget.Spent() {
 			return false
 		}
 		s.budget.Bytes = room
-		for _, st := range s.configurations {
-			s.budget.Bytes -= st.bytes()
+		for _, st := range s.boundaryStates {
+			s.budget.Bytes -= st.estimatedBytes()
 		}
-		if len(s.configurations) > 0 {
+		if len(s.boundaryStates) > 0 {
 			s.reached = cut
-			s.retire(cut)
+			s.dropFinishedTasks(cut)
 		}
 	}
 	s.budget.Bytes = room
-	return len(s.configurations) > 0
+	return len(s.boundaryStates) > 0
 }
 
-// retire closes the tasks that are over at a cut.
-func (s *search) retire(cut int64) {
-	s.open = slices.DeleteFunc(s.open, func(t task) bool {
-		if t.ret <= cut || !t.optional() {
+// dropFinishedTasks removes from s.open the tasks that can no longer take effect after the time cut.
+func (s *windowedSearch) dropFinishedTasks(cut int64) {
+	s.open = slices.DeleteFunc(s.open, func(t searchTask) bool {
+		if t.ret <= cut || !t.isOptional() {
 			return t.ret <= cut
 		}
-		if !s.hopeless(&t, cut) && slices.ContainsFunc(s.configurations, func(st *configuration) bool {
+		if !s.canNeverTakeEffect(&t, cut) && slices.ContainsFunc(s.boundaryStates, func(st *boundaryState) bool {
 			_, used := slices.BinarySearch(st.used, t.id)
 			return !used
 		}) {
 			return false
 		}
-		for _, st := range s.configurations {
+		for _, st := range s.boundaryStates {
 			st.used = slices.DeleteFunc(st.used, func(id int32) bool { return id == t.id })
 		}
 		return true
 	})
 }
 
-// hopeless reports whether t begins by demanding a version that can never appear again.
-func (s *search) hopeless(t *task, cut int64) bool {
+// canNeverTakeEffect reports whether t starts by reading a version that its key can never hold again.
+func (s *windowedSearch) canNeverTakeEffect(t *searchTask, cut int64) bool {
 	e := t.effects[0]
-	return e.verb == findVersion && s.facts[e.content].written <= cut &&
-		!slices.ContainsFunc(s.configurations, func(st *configuration) bool { return e.finds(st.held[e.key]) })
+	return e.kind == findVersion && s.facts[e.content].written <= cut &&
+		!slices.ContainsFunc(s.boundaryStates, func(st *boundaryState) bool { return e.isSatisfiedBy(st.held[e.key]) })
 }
 
-// thin drops each configuration that equals another except for having used more optional tasks, and enforces the
-// width.
-func (s *search) thin(all []*configuration) []*configuration {
+// pruneBoundaryStates drops each state that equals another except for having used more optional tasks. It keeps at most
+// s.width states that differ only in those tasks.
+func (s *windowedSearch) pruneBoundaryStates(all []*boundaryState) []*boundaryState {
 	if len(all) < 2 {
 		return all
 	}
-	slices.SortStableFunc(all, func(a, b *configuration) int { return len(a.used) - len(b.used) })
-	var kept []*configuration
-	alike := make(map[string][]*configuration)
+	slices.SortStableFunc(all, func(a, b *boundaryState) int { return len(a.used) - len(b.used) })
+	var kept []*boundaryState
+	alike := make(map[string][]*boundaryState)
 	var key []byte
 	for _, st := range all {
 		key = appendNumbers(appendNumbers(key[:0], st.held), st.done)
@@ -143,7 +148,7 @@ func (s *search) thin(all []*configuration) []*configuration {
 			return nil
 		}
 		switch {
-		case slices.ContainsFunc(others, func(o *configuration) bool { return subset(o.used, st.used) }):
+		case slices.ContainsFunc(others, func(o *boundaryState) bool { return isSortedSubset(o.used, st.used) }):
 		case len(others) < s.width:
 			alike[string(key)], kept = append(others, st), append(kept, st)
 		case s.optimistic:
@@ -156,8 +161,8 @@ func (s *search) thin(all []*configuration) []*configuration {
 	return kept
 }
 
-// subset reports whether one ascending list is within another.
-func subset(a, b []int32) bool {
+// isSortedSubset reports whether one ascending list is within another.
+func isSortedSubset(a, b []int32) bool {
 	for _, id := range b {
 		if len(a) > 0 && a[0] == id {
 			a = a[1:]

@@ -8,37 +8,39 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// The moments before and after all others.
+// Sentinel times that are earlier and later than every real time.
 const (
-	never   int64 = math.MinInt64
-	forever int64 = math.MaxInt64
+	beforeAllTimes int64 = math.MinInt64
+	afterAllTimes  int64 = math.MaxInt64
 )
 
 // node is a transaction or a standalone operation.
 type node struct {
-	call, ret int64 // ret is forever if there was no response
+	call, ret int64 // ret is afterAllTimes if there was no response
 	first     int32 // its first operation
 }
 
-// tie orders two nodes whose times alone do not: the first returned at exactly the time at which the second was sent.
-type tie struct{ from, to int32 }
+// equalTimeOrder, or tie, orders two nodes whose times alone do not: the first returned at exactly the time at which
+// the second was sent.
+type equalTimeOrder struct{ from, to int32 }
 
-// timeline is the nodes of a history that can matter, and their order.
+// timeline holds the transactions of a history that observe or may change data, with their times and ordering.
 type timeline struct {
 	history     checker.History
 	nodes       []node
 	next        []int32 // by operation: the next one of its transaction, or 0
-	ties        []tie
+	ties        []equalTimeOrder
 	unversioned *unversionedWrites
 }
 
-// newTimeline fails if the history is malformed, or if its times are missing or cannot be right.
+// newTimeline builds the timeline of h. It returns an error if the history is malformed, or if its times are missing or
+// inconsistent.
 func newTimeline(h checker.History) (*timeline, error) {
 	t := &timeline{history: h, next: make([]int32, len(h.Operations)), unversioned: newUnversionedWrites(h)}
-	if err := t.gather(); err != nil {
+	if err := t.groupIntoNodes(); err != nil {
 		return nil, err
 	}
-	if err := t.time(); err != nil {
+	if err := t.assignTimes(); err != nil {
 		return nil, err
 	}
 	if err := t.orderSessions(); err != nil {
@@ -56,15 +58,15 @@ func (t *timeline) operations(n node) iter.Seq2[int32, *checker.Operation] {
 	}
 }
 
-func (t *timeline) head(n node) *checker.Operation { return &t.history.Operations[n.first] }
+func (t *timeline) firstOperation(n node) *checker.Operation { return &t.history.Operations[n.first] }
 
-// counts reports whether an operation observes or may change anything.
-func counts(op *checker.Operation) bool {
+// isRelevant reports whether an operation observes or may change anything.
+func isRelevant(op *checker.Operation) bool {
 	return op.Outcome == checker.Acknowledged || op.Outcome != checker.Failed && op.Kind.Writes()
 }
 
-// gather joins operations into nodes.
-func (t *timeline) gather() error {
+// groupIntoNodes joins operations into nodes.
+func (t *timeline) groupIntoNodes() error {
 	all := t.history.Operations
 	t.nodes = make([]node, 0, len(all))
 	latest := make(map[int]int) // by session
@@ -90,56 +92,56 @@ func (t *timeline) gather() error {
 			t.nodes = append(t.nodes, node{first: int32(i)})
 		}
 		if fault != "" {
-			return fmt.Errorf("the history is malformed: %s %s", t.place(int32(i)), fault)
+			return fmt.Errorf("the history is malformed: %s %s", t.operationLocation(int32(i)), fault)
 		}
 	}
 	return nil
 }
 
-// time sets the times of the nodes, and drops those that neither observe nor change anything.
-func (t *timeline) time() error {
+// assignTimes sets the times of the nodes, and drops those that neither observe nor change anything.
+func (t *timeline) assignTimes() error {
 	kept := t.nodes[:0]
 	for _, n := range t.nodes {
-		n.call, n.ret = forever, never
+		n.call, n.ret = afterAllTimes, beforeAllTimes
 		matters := false
 		for _, op := range t.operations(n) {
-			matters = matters || counts(op) && (op.Outcome != checker.Unmet || op.Kind == checker.Swap)
+			matters = matters || isRelevant(op) && (op.Outcome != checker.Unmet || op.Kind == checker.Swap)
 			if op.Invoked != 0 || op.Returned != 0 {
 				n.call, n.ret = min(n.call, op.Invoked), max(n.ret, op.Returned)
 			}
 		}
-		untimed := n.call == forever && n.ret == never
+		untimed := n.call == afterAllTimes && n.ret == beforeAllTimes
 		switch {
 		case !matters:
 			continue
-		case t.head(n).Outcome == checker.Indeterminate:
-			if n.ret = forever; untimed {
+		case t.firstOperation(n).Outcome == checker.Indeterminate:
+			if n.ret = afterAllTimes; untimed {
 				n.call = 0
 			}
 		case untimed:
 			return fmt.Errorf("%s has no times; record the start and end time of each operation",
-				t.place(n.first))
+				t.operationLocation(n.first))
 		case n.ret < n.call && n.ret == 0:
 			return fmt.Errorf("%s has a start but no end; record its end time, or that its outcome "+
-				"is unknown", t.place(n.first))
+				"is unknown", t.operationLocation(n.first))
 		case n.ret < n.call:
-			return fmt.Errorf("%s returned before it was sent; %s", t.place(n.first), oneClock)
+			return fmt.Errorf("%s returned before it was sent; %s", t.operationLocation(n.first), singleClockHint)
 		default:
-			n.ret = min(max(n.ret, never+2), forever-1)
+			n.ret = min(max(n.ret, beforeAllTimes+2), afterAllTimes-1)
 		}
-		n.call = min(max(n.call, never+2), forever-1)
+		n.call = min(max(n.call, beforeAllTimes+2), afterAllTimes-1)
 		kept = append(kept, n)
 	}
 	t.nodes = kept
 	return nil
 }
 
-const oneClock = "take all times from one clock that never goes back"
+const singleClockHint = "take all times from one clock that never goes back"
 
-// order notes that one node comes before another, and reports whether their times agree.
-func (t *timeline) order(from, to int32) bool {
+// addOrdering records that node from precedes node to, and reports whether their times are consistent with that.
+func (t *timeline) addOrdering(from, to int32) bool {
 	if t.nodes[from].ret == t.nodes[to].call {
-		t.ties = append(t.ties, tie{from, to})
+		t.ties = append(t.ties, equalTimeOrder{from, to})
 	}
 	return t.nodes[from].ret <= t.nodes[to].call
 }
@@ -147,13 +149,14 @@ func (t *timeline) order(from, to int32) bool {
 func (t *timeline) orderSessions() error {
 	answered := make(map[int]int32) // by session: its latest node with a response
 	for i, n := range t.nodes {
-		session := t.head(n).Session
-		if before, known := answered[session]; known && !t.order(before, int32(i)) {
+		session := t.firstOperation(n).Session
+		if before, known := answered[session]; known && !t.addOrdering(before, int32(i)) {
 			return fmt.Errorf("the times contradict the order of session %s: %s was sent before %s "+
 				"returned; put overlapping requests in separate sessions, and %s",
-				t.session(n.first), t.place(n.first), t.place(t.nodes[before].first), oneClock)
+				t.sessionName(n.first), t.operationLocation(n.first), t.operationLocation(t.nodes[before].first),
+				singleClockHint)
 		}
-		if n.ret != forever {
+		if n.ret != afterAllTimes {
 			answered[session] = int32(i)
 		}
 	}
@@ -188,9 +191,9 @@ func (t *timeline) orderTokens() error {
 	for i, n := range t.nodes {
 		for at, op := range t.operations(n) {
 			g, used := givers[op.After]
-			if used && g.operation != math.MaxInt32 && g.node != int32(i) && !t.order(g.node, int32(i)) {
+			if used && g.operation != math.MaxInt32 && g.node != int32(i) && !t.addOrdering(g.node, int32(i)) {
 				return fmt.Errorf("the times contradict a token: %s was sent with %s before %s got it; %s",
-					t.place(at), quote(op.After), t.place(g.operation), oneClock)
+					t.operationLocation(at), quoteTruncated(op.After), t.operationLocation(g.operation), singleClockHint)
 			}
 		}
 	}

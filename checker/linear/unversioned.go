@@ -6,21 +6,21 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// keyed is a version or a value of a key.
-type keyed struct{ key, text string }
+// keyedText is a version or a value of a key.
+type keyedText struct{ key, text string }
 
 // unversionedWrites matches the versions that no write has with the writes whose version the client never learned.
 // See checker.Operation.Version for the rule. It is empty if the history is Exact.
 type unversionedWrites struct {
-	writes   map[keyed][]int32  // by key and value; "" has all
-	blank    map[string]int32   // by key: the first of them without a value
-	named    map[keyed]bool     // the versions of the other writes of those keys
-	values   map[keyed][]string // by version: the values that acknowledged reads had with it, at most two
-	versions map[keyed]int      // by key and value: how many were definitely read; "" has all
+	writes   map[keyedText][]int32  // by key and value; "" has all
+	blank    map[string]int32       // by key: the first of them without a value
+	named    map[keyedText]bool     // the versions of the other writes of those keys
+	values   map[keyedText][]string // by version: the values that acknowledged reads had with it, at most two
+	versions map[keyedText]int      // by key and value: how many were definitely read; "" has all
 }
 
-// found returns the version that a read or swap found, and its value if known.
-func found(op *checker.Operation) (version, value string) {
+// versionAndValueRead returns the version that a read or swap found, and its value if known.
+func versionAndValueRead(op *checker.Operation) (version, value string) {
 	switch op.Kind {
 	case checker.Read:
 		return op.Version, op.Value
@@ -33,8 +33,8 @@ func found(op *checker.Operation) (version, value string) {
 
 func newUnversionedWrites(h checker.History) *unversionedWrites {
 	u := &unversionedWrites{
-		writes: map[keyed][]int32{}, blank: map[string]int32{}, named: map[keyed]bool{},
-		values: map[keyed][]string{}, versions: map[keyed]int{},
+		writes: map[keyedText][]int32{}, blank: map[string]int32{}, named: map[keyedText]bool{},
+		values: map[keyedText][]string{}, versions: map[keyedText]int{},
 	}
 	for i := range h.Operations {
 		op := &h.Operations[i]
@@ -42,7 +42,7 @@ func newUnversionedWrites(h checker.History) *unversionedWrites {
 			op.Version != "" {
 			continue
 		}
-		all, same := keyed{key: op.Key}, keyed{op.Key, op.Value}
+		all, same := keyedText{key: op.Key}, keyedText{op.Key, op.Value}
 		u.writes[all] = append(u.writes[all], int32(i))
 		if op.Value != "" {
 			u.writes[same] = append(u.writes[same], int32(i))
@@ -60,22 +60,22 @@ func newUnversionedWrites(h checker.History) *unversionedWrites {
 func (u *unversionedWrites) collectReads(all []checker.Operation) {
 	for i := range all {
 		op := &all[i]
-		if op.Kind.Writes() && op.Outcome <= checker.Indeterminate && u.writes[keyed{key: op.Key}] != nil {
-			u.named[keyed{op.Key, op.Version}] = true
+		if op.Kind.Writes() && op.Outcome <= checker.Indeterminate && u.writes[keyedText{key: op.Key}] != nil {
+			u.named[keyedText{op.Key, op.Version}] = true
 		}
 	}
 	seen := make(map[[3]string]bool)
 	for i := range all {
 		op := &all[i]
-		if op.Outcome != checker.Acknowledged || !u.concerns(op) {
+		if op.Outcome != checker.Acknowledged || !u.readsUnknownVersion(op) {
 			continue
 		}
-		version, own := found(op)
+		version, own := versionAndValueRead(op)
 		for _, value := range []string{"", own} {
 			if sighting := [3]string{op.Key, version, value}; !seen[sighting] {
 				seen[sighting] = true
-				u.versions[keyed{op.Key, value}]++
-				if id := (keyed{op.Key, version}); value != "" && len(u.values[id]) < 2 {
+				u.versions[keyedText{op.Key, value}]++
+				if id := (keyedText{op.Key, version}); value != "" && len(u.values[id]) < 2 {
 					u.values[id] = append(u.values[id], value)
 				}
 			}
@@ -83,60 +83,62 @@ func (u *unversionedWrites) collectReads(all []checker.Operation) {
 	}
 }
 
-// concerns reports whether an operation found a version that no write names, of a key that has writes
+// readsUnknownVersion reports whether an operation found a version that no write names, of a key that has writes
 // without a version.
-func (u *unversionedWrites) concerns(op *checker.Operation) bool {
-	version, _ := found(op)
-	return version != "" && u.writes[keyed{key: op.Key}] != nil && !u.named[keyed{op.Key, version}]
+func (u *unversionedWrites) readsUnknownVersion(op *checker.Operation) bool {
+	version, _ := versionAndValueRead(op)
+	return version != "" && u.writes[keyedText{key: op.Key}] != nil && !u.named[keyedText{op.Key, version}]
 }
 
-// match is the result of matching a version that was read against the unversioned writes.
-type match struct {
-	value        string // of the writes without a version that fit, if any do
+// unversionedMatch is the result of matching a version that was read against the unversioned writes.
+type unversionedMatch struct {
+	value        string // the value of the matching unversioned writes, if any
 	unattributed bool   // none matches, but the read cannot be refuted
-	suspect      int32  // then a write that may have created it
+	suspect      int32  // if unattributed, a write that may have created the version
 	tooFew       bool   // none fits, since more versions were read than the writes can have created
 }
 
-func (u *unversionedWrites) match(op *checker.Operation) match {
-	if !u.concerns(op) {
-		return match{}
+func (u *unversionedWrites) matchRead(op *checker.Operation) unversionedMatch {
+	if !u.readsUnknownVersion(op) {
+		return unversionedMatch{}
 	}
-	version, value := found(op)
-	if values := u.values[keyed{op.Key, version}]; value == "" && len(values) == 1 {
+	version, value := versionAndValueRead(op)
+	if values := u.values[keyedText{op.Key, version}]; value == "" && len(values) == 1 {
 		value = values[0]
 	}
-	all, same := keyed{key: op.Key}, keyed{op.Key, value}
+	all, same := keyedText{key: op.Key}, keyedText{op.Key, value}
 	blank, someBlank := u.blank[op.Key]
 	switch {
 	case value != "" && len(u.writes[same]) >= max(1, u.versions[same]):
-		return match{value: value}
+		return unversionedMatch{value: value}
 	case len(u.writes[all]) < u.versions[all]:
-		return match{tooFew: true}
+		return unversionedMatch{tooFew: true}
 	case someBlank:
-		return match{unattributed: true, suspect: blank}
+		return unversionedMatch{unattributed: true, suspect: blank}
 	case value == "":
-		return match{unattributed: true, suspect: u.writes[all][0]}
+		return unversionedMatch{unattributed: true, suspect: u.writes[all][0]}
 	}
-	return match{tooFew: u.writes[same] != nil}
+	return unversionedMatch{tooFew: u.writes[same] != nil}
 }
 
-// qualify adjusts a verdict that was reached without the unattributed reads.
-func (t *timeline) qualify(v checker.Verdict) checker.Verdict {
+// adjustForUnattributedReads adjusts a verdict that was reached while ignoring the reads whose write cannot be
+// determined. If there is such a read, a verdict that holds becomes undecided.
+func (t *timeline) adjustForUnattributedReads(v checker.Verdict) checker.Verdict {
 	for _, i := range v.Witness {
-		if op := &t.history.Operations[i]; op.Outcome == checker.Acknowledged && t.unversioned.match(op).tooFew {
-			v.Story += "\n  There are too few writes of unknown outcome for the versions of " + quote(op.Key) +
+		if op := &t.history.Operations[i]; op.Outcome == checker.Acknowledged && t.unversioned.matchRead(op).tooFew {
+			v.Story += "\n  There are too few writes of unknown outcome for the versions of " + quoteTruncated(op.Key) +
 				" that were read and that no write has."
 			break
 		}
 	}
 	for i := 0; v.OK() && i < len(t.history.Operations); i++ {
 		op := &t.history.Operations[i]
-		if m := t.unversioned.match(op); m.unattributed && counts(op) && op.Outcome != checker.Unmet {
-			version, _ := found(op)
-			return undecided(fmt.Sprintf("cannot determine whether version %s of %s (%s) was created by the write of "+
+		if m := t.unversioned.matchRead(op); m.unattributed && isRelevant(op) && op.Outcome != checker.Unmet {
+			version, _ := versionAndValueRead(op)
+			return undecidedVerdict(fmt.Sprintf("cannot determine whether version %s of %s (%s) was created by the write of "+
 				"unknown outcome (%s); record the value of writes and reads",
-				quote(version), quote(op.Key), t.place(int32(i)), t.place(m.suspect)))
+				quoteTruncated(version), quoteTruncated(op.Key), t.operationLocation(int32(i)),
+				t.operationLocation(m.suspect)))
 		}
 	}
 	return v

@@ -10,60 +10,62 @@ import (
 
 // The cost of work in steps. A step is about as much as porcupine needs to try an operation.
 const (
-	stepsToEnter = 16 // for porcupine to take in an operation
+	stepsToEnter = 16 // for porcupine to set up one operation
 	stepsOfState = 24 // to make and keep a state
 )
 
-// window is the open tasks of a search up to the next cut. Porcupine orders them.
-type window struct {
-	*search
+// searchWindow holds the unfinished tasks up to the next window boundary, or cut. Porcupine searches for their orders.
+type searchWindow struct {
+	*windowedSearch
 	cut     int64
-	tasks   []task  // the open ones, then expiries
-	touched []int32 // their keys
-	due     []int   // those that have to be done at the cut, by ret
-	spare   bits    // the optional tasks
+	tasks   []searchTask // the open ones, then expiries
+	touched []int32      // their keys
+	due     []int        // those that have to be done at the cut, by ret
+	spare   taskSet      // the optional tasks
 
-	met    map[string][]bits // visited states, keyed by everything except their optional tasks
+	met    map[string][]taskSet // visited states, keyed by everything except their optional tasks
 	states uint64
-	ends   []*configuration
+	ends   []*boundaryState
 
-	key     []byte    // scratch space, like the following
-	scratch []content //
-	near    []int     //
-	marks   []uint8   //
+	key     []byte       // scratch space, like the following
+	scratch []keyContent //
+	near    []int        //
+	marks   []uint8      //
 }
 
-// state is a state of the model that porcupine is given.
-type state struct {
-	from           *configuration
-	kind           int32     // configurations of one kind agree on the keys outside the window
-	held           []content // by the key's index in the window
-	done           bits
-	moves          bits  // the tasks that are worth trying next
-	now            int64 // the first ret of a task that is not done
-	needsDependent bool  // an unknown task has just taken effect, and the next one has to depend on that
+// windowState is the state of the porcupine model within one search window.
+type windowState struct {
+	from           *boundaryState
+	kind           int32        // states of one kind agree on the keys outside the window
+	held           []keyContent // by the key's index in the window
+	done           taskSet
+	moves          taskSet // the tasks that are worth trying next
+	now            int64   // the first ret of a task that is not done
+	needsDependent bool    // an unknown task has just taken effect, and the next one has to depend on that
 	number         uint64
 }
 
-// cross returns all configurations at the cut that are reachable from the current ones. At the last cut, one is
-// enough.
-func (s *search) cross(cut int64) []*configuration {
-	w := newWindow(s, cut)
-	defer w.close()
+// searchWindowUpTo searches the window that ends at the time cut, and returns all boundary states that are reachable
+// from the current ones. For the last window, one state is enough.
+func (s *windowedSearch) searchWindowUpTo(cut int64) []*boundaryState {
+	w := newSearchWindow(s, cut)
+	defer w.clearSlots()
 	kinds := make(map[string]int32)
-	for _, from := range s.configurations {
-		if s.budget.Spent() || w.finished() {
+	for _, from := range s.boundaryStates {
+		if s.budget.Spent() || w.foundCompleteOrder() {
 			break
 		}
-		if first := w.enter(from, kinds); w.admit(first) {
-			w.explore(first)
+		if first := w.stateFromBoundary(from, kinds); w.shouldExploreState(first) {
+			w.exploreOrdersFrom(first)
 		}
 	}
 	return w.ends
 }
 
-func newWindow(s *search, cut int64) *window {
-	w := &window{search: s, cut: cut, tasks: slices.Clip(s.open), met: make(map[string][]bits, len(s.open))}
+func newSearchWindow(s *windowedSearch, cut int64) *searchWindow {
+	w := &searchWindow{
+		windowedSearch: s, cut: cut, tasks: slices.Clip(s.open), met: make(map[string][]taskSet, len(s.open)),
+	}
 	for i, t := range s.open {
 		s.taskSlot[t.id] = int32(i)
 		for _, e := range t.effects {
@@ -73,12 +75,12 @@ func newWindow(s *search, cut int64) *window {
 			}
 		}
 		if t.mode == possible && t.ret <= cut {
-			w.tasks = append(w.tasks, task{call: t.ret, ret: t.ret, effects: t.effects, id: t.id, mode: expiry})
+			w.tasks = append(w.tasks, searchTask{call: t.ret, ret: t.ret, effects: t.effects, id: t.id, mode: expiry})
 		}
 	}
-	w.spare, w.marks = make(bits, words(len(w.tasks))), make([]uint8, len(w.touched))
+	w.spare, w.marks = make(taskSet, bitsetWords(len(w.tasks))), make([]uint8, len(w.touched))
 	for i := range w.tasks {
-		if t := &w.tasks[i]; t.optional() {
+		if t := &w.tasks[i]; t.isOptional() {
 			w.spare.set(i)
 		} else if t.ret <= cut {
 			w.due = append(w.due, i)
@@ -90,7 +92,7 @@ func newWindow(s *search, cut int64) *window {
 	return w
 }
 
-func (w *window) close() {
+func (w *searchWindow) clearSlots() {
 	for _, t := range w.open {
 		w.taskSlot[t.id] = -1
 	}
@@ -99,15 +101,15 @@ func (w *window) close() {
 	}
 }
 
-// finished reports whether an order of the whole plan has been found.
-func (w *window) finished() bool { return w.cut == forever && len(w.ends) > 0 }
+// foundCompleteOrder reports whether an order of the whole plan has been found.
+func (w *searchWindow) foundCompleteOrder() bool { return w.cut == afterAllTimes && len(w.ends) > 0 }
 
-// enter returns the state for a configuration.
-func (w *window) enter(from *configuration, kinds map[string]int32) *state {
-	st := &state{from: from, held: make([]content, len(w.touched)), done: make(bits, len(w.spare))}
+// stateFromBoundary converts a boundary state to the state in which the search of this window starts.
+func (w *searchWindow) stateFromBoundary(from *boundaryState, kinds map[string]int32) *windowState {
+	st := &windowState{from: from, held: make([]keyContent, len(w.touched)), done: make(taskSet, len(w.spare))}
 	outside := slices.Clone(from.held)
 	for slot, key := range w.touched {
-		st.held[slot], outside[key] = from.held[key], unseen
+		st.held[slot], outside[key] = from.held[key], unobservedContent
 	}
 	w.key = appendNumbers(w.key[:0], outside)
 	if kinds[string(w.key)] == 0 {
@@ -120,35 +122,35 @@ func (w *window) enter(from *configuration, kinds map[string]int32) *state {
 	return st
 }
 
-// leave returns the configuration for a state at the cut.
-func (w *window) leave(st *state) *configuration {
-	end := &configuration{held: slices.Clone(st.from.held)}
+// boundaryFromState converts a state that has reached the end of the window to a boundary state.
+func (w *searchWindow) boundaryFromState(st *windowState) *boundaryState {
+	end := &boundaryState{held: slices.Clone(st.from.held)}
 	for slot, key := range w.touched {
-		end.held[key] = w.visible(st.held[slot], w.cut)
+		end.held[key] = w.contentIfObserved(st.held[slot], w.cut)
 	}
 	for i := range w.open {
 		switch t := &w.open[i]; {
 		case t.ret <= w.cut || !st.done.has(i):
-		case t.optional():
+		case t.isOptional():
 			end.used = append(end.used, t.id)
 		default:
 			end.done = append(end.done, t.id)
 		}
 	}
 	w.budget.Steps -= int64(len(end.held) / 8)
-	w.budget.Bytes -= 2 * end.bytes() // with its key in the next window
+	w.budget.Bytes -= 2 * end.estimatedBytes() // with its key in the next window
 	return end
 }
 
-// explore has porcupine try the orders that begin with a state. The model rejects the step that reaches the cut, so
-// that porcupine continues with the other orders.
-func (w *window) explore(first *state) {
+// exploreOrdersFrom has porcupine try the orders that begin with a state. The model rejects the step that reaches the
+// cut, so that porcupine continues with the other orders.
+func (w *searchWindow) exploreOrdersFrom(first *windowState) {
 	history := make([]porcupine.Operation, 0, len(w.tasks))
 	for i := range w.tasks {
 		if t := &w.tasks[i]; !first.done.has(i) {
 			op := porcupine.Operation{Input: i, Call: t.call, Return: t.ret}
-			if t.optional() {
-				op.Return = forever
+			if t.isOptional() {
+				op.Return = afterAllTimes
 			}
 			history = append(history, op)
 		}
@@ -156,33 +158,33 @@ func (w *window) explore(first *state) {
 	w.budget.Steps -= stepsToEnter * int64(len(history))
 	w.budget.Search(porcupine.Model{
 		Init: func() any { return first },
-		Hash: func(st any) uint64 { return st.(*state).number },
+		Hash: func(st any) uint64 { return st.(*windowState).number },
 		Step: func(st, i, _ any) (bool, any) {
-			if w.finished() {
+			if w.foundCompleteOrder() {
 				return true, st // the remaining tasks are optional
 			}
-			next := w.step(st.(*state), i.(int))
+			next := w.nextState(st.(*windowState), i.(int))
 			if next == nil {
 				return false, st
 			}
-			return w.admit(next) || w.finished(), next
+			return w.shouldExploreState(next) || w.foundCompleteOrder(), next
 		},
 	}, history)
 }
 
-// step returns the state after a task, or nil if the task cannot or need not come next.
-func (w *window) step(st *state, i int) *state {
+// nextState returns the state after a task, or nil if the task cannot or need not come next.
+func (w *searchWindow) nextState(st *windowState, i int) *windowState {
 	if !st.moves.has(i) {
 		return nil
 	}
 	t, held := &w.tasks[i], st.held
-	if t.mode != expiry && t.writes() { // the moves have only reads that fit
-		if !w.apply(st, i) || t.optional() && slices.Equal(w.scratch, held) {
+	if t.mode != expiry && t.hasWrite() { // computeMoves has already checked the reads
+		if !w.applyTask(st, i) || t.isOptional() && slices.Equal(w.scratch, held) {
 			return nil
 		}
 		held = slices.Clone(w.scratch)
 	}
-	next := &state{from: st.from, kind: st.kind, held: held, done: slices.Clone(st.done)}
+	next := &windowState{from: st.from, kind: st.kind, held: held, done: slices.Clone(st.done)}
 	next.needsDependent = t.mode == unknown && w.keys == 1
 	if next.done.set(i); t.mode == expiry {
 		next.done.set(int(w.taskSlot[t.id]))
@@ -190,35 +192,35 @@ func (w *window) step(st *state, i int) *state {
 	return next
 }
 
-// apply reports whether task i can have its recorded outcome in state st. It leaves the resulting contents of the
+// applyTask reports whether task i can have its recorded outcome in state st. It leaves the resulting contents of the
 // keys in w.scratch.
-func (w *window) apply(st *state, i int) bool {
+func (w *searchWindow) applyTask(st *windowState, i int) bool {
 	t := &w.tasks[i]
 	w.budget.Steps -= int64(len(t.effects) + len(st.held)/16)
 	w.scratch = append(w.scratch[:0], st.held...)
 	for _, e := range t.effects {
 		held := &w.scratch[w.keySlot[e.key]]
-		if !e.writes() {
-			if !e.finds(*held) {
+		if !e.isWrite() {
+			if !e.isSatisfiedBy(*held) {
 				return t.mode == unmet
 			}
 			continue
 		}
 		next := e.content
-		if e.verb == add {
-			next = w.appended(*held, e.content)
+		if e.kind == add {
+			next = w.lookupAppended(*held, e.content)
 		}
 		if t.mode != unmet && w.makesUnsatisfiable(st, i, e, *held, next) {
 			return false
 		}
-		*held = w.visible(next, never)
+		*held = w.contentIfObserved(next, beforeAllTimes)
 	}
 	return t.mode != unmet
 }
 
-// admit reports whether the search must continue from a state. It need not if the state is at the cut, or if the same
-// state was already visited with a subset of its optional tasks used.
-func (w *window) admit(st *state) bool {
+// shouldExploreState reports whether the search must continue from a state. It need not if the state is at the cut, or
+// if the same state was already visited with a subset of its optional tasks used.
+func (w *searchWindow) shouldExploreState(st *windowState) bool {
 	w.key = appendNumbers(binary.AppendVarint(w.key[:0], int64(st.kind)), st.held)
 	for i, word := range st.done {
 		w.key = binary.LittleEndian.AppendUint64(w.key, word&^w.spare[i])
@@ -228,7 +230,8 @@ func (w *window) admit(st *state) bool {
 	}
 	alike := w.met[string(w.key)]
 	w.budget.Steps -= stepsOfState/2 + int64(len(w.key)/16+len(alike)*len(st.done)/4)
-	if slices.ContainsFunc(alike, func(done bits) bool { return done.within(st.done) }) || w.crowded(st, alike) {
+	if slices.ContainsFunc(alike, func(done taskSet) bool { return done.isSubsetOf(st.done) }) ||
+		w.exceedsSearchWidth(st, alike) {
 		return false
 	}
 	w.met[string(w.key)] = append(alike, st.done)
@@ -239,15 +242,16 @@ func (w *window) admit(st *state) bool {
 
 	first := slices.IndexFunc(w.due, func(i int) bool { return !st.done.has(i) })
 	if first < 0 {
-		w.ends = append(w.ends, w.leave(st))
+		w.ends = append(w.ends, w.boundaryFromState(st))
 		return false
 	}
 	st.now = w.tasks[w.due[first]].ret
-	return w.choose(st, w.due[first])
+	return w.computeMoves(st, w.due[first])
 }
 
-// crowded reports whether to drop a state because width similar states have used no more optional tasks.
-func (w *window) crowded(st *state, alike []bits) bool {
+// exceedsSearchWidth reports whether to drop st because at least w.width similar states have been visited that used no
+// more optional tasks.
+func (w *searchWindow) exceedsSearchWidth(st *windowState, alike []taskSet) bool {
 	if w.optimistic || len(alike) < w.width {
 		return false
 	}

@@ -8,24 +8,26 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// finding describes why a part has no order.
-type finding struct {
+// violationDiagnosis describes why a part of the history is not linearizable. Its culprit is the first response that no
+// order explains.
+type violationDiagnosis struct {
 	relaxation         // has no order; its last response is the culprit
 	demand     int     // the first effect of the culprit that cannot be met, or -1
 	shown      []int32 // the tasks needed to show it, ascending
 }
 
-// explain returns the verdict on a part that has no order. The responses up to the time reached have one. If the
-// limits are too low, the culprit may be a later response and the witness may be larger.
-func (j *checkRun) explain(t *timeline, p part, reached int64) checker.Verdict {
-	m, room := j.model(t, p)
-	in := newDiagnoser(t, m, j.stride, j.limits.Steps, room-bytesInDiagnoser*int64(len(p.nodes)))
-	f := finding{relaxation: in.firstFailure(reached)}
+// violationVerdict returns the verdict on a part that is not linearizable. The responses up to the time reached are
+// known to be linearizable. If the limits are too low, it may blame a later response than the first failing one, and
+// the witness may be larger.
+func (j *checkRun) violationVerdict(t *timeline, p historyPart, reached int64) checker.Verdict {
+	m, room := j.buildModel(t, p)
+	in := newViolationDiagnoser(t, m, j.stride, j.limits.Steps, room-bytesInDiagnoser*int64(len(p.nodes)))
+	f := violationDiagnosis{relaxation: in.findFirstFailingResponse(reached)}
 	in.steps = j.limits.Steps // the witness is a search of its own
-	in.findDemand(&f)
-	in.shrink(&f)
+	in.findFailingRead(&f)
+	in.minimizeWitness(&f)
 
-	v := verdict(checker.Violated)
+	v := newVerdict(checker.Violated)
 	v.Rule = checker.NotLinearizable
 	v.Read = int(in.responseAt(f.last).effects[max(f.demand, 0)].operation)
 	for _, id := range f.shown {
@@ -35,42 +37,44 @@ func (j *checkRun) explain(t *timeline, p part, reached int64) checker.Verdict {
 	}
 	slices.Sort(v.Witness)
 	v.Witness = slices.Compact(v.Witness)
-	v.Story = in.explanation(f)
+	v.Story = in.explainViolation(f)
 	return v
 }
 
-// firstFailure finds the first response that no order explains.
-func (in *diagnoser) firstFailure(reached int64) relaxation {
+// findFirstFailingResponse finds the first response that no order explains.
+func (in *violationDiagnoser) findFirstFailingResponse(reached int64) relaxation {
 	const recent = 256
 	n := len(in.responses)
-	from := firstOf(0, n-1, func(rank int) bool { return in.responseAt(rank).ret > reached })
-	first := func(to int, kept func(*task) bool) int {
-		return firstOf(from, to, func(last int) bool { return in.violated(relaxation{last: last, kept: kept}) })
+	from := exponentialSearch(0, n-1, func(rank int) bool { return in.responseAt(rank).ret > reached })
+	first := func(to int, kept func(*searchTask) bool) int {
+		return exponentialSearch(from, to, func(last int) bool {
+			return in.isViolated(relaxation{last: last, kept: kept})
+		})
 	}
 	if from <= recent {
-		return relaxation{last: first(n-1, everything), kept: everything}
+		return relaxation{last: first(n-1, keepAllTasks), kept: keepAllTasks}
 	}
 	// Relaxations that keep only the recent past are much faster, and nearly always sufficient.
 	since := in.responseAt(from - recent).ret
-	lately := func(t *task) bool { return t.ret >= since && (t.mode != unknown || t.call >= since) }
+	lately := func(t *searchTask) bool { return t.ret >= since && (t.mode != unknown || t.call >= since) }
 	last := first(n, lately)
-	if last < n && (last == from || !in.violated(relaxation{last: last - 1, kept: everything})) {
+	if last < n && (last == from || !in.isViolated(relaxation{last: last - 1, kept: keepAllTasks})) {
 		return relaxation{last: last, kept: lately}
 	}
-	return relaxation{last: first(last-1, everything), kept: everything}
+	return relaxation{last: first(last-1, keepAllTasks), kept: keepAllTasks}
 }
 
-// findDemand finds the first demand of the culprit that cannot be met, and drops the later ones.
-func (in *diagnoser) findDemand(f *finding) {
+// findFailingRead finds the first read of the failing transaction that no order satisfies, and drops its later reads.
+func (in *violationDiagnoser) findFailingRead(f *violationDiagnosis) {
 	culprit := in.responseAt(f.last)
 	var demands []int
 	for i, e := range culprit.effects {
-		if !e.writes() {
+		if !e.isWrite() {
 			demands = append(demands, i)
 		}
 	}
-	upTo := func(i int) []effect {
-		later := without(culprit.effects[i+1:], func(e effect) bool { return !e.writes() })
+	upTo := func(i int) []keyEffect {
+		later := copyWithout(culprit.effects[i+1:], func(e keyEffect) bool { return !e.isWrite() })
 		return slices.Concat(culprit.effects[:i+1], later)
 	}
 	switch {
@@ -79,57 +83,60 @@ func (in *diagnoser) findDemand(f *finding) {
 	case culprit.mode == unmet:
 		f.demand = demands[0]
 	default:
-		f.demand = demands[firstOf(0, len(demands)-1, func(i int) bool {
-			return in.violated(relaxation{last: f.last, kept: f.kept, effects: upTo(demands[i])})
+		f.demand = demands[exponentialSearch(0, len(demands)-1, func(i int) bool {
+			return in.isViolated(relaxation{last: f.last, kept: f.kept, effects: upTo(demands[i])})
 		})]
 		f.effects = upTo(f.demand)
 	}
 }
 
-// shrink finds the tasks to show.
-func (in *diagnoser) shrink(f *finding) {
-	f.shown = in.needed(f.relaxation, in.suspects(*f))
-	in.waive(f)
-	// The sources are shown anyway, and may make other tasks needless. They may have sources, too.
+// minimizeWitness sets f.shown to a small set of tasks that shows the violation.
+func (in *violationDiagnoser) minimizeWitness(f *violationDiagnosis) {
+	f.shown = in.minimalViolatingTasks(f.relaxation, in.witnessCandidates(*f))
+	in.dropIrrelevantReads(f)
+	// The writes that the shown tasks read are shown anyway, and may make other tasks unnecessary. They may have read
+	// other writes in turn.
 	for round := 0; round < 4 && len(f.shown) > 1; round++ {
 		before := f.shown
-		f.shown = in.needed(f.relaxation, append(in.sources(*f), f.shown...))
-		if in.waive(f); slices.Equal(f.shown, before) {
+		f.shown = in.minimalViolatingTasks(f.relaxation, append(in.sourceWriters(*f), f.shown...))
+		if in.dropIrrelevantReads(f); slices.Equal(f.shown, before) {
 			break
 		}
 	}
-	f.shown = append(f.shown, in.sources(*f)...)
+	f.shown = append(f.shown, in.sourceWriters(*f)...)
 	slices.Sort(f.shown)
 	f.shown = slices.Compact(f.shown)
 }
 
-// waive finds the demands of the shown tasks that do not matter. Their sources need not be shown.
-func (in *diagnoser) waive(f *finding) {
+// dropIrrelevantReads finds the reads of the shown tasks that the violation does not depend on, so that the writes they
+// returned need not be shown.
+func (in *violationDiagnoser) dropIrrelevantReads(f *violationDiagnosis) {
 	if len(f.shown) > maxShownTasks {
 		return
 	}
 	q := f.relaxation
-	q.kept = func(t *task) bool { return slices.Contains(f.shown, t.id) }
+	q.kept = func(t *searchTask) bool { return slices.Contains(f.shown, t.id) }
 	for _, id := range f.shown {
 		for _, e := range in.effectsOf(*f, id) {
-			if t := &in.tasks[id]; e.writes() || t.mode == unmet || len(t.effects) == 1 || f.waives(e) {
+			if t := &in.tasks[id]; e.isWrite() || t.mode == unmet || len(t.effects) == 1 || f.ignoresRead(e) {
 				continue
 			}
-			if q.waived = append(slices.Clip(f.waived), e.operation); in.violated(q) {
+			if q.waived = append(slices.Clip(f.waived), e.operation); in.isViolated(q) {
 				f.waived = q.waived
 			}
 		}
 	}
 }
 
-// suspects returns the tasks that are kept: first those with the culprit's key, the recent ones first.
-func (in *diagnoser) suspects(f finding) []int32 {
+// witnessCandidates returns the tasks that may belong in the witness: first those that use the key of the failing read,
+// then the others, each group most recent first.
+func (in *violationDiagnoser) witnessCandidates(f violationDiagnosis) []int32 {
 	key := in.responseAt(f.last).effects[max(f.demand, 0)].key
 	var near, far []int32
-	for _, t := range in.known(f.last) {
+	for _, t := range in.tasksCalledBy(f.last) {
 		switch {
 		case !f.kept(&in.tasks[t.id]):
-		case slices.ContainsFunc(t.effects, func(e effect) bool { return e.key == key }):
+		case slices.ContainsFunc(t.effects, func(e keyEffect) bool { return e.key == key }):
 			near = append(near, t.id)
 		default:
 			far = append(far, t.id)
@@ -147,19 +154,19 @@ func (in *diagnoser) suspects(f finding) []int32 {
 	return append(near, far...)
 }
 
-// needed returns the culprit and some of the other tasks, if possible from the front. They have no
-// order if only they are kept, and have one if any of them is left out.
-func (in *diagnoser) needed(q relaxation, others []int32) []int32 {
+// minimalViolatingTasks returns the failing task and a minimal subset of others, preferring those at the front. The
+// result is not linearizable, but becomes so if any task is left out.
+func (in *violationDiagnoser) minimalViolatingTasks(q relaxation, others []int32) []int32 {
 	needed := []int32{in.responses[q.last]}
 	kept := make([]bool, len(in.tasks))
-	q.kept = func(t *task) bool { return kept[t.id] }
+	q.kept = func(t *searchTask) bool { return kept[t.id] }
 	for in.steps/2 >= int64(len(in.tasks)) {
-		n := firstOf(0, len(others), func(n int) bool {
+		n := exponentialSearch(0, len(others), func(n int) bool {
 			clear(kept)
 			for _, id := range slices.Concat(needed, others[:n]) {
 				kept[id] = true
 			}
-			return in.violated(q)
+			return in.isViolated(q)
 		})
 		if n == 0 {
 			return needed
@@ -169,24 +176,24 @@ func (in *diagnoser) needed(q relaxation, others []int32) []int32 {
 	return append(needed, others...)
 }
 
-// sources returns, for each version that the shown tasks read, the last task that can have written it. Without that
-// write, the version would look to the user as if it was never written.
-func (in *diagnoser) sources(f finding) []int32 {
+// sourceWriters returns, for each version that the shown tasks read, the last task that can have written it. Without
+// that write, the version would look to the user as if it was never written.
+func (in *violationDiagnoser) sourceWriters(f violationDiagnosis) []int32 {
 	type find struct {
-		element content
+		element keyContent
 		ret     int64
 	}
 	var finds []find
-	writers := make(map[content][]int32) // by element
+	writers := make(map[keyContent][]int32) // by element
 	for _, id := range f.shown {
 		t := &in.tasks[id]
 		for _, e := range in.effectsOf(f, id) {
-			if !e.writes() && t.mode == certain && in.hasReturned(t, f.last) {
+			if !e.isWrite() && t.mode == certain && in.hasReturned(t, f.last) {
 				finds, writers[in.last[e.content]] = append(finds, find{in.last[e.content], t.ret}), nil
 			}
 		}
 	}
-	for t, e := range in.writes() {
+	for t, e := range in.possibleWrites() {
 		if ids, wanted := writers[e.content.version()]; wanted {
 			writers[e.content.version()] = append(ids, t.id)
 		}
@@ -194,19 +201,19 @@ func (in *diagnoser) sources(f finding) []int32 {
 	var sources []int32
 	for _, found := range finds {
 		if ids := writers[found.element]; len(ids) > 0 {
-			late := firstOf(0, len(ids), func(i int) bool { return in.tasks[ids[i]].call > found.ret })
+			late := exponentialSearch(0, len(ids), func(i int) bool { return in.tasks[ids[i]].call > found.ret })
 			sources = append(sources, ids[max(late-1, 0)])
 		}
 	}
 	return sources
 }
 
-// writes returns the writes that can have taken effect, in the order of their calls.
-func (in *diagnoser) writes() iter.Seq2[*task, effect] {
-	return func(yield func(*task, effect) bool) {
+// possibleWrites returns the writes that can have taken effect, in the order of their calls.
+func (in *violationDiagnoser) possibleWrites() iter.Seq2[*searchTask, keyEffect] {
+	return func(yield func(*searchTask, keyEffect) bool) {
 		for i := range in.tasks {
 			for _, e := range in.tasks[i].effects {
-				if e.writes() && in.tasks[i].mode != unmet && !yield(&in.tasks[i], e) {
+				if e.isWrite() && in.tasks[i].mode != unmet && !yield(&in.tasks[i], e) {
 					return
 				}
 			}
@@ -214,11 +221,11 @@ func (in *diagnoser) writes() iter.Seq2[*task, effect] {
 	}
 }
 
-// effectsOf returns the effects of a task that a finding rests on.
-func (in *diagnoser) effectsOf(f finding, id int32) []effect {
+// effectsOf returns the reads and writes of task id that the diagnosis f depends on.
+func (in *violationDiagnoser) effectsOf(f violationDiagnosis, id int32) []keyEffect {
 	effects := in.tasks[id].effects
 	if id == in.responses[f.last] && f.effects != nil {
 		effects = f.effects
 	}
-	return without(effects, func(e effect) bool { return !e.writes() && f.waives(e) })
+	return copyWithout(effects, func(e keyEffect) bool { return !e.isWrite() && f.ignoresRead(e) })
 }

@@ -133,7 +133,7 @@ func TestWhatTheKeyCouldHaveHeld(t *testing.T) {
 		_, held, _ := strings.Cut(v.Story, "could only have held ")
 		for _, op := range append(h.Operations, checker.Operation{}) {
 			known.Operations[v.Read].Version = op.Version
-			name := cmp.Or(strings.TrimPrefix(quote(op.Version), `""`), "nothing")
+			name := cmp.Or(strings.TrimPrefix(quoteTruncated(op.Version), `""`), "nothing")
 			if strings.Contains(held, name) != hasOrder(known) {
 				t.Fatalf("seed %d: the story is wrong about %s\n%s\n%s", seed, name, show(h), v.Story)
 			}

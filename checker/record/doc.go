@@ -15,9 +15,9 @@
 //
 // # Reading order
 //
-//	recorder.go     the recorder, its clock and its history
-//	session.go      sessions and transactions, which begin requests
-//	request.go      recording responses
-//	values.go       detecting reads that have the version of a write but another value
-//	repeat.go       writes that a client library may have retried
+//	recorder.go        the recorder, its clock and its history
+//	session.go         sessions and transactions, which begin requests
+//	request.go         recording responses
+//	value_mismatch.go  detecting reads that have the version of a write but another value
+//	retries.go         writes that a client library may have retried
 package record

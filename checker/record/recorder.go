@@ -41,7 +41,7 @@ type Recorder struct {
 	sessions     []*Session
 	named        map[string]*Session
 	complete     []checker.Operation
-	sinkValues   values
+	sinkValues   writtenValues
 }
 
 // Session returns the session with the given name, creating it on first use.
@@ -68,11 +68,11 @@ func (r *Recorder) History() checker.History {
 	for _, s := range r.sessions {
 		h.Sessions = append(h.Sessions, s.name)
 		if s.open != nil {
-			h.Operations = append(h.Operations, slices.Concat(s.open.attempts(checker.Indeterminate)...)...)
+			h.Operations = append(h.Operations, slices.Concat(s.open.operationsByAttempt(checker.Indeterminate)...)...)
 		}
 	}
 	if r.Versions {
-		new(values).compare(h.Operations)
+		new(writtenValues).markValueMismatches(h.Operations)
 	}
 	return h
 }
@@ -83,13 +83,13 @@ func (r *Recorder) Flush() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, s := range r.sessions {
-		s.end(s.open, checker.Indeterminate)
+		s.endGroup(s.open, checker.Indeterminate)
 	}
 }
 
-// now is the time since the first request. It grows with each call, however coarse the clock is.
+// now returns the nanoseconds since the first request. It increases with each call, however coarse the clock is.
 //
-//nolint:forbidigo // here time becomes data
+//nolint:forbidigo // the recorder must read the real clock
 func (r *Recorder) now() int64 {
 	if r.start.IsZero() {
 		r.start = time.Now()
@@ -98,8 +98,8 @@ func (r *Recorder) now() int64 {
 	return r.latest
 }
 
-// outcome classifies the error of a request. It calls user code, so mu must not be held.
-func (r *Recorder) outcome(err error) checker.Outcome {
+// outcomeOfError classifies the error of a request. It calls user code, so mu must not be held.
+func (r *Recorder) outcomeOfError(err error) checker.Outcome {
 	switch {
 	case err == nil:
 		return checker.Acknowledged
@@ -109,15 +109,15 @@ func (r *Recorder) outcome(err error) checker.Outcome {
 	return checker.Indeterminate
 }
 
-func (r *Recorder) nextTransaction() int {
+func (r *Recorder) nextTransactionNumber() int {
 	r.transactions++
 	return r.transactions
 }
 
-func (r *Recorder) keep(operations []checker.Operation) {
+func (r *Recorder) emitOperations(operations []checker.Operation) {
 	if r.Sink != nil {
 		if r.Versions {
-			r.sinkValues.compare(operations)
+			r.sinkValues.markValueMismatches(operations)
 		}
 		r.Sink(operations)
 	} else {

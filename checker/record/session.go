@@ -8,65 +8,66 @@ type Session struct {
 	recorder *Recorder
 	name     string
 	number   int
-	open     *unit
+	open     *requestGroup
 }
 
 // Read begins a read, which ends with [Request.Got].
-func (s *Session) Read(key string) *Request { return s.standalone(checker.Read, key, "", "") }
+func (s *Session) Read(key string) *Request { return s.beginStandalone(checker.Read, key, "", "") }
 
 // Write begins a write, which ends with [Request.Done]. Without [Recorder.Versions] a read cannot distinguish an
 // empty value from none, so writing "" is recorded as a deletion.
 func (s *Session) Write(key, value string) *Request {
-	return s.standalone(checker.Write, key, "", value)
+	return s.beginStandalone(checker.Write, key, "", value)
 }
 
 // Delete begins a deletion, which ends with [Request.Done].
-func (s *Session) Delete(key string) *Request { return s.standalone(checker.Delete, key, "", "") }
+func (s *Session) Delete(key string) *Request { return s.beginStandalone(checker.Delete, key, "", "") }
 
 // Swap begins a compare-and-set, which ends with [Request.Swapped]. It writes the value if it finds
 // the expected version; "" expects none.
 func (s *Session) Swap(key, expected, value string) *Request {
-	return s.standalone(checker.Swap, key, expected, value)
+	return s.beginStandalone(checker.Swap, key, expected, value)
 }
 
-// Append begins to add an element to a list, which ends with [Request.Done]. No other element of
-// that list may be the same.
+// Append begins an append to a list, which ends with [Request.Done]. The element must be unique within that list.
 func (s *Session) Append(key, element string) *Request {
-	return s.standalone(checker.Append, key, "", element)
+	return s.beginStandalone(checker.Append, key, "", element)
 }
 
 // ReadList begins a read of a whole list, which ends with [Request.GotList].
-func (s *Session) ReadList(key string) *Request { return s.standalone(checker.ReadList, key, "", "") }
+func (s *Session) ReadList(key string) *Request {
+	return s.beginStandalone(checker.ReadList, key, "", "")
+}
 
 // Begin begins a transaction, which ends with Commit or Abort.
 func (s *Session) Begin() *Transaction {
 	s.recorder.mu.Lock()
 	defer s.recorder.mu.Unlock()
-	u := s.begin()
-	u.transaction = s.recorder.nextTransaction()
+	u := s.beginGroup()
+	u.transaction = s.recorder.nextTransactionNumber()
 	return &Transaction{u}
 }
 
-func (s *Session) standalone(kind checker.Kind, key, expected, value string) *Request {
+func (s *Session) beginStandalone(kind checker.Kind, key, expected, value string) *Request {
 	s.recorder.mu.Lock()
 	defer s.recorder.mu.Unlock()
-	return s.begin().add(kind, key, expected, value)
+	return s.beginGroup().addRequest(kind, key, expected, value)
 }
 
-func (s *Session) begin() *unit {
-	s.end(s.open, checker.Indeterminate)
-	s.open = &unit{session: s, invoked: s.recorder.now(), sent: s.recorder.Attempts}
+func (s *Session) beginGroup() *requestGroup {
+	s.endGroup(s.open, checker.Indeterminate)
+	s.open = &requestGroup{session: s, invoked: s.recorder.now(), sent: s.recorder.Attempts}
 	return s.open
 }
 
-// end completes a unit, unless it was already completed or abandoned.
-func (s *Session) end(u *unit, outcome checker.Outcome) {
+// endGroup records the operations of u with the given outcome, unless u was already completed or abandoned.
+func (s *Session) endGroup(u *requestGroup, outcome checker.Outcome) {
 	if u == nil || u != s.open {
 		return
 	}
 	s.open = nil
-	for _, attempt := range u.attempts(outcome) {
-		s.recorder.keep(attempt)
+	for _, attempt := range u.operationsByAttempt(outcome) {
+		s.recorder.emitOperations(attempt)
 	}
 }
 
@@ -77,55 +78,59 @@ func (s *Session) end(u *unit, outcome checker.Outcome) {
 // A write without a response of its own, as in a batch, takes the outcome of the commit. A write that ends with an
 // error may be missing even from a transaction that commits. All writes of its key are then recorded outside the
 // transaction, as indeterminate, and the reads of that key are omitted.
-type Transaction struct{ unit *unit }
+type Transaction struct{ group *requestGroup }
 
 // Read is [Session.Read] within the transaction.
-func (t *Transaction) Read(key string) *Request { return t.add(checker.Read, key, "", "") }
+func (t *Transaction) Read(key string) *Request { return t.beginRequest(checker.Read, key, "", "") }
 
 // Write is [Session.Write] within the transaction.
-func (t *Transaction) Write(key, value string) *Request { return t.add(checker.Write, key, "", value) }
+func (t *Transaction) Write(key, value string) *Request {
+	return t.beginRequest(checker.Write, key, "", value)
+}
 
 // Delete is [Session.Delete] within the transaction.
-func (t *Transaction) Delete(key string) *Request { return t.add(checker.Delete, key, "", "") }
+func (t *Transaction) Delete(key string) *Request { return t.beginRequest(checker.Delete, key, "", "") }
 
 // Swap is [Session.Swap] within the transaction.
 func (t *Transaction) Swap(key, expected, value string) *Request {
-	return t.add(checker.Swap, key, expected, value)
+	return t.beginRequest(checker.Swap, key, expected, value)
 }
 
 // Append is [Session.Append] within the transaction.
 func (t *Transaction) Append(key, element string) *Request {
-	return t.add(checker.Append, key, "", element)
+	return t.beginRequest(checker.Append, key, "", element)
 }
 
 // ReadList is [Session.ReadList] within the transaction.
-func (t *Transaction) ReadList(key string) *Request { return t.add(checker.ReadList, key, "", "") }
+func (t *Transaction) ReadList(key string) *Request {
+	return t.beginRequest(checker.ReadList, key, "", "")
+}
 
 // Commit ends the transaction with the error of its commit, and returns that error.
 func (t *Transaction) Commit(err error) error {
-	t.end(t.unit.session.recorder.outcome(err))
+	t.end(t.group.session.recorder.outcomeOfError(err))
 	return err
 }
 
 // Abort ends a transaction that definitely did not happen. After Commit it does nothing, so it can be deferred.
 func (t *Transaction) Abort() { t.end(checker.Failed) }
 
-func (t *Transaction) add(kind checker.Kind, key, expected, value string) *Request {
-	r := t.unit.session.recorder
+func (t *Transaction) beginRequest(kind checker.Kind, key, expected, value string) *Request {
+	r := t.group.session.recorder
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return t.unit.add(kind, key, expected, value)
+	return t.group.addRequest(kind, key, expected, value)
 }
 
 func (t *Transaction) end(outcome checker.Outcome) {
-	s := t.unit.session
+	s := t.group.session
 	s.recorder.mu.Lock()
 	defer s.recorder.mu.Unlock()
-	s.end(t.unit, outcome)
+	s.endGroup(t.group, outcome)
 }
 
-// unit is a transaction or a standalone request. The recorder's mu guards it.
-type unit struct {
+// requestGroup is a transaction or a standalone request. The recorder's mu guards it.
+type requestGroup struct {
 	session     *Session
 	transaction int // 0 if it stands alone
 	invoked     int64
@@ -133,8 +138,8 @@ type unit struct {
 	requests    []*Request
 }
 
-func (u *unit) add(kind checker.Kind, key, expected, value string) *Request {
-	q := &Request{unit: u, op: checker.Operation{
+func (u *requestGroup) addRequest(kind checker.Kind, key, expected, value string) *Request {
+	q := &Request{group: u, op: checker.Operation{
 		Session: u.session.number, Kind: kind, Key: key, Expected: expected, Value: value,
 		Transaction: u.transaction, Invoked: u.invoked, Outcome: checker.Indeterminate,
 	}}
@@ -142,23 +147,24 @@ func (u *unit) add(kind checker.Kind, key, expected, value string) *Request {
 	return q
 }
 
-// attempts returns the operations of the unit if it ends now, for each time that it may have been sent.
-func (u *unit) attempts(outcome checker.Outcome) (all [][]checker.Operation) {
+// operationsByAttempt returns the operations to record if u ends now with the given outcome, with one slice for each
+// time that it may have been sent.
+func (u *requestGroup) operationsByAttempt(outcome checker.Outcome) (all [][]checker.Operation) {
 	r := u.session.recorder
 	add := func(last ...checker.Operation) {
-		all = append(append(all, earlierAttempts(last, u.sent, r.nextTransaction)...), last)
+		all = append(append(all, earlierAttempts(last, u.sent, r.nextTransactionNumber)...), last)
 	}
 	var together []checker.Operation
 	returned, doubtful := r.now(), u.indeterminateKeys()
 	for _, q := range u.requests {
-		op := q.operation()
+		op := q.toOperation()
 		counts := op.Outcome == checker.Acknowledged || op.Outcome == checker.Indeterminate && op.Kind.Writes()
 		op.Outcome, op.Returned = outcome, returned
 		switch {
 		case u.transaction == 0, counts && !doubtful[op.Key]:
 			together = append(together, op)
 		case counts && op.Kind.Writes():
-			add(detach(op))
+			add(detachFromTransaction(op))
 		}
 	}
 	if len(together) > 0 {
@@ -168,7 +174,7 @@ func (u *unit) attempts(outcome checker.Outcome) (all [][]checker.Operation) {
 }
 
 // indeterminateKeys returns the keys of the writes in a transaction whose error leaves their outcome open.
-func (u *unit) indeterminateKeys() map[string]bool {
+func (u *requestGroup) indeterminateKeys() map[string]bool {
 	if u.transaction == 0 {
 		return nil
 	}
@@ -181,8 +187,8 @@ func (u *unit) indeterminateKeys() map[string]bool {
 	return keys
 }
 
-// detach takes a write out of its transaction.
-func detach(op checker.Operation) checker.Operation {
+// detachFromTransaction takes a write out of its transaction.
+func detachFromTransaction(op checker.Operation) checker.Operation {
 	if op.Transaction = 0; op.Outcome == checker.Acknowledged {
 		op.Outcome = checker.Indeterminate
 	}

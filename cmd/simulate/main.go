@@ -47,7 +47,7 @@ a command, simulate runs 1,000 random seeds. It saves a failing run as a capsule
 			return kvsim.Visualize(w, system, seed)
 		},
 		More: []*cobra.Command{
-			newRules(), newScenarios(), judgecmd.NewJudge(command.Exit), judgecmd.NewConvert(command.Exit),
+			newRules(), newScenarios(), judgecmd.NewJudgeCommand(command.Exit), judgecmd.NewConvertCommand(command.Exit),
 			newReplayNode(), newVersion(),
 		},
 	}))

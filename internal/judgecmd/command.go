@@ -21,9 +21,9 @@ const (
 	ExitUndecided = 3
 )
 
-// Exit returns an error that makes the program exit with the given code and print nothing more. The program must
+// ExitFunc returns an error that makes the program exit with the given code and print nothing more. The program must
 // print any other error of a command, and exit with ExitUsage.
-type Exit func(code int) error
+type ExitFunc func(code int) error
 
 const judgeHelp = `judge checks whether a recorded history of client operations is consistent. If it is not, judge
 shows the operations that prove the violation. FILE is a history, optionally compressed with gzip
@@ -50,13 +50,14 @@ Exit codes: 0 every checked level holds; 1 a level is violated; 2 invalid usage 
 3 no level is violated, but one is undecided. --level all exits with 0 only if all its rows hold.
 With several histories the worst result counts, in the order 2, 1, 3, 0.`
 
-// NewJudge returns the command that checks histories.
-func NewJudge(exit Exit) *cobra.Command {
-	j := &judgeCommand{attempts: count{value: 1, most: maxAttempts}}
+// NewJudgeCommand returns the command that checks histories.
+func NewJudgeCommand(exit ExitFunc) *cobra.Command {
+	j := &judgeCommand{attempts: countFlag{value: 1, most: maxAttempts}}
 	c := &cobra.Command{
 		Use:   "judge FILE...",
 		Short: "Check a recorded history for consistency anomalies",
-		Long:  fmt.Sprintf(judgeHelp, listed("Formats:", formatNames()), listed("Levels: ", levelNames())),
+		Long: fmt.Sprintf(judgeHelp, formatWrappedList("Formats:", formatNames()),
+			formatWrappedList("Levels: ", levelNames())),
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return errors.New("no history given; pass a file name, or - for standard input")
@@ -65,7 +66,8 @@ func NewJudge(exit Exit) *cobra.Command {
 		},
 		RunE: func(c *cobra.Command, args []string) error {
 			j.console = consoleOf(c)
-			return j.runUntilDone(j.interrupt.divert(c.Context()), exit, func() (int, error) { return j.run(args) })
+			return j.runUntilDone(j.interrupt.commandContext(c.Context()), exit,
+				func() (int, error) { return j.run(args) })
 		},
 	}
 	flags := c.Flags()
@@ -91,13 +93,13 @@ An additional .gz or .zst compresses the file.
 
 Exit codes: 0 success; 2 invalid usage or input; 3 interrupted, or --memory exceeded.`
 
-// NewConvert returns the command that writes a history in another format.
-func NewConvert(exit Exit) *cobra.Command {
-	v := &converter{}
+// NewConvertCommand returns the command that writes a history in another format.
+func NewConvertCommand(exit ExitFunc) *cobra.Command {
+	v := &convertCommand{}
 	c := &cobra.Command{
 		Use:   "convert IN OUT",
 		Short: "Convert a history to another format",
-		Long:  fmt.Sprintf(convertHelp, extensionNames(), listed("Formats:", formatNames())),
+		Long:  fmt.Sprintf(convertHelp, extensionNames(), formatWrappedList("Formats:", formatNames())),
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) != 2 {
 				return fmt.Errorf("expected an input and an output file, as in: %s history.edn history.jsonl", c.CommandPath())
@@ -120,21 +122,21 @@ type console struct {
 	program  string
 	in       io.Reader
 	out, err io.Writer
-	files    *outputs
+	files    *atomicFileWriter
 }
 
 func consoleOf(c *cobra.Command) console {
-	return console{c.Root().Name(), c.InOrStdin(), c.OutOrStdout(), c.ErrOrStderr(), &outputs{}}
+	return console{c.Root().Name(), c.InOrStdin(), c.OutOrStdout(), c.ErrOrStderr(), &atomicFileWriter{}}
 }
 
 // warn prints a warning or note about a file to standard error.
 func (c console) warn(about, text string) {
-	_, _ = fmt.Fprintf(c.err, "%s: %s: %s\n", c.program, printable(about), printable(text))
+	_, _ = fmt.Fprintf(c.err, "%s: %s: %s\n", c.program, quoteIfUnprintable(about), quoteIfUnprintable(text))
 }
 
 // runUntilDone runs work and returns when it finishes or ctx ends. A check cannot be canceled, so in the second case
 // the program exits while it is still running.
-func (c console) runUntilDone(ctx context.Context, exit Exit, work func() (int, error)) error {
+func (c console) runUntilDone(ctx context.Context, exit ExitFunc, work func() (int, error)) error {
 	done := make(chan error, 1)
 	go func() {
 		code, err := work()
@@ -164,14 +166,14 @@ func exitCode(status checker.Status) int {
 	return ExitUndecided
 }
 
-// flagName returns the name of a level as it is spelled in flags and JSON.
-func flagName(level checker.Level) string {
+// levelFlagName returns the name of a level as it is spelled in flags and JSON.
+func levelFlagName(level checker.Level) string {
 	return strings.ToLower(strings.ReplaceAll(level.String(), " ", "-"))
 }
 
 func levelNames() (names []string) {
 	for _, level := range checker.Levels() {
-		names = append(names, flagName(level))
+		names = append(names, levelFlagName(level))
 	}
 	return names
 }
@@ -183,8 +185,8 @@ func formatNames() (names []string) {
 	return names
 }
 
-// listed formats names after a headline, wrapped to fit a terminal.
-func listed(headline string, names []string) string {
+// formatWrappedList formats names after a headline, wrapped to fit a terminal.
+func formatWrappedList(headline string, names []string) string {
 	lines := []string{headline}
 	for word := range strings.FieldsSeq(strings.Join(names, ", ")) {
 		if len(lines[len(lines)-1])+len(word) >= 98 {

@@ -31,44 +31,44 @@ func extensionNames() string {
 	return strings.Join(names, ", ")
 }
 
-// converter holds the flags and state of the convert command.
-type converter struct {
+// convertCommand holds the flags and state of the convert command.
+type convertCommand struct {
 	console
-	source source
-	to     formatName
+	source inputOptions
+	to     formatFlagValue
 }
 
-func (c *converter) run(in, out string) (int, error) {
-	to, compression, err := c.target(out)
+func (c *convertCommand) run(in, out string) (int, error) {
+	to, compression, err := c.outputFormat(out)
 	if err == nil && out != "-" {
-		err = checkOutput(out, in, c.in)
+		err = validateOutputPath(out, in, c.in)
 	}
 	if err != nil {
-		return 0, fmt.Errorf("%s: %w", printable(out), err)
+		return 0, fmt.Errorf("%s: %w", quoteIfUnprintable(out), err)
 	}
 	defer c.source.memory.configureGC()()
 	l, err := c.source.load(in, c.in)
-	if errors.Is(err, errMemory) {
+	if errors.Is(err, errMemoryLimit) {
 		c.warn(in, err.Error())
 		return ExitUndecided, nil
 	} else if err != nil {
-		return 0, fmt.Errorf("%s: %w", printable(in), err)
+		return 0, fmt.Errorf("%s: %w", quoteIfUnprintable(in), err)
 	}
 	for _, remark := range l.remarks {
 		c.warn(in, remark)
 	}
 	history, remarks := format.Adapt(to, l.history)
-	write := func(w io.Writer) error { return compress(w, compression, to, history) }
+	write := func(w io.Writer) error { return writeCompressed(w, compression, to, history) }
 	switch {
 	case to == format.Cobra:
-		err = c.files.directory(out, func(dir string) error { return format.WriteDir(dir, to, history) })
+		err = c.files.writeDirectory(out, func(dir string) error { return format.WriteDir(dir, to, history) })
 	case out == "-":
 		err = withoutPath(write(c.out))
 	default:
-		err = c.files.file(out, write)
+		err = c.files.writeFile(out, write)
 	}
 	if err != nil {
-		return 0, fmt.Errorf("%s: %s", printable(out), translate(err.Error()))
+		return 0, fmt.Errorf("%s: %s", quoteIfUnprintable(out), replaceAPINamesWithFlags(err.Error()))
 	}
 	for _, remark := range remarks {
 		c.warn(out, remark)
@@ -76,8 +76,8 @@ func (c *converter) run(in, out string) (int, error) {
 	return ExitHolds, nil
 }
 
-// target returns the format to write, and the extension that selects the compression, if any.
-func (c *converter) target(out string) (to format.Format, compression string, err error) {
+// outputFormat returns the format to write, and the extension that selects the compression, if any.
+func (c *convertCommand) outputFormat(out string) (to format.Format, compression string, err error) {
 	name := strings.ToLower(out)
 	if extension := filepath.Ext(name); extension == ".gz" || extension == ".zst" {
 		name, compression = strings.TrimSuffix(name, extension), extension
@@ -95,7 +95,7 @@ func (c *converter) target(out string) (to format.Format, compression string, er
 	return "", "", fmt.Errorf("cannot infer the format from the file name; add --to with one of %s", strings.Join(formatNames(), ", "))
 }
 
-func compress(w io.Writer, compression string, f format.Format, h checker.History) (err error) {
+func writeCompressed(w io.Writer, compression string, f format.Format, h checker.History) (err error) {
 	var compressor io.WriteCloser
 	switch compression {
 	case ".gz":

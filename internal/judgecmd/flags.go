@@ -18,17 +18,17 @@ const (
 	minMemory   = 16 << 20
 )
 
-// levels is the value of --level, which may be repeated.
-type levels struct {
+// levelsFlag is the value of --level, which may be repeated.
+type levelsFlag struct {
 	all   bool
 	named []checker.Level
 }
 
-func (l *levels) given() bool  { return l.all || len(l.named) > 0 }
-func (*levels) Type() string   { return "levels" }
-func (*levels) String() string { return "" }
+func (l *levelsFlag) isSet() bool  { return l.all || len(l.named) > 0 }
+func (*levelsFlag) Type() string   { return "levels" }
+func (*levelsFlag) String() string { return "" }
 
-func (l *levels) Set(text string) error {
+func (l *levelsFlag) Set(text string) error {
 	for name := range strings.SplitSeq(text, ",") {
 		if strings.EqualFold(strings.TrimSpace(name), "all") {
 			l.all = true
@@ -44,24 +44,24 @@ func (l *levels) Set(text string) error {
 	return nil
 }
 
-// formatName is the value of a flag that names a format.
-type formatName struct{ value format.Format }
+// formatFlagValue is the value of a flag that names a format.
+type formatFlagValue struct{ value format.Format }
 
-func (*formatName) Type() string     { return "format" }
-func (f *formatName) String() string { return string(f.value) }
+func (*formatFlagValue) Type() string     { return "format" }
+func (f *formatFlagValue) String() string { return string(f.value) }
 
-func (f *formatName) Set(text string) (err error) {
+func (f *formatFlagValue) Set(text string) (err error) {
 	f.value, err = format.Parse(text)
 	return err
 }
 
-// count is a flag value that holds a positive integer, or 0 if it is not set.
-type count struct{ value, most int64 }
+// countFlag is a flag value that holds a positive integer, or 0 if it is not set.
+type countFlag struct{ value, most int64 }
 
-func (*count) Type() string     { return "count" }
-func (c *count) String() string { return strconv.FormatInt(c.value, 10) }
+func (*countFlag) Type() string     { return "count" }
+func (c *countFlag) String() string { return strconv.FormatInt(c.value, 10) }
 
-func (c *count) Set(text string) error {
+func (c *countFlag) Set(text string) error {
 	n, err := strconv.ParseFloat(text, 64)
 	switch {
 	case c.most > 0 && !(n >= 1 && n <= float64(c.most) && n == math.Trunc(n)):
@@ -73,16 +73,16 @@ func (c *count) Set(text string) error {
 	return nil
 }
 
-// size is a flag value that holds a number of bytes, or 0 if it is not set.
-type size struct {
+// sizeFlag is a flag value that holds a number of bytes, or 0 if it is not set.
+type sizeFlag struct {
 	bytes int64
 	text  string // as it was given
 }
 
-func (*size) Type() string     { return "size" }
-func (s *size) String() string { return s.text }
+func (*sizeFlag) Type() string     { return "size" }
+func (s *sizeFlag) String() string { return s.text }
 
-func (s *size) Set(text string) error {
+func (s *sizeFlag) Set(text string) error {
 	digits := strings.TrimRightFunc(text, unicode.IsLetter)
 	unit, known := map[string]float64{
 		"": 1, "b": 1, "kb": 1e3, "mb": 1e6, "gb": 1e9, "tb": 1e12,

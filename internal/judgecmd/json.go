@@ -56,17 +56,17 @@ type operationJSON struct {
 	Returned    int64    `json:"returned,omitempty"`
 }
 
-func (r *result) asJSON(explanation string) resultJSON {
+func (r *checkResult) asJSON(explanation string) resultJSON {
 	out := resultJSON{
 		Verdict: r.report.Status().String(), Operations: r.operations, Sessions: r.sessions,
 		Explanation: explanation, File: r.path, Format: string(r.format), Remarks: r.remarks,
 		Levels: []levelJSON{}, Strongest: []string{}, Anomalies: []anomalyJSON{},
 	}
-	if v, violated := r.violation(); violated && v.Guarantee != 0 {
+	if v, violated := r.weakestViolation(); violated && v.Guarantee != 0 {
 		out.Guarantee = v.Guarantee.String()
 	}
 	for _, v := range r.report.Verdicts {
-		level := levelJSON{Level: flagName(v.Level), Verdict: v.Status.String(), Reason: v.Reason}
+		level := levelJSON{Level: levelFlagName(v.Level), Verdict: v.Status.String(), Reason: v.Reason}
 		if v.Status == checker.Violated {
 			level.Rule, level.Witness = v.Rule.String(), witnessJSON(r.history, v.Witness)
 			if v.Guarantee != 0 {
@@ -76,11 +76,11 @@ func (r *result) asJSON(explanation string) resultJSON {
 		out.Levels = append(out.Levels, level)
 	}
 	for _, level := range r.report.Strongest() {
-		out.Strongest = append(out.Strongest, flagName(level))
+		out.Strongest = append(out.Strongest, levelFlagName(level))
 	}
 	if r.weaker != nil {
 		for _, v := range r.weaker.Verdicts {
-			out.Weaker = append(out.Weaker, levelJSON{Level: flagName(v.Level), Verdict: v.Status.String()})
+			out.Weaker = append(out.Weaker, levelJSON{Level: levelFlagName(v.Level), Verdict: v.Status.String()})
 		}
 	}
 	for _, a := range r.report.Anomalies {

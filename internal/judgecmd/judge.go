@@ -19,18 +19,18 @@ const nothingAcknowledged = "no operation is acknowledged, so there is nothing t
 // judgeCommand holds the flags and state of the judge command.
 type judgeCommand struct {
 	console
-	source          source
-	levels          levels
-	attempts, steps count
+	source          inputOptions
+	levels          levelsFlag
+	attempts, steps countFlag
 	exact, json     bool
 	stream          bool
 	picture         string
-	interrupt       interrupt
+	interrupt       interruptRouter
 }
 
-// result is the outcome of checking one history.
-type result struct {
-	loaded
+// checkResult is the outcome of checking one history.
+type checkResult struct {
+	loadedHistory
 	path       string
 	operations int // in the file: without earlier attempts
 	sessions   int
@@ -38,7 +38,7 @@ type result struct {
 	unfinished bool // an interrupt has ended the reading
 	report     checker.Report
 	unread     string          // why it is undecided, if it was too large to be read
-	weaker     *checker.Report // on the levels below the default one, if they were checked
+	weaker     *checker.Report // the report on the levels below the default one, if they were checked
 }
 
 func (j *judgeCommand) run(paths []string) (int, error) {
@@ -49,7 +49,7 @@ func (j *judgeCommand) run(paths []string) (int, error) {
 		return 0, err
 	}
 	defer j.source.memory.configureGC()()
-	if len(paths) == 1 && !j.isCollection(paths[0]) {
+	if len(paths) == 1 && !j.isDirectoryOfHistories(paths[0]) {
 		j.interrupt.offered = true
 		return j.runOne(paths[0])
 	}
@@ -62,25 +62,26 @@ func (j *judgeCommand) run(paths []string) (int, error) {
 // runOne checks a single history and prints the full report.
 func (j *judgeCommand) runOne(path string) (int, error) {
 	if j.picture != "" {
-		if err := j.checkPicture(path); err != nil {
-			return 0, fmt.Errorf("--picture %s: %w", printable(j.picture), err)
+		if err := j.validatePicturePath(path); err != nil {
+			return 0, fmt.Errorf("--picture %s: %w", quoteIfUnprintable(j.picture), err)
 		}
 	}
-	r, err := j.decide(path)
+	r, err := j.checkHistory(path)
 	if err != nil {
-		return 0, fmt.Errorf("%s: %w", printable(path), err)
+		return 0, fmt.Errorf("%s: %w", quoteIfUnprintable(path), err)
 	}
-	if !j.levels.given() && !r.partial && len(r.report.Verdicts) == 1 && r.report.Status() == checker.Violated {
-		if weaker, err := checker.Judge(r.history, j.options(r.history, levelsBelow(r.history))); err == nil {
+	if !j.levels.isSet() && !r.partial && len(r.report.Verdicts) == 1 && r.report.Status() == checker.Violated {
+		options := j.checkerOptions(r.history, levelsBelowConvergence(r.history))
+		if weaker, err := checker.Judge(r.history, options); err == nil {
 			r.weaker = &weaker
 		}
 	}
-	if err := j.print(r); err != nil {
+	if err := j.printResult(r); err != nil {
 		return 0, fmt.Errorf("cannot write the result: %w", withoutPath(err))
 	}
 	if j.picture != "" {
-		if err := j.draw(r); err != nil {
-			return 0, fmt.Errorf("--picture %s: %w", printable(j.picture), err)
+		if err := j.writePicture(r); err != nil {
+			return 0, fmt.Errorf("--picture %s: %w", quoteIfUnprintable(j.picture), err)
 		}
 	}
 	if r.unfinished && r.report.Status() == checker.Holds {
@@ -89,9 +90,9 @@ func (j *judgeCommand) runOne(path string) (int, error) {
 	return exitCode(r.report.Status()), nil
 }
 
-// decide reads and checks a history. Its errors do not include the path.
-func (j *judgeCommand) decide(path string) (*result, error) {
-	decide := j.checkWhole
+// checkHistory reads and checks a history. Its errors do not include the path.
+func (j *judgeCommand) checkHistory(path string) (*checkResult, error) {
+	decide := j.checkInMemory
 	if j.stream {
 		decide = j.checkStream
 	}
@@ -99,31 +100,31 @@ func (j *judgeCommand) decide(path string) (*result, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !j.levels.given() {
-		r.dropRealTime()
+	if !j.levels.isSet() {
+		r.dropUndecidedRealTimeLevels()
 	}
 	r.requireAcknowledged()
-	r.remarks = append(r.remarks, r.initialHint()...)
+	r.remarks = append(r.remarks, r.initialStateHint()...)
 	return r, nil
 }
 
-// dropRealTime removes the real-time levels that are undecided because the history has no times.
-func (r *result) dropRealTime() {
+// dropUndecidedRealTimeLevels removes the real-time levels that are undecided because the history has no times.
+func (r *checkResult) dropUndecidedRealTimeLevels() {
 	untimed := func(op *checker.Operation) bool { return op.Outcome == checker.Acknowledged && op.Returned == 0 }
 	r.report.Verdicts = slices.DeleteFunc(r.report.Verdicts, func(v checker.Verdict) bool {
 		realTime := v.Level == checker.StrictSerializable || v.Level == checker.Linearizable
-		if !realTime || v.Status != checker.Undecided || !has(r.history, untimed) {
+		if !realTime || v.Status != checker.Undecided || !anyOperation(r.history, untimed) {
 			return false
 		}
 		r.remarks = append(r.remarks,
-			"the level "+flagName(v.Level)+" is skipped: it needs the times of all operations")
+			"the level "+levelFlagName(v.Level)+" is skipped: it needs the times of all operations")
 		return true
 	})
 }
 
-// requireAcknowledged makes the levels that hold undecided if no operation was acknowledged. The warning about that
-// becomes the reason.
-func (r *result) requireAcknowledged() {
+// requireAcknowledged changes each level that holds to undecided if the history has no acknowledged operation. The
+// warning about this is removed and becomes the reason of those verdicts.
+func (r *checkResult) requireAcknowledged() {
 	at := slices.Index(r.remarks, nothingAcknowledged)
 	if at < 0 {
 		return
@@ -136,56 +137,60 @@ func (r *result) requireAcknowledged() {
 	}
 }
 
-// checkWhole implements decide without --stream.
-func (j *judgeCommand) checkWhole(path string) (*result, error) {
+// checkInMemory reads a whole history into memory and checks it. It is used without --stream.
+func (j *judgeCommand) checkInMemory(path string) (*checkResult, error) {
 	l, err := j.source.load(path, j.in)
-	r := &result{loaded: l, path: path, operations: len(l.history.Operations), sessions: len(l.history.Sessions)}
-	traits := traitsOf(r.history)
+	r := &checkResult{
+		loadedHistory: l, path: path, operations: len(l.history.Operations), sessions: len(l.history.Sessions),
+	}
+	traits := featuresOf(r.history)
 	r.remarks = append(r.remarks, traits.warnings(r.history)...)
 	if err == nil && j.attempts.value > 1 {
-		r.history, err = j.repeated(r.history)
+		r.history, err = j.withEarlierAttempts(r.history)
 		added := words.Counted(len(r.history.Operations)-r.operations, "earlier attempt")
 		r.remarks = append(r.remarks, "the checked operations include "+added)
 		if traits.appends {
-			r.remarks = append(r.remarks, appendsOnce)
+			r.remarks = append(r.remarks, appendsNotRepeatedWarning)
 		}
 	}
-	if errors.Is(err, errMemory) {
+	if errors.Is(err, errMemoryLimit) {
 		r.unread, r.remarks = err.Error(), l.remarks
 		return r, nil
 	} else if err != nil {
 		return nil, err
 	}
 	r.history.Exact = r.history.Exact || j.exact
-	if r.report, err = checker.Judge(r.history, j.options(r.history, j.levelsOf(traits))); err != nil {
-		return nil, errors.New(translate(err.Error()))
+	if r.report, err = checker.Judge(r.history, j.checkerOptions(r.history, j.levelsForFeatures(traits))); err != nil {
+		return nil, errors.New(replaceAPINamesWithFlags(err.Error()))
 	}
 	for i := range r.report.Verdicts {
 		v := &r.report.Verdicts[i]
-		v.Reason = translate(v.Reason)
+		v.Reason = replaceAPINamesWithFlags(v.Reason)
 	}
 	return r, nil
 }
 
-// repeated adds the earlier attempts of writes.
-func (j *judgeCommand) repeated(h checker.History) (checker.History, error) {
+// withEarlierAttempts returns h with the possible earlier attempts of each write added, as --attempts requests.
+func (j *judgeCommand) withEarlierAttempts(h checker.History) (checker.History, error) {
 	total := int64(len(h.Operations))
 	for i := range h.Operations {
 		if h.Operations[i].Kind.Writes() {
 			total += j.attempts.value - 1
 		}
 	}
-	if m := &j.source.memory; 2*total*operationBytes > m.available() { // they are gathered, and then put in order
-		return h, fmt.Errorf("%w %s with --attempts %d; raise it", errMemory, m.text, j.attempts.value)
+	if m := &j.source.memory; 2*total*operationBytes > m.availableBytes() { // record.Repeated holds two copies
+		return h, fmt.Errorf("%w %s with --attempts %d; raise it", errMemoryLimit, m.text, j.attempts.value)
 	}
 	return record.Repeated(h, int(j.attempts.value)), nil
 }
 
 // levelsFor returns the levels to check; nil means all that apply to the history.
-func (j *judgeCommand) levelsFor(h checker.History) []checker.Level { return j.levelsOf(traitsOf(h)) }
+func (j *judgeCommand) levelsFor(h checker.History) []checker.Level {
+	return j.levelsForFeatures(featuresOf(h))
+}
 
-func (j *judgeCommand) levelsOf(t traits) []checker.Level {
-	if j.levels.given() {
+func (j *judgeCommand) levelsForFeatures(t historyFeatures) []checker.Level {
+	if j.levels.isSet() {
 		return j.levels.named
 	}
 	if t.lists {
@@ -194,35 +199,36 @@ func (j *judgeCommand) levelsOf(t traits) []checker.Level {
 	return []checker.Level{checker.CausalConvergence}
 }
 
-// levelsBelow returns the levels that follow from causal convergence. None of them needs a search
-// for an order. Those of transactions are among them only if the history has some.
-func levelsBelow(h checker.History) []checker.Level {
-	transactions := has(h, func(op *checker.Operation) bool { return op.Transaction != 0 })
+// levelsBelowConvergence returns the levels that causal convergence implies, none of which needs a search for an order.
+// It includes read committed and read atomic only if the history has transactions.
+func levelsBelowConvergence(h checker.History) []checker.Level {
+	transactions := anyOperation(h, func(op *checker.Operation) bool { return op.Transaction != 0 })
 	return slices.DeleteFunc(checker.Levels(), func(l checker.Level) bool {
 		return l == checker.CausalConvergence || !checker.CausalConvergence.Implies(l) ||
 			!transactions && checker.ReadAtomic.Implies(l)
 	})
 }
 
-func has(h checker.History, fits func(*checker.Operation) bool) bool {
+func anyOperation(h checker.History, matches func(*checker.Operation) bool) bool {
 	for i := range h.Operations {
-		if fits(&h.Operations[i]) {
+		if matches(&h.Operations[i]) {
 			return true
 		}
 	}
 	return false
 }
 
-func (j *judgeCommand) options(h checker.History, levels []checker.Level) checker.Options {
-	limits := checker.Limits{Bytes: j.source.memory.forTables(), Steps: j.steps.value}
+func (j *judgeCommand) checkerOptions(h checker.History, levels []checker.Level) checker.Options {
+	limits := checker.Limits{Bytes: j.source.memory.checkerByteLimit(), Steps: j.steps.value}
 	options := checker.Options{Levels: levels, Limits: limits, Linearizer: linear.Judge}
-	if levels == nil && !has(h, func(op *checker.Operation) bool { return op.Invoked != 0 || op.Returned != 0 }) {
+	hasTimes := func(op *checker.Operation) bool { return op.Invoked != 0 || op.Returned != 0 }
+	if levels == nil && !anyOperation(h, hasTimes) {
 		options.Linearizer = nil // linearizability does not apply without times
 	}
 	return options
 }
 
-func (j *judgeCommand) print(r *result) error {
+func (j *judgeCommand) printResult(r *checkResult) error {
 	text, err := r.explanation()
 	if err != nil {
 		return err
@@ -234,13 +240,13 @@ func (j *judgeCommand) print(r *result) error {
 		j.warn(r.path, remark)
 	}
 	if r.weaker != nil {
-		text += "\n" + stillHolds(*r.weaker) + "\n"
+		text += "\n" + weakerLevelsSummary(*r.weaker) + "\n"
 	}
 	_, err = io.WriteString(j.out, text)
 	return err
 }
 
-func (r *result) explanation() (string, error) {
+func (r *checkResult) explanation() (string, error) {
 	if r.unread != "" {
 		return "undecided: " + r.unread + "\n", nil
 	}
@@ -249,11 +255,11 @@ func (r *result) explanation() (string, error) {
 	return text.String(), err
 }
 
-// stillHolds returns the summary line for the levels below a violated one.
-func stillHolds(weaker checker.Report) string {
+// weakerLevelsSummary returns the summary line for the levels below a violated one.
+func weakerLevelsSummary(weaker checker.Report) string {
 	text := "no weaker level holds"
-	undecided := levelsWith(weaker, checker.Undecided, checker.Level.String)
-	if holding := levelsWith(weaker, checker.Holds, checker.Level.String); len(holding) > 0 {
+	undecided := levelNamesWithStatus(weaker, checker.Undecided, checker.Level.String)
+	if holding := levelNamesWithStatus(weaker, checker.Holds, checker.Level.String); len(holding) > 0 {
 		text = "levels that still hold: " + words.List(holding)
 	} else if len(undecided) > 0 {
 		text = "no weaker level is known to hold"
@@ -264,8 +270,8 @@ func stillHolds(weaker checker.Report) string {
 	return text + " (--level all checks every level)"
 }
 
-// levelsWith names the levels that have a status.
-func levelsWith(report checker.Report, status checker.Status, name func(checker.Level) string) []string {
+// levelNamesWithStatus names the levels that have a status.
+func levelNamesWithStatus(report checker.Report, status checker.Status, name func(checker.Level) string) []string {
 	var names []string
 	for _, v := range report.Verdicts {
 		if v.Status == status {
@@ -275,8 +281,8 @@ func levelsWith(report checker.Report, status checker.Status, name func(checker.
 	return names
 }
 
-// violation is the verdict on the weakest level that is violated.
-func (r *result) violation() (checker.Verdict, bool) {
+// weakestViolation returns the verdict on the weakest level that is violated, and whether there is one.
+func (r *checkResult) weakestViolation() (checker.Verdict, bool) {
 	for _, v := range r.report.Verdicts {
 		if v.Status == checker.Violated {
 			return v, true
@@ -285,25 +291,27 @@ func (r *result) violation() (checker.Verdict, bool) {
 	return checker.Verdict{}, false
 }
 
-// checkPicture validates the path of --picture before the check runs.
-func (j *judgeCommand) checkPicture(path string) error {
+// validatePicturePath validates the path of --picture before the check runs.
+func (j *judgeCommand) validatePicturePath(path string) error {
 	if name := strings.ToLower(j.picture); !strings.HasSuffix(name, ".html") && !strings.HasSuffix(name, ".htm") {
 		return errors.New("the picture is a web page, so its name must end in .html")
 	}
-	return checkOutput(j.picture, path, j.in)
+	return validateOutputPath(j.picture, path, j.in)
 }
 
-// draw writes the picture of the violation, or else of the first anomaly.
-func (j *judgeCommand) draw(r *result) error {
+// writePicture writes the picture of the violation, or else of the first anomaly.
+func (j *judgeCommand) writePicture(r *checkResult) error {
 	title := r.path
 	if title == "-" {
 		title = "standard input"
 	}
 	err := draw.ErrNoWitness
-	if v, violated := r.violation(); violated {
-		err = j.files.file(j.picture, func(w io.Writer) error { return draw.Verdict(w, title, r.history, v) })
+	if v, violated := r.weakestViolation(); violated {
+		err = j.files.writeFile(j.picture, func(w io.Writer) error { return draw.Verdict(w, title, r.history, v) })
 	} else if anomalies := r.report.Anomalies; len(anomalies) > 0 {
-		err = j.files.file(j.picture, func(w io.Writer) error { return draw.Anomaly(w, title, r.history, anomalies[0]) })
+		err = j.files.writeFile(j.picture, func(w io.Writer) error {
+			return draw.Anomaly(w, title, r.history, anomalies[0])
+		})
 	}
 	if errors.Is(err, draw.ErrNoWitness) {
 		j.warn(j.picture, "not written: there is no violation or anomaly to show")

@@ -58,7 +58,7 @@ func TestMemory(t *testing.T) {
 
 // TestSoftLimit checks that --memory sets the runtime's memory limit.
 func TestSoftLimit(t *testing.T) {
-	m := memory{size{bytes: 300 << 20}}
+	m := memoryLimit{sizeFlag{bytes: 300 << 20}}
 	lift := m.configureGC()
 	limit := debug.SetMemoryLimit(-1)
 	if lift(); limit > 300<<20 || limit < 280<<20 {
@@ -70,7 +70,7 @@ func TestSoftLimit(t *testing.T) {
 func TestCapacity(t *testing.T) {
 	t.Chdir(t.TempDir())
 	write(t, "long.txt", long(300_000, 4))
-	l, err := new(source).load("long.txt", nil)
+	l, err := new(inputOptions).load("long.txt", nil)
 	if all := l.history.Operations; err != nil || len(all) != 300_000 || cap(all) > 400_000 {
 		t.Errorf("%d operations in room for %d, %v", len(all), cap(all), err)
 	}
@@ -81,7 +81,7 @@ func TestSizes(t *testing.T) {
 		"300MiB": 300 << 20, "300m": 300 << 20, "1.5 GB": 1.5e9, "2Gi": 2 << 30, "20000000": 2e7,
 		"300": 0, "-1GiB": 0, "NaN": 0, "Inf": 0, "1e30": 0, "1,5GB": 0, "3 apples": 0, "": 0,
 	} {
-		var s size
+		var s sizeFlag
 		if err := s.Set(text); s.bytes != want || (err == nil) != (want > 0) {
 			t.Errorf("%q is %d, %v; want %d", text, s.bytes, err, want)
 		}
@@ -129,8 +129,8 @@ func TestNoHalfFile(t *testing.T) {
 	t.Chdir(t.TempDir())
 	write(t, "out.txt", "old")
 	for _, interrupted := range []bool{false, true} {
-		var o outputs
-		err := o.file("out.txt", func(w io.Writer) error {
+		var o atomicFileWriter
+		err := o.writeFile("out.txt", func(w io.Writer) error {
 			_, _ = io.WriteString(w, "half")
 			if !interrupted {
 				return io.ErrShortWrite
@@ -188,7 +188,7 @@ func TestPicture(t *testing.T) {
 }
 
 func TestWords(t *testing.T) {
-	got := translate(`checker: the key "a \"Limits.Steps" needs more; raise Limits.Steps`)
+	got := replaceAPINamesWithFlags(`checker: the key "a \"Limits.Steps" needs more; raise Limits.Steps`)
 	if got != `the key "a \"Limits.Steps" needs more; raise --steps` {
 		t.Error(got)
 	}

@@ -7,16 +7,16 @@ import (
 	"unicode"
 )
 
-// terms matches the Go API names in a checker message, and quoted history data, which must stay unchanged.
-var terms = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|^checker: |Limits\.\w+|History\.Exact`)
+// apiNamePattern matches the Go API names in a checker message, and quoted history data, which must stay unchanged.
+var apiNamePattern = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|^checker: |Limits\.\w+|History\.Exact`)
 
-// translate rewrites a checker message to name flags instead of Go fields. The message already identifies operations
-// by line.
-func translate(message string) string {
+// replaceAPINamesWithFlags rewrites a checker message to name flags instead of Go fields. The message already
+// identifies operations by line.
+func replaceAPINamesWithFlags(message string) string {
 	flags := map[string]string{
 		"checker: ": "", "Limits.Bytes": "--memory", "Limits.Steps": "--steps", "History.Exact": "--exact",
 	}
-	return terms.ReplaceAllStringFunc(message, func(term string) string {
+	return apiNamePattern.ReplaceAllStringFunc(message, func(term string) string {
 		if flag, known := flags[term]; known {
 			return flag
 		}
@@ -24,8 +24,8 @@ func translate(message string) string {
 	})
 }
 
-// printable quotes text if it contains characters that could control a terminal or begin a new line.
-func printable(text string) string {
+// quoteIfUnprintable quotes text if it contains characters that could control a terminal or begin a new line.
+func quoteIfUnprintable(text string) string {
 	if strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsGraphic(r) || r == unicode.ReplacementChar }) {
 		return strconv.Quote(text)
 	}

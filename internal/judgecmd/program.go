@@ -17,8 +17,8 @@ func (e exitError) Error() string { return fmt.Sprintf("exit code %d", int(e)) }
 // Run runs the program judge and returns its exit code. version is the line that --version prints.
 func Run(ctx context.Context, version string, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	exit := func(code int) error { return exitError(code) }
-	root := NewJudge(exit)
-	root.AddCommand(NewConvert(exit))
+	root := NewJudgeCommand(exit)
+	root.AddCommand(NewConvertCommand(exit))
 	root.SilenceErrors, root.SilenceUsage, root.CompletionOptions.DisableDefaultCmd = true, true, true
 	root.SetArgs(append([]string{}, args...)) // cobra takes nil for os.Args
 	root.SetIn(stdin)
@@ -45,6 +45,7 @@ func Run(ctx context.Context, version string, args []string, stdin io.Reader, st
 	if err == nil || errors.As(err, &code) {
 		return int(code)
 	}
-	_, _ = fmt.Fprintf(stderr, "%s: %s\nRun '%s --help' for usage.\n", root.Name(), printable(err.Error()), command.CommandPath())
+	_, _ = fmt.Fprintf(stderr, "%s: %s\nRun '%s --help' for usage.\n", root.Name(), quoteIfUnprintable(err.Error()),
+		command.CommandPath())
 	return ExitUsage
 }

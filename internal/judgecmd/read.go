@@ -13,47 +13,47 @@ import (
 	"github.com/sequitur-kv/sequitur/checker/format"
 )
 
-// errMemory ends the reading of a history that does not fit --memory.
-var errMemory = errors.New("the history alone needs more than --memory")
+// errMemoryLimit ends the reading of a history that does not fit --memory.
+var errMemoryLimit = errors.New("the history alone needs more than --memory")
 
-// source holds the flags that control how histories are read.
-type source struct {
-	format formatName
+// inputOptions holds the flags that control how histories are read.
+type inputOptions struct {
+	format formatFlagValue
 	cut    bool
-	memory memory
+	memory memoryLimit
 }
 
-func (s *source) addFlags(c *cobra.Command, formatFlag string) {
+func (s *inputOptions) addFlags(c *cobra.Command, formatFlag string) {
 	s.format.value = format.Auto
 	c.Flags().Var(&s.format, formatFlag, "`NAME` of the input format")
 	c.Flags().BoolVar(&s.cut, "cut", false, "accept a truncated log: ignore an incomplete last record")
 	c.Flags().Var(&s.memory, "memory", "memory limit `SIZE`, such as 300MiB; beyond it the result is undecided")
 }
 
-// input is a history that has been opened.
-type input struct {
+// openHistory is a history that has been opened.
+type openHistory struct {
 	*format.Reader
-	stream *stream // nil for a directory
+	stream *memoryLimitedReader // nil for a directory
 	file   *os.File
 }
 
-// stream is a reader that fails with errMemory when the memory limit is exceeded.
-type stream struct {
+// memoryLimitedReader is a reader that fails with errMemoryLimit when the memory limit is exceeded.
+type memoryLimitedReader struct {
 	io.Reader
-	memory *memory
-	sized  bool // the reader knows how much will come
+	memory *memoryLimit
+	sized  bool // Size has returned the size of a regular file
 }
 
-func (s *stream) Read(p []byte) (int, error) {
-	if s.memory.exceeded() {
-		return 0, errMemory
+func (s *memoryLimitedReader) Read(p []byte) (int, error) {
+	if s.memory.isExceeded() {
+		return 0, errMemoryLimit
 	}
 	return s.Reader.Read(p)
 }
 
 // Size lets the reader allocate all operations at once. The reader does not call it for a compressed file.
-func (s *stream) Size() int64 {
-	info := stat(s.Reader)
+func (s *memoryLimitedReader) Size() int64 {
+	info := statIfFile(s.Reader)
 	if s.sized = info != nil && info.Mode().IsRegular(); !s.sized {
 		return 0
 	}
@@ -61,8 +61,8 @@ func (s *stream) Size() int64 {
 }
 
 // open opens a file, a directory, or with - the standard input. Its errors do not name the path.
-func (s *source) open(path string, stdin io.Reader) (in *input, err error) {
-	in = &input{}
+func (s *inputOptions) open(path string, stdin io.Reader) (in *openHistory, err error) {
+	in = &openHistory{}
 	if isDirectory(path) {
 		in.Reader, err = format.Open(path, s.format.value)
 	} else {
@@ -72,7 +72,7 @@ func (s *source) open(path string, stdin io.Reader) (in *input, err error) {
 			}
 			stdin = in.file
 		}
-		in.stream = &stream{Reader: stdin, memory: &s.memory}
+		in.stream = &memoryLimitedReader{Reader: stdin, memory: &s.memory}
 		in.Reader, err = format.NewReader(in.stream, s.format.value)
 	}
 	if err != nil {
@@ -85,7 +85,7 @@ func (s *source) open(path string, stdin io.Reader) (in *input, err error) {
 	return in, nil
 }
 
-func (in *input) close() {
+func (in *openHistory) close() {
 	if in.Reader != nil {
 		_ = in.Close()
 	}
@@ -94,36 +94,36 @@ func (in *input) close() {
 	}
 }
 
-// loaded is a history with its format and the warnings from reading it.
-type loaded struct {
+// loadedHistory is a history with its format and the warnings from reading it.
+type loadedHistory struct {
 	history checker.History
 	format  format.Format
 	remarks []string
 }
 
 // load reads a whole history. Its errors do not name the path.
-func (s *source) load(path string, stdin io.Reader) (l loaded, err error) {
+func (s *inputOptions) load(path string, stdin io.Reader) (l loadedHistory, err error) {
 	in, err := s.open(path, stdin)
 	if err == nil {
 		defer in.close()
-		most := s.memory.available() / operationBytes
+		most := s.memory.availableBytes() / operationBytes
 		if in.stream == nil || !in.stream.sized {
 			most = most * 2 / 5 // a slice that doubles briefly exists twice, in addition to the strings
 		}
 		in.Bound(int(max(1, min(most, math.MaxInt32))))
 		l.history, err = in.ReadAll()
 		l.format, l.remarks = in.Format(), in.Warnings()
-		if err == nil && s.memory.available() < 0 {
-			err = errMemory
+		if err == nil && s.memory.availableBytes() < 0 {
+			err = errMemoryLimit
 		}
 	}
 	switch {
-	case errors.Is(err, errMemory), errors.Is(err, format.ErrTooMany):
-		return loaded{format: l.format}, fmt.Errorf("%w %s; raise it", errMemory, s.memory.text)
+	case errors.Is(err, errMemoryLimit), errors.Is(err, format.ErrTooMany):
+		return loadedHistory{format: l.format}, fmt.Errorf("%w %s; raise it", errMemoryLimit, s.memory.text)
 	case errors.Is(err, format.ErrTruncated) && !s.cut:
-		return loaded{}, fmt.Errorf("%w; use --cut to read the complete records", err)
+		return loadedHistory{}, fmt.Errorf("%w; use --cut to read the complete records", err)
 	case err != nil:
-		return loaded{}, err
+		return loadedHistory{}, err
 	}
 	if in.stream == nil && l.format != format.Cobra && l.format != format.Viper {
 		if entries, _ := os.ReadDir(path); len(entries) > 1 {
@@ -138,8 +138,8 @@ func isDirectory(path string) bool {
 	return path != "-" && err == nil && info.IsDir()
 }
 
-// stat describes the file behind a stream; nil if there is none.
-func stat(stream any) os.FileInfo {
+// statIfFile returns the FileInfo of stream if it is an *os.File, and otherwise nil.
+func statIfFile(stream any) os.FileInfo {
 	if file, ok := stream.(*os.File); ok {
 		if info, err := file.Stat(); err == nil {
 			return info
@@ -150,7 +150,7 @@ func stat(stream any) os.FileInfo {
 
 // withoutPath strips the paths from an OS error. They are already in the message, or are temporary names.
 func withoutPath(err error) error {
-	switch cause := err.(type) { //nolint:errorlint // one that is wrapped has more to say
+	switch cause := err.(type) { //nolint:errorlint // a wrapped error has context that must be kept
 	case *os.PathError:
 		return cause.Err
 	case *os.LinkError:

@@ -146,7 +146,7 @@ func TestInterruptedStreamGivesItsVerdict(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			p := pipe(t, test.history)
-			time.Sleep(lookEvery)
+			time.Sleep(violationPollInterval)
 			p.interrupt()
 			p.ends(test.code, test.told)
 		})

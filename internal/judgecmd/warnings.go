@@ -9,16 +9,16 @@ import (
 	"github.com/sequitur-kv/sequitur/checker/format"
 )
 
-const appendsOnce = "--attempts does not repeat appends: a list that contains an element twice is still a violation"
+const appendsNotRepeatedWarning = "--attempts does not repeat appends: a list that contains an element twice is still a violation"
 
-// traits lists the features of a history. One pass finds them all, so that a warning that cannot apply costs no
-// further pass.
-type traits struct {
+// historyFeatures lists the features of a history. One pass finds them all, so that a warning that cannot apply costs
+// no further pass.
+type historyFeatures struct {
 	acknowledged, appends, lists bool
 	values, tokens               bool // a read has both a value and a version; a request has a token
 }
 
-func traitsOf(h checker.History) (t traits) {
+func featuresOf(h checker.History) (t historyFeatures) {
 	for i := range h.Operations {
 		op := &h.Operations[i]
 		t.acknowledged = t.acknowledged || op.Outcome == checker.Acknowledged
@@ -31,21 +31,21 @@ func traitsOf(h checker.History) (t traits) {
 }
 
 // warnings returns warnings about likely recording mistakes that no level forbids.
-func (t traits) warnings(h checker.History) (remarks []string) {
+func (t historyFeatures) warnings(h checker.History) (remarks []string) {
 	if !t.acknowledged {
 		remarks = append(remarks, nothingAcknowledged)
 	}
 	if t.values {
-		remarks = append(remarks, otherValues(h.Operations)...)
+		remarks = append(remarks, valueMismatchWarnings(h.Operations)...)
 	}
 	if t.tokens {
-		remarks = append(remarks, unknownTokens(h.Operations)...)
+		remarks = append(remarks, unknownTokenWarnings(h.Operations)...)
 	}
 	return remarks
 }
 
-// otherValues warns about reads that have the version of a write, but another value.
-func otherValues(ops []checker.Operation) []string {
+// valueMismatchWarnings warns about reads that have the version of a write, but another value.
+func valueMismatchWarnings(ops []checker.Operation) []string {
 	writes := make(map[[2]string]*checker.Operation) // nil if the writes of a version differ in their values
 	for i := range ops {
 		if op := &ops[i]; op.Kind.Writes() && op.Version != "" && op.Outcome < checker.Failed {
@@ -58,7 +58,7 @@ func otherValues(ops []checker.Operation) []string {
 		}
 	}
 	written := func(read *checker.Operation) *checker.Operation { return writes[[2]string{read.Key, read.Version}] }
-	return onFirst(ops, func(op *checker.Operation) bool {
+	return warnAboutFirstMatch(ops, func(op *checker.Operation) bool {
 		if op.Kind != checker.Read || op.Outcome != checker.Acknowledged || op.Value == "" {
 			return false
 		}
@@ -72,32 +72,32 @@ func otherValues(ops []checker.Operation) []string {
 	})
 }
 
-// unknownTokens warns about requests with a token that no response contains.
-func unknownTokens(ops []checker.Operation) []string {
+// unknownTokenWarnings warns about requests with a token that no response contains.
+func unknownTokenWarnings(ops []checker.Operation) []string {
 	got := make(map[string]bool)
 	for i := range ops {
 		if ops[i].Outcome == checker.Acknowledged {
 			got[ops[i].Token] = true
 		}
 	}
-	return onFirst(ops, func(op *checker.Operation) bool { return op.After != "" && !got[op.After] },
+	return warnAboutFirstMatch(ops, func(op *checker.Operation) bool { return op.After != "" && !got[op.After] },
 		func(op *checker.Operation) string {
 			return fmt.Sprintf("line %d comes after the token %.40q, which no acknowledged operation got, "+
 				"so the token is ignored", op.Line, op.After)
 		})
 }
 
-// onFirst returns a warning about the first matching operation, with a count of the others, or nil.
-func onFirst(
-	ops []checker.Operation, fits func(*checker.Operation) bool, tell func(*checker.Operation) string,
+// warnAboutFirstMatch returns a warning about the first matching operation, with a count of the others, or nil.
+func warnAboutFirstMatch(
+	ops []checker.Operation, matches func(*checker.Operation) bool, describe func(*checker.Operation) string,
 ) []string {
 	var remarks []string
 	others := 0
 	for i := range ops {
 		switch {
-		case !fits(&ops[i]):
+		case !matches(&ops[i]):
 		case remarks == nil:
-			remarks = []string{tell(&ops[i])}
+			remarks = []string{describe(&ops[i])}
 		default:
 			others++
 		}
@@ -108,8 +108,9 @@ func onFirst(
 	return remarks
 }
 
-// initialHint explains how to write the initial state, if a thin-air read appears to mean that state.
-func (r *result) initialHint() []string {
+// initialStateHint returns a warning that explains how to write the initial state, if a read of a version that was
+// never written, such as "null" or "0", appears to mean that state.
+func (r *checkResult) initialStateHint() []string {
 	nothing, known := map[format.Format]string{
 		format.Text: "-", format.JSONLines: "null without quotes", format.JepsenJSON: "null without quotes",
 		format.EDN: "nil", format.JepsenLog: "nil",
@@ -124,7 +125,8 @@ func (r *result) initialHint() []string {
 			found = op.Expected
 		}
 		writes := func(w *checker.Operation) bool { return w.Kind.Writes() && w.Key == op.Key && w.Version == found }
-		if slices.Contains([]string{"null", "nil", "none", "0"}, strings.ToLower(found)) && !has(r.history, writes) {
+		if slices.Contains([]string{"null", "nil", "none", "0"}, strings.ToLower(found)) &&
+			!anyOperation(r.history, writes) {
 			return []string{fmt.Sprintf("line %d reads %q, which is an ordinary version; "+
 				"if it means the initial state, write %s instead", op.Line, found, nothing)}
 		}

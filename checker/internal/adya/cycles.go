@@ -13,87 +13,90 @@ const (
 	effortPerTransaction = 64
 )
 
-// Finding is the cycles of one class.
-type Finding struct {
+// CycleSummary describes the cycles of one class: how many there are, and the shortest.
+type CycleSummary struct {
 	Class Class
 	Count int    // one for each strongly connected component of the class
 	Cycle []Step // the shortest that was found; it begins with an RW if it has one
 }
 
-// Cycles returns the findings, ordered by reach and then by shape. It does not search for a class in a component that
-// has a cycle which covers that class. Each search is therefore a shortest-path search, and a cycle is the shortest
-// of its class in the other components unless the effort runs out. (A GNonadjacent cycle can also be hidden by a G0
-// or G1c that touches it.)
+// Cycles returns a summary for each class of cycles in the graph, ordered by scope and then by shape. It does not
+// search for a class in a component that has a cycle which subsumes that class. Each search is therefore a
+// shortest-path search, and a cycle is the shortest of its class in the other components unless the effort runs out. (A
+// GNonadjacent cycle can also be hidden by a G0 or G1c that touches it.)
 //
-// Regardless of the effort, for each reach: if there is a cycle within it, there is a finding within it, and if there
-// is one that is not G2, there is such a finding.
-func (t Tangles) Cycles() []Finding {
-	return t.cycles(effortPerClass, effortPerTransaction)
+// Regardless of the effort, if a scope contains a cycle, the result has a cycle of that scope, and if it contains one
+// that is not G2, so does the result.
+func (t CyclicSubgraph) Cycles() []CycleSummary {
+	return t.findCyclesWithin(effortPerClass, effortPerTransaction)
 }
 
-func (t Tangles) cycles(perClass, perTransaction int64) []Finding {
+func (t CyclicSubgraph) findCyclesWithin(perClass, perTransaction int64) []CycleSummary {
 	if len(t.network.links) == 0 {
 		return nil
 	}
-	s := search{graph: t.graph, trail: newTrail(2 * t.graph.nodes)}
+	s := cycleSearch{graph: t.graph, trail: newBFSTree(2 * t.graph.nodes)}
 	for reach := Data; reach <= Time; reach++ {
-		needs := func(l link) bool { return t.graph.arcs[l.arc].kind.reach() == reach }
+		needs := func(l adjacencyEntry) bool { return t.graph.arcs[l.arc].kind.requiredScope() == reach }
 		if !slices.ContainsFunc(t.network.links, needs) {
 			continue
 		}
 		for shape := G0; shape <= G2; shape++ {
 			s.class, s.effort = Class{shape, reach}, perClass
 			if shape != GNonadjacent { // which shares the network of GSingle
-				s.network = t.project(s.class)
-				s.component = s.network.components(2 * t.graph.transactions)
+				s.network = t.adjacencyForClass(s.class)
+				s.component = s.network.stronglyConnectedComponents(2 * t.graph.transactions)
 			}
 			if shape == G1c {
 				s.rank = s.component
 			}
-			for _, sources := range s.uncovered() {
+			for _, sources := range s.startVerticesByComponent() {
 				s.effort = max(s.effort, 0) + perTransaction*int64(len(sources))
-				s.explore(sources)
+				s.searchComponent(sources)
 			}
 		}
 	}
 	return slices.DeleteFunc(slices.Concat(s.found[Data][:], s.found[Process][:], s.found[Time][:]),
-		func(f Finding) bool { return f.Count == 0 })
+		func(f CycleSummary) bool { return f.Count == 0 })
 }
 
-// search looks for the cycles of one class after the other.
-type search struct {
+// cycleSearch holds the state of the search for cycles, which handles one class at a time.
+type cycleSearch struct {
 	graph *Graph
-	found [Time + 1][G2 + 1]Finding
-	marks []mark
+	found [Time + 1][G2 + 1]CycleSummary
+	marks []countedCycle
 
 	class     Class
-	network   network
+	network   adjacencyList
 	component []int32 // by vertex of the network
 	rank      []int32 // by even vertex: no path without RW leads to a higher rank
 	effort    int64   // remaining budget
 
-	trail       trail
+	trail       bfsTree
 	level, next []int32
 }
 
-// mark is the first vertex of a cycle that was counted.
-type mark struct {
+// countedCycle records the class and the first vertex of a cycle that has been counted.
+type countedCycle struct {
 	class  Class
 	vertex int32
 }
 
-// uncovered returns, for each component that is worth a search, the vertices where a cycle can begin.
-func (s *search) uncovered() [][]int32 {
-	covered := make([]bool, s.network.vertices())
+// startVerticesByComponent returns the vertices at which a cycle of the current class can begin, grouped by strongly
+// connected component. It omits the components in which a cycle that subsumes the class was already found.
+func (s *cycleSearch) startVerticesByComponent() [][]int32 {
+	covered := make([]bool, s.network.vertexCount())
 	for _, m := range s.marks {
-		if m.class.covers(s.class) {
+		if m.class.subsumes(s.class) {
 			covered[s.component[m.vertex]] = true
 		}
 	}
 	var sources []int32
 	for vertex := int32(0); vertex < 2*s.graph.transactions; vertex += 2 {
-		begins := func(l link) bool { return s.component[l.head] == s.component[vertex] && s.allows(l, true) }
-		if !covered[s.component[vertex]] && slices.ContainsFunc(s.network.from(vertex), begins) {
+		begins := func(l adjacencyEntry) bool {
+			return s.component[l.head] == s.component[vertex] && s.allowsEdge(l, true)
+		}
+		if !covered[s.component[vertex]] && slices.ContainsFunc(s.network.edgesFrom(vertex), begins) {
 			sources = append(sources, vertex)
 		}
 	}
@@ -108,23 +111,24 @@ func (s *search) uncovered() [][]int32 {
 	return groups
 }
 
-// allows reports whether a cycle of the class may take a link as its first, or as a later one.
-func (s *search) allows(l link, first bool) bool {
+// allowsEdge reports whether a cycle of the current class may contain edge l, as its first edge if first is true and
+// otherwise as a later one.
+func (s *cycleSearch) allowsEdge(l adjacencyEntry, first bool) bool {
 	if first {
-		return !s.class.misses() || s.graph.arcs[l.arc].kind == RW
+		return !s.class.hasAntiDependency() || s.graph.arcs[l.arc].kind == RW
 	}
 	return s.class.Shape != GSingle || s.graph.arcs[l.arc].kind != RW
 }
 
-// explore finds and counts a cycle in one component. The first source is searched regardless of cost, and always
-// yields a cycle unless the class is GSingle.
-func (s *search) explore(sources []int32) {
+// searchComponent finds and counts a cycle in one component. The first source is searched regardless of cost, and
+// always yields a cycle unless the class is GSingle.
+func (s *cycleSearch) searchComponent(sources []int32) {
 	var best []Step
 	limit := math.MaxInt
 	for _, source := range sources {
-		if cycle := s.simplify(s.walk(source, limit)); cycle != nil {
+		if cycle := s.toSimpleCycle(s.shortestClosedWalk(source, limit)); cycle != nil {
 			best, limit = cycle, len(cycle)
-			if known := s.found[s.class.Reach][s.class.Shape].Cycle; known != nil {
+			if known := s.found[s.class.Scope][s.class.Shape].Cycle; known != nil {
 				limit = min(limit, len(known))
 			}
 		}
@@ -136,24 +140,24 @@ func (s *search) explore(sources []int32) {
 		return
 	}
 	class := Classify(best) // may be more severe than s.class, if an earlier search ran out of effort
-	s.marks = append(s.marks, mark{class, 2 * s.graph.owner[best[0].From]})
-	f := &s.found[class.Reach][class.Shape]
+	s.marks = append(s.marks, countedCycle{class, 2 * s.graph.owner[best[0].From]})
+	f := &s.found[class.Scope][class.Shape]
 	if f.Count++; f.Count == 1 || len(best) < len(f.Cycle) {
 		f.Class, f.Cycle = class, best
 	}
 }
 
-// walk returns a shortest closed walk through source, if it has fewer than limit steps.
-func (s *search) walk(source int32, limit int) []Step {
+// shortestClosedWalk returns a shortest closed walk through source, if it has fewer than limit steps.
+func (s *cycleSearch) shortestClosedWalk(source int32, limit int) []Step {
 	s.trail.round++
 	s.level = append(s.level[:0], source)
 	for steps := 1; steps < limit && len(s.level) > 0; steps++ {
 		s.next = s.next[:0]
 		for i := 0; i < len(s.level); i++ {
-			if s.expand(s.level[i], source) {
+			if s.expandVertex(s.level[i], source) {
 				var walk []Step
-				for _, a := range s.trail.arcs(source, source) {
-					walk = extend(walk, s.graph.arcs[a])
+				for _, a := range s.trail.pathArcs(source, source) {
+					walk = appendArc(walk, s.graph.arcs[a])
 				}
 				return walk
 			}
@@ -163,17 +167,17 @@ func (s *search) walk(source int32, limit int) []Step {
 	return nil
 }
 
-// expand follows the links of a vertex, and reports whether one leads to the source.
-func (s *search) expand(vertex, source int32) bool {
-	for _, l := range s.network.from(vertex) {
+// expandVertex follows the links of a vertex, and reports whether one leads to the source.
+func (s *cycleSearch) expandVertex(vertex, source int32) bool {
+	for _, l := range s.network.edgesFrom(vertex) {
 		s.effort--
 		switch {
 		case s.component[l.head] != s.component[source]:
 		case s.class.Shape == GSingle && s.rank[l.head&^1] < s.rank[source]: // there is no way back
-		case !s.allows(l, vertex == source) || !s.trail.reach(vertex, l):
+		case !s.allowsEdge(l, vertex == source) || !s.trail.visit(vertex, l):
 		case l.head == source:
 			return true
-		case l.head/2 >= s.graph.transactions: // a relay does not count as a step
+		case l.head/2 >= s.graph.transactions: // an auxiliary relay node does not count as a step
 			s.level = append(s.level, l.head)
 		default:
 			s.next = append(s.next, l.head)
@@ -182,10 +186,10 @@ func (s *search) expand(vertex, source int32) bool {
 	return false
 }
 
-// simplify returns a cycle that passes no transaction twice, or nil. A shortest walk repeats a transaction only to
+// toSimpleCycle returns a cycle that passes no transaction twice, or nil. A shortest walk repeats a transaction only to
 // keep two RW steps apart: it enters by one, goes round a loop, and leaves by the other. That loop is then the cycle.
 // If it has no RW, it belongs to a class that was already searched.
-func (s *search) simplify(walk []Step) []Step {
+func (s *cycleSearch) toSimpleCycle(walk []Step) []Step {
 	if s.class.Shape != GNonadjacent {
 		return walk
 	}

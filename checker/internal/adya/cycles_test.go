@@ -34,7 +34,7 @@ func (s *sample) add(kind Kind, from, to int) {
 }
 
 func (s *sample) miss(reads, writes []int) {
-	s.graph.Miss(reads, writes)
+	s.graph.AddAntiDependencies(reads, writes)
 	for _, read := range reads {
 		for _, write := range writes {
 			s.expect(RW, read, write)
@@ -48,7 +48,7 @@ func (s *sample) order(rng *rand.Rand, kind Kind) {
 		begin := rng.Int64N(6)
 		spans = append(spans, Span{t, t, begin, begin + rng.Int64N(4)})
 	}
-	s.graph.Order(kind, slices.Clone(spans))
+	s.graph.AddIntervalOrder(kind, slices.Clone(spans))
 	for _, a := range spans {
 		for _, b := range spans {
 			if a.End < b.Begin {
@@ -98,7 +98,7 @@ func (s *sample) confirm(t *testing.T, cycle []Step) {
 	t.Helper()
 	passed := make(map[int]bool)
 	for i, step := range cycle {
-		known := step.Kind == Supposed || slices.Contains(s.steps, step)
+		known := step.Kind == AssumedWW || slices.Contains(s.steps, step)
 		if !known || passed[step.From] || step.To != cycle[(i+1)%len(cycle)].From {
 			t.Fatalf("%v is no simple cycle of %v", cycle, s.steps)
 		}
@@ -126,7 +126,7 @@ func TestClassify(t *testing.T) {
 		{"G1c", []Kind{WR, WW}},
 		{"G1c-realtime", []Kind{RealTime, WR, Session}},
 		{"G-single-item", []Kind{RW, WR, WW}},
-		{"G-nonadjacent-item", []Kind{RW, WR, RW, Supposed}},
+		{"G-nonadjacent-item", []Kind{RW, WR, RW, AssumedWW}},
 		{"G-nonadjacent-item-process", []Kind{RW, Session, RW, WR}},
 		{"G2-item", []Kind{RW, RW}},
 		{"G2-item", []Kind{RW, WR, RW, WR, RW}},
@@ -147,7 +147,7 @@ func TestCyclesAreTheShortest(t *testing.T) {
 	for range 20_000 {
 		s := randomSample(rng)
 		least, got := s.shortest(), make(map[Class]int)
-		for _, f := range s.graph.Tangles().Cycles() {
+		for _, f := range s.graph.CyclicSubgraph().Cycles() {
 			s.confirm(t, f.Cycle)
 			if Classify(f.Cycle) != f.Class {
 				t.Fatalf("%v is no %v", f.Cycle, f.Class)
@@ -156,8 +156,8 @@ func TestCyclesAreTheShortest(t *testing.T) {
 		}
 		for _, c := range classes() {
 			hides := func(other Class) bool {
-				behind := c.Shape == GNonadjacent && !other.misses() && other.Reach <= c.Reach
-				return other != c && least[other] > 0 && (other.covers(c) || behind)
+				behind := c.Shape == GNonadjacent && !other.hasAntiDependency() && other.Scope <= c.Scope
+				return other != c && least[other] > 0 && (other.subsumes(c) || behind)
 			}
 			if least[c] == 0 || slices.ContainsFunc(classes(), hides) {
 				continue
@@ -178,14 +178,14 @@ func TestVerdictsNeedNoEffort(t *testing.T) {
 	rng := rand.New(rand.NewPCG(2, 2))
 	for range 10_000 {
 		s := randomSample(rng)
-		least, found := s.shortest(), s.graph.Tangles().cycles(0, 0)
+		least, found := s.shortest(), s.graph.CyclicSubgraph().findCyclesWithin(0, 0)
 		for _, f := range found {
 			s.confirm(t, f.Cycle)
 		}
 		for _, bound := range classes() {
-			within := func(c Class) bool { return c.Shape <= bound.Shape && c.Reach <= bound.Reach }
+			within := func(c Class) bool { return c.Shape <= bound.Shape && c.Scope <= bound.Scope }
 			want := slices.ContainsFunc(classes(), func(c Class) bool { return within(c) && least[c] > 0 })
-			got := slices.ContainsFunc(found, func(f Finding) bool { return within(f.Class) })
+			got := slices.ContainsFunc(found, func(f CycleSummary) bool { return within(f.Class) })
 			if got != want && bound.Shape != GSingle {
 				t.Fatalf("a cycle up to %v: %v, want %v: %v", bound, got, want, s.steps)
 			}
@@ -202,7 +202,7 @@ func TestCountsComponentsThatNothingCovers(t *testing.T) {
 	} {
 		s.add(step.Kind, step.From, step.To)
 	}
-	found := s.graph.Tangles().Cycles()
+	found := s.graph.CyclicSubgraph().Cycles()
 	if len(found) != 2 || found[0].Class.Shape != GSingle || found[0].Count != 1 ||
 		found[1].Class.Shape != G2 || found[1].Count != 2 || len(found[1].Cycle) != 2 {
 		t.Errorf("found %v", found)
@@ -217,7 +217,7 @@ func TestLongRing(t *testing.T) {
 	for i := range n {
 		s.graph.Add([]Kind{RW, WR}[i%2], i, (i+1)%n)
 	}
-	found := s.graph.Tangles().Cycles()
+	found := s.graph.CyclicSubgraph().Cycles()
 	if len(found) != 1 || found[0].Class.Shape != GNonadjacent || len(found[0].Cycle) != n {
 		t.Errorf("%d findings, want the ring", len(found))
 	}
@@ -230,8 +230,8 @@ func TestRelationsTakeLinearMemory(t *testing.T) {
 		all[i], spans[i] = i, Span{i, i, int64(i % 2), int64(i % 2)}
 	}
 	spans[0].End = math.MaxInt64
-	s.graph.Miss(all, all)
-	s.graph.Order(RealTime, spans)
+	s.graph.AddAntiDependencies(all, all)
+	s.graph.AddIntervalOrder(RealTime, spans)
 	if len(s.graph.arcs) > 9*n {
 		t.Errorf("%d arcs for %d transactions", len(s.graph.arcs), n)
 	}

@@ -10,14 +10,14 @@ type Kind uint8
 
 // The kinds of steps.
 const (
-	onward   Kind = iota // leaves a relay, and continues the step that entered it
-	WW                   // the second wrote a later version
-	WR                   // the second read a write of the first
-	RW                   // an anti-dependency: the first read a version that the second replaced
-	Session              // one session ran both
-	Token                // the second was sent with a token of the first
-	RealTime             // the first returned before the second was sent
-	Supposed             // a WW that Arrange has tried
+	relayArc  Kind = iota // leaves a relay, and continues the step that entered it
+	WW                    // the second wrote a later version
+	WR                    // the second read a write of the first
+	RW                    // an anti-dependency: the first read a version that the second replaced
+	Session               // one session ran both
+	Token                 // the second was sent with a token of the first
+	RealTime              // the first returned before the second was sent
+	AssumedWW             // a WW that FindWriteOrder has assumed
 )
 
 // Step leads from an operation of one transaction to an operation of another.
@@ -29,7 +29,8 @@ type Step struct {
 // none stands for no operation, vertex or arc.
 const none = -1
 
-// arc joins two nodes. It has no operation at an end that is a relay.
+// arc is an edge between two nodes. from and to are the operations at its ends, or none at an end that is an auxiliary
+// relay node.
 type arc struct {
 	tail, head int32
 	from, to   int32
@@ -38,11 +39,11 @@ type arc struct {
 
 // Graph holds the known dependencies between transactions.
 type Graph struct {
-	owner        []int32 // by operation: its transaction
-	transactions int32   // the nodes below this number; the others are relays
-	nodes        int32
-	arcs         []arc
-	rivals       [][]int
+	owner           []int32 // by operation: its transaction
+	transactions    int32   // the nodes below this number; the others are relays
+	nodes           int32
+	arcs            []arc
+	unorderedWrites [][]int
 }
 
 // New returns a graph without steps. Owner gives the transaction of each operation. The searches are
@@ -58,9 +59,9 @@ func (g *Graph) Add(kind Kind, from, to int) {
 	}
 }
 
-// Miss adds an RW step from each read to each write of another transaction. The writes have to
+// AddAntiDependencies adds an RW step from each read to each write of another transaction. The writes have to
 // belong to different transactions.
-func (g *Graph) Miss(reads, writes []int) {
+func (g *Graph) AddAntiDependencies(reads, writes []int) {
 	if len(reads) == 0 || len(writes) == 0 {
 		return
 	}
@@ -68,24 +69,25 @@ func (g *Graph) Miss(reads, writes []int) {
 	for i, write := range writes {
 		place[g.owner[write]] = i
 	}
-	up, down := g.ladder(writes), int32(none)
+	up, down := g.addRelayChain(writes), int32(none)
 	for _, read := range reads {
 		own, writesToo := place[g.owner[read]]
 		if !writesToo {
-			g.enter(RW, read, up)
+			g.addArcToRelay(RW, read, up)
 			continue
 		}
-		// The read must not reach its own transaction: it goes up and down from there.
+		// The read must not reach its own transaction: it enters one chain for the later writes and one for the earlier
+		// ones.
 		if own+1 < len(writes) {
-			g.enter(RW, read, up+int32(own+1))
+			g.addArcToRelay(RW, read, up+int32(own+1))
 		}
 		if own > 0 {
 			if down == none {
 				reversed := slices.Clone(writes)
 				slices.Reverse(reversed)
-				down = g.ladder(reversed)
+				down = g.addRelayChain(reversed)
 			}
-			g.enter(RW, read, down+int32(len(writes)-own))
+			g.addArcToRelay(RW, read, down+int32(len(writes)-own))
 		}
 	}
 }
@@ -96,14 +98,14 @@ type Span struct {
 	Begin, End  int64
 }
 
-// Order adds a step from each span to each one that begins after its end. It sorts the spans.
-func (g *Graph) Order(kind Kind, spans []Span) {
+// AddIntervalOrder adds a step from each span to each one that begins after its end. It sorts the spans.
+func (g *Graph) AddIntervalOrder(kind Kind, spans []Span) {
 	slices.SortStableFunc(spans, func(a, b Span) int { return cmp.Compare(a.Begin, b.Begin) })
 	firsts := make([]int, len(spans))
 	for i, span := range spans {
 		firsts[i] = span.First
 	}
-	bottom := g.ladder(firsts)
+	bottom := g.addRelayChain(firsts)
 	for _, span := range spans {
 		next, _ := slices.BinarySearchFunc(spans, span.End, func(other Span, end int64) int {
 			if other.Begin > end {
@@ -112,52 +114,52 @@ func (g *Graph) Order(kind Kind, spans []Span) {
 			return -1
 		})
 		if next < len(spans) {
-			g.enter(kind, span.Last, bottom+int32(next))
+			g.addArcToRelay(kind, span.Last, bottom+int32(next))
 		}
 	}
 }
 
-// Rivals declares that these operations of different transactions write one key in an unknown order.
-func (g *Graph) Rivals(writes []int) {
+// AddUnorderedWrites declares that these operations of different transactions write one key in an unknown order.
+func (g *Graph) AddUnorderedWrites(writes []int) {
 	if len(writes) > 1 {
-		g.rivals = append(g.rivals, writes)
+		g.unorderedWrites = append(g.unorderedWrites, writes)
 	}
 }
 
-// ladder adds a relay for each operation, which leads to that one and to all later ones. It returns
-// the first relay.
-func (g *Graph) ladder(operations []int) int32 {
+// addRelayChain adds a chain of auxiliary relay nodes, one for each operation, and returns the first. Each relay leads
+// to its operation and to all later ones, so one arc into the chain stands for many edges.
+func (g *Graph) addRelayChain(operations []int) int32 {
 	bottom := g.nodes
 	for i, op := range operations {
-		g.arcs = append(g.arcs, arc{g.nodes, g.owner[op], none, int32(op), onward})
+		g.arcs = append(g.arcs, arc{g.nodes, g.owner[op], none, int32(op), relayArc})
 		if i+1 < len(operations) {
-			g.arcs = append(g.arcs, arc{g.nodes, g.nodes + 1, none, none, onward})
+			g.arcs = append(g.arcs, arc{g.nodes, g.nodes + 1, none, none, relayArc})
 		}
 		g.nodes++
 	}
 	return bottom
 }
 
-// enter begins a step that a relay continues.
-func (g *Graph) enter(kind Kind, from int, relay int32) {
+// addArcToRelay adds an arc from the transaction of operation from to an auxiliary relay node.
+func (g *Graph) addArcToRelay(kind Kind, from int, relay int32) {
 	g.arcs = append(g.arcs, arc{g.owner[from], relay, int32(from), none, kind})
 }
 
-// Tangles is the part of a graph that lies on cycles.
-type Tangles struct {
+// CyclicSubgraph is the part of a graph that lies on cycles.
+type CyclicSubgraph struct {
 	graph   *Graph
-	network network // its vertices are the nodes of the graph
+	network adjacencyList // its vertices are the nodes of the graph
 }
 
-// Tangles returns the part of the graph that lies on cycles. The graph must not be modified afterwards.
-func (g *Graph) Tangles() Tangles {
-	all := g.gather(func(arc) bool { return true })
-	component := all.components(g.transactions)
-	return Tangles{g, g.gather(func(a arc) bool { return component[a.tail] == component[a.head] })}
+// CyclicSubgraph returns the part of the graph that lies on cycles. The graph must not be modified afterwards.
+func (g *Graph) CyclicSubgraph() CyclicSubgraph {
+	all := g.buildAdjacencyList(func(arc) bool { return true })
+	component := all.stronglyConnectedComponents(g.transactions)
+	return CyclicSubgraph{g, g.buildAdjacencyList(func(a arc) bool { return component[a.tail] == component[a.head] })}
 }
 
-// gather returns the network of the arcs that are wanted.
-func (g *Graph) gather(wanted func(arc) bool) network {
+// buildAdjacencyList returns the adjacency list of the arcs for which wanted returns true.
+func (g *Graph) buildAdjacencyList(wanted func(arc) bool) adjacencyList {
 	first := make([]int32, g.nodes+1)
 	for _, a := range g.arcs {
 		if wanted(a) {
@@ -167,19 +169,19 @@ func (g *Graph) gather(wanted func(arc) bool) network {
 	for node := range g.nodes {
 		first[node+1] += first[node]
 	}
-	links, free := make([]link, first[g.nodes]), slices.Clone(first)
+	links, free := make([]adjacencyEntry, first[g.nodes]), slices.Clone(first)
 	for i, a := range g.arcs {
 		if wanted(a) {
-			links[free[a.tail]] = link{a.head, int32(i)}
+			links[free[a.tail]] = adjacencyEntry{a.head, int32(i)}
 			free[a.tail]++
 		}
 	}
-	return network{first, links}
+	return adjacencyList{first, links}
 }
 
-// extend continues a walk by an arc.
-func extend(walk []Step, a arc) []Step {
-	if a.kind == onward {
+// appendArc appends arc a to walk. An arc that leaves a relay node extends the last step instead of adding one.
+func appendArc(walk []Step, a arc) []Step {
+	if a.kind == relayArc {
 		walk[len(walk)-1].To = int(a.to)
 		return walk
 	}

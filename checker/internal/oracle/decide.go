@@ -15,35 +15,35 @@ func Levels() []checker.Level {
 	}
 }
 
-// Held is a set of levels.
-type Held uint32
+// LevelSet is a set of levels.
+type LevelSet uint32
 
 // Has reports whether the level is in the set.
-func (h Held) Has(level checker.Level) bool { return h&(1<<level) != 0 }
+func (h LevelSet) Has(level checker.Level) bool { return h&(1<<level) != 0 }
 
-// Decide reports whether a well-formed history has a level. It panics if the level is not one of
-// Levels, or if the history has more than MaxNodes nodes. Its time grows exponentially.
+// Decide reports whether a well-formed history satisfies a level. It panics if the level is not one of Levels, or if
+// the history has more than MaxNodes nodes. Its time grows exponentially.
 func Decide(h checker.History, level checker.Level) bool {
 	if !slices.Contains(Levels(), level) {
 		panic("oracle: no definition of " + level.String())
 	}
-	return decide(newHistory(h), []checker.Level{level}).Has(level)
+	return decide(newIndexedHistory(h), []checker.Level{level}).Has(level)
 }
 
-// DecideAll returns those of Levels that a history has. It decides each one by its own definition,
-// and never concludes one from another.
-func DecideAll(h checker.History) Held { return decide(newHistory(h), Levels()) }
+// DecideAll returns the set of Levels that a history satisfies. It decides each one by its own definition, and never
+// infers one from another.
+func DecideAll(h checker.History) LevelSet { return decide(newIndexedHistory(h), Levels()) }
 
-func decide(h *history, levels []checker.Level) Held {
-	w := world{history: h}
-	w.source = slices.Repeat([]int{open}, len(w.reads))
-	var held Held
-	w.someChoice(w.acknowledged, func() bool {
-		if !w.relate() {
+func decide(h *indexedHistory, levels []checker.Level) LevelSet {
+	w := readAssignment{indexedHistory: h}
+	w.source = slices.Repeat([]int{unassigned}, len(w.reads))
+	var held LevelSet
+	w.anyAssignment(w.acknowledged, func() bool {
+		if !w.computeCausalOrder() {
 			return false
 		}
 		levels = slices.DeleteFunc(levels, func(level checker.Level) bool {
-			if w.holds(level) {
+			if w.satisfiesLevel(level) {
 				held |= 1 << level
 			}
 			return held.Has(level)
@@ -53,52 +53,54 @@ func decide(h *history, levels []checker.Level) Held {
 	return held
 }
 
-// open is the source of a read before the choice, and of a read whose node has not happened.
-const open = -2
+// unassigned is the source of a read that has not been assigned a write yet, or whose transaction did not take effect.
+const unassigned = -2
 
-// world is a history with a choice of the write that each read returned.
-type world struct {
-	*history
-	source   []int // of each read: a node, initial or open
-	happened set
+// readAssignment is a history together with an assignment of the write that each read returned.
+type readAssignment struct {
+	*indexedHistory
+	source   []int // of each read: a node, initialState or unassigned
+	happened nodeSet
 	direct   relation // wr and tk
 	co       relation
 }
 
-// someChoice makes each choice for the open reads of the nodes that happened, until one is enough.
-// A node that is read from has happened, too.
-func (w *world) someChoice(happened set, enough func() bool) bool {
+// anyAssignment tries every assignment of writes to the unassigned reads of the nodes in happened, and reports whether
+// enough returns true for one. A node that is read from is added to happened.
+func (w *readAssignment) anyAssignment(happened nodeSet, enough func() bool) bool {
 	if happened&w.faulty != 0 {
 		return false
 	}
 	for i, r := range w.reads {
-		if w.source[i] != open || !happened.has(r.node) {
+		if w.source[i] != unassigned || !happened.has(r.node) {
 			continue
 		}
 		for _, w.source[i] = range r.fits {
-			if w.someChoice(happened|w.readFrom(i), enough) {
+			if w.anyAssignment(happened|w.sourcesOfRead(i), enough) {
 				return true
 			}
 		}
-		w.source[i] = open
+		w.source[i] = unassigned
 		return false
 	}
 	w.happened = happened
 	return enough()
 }
 
-// readFrom returns the nodes that read i reads from.
-func (w *world) readFrom(i int) set { return only(w.source[i]) | w.reads[i].elements }
+// sourcesOfRead returns the nodes that read i reads from.
+func (w *readAssignment) sourcesOfRead(i int) nodeSet {
+	return singletonSet(w.source[i]) | w.reads[i].elements
+}
 
-// relate computes the relations of the choice. It reports whether co has no cycle, not even together
-// with the order of the lists.
-func (w *world) relate() bool {
+// computeCausalOrder computes the causal order for the current assignment. It reports whether that order is acyclic,
+// even when combined with the order of list appends.
+func (w *readAssignment) computeCausalOrder() bool {
 	for n := range w.happened.all() {
 		w.direct[n] = w.nodes[n].tokens
 	}
 	for i, r := range w.reads {
 		if w.happened.has(r.node) {
-			w.direct[r.node] |= w.readFrom(i)
+			w.direct[r.node] |= w.sourcesOfRead(i)
 		}
 	}
 	var steps, withLists relation

@@ -12,7 +12,7 @@ const every = "RYW MR MW WFR RC RA PRAM CC CCv CM"
 type example struct{ name, violated, history string }
 
 // violated returns the abbreviations of the levels that are not held.
-func violated(held Held) string {
+func violated(held LevelSet) string {
 	var names []string
 	for i, level := range Levels() {
 		if !held.Has(level) {

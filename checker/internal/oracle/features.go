@@ -6,7 +6,7 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// Feature is something that a history may have.
+// Feature is a property of a history, such as containing transactions. Tests count features to measure their coverage.
 type Feature string
 
 // The features.
@@ -49,13 +49,13 @@ func AllFeatures() FeatureSet {
 	}
 }
 
-// FeatureSet has each of some features once.
+// FeatureSet is a list of features without duplicates.
 type FeatureSet []Feature
 
 // Has reports whether the feature is in the set.
 func (s FeatureSet) Has(f Feature) bool { return slices.Contains(s, f) }
 
-func (s *FeatureSet) note(f Feature, present bool) {
+func (s *FeatureSet) addIf(f Feature, present bool) {
 	if present && !s.Has(f) {
 		*s = append(*s, f)
 	}
@@ -67,63 +67,64 @@ func Features(h checker.History) FeatureSet {
 	plain, lists, registers := true, false, false
 	for i := range h.Operations {
 		op := &h.Operations[i]
-		s.noteOperation(op, h.Operations[:i])
+		s.addOperationFeatures(op, h.Operations[:i])
 		list := op.Kind == checker.Append || op.Kind == checker.ReadList
 		lists, registers = lists || list, registers || !list
 		plain = plain && op.Kind <= checker.Write && op.Outcome == checker.Acknowledged && op.After == ""
 	}
 	for _, t := range h.Transactions() {
-		s.note(Transactions, len(t) > 1)
-		s.note(Interleaved, t[len(t)-1]-t[0] >= len(t))
+		s.addIf(Transactions, len(t) > 1)
+		s.addIf(Interleaved, t[len(t)-1]-t[0] >= len(t))
 	}
-	s.noteNodes(newHistory(h))
-	s.note(Plain, plain && !s.Has(Transactions) && !s.Has(RepeatedVersions))
-	s.note(Exact, h.Exact)
-	s.note(Lists, lists)
-	s.note(ListsAndRegisters, lists && registers)
-	s.note(NoTimes, !s.Has(Times))
+	s.addNodeFeatures(newIndexedHistory(h))
+	s.addIf(Plain, plain && !s.Has(Transactions) && !s.Has(RepeatedVersions))
+	s.addIf(Exact, h.Exact)
+	s.addIf(Lists, lists)
+	s.addIf(ListsAndRegisters, lists && registers)
+	s.addIf(NoTimes, !s.Has(Times))
 	return s
 }
 
-func (s *FeatureSet) noteOperation(op *checker.Operation, before []checker.Operation) {
-	s.note(ReadsOfNothing, op.Kind == checker.Read && op.Version == "" && !ignored(op))
-	s.note(NamedDeletions, op.Kind == checker.Delete && op.Version != "")
-	s.note(NamelessDeletions, op.Kind == checker.Delete && op.Version == "")
-	s.note(Swaps, op.Kind == checker.Swap && op.Outcome == checker.Acknowledged)
-	s.note(UnknownSwaps, op.Kind == checker.Swap && op.Outcome == checker.Indeterminate)
-	s.note(UnmetSwaps, op.Outcome == checker.Unmet)
-	s.note(UnknownOutcomes, op.Outcome == checker.Indeterminate)
-	s.note(Failures, op.Outcome == checker.Failed)
-	s.note(Times, op.Returned != 0)
+func (s *FeatureSet) addOperationFeatures(op *checker.Operation, before []checker.Operation) {
+	s.addIf(ReadsOfNothing, op.Kind == checker.Read && op.Version == "" && !isIgnored(op))
+	s.addIf(NamedDeletions, op.Kind == checker.Delete && op.Version != "")
+	s.addIf(NamelessDeletions, op.Kind == checker.Delete && op.Version == "")
+	s.addIf(Swaps, op.Kind == checker.Swap && op.Outcome == checker.Acknowledged)
+	s.addIf(UnknownSwaps, op.Kind == checker.Swap && op.Outcome == checker.Indeterminate)
+	s.addIf(UnmetSwaps, op.Outcome == checker.Unmet)
+	s.addIf(UnknownOutcomes, op.Outcome == checker.Indeterminate)
+	s.addIf(Failures, op.Outcome == checker.Failed)
+	s.addIf(Times, op.Returned != 0)
 	for i := range before {
 		other := &before[i]
 		if op.Kind.Writes() && other.Kind.Writes() && op.Key == other.Key &&
 			op.Version == other.Version && op.Version != "" {
-			s.note(RepeatedVersions, true)
-			s.note(RepeatedAttempts, op.Session == other.Session && other.Outcome == checker.Indeterminate)
+			s.addIf(RepeatedVersions, true)
+			s.addIf(RepeatedAttempts, op.Session == other.Session && other.Outcome == checker.Indeterminate)
 		}
 	}
 }
 
-func (s *FeatureSet) noteNodes(h *history) {
+func (s *FeatureSet) addNodeFeatures(h *indexedHistory) {
 	for _, n := range h.nodes {
-		s.note(Tokens, n.tokens != 0)
+		s.addIf(Tokens, n.tokens != 0)
 		for i, op := range n.operations {
-			s.note(IdleTokens, op.After != "" && n.tokens == 0)
+			s.addIf(IdleTokens, op.After != "" && n.tokens == 0)
 			if len(writesOf(n.operations[:i], op.Key)) > 0 {
-				s.note(Rewrites, op.Kind.Writes())
-				s.note(OwnReads, !op.Kind.Writes())
+				s.addIf(Rewrites, op.Kind.Writes())
+				s.addIf(OwnReads, !op.Kind.Writes())
 			}
 			if op.Kind == checker.Read {
-				s.note(NamelessButRead, h.writers(op.Key, h.fitting(op))&h.writers(op.Key, isUnversioned) != 0)
+				s.addIf(NamelessButRead,
+					h.writers(op.Key, h.matchingWriteFilter(op))&h.writers(op.Key, isUnversioned) != 0)
 			}
 		}
 	}
 	for _, r := range h.reads {
-		s.note(Choices, len(r.fits) > 1)
+		s.addIf(Choices, len(r.fits) > 1)
 		for _, w := range r.fits {
-			s.note(UnknownButRead, only(w)&^h.acknowledged != 0)
-			s.note(ReadsAhead, w > r.node)
+			s.addIf(UnknownButRead, singletonSet(w)&^h.acknowledged != 0)
+			s.addIf(ReadsAhead, w > r.node)
 		}
 	}
 }

@@ -2,35 +2,37 @@ package oracle
 
 import "github.com/sequitur-kv/sequitur/checker"
 
-// holds reports whether a choice without faults and cycles has a level.
-func (w *world) holds(level checker.Level) bool {
+// satisfiesLevel reports whether the current assignment, which must have no invalid reads and no causal cycle,
+// satisfies level.
+func (w *readAssignment) satisfiesLevel(level checker.Level) bool {
 	switch level {
 	case checker.ReadCommitted, checker.ReadAtomic, checker.CausalConvergence:
-		return w.oneOrder(level)
+		return w.existsGlobalOrder(level)
 	case checker.LevelMonotonicReads:
-		return w.nothingNewer(level, w.happened) && !w.reverts(w.happened)
+		return w.hasNoStaleRead(level, w.happened) && !w.hasRevertedRead(w.happened)
 	case checker.PRAM:
-		return w.orderForEachSession(level)
+		return w.existsOrderForEachSession(level)
 	case checker.CausalMemory:
 		doubtful := w.happened &^ w.acknowledged
-		return w.nothingNewer(checker.Causal, doubtful) &&
-			w.nothingNewer(checker.LevelMonotonicReads, doubtful) && !w.reverts(doubtful) &&
-			w.orderForEachSession(level)
+		return w.hasNoStaleRead(checker.Causal, doubtful) &&
+			w.hasNoStaleRead(checker.LevelMonotonicReads, doubtful) && !w.hasRevertedRead(doubtful) &&
+			w.existsOrderForEachSession(level)
 	default:
-		return w.nothingNewer(level, w.happened)
+		return w.hasNoStaleRead(level, w.happened)
 	}
 }
 
-// visible returns the writers of its key that a level shows to read i, without the one it returned.
-func (w *world) visible(level checker.Level, i int) set {
+// visibleWriters returns the nodes that write the key of read i and are visible to it at level, except the one that it
+// read from.
+func (w *readAssignment) visibleWriters(level checker.Level, i int) nodeSet {
 	r := &w.reads[i]
 	n := &w.nodes[r.node]
-	var seen set
+	var seen nodeSet
 	switch level {
 	case checker.ReadCommitted:
 		for j := range i {
 			if w.reads[j].node == r.node {
-				seen |= w.readFrom(j)
+				seen |= w.sourcesOfRead(j)
 			}
 		}
 	case checker.ReadAtomic:
@@ -38,23 +40,23 @@ func (w *world) visible(level checker.Level, i int) set {
 	case checker.Causal, checker.CausalConvergence:
 		seen = w.co[r.node]
 	default:
-		seen = w.guaranteed(level, r)
+		seen = w.visibleBySessionGuarantee(level, r)
 	}
-	return seen & r.writers &^ only(w.source[i])
+	return seen & r.writers &^ singletonSet(w.source[i])
 }
 
-// guaranteed returns the nodes that a session guarantee shows to a read.
-func (w *world) guaranteed(level checker.Level, r *read) set {
+// visibleBySessionGuarantee returns the nodes that the session guarantee level makes visible to read r.
+func (w *readAssignment) visibleBySessionGuarantee(level checker.Level, r *externalRead) nodeSet {
 	earlier := w.nodes[r.node].earlier
-	soFar := earlier | only(r.node)
-	var sources, ofKeyEarlier, givers set
+	soFar := earlier | singletonSet(r.node)
+	var sources, ofKeyEarlier, givers nodeSet
 	for j, other := range w.reads {
 		if !soFar.has(other.node) {
 			continue
 		}
-		sources |= w.readFrom(j)
+		sources |= w.sourcesOfRead(j)
 		if other.key == r.key && other.node != r.node {
-			ofKeyEarlier |= w.readFrom(j)
+			ofKeyEarlier |= w.sourcesOfRead(j)
 		}
 	}
 	for m := range soFar.all() {
@@ -62,21 +64,21 @@ func (w *world) guaranteed(level checker.Level, r *read) set {
 	}
 	switch level {
 	case checker.LevelReadYourWrites:
-		own, _ := w.pasts(givers)
+		own, _ := w.causalPasts(givers)
 		return earlier | givers | own
 	case checker.LevelMonotonicReads:
 		return ofKeyEarlier
 	case checker.LevelMonotonicWrites:
-		own, _ := w.pasts(sources)
-		return own | w.writingSeveral(sources)
+		own, _ := w.causalPasts(sources)
+		return own | w.multiKeyWriters(sources)
 	default:
-		_, foreign := w.pasts(sources | givers)
+		_, foreign := w.causalPasts(sources | givers)
 		return foreign
 	}
 }
 
-// writingSeveral returns those of the nodes that write more than one key.
-func (w *world) writingSeveral(nodes set) (several set) {
+// multiKeyWriters returns those of the nodes that write more than one key.
+func (w *readAssignment) multiKeyWriters(nodes nodeSet) (several nodeSet) {
 	for u := range nodes.all() {
 		keys := make(map[string]bool)
 		for _, op := range w.nodes[u].operations {
@@ -85,14 +87,15 @@ func (w *world) writingSeveral(nodes set) (several set) {
 			}
 		}
 		if len(keys) > 1 {
-			several |= only(u)
+			several |= singletonSet(u)
 		}
 	}
 	return several
 }
 
-// pasts returns what precedes one of the nodes in co: from that node's session, and from others.
-func (w *world) pasts(nodes set) (own, foreign set) {
+// causalPasts returns the nodes that causally precede one of the given nodes: own has those from the same session as
+// that node, and foreign those from other sessions.
+func (w *readAssignment) causalPasts(nodes nodeSet) (own, foreign nodeSet) {
 	for u := range nodes.all() {
 		own |= w.co[u] & w.nodes[u].session
 		foreign |= w.co[u] &^ w.nodes[u].session
@@ -100,14 +103,15 @@ func (w *world) pasts(nodes set) (own, foreign set) {
 	return own, foreign
 }
 
-// nothingNewer reports whether no read of the given nodes sees a newer write than it returned.
-func (w *world) nothingNewer(level checker.Level, nodes set) bool {
+// hasNoStaleRead reports whether, for each read of the given nodes, no write that is visible at level is newer than the
+// write that it returned.
+func (w *readAssignment) hasNoStaleRead(level checker.Level, nodes nodeSet) bool {
 	for i, r := range w.reads {
 		if !nodes.has(r.node) {
 			continue
 		}
-		for t := range w.visible(level, i).all() {
-			newer := w.source[i] == initial || w.co[t].has(w.source[i])
+		for t := range w.visibleWriters(level, i).all() {
+			newer := w.source[i] == initialState || w.co[t].has(w.source[i])
 			if r.list {
 				newer = !r.elements.has(t)
 			}
@@ -119,9 +123,10 @@ func (w *world) nothingNewer(level checker.Level, nodes set) bool {
 	return true
 }
 
-// reverts reports whether one of the nodes returns a write that its session had read and then left.
-func (w *world) reverts(nodes set) bool {
-	follows := func(later, earlier read) bool {
+// hasRevertedRead reports whether one of the given nodes reads a write that its session had already read before reading
+// a different one.
+func (w *readAssignment) hasRevertedRead(nodes nodeSet) bool {
+	follows := func(later, earlier externalRead) bool {
 		return later.key == earlier.key && w.nodes[later.node].earlier.has(earlier.node)
 	}
 	for k, third := range w.reads {
@@ -139,53 +144,54 @@ func (w *world) reverts(nodes set) bool {
 	return false
 }
 
-// oneOrder reports whether some order of all nodes has each visible write before the one returned.
-func (w *world) oneOrder(level checker.Level) bool {
+// existsGlobalOrder reports whether some order of all nodes has each visible write before the one returned.
+func (w *readAssignment) existsGlobalOrder(level checker.Level) bool {
 	var overwritten relation
 	for i, r := range w.reads {
 		if !w.happened.has(r.node) {
 			continue
 		}
-		if visible := w.visible(level, i); w.source[i] != initial {
+		if visible := w.visibleWriters(level, i); w.source[i] != initialState {
 			overwritten[w.source[i]] |= visible
 		} else if visible != 0 {
 			return false
 		}
 	}
-	return someOrder(w.happened, func(n int, before set) bool {
+	return existsOrder(w.happened, func(n int, before nodeSet) bool {
 		return (w.co[n]|w.nodes[n].listed|overwritten[n])&^before == 0
 	})
 }
 
-// orderForEachSession reports whether each session has an order in which it reads the last writes.
-func (w *world) orderForEachSession(level checker.Level) bool {
+// existsOrderForEachSession reports whether each session has an order in which it reads the last writes.
+func (w *readAssignment) existsOrderForEachSession(level checker.Level) bool {
 	for first := range w.acknowledged.all() {
 		if w.nodes[first].earlier != 0 {
 			continue
 		}
 		readers := w.nodes[first].session & w.acknowledged
-		mayFollow := func(n int, before set) bool {
+		mayFollow := func(n int, before nodeSet) bool {
 			needs := w.nodes[n].earlier | w.nodes[n].listed
 			if level == checker.CausalMemory {
 				needs |= w.co[n]
 			} else if readers.has(n) {
 				needs |= w.direct[n]
 			}
-			return needs&^before == 0 && !w.intrudes(n, before, readers)
+			return needs&^before == 0 && !w.wouldHideReadSource(n, before, readers)
 		}
-		if !someOrder(w.happened, mayFollow) {
+		if !existsOrder(w.happened, mayFollow) {
 			return false
 		}
 	}
 	return true
 }
 
-// intrudes reports whether node t, if it came next, would write a key between a write and one of the
+// wouldHideReadSource reports whether node t, if it came next, would write a key between a write and one of the
 // readers that returned that write.
-func (w *world) intrudes(t int, before, readers set) bool {
+func (w *readAssignment) wouldHideReadSource(t int, before, readers nodeSet) bool {
 	for i := range w.reads {
 		r := &w.reads[i]
-		if (readers &^ before).has(r.node) && r.writers.has(t) && (w.source[i] == initial || before.has(w.source[i])) {
+		if (readers &^ before).has(r.node) && r.writers.has(t) &&
+			(w.source[i] == initialState || before.has(w.source[i])) {
 			return true
 		}
 	}

@@ -6,24 +6,24 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// addListRead notes a ReadList of node n, which follows the given appends to its key in that node.
-func (h *history) addListRead(n int, op *checker.Operation, own []*checker.Operation) {
+// addListRead records a ReadList of node n. own lists the earlier appends to the same key in that node.
+func (h *indexedHistory) addListRead(n int, op *checker.Operation, own []*checker.Operation) {
 	list := slices.Collect(op.List.All())
 	external := len(list) - len(own)
-	if external < 0 || !beginsWith(list[external:], own) || !h.compatible(op) {
-		h.faulty |= only(n)
+	if external < 0 || !beginsWithAppends(list[external:], own) || !h.agreesWithOtherListReads(op) {
+		h.faulty |= singletonSet(n)
 		return
 	}
-	r := read{node: n, key: op.Key, writers: h.writers(op.Key, anyWrite) &^ only(n), list: true}
-	last := initial
+	r := externalRead{node: n, key: op.Key, writers: h.writers(op.Key, anyWrite) &^ singletonSet(n), list: true}
+	last := initialState
 	for rest := list[:external]; len(rest) > 0; {
 		w, length := h.appenderOf(rest, op.Key, r.writers&^r.elements)
 		if length == 0 {
-			h.faulty |= only(n)
+			h.faulty |= singletonSet(n)
 			return
 		}
 		h.nodes[w].listed |= r.elements
-		r.elements |= only(w)
+		r.elements |= singletonSet(w)
 		last, rest = w, rest[length:]
 	}
 	r.fits = []int{last}
@@ -33,31 +33,31 @@ func (h *history) addListRead(n int, op *checker.Operation, own []*checker.Opera
 	shown := r.elements
 	if len(own) > 0 {
 		h.nodes[n].listed |= shown
-		shown |= only(n)
+		shown |= singletonSet(n)
 	}
 	for t := range (h.writers(op.Key, anyWrite) &^ shown).all() {
 		h.nodes[t].listed |= shown
 	}
 }
 
-// appenderOf returns the candidate with all of whose appends to the key the list begins, and their
-// number. That is 0 if there is no such candidate.
-func (h *history) appenderOf(list []string, key string, candidates set) (w, length int) {
+// appenderOf returns the candidate node whose appends to key are a prefix of list, and the number of those appends. The
+// number is 0 if there is no such node.
+func (h *indexedHistory) appenderOf(list []string, key string, candidates nodeSet) (w, length int) {
 	for w := range candidates.all() {
-		if appends := writesOf(h.nodes[w].operations, key); beginsWith(list, appends) {
+		if appends := writesOf(h.nodes[w].operations, key); beginsWithAppends(list, appends) {
 			return w, len(appends)
 		}
 	}
-	return initial, 0
+	return initialState, 0
 }
 
-func beginsWith(list []string, appends []*checker.Operation) bool {
+func beginsWithAppends(list []string, appends []*checker.Operation) bool {
 	same := func(element string, op *checker.Operation) bool { return element == op.Version }
 	return len(list) >= len(appends) && slices.EqualFunc(list[:len(appends)], appends, same)
 }
 
-// compatible reports whether a ReadList and each other one of its key are prefixes of one list.
-func (h *history) compatible(op *checker.Operation) bool {
+// agreesWithOtherListReads reports whether a ReadList and each other one of its key are prefixes of one list.
+func (h *indexedHistory) agreesWithOtherListReads(op *checker.Operation) bool {
 	for _, n := range h.nodes {
 		for _, other := range n.operations {
 			if other.Kind == checker.ReadList && other.Key == op.Key &&

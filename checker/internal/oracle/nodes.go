@@ -10,42 +10,42 @@ import (
 // node is a transaction, or an operation that stands alone.
 type node struct {
 	operations []*checker.Operation // those that are not ignored
-	session    set                  // all nodes of its session
-	earlier    set                  // so: the acknowledged nodes before it in its session
-	tokens     set                  // tk: the nodes whose tokens it used
-	listed     set                  // the nodes whose elements precede one of its own
+	session    nodeSet              // all nodes of its session
+	earlier    nodeSet              // so: the acknowledged nodes before it in its session
+	tokens     nodeSet              // tk: the nodes whose tokens it used
+	listed     nodeSet              // the nodes whose elements precede one of its own
 }
 
-// read is an external read.
-type read struct {
+// externalRead is a read of data that was written outside its own transaction.
+type externalRead struct {
 	node     int
 	key      string
-	writers  set   // the other nodes that write the key
-	fits     []int // the nodes that it may have returned; initial may be one of them
+	writers  nodeSet // the other nodes that write the key
+	fits     []int   // the nodes that it may have returned; initialState may be one of them
 	list     bool
-	elements set // of a list: the nodes of all its elements
+	elements nodeSet // of a list: the nodes of all its elements
 }
 
-// history holds the data that does not depend on a choice of writes.
-type history struct {
+// indexedHistory holds the nodes and reads of a history, which do not depend on the assignment of writes to reads.
+type indexedHistory struct {
 	nodes        []node
-	reads        []read // by node, and within a node in program order
-	acknowledged set
-	faulty       set // the nodes that violate every level if they happened
-	unattributed set // the nodes with an ignored read whose write cannot be determined
+	reads        []externalRead // by node, and within a node in program order
+	acknowledged nodeSet
+	faulty       nodeSet // the nodes that violate every level if they happened
+	unattributed nodeSet // the nodes with an ignored read whose write cannot be determined
 	exact        bool
 }
 
-func ignored(op *checker.Operation) bool {
+func isIgnored(op *checker.Operation) bool {
 	return op.Outcome != checker.Acknowledged && (op.Outcome != checker.Indeterminate || !op.Kind.Writes())
 }
 
-func newHistory(from checker.History) *history {
-	h := &history{exact: from.Exact}
+func newIndexedHistory(from checker.History) *indexedHistory {
+	h := &indexedHistory{exact: from.Exact}
 	for _, transaction := range from.Transactions() {
 		var n node
 		for _, i := range transaction {
-			if op := &from.Operations[i]; !ignored(op) {
+			if op := &from.Operations[i]; !isIgnored(op) {
 				n.operations = append(n.operations, op)
 			}
 		}
@@ -56,8 +56,8 @@ func newHistory(from checker.History) *history {
 	if len(h.nodes) > MaxNodes {
 		panic(fmt.Sprintf("oracle: the history has %d nodes, and %d are the most", len(h.nodes), MaxNodes))
 	}
-	h.findSessions()
-	h.findTokens(from.Operations)
+	h.computeSessionOrder()
+	h.computeTokenOrder(from.Operations)
 	for n := range h.nodes {
 		for i, op := range h.nodes[n].operations {
 			switch own := writesOf(h.nodes[n].operations[:i], op.Key); op.Kind {
@@ -72,22 +72,22 @@ func newHistory(from checker.History) *history {
 	return h
 }
 
-func (h *history) findSessions() {
+func (h *indexedHistory) computeSessionOrder() {
 	for n := range h.nodes {
 		first := h.nodes[n].operations[0]
 		for m, other := range h.nodes {
 			if other.operations[0].Session == first.Session {
-				h.nodes[n].session |= only(m)
+				h.nodes[n].session |= singletonSet(m)
 			}
 		}
 		h.nodes[n].earlier = h.nodes[n].session & h.acknowledged
 		if first.Outcome == checker.Acknowledged {
-			h.acknowledged |= only(n)
+			h.acknowledged |= singletonSet(n)
 		}
 	}
 }
 
-func (h *history) findTokens(operations []checker.Operation) {
+func (h *indexedHistory) computeTokenOrder(operations []checker.Operation) {
 	for n := range h.nodes {
 		for _, op := range h.nodes[n].operations {
 			first := firstWithToken(operations, op.After)
@@ -96,7 +96,7 @@ func (h *history) findTokens(operations []checker.Operation) {
 			}
 			for g, giver := range h.nodes {
 				if g != n && slices.Contains(giver.operations, &operations[first]) {
-					h.nodes[n].tokens |= only(g)
+					h.nodes[n].tokens |= singletonSet(g)
 				}
 			}
 		}
@@ -107,15 +107,16 @@ func (h *history) findTokens(operations []checker.Operation) {
 // not sent with it, or checker.None.
 func firstWithToken(operations []checker.Operation, token string) int {
 	for i := 0; token != "" && i < len(operations); i++ {
-		if operations[i].Token == token && operations[i].Outcome == checker.Acknowledged && !echoed(operations, i) {
+		if operations[i].Token == token && operations[i].Outcome == checker.Acknowledged &&
+			!isEchoedToken(operations, i) {
 			return i
 		}
 	}
 	return checker.None
 }
 
-// echoed reports whether the transaction of an operation was sent with the token that the operation got.
-func echoed(operations []checker.Operation, i int) bool {
+// isEchoedToken reports whether the transaction of an operation was sent with the token that the operation got.
+func isEchoedToken(operations []checker.Operation, i int) bool {
 	sent := func(j int) bool { return operations[j].After == operations[i].Token }
 	return slices.ContainsFunc(checker.History{Operations: operations}.Transactions(), func(t []int) bool {
 		return slices.Contains(t, i) && slices.ContainsFunc(t, sent)
@@ -134,12 +135,12 @@ func writesOf(operations []*checker.Operation, key string) []*checker.Operation 
 }
 
 // writers returns the nodes with a write of the key that passes the test.
-func (h *history) writers(key string, test func(write *checker.Operation) bool) set {
-	var found set
+func (h *indexedHistory) writers(key string, test func(write *checker.Operation) bool) nodeSet {
+	var found nodeSet
 	for n := range h.nodes {
 		for _, op := range h.nodes[n].operations {
 			if op.Key == key && op.Kind.Writes() && test(op) {
-				found |= only(n)
+				found |= singletonSet(n)
 			}
 		}
 	}
@@ -148,17 +149,17 @@ func (h *history) writers(key string, test func(write *checker.Operation) bool) 
 
 func anyWrite(*checker.Operation) bool { return true }
 
-// found returns the version and value that a Read or a Swap found.
-func found(op *checker.Operation) (version, value string) {
+// versionAndValueRead returns the version and value that a Read or a Swap found.
+func versionAndValueRead(op *checker.Operation) (version, value string) {
 	if op.Kind == checker.Swap {
 		return op.Expected, ""
 	}
 	return op.Version, op.Value
 }
 
-// fitting returns a predicate for the writes of op's key that match a Read or a Swap.
-func (h *history) fitting(op *checker.Operation) func(write *checker.Operation) bool {
-	version, _ := found(op)
+// matchingWriteFilter returns a predicate for the writes of op's key that match a Read or a Swap.
+func (h *indexedHistory) matchingWriteFilter(op *checker.Operation) func(write *checker.Operation) bool {
+	version, _ := versionAndValueRead(op)
 	named := func(write *checker.Operation) bool { return write.Version == version }
 	switch {
 	case version == "":
@@ -166,28 +167,28 @@ func (h *history) fitting(op *checker.Operation) func(write *checker.Operation) 
 	case h.writers(op.Key, named) != 0 || h.exact:
 		return named
 	}
-	value, _ := h.match(op)
+	value, _ := h.matchUnversionedWrites(op)
 	return func(write *checker.Operation) bool {
 		return isUnversioned(write) && value != "" && write.Value == value
 	}
 }
 
-// addRead notes a Read or a Swap of node n, which follows the given writes of its key in that node.
-func (h *history) addRead(n int, op *checker.Operation, own []*checker.Operation) {
-	if _, untold := h.match(op); untold && !h.contradictsOwn(op) {
-		h.unattributed |= only(n)
+// addRead records a Read or a Swap of node n. own lists the earlier writes of the same key in that node.
+func (h *indexedHistory) addRead(n int, op *checker.Operation, own []*checker.Operation) {
+	if _, unattributed := h.matchUnversionedWrites(op); unattributed && !h.contradictsOwnWrite(op) {
+		h.unattributed |= singletonSet(n)
 		return
 	}
-	fits := h.fitting(op)
+	fits := h.matchingWriteFilter(op)
 	if len(own) > 0 {
 		if !fits(own[len(own)-1]) {
-			h.faulty |= only(n)
+			h.faulty |= singletonSet(n)
 		}
 		return
 	}
-	r := read{node: n, key: op.Key, writers: h.writers(op.Key, anyWrite) &^ only(n)}
-	if version, _ := found(op); version == "" {
-		r.fits = append(r.fits, initial)
+	r := externalRead{node: n, key: op.Key, writers: h.writers(op.Key, anyWrite) &^ singletonSet(n)}
+	if version, _ := versionAndValueRead(op); version == "" {
+		r.fits = append(r.fits, initialState)
 	}
 	for w := range r.writers.all() {
 		if writes := writesOf(h.nodes[w].operations, op.Key); fits(writes[len(writes)-1]) {

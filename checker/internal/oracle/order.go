@@ -5,25 +5,25 @@ import (
 	"math/bits"
 )
 
-// MaxNodes is the most nodes that a history may have.
+// MaxNodes is the maximum number of transactions and standalone operations in a history that the oracle can check.
 const MaxNodes = 64
 
-// initial stands for the initial state where a node is expected. No set has it.
-const initial = -1
+// initialState stands for the initial state where a node is expected. It is never a member of a nodeSet.
+const initialState = -1
 
-// set is a set of nodes.
-type set uint64
+// nodeSet is a set of nodes.
+type nodeSet uint64
 
-func only(n int) set {
-	if n == initial {
+func singletonSet(n int) nodeSet {
+	if n == initialState {
 		return 0
 	}
 	return 1 << n
 }
 
-func (s set) has(n int) bool { return s&only(n) != 0 }
+func (s nodeSet) has(n int) bool { return s&singletonSet(n) != 0 }
 
-func (s set) all() iter.Seq[int] {
+func (s nodeSet) all() iter.Seq[int] {
 	return func(yield func(int) bool) {
 		for rest := s; rest != 0; rest &= rest - 1 {
 			if !yield(bits.TrailingZeros64(uint64(rest))) {
@@ -33,11 +33,11 @@ func (s set) all() iter.Seq[int] {
 	}
 }
 
-// relation has for each node the nodes that come before it.
-type relation [MaxNodes]set
+// relation holds, for each node, the set of nodes that precede it.
+type relation [MaxNodes]nodeSet
 
 // closure returns the transitive closure of the relation among the given nodes.
-func (r relation) closure(nodes set) relation {
+func (r relation) closure(nodes nodeSet) relation {
 	for middle := range nodes.all() {
 		for n := range nodes.all() {
 			if r[n].has(middle) {
@@ -48,12 +48,12 @@ func (r relation) closure(nodes set) relation {
 	return r
 }
 
-// someOrder reports whether the nodes have a total order in which each may follow those before it.
-// How an order can go on depends only on the set of the nodes so far, so each set is tried once.
-func someOrder(nodes set, mayFollow func(n int, before set) bool) bool {
-	hopeless := make(map[set]bool)
-	var extend func(before set) bool
-	extend = func(before set) bool {
+// existsOrder reports whether the nodes have a total order in which mayFollow accepts each node after the set of nodes
+// before it. How an order can continue depends only on the set of the nodes so far, so each set is tried once.
+func existsOrder(nodes nodeSet, mayFollow func(n int, before nodeSet) bool) bool {
+	hopeless := make(map[nodeSet]bool)
+	var extend func(before nodeSet) bool
+	extend = func(before nodeSet) bool {
 		if before == nodes {
 			return true
 		}
@@ -61,7 +61,7 @@ func someOrder(nodes set, mayFollow func(n int, before set) bool) bool {
 			return false
 		}
 		for n := range (nodes &^ before).all() {
-			if mayFollow(n, before) && extend(before|only(n)) {
+			if mayFollow(n, before) && extend(before|singletonSet(n)) {
 				return true
 			}
 		}

@@ -13,11 +13,11 @@ const (
 	maxOperations = 14
 )
 
-// transaction is the operations of a node, or of one that is ignored.
+// transaction holds the operations of one transaction, or one standalone operation.
 type transaction = []checker.Operation
 
-// draft is a history under construction.
-type draft struct {
+// historyGenerator builds one random history.
+type historyGenerator struct {
 	rng          *rand.Rand
 	transactions []transaction // in the order in which they ran
 	sessions     int
@@ -29,11 +29,11 @@ type draft struct {
 	exact, deletions, repeats, attempts, swaps, unknown, failures, values, joined, tokens bool
 }
 
-// Random returns a well-formed history of at most 14 operations. Four in five come from a store with random
-// guarantees, some with one wrong result. The others vary a shape that chance would rarely produce.
+// Random returns a well-formed history of at most 14 operations. Four in five come from a store with random guarantees,
+// some with one wrong result. The others are mutations of a template that chance would rarely produce.
 func Random(rng *rand.Rand) checker.History {
 	share := []int{0, 10, 10, 25, 25, 25, 50, 80}[rng.IntN(8)] // of the features
-	d := &draft{rng: rng, sessions: 2 + rng.IntN(2) + rng.IntN(3)/2*rng.IntN(3), keys: 1 + rng.IntN(3)}
+	d := &historyGenerator{rng: rng, sessions: 2 + rng.IntN(2) + rng.IntN(3)/2*rng.IntN(3), keys: 1 + rng.IntN(3)}
 	for _, feature := range []*bool{
 		&d.deletions, &d.repeats, &d.attempts, &d.swaps, &d.unknown, &d.failures, &d.values, &d.tokens,
 	} {
@@ -42,33 +42,33 @@ func Random(rng *rand.Rand) checker.History {
 	d.joined = d.chance(share * 3 / 2)
 	d.exact = !d.repeats && !d.attempts && d.chance(20)
 	if d.chance(20) {
-		d.varyShape()
+		d.mutateTemplate()
 	} else {
 		if d.chance(share) {
 			d.lists = 1 + rng.IntN(d.keys)
 		}
-		d.run()
+		d.simulateSessions()
 		for d.chance(25) {
-			d.falsify()
+			d.corruptOneOperation()
 		}
 	}
 	if d.chance(50) {
 		d.addTimes()
 	}
-	d.number()
-	return checker.History{Operations: d.arrange(), Exact: d.exact}
+	d.numberTransactions()
+	return checker.History{Operations: d.orderOperations(), Exact: d.exact}
 }
 
-func (d *draft) chance(percent int) bool { return d.rng.IntN(100) < percent }
+func (d *historyGenerator) chance(percent int) bool { return d.rng.IntN(100) < percent }
 
-func pick[T any](rng *rand.Rand, from []T) T { return from[rng.IntN(len(from))] }
+func pickRandom[T any](rng *rand.Rand, from []T) T { return from[rng.IntN(len(from))] }
 
-func (d *draft) name() string {
+func (d *historyGenerator) nextUniqueName() string {
 	d.names++
 	return strconv.Itoa(d.names)
 }
 
-func (d *draft) size() int {
+func (d *historyGenerator) operationCount() int {
 	size := 0
 	for _, t := range d.transactions {
 		size += len(t)
@@ -76,22 +76,22 @@ func (d *draft) size() int {
 	return size
 }
 
-// handed is a token with the causal past that it covers.
-type handed struct {
+// issuedToken is a token with the causal past that it covers.
+type issuedToken struct {
 	token string
-	knew  set
+	knew  nodeSet
 }
 
-// run lets sessions use a store.
-func (d *draft) run() {
-	s := newStore(d.rng)
-	var tokens []handed
-	for nodes := 10 - d.rng.IntN(9)*d.rng.IntN(9)/8; len(d.transactions) < nodes && d.size() < maxOperations; {
+// simulateSessions generates transactions by running random sessions against a simulated store.
+func (d *historyGenerator) simulateSessions() {
+	s := newSimulatedStore(d.rng)
+	var tokens []issuedToken
+	for nodes := 10 - d.rng.IntN(9)*d.rng.IntN(9)/8; len(d.transactions) < nodes && d.operationCount() < maxOperations; {
 		session := d.rng.IntN(d.sessions)
-		t := d.plan(session, len(d.transactions)*2 < nodes)
-		s.gossip(session)
+		t := d.randomRequests(session, len(d.transactions)*2 < nodes)
+		s.deliverRandomCommits(session)
 		if len(tokens) > 0 && d.chance(40) {
-			used := pick(d.rng, tokens)
+			used := pickRandom(d.rng, tokens)
 			t[d.rng.IntN(len(t))].After = used.token
 			if d.chance(60) {
 				for c := range used.knew.all() {
@@ -99,34 +99,34 @@ func (d *draft) run() {
 				}
 			}
 		}
-		writes := d.serve(s, t)
-		outcome := d.outcome(t)
+		writes := d.executeTransaction(s, t)
+		outcome := d.randomOutcome(t)
 		if outcome == checker.Acknowledged || outcome == checker.Indeterminate && d.chance(75) {
 			s.commit(session, writes)
 		}
 		if d.tokens && d.chance(50) {
-			tokens = append(tokens, handed{"t" + d.name(), s.known(session)})
+			tokens = append(tokens, issuedToken{"t" + d.nextUniqueName(), s.deliveredCommits(session)})
 			if d.chance(15) {
-				tokens[len(tokens)-1].token = pick(d.rng, tokens).token
+				tokens[len(tokens)-1].token = pickRandom(d.rng, tokens).token
 			}
 			t[d.rng.IntN(len(t))].Token = tokens[len(tokens)-1].token
 		}
-		d.finish(t, outcome)
+		d.recordTransaction(t, outcome)
 		if d.attempts && len(t) == 1 && len(writes) == 1 && t[0].Kind != checker.Append &&
-			d.size() < maxOperations && d.chance(35) {
-			d.finish(slices.Clone(t), checker.Acknowledged)
+			d.operationCount() < maxOperations && d.chance(35) {
+			d.recordTransaction(slices.Clone(t), checker.Acknowledged)
 			t[0].Outcome = checker.Indeterminate
-			s.gossip(session)
+			s.deliverRandomCommits(session)
 			s.commit(session, writes)
 		}
 	}
 }
 
-// plan returns the requests of a transaction. Early ones write more, and late ones read more.
-func (d *draft) plan(session int, early bool) transaction {
+// randomRequests returns the requests of a transaction. Early ones write more, and late ones read more.
+func (d *historyGenerator) randomRequests(session int, early bool) transaction {
 	length, writing := 1, 25
 	if d.joined {
-		length = min(1+d.rng.IntN(3)+d.rng.IntN(8)/7, maxOperations-d.size())
+		length = min(1+d.rng.IntN(3)+d.rng.IntN(8)/7, maxOperations-d.operationCount())
 	}
 	if early {
 		writing = 70
@@ -137,47 +137,47 @@ func (d *draft) plan(session int, early bool) transaction {
 		op := checker.Operation{Session: session, Kind: checker.Read, Key: "xyz"[key : key+1]}
 		switch writes := d.chance(writing); {
 		case key < d.lists && writes:
-			op.Kind, op.Version = checker.Append, d.name()
+			op.Kind, op.Version = checker.Append, d.nextUniqueName()
 		case key < d.lists:
 			op.Kind = checker.ReadList
 		case d.swaps && d.chance(30):
 			op.Kind = checker.Swap
-			d.fill(&op)
+			d.assignVersionAndValue(&op)
 		case writes && d.deletions && d.chance(40):
 			op.Kind = checker.Delete
 			if d.exact || d.chance(40) {
-				op.Version = d.name()
+				op.Version = d.nextUniqueName()
 			}
 		case writes:
 			op.Kind = checker.Write
-			d.fill(&op)
+			d.assignVersionAndValue(&op)
 		}
 		t[i] = op
 	}
 	return t
 }
 
-// fill gives a write its version and its value.
-func (d *draft) fill(op *checker.Operation) {
-	op.Version = d.name()
+// assignVersionAndValue gives a write its version and its value.
+func (d *historyGenerator) assignVersionAndValue(op *checker.Operation) {
+	op.Version = d.nextUniqueName()
 	if d.repeats && d.chance(80) {
-		op.Version = pick(d.rng, []string{"p", "q"})
+		op.Version = pickRandom(d.rng, []string{"p", "q"})
 	}
 	if d.values {
-		op.Value = pick(d.rng, []string{"a", "b", "c"})
+		op.Value = pickRandom(d.rng, []string{"a", "b", "c"})
 	}
 }
 
-// serve fills in the store's results for the reads of a transaction, and returns its writes.
-func (d *draft) serve(s *store, t transaction) (writes []checker.Operation) {
+// executeTransaction fills in the store's results for the reads of a transaction, and returns its writes.
+func (d *historyGenerator) executeTransaction(s *simulatedStore, t transaction) (writes []checker.Operation) {
 	for i := range t {
 		op := &t[i]
 		if i > 0 && s.restless {
-			s.gossip(op.Session)
+			s.deliverRandomCommits(op.Session)
 		}
 		current, own := lastWrite(writes, op.Key)
 		if !own {
-			current = s.get(op.Session, op.Key)
+			current = s.readKey(op.Session, op.Key)
 		}
 		if current.Kind == checker.Delete && !d.exact && d.chance(70) {
 			current.Version = ""
@@ -188,7 +188,7 @@ func (d *draft) serve(s *store, t transaction) (writes []checker.Operation) {
 		case checker.Swap:
 			op.Expected = current.Version
 		case checker.ReadList:
-			elements := s.list(op.Session, op.Key, own && d.chance(85))
+			elements := s.readList(op.Session, op.Key, own && d.chance(85))
 			for _, write := range writes {
 				if write.Key == op.Key {
 					elements = append(elements, write.Version)
@@ -204,21 +204,21 @@ func (d *draft) serve(s *store, t transaction) (writes []checker.Operation) {
 	return writes
 }
 
-func (d *draft) outcome(t transaction) checker.Outcome {
+func (d *historyGenerator) randomOutcome(t transaction) checker.Outcome {
 	switch {
 	case (d.unknown || d.values) && d.chance(25):
 		return checker.Indeterminate
 	case d.failures && d.chance(15):
 		return checker.Failed
 	case len(t) == 1 && t[0].Kind == checker.Swap && d.chance(15):
-		t[0].Expected = pick(d.rng, []string{"", "p", "1", "2"})
+		t[0].Expected = pickRandom(d.rng, []string{"", "p", "1", "2"})
 		return checker.Unmet
 	}
 	return checker.Acknowledged
 }
 
-// finish adds a transaction to the history. If it is indeterminate, its versions may stay unknown.
-func (d *draft) finish(t transaction, outcome checker.Outcome) {
+// recordTransaction adds a transaction to the history. If it is indeterminate, its versions may stay unknown.
+func (d *historyGenerator) recordTransaction(t transaction, outcome checker.Outcome) {
 	nameless := outcome == checker.Indeterminate && d.values && (!d.attempts || len(t) > 1) && d.chance(80)
 	for i := range t {
 		if t[i].Outcome = outcome; nameless && t[i].Kind != checker.Append {
@@ -228,8 +228,9 @@ func (d *draft) finish(t transaction, outcome checker.Outcome) {
 	d.transactions = append(d.transactions, t)
 }
 
-// addTimes lets the transactions of different sessions overlap. The clocks may disagree.
-func (d *draft) addTimes() {
+// addTimes gives the operations random start and end times, so that transactions of different sessions overlap. The
+// sessions' clocks may be skewed.
+func (d *historyGenerator) addTimes() {
 	var skew, free [maxSessions]int64
 	if d.chance(25) {
 		for session := range skew {
@@ -247,8 +248,9 @@ func (d *draft) addTimes() {
 	}
 }
 
-// number sets Transaction. Numbers come back in other sessions, and later in the same one.
-func (d *draft) number() {
+// numberTransactions sets Operation.Transaction. It deliberately reuses numbers, both across sessions and later in the
+// same session.
+func (d *historyGenerator) numberTransactions() {
 	var last [maxSessions]int
 	for _, t := range d.transactions {
 		number := 0
@@ -262,8 +264,8 @@ func (d *draft) number() {
 	}
 }
 
-// arrange returns the operations as they ran, grouped by session, or interleaved at random.
-func (d *draft) arrange() []checker.Operation {
+// orderOperations returns the operations as they ran, grouped by session, or interleaved at random.
+func (d *historyGenerator) orderOperations() []checker.Operation {
 	operations := slices.Concat(d.transactions...)
 	switch d.rng.IntN(3) {
 	case 0:

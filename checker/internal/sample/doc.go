@@ -7,7 +7,7 @@
 //
 // # Reading order
 //
-//	sample.go   Options, Operations and History
-//	clients.go  the clients' requests, and recording them
-//	store.go    the replicas
+//	sample.go    Options, Operations and History
+//	workload.go  the clients' requests, and recording them
+//	store.go     the replicas
 package sample

@@ -8,32 +8,32 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// Share is a probability in millionths.
-type Share int
+// Probability is a probability in millionths.
+type Probability int
 
-// Percent is one in a hundred.
-const Percent Share = 10_000
+// Percent is a Probability of 1%.
+const Percent Probability = 10_000
 
 // Options describe a history. With Operations alone, it has acknowledged reads and writes of distinct
 // versions.
 type Options struct {
 	Seed       uint64
 	Operations int
-	Sessions   int // that live at a time; 0 = 10
+	Sessions   int // concurrent sessions; 0 = 10
 	Keys       int // 0 = 1,000
 
-	Replicas  int // at most one a session; 0 = 5. With 1 the history is linearizable
+	Replicas  int // at most one per session; 0 = 5. With 1 the history is linearizable
 	Lag       int // the most operations that pass before a write arrives; 0 = 100
-	Partition int // the operations that a partition lasts, a tenth of the time; 0 = 5,000; negative = none
+	Partition int // length of a partition in operations; one is active 10% of the time; 0 = 5,000; negative = none
 
-	Writes    Share // the share of operations that write; 0 = ½
-	Deletions Share // the share of writes that delete, without a version
-	Swaps     Share // the share of the other writes that are swaps; some that stand alone are unmet
-	Values    int   // the number of distinct versions to choose from; 0 = all unique
+	Writes    Probability // the share of operations that write; 0 = ½
+	Deletions Probability // the share of writes that delete, without a version
+	Swaps     Probability // the share of the other writes that are swaps; some that stand alone are unmet
+	Values    int         // the number of distinct versions to choose from; 0 = all unique
 
-	Transaction int   // the operations of a transaction; 0 = each stands alone
-	Timeouts    Share // the share of indeterminate transactions; a new session replaces the client
-	Tokens      Share // the share of transactions that get a token, and of those that use the latest
+	Transaction int         // the operations of a transaction; 0 = each stands alone
+	Timeouts    Probability // the share of indeterminate transactions; a new session replaces the client
+	Tokens      Probability // the share of transactions that get a token, and of those that use the latest
 
 	// Lists makes all keys lists. An append needs the one before it, so it fails across a partition.
 	Lists      bool
@@ -57,9 +57,9 @@ func (o Options) withDefaults() Options {
 // that it returned, and the operations of a transaction follow each other.
 func Operations(o Options) iter.Seq[checker.Operation] {
 	return func(yield func(checker.Operation) bool) {
-		c := newClients(o.withDefaults())
+		c := newWorkloadGenerator(o.withDefaults())
 		for left := o.Operations; left > 0; {
-			t := c.transact(min(max(o.Transaction, 1), left))
+			t := c.runTransaction(min(max(o.Transaction, 1), left))
 			for _, op := range t {
 				if !yield(op) {
 					return
@@ -70,7 +70,7 @@ func Operations(o Options) iter.Seq[checker.Operation] {
 	}
 }
 
-// History collects Operations.
+// History returns all operations that Operations yields, as a history.
 func History(o Options) checker.History {
 	return checker.History{Operations: slices.AppendSeq(make([]checker.Operation, 0, o.Operations), Operations(o))}
 }

@@ -11,7 +11,7 @@ import (
 
 // small returns options for a history that the oracle can decide.
 func small(rng *rand.Rand) Options {
-	maybe := func(share Share) Share { return share * Share(rng.IntN(2)) }
+	maybe := func(share Probability) Probability { return share * Probability(rng.IntN(2)) }
 	o := Options{
 		Seed: rng.Uint64(), Operations: 40, Sessions: 2 + rng.IntN(4), Keys: 1 + rng.IntN(4),
 		Replicas: rng.IntN(5), Lag: 1 + rng.IntN(12), Partition: rng.IntN(8) - 1,
@@ -106,9 +106,9 @@ func TestSeedDecides(t *testing.T) {
 }
 
 func TestStoreForgetsWhatHasArrived(t *testing.T) {
-	c := newClients(Options{Partition: 1000, Lists: true, Timeouts: Percent}.withDefaults())
+	c := newWorkloadGenerator(Options{Partition: 1000, Lists: true, Timeouts: Percent}.withDefaults())
 	for range 200_000 {
-		c.transact(1)
+		c.runTransaction(1)
 		for _, r := range c.store.replicas {
 			if len(r.outbox) > 1000 {
 				t.Fatalf("%d updates wait after %d operations", len(r.outbox), c.store.now)

@@ -7,8 +7,8 @@ import (
 	"github.com/sequitur-kv/sequitur/checker"
 )
 
-// cell is a replica's state for one key.
-type cell struct {
+// keyState is a replica's state for one key.
+type keyState struct {
 	stamp      checker.Stamp
 	version    string
 	generation int      // of a list: counts the keys that it has replaced
@@ -17,26 +17,26 @@ type cell struct {
 
 type write struct {
 	key int
-	cell
+	keyState
 }
 
-// update is a transaction in flight to the other replicas.
-type update struct {
+// replicatedTransaction is a transaction in flight to the other replicas.
+type replicatedTransaction struct {
 	writes []write
-	needs  vector
+	needs  versionVector
 	due    int64
 }
 
-// vector counts updates by their origin.
-type vector []int64
+// versionVector counts updates by their origin.
+type versionVector []int64
 
 type replica struct {
-	cells   []cell
-	applied vector
+	cells   []keyState
+	applied versionVector
 	clock   uint64 // the greatest that it has seen
 	skew    uint64
-	outbox  []update // its own updates that some replica has not applied
-	dropped int64    // the number of those before them
+	outbox  []replicatedTransaction // its own updates that some replica has not applied
+	dropped int64                   // the number of those before them
 }
 
 // noReplica is the value of store.cutOff when there is no partition.
@@ -56,55 +56,58 @@ func newStore(rng *rand.Rand, o Options) *store {
 	s := &store{rng: rng, lag: int64(o.Lag), partition: int64(o.Partition), replicas: make([]replica, o.Replicas)}
 	for i := range s.replicas {
 		s.replicas[i] = replica{
-			cells: make([]cell, o.Keys), applied: make(vector, o.Replicas), skew: rng.Uint64N(10 * uint64(o.Lag)),
+			cells: make([]keyState, o.Keys), applied: make(versionVector, o.Replicas),
+			skew: rng.Uint64N(10 * uint64(o.Lag)),
 		}
 	}
-	s.heal()
+	s.healPartition()
 	return s
 }
 
-func (s *store) heal() {
+func (s *store) healPartition() {
 	s.cutOff = noReplica
 	if s.partition > 0 {
 		s.change = s.now + s.rng.Int64N(18*s.partition)
 	}
 }
 
-// advance lets the time of some operations pass.
-func (s *store) advance(operations int) {
+// advanceTime advances the simulated time by the given number of operations, and starts or heals a partition when that
+// is due.
+func (s *store) advanceTime(operations int) {
 	s.now += int64(operations)
 	switch {
 	case s.partition <= 0 || s.now < s.change:
 	case s.cutOff == noReplica:
 		s.cutOff, s.change = s.rng.IntN(len(s.replicas)), s.now+s.partition
 	default:
-		s.heal()
+		s.healPartition()
 	}
 }
 
-func (s *store) connected(a, b int) bool { return a == b || a != s.cutOff && b != s.cutOff }
+func (s *store) areConnected(a, b int) bool { return a == b || a != s.cutOff && b != s.cutOff }
 
-// receive applies at a replica the updates that are due.
-func (s *store) receive(at int) {
+// applyDueUpdates applies at a replica the updates that are due.
+func (s *store) applyDueUpdates(at int) {
 	for origin := range s.replicas {
 		from := &s.replicas[origin]
-		for s.connected(at, origin) {
+		for s.areConnected(at, origin) {
 			next := s.replicas[at].applied[origin]
 			if next == from.applied[origin] || from.outbox[next-from.dropped].due > s.now {
 				break
 			}
-			s.fetch(at, origin, next+1)
+			s.applyUpdatesFrom(at, origin, next+1)
 		}
 	}
 }
 
-// fetch applies at a replica the first count updates of an origin, each after those that it needs.
-func (s *store) fetch(at, origin int, count int64) {
+// applyUpdatesFrom applies the first count transactions of replica origin at replica at, each after its causal
+// dependencies.
+func (s *store) applyUpdatesFrom(at, origin int, count int64) {
 	to, from := &s.replicas[at], &s.replicas[origin]
 	for to.applied[origin] < count {
 		u := from.outbox[to.applied[origin]-from.dropped]
 		for other, needed := range u.needs {
-			s.fetch(at, other, needed)
+			s.applyUpdatesFrom(at, other, needed)
 		}
 		to.apply(origin, u.writes)
 	}
@@ -113,7 +116,7 @@ func (s *store) fetch(at, origin int, count int64) {
 func (r *replica) apply(origin int, writes []write) {
 	for _, w := range writes {
 		if w.stamp.Compare(r.cells[w.key].stamp) >= 0 {
-			r.cells[w.key] = w.cell
+			r.cells[w.key] = w.keyState
 		}
 		r.clock = max(r.clock, w.stamp.Clock)
 	}
@@ -127,7 +130,7 @@ func (s *store) commit(at int, writes []write) {
 	for i := range writes {
 		writes[i].stamp = stamp
 	}
-	r.outbox = append(r.outbox, update{writes, slices.Clone(r.applied), s.now + 1 + s.rng.Int64N(s.lag)})
+	r.outbox = append(r.outbox, replicatedTransaction{writes, slices.Clone(r.applied), s.now + 1 + s.rng.Int64N(s.lag)})
 	r.apply(at, writes)
 
 	everywhere := r.applied[at]

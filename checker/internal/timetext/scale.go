@@ -10,8 +10,8 @@ const (
 	second = 1_000_000_000
 	day    = 24 * 60 * 60 * second
 
-	// leastDate is about three years. No run is that long, so a greater time is taken to be Unix time.
-	leastDate = 100_000_000 * second
+	// minUnixTime is about three years. No run is that long, so a greater time is taken to be Unix time.
+	minUnixTime = 100_000_000 * second
 )
 
 // Scale formats a group of times that are shown together.
@@ -24,9 +24,9 @@ type Scale struct {
 	firstDay int64 // of the dates
 }
 
-// For returns a scale with enough decimals to distinguish the given times, and at least three. The times are in
+// NewScale returns a scale with enough decimals to distinguish the given times, and at least three. The times are in
 // nanoseconds, and come from a history with the given number of operations.
-func For(operations int, times ...int64) Scale {
+func NewScale(operations int, times ...int64) Scale {
 	times = slices.Compact(slices.Sorted(slices.Values(times)))
 	s := Scale{Counts: true, decimals: 3, unit: second / 1000}
 	for i, t := range times {
@@ -34,15 +34,15 @@ func For(operations int, times ...int64) Scale {
 		for i > 0 && times[i-1]/s.unit == t/s.unit {
 			s.decimals, s.unit = s.decimals+1, s.unit/10
 		}
-		if t >= leastDate && s.firstDay == 0 {
+		if t >= minUnixTime && s.firstDay == 0 {
 			s.firstDay = t / day
 		}
 	}
 	return s
 }
 
-// Text returns one of the times: as seconds, as a time of day, or as the bare number of an event.
-func (s Scale) Text(ns int64) string {
+// Format formats one of the scale's times: as seconds, as a time of day, or as a plain event number.
+func (s Scale) Format(ns int64) string {
 	if s.Counts {
 		return strconv.FormatInt(ns, 10)
 	}
@@ -50,7 +50,7 @@ func (s Scale) Text(ns int64) string {
 	switch {
 	case ns < 0:
 		return fmt.Sprintf("-%d.%0*d s", -whole, s.decimals, -fraction)
-	case ns < leastDate:
+	case ns < minUnixTime:
 		return fmt.Sprintf("%d.%0*d s", whole, s.decimals, fraction)
 	}
 	text := fmt.Sprintf("%02d:%02d:%02d.%0*d UTC", whole/3600%24, whole/60%60, whole%60, s.decimals, fraction)

@@ -19,7 +19,7 @@ func TestScale(t *testing.T) {
 	} {
 		var got []string
 		for _, ns := range times {
-			got = append(got, For(1000, times...).Text(ns))
+			got = append(got, NewScale(1000, times...).Format(ns))
 		}
 		if strings.Join(got, ", ") != want {
 			t.Errorf("%d: got %q, want %s", times, got, want)

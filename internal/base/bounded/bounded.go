@@ -6,8 +6,8 @@ import "github.com/anishathalye/porcupine"
 
 // Estimated allocations of porcupine, in bytes.
 const (
-	perOperation = 640 // two entries in a slice that grows, two nodes of a list, a map, a stack
-	perState     = 160 // an entry of its cache, without the set of operations
+	bytesPerOperation = 640 // two entries in a slice that grows, two nodes of a list, a map, a stack
+	bytesPerState     = 160 // an entry of its cache, without the set of operations
 )
 
 // Budget is the remaining steps and memory for searches. A model may charge its own work to it.
@@ -25,7 +25,7 @@ func (b *Budget) Spent() bool { return b.Steps < 0 || b.Bytes < 0 }
 // operation of the history. That memory is returned to the budget when the search ends, unless the memory limit was
 // exceeded.
 func (b *Budget) Search(model porcupine.Model, history []porcupine.Operation) bool {
-	held := int64(len(history)) * perOperation
+	held := int64(len(history)) * bytesPerOperation
 	if b.Bytes -= held; b.Spent() {
 		return false
 	}
@@ -37,8 +37,8 @@ func (b *Budget) Search(model porcupine.Model, history []porcupine.Operation) bo
 		}
 		ok, next := step(state, input, output)
 		if ok {
-			held += perState + set
-			b.Bytes -= perState + set
+			held += bytesPerState + set
+			b.Bytes -= bytesPerState + set
 		}
 		return ok, next
 	}

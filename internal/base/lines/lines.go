@@ -10,7 +10,8 @@ import (
 	"unicode/utf8"
 )
 
-// MaxLength is the maximum length of a line. It fits the largest value, escaped and with white space.
+// MaxLength is the maximum length of a line. It is enough for the largest value that the store accepts, with escapes
+// and white space.
 const MaxLength = 80 << 20
 
 // New returns a scanner for the lines of a file, which may end in LF, CR or CRLF. UTF-16 is converted to UTF-8.
@@ -22,30 +23,30 @@ func New(file io.Reader) (*bufio.Scanner, error) {
 	}
 	lines := bufio.NewScanner(text)
 	lines.Buffer(make([]byte, 64<<10), MaxLength)
-	lines.Split(new(splitter).split)
+	lines.Split(new(lineSplitter).split)
 	return lines, nil
 }
 
-// Decode returns a UTF-8 reader for the text: in itself, unless the text is UTF-16. Compressed and UTF-32 input is
-// rejected with an error that names its type.
+// Decode returns a reader that yields the text as UTF-8. It converts UTF-16, and otherwise returns in unchanged.
+// Compressed and UTF-32 input is rejected with an error that names its type.
 func Decode(in *bufio.Reader) (io.Reader, error) {
 	start, err := in.Peek(8)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}
-	switch first, second := utf16Order(start); {
-	case compression(start) != "":
-		return nil, errors.New("it is compressed with " + compression(start) + "; decompress it first")
+	switch littleEndian, bigEndian := detectUTF16(start); {
+	case detectCompression(start) != "":
+		return nil, errors.New("it is compressed with " + detectCompression(start) + "; decompress it first")
 	case bytes.HasPrefix(start, []byte("\xff\xfe\x00\x00")), bytes.HasPrefix(start, []byte("\x00\x00")):
 		return nil, errors.New("it is encoded as UTF-32; convert it to UTF-8")
-	case first || second:
-		return &utf16Reader{in: in, bigEndian: second}, nil
+	case littleEndian || bigEndian:
+		return &utf16Reader{in: in, bigEndian: bigEndian}, nil
 	}
 	return in, nil
 }
 
-// compression returns the name of the compression format whose magic number start begins with, or "".
-func compression(start []byte) string {
+// detectCompression returns the name of the compression format whose magic number start begins with, or "".
+func detectCompression(start []byte) string {
 	for magic, name := range map[string]string{"\x1f\x8b": "gzip", "\x28\xb5\x2f\xfd": "zstd", "BZh": "bzip2", "\xfd7zXZ": "xz", "PK\x03\x04": "zip"} {
 		if bytes.HasPrefix(start, []byte(magic)) {
 			return name
@@ -54,9 +55,9 @@ func compression(start []byte) string {
 	return ""
 }
 
-// utf16Order reports whether a text that begins with start is UTF-16, with or without a byte order mark: first for
-// little-endian, second for big-endian.
-func utf16Order(start []byte) (first, second bool) {
+// detectUTF16 reports whether a text that begins with start is little-endian or big-endian UTF-16, with or without a
+// byte order mark.
+func detectUTF16(start []byte) (littleEndian, bigEndian bool) {
 	if len(start) < 2 {
 		return false, false
 	}
@@ -76,7 +77,7 @@ type utf16Reader struct {
 func (u *utf16Reader) Read(p []byte) (n int, err error) {
 	// Block on input only while there is no output to return.
 	for u.err == nil && (len(u.out) == 0 || len(u.out) < 4096 && u.in.Buffered() >= 4) {
-		u.decode()
+		u.decodeRune()
 	}
 	if len(u.out) == 0 {
 		return 0, u.err
@@ -86,12 +87,12 @@ func (u *utf16Reader) Read(p []byte) (n int, err error) {
 	return n, nil
 }
 
-// decode reads one character.
-func (u *utf16Reader) decode() {
-	r, err := u.unit()
+// decodeRune reads one character.
+func (u *utf16Reader) decodeRune() {
+	r, err := u.readCodeUnit()
 	if err == nil && utf16.IsSurrogate(r) {
 		var low rune
-		low, err = u.unit()
+		low, err = u.readCodeUnit()
 		r = utf16.DecodeRune(r, low)
 	}
 	switch {
@@ -103,7 +104,7 @@ func (u *utf16Reader) decode() {
 	u.err = err
 }
 
-func (u *utf16Reader) unit() (rune, error) {
+func (u *utf16Reader) readCodeUnit() (rune, error) {
 	var two [2]byte
 	if _, err := io.ReadFull(u.in, two[:]); err != nil {
 		return 0, err
@@ -114,16 +115,16 @@ func (u *utf16Reader) unit() (rune, error) {
 	return rune(two[0]) | rune(two[1])<<8, nil
 }
 
-// tooLong stands for a line that is longer than MaxLength.
-var tooLong = []byte("too long")
+// tooLongPlaceholder stands for a line that is longer than MaxLength.
+var tooLongPlaceholder = []byte("too long")
 
 // IsTooLong reports whether line is the placeholder for a discarded line longer than MaxLength.
-func IsTooLong(line []byte) bool { return len(line) > 0 && &line[0] == &tooLong[0] }
+func IsTooLong(line []byte) bool { return len(line) > 0 && &line[0] == &tooLongPlaceholder[0] }
 
-// splitter splits a text into lines, and drops those that are too long piece by piece.
-type splitter struct{ dropping bool }
+// lineSplitter splits a text into lines, and drops those that are too long piece by piece.
+type lineSplitter struct{ dropping bool }
 
-func (s *splitter) split(data []byte, atEOF bool) (advance int, line []byte, err error) {
+func (s *lineSplitter) split(data []byte, atEOF bool) (advance int, line []byte, err error) {
 	advance, line, err = splitLine(data, atEOF)
 	switch {
 	case advance == 0 && len(data) >= MaxLength:
@@ -131,12 +132,12 @@ func (s *splitter) split(data []byte, atEOF bool) (advance int, line []byte, err
 		return len(bytes.TrimSuffix(data, []byte{'\r'})), nil, nil // a trailing CR may end the line
 	case s.dropping && (advance > 0 || atEOF):
 		s.dropping = false
-		return advance, tooLong, nil
+		return advance, tooLongPlaceholder, nil
 	}
 	return advance, line, err
 }
 
-// splitLine is a bufio.SplitFunc.
+// splitLine is a bufio.SplitFunc for lines that end in LF, CR or CRLF.
 func splitLine(data []byte, atEOF bool) (advance int, line []byte, err error) {
 	end := bytes.IndexAny(data, "\r\n")
 	switch {

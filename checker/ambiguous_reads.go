@@ -1,0 +1,202 @@
+package checker
+
+import "slices"
+
+// ambiguousReadSolver decides levels for a history in which some reads match several writes. Each such read is called a
+// choice, and an assignment gives each choice one of its writes. Finding a valid assignment is NP-complete. Heuristic
+// guesses find most satisfying assignments, and an exhaustive search handles the rest.
+//
+// A result is trusted only after a causalGraph has been built and checked for it. A level holds if a graph with all
+// choices assigned satisfies it. It is violated if every assignment extends a partial one whose graph already violates
+// it.
+type ambiguousReadSolver struct {
+	*historyIndex
+	limits Limits
+
+	// Shared by all levels. A guess assigns a write to each choice.
+	plan       *guessPlan
+	certain    []int32                // transactions that happened under any assignment, in causal order
+	guesses    map[guessStyle][]int32 // nil if the guess exceeded the budget
+	unresolved []int                  // some choices that a guesser gave up on
+	good       []int32                // the last guess that satisfied a level
+
+	level  Level
+	budget *budget
+	guess  []int32 // the best so far
+}
+
+// decide returns the verdict on a level.
+func (c *ambiguousReadSolver) decide(level Level) Verdict {
+	c.level, c.budget = level, newBudget(c.historyIndex, c.limits)
+	c.budget.effort = 0
+	if c.guess = c.good; c.guess == nil {
+		c.guess = c.guessLatestWrites()
+	}
+	if _, v := c.checkGuess(c.guess); v.Status != Violated {
+		return v
+	}
+	g, v := c.checkGuess(nil)
+	if !v.OK() {
+		return c.explainGuess(nil) // violated under any assignment
+	}
+	if c.plan == nil {
+		c.plan, c.certain = newGuessPlan(g, max(1, int(min(c.budget.bytes/8/int64(len(c.head)), 1024)))), g.transactionAt
+	}
+	for _, s := range c.guessStyles() {
+		if guess := c.cachedGuess(s); guess != nil {
+			if _, v := c.checkGuess(guess); v.Status != Violated {
+				return v
+			}
+			c.guess = guess
+		}
+	}
+	for _, i := range c.unresolved {
+		if s := c.newAssignmentSearch(); c.budget.chargeSteps(0) && s.allWritesViolate(i) {
+			return s.violationVerdict()
+		}
+	}
+	if (!level.Implies(Causal) || level == CausalMemory) && c.repairGuess(c.guessStyles()[1]) {
+		return holdsVerdict()
+	}
+	return c.newAssignmentSearch().searchAllAssignments()
+}
+
+// explainGuess is like checkGuess, but spends the extra effort to find a clear, minimal witness.
+func (c *ambiguousReadSolver) explainGuess(guess []int32) Verdict {
+	c.budget = newBudget(c.historyIndex, c.limits)
+	g, v := c.checkGuess(guess)
+	return g.minimizeWitness(c.level, v)
+}
+
+// certainGraph returns the graph of the dependencies that hold under any assignment.
+func (c *ambiguousReadSolver) certainGraph() *causalGraph {
+	c.applyGuess(nil)
+	return newCausalGraph(c.historyIndex, newBudget(c.historyIndex, c.limits))
+}
+
+// guessStyles returns the guessing styles to try for the level. The last one models the level most closely.
+func (c *ambiguousReadSolver) guessStyles() []guessStyle {
+	switch c.level {
+	case CausalConvergence:
+		return []guessStyle{{ordered: true}, {ordered: true, fresh: true}}
+	case PRAM, CausalMemory:
+		return []guessStyle{{ordered: true, fresh: true}, {ordered: true}}
+	default:
+		return []guessStyle{{ordered: true}, {}}
+	}
+}
+
+// guessLatestWrites returns a guess that assigns each ambiguous read the last matching write before it in the history.
+func (c *ambiguousReadSolver) guessLatestWrites() []int32 {
+	guess := make([]int32, len(c.choices))
+	for i, choice := range c.choices {
+		after, _ := slices.BinarySearch(choice.writes, c.head[c.transaction[c.links[choice.link].operation]])
+		guess[i] = choice.writes[max(0, after-1)]
+	}
+	return guess
+}
+
+// cachedGuess returns the cached guess for a style, computing it if needed. It returns nil if the budget is too small.
+func (c *ambiguousReadSolver) cachedGuess(s guessStyle) []int32 {
+	guess, known := c.guesses[s]
+	if !known {
+		guess = c.runGuesser(s, guessHints{})
+		c.guesses = setInMap(c.guesses, s, guess)
+	}
+	return guess
+}
+
+// runGuesser runs the heuristic guesser with half of the remaining steps, and returns its assignment of writes to
+// reads. It returns nil if the budget is too small.
+func (c *ambiguousReadSolver) runGuesser(s guessStyle, a guessHints) []int32 {
+	share := *c.budget
+	share.steps /= 2
+	share.chargeBytes(int64(len(c.head)) * int64(guessBytes+4*c.plan.width))
+	if share.isOutOfMemory() || share.steps <= 0 {
+		return nil
+	}
+	c.applyGuess(nil)
+	c.budget.steps -= share.steps
+	g := newAssignmentGuesser(c.plan, s, a, &share)
+	done := g.run()
+	for i, choice := range c.choices {
+		reader := c.transaction[c.links[choice.link].operation]
+		if g.hasGivenUpOn(reader) && len(c.unresolved) < 8 && !slices.Contains(c.unresolved, i) {
+			c.unresolved = append(c.unresolved, i)
+		}
+	}
+	if c.budget.steps += share.steps; !done {
+		return nil
+	}
+	return overlayPicks(c.guessLatestWrites(), g.picked)
+}
+
+// overlayPicks overwrites guess with the assigned entries of picked, and returns it.
+func overlayPicks(guess, picked []int32) []int32 {
+	for i, write := range picked {
+		if write != unpicked {
+			guess[i] = write
+		}
+	}
+	return guess
+}
+
+// repairGuess searches for an assignment that satisfies a level which the guesser does not model. It forbids the
+// combination of picks that caused the violation and guesses again, until the level holds or half of the steps are
+// spent. It reports whether the level holds.
+func (c *ambiguousReadSolver) repairGuess(s guessStyle) bool {
+	a := guessHints{previous: c.guess}
+	for until := c.budget.steps / 2; a.previous != nil && c.budget.steps > until; a.previous = c.runGuesser(s, a) {
+		g, v := c.checkGuess(a.previous)
+		if v.Status != Violated {
+			return v.OK()
+		}
+		if v.lacksWitness() {
+			if v = g.minimizeWitnessWithin(c.level, v, witnessEffort/64); v.lacksWitness() {
+				return false
+			}
+		}
+		var picks []writePick
+		for _, i := range c.involvedChoices(v) {
+			picks = append(picks, writePick{int32(i), a.previous[i]})
+		}
+		if !a.addNogood(picks) {
+			return false
+		}
+	}
+	return false
+}
+
+// lacksWitness reports whether v is a violation of PRAM or causal memory that has no edges yet, and names only the
+// operation at which the search for a session's order got stuck.
+func (v Verdict) lacksWitness() bool { return v.Edges == nil && v.Rule == CyclicHB }
+
+// guessBytes is the memory that a guess needs per transaction, excluding its vector clock.
+const guessBytes = 80
+
+// applyGuess points the link of each ambiguous read at the write that guess assigns to it. Reads without a write stay
+// unresolved; a nil guess leaves all of them unresolved.
+func (x *historyIndex) applyGuess(guess []int32) {
+	for i, choice := range x.choices {
+		l := &x.links[choice.link]
+		if l.kind, l.origin = linkUnresolved, None; guess != nil && guess[i] != unpicked {
+			l.kind, l.origin = linkReadsFrom, guess[i]
+		}
+	}
+}
+
+// checkGuess checks the history under the assignment of a guess.
+func (c *ambiguousReadSolver) checkGuess(guess []int32) (*causalGraph, Verdict) {
+	const stepsPerTry, stepsPerOperation = 500, 8
+	c.budget.chargeSteps(stepsPerTry)
+	for range stepsPerOperation + min(c.sessions, 128)/16 {
+		c.budget.chargeSteps(len(c.key))
+	}
+	c.applyGuess(guess)
+	g := newCausalGraph(c.historyIndex, c.budget)
+	v := g.decide(c.level)
+	if v.OK() && guess != nil && !slices.Contains(guess, unpicked) {
+		c.good = guess
+	}
+	return g, v
+}

@@ -1,0 +1,103 @@
+package adya
+
+import "slices"
+
+// adjacencyEntry is an outgoing edge of a vertex: the vertex that it leads to, and the index of its arc in the Graph.
+type adjacencyEntry struct{ head, arc int32 }
+
+// adjacencyList holds the outgoing edges of all vertices in one slice, grouped by vertex.
+type adjacencyList struct {
+	first []int32 // by vertex: where its links begin; one more for the end
+	links []adjacencyEntry
+}
+
+func (n adjacencyList) vertexCount() int32 { return int32(len(n.first) - 1) }
+
+func (n adjacencyList) edgesFrom(vertex int32) []adjacencyEntry {
+	return n.links[n.first[vertex]:n.first[vertex+1]]
+}
+
+// stronglyConnectedComponents numbers the strongly connected components (Tarjan, without recursion). No link leads to a
+// higher number. The search starts from the vertex below top and goes down, so that later transactions get lower
+// numbers where the edges allow it.
+func (n adjacencyList) stronglyConnectedComponents(top int32) []int32 {
+	type frame struct{ vertex, next, entered int32 }
+	var (
+		component      = make([]int32, n.vertexCount())
+		low            = make([]int32, n.vertexCount()) // 0 until a vertex is entered
+		calls          []frame
+		open           []int32
+		entered, found int32
+	)
+	enter := func(vertex int32) {
+		entered++
+		low[vertex], component[vertex] = entered, none
+		calls = append(calls, frame{vertex, n.first[vertex], entered})
+		open = append(open, vertex)
+	}
+	for i := range n.vertexCount() {
+		root := i
+		if i < top {
+			root = top - 1 - i
+		}
+		if low[root] == 0 {
+			enter(root)
+		}
+		for len(calls) > 0 {
+			call := &calls[len(calls)-1]
+			vertex := call.vertex
+			if call.next < n.first[vertex+1] {
+				head := n.links[call.next].head
+				if low[head] == 0 {
+					enter(head) // the link is looked at again on return
+					continue
+				}
+				if component[head] == none {
+					low[vertex] = min(low[vertex], low[head])
+				}
+				call.next++
+				continue
+			}
+			if low[vertex] == call.entered {
+				for component[vertex] == none {
+					component[open[len(open)-1]] = found
+					open = open[:len(open)-1]
+				}
+				found++
+			}
+			calls = calls[:len(calls)-1]
+		}
+	}
+	return component
+}
+
+// bfsTree remembers how a breadth-first search has reached each vertex.
+type bfsTree struct {
+	round   int32
+	reached []int32          // by vertex: the last round that reached it
+	back    []adjacencyEntry // by vertex: the one before it, and the arc between them
+}
+
+func newBFSTree(vertices int32) bfsTree {
+	return bfsTree{reached: make([]int32, vertices), back: make([]adjacencyEntry, vertices)}
+}
+
+// visit records that the search followed edge l from tail, and reports whether its target had not been visited in this
+// round.
+func (t *bfsTree) visit(tail int32, l adjacencyEntry) bool {
+	if t.reached[l.head] == t.round {
+		return false
+	}
+	t.reached[l.head], t.back[l.head] = t.round, adjacencyEntry{tail, l.arc}
+	return true
+}
+
+// pathArcs returns the path from source to target, which may be the same vertex.
+func (t *bfsTree) pathArcs(source, target int32) []int32 {
+	way := []int32{t.back[target].arc}
+	for vertex := t.back[target].head; vertex != source; vertex = t.back[vertex].head {
+		way = append(way, t.back[vertex].arc)
+	}
+	slices.Reverse(way)
+	return way
+}

@@ -1,0 +1,142 @@
+package checker
+
+import "slices"
+
+// checkIsolation decides ReadCommitted or ReadAtomic. At these levels every visible write is one edge away from the
+// read, so no clocks are needed.
+func (g *causalGraph) checkIsolation(level Level) Verdict {
+	i := isolationChecker{
+		conflictGraph: newConflictGraph(g), level: level, met: filledWithNone(len(g.transactionAt)),
+		firstRead: filledWithNone(len(g.keys)),
+	}
+	defer i.releaseMemory()
+	for n := range g.nodeCount() {
+		if i.checkNode(n); i.missed != nil {
+			return i.missedWriteVerdict(level, i.missed, i.missedWriter)
+		}
+	}
+	if g.budget.isOutOfMemory() {
+		return g.budget.limits.outOfMemoryVerdict()
+	}
+	if i.spans == nil {
+		return holdsVerdict()
+	}
+	i.spans.mergeOverlaps()
+	component, cyclic := i.findCyclicConflicts(i.spans)
+	if len(cyclic) == 0 {
+		return holdsVerdict()
+	}
+	return i.conflictCycleVerdict(level, component, cyclic)
+}
+
+// isolationChecker holds the state of checkIsolation.
+type isolationChecker struct {
+	*conflictGraph
+	level Level
+	spans cycleRegions
+
+	met []int32 // by node: the last node that had a link to it
+
+	// The reads of the current node, as indices into its links.
+	firstRead []int32 // by key, or None
+	nextRead  []int32 // by link index: another read of the same key, or None
+
+	missed       *dependencyLink // a read that had to see missedWriter and did not
+	missedWriter int32
+}
+
+// makesOriginVisible reports whether the writes of the link's origin are visible to the reader at the given isolation
+// level.
+func (l *dependencyLink) makesOriginVisible(level Level) bool {
+	return l.from != None && l.kind.isCausal() && (l.kind != linkToken || level == ReadAtomic)
+}
+
+func (i *isolationChecker) checkNode(n int32) {
+	links := i.linksInto(n)
+	i.nextRead = slices.Grow(i.nextRead[:0], len(links))[:len(links)]
+	for place := range links {
+		if l := &links[place]; l.kind == linkReadsFrom {
+			i.nextRead[place], i.firstRead[l.key] = i.firstRead[l.key], int32(place)
+			if i.level == ReadAtomic {
+				i.markSessionWriteVisible(n, l)
+			}
+		}
+	}
+	for place := range links {
+		if l := &links[place]; l.makesOriginVisible(i.level) && i.met[l.from] != n && !i.budget.isOutOfMemory() {
+			i.met[l.from] = n
+			i.markSourceWritesVisible(links, l)
+		}
+	}
+	for _, l := range links {
+		i.firstRead[l.key] = None
+	}
+}
+
+// markSessionWriteVisible makes the session's last write of the key visible to read l of node n.
+func (i *isolationChecker) markSessionWriteVisible(n int32, l *dependencyLink) {
+	if i.before[n] == None {
+		return
+	}
+	chain, sorted := uint64(i.sessionOf(n)), i.writersByChain(l.key)
+	if at, _ := slices.BinarySearch(sorted, chain<<32|uint64(i.before[n]+1)); at > 0 && sorted[at-1]>>32 == chain {
+		i.markWriterVisible(int32(uint32(sorted[at-1])), l)
+	}
+}
+
+// markSourceWritesVisible makes the writes of source's origin visible to the reads in links. It iterates over the
+// writes or over the reads, depending on which is cheaper.
+func (i *isolationChecker) markSourceWritesVisible(links []dependencyLink, source *dependencyLink) {
+	t := source.from
+	see := func(l *dependencyLink) {
+		if i.level == ReadAtomic || l.operation > source.operation {
+			i.markWriterVisible(t, l)
+		}
+	}
+	left := 8 * len(links)
+	for w := range i.operationsOf(i.transactionAt[t]) {
+		if left--; left < 0 {
+			break
+		}
+		for place := i.firstRead[i.key[w]]; place != None && i.isLastWrite(w); place = i.nextRead[place] {
+			see(&links[place])
+		}
+	}
+	for place := 0; left < 0 && place < len(links); place++ {
+		if l := &links[place]; l.kind == linkReadsFrom && i.writesKey(t, l.key) {
+			see(l)
+		}
+	}
+}
+
+// markWriterVisible records that node t, which writes the key of read l, is visible to that read.
+func (i *isolationChecker) markWriterVisible(t int32, l *dependencyLink) {
+	switch {
+	case t == l.from:
+	case l.from == None || t > l.from && i.hasTrait(l.operation, traitList):
+		if i.missed == nil {
+			i.missed, i.missedWriter = l, t
+		}
+	default:
+		if i.addConflict(t, l); t > l.from {
+			i.spans.addBackwardConflict(i.causalGraph, l.from, t)
+		}
+	}
+}
+
+// directVisibilityPath returns the single edge that makes a write visible to a read at the given isolation level.
+func (g *causalGraph) directVisibilityPath(level Level, write, read int32) []Edge {
+	links := g.linksOf(g.transaction[read])
+	for i := range links {
+		if l := &links[i]; l.makesOriginVisible(level) && l.from == g.nodeOf(write) {
+			return []Edge{l.toEdge()}
+		}
+	}
+	return []Edge{{From: int(write), To: int(read), Kind: SessionOrder, Read: None}}
+}
+
+// missedWriteVerdict returns the verdict on an empty read, or a list read, that missed the write of t.
+func (i *isolationChecker) missedWriteVerdict(level Level, l *dependencyLink, t int32) Verdict {
+	newer := i.writeOf(t, l.key)
+	return i.staleReadVerdict(l, newer, nil, i.directVisibilityPath(level, newer, l.operation))
+}

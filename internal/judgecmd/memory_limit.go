@@ -1,0 +1,76 @@
+package judgecmd
+
+import (
+	"math"
+	"os"
+	"runtime"
+	"runtime/debug"
+	"runtime/metrics"
+	"unsafe"
+
+	"github.com/sequitur-kv/sequitur/checker"
+)
+
+const (
+	operationBytes = int64(unsafe.Sizeof(checker.Operation{}))
+
+	// nonHeapBytes estimates the size of the program's code, stacks and runtime tables.
+	nonHeapBytes = 10 << 20
+
+	// firstCollection is the heap size at which the first garbage collection runs without --memory. A history is full
+	// of pointers and stays live until the end, so scanning it earlier gains nothing.
+	firstCollection = 1 << 30
+)
+
+// memoryLimit is the --memory limit for the whole program. The zero value means no limit.
+type memoryLimit struct{ sizeFlag }
+
+// configureGC configures the garbage collector, and returns a function that lifts the limit.
+func (m *memoryLimit) configureGC() (lift func()) {
+	if m.bytes > 0 {
+		before := debug.SetMemoryLimit(m.bytes - nonHeapBytes/2)
+		return func() { debug.SetMemoryLimit(before) }
+	}
+	if os.Getenv("GOGC") == "" && os.Getenv("GOMEMLIMIT") == "" {
+		debug.SetGCPercent(-1)
+		debug.SetMemoryLimit(firstCollection)
+		runtime.AddCleanup(new(*int), func(struct{}) { // after the first collection
+			debug.SetGCPercent(100)
+			debug.SetMemoryLimit(math.MaxInt64)
+		}, struct{}{})
+	}
+	return func() {}
+}
+
+// heapBytes returns the size of all heap objects, including garbage.
+func heapBytes() int64 {
+	sample := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
+	metrics.Read(sample)
+	return int64(sample[0].Value.Uint64())
+}
+
+// heapLimit returns the limit for heap objects. The collector needs the rest as headroom.
+func (m *memoryLimit) heapLimit() int64 { return (m.bytes - nonHeapBytes) / 10 * 9 }
+
+// availableBytes returns how many more bytes may be allocated.
+func (m *memoryLimit) availableBytes() int64 {
+	if m.bytes == 0 {
+		return math.MaxInt64
+	}
+	runtime.GC()
+	return m.heapLimit() - heapBytes()
+}
+
+// isExceeded reports whether the heap is over the limit. It is fast unless the heap is close to the limit.
+func (m *memoryLimit) isExceeded() bool {
+	return m.bytes > 0 && heapBytes() > m.bytes-nonHeapBytes && m.availableBytes() < 0
+}
+
+// checkerByteLimit returns the value of Limits.Bytes for a check that starts now: the available memory, or 0 without a
+// limit.
+func (m *memoryLimit) checkerByteLimit() int64 {
+	if m.bytes == 0 {
+		return 0
+	}
+	return max(1, m.availableBytes())
+}
