@@ -142,7 +142,8 @@ func (x *historyIndex) addToTransaction(i int32, end *sessionEnd) error {
 		return nil
 	}
 	if other := x.history.Operations[last].Outcome; other != op.Outcome {
-		return x.malformedError(int(i), "it is %s, but %s of the same transaction is %s; a transaction has one outcome",
+		return x.malformedError(int(i),
+			"the operation is %s, but %s of the same transaction is %s; a transaction has one outcome",
 			op.Outcome, x.operationLocation(int(last)), other)
 	}
 	if x.next == nil {

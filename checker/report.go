@@ -38,7 +38,7 @@ func (r Report) Verdict(level Level) Verdict {
 	if i := slices.IndexFunc(r.Verdicts, func(v Verdict) bool { return v.Level == level }); i >= 0 {
 		return r.Verdicts[i]
 	}
-	v := undecidedVerdict("it was not checked")
+	v := undecidedVerdict("the level was not checked")
 	v.Level = level
 	return v
 }

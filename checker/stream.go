@@ -116,7 +116,8 @@ func (s *Stream) validate(op *Operation) error {
 	case op.Session < 0 || op.Session > math.MaxInt32:
 		problem = fmt.Sprintf("invalid session number %d; number the sessions from 0", op.Session)
 	case c.isInLatestTransaction(op) && c.outcome != op.Outcome:
-		problem = fmt.Sprintf("it is %s, but its transaction is %s; a transaction has one outcome", op.Outcome, c.outcome)
+		problem = fmt.Sprintf("the operation is %s, but its transaction is %s; a transaction has one outcome",
+			op.Outcome, c.outcome)
 	default:
 		return nil
 	}
@@ -247,7 +248,8 @@ func (s *Stream) makeRoom(op *Operation) (err error) {
 		return nil
 	case s.proofFailure == "":
 		if s.proofFailure = reason; s.found != nil {
-			s.proofFailure = "a write retracted a violation before " + here + ", but came too late for a proof; " +
+			s.proofFailure = "a write retracted a violation before " + here +
+				", but arrived too late for the stream to prove consistency; " +
 				s.raiseLimitHint()
 		}
 		s.orphan, err = s.findViolation(findOrphan)
@@ -319,7 +321,8 @@ func (s *Stream) buildReport(found *streamViolation) Report {
 		case found != nil:
 			v = found.verdictFor(level)
 		case !CausalConvergence.Implies(level):
-			v = undecidedVerdict("a stream decides it only while the whole history fits in memory; " + s.raiseLimitHint())
+			v = undecidedVerdict("a stream decides this level only while the whole history fits in memory; " +
+				s.raiseLimitHint())
 		case s.proofFailure != "":
 			v = undecidedVerdict(s.proofFailure)
 		}

@@ -136,8 +136,8 @@ func (p *proofRound) fail(reason string) *proofRound {
 // failAtOperation fails the proof because operation violates its conditions.
 func (p *proofRound) failAtOperation(operation int32) *proofRound {
 	s := p.stream
-	return p.fail(s.operationLocation(operation) + " is wrong in a way that the stream cannot prove, or out of order by " +
-		"more than " + formatCount(int(s.reach), "operation") + "; " + s.raiseLimitHint())
+	return p.fail(s.operationLocation(operation) + " is either a violation that the stream cannot prove, or is " +
+		"out of order by more than " + formatCount(int(s.reach), "operation") + "; " + s.raiseLimitHint())
 }
 
 // restoreSettledLinks restores the origins that earlier rounds found for reads and tokens, and restricts the other

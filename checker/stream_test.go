@@ -141,7 +141,7 @@ func TestStreamPinsNoBuffer(t *testing.T) {
 func TestStreamRefusesWhatIsMalformed(t *testing.T) {
 	for text, want := range map[string]string{
 		"…; A write x -": "operation 200: acknowledged write",
-		"…; A write x 1 tx=1; A write y 1 tx=1 failed": "operation 201: it is failed",
+		"…; A write x 1 tx=1; A write y 1 tx=1 failed": "operation 201: the operation is failed",
 		"exact; …; A write x 1; A write x 1":           "a unique version",
 	} {
 		h := padded(text, 200)

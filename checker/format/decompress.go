@@ -59,9 +59,9 @@ func (u *decompressor) rewriteError(err error) error {
 	case err == nil, errors.Is(err, io.EOF):
 		return err
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		return truncationError("its " + u.name + " stream")
+		return truncationError("the " + u.name + " stream")
 	case errors.Is(err, zstd.ErrWindowSizeExceeded), errors.Is(err, zstd.ErrDecoderSizeExceeded):
-		return fmt.Errorf("its zstd stream needs a window of more than %d MiB; decompress it first", maxWindow>>20)
+		return fmt.Errorf("the zstd stream needs a window of more than %d MiB; decompress it first", maxWindow>>20)
 	}
-	return fmt.Errorf("its %s stream is damaged: %w", u.name, withoutPath(err))
+	return fmt.Errorf("the %s stream is damaged: %w", u.name, withoutPath(err))
 }

@@ -56,7 +56,7 @@ var golden = []struct {
 `,
 		want: `1: write x 5 @10-1000; b: read x r1 ={a [1]} +t; b: read 😀 -; b: write x ""; ` +
 			"1: {append l 1 ^t, read list l [1] ^t} indeterminate; 1: {swap x >6, delete y -}",
-		remark: `the field "type" is unknown here`},
+		remark: `the field "type" is not recognized here`},
 
 	{name: "Elle's lists", format: EDN,
 		content: `; a comment with a verb: read

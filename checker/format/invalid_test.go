@@ -22,9 +22,9 @@ func TestWrong(t *testing.T) {
 		{"", "the history has no operations"},
 		{"# nothing\n,,,\n", "the history has no operations"},
 		{"PK\x03\x04 and so on", "line 1: it is compressed with zip; decompress it first"},
-		{"\x1f\x8b and no gzip at all", "byte 0: its gzip stream is damaged: gzip: invalid header"},
+		{"\x1f\x8b and no gzip at all", "byte 0: the gzip stream is damaged: gzip: invalid header"},
 		{"\x28\xb5\x2f\xfd\x00\xa8\x01\x00\x00",
-			"line 1: its zstd stream needs a window of more than 128 MiB; decompress it first"},
+			"line 1: the zstd stream needs a window of more than 128 MiB; decompress it first"},
 
 		{text + "bob write caf\xe9 c1", "line 2: invalid UTF-8; save the file as UTF-8"},
 		{text + "bob\x00 read photo p1", `line 2: "bob\x00 read photo p1" has a control character; remove it`},
@@ -71,7 +71,7 @@ func TestWrong(t *testing.T) {
 
 		{invoke + "{:type :done}", "line 2: the type of the event is done; it must be invoke, ok, fail or info"},
 		{invoke + "{:type :ok, :f :read, :process 0}",
-			"line 2: process 0 completes read, but in line 1 it has invoked write"},
+			"line 2: process 0 completes read, but its pending invocation in line 1 is write"},
 		{invoke + "{:type :ok, :f :write, :process 0, :time 4}", "line 2: the completion has an earlier time"},
 		{invoke + "{:type :ok, :f}", `line 2: expected a value for f, found "}"`},
 		{invoke + "{:type :ok,\n:f :wri", "line 3: the input is truncated in the middle of a record; " +

@@ -111,7 +111,7 @@ func (j *jepsenConverter) completeInvocation(
 ) (err error) {
 	r := j.pending[session]
 	if r != nil && !strings.EqualFold(r.f, string(e.f.canonicalText())) {
-		return fmt.Errorf("process %s completes %s, but in line %d it has invoked %.100s", e.process, e.f,
+		return fmt.Errorf("process %s completes %s, but its pending invocation in line %d is %.100s", e.process, e.f,
 			r.line, quoteWordIfNeeded(r.f))
 	}
 	var ops []checker.Operation

@@ -187,7 +187,7 @@ func (p *jsonLinesParser) parseOptionalFields(op *checker.Operation, record *par
 			err = setDetail(op, detailNames[at]+"="+string(v.canonicalText()))
 		} else if field := name.String(); len(p.unknownFields) < maxUnknownFields && !slices.Contains(p.unknownFields, field) {
 			p.unknownFields = append(p.unknownFields, field)
-			p.out.warn("the field " + strconv.Quote(strings.Trim(field, `"`)) + " is unknown here, and is ignored")
+			p.out.warn("the field " + strconv.Quote(strings.Trim(field, `"`)) + " is not recognized here and is ignored")
 		}
 	}
 	return err

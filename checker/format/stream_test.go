@@ -123,7 +123,7 @@ func TestCutStream(t *testing.T) {
 	for name, stream := range map[string]string{"gzip": gzipped(content), "zstd": zstded(content)} {
 		for _, n := range []int{len(stream) / 2, len(stream) - 1} {
 			_, _, err := readAll(stream[:n], false)
-			if !errors.Is(err, ErrTruncated) || !strings.Contains(err.Error(), "its "+name+" stream") {
+			if !errors.Is(err, ErrTruncated) || !strings.Contains(err.Error(), "the "+name+" stream") {
 				t.Errorf("%s: %v", name, err)
 			}
 			h, r, err := readAll(stream[:n], true)

@@ -45,7 +45,7 @@ func Write(w io.Writer, f Format, h checker.History) error {
 	case DBCopText:
 		writeDBCopText(buffer, h, transactions)
 	case Cobra, Viper, Auto:
-		return fmt.Errorf("a history in the format %s is a directory; name one", f)
+		return fmt.Errorf("a history in the format %s is a directory; give the path of a directory", f)
 	}
 	return buffer.Flush()
 }
@@ -146,20 +146,20 @@ func operationLocation(h checker.History, i int) string {
 func validateWrittenOperation(h checker.History, op, first *checker.Operation) error {
 	switch {
 	case op.Kind < checker.Read || op.Kind > checker.ReadList:
-		return errors.New("it has no kind")
+		return errors.New("the operation has no kind")
 	case op.Outcome < checker.Acknowledged || op.Outcome > checker.Unmet:
-		return errors.New("it has no outcome")
+		return errors.New("the operation has no outcome")
 	case op.Outcome != first.Outcome:
-		return errors.New("it has a different outcome than its transaction")
+		return errors.New("the operation has a different outcome than its transaction")
 	case !isValidSessionNumber(h, op.Session):
 		return fmt.Errorf("invalid session number %d; number the sessions from 0 without large gaps", op.Session)
 	case op.Kind != checker.Swap && op.Expected != "", op.Kind != checker.ReadList && op.List != checker.List{},
 		op.Kind == checker.ReadList && op.Version != "":
-		return fmt.Errorf("it has a field that is not valid for the kind %v", op.Kind)
+		return fmt.Errorf("the operation has a field that is not valid for the kind %v", op.Kind)
 	}
 	for element := range op.List.All() {
 		if element == "" {
-			return errors.New("its list has an empty element, which no append can have")
+			return errors.New("the list has an empty element, which no append can have")
 		}
 	}
 	return checkOperation(op)

@@ -140,7 +140,7 @@ func formatListTail(elements []string) string {
 // "" if none was found.
 func (in *violationDiagnoser) describePossibleValues(f violationDiagnosis) string {
 	if f.demand < 0 {
-		return "session order and tokens put it before itself"
+		return "session order and tokens require this operation to precede itself"
 	}
 	culprit := in.responseAt(f.last)
 	demand := culprit.effects[f.demand]

@@ -60,7 +60,7 @@ func (t *timeline) describePart(p historyPart) string {
 	for _, i := range p.nodes {
 		for _, op := range t.operations(t.nodes[i]) {
 			if op.Key != key {
-				return "key " + quoteIfNeeded(key) + " and the keys that transactions or equal times join to it"
+				return "key " + quoteIfNeeded(key) + " and the keys linked to it by transactions or equal times"
 			}
 		}
 	}

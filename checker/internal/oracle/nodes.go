@@ -54,7 +54,7 @@ func newIndexedHistory(from checker.History) *indexedHistory {
 		}
 	}
 	if len(h.nodes) > MaxNodes {
-		panic(fmt.Sprintf("oracle: the history has %d nodes, and %d are the most", len(h.nodes), MaxNodes))
+		panic(fmt.Sprintf("oracle: the history has %d nodes, the limit is %d", len(h.nodes), MaxNodes))
 	}
 	h.computeSessionOrder()
 	h.computeTokenOrder(from.Operations)

@@ -64,7 +64,7 @@ func Parse(text string) checker.History {
 		default:
 			op, ok := parseOperation(words)
 			if !ok {
-				panic(fmt.Sprintf("oracle: %q is no operation", strings.TrimSpace(line)))
+				panic(fmt.Sprintf("oracle: %q is not a valid operation", strings.TrimSpace(line)))
 			}
 			h.Operations = append(h.Operations, op)
 		}
