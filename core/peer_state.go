@@ -19,9 +19,10 @@ type peerState struct {
 
 	// release is the oldest release consistent with the peer's messages: durability reports imply 0.2.0, and notices
 	// 0.3.0. A peer that does not understand a durability report is reset to 0.1.0. Zero means unknown.
-	release        release.Number
-	releaseAsked   time.Duration // when its release was last requested; 0 if never
-	releaseDoubted time.Duration // when the first of these requests was sent
+	release          release.Number
+	releaseAsked     time.Duration // when its release was last requested; 0 if never
+	releaseDoubted   time.Duration // when the first of these requests was sent
+	releaseIsEarlier bool          // they went unanswered for so long that the peer must run an earlier release
 
 	// From the peer's heartbeats.
 	have, lastHave    causal.Coverage // durable applied vectors in the last two heartbeats

@@ -125,17 +125,16 @@ func (ch *changer) findEarlier() (address string, waits bool) {
 		}
 		// Silence counts only while this node keeps requesting the release. A conclusion stands for a while, after which
 		// the member may have been upgraded.
-		timeout, gap := ch.config.SuspectAfter+ch.config.HeartbeatInterval, ch.mono-p.releaseAsked
-		concluded := p.releaseAsked-p.releaseDoubted > timeout-ch.config.RetryInterval/4
-		if p.releaseAsked == 0 || gap > ch.config.DependencyWait || gap > ch.config.RetryInterval && !concluded {
-			p.releaseDoubted = ch.mono
+		gap := ch.mono - p.releaseAsked
+		if p.releaseAsked == 0 || gap > ch.config.DependencyWait || gap > ch.config.RetryInterval && !p.releaseIsEarlier {
+			p.releaseDoubted, p.releaseIsEarlier = ch.mono, false
 		}
 		if p.releaseAsked == 0 || ch.mono-p.releaseAsked >= ch.config.RetryInterval/4 {
 			p.releaseAsked = max(ch.mono, 1)
 			ch.sendToMember(i, 0, &wire.Release{Number: release.Current, Asked: true})
 		}
-		if waits = true; ch.mono-p.releaseDoubted > timeout {
-			address = ch.addressOf(i)
+		if waits = true; ch.mono-p.releaseDoubted > ch.config.SuspectAfter+ch.config.HeartbeatInterval {
+			address, p.releaseIsEarlier = ch.addressOf(i), true
 		}
 	}
 	ch.upgraded = !waits
