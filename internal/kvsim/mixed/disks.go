@@ -10,21 +10,21 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// disk summarizes the contents of a node's disk.
-type disk struct {
+// diskSummary summarizes the contents of a node's disk.
+type diskSummary struct {
 	replicas []causal.ReplicaID // under which the node has written since the disk was empty
 	applied  causal.Coverage    // writes that are known to be on the disk
 	position netsim.Position    // a position that is known to be durable
 }
 
-// loss is the destruction of a disk.
-type loss struct {
+// diskLoss is the destruction of a disk.
+type diskLoss struct {
 	at        netsim.Time
 	replicas  []causal.ReplicaID
 	survivors []causal.Coverage // the writes on each other disk at that time
 }
 
-func (d *disk) update(n *shell.Node) {
+func (d *diskSummary) update(n *shell.Node) {
 	if id := n.Machine.Replica(); id != 0 && !slices.Contains(d.replicas, id) {
 		d.replicas = append(d.replicas, id)
 	}
@@ -39,7 +39,7 @@ func (r *run) noteLosses() {
 	for node := range r.disks {
 		d, position := &r.disks[node], r.world.Durable(netsim.NodeID(node))
 		if position < d.position {
-			r.losses, *d = append(r.losses, loss{at: r.world.Now(), replicas: d.replicas}), disk{}
+			r.losses, *d = append(r.losses, diskLoss{at: r.world.Now(), replicas: d.replicas}), diskSummary{}
 		}
 		d.position = position
 	}
@@ -65,11 +65,24 @@ func (r *run) lostAt(i int) netsim.Time {
 			continue
 		}
 		destroyed, count = append(destroyed, l.replicas...), count+1
-		if count >= r.promisedDisks(origin) && (!call.Status.Definite() || !r.survives(i, destroyed, l.survivors)) {
+		if count >= r.promisedDisks(origin) && r.wasOwner(destroyed, call) && (!call.Status.Definite() || !r.survivesLoss(i, destroyed, l.survivors)) {
 			return l.at
 		}
 	}
 	return 0
+}
+
+// wasOwner reports whether one of the replicas has ever been assigned a key of the call.
+func (r *run) wasOwner(replicas []causal.ReplicaID, call *oracle.Call) bool {
+	for _, l := range r.layouts {
+		for i := range l.Assignments {
+			a := &l.Assignments[i]
+			if slices.Contains(replicas, a.Replica) && slices.ContainsFunc(call.Changes, func(c oracle.Change) bool { return a.Slots.Has(shard.SlotOf(c.Key)) }) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // promisedDisks returns the number of disks on which a write must be once it is acknowledged.
@@ -85,9 +98,9 @@ func (r *run) promisedDisks(call *oracle.Call) int {
 	return owners/2 + 1
 }
 
-// survives reports whether surviving disks hold all that an acknowledged write has put on the destroyed ones. The token
+// survivesLoss reports whether surviving disks hold all that an acknowledged write has put on the destroyed ones. The token
 // in the response names what it has written.
-func (r *run) survives(i int, destroyed []causal.ReplicaID, survivors []causal.Coverage) bool {
+func (r *run) survivesLoss(i int, destroyed []causal.ReplicaID, survivors []causal.Coverage) bool {
 	attempt, tokens := &r.log.Attempts[i], r.layouts[0].Tokens
 	var before, after causal.Context
 	_, _, _ = tokens.Merge(&before, attempt.Request.Tokens, nil, nil) // the node has accepted it

@@ -14,17 +14,17 @@ import (
 )
 
 const (
-	// recovery is how long a quorum must have been up before operations are required to succeed. It is several times
+	// recoveryTime is how long a quorum must have been up before operations are required to succeed. It is several times
 	// as long as any timeout of the nodes.
-	recovery = 5 * second
-	// takeover is how long a quorum must have been up to count as up for the oracle.
-	takeover = 3 * second
+	recoveryTime = 5 * second
+	// takeoverTime is how long a quorum must have been up to count as up for the oracle.
+	takeoverTime = 3 * second
 )
 
 // liveness is the rule that an operation succeeds if the nodes that it needs are up.
 var liveness = oracle.Rule{
 	Name:        "liveness.quorum_suffices",
-	Description: "an operation succeeds if a quorum of each shard has been up for 5 s, unless it needs one of the other nodes",
+	Description: "an operation with a timeout of 4 s succeeds if a quorum of each shard has been undisturbed for 5 s",
 }
 
 // The known defects of the store that violate liveness.
@@ -68,9 +68,9 @@ func (r *run) livenessDefect(call int) string {
 	return ""
 }
 
-// quorum reports whether a node and a majority of each shard were connected and undisturbed for the whole of a period.
+// hasSteadyQuorum reports whether a node and a majority of each shard were connected and undisturbed for the whole of a period.
 // It returns the other nodes.
-func (r *run) quorum(node int, from, to netsim.Time) (broken netsim.NodeSet, up bool) {
+func (r *run) hasSteadyQuorum(node int, from, to netsim.Time) (broken netsim.NodeSet, up bool) {
 	l := r.layoutAt(to)
 	broken, up = faults.Broken(r.faults, r.Nodes, from, to)
 	if !up || l.Configuration == nil || l.since > from || broken.Has(netsim.NodeID(node)) {
@@ -80,7 +80,7 @@ func (r *run) quorum(node int, from, to netsim.Time) (broken netsim.NodeSet, up 
 		count := 0
 		for _, m := range members {
 			member := &l.Members[m]
-			destroyed := slices.ContainsFunc(r.losses, func(x loss) bool { return x.at <= to && slices.Contains(x.replicas, member.Replica) })
+			destroyed := slices.ContainsFunc(r.losses, func(x diskLoss) bool { return x.at <= to && slices.Contains(x.replicas, member.Replica) })
 			if !destroyed && !broken.Has(netsim.NodeID(slices.Index(r.cast.Names, member.Address))) {
 				count++
 			}
@@ -103,20 +103,24 @@ func (r *run) checkLiveness() (known *oracle.Violation) {
 		}
 	}
 	for operation, a := range first {
-		if a == nil || r.plan[operation].Timeout < workload.Patient {
+		if a == nil || r.plan[operation].Timeout < workload.LongTimeout {
 			continue
 		}
 		call := &r.log.Calls[last[operation]]
 		if call.Status == oracle.OK || call.Status == oracle.Failed || call.Status == oracle.Reused {
 			continue
 		}
-		broken, up := r.quorum(a.Node, a.At-recovery, netsim.Time(call.Returned))
+		broken, up := r.hasSteadyQuorum(a.Node, a.At-recoveryTime, netsim.Time(call.Returned))
+		if call.Final { // this follows from the faults alone, since a broken store may not have a quorum by its own account
+			return &oracle.Violation{Rule: liveness.Name, Call: last[operation], Undecided: len(r.losses) > 1 || r.world.Killed() != 0, Explanation: fmt.Sprintf(
+				"%s did not succeed at %s after the faults had ended (disks destroyed: %d, nodes killed: %d)", call.Name, r.cast.Names[a.Node], len(r.losses), r.world.Killed().Len())}
+		}
 		// A token may name a write that only a broken node has.
 		if !up || broken != 0 && (a.Request.Tokens != "" || a.Request.Copies == core.CopiesAll) {
 			continue
 		}
 		v := &oracle.Violation{Rule: liveness.Name, Call: last[operation], Explanation: fmt.Sprintf(
-			"%s did not succeed at %s, although a quorum of each shard had been up for %v", call.Name, r.cast.Names[a.Node], recovery)}
+			"%s did not succeed at %s, although a quorum of each shard had been up for %v", call.Name, r.cast.Names[a.Node], recoveryTime)}
 		if broken != 0 {
 			v.Defect = r.livenessDefect(last[operation])
 		}

@@ -90,6 +90,19 @@ func TestLostWriteExemption(t *testing.T) {
 	}
 }
 
+// TestMisleadingCapsules checks that a capsule which cannot be checked neither passes nor blames the store.
+func TestMisleadingCapsules(t *testing.T) {
+	for _, c := range []struct{ faults, operations, want string }{
+		{"", "at 2s A-0 n1 write n0 add 1 within 1s\nat 3s A-1 n1 write n0 add 1 within 1s", "cannot be told apart"},
+		{"", "at 28s A-0 n1 write n0 add 1 within 1s", "operations must end by"},
+		{"at 0s kill n2,n3", "", "did not succeed"},
+	} {
+		if r := replay(t, c.faults, c.operations); r.Verdict != lab.Undecided || !strings.Contains(r.Failure.Explanation, c.want) {
+			t.Errorf("%q %q: got %v %+v, want undecided with %q", c.faults, c.operations, r.Verdict, r.Failure, c.want)
+		}
+	}
+}
+
 // TestLiveness checks that a rejected operation is a violation only if a quorum was up.
 func TestLiveness(t *testing.T) {
 	const operation = "at 10s A-0 n1 write n0 put 10000000000000 if-absent within 4s"
@@ -98,7 +111,7 @@ func TestLiveness(t *testing.T) {
 			t.Errorf("%s: got %v %q and %+v", faults, r.Verdict, r.Failure.Rule(), r.Details)
 		}
 	}
-	// The store rejects an idempotency key with w=1 and a condition, which no valid request has.
+	// To see the rule fail, bypass the parser and send an invalid request, which the store always rejects.
 	c := parse(t, "capsule 1\nscenario mixed-three\nseed 1\nexpect holds\nfaults\noperations\n"+operation)
 	request := c.Operations[0].Request.(workload.Request)
 	request.Concern, request.ID = "1", "x"

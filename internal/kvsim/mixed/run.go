@@ -27,20 +27,24 @@ type run struct {
 	world   *netsim.World[shell.Packet]
 	faults  []netsim.FaultReport // set when the run is over
 
-	layouts []layout // in time order
-	disks   []disk   // by node
-	losses  []loss
+	layouts []timedConfiguration // in time order
+	disks   []diskSummary        // by node
+	losses  []diskLoss
 }
 
-// layout is a configuration of the cluster, with the time at which a node first adopted it.
-type layout struct {
+// timedConfiguration is a configuration of the cluster, with the time at which a node first adopted it.
+type timedConfiguration struct {
 	*view.Configuration
 	since netsim.Time
 }
 
 // Replay implements lab.Runner.
 func (s Scenario) Replay(c *lab.Case, o lab.Options) lab.Result {
-	r := &run{Scenario: s, cast: s.Cast(), planned: len(c.Operations), plan: s.withFinalReads(c), disks: make([]disk, s.Nodes)}
+	if err := validate(c); err != nil {
+		failure := &lab.Failure{Kind: lab.KindUndecided, Name: "invalid capsule", Explanation: "the run cannot be checked: " + err.Error()}
+		return lab.Result{Seed: c.Seed, Scenario: s.ID, Operations: len(c.Operations), Failure: failure}
+	}
+	r := &run{Scenario: s, cast: s.Cast(), planned: len(c.Operations), plan: s.withFinalReads(c), disks: make([]diskSummary, s.Nodes)}
 	result := lab.Play(lab.Setup[shell.Packet]{
 		Config: func() netsim.Config[shell.Packet] { return r.config(c) },
 		Begin:  func(w *netsim.World[shell.Packet]) { r.world = w },
@@ -55,14 +59,41 @@ func (s Scenario) Replay(c *lab.Case, o lab.Options) lab.Result {
 	return result
 }
 
+// validate returns an error if the result of a case would be misleading.
+func validate(c *lab.Case) error {
+	if c.Settled-c.ChaosEnd < recoveryTime || c.End-c.Settled < workload.LongTimeout {
+		return fmt.Errorf("settles must be at least %v after heals, and ends at least %v after settles", recoveryTime, workload.LongTimeout)
+	}
+	written := make(map[[2]string]bool)
+	for _, o := range c.Operations {
+		if latest := c.Settled - workload.LongTimeout; o.At+o.Timeout > latest {
+			return fmt.Errorf("%s-%d may run until %v, but operations must end by %v, before the cluster settles", workload.ClientName(o.Client), o.Number, o.At+o.Timeout, latest)
+		}
+		for _, change := range o.Request.(workload.Request).Changes {
+			if id := [2]string{change.Key, change.Value}; written[id] {
+				return fmt.Errorf("two writes of %s have the value %s, so their effects cannot be told apart", change.Key, change.Value)
+			} else if change.Value != "" {
+				written[id] = true
+			}
+		}
+	}
+	return nil
+}
+
 // withFinalReads returns the operations of a case, followed by reads of the settled cluster: one in each client's
-// session, and one in a fresh session at each node.
+// session, one in a fresh session at each node, and one of each key by a command.
 func (s Scenario) withFinalReads(c *lab.Case) []lab.Operation {
 	plan := slices.Clone(c.Operations)
 	for i := range workload.Clients + s.Nodes {
 		plan = append(plan, lab.Operation{
-			Client: i % workload.Clients, Number: finalNumber + i/workload.Clients, At: c.Settled, Node: i % s.Nodes, Timeout: workload.Patient,
+			Client: i % workload.Clients, Number: finalNumber + i/workload.Clients, At: c.Settled, Node: i % s.Nodes, Timeout: workload.LongTimeout,
 			Request: workload.Request{Kind: workload.List, Fresh: i >= workload.Clients},
+		})
+	}
+	for i, key := range workload.Keys() {
+		plan = append(plan, lab.Operation{
+			Client: workload.Clients, Number: finalNumber + i, At: c.Settled, Node: i % s.Nodes, Timeout: workload.LongTimeout,
+			Request: workload.Request{Kind: workload.Write, Changes: []oracle.Change{{Key: key, Action: oracle.Verify, If: oracle.IfAbsent}}},
 		})
 	}
 	return plan
@@ -75,7 +106,7 @@ func (r *run) config(c *lab.Case) netsim.Config[shell.Packet] {
 	config.View, config.ShardCount = r.cast.Names[:r.Nodes], r.Shards
 	r.log = workload.Log{Nodes: r.Nodes, Window: netsim.Time(config.RepeatWindow), Phases: c.Phases}
 	return netsim.Config[shell.Packet]{
-		Seed: seed, Branches: c.Branches, Names: r.cast.Names, Schedule: c.Faults, StartWithin: started, ChaosEnd: c.ChaosEnd, End: c.End,
+		Seed: seed, Branches: c.Branches, Names: r.cast.Names, Schedule: c.Faults, StartWithin: allStarted, ChaosEnd: c.ChaosEnd, End: c.End,
 		Network: netsim.Network{Latency: netsim.Range{Min: milli / 5, Max: milli << draw.Below(5)}, Jitter: 2 * milli, Reorder: true},
 		Disk:    netsim.DiskModel{Sync: netsim.Range{Min: milli / 5, Max: 2 * milli << draw.Below(5)}, Write: netsim.Range{Max: milli}},
 		Encode:  shell.Encode, Frozen: true, Describe: r.describePacket, Invariant: r.afterEvent,
@@ -91,7 +122,7 @@ func (r *run) config(c *lab.Case) netsim.Config[shell.Packet] {
 // afterStep records the facts that the exemptions and the liveness check are derived from.
 func (r *run) afterStep(node int, n *shell.Node) {
 	if c := n.Machine.Configuration(); c != nil && (len(r.layouts) == 0 || c.Index > r.layouts[len(r.layouts)-1].Index) {
-		r.layouts = append(r.layouts, layout{c, r.world.Now()})
+		r.layouts = append(r.layouts, timedConfiguration{c, r.world.Now()})
 	}
 	r.disks[node].update(n)
 }
@@ -105,7 +136,7 @@ func (r *run) afterEvent(w *netsim.World[shell.Packet]) error {
 }
 
 // layoutAt returns the newest configuration at a time. Its Configuration is nil before the cluster has bootstrapped.
-func (r *run) layoutAt(t netsim.Time) (newest layout) {
+func (r *run) layoutAt(t netsim.Time) (newest timedConfiguration) {
 	for _, l := range r.layouts {
 		if l.since <= t {
 			newest = l
@@ -127,7 +158,7 @@ func (r *run) check(violation error) *lab.Failure {
 	}
 	for i := range r.log.Calls {
 		call := &r.log.Calls[i]
-		_, call.QuorumUp = r.quorum(r.log.Attempts[i].Node, netsim.Time(call.Invoked)-takeover, netsim.Time(call.Returned))
+		_, call.QuorumUp = r.hasSteadyQuorum(r.log.Attempts[i].Node, netsim.Time(call.Invoked)-takeoverTime, netsim.Time(call.Returned))
 		call.LostAt = r.lostAt(i).Duration()
 	}
 	r.log.ClockErrors = faults.ClockErrors(r.faults)
@@ -190,7 +221,7 @@ func (r *run) stats(result *lab.Result) (s Stats) {
 		if c.Changes != nil && (c.Status == oracle.OK || c.Status == oracle.Unconfirmed) {
 			if s.Writes++; c.LostAt != 0 {
 				s.MayBeLost++
-				result.Excused = append(result.Excused, fmt.Sprintf("%s: the write of %s, from %v on", oracle.Exemptions()[0].Name, c.Name, c.LostAt))
+				result.Excused = append(result.Excused, fmt.Sprintf("%s: the write of %s, from %v on", oracle.DestroyedDisks.Name, c.Name, c.LostAt))
 			}
 		}
 	}

@@ -1,6 +1,7 @@
 // Package mixed defines the scenarios that test the store as a black box. Clients mix every kind of write on a few
 // keys (package workload) while faults are injected (package faults), and the history is checked against the store's
-// guarantees (package oracle). No check depends on the protocol.
+// guarantees (package oracle). Only the facts about the faults, such as which disks
+// held a write, come from inside the nodes.
 //
 //	scenario.go  the scenarios, and the settings of the nodes
 //	run.go       running a case
@@ -33,15 +34,15 @@ type Scenario struct {
 const (
 	second = netsim.Second
 
-	started   = second / 2     // all nodes have started
-	begins    = second         // the random operations and faults begin
-	narrows   = 11 * second    // they end, and a minority stays broken
-	round     = 5 * second / 7 // the time between two bursts of operations
-	probes    = narrows + recovery + second/2
-	heals     = probes + workload.Patient + second/2
-	settles   = heals + 8*second
-	ends      = settles + workload.Patient + second/2
-	maxEvents = 200_000 // about ten times as many as a run needs
+	allStarted     = second / 2     // all nodes have started
+	workloadStart  = second         // the random operations and faults begin
+	faultsEnd      = 11 * second    // they end, and a minority stays broken
+	roundLength    = 5 * second / 7 // the time between two bursts of operations
+	livenessProbes = faultsEnd + recoveryTime + second/2
+	outageEnd      = livenessProbes + workload.LongTimeout + second/2
+	finalReads     = outageEnd + 8*second
+	runEnd         = finalReads + workload.LongTimeout + second/2
+	maxEvents      = 200_000 // about ten times as many as a run needs
 )
 
 // Name implements lab.System.
@@ -67,9 +68,9 @@ func (s Scenario) Cast() lab.Cast {
 // Draw implements lab.System.
 func (s Scenario) Draw(seed uint64) lab.Case {
 	return lab.Case{
-		Seed: seed, Phases: lab.Phases{ChaosEnd: heals, Settled: settles, End: ends},
-		Faults:     faults.Generate(netsim.Seed(seed), faults.Shape{Nodes: s.Nodes, Shards: s.Shards, From: begins, To: narrows, Round: round, Heals: heals}),
-		Operations: workload.Generate(netsim.Seed(seed), workload.Shape{Nodes: s.Nodes, From: begins, To: narrows, Round: round, Probe: probes}),
+		Seed: seed, Phases: lab.Phases{ChaosEnd: outageEnd, Settled: finalReads, End: runEnd},
+		Faults:     faults.Generate(netsim.Seed(seed), faults.Shape{Nodes: s.Nodes, Shards: s.Shards, From: workloadStart, To: faultsEnd, Round: roundLength, Heals: outageEnd}),
+		Operations: workload.Generate(netsim.Seed(seed), workload.Shape{Nodes: s.Nodes, From: workloadStart, To: faultsEnd, Round: roundLength, Probe: livenessProbes}),
 	}
 }
 

@@ -27,13 +27,18 @@ func Rules() []Rule {
 	return []Rule{ruleWritten, ruleRejected, ruleResponse, ruleOnce, ruleStale, ruleUpdate, ruleExpiry, ruleConverged, ruleSerializable, ruleCausal}
 }
 
+// DestroyedDisks is the exemption for the writes that have Call.LostAt set.
+var DestroyedDisks = Rule{"write-on-destroyed-disks", "an acknowledged write may be lost once every disk that held it is destroyed, if its write concern " +
+	"required no more disks; an unacknowledged one once a disk of its shard is"}
+
 // Exemptions returns the exceptions to the guarantees. Each applies to single writes or responses, never to a run.
 func Exemptions() []Rule {
 	return []Rule{
-		{"write-on-destroyed-disks", "a write may be lost once every disk that held it is destroyed, if its write concern did not require more disks"},
+		DestroyedDisks,
 		{"unseen-plain-write", "a plain write and a command that did not see it may override each other, and a reset of a counter discards plain additions that did not see it"},
 		{"retried-plain-write", "each attempt of a write with w=1 may take effect, even with an idempotency key"},
-		{"torn-page", "a page that is marked torn may show part of a transaction, and its keys are checked one by one"},
+		{"other-smallest-key", "an idempotency key belongs to the smallest key of its write, so it may be used again with another one"},
+		{"torn-page", "a page that is marked torn may miss any change of a transaction, and its keys are checked one by one"},
 		{"wrong-clock", "while a clock is wrong, the order of concurrent writes and the time of an expiry may be wrong by as much"},
 	}
 }
@@ -63,10 +68,13 @@ func Check(h *History) *Violation {
 	var first *Violation // of the defect that shows first
 	for i, known := range Defects() {
 		if d := defect(1) << i; needed&d != 0 {
-			if v := check(h, needed&^d); v != nil && (first == nil || v.Call < first.Call) {
+			if v := check(h, needed&^d); v != nil && (first == nil || first.Undecided || v.Call < first.Call && !v.Undecided) {
 				first, v.Defect = v, known.Name
 			}
 		}
+	}
+	if first.Undecided {
+		first.Defect = ""
 	}
 	return first
 }

@@ -72,6 +72,14 @@ func (c call) gives(sums ...int64) call {
 	return c
 }
 
+// creates marks the keys as absent before the write.
+func (c call) creates() call {
+	for i := range c.Results {
+		c.Results[i].Existed = false
+	}
+	return c
+}
+
 func (c call) failsOn(value any) call {
 	c.Status, c.Results = Failed, read(0, c.Changes[0].Key, value).Results
 	return c
@@ -96,6 +104,7 @@ func (c call) with(options ...func(c *Call)) call {
 
 func final(c *Call)    { c.Final = true }
 func majority(c *Call) { c.Majority = true }
+func all(c *Call)      { c.Majority, c.All = true, true }
 func noQuorum(c *Call) { c.NoQuorum = true }
 func replayed(c *Call) { c.Replayed = true }
 func torn(c *Call)     { c.Torn = true }
@@ -188,12 +197,17 @@ func updateCases() []testCase {
 }
 
 func commandCases() []testCase {
-	setup := send(0, put("a", put1), put("b", put1)).id("setup")
+	setup := send(0, put("a", put1), put("b", put1)).id("setup").creates()
 	return []testCase{
 		{name: "one of two swaps succeeds", history: history(setup, send(1, swap("a", put1, put2)).at(2, 3), send(2, swap("a", put1, 3*put1)).at(2, 3).failsOn(put2))},
 		{name: "both succeed", history: history(setup, send(1, swap("a", put1, put2)).at(2, 3), send(2, swap("a", put1, 3*put1)).at(2, 3)), rule: ruleSerializable},
 		{name: "both succeed on a plain write", rule: ruleSerializable,
 			history: history(send(0, put("a", put1)), send(1, swap("a", put1, put2)).at(2, 3), send(2, swap("a", put1, 3*put1)).at(2, 3))},
+		{name: "a key that was never written is present", history: history(send(0, Change{Key: "a", If: IfPresent})), rule: ruleStale},
+		{name: "two deletions find the same value", rule: ruleSerializable, history: history(setup,
+			send(1, Change{Key: "a", Action: Delete, If: IfPresent}).at(2, 3), send(2, Change{Key: "a", Action: Delete, If: IfPresent}).at(2, 3))},
+		{name: "a retry in a new session need not see the past of the first attempt", history: history(
+			send(0, put("k", put1)), send(0, add("k", add1)).id("x").ends(Unknown), send(1, add("k", add1)).id("x").gives(add1))},
 		{name: "write skew", rule: ruleSerializable,
 			history: history(setup, send(1, put("a", put2), expect("b", put1)).at(2, 3), send(2, put("b", put2), expect("a", put1)).at(2, 3))},
 		{name: "a command misses an earlier one", rule: ruleUpdate,
@@ -227,10 +241,25 @@ func defectCases() []testCase {
 			history: history(send(0, put("k", put1)), send(0, put("k", put2)).with(majority), send(1, swap("k", 3*put1, 4*put1)).ends(Rejected), read(0, "k", put1))},
 		{name: "an earlier rejection does not explain that", rule: ruleStale,
 			history: history(send(0, put("k", put1)), send(1, swap("k", 3*put1, 4*put1)).ends(Rejected), send(0, put("k", put2)), read(0, "k", put1))},
+		{name: "nor does a condition that found the new value", rule: ruleStale,
+			history: history(send(0, put("k", put1)), send(0, put("k", put2)), send(1, swap("k", 3*put1, 4*put1)).failsOn(put2), read(0, "k", put1))},
+		{name: "nor a rejection after all replicas had the new value", rule: ruleStale,
+			history: history(send(0, put("k", put1)), send(0, put("k", put2)).with(all), send(1, swap("k", 3*put1, 4*put1)).ends(Rejected), read(0, "k", put1))},
+		{name: "nor a timeout long before", rule: ruleStale,
+			history: history(send(0, put("k", put1)), send(1, swap("k", 3*put1, 4*put1)).ends(Unknown), send(0, put("k", put2)).at(9, 10), read(0, "k", put1))},
+		{name: "no defect explains part of a command", rule: ruleStale, history: history(send(0, put("a", put1), put("b", put1)).id("x").creates(), read(1, "a", put1, "b", ""))},
+		{name: "nor an acknowledged command that goes back", rule: ruleUpdate,
+			history: history(send(0, add("k", add1)).id("x").gives(add1), read(1, "k", add1).with(quorumUp), read(1, "k", ""))},
+		{name: "nor a lost insertion after a committed PUT", rule: ruleUpdate,
+			history: history(send(0, put("s", SetValue("p"))).id("x").creates(), send(1, insert("s", "a")).id("y").with(quorumUp), read(1, "s", `["=p"]`))},
+		{name: "nor a reordered retry that is rejected", rule: ruleOnce,
+			history: history(send(0, transfer...).id("x").gives(add1, add1), send(0, reversed...).id("x").ends(Reused))},
 		{name: "an earlier deletion wipes a set", rule: ruleUpdate, defect: "set-wiped",
-			history: history(send(0, Change{Key: "s", Action: Delete}), send(1, insert("s", "a")).id("x").with(quorumUp), read(1, "s", ""))},
+			history: history(send(0, Change{Key: "s", Action: Delete}), send(1, insert("s", "a")).id("x").creates().with(quorumUp), read(1, "s", ""))},
 		{name: "the reset of a busy counter is lost", rule: ruleStale, defect: "counter-reset-lost", history: history(send(0, add("k", add1)).id("x").gives(add1).with(quorumUp),
 			send(0, put("k", put1)).at(2, 3).with(quorumUp), send(1, add("k", add2)).id("y").gives(add1+add2).at(2, 3).with(quorumUp), read(0, "k", add1+add2))},
+		{name: "a PUT ignores a transaction of its session", rule: ruleStale, defect: "put-ignores-transaction",
+			history: history(send(0, put("a", put1), put("b", put1)), send(0, put("a", put2)).creates())},
 		{name: "a reordered transaction is applied twice", rule: ruleOnce, defect: "change-order-matters",
 			history: history(send(0, transfer...).id("x").gives(add1, add1), send(0, reversed...).id("x").gives(2*add1, 2*add1))},
 		{name: "a known defect does not hide another bug", rule: ruleStale, history: history(

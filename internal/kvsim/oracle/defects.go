@@ -1,6 +1,9 @@
 package oracle
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // The store has defects that violate its guarantees. So that they do not hide other bugs, each is described here by
 // the weaker behavior that it causes. A history that is correct only under that behavior is still a violation, but it
@@ -16,6 +19,7 @@ const (
 	rewritesOldValue
 	wipesSet
 	losesCounterReset
+	ignoresOpenTransaction
 	dependsOnChangeOrder
 
 	allDefects defect = 1<<iota - 1
@@ -29,15 +33,17 @@ func Defects() []Rule {
 		{"old-value-rewritten", "a rejected request, a failed condition or a retry writes the old value again, which undoes concurrent plain writes and postpones expiry"},
 		{"set-wiped", "a PUT or DELETE of a set removes later insertions"},
 		{"counter-reset-lost", "a concurrent addition overrides the reset of a counter although a quorum is up"},
+		{"put-ignores-transaction", "a plain PUT reports a key as new although a transaction in its causal past has written it"},
 		{"change-order-matters", "a transaction is applied twice if it is retried with its changes in another order"},
 	}
 }
 
 func (a *analysis) tolerates(d defect) bool { return a.tolerated&d != 0 }
 
-// wasDisturbed reports whether a command may have been applied by a leader that had no quorum.
+// wasDisturbed reports whether a command may have been applied by a leader that had no quorum. That does not happen to
+// transactions on several keys.
 func (a *analysis) wasDisturbed(e *event) bool {
-	return e.command && slices.ContainsFunc(e.calls, func(i int) bool { return !a.Calls[i].QuorumUp })
+	return e.command && len(a.Calls[e.result].Changes) == 1 && slices.ContainsFunc(e.calls, func(i int) bool { return !a.Calls[i].QuorumUp })
 }
 
 // addUncommittedAttempts adds an event for each failed command of which an earlier attempt may have been visible.
@@ -63,8 +69,10 @@ func (a *analysis) mayArriveLate(w *write) bool {
 }
 
 // mayBeUncommitted reports whether the reader may have seen a write that was undone later.
-func (r *reading) mayBeUncommitted(w *write) bool {
-	return r.mayBeUndone(w) && (!r.reader.command || r.mayReplayUncommitted(r.reader) || r.mayArriveLate(w))
+func (r *valueCheck) mayBeUncommitted(w *write) bool {
+	// Once a write is acknowledged, only a node that is cut off can still show an attempt that was undone.
+	acknowledged := w.status.Definite() && r.Calls[w.result].Returned < r.reader.invoked && r.call.QuorumUp
+	return r.mayBeUndone(w) && (!r.reader.command && !acknowledged || r.mayReplayUncommitted(r.reader) || r.mayArriveLate(w))
 }
 
 // mayReplayUncommitted reports whether the response to a command may repeat the result of an attempt that had no quorum.
@@ -72,23 +80,33 @@ func (a *analysis) mayReplayUncommitted(e *event) bool {
 	return a.tolerates(showsUncommitted) && a.Calls[e.result].Replayed && a.wasDisturbed(e)
 }
 
-// mayBeRewritten reports whether a command may have written an old value again, without having seen the plain write
-// newer. If newer is nil, it reports whether that may have happened at all.
-func (r *reading) mayBeRewritten(newer *write) bool {
+// anyValue stands for the base of a value that is not known.
+const anyValue = "?"
+
+// lateExecution is how long after its client has given up a command may still run.
+const lateExecution = 5 * time.Second
+
+// mayBeRewritten reports whether a command may have written a value with the base old again, without having seen the
+// plain write newer. If newer is nil, it reports whether that may have happened at all.
+func (r *valueCheck) mayBeRewritten(old string, newer *write) bool {
 	if !r.tolerates(rewritesOldValue) || newer != nil && newer.command {
 		return false
 	}
 	for i := range r.Calls {
-		c := &r.Calls[i]
-		if c.Invoked >= r.call.Returned || !r.mayRewrite(i, r.key) {
+		c, e := &r.Calls[i], r.eventOf[i]
+		foundOther := func(v view) bool { return v.key == r.key && !v.present && old != anyValue && v.base != old }
+		if c.Invoked >= r.call.Returned || !r.mayRewrite(i, r.key) || c.Status.Definite() && !c.Replayed && slices.ContainsFunc(e.views, foundOther) {
 			continue
 		}
 		if newer == nil {
 			return true
 		}
-		ended := c.Status != Unknown && c.Returned+r.clockError(c.Returned) < newer.invoked-r.clockError(newer.invoked)
-		saw := r.eventOf[i].prior.has(newer.index) || c.Status.Definite() && newer.durableAt < c.Invoked
-		if !ended && !saw {
+		end := c.Returned + r.clockError(c.Returned)
+		if c.Status == Unknown {
+			end += lateExecution
+		}
+		saw := e.prior.has(newer.index) || newer.durableAt < c.Invoked && (c.Status.Definite() || r.Calls[newer.result].All)
+		if !saw && end >= newer.invoked-r.clockError(newer.invoked) {
 			return true
 		}
 	}
@@ -98,12 +116,12 @@ func (r *reading) mayBeRewritten(newer *write) bool {
 // mayRewrite reports whether a call may have written a key without changing its value.
 func (a *analysis) mayRewrite(call int, key string) bool {
 	c, e := &a.Calls[call], a.eventOf[call]
-	writes := func(w *write) bool { return w.Key == key && !w.needless }
-	return a.tolerates(rewritesOldValue) && c.IsCommand() && a.changes(e, key) && (!slices.ContainsFunc(e.writes, writes) || !c.Status.Definite() || c.Replayed)
+	writes := func(w *write) bool { return w.Key == key && !w.deletesAbsentKey }
+	return a.tolerates(rewritesOldValue) && c.IsCommand() && !c.Final && a.namesKey(e, key) && (!slices.ContainsFunc(e.writes, writes) || !c.Status.Definite() || c.Replayed)
 }
 
-// changes reports whether an event names a key in its changes.
-func (a *analysis) changes(e *event, key string) bool {
+// namesKey reports whether an event names a key in its changes.
+func (a *analysis) namesKey(e *event, key string) bool {
 	return slices.ContainsFunc(a.Calls[e.result].Changes, func(c Change) bool { return c.Key == key })
 }
 
@@ -119,8 +137,14 @@ func (a *analysis) mayBeReordered(w *write) bool {
 
 // mayBeWiped reports whether the base of a set may have removed an insertion that did not see it, or that was made
 // before the base was written again.
-func (r *reading) mayBeWiped(update *write) bool {
-	return update.Action == Insert && (r.tolerates(wipesSet) && r.base != nil && !update.prior.has(r.base.index) || r.mayBeRewritten(update))
+func (r *valueCheck) mayBeWiped(update *write) bool {
+	return update.Action == Insert && (r.tolerates(wipesSet) && r.base != nil && !update.hadToSee(r.base.event) || r.mayBeRewritten(r.baseLabel(), update))
+}
+
+// mayIgnore reports whether a plain PUT may report the state of its key from before a transaction.
+func (r *valueCheck) mayIgnore(w *write) bool {
+	return r.tolerates(ignoresOpenTransaction) && len(r.Calls[w.result].Changes) > 1 &&
+		!r.reader.command && r.call.Changes != nil && r.call.change(r.key).Action == Put
 }
 
 // mayBeAppliedTwice reports whether a transaction was sent with its changes in different orders.
@@ -131,8 +155,9 @@ func (a *analysis) mayBeAppliedTwice(e *event) bool {
 // reorderedAt returns when a transaction was first resent with its changes in another order, or never.
 func (a *analysis) reorderedAt(e *event) Time {
 	for _, i := range e.calls {
-		if !slices.Equal(a.Calls[i].Changes, a.Calls[e.calls[0]].Changes) {
-			return a.Calls[i].Invoked
+		c := &a.Calls[i]
+		if c.Status != Rejected && c.Status != Reused && !slices.Equal(c.Changes, a.Calls[e.calls[0]].Changes) {
+			return c.Invoked
 		}
 	}
 	return never
@@ -141,6 +166,6 @@ func (a *analysis) reorderedAt(e *event) Time {
 // isUnchecked reports whether a transaction that was applied twice may have written a key by the given time.
 func (a *analysis) isUnchecked(key string, at Time) bool {
 	return a.tolerates(dependsOnChangeOrder) && slices.ContainsFunc(a.events, func(e *event) bool {
-		return len(e.calls) > 1 && a.reorderedAt(e) < at && a.changes(e, key)
+		return len(e.calls) > 1 && a.reorderedAt(e) < at && a.namesKey(e, key)
 	})
 }

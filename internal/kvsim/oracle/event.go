@@ -28,10 +28,10 @@ type event struct {
 	// durableAt is the time after which every command must see the event, or never.
 	durableAt Time
 	lostAt    Time // see Call.LostAt; never if it cannot be lost
-	// ordered marks a plain reset of a counter that no concurrent addition may override.
-	ordered bool
-	prior   bitset // the causal past of the session at the first attempt
-	past    bitset // prior, and what the response has shown
+	// actsAsCommand marks a plain reset of a counter that no concurrent addition may override.
+	actsAsCommand bool
+	prior         bitset // the causal past of the session at the first attempt
+	past          bitset // prior, and what the response has shown
 }
 
 // write is a change that an event has made or may have made.
@@ -40,11 +40,14 @@ type write struct {
 	*Change
 	id    int    // unique among all writes
 	label string // the base or update by which values refer to it, or the element that it removes
-	// needless marks the deletion of an absent key in a transaction, which may or may not count as a write.
-	needless bool
+	// deletesAbsentKey marks the deletion of an absent key in a transaction, which may or may not count as a write.
+	deletesAbsentKey bool
 }
 
 func (w *write) isReset() bool { return w.Action == Put || w.Action == Delete || w.Action == Acquire }
+
+// createsValue reports whether the key has a value after the write. Even a removal creates a set.
+func (w *write) createsValue() bool { return w.Action != Delete }
 
 func (w *write) isUpdate() bool { return w.Action == Add || w.Action == Insert }
 
@@ -57,8 +60,9 @@ func (w *write) String() string {
 type view struct {
 	key string
 	value
-	// incidental marks what a plain write reports about the value that it replaced. Its token need not cover that.
-	incidental bool
+	// notInToken marks what a plain write reports about the value that it replaced. Its token need not cover that.
+	notInToken bool
+	present    bool // the key had a value, but the response does not show which
 }
 
 // groupCalls creates the events.
@@ -69,7 +73,7 @@ func (a *analysis) groupCalls() {
 		c := &a.Calls[i]
 		identity := ""
 		if c.ID != "" && c.IsCommand() {
-			identity = c.ID + "\n" + content(c.Changes)
+			identity = c.ID + "\n" + canonicalChanges(c.Changes)
 		}
 		e := commands[identity]
 		if e == nil {
@@ -86,12 +90,12 @@ func (a *analysis) groupCalls() {
 	}
 	a.addUncommittedAttempts()
 	for _, e := range a.events {
-		a.describe(e)
+		a.initEvent(e)
 	}
 }
 
-// content returns a text that is equal for the same changes in any order.
-func content(changes []Change) string {
+// canonicalChanges returns a text that is equal for the same changes in any order.
+func canonicalChanges(changes []Change) string {
 	texts := make([]string, len(changes))
 	for i := range changes {
 		texts[i] = fmt.Sprint(changes[i])
@@ -100,8 +104,8 @@ func content(changes []Change) string {
 	return strings.Join(texts, "\n")
 }
 
-// describe fills in the times, writes and views of an event.
-func (a *analysis) describe(e *event) {
+// initEvent fills in the times, writes and views of an event.
+func (a *analysis) initEvent(e *event) {
 	c := &a.Calls[e.result]
 	e.knownAt, e.durableAt, e.lostAt, e.prior, e.past = never, never, never, newBitset(len(a.events)), newBitset(len(a.events))
 	if first := a.FirstAttempt(c); c.Replayed && first.NoQuorum { // the write may be that of an attempt with w=1
@@ -112,7 +116,7 @@ func (a *analysis) describe(e *event) {
 	}
 	if e.status.Definite() {
 		e.knownAt = c.Returned
-		if e.command || c.Majority && e.status == OK && !a.tolerates(missesMajorityWrite) {
+		if e.command || c.Majority && e.status == OK && (c.All || !a.tolerates(missesMajorityWrite)) {
 			e.durableAt = c.Returned
 		}
 	}
@@ -127,13 +131,13 @@ func (a *analysis) describe(e *event) {
 		if e.status.Definite() {
 			result = &c.Results[i]
 		}
-		if v, ok := viewOf(change, result); ok && e.status != Rejected && (e.command || !c.Replayed) {
-			v.incidental = !e.command && change.Action != Add && change.Action != Delete
+		if v, ok := viewOf(change, result); ok && e.status != Rejected && (e.command || !c.Replayed && !v.present) {
+			v.notInToken = !e.command && change.Action != Add && change.Action != Delete
 			e.views = append(e.views, v)
 		}
 		needless := change.Action == Delete && result != nil && !result.Existed
 		if e.status != Rejected && change.Action != Verify && (!needless || len(c.Changes) > 1) {
-			w := &write{event: e, Change: change, id: a.total, label: labelOf(change), needless: needless}
+			w := &write{event: e, Change: change, id: a.total, label: labelOf(change), deletesAbsentKey: needless}
 			e.writes, a.writes[change.Key], a.total = append(e.writes, w), append(a.writes[change.Key], w), a.total+1
 		}
 	}
@@ -155,7 +159,9 @@ func viewOf(c *Change, result *Result) (v view, ok bool) {
 		v.value = decode(c.Expected)
 	case c.If == IfAbsent || c.Action == Acquire || result != nil && !result.Existed:
 	case c.Action == Add && result != nil:
-		v.value = decode(fmt.Sprint(number(result.Value) - number(c.Value)))
+		v.value = decode(fmt.Sprint(parseCounter(result.Value) - parseCounter(c.Value)))
+	case c.If == IfPresent || result != nil:
+		v.present = true
 	default:
 		return v, false
 	}
@@ -167,9 +173,9 @@ func (e *event) hadToSee(other *event) bool {
 	return e.prior.has(other.index) || e.command && other.durableAt < e.invoked
 }
 
-// before reports whether the timestamp of a write is certainly lower than that of another write of the same key. A
+// isOlder reports whether the timestamp of a write is certainly lower than that of another write of the same key. A
 // nil write is the initial state.
-func (a *analysis) before(first, second *write) bool {
+func (a *analysis) isOlder(first, second *write) bool {
 	if first == nil || second == nil {
 		return first == nil && second != nil
 	}

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// reading is one interpretation of a value in a response: a base with updates on top.
-type reading struct {
+// valueCheck is one interpretation of a value in a response: a base with updates on top.
+type valueCheck struct {
 	*analysis
 	reader *event
 	call   *Call
@@ -18,14 +18,14 @@ type reading struct {
 }
 
 // violation returns a violation whose explanation describes the value that was read.
-func (r *reading) violation(rule Rule, format string, args ...any) *Violation {
+func (r *valueCheck) violation(rule Rule, format string, args ...any) *Violation {
 	return r.analysis.violation(rule, r.reader.result, "found a value of %s that %s", r.key, fmt.Sprintf(format, args...))
 }
 
-// required returns a phrase that says why the value must reflect a write, or "" if it need not.
-func (r *reading) required(w *write) string {
+// whyRequired returns a phrase that says why the value must reflect a write, or "" if it need not.
+func (r *valueCheck) whyRequired(w *write) string {
 	switch {
-	case w.event == r.reader || w.needless || w.lostAt < r.call.Returned:
+	case w.event == r.reader || w.deletesAbsentKey || w.lostAt < r.call.Returned || r.mayIgnore(w):
 		return ""
 	case r.call.Torn && !r.call.Final && len(r.Calls[w.result].Changes) > 1:
 		return ""
@@ -40,9 +40,9 @@ func (r *reading) required(w *write) string {
 }
 
 // explain returns nil if the value is consistent with every write that it must reflect.
-func (r *reading) explain() *Violation {
+func (r *valueCheck) explain() *Violation {
 	for _, w := range r.writes[r.key] {
-		why := r.required(w)
+		why := r.whyRequired(w)
 		switch {
 		case why == "":
 		case w.isReset():
@@ -55,7 +55,7 @@ func (r *reading) explain() *Violation {
 			}
 		default:
 			at := slices.IndexFunc(r.updates, func(u *write) bool { return u.label == w.label && w.hadToSee(u.event) })
-			if at >= 0 && !r.mayBeRewritten(w) {
+			if at >= 0 && !r.mayBeRewritten(r.baseLabel(), w) {
 				return r.violation(ruleStale, "includes %s, although %s has deleted it and %s", r.updates[at], w, why)
 			}
 		}
@@ -63,11 +63,33 @@ func (r *reading) explain() *Violation {
 	return nil
 }
 
+// explainPresence returns nil if the key can have a value, although every deletion that the reader must see is applied.
+func (r *valueCheck) explainPresence() *Violation {
+	writes := r.writes[r.key]
+	for _, w := range writes {
+		deletes := func(d *write) bool {
+			return d.Action == Delete && r.whyRequired(d) != "" && r.isOlder(w, d) && !r.mayBeRewritten(anyValue, d)
+		}
+		if w.createsValue() && w.event != r.reader && w.invoked < r.call.Returned && !slices.ContainsFunc(writes, deletes) {
+			return nil
+		}
+	}
+	return r.violation(ruleStale, "was never written, or had been deleted")
+}
+
+// baseLabel returns the label of the base.
+func (r *valueCheck) baseLabel() string {
+	if r.base == nil || r.base.TTL != 0 { // it may have expired
+		return anyValue
+	}
+	return r.base.label
+}
+
 // replacedBy describes a part of the value that is certainly older than a reset, or returns "" if there is none.
-func (r *reading) replacedBy(reset *write) string {
+func (r *valueCheck) replacedBy(reset *write) string {
 	for _, w := range append([]*write{r.base}, r.updates...) {
 		switch {
-		case w == reset || !r.before(w, reset) || r.mayBeRewritten(reset):
+		case w == reset || !r.isOlder(w, reset) || r.mayBeRewritten(r.baseLabel(), reset):
 		case w == nil:
 			return "the initial state"
 		default:
@@ -79,15 +101,15 @@ func (r *reading) replacedBy(reset *write) string {
 
 // isOverridden reports whether a plain reset of a counter can have lost to an addition that a command made without
 // seeing it.
-func (r *reading) isOverridden(reset *write) bool {
-	return reset != r.base && !reset.command && !reset.ordered && slices.ContainsFunc(r.updates, func(add *write) bool {
-		return add.Action == Add && add.command && !add.hadToSee(reset.event) && !r.before(add, reset)
+func (r *valueCheck) isOverridden(reset *write) bool {
+	return reset != r.base && !reset.command && !reset.actsAsCommand && slices.ContainsFunc(r.updates, func(add *write) bool {
+		return add.Action == Add && add.command && !add.hadToSee(reset.event) && !r.isOlder(add, reset)
 	})
 }
 
 // isDiscarded reports whether another write explains why the value does not include an update.
-func (r *reading) isDiscarded(update *write) bool {
-	if r.base != nil && !r.before(r.base, update) || r.mayBeWiped(update) {
+func (r *valueCheck) isDiscarded(update *write) bool {
+	if r.base != nil && !r.isOlder(r.base, update) || r.mayBeWiped(update) {
 		return true
 	}
 	plainAddition := update.Action == Add && !update.command
@@ -101,8 +123,8 @@ func (r *reading) isDiscarded(update *write) bool {
 		case w.Action == Remove:
 			return w.label == update.label
 		default: // the addition was made on a reset that did not last
-			return plainAddition && w.isReset() && w != r.base && !r.before(w, r.base) &&
-				(w.lostAt < r.call.Returned || r.isOverridden(w) || r.mayBeRewritten(w) || r.mayBeUndone(w))
+			return plainAddition && w.isReset() && w != r.base && !r.isOlder(w, r.base) &&
+				(w.lostAt < r.call.Returned || r.isOverridden(w) || r.mayBeRewritten(r.baseLabel(), w) || r.mayBeUndone(w))
 		}
 	})
 }

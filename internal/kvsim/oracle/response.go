@@ -16,7 +16,7 @@ func (a *analysis) checkResponses() *Violation {
 			switch change := c.change(r.Key); {
 			case c.Status == Failed && !a.mayFail(change, r.Value):
 				return a.violation(ruleResponse, i, "failed on %s, although the value %q in the response meets its condition", r.Key, r.Value)
-			case c.Status != Failed && !fits(change, &r):
+			case c.Status != Failed && !resultFits(change, &r):
 				return a.violation(ruleResponse, i, "succeeded on %s, although the result %+v does not meet its condition", r.Key, r)
 			}
 		}
@@ -36,11 +36,11 @@ func (a *analysis) mayFail(c *Change, text string) bool {
 	}
 	base := decode(text).base
 	expires := slices.ContainsFunc(a.writes[c.Key], func(w *write) bool { return w.label == base && w.TTL != 0 })
-	return expires || c.Max != 0 && number(text)+number(c.Value) > c.Max // a value that expires is not a counter
+	return expires || c.Max != 0 && parseCounter(text)+parseCounter(c.Value) > c.Max // a value that expires is not a counter
 }
 
-// fits reports whether a successful change can have a result.
-func fits(c *Change, r *Result) bool {
+// resultFits reports whether a successful change can have a result.
+func resultFits(c *Change, r *Result) bool {
 	switch {
 	case c.Action == Acquire:
 		return !r.Existed && decode(r.Value).base == c.Value
@@ -48,7 +48,7 @@ func fits(c *Change, r *Result) bool {
 		return false
 	case c.Action != Add:
 		return true
-	case c.If == IfValue && number(r.Value) != number(c.Expected)+number(c.Value), c.Max != 0 && number(r.Value) > c.Max:
+	case c.If == IfValue && parseCounter(r.Value) != parseCounter(c.Expected)+parseCounter(c.Value), c.Max != 0 && parseCounter(r.Value) > c.Max:
 		return false
 	}
 	return r.Existed == (r.Value != c.Value)
@@ -56,11 +56,11 @@ func fits(c *Change, r *Result) bool {
 
 // checkIdempotency compares the responses to commands with the same idempotency key.
 func (a *analysis) checkIdempotency() *Violation {
-	owners := make(map[string]*event) // by idempotency key: the command that got a definite response
+	owners := make(map[[2]string]*event) // by idempotency key and smallest key: the command that got a definite response
 	for i := range a.Calls {
 		c, e := &a.Calls[i], a.eventOf[i]
 		sharesID := func(other Call) bool {
-			return other.ID == c.ID && other.Invoked < c.Returned && other.Status != Rejected && !slices.Equal(other.Changes, c.Changes)
+			return other.ID == c.ID && other.Invoked < c.Returned && other.Status != Rejected && canonicalChanges(other.Changes) != canonicalChanges(c.Changes)
 		}
 		if c.Status == Reused && !slices.ContainsFunc(a.Calls, sharesID) {
 			return a.violation(ruleOnce, i, "was rejected for reusing its idempotency key, which no other write has")
@@ -68,15 +68,16 @@ func (a *analysis) checkIdempotency() *Violation {
 		if c.ID == "" || !e.command || !c.Status.Definite() || a.mayBeAppliedTwice(e) {
 			continue
 		}
+		id := [2]string{c.ID, slices.MinFunc(c.Changes, func(x, y Change) int { return strings.Compare(x.Key, y.Key) }).Key}
 		switch first := &a.Calls[e.result]; {
-		case owners[c.ID] != nil && owners[c.ID] != e:
-			return a.violation(ruleOnce, i, "was executed with the idempotency key of %s, which has other changes", owners[c.ID].name)
+		case owners[id] != nil && owners[id] != e:
+			return a.violation(ruleOnce, i, "was executed with the idempotency key of %s, which has other changes", owners[id].name)
 		case !sameResponse(first, c):
 			return a.violation(ruleOnce, i, "repeats %s with its idempotency key, but got %s %+v instead of %s %+v", first.Name, c.Status, c.Results, first.Status, first.Results)
 		case c != first && !c.Replayed && c.Invoked > first.Returned:
 			return a.violation(ruleOnce, i, "repeats %s with its idempotency key, but was executed again", first.Name)
 		}
-		owners[c.ID] = e
+		owners[id] = e
 	}
 	return nil
 }

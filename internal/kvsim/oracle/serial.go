@@ -15,7 +15,7 @@ import (
 // place of the current value, at most once for each reset, and the model ignores plain updates.
 
 // searchBudget limits the steps of one search, so that the verdict is the same on every machine.
-const searchBudget = 300_000
+const searchBudget = 2_000_000
 
 // serialState is a state of the model. States are immutable.
 type serialState struct {
@@ -41,6 +41,7 @@ type serialView struct {
 	key     string
 	base    string
 	updates bitset
+	present bool // see view.present
 }
 
 // serialModel is the sequential specification of commands.
@@ -64,7 +65,7 @@ func (a *analysis) checkSerializability() *Violation {
 		}
 		culprit, before := m.firstUnexplained(subset), len(included)
 		for _, o := range ops {
-			if o.knownAt == never && o.invoked <= culprit.knownAt && slices.ContainsFunc(o.writes, func(w *write) bool { return a.changes(culprit, w.Key) }) {
+			if o.knownAt == never && o.invoked <= culprit.knownAt && slices.ContainsFunc(o.writes, func(w *write) bool { return a.namesKey(culprit, w.Key) }) {
 				included[o.event] = true
 			}
 		}
@@ -118,12 +119,12 @@ func (a *analysis) newSerialModel() (m *serialModel, ops []serialOp) {
 		}
 	}
 	for _, e := range a.events {
-		// A command that nobody has seen explains nothing, unless it can make a key absent or renew a lease.
+		// A command that no response shows can be left out, unless it can make a key absent or renew a lease.
 		leavesNoTrace := func(w *write) bool { return w.Action == Delete || w.TTL != 0 }
 		if e.command && e.status != Rejected && (e.knownAt != never || slices.ContainsFunc(e.writes, leavesNoTrace)) {
 			o := serialOp{event: e}
-			if !a.mayReplayUncommitted(e) {
-				o.found = m.reduce(e.views)
+			if !a.mayReplayUncommitted(e) && !a.followsLostCommand(e) {
+				o.found = m.toSerialViews(e.views)
 			}
 			ops = append(ops, o)
 		}
@@ -131,7 +132,14 @@ func (a *analysis) newSerialModel() (m *serialModel, ops []serialOp) {
 	return m, ops
 }
 
-func (m *serialModel) reduce(views []view) (reduced []serialView) {
+// followsLostCommand reports whether a command may have run after an earlier one on one of its keys was lost.
+func (a *analysis) followsLostCommand(e *event) bool {
+	return slices.ContainsFunc(e.views, func(v view) bool {
+		return slices.ContainsFunc(a.writes[v.key], func(w *write) bool { return w.command && w.lostAt < e.knownAt })
+	})
+}
+
+func (m *serialModel) toSerialViews(views []view) (reduced []serialView) {
 	for _, v := range views {
 		updates := newBitset(m.total)
 		for _, w := range m.writes[v.key] {
@@ -139,7 +147,7 @@ func (m *serialModel) reduce(views []view) (reduced []serialView) {
 				updates.add(w.id)
 			}
 		}
-		reduced = append(reduced, serialView{key: v.key, base: v.base, updates: updates})
+		reduced = append(reduced, serialView{key: v.key, base: v.base, updates: updates, present: v.present})
 	}
 	return reduced
 }
@@ -188,7 +196,7 @@ func (s *serialState) equal(other *serialState) bool {
 func (m *serialModel) step(s *serialState, o *serialOp) *serialState {
 	next := &serialState{keys: slices.Clone(s.keys), used: s.used}
 	for i := range o.found {
-		if !m.isUnchecked(o.found[i].key, o.knownAt) && !m.find(next, o, &o.found[i]) {
+		if !m.isUnchecked(o.found[i].key, o.knownAt) && !m.canFind(next, o, &o.found[i]) {
 			return nil
 		}
 	}
@@ -201,7 +209,7 @@ func (m *serialModel) step(s *serialState, o *serialOp) *serialState {
 			k.token = token
 		}
 		switch {
-		case w.needless:
+		case w.deletesAbsentKey:
 		case w.isReset():
 			k.base, k.updates = w, newBitset(m.total)
 		case m.tracked.has(w.id):
@@ -211,9 +219,17 @@ func (m *serialModel) step(s *serialState, o *serialOp) *serialState {
 	return next
 }
 
-// find reports whether a command can find a value in s. If that takes a plain reset or an expiry, it applies it to s.
-func (m *serialModel) find(s *serialState, o *serialOp, v *serialView) bool {
+// canFind reports whether a command can find a value in s. If that takes a plain reset or an expiry, it applies it to s.
+func (m *serialModel) canFind(s *serialState, o *serialOp, v *serialView) bool {
 	k := &s.keys[m.keys[v.key]]
+	if v.present {
+		return slices.ContainsFunc(m.writes[v.key], func(w *write) bool {
+			inState := w == k.base || k.updates.has(w.id)
+			modeled := w.knownAt != never && (m.tracked.has(w.id) || w.command && w.isReset() && !m.mayArriveLate(w))
+			outside := !modeled && w.invoked <= o.knownAt && !m.isOlder(w, k.base)
+			return w.createsValue() && w.event != o.event && (inState || outside)
+		})
+	}
 	if (k.base == nil && v.base == "" || k.base != nil && k.base.label == v.base) && slices.Equal(k.updates, v.updates) {
 		return true
 	}
@@ -235,7 +251,7 @@ func (m *serialModel) find(s *serialState, o *serialOp, v *serialView) bool {
 		}
 	}
 	expired := v.base == "" && k.base != nil && k.base.TTL != 0 && m.expiresFrom(k.base) <= o.knownAt
-	switch writes := slices.ContainsFunc(o.writes, func(w *write) bool { return w.Key == v.key && !w.needless }); {
+	switch writes := slices.ContainsFunc(o.writes, func(w *write) bool { return w.Key == v.key && !w.deletesAbsentKey }); {
 	case reset != nil && !writes: // reading a plain write does not commit it
 	case expired:
 		k.base, k.updates = nil, v.updates

@@ -88,8 +88,8 @@ func Elements(text string) []string {
 	return decode(text).updates
 }
 
-// number returns the value of a counter. An absent key counts as 0.
-func number(text string) int64 {
+// parseCounter returns the value of a counter. An absent key counts as 0.
+func parseCounter(text string) int64 {
 	n, _ := strconv.ParseInt(text, 10, 64)
 	return n
 }
@@ -97,7 +97,7 @@ func number(text string) int64 {
 // Format returns a value for display. A counter is followed by its base and its additions.
 func Format(text string) string {
 	v := decode(text)
-	if number(text) <= 0 || len(v.updates) == 0 || len(v.updates) == 1 && v.base == "" {
+	if parseCounter(text) <= 0 || len(v.updates) == 0 || len(v.updates) == 1 && v.base == "" {
 		return text
 	}
 	return text + " (" + strings.TrimPrefix(v.base+"+"+strings.Join(v.updates, "+"), "+") + ")"

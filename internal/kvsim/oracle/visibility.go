@@ -19,7 +19,7 @@ func (a *analysis) checkVisibility() *Violation {
 	for _, i := range responses {
 		c, e := &a.Calls[i], a.eventOf[i]
 		for ; invoked < len(a.Calls) && a.Calls[invoked].Invoked < c.Returned; invoked++ {
-			a.invoke(invoked, sessions)
+			a.recordInvocation(invoked, sessions)
 		}
 		if i == e.result {
 			if v := a.checkViews(e); v != nil {
@@ -32,18 +32,22 @@ func (a *analysis) checkVisibility() *Violation {
 	return nil
 }
 
-// invoke gives a new event the causal past of its session.
-func (a *analysis) invoke(call int, sessions map[int]bitset) {
+// recordInvocation gives a new event the causal past of its session.
+func (a *analysis) recordInvocation(call int, sessions map[int]bitset) {
 	c, e := &a.Calls[call], a.eventOf[call]
 	if sessions[c.Session] == nil {
 		sessions[c.Session] = newBitset(len(a.events))
 	}
-	if call == e.calls[0] {
+	switch {
+	case call == e.calls[0]:
 		e.prior.union(sessions[c.Session])
 		e.past.union(e.prior)
+	case call <= e.result || !e.status.Definite(): // this attempt may be the one that takes effect, in another session
+		e.prior.intersect(sessions[c.Session])
+		e.past.intersect(e.prior)
 	}
 	if len(e.writes) == 1 && e.status == OK && c.QuorumUp && !c.Replayed && !a.tolerates(losesCounterReset) && a.resetsDecidedCounter(e.writes[0]) {
-		e.ordered, e.durableAt = true, e.knownAt
+		e.actsAsCommand, e.durableAt = true, e.knownAt
 	}
 }
 
@@ -53,7 +57,7 @@ func (a *analysis) resetsDecidedCounter(w *write) bool {
 	others := a.writes[w.Key]
 	return w.isReset() && !w.command && slices.ContainsFunc(others, func(add *write) bool {
 		return add.Action == Add && add.command && w.prior.has(add.index) && !slices.ContainsFunc(others, func(reset *write) bool {
-			return reset.isReset() && reset != w && reset.invoked < w.knownAt && !a.before(reset, add)
+			return reset.isReset() && reset != w && reset.invoked < w.knownAt && !a.isOlder(reset, add)
 		})
 	})
 }
@@ -91,7 +95,7 @@ func (a *analysis) checkSnapshot(e *event, views []view, past bitset) *Violation
 			if v != nil {
 				return v
 			}
-			if !views[i].incidental {
+			if !views[i].notInToken {
 				grown = past.union(seen) || grown
 			}
 		}
@@ -102,19 +106,23 @@ func (a *analysis) checkSnapshot(e *event, views []view, past bitset) *Violation
 // checkView checks one value. Several resets may have produced it, such as two deletions, and one of them must be
 // consistent with the past. It returns the events that the value implies, whichever of those resets it was.
 func (a *analysis) checkView(e *event, v *view, past bitset) (seen bitset, _ *Violation) {
-	r := reading{analysis: a, reader: e, call: &a.Calls[e.result], key: v.key}
-	bases, violation := r.identify(v)
+	r := valueCheck{analysis: a, reader: e, call: &a.Calls[e.result], key: v.key}
+	if v.present {
+		r.past = past
+		return nil, r.explainPresence()
+	}
+	bases, violation := r.identifyWrites(v)
 	if violation != nil {
 		return nil, violation
 	}
 	shown := newBitset(len(a.events))
 	for _, u := range r.updates {
-		r.show(u, shown)
+		r.addToPast(u, shown)
 	}
 	var possible []*write
 	for _, base := range bases {
 		implied := slices.Clone(shown)
-		r.show(base, implied)
+		r.addToPast(base, implied)
 		r.base, r.past = base, slices.Clone(past)
 		r.past.union(implied)
 		if wrong := r.explain(); wrong != nil {
@@ -130,16 +138,16 @@ func (a *analysis) checkView(e *event, v *view, past bitset) (seen bitset, _ *Vi
 		return nil, violation
 	}
 	for _, u := range r.updates {
-		r.confirm(u)
+		r.markApplied(u)
 	}
 	if len(possible) == 1 {
-		r.confirm(possible[0])
+		r.markApplied(possible[0])
 	}
 	return seen, nil
 }
 
-// identify finds the updates in a value, and returns the resets that can be its base. nil stands for the initial state.
-func (r *reading) identify(v *view) (bases []*write, _ *Violation) {
+// identifyWrites finds the updates in a value, and returns the resets that can be its base. nil stands for the initial state.
+func (r *valueCheck) identifyWrites(v *view) (bases []*write, _ *Violation) {
 	var sent []*write
 	for _, w := range r.writes[r.key] {
 		if w.invoked < r.call.Returned && w.event != r.reader {
@@ -163,7 +171,7 @@ func (r *reading) identify(v *view) (bases []*write, _ *Violation) {
 	for _, w := range sent {
 		switch {
 		case !w.isReset():
-		case w.label == v.base && r.expiredBy(w) < r.reader.invoked && r.call.QuorumUp && !r.mayBeRewritten(nil):
+		case w.label == v.base && r.expiredBy(w) < r.reader.invoked && r.call.QuorumUp && !r.mayBeRewritten(w.label, nil):
 			expired = w
 		case w.label == v.base, v.base == "" && r.expiresFrom(w) <= r.call.Returned:
 			bases = append(bases, w)
@@ -180,19 +188,19 @@ func (r *reading) identify(v *view) (bases []*write, _ *Violation) {
 }
 
 // neverWritten returns the violation for a base or an update that no write can have produced.
-func (r *reading) neverWritten(label string) *Violation {
+func (r *valueCheck) neverWritten(label string) *Violation {
 	for i := range r.Calls {
 		c := &r.Calls[i]
 		if c.Invoked < r.call.Returned && r.eventOf[i].writes == nil &&
 			slices.ContainsFunc(c.Changes, func(change Change) bool { return change.Key == r.key && labelOf(&change) == label }) {
-			return r.violation(ruleRejected, "includes the write of %s, which %s", c.Name, map[bool]string{true: "failed", false: "was rejected"}[r.eventOf[i].status == Failed])
+			return r.violation(ruleRejected, "includes the write of %s, whose outcome was %q", c.Name, r.eventOf[i].status)
 		}
 	}
 	return r.violation(ruleWritten, "includes %s, which no earlier request wrote", label)
 }
 
-// show adds a write that the value shows, and its causal past, to a set of events.
-func (r *reading) show(w *write, events bitset) {
+// addToPast adds a write that the value shows, and its causal past, to a set of events.
+func (r *valueCheck) addToPast(w *write, events bitset) {
 	switch {
 	case w == nil:
 	case r.mayBeUncommitted(w):
@@ -203,8 +211,8 @@ func (r *reading) show(w *write, events bitset) {
 	}
 }
 
-// confirm records that a write has taken effect, because the value shows it.
-func (r *reading) confirm(w *write) {
+// markApplied records that a write has taken effect, because the value shows it.
+func (r *valueCheck) markApplied(w *write) {
 	if w == nil || r.mayBeUncommitted(w) {
 		return
 	}
@@ -219,7 +227,7 @@ func (a *analysis) checkConvergence() *Violation {
 	first := make(map[string]read)
 	for i := range a.Calls {
 		c := &a.Calls[i]
-		if !c.Final || c.Status != OK {
+		if !c.Final || c.Status != OK || c.Changes != nil {
 			continue
 		}
 		for _, r := range c.Results {

@@ -97,7 +97,7 @@ func (c *Client) Start(now netsim.Clock, out *netsim.Outbox[shell.Packet]) { c.W
 func (c *Client) Wake(now netsim.Clock, out *netsim.Outbox[shell.Packet]) {
 	if c.pending != nil {
 		out.Send(netsim.NodeID(c.task.node), shell.Packet{Cancel: c.pending.ID}, 0)
-		c.conclude(now.Mono, nil)
+		c.finishAttempt(now.Mono, nil)
 	} else {
 		c.sendNext(now, out)
 	}
@@ -107,7 +107,7 @@ func (c *Client) Wake(now netsim.Clock, out *netsim.Outbox[shell.Packet]) {
 // Receive implements netsim.Node.
 func (c *Client) Receive(now netsim.Clock, _ netsim.NodeID, p shell.Packet, out *netsim.Outbox[shell.Packet]) {
 	if c.pending != nil && p.Response.ID == c.pending.ID {
-		c.conclude(now.Mono, p.Response)
+		c.finishAttempt(now.Mono, p.Response)
 		out.WakeAt(c.wake)
 	}
 }
@@ -122,12 +122,13 @@ func (c *Client) sendNext(now netsim.Clock, out *netsim.Outbox[shell.Packet]) {
 		if c.wake = c.plan[c.todo[0]].At; c.wake > now.Mono {
 			return
 		}
-		c.task, c.todo = c.begin(c.todo[0], now.Mono), c.todo[1:]
+		c.task, c.todo = c.beginTask(c.todo[0], now.Mono), c.todo[1:]
 	}
 	t := c.task
 	call := oracle.Call{
 		Name: t.name, Session: c.session, Invoked: now.Mono.Duration(), Returned: c.log.Phases.End.Duration(), Keys: t.Keys, Changes: t.Changes,
-		ID: t.id, NoQuorum: t.Concern == "1", Majority: t.Concern == "majority" || t.Concern == "all", Final: c.plan[t.operation].At >= c.log.Phases.Settled,
+		ID: t.id, NoQuorum: t.Concern == "1", Majority: t.Concern == "majority" || t.Concern == "all", All: t.Concern == "all",
+		Final: c.plan[t.operation].At >= c.log.Phases.Settled,
 	}
 	// As in package client, a plain write with a random idempotency key needs no quorum until it has to be retried.
 	if t.ID == AutoID && t.id != "" && t.Concern == "" && !t.maybeApplied && isPlainReset(t.Changes) {
@@ -147,15 +148,15 @@ func (c *Client) sendNext(now netsim.Clock, out *netsim.Outbox[shell.Packet]) {
 	out.Send(netsim.NodeID(t.node), shell.Packet{Request: c.pending}, 0)
 }
 
-// begin returns the task for an operation, or nil if the operation is skipped.
-func (c *Client) begin(operation int, now netsim.Time) *task {
+// beginTask returns the task for an operation, or nil if the operation is skipped.
+func (c *Client) beginTask(operation int, now netsim.Time) *task {
 	o := &c.plan[operation]
 	t := &task{
 		Request: o.Request.(Request), operation: operation, name: fmt.Sprintf("%s-%d", ClientName(o.Client), o.Number), node: o.Node,
 		deadline: now + o.Timeout, timeout: o.Timeout / 2, backoff: minBackoff, idExpires: now + c.log.Window/2,
 	}
 	// A client that is behind its plan skips operations, so that it takes part in each phase.
-	if o.At < c.log.Phases.Settled && (now > o.At+Patient || t.deadline > c.log.Phases.Settled-Patient) {
+	if o.At < c.log.Phases.Settled && (now > o.At+LongTimeout || t.deadline > c.log.Phases.Settled-LongTimeout) {
 		return nil
 	}
 	switch original := c.sent[t.ID]; {
@@ -166,7 +167,7 @@ func (c *Client) begin(operation int, now netsim.Time) *task {
 			slices.Reverse(t.Changes)
 		}
 	case t.Kind == Write:
-		if t.Changes = c.complete(t.Changes); t.Changes == nil {
+		if t.Changes = c.fillFromLastSeen(t.Changes); t.Changes == nil {
 			return nil
 		}
 		if original != nil {
@@ -186,8 +187,8 @@ func (c *Client) begin(operation int, now netsim.Time) *task {
 	return t
 }
 
-// complete fills in what changes take from the last known values. It returns nil if one of them is missing.
-func (c *Client) complete(planned []oracle.Change) []oracle.Change {
+// fillFromLastSeen fills in what changes take from the last known values. It returns nil if one of them is missing.
+func (c *Client) fillFromLastSeen(planned []oracle.Change) []oracle.Change {
 	changes := slices.Clone(planned)
 	for i := range changes {
 		change := &changes[i]
@@ -213,8 +214,8 @@ func (c *Client) complete(planned []oracle.Change) []oracle.Change {
 	return changes
 }
 
-// conclude ends the current attempt, and decides whether to retry. response is nil after a timeout.
-func (c *Client) conclude(now netsim.Time, response *shell.Response) {
+// finishAttempt ends the current attempt, and decides whether to retry. response is nil after a timeout.
+func (c *Client) finishAttempt(now netsim.Time, response *shell.Response) {
 	t, op := c.task, c.pending.Op
 	c.pending, c.wake = nil, now+netsim.Microsecond // the oracle needs the next call to begin later
 	if t.Kind == Reshard {
@@ -230,7 +231,7 @@ func (c *Client) conclude(now netsim.Time, response *shell.Response) {
 	switch {
 	case call.Status.Definite():
 		c.token = string(response.Token)
-		c.remember(call)
+		c.rememberValues(call)
 	case call.Status == oracle.Unknown:
 		t.maybeApplied, retry = true, t.Changes == nil || t.id != ""
 	case response.Status == wire.StatusNoMajority && t.ID == AutoID && t.id != "" && !t.maybeApplied && !oracle.NeedsQuorum(t.Changes):
@@ -243,13 +244,13 @@ func (c *Client) conclude(now netsim.Time, response *shell.Response) {
 		return
 	}
 	c.wake, t.backoff = now+t.backoff, min(2*t.backoff, maxBackoff)
-	if response == nil || c.plan[t.operation].Timeout < Patient { // a patient client stays with a node that responds
+	if response == nil || c.plan[t.operation].Timeout < LongTimeout { // with the long timeout, it stays with a node that responds
 		t.node = (t.node + 1) % c.log.Nodes
 	}
 }
 
-// remember updates the last known values from a response.
-func (c *Client) remember(call *oracle.Call) {
+// rememberValues updates the last known values from a response.
+func (c *Client) rememberValues(call *oracle.Call) {
 	for i, r := range call.Results {
 		switch {
 		case call.Changes == nil || call.Status == oracle.Failed || r.Value != "" || call.Changes[i].Action == oracle.Delete:

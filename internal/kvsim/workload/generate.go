@@ -14,8 +14,8 @@ import (
 const (
 	// Clients is the number of clients that use keys. One more client, the operator, sends the reshards.
 	Clients = 5
-	// Patient is the longest timeout of an operation. Liveness is required of the operations that have it.
-	Patient = 4 * netsim.Second
+	// LongTimeout is the longest timeout of an operation. Liveness is required of the operations that have it.
+	LongTimeout = 4 * netsim.Second
 
 	maxTTL = 3 // seconds
 )
@@ -47,14 +47,14 @@ type generator struct {
 // Generate returns the operations for a seed, sorted by client and then by time.
 func Generate(seed netsim.Seed, shape Shape) []lab.Operation {
 	g := generator{Stream: seed.Stream("workload"), Shape: shape, puts: make(map[string]int), additions: make(map[string]int)}
-	g.reads, g.resets, g.conditions, g.transactions = g.percent(25, 45), g.percent(10, 30, 70), g.percent(0, 20, 50), g.percent(0, 15, 40)
-	g.ids, g.concerns, g.expiries, g.resends = g.percent(10, 50, 90), g.percent(0, 30, 70), g.percent(0, 0, 20), g.percent(0, 30)
+	g.reads, g.resets, g.conditions, g.transactions = g.drawPercentage(25, 45), g.drawPercentage(10, 30, 70), g.drawPercentage(0, 20, 50), g.drawPercentage(0, 15, 40)
+	g.ids, g.concerns, g.expiries, g.resends = g.drawPercentage(10, 50, 90), g.drawPercentage(0, 30, 70), g.drawPercentage(0, 0, 20), g.drawPercentage(0, 30)
 	g.reverses = g.Below(4) == 0
 	favorites := []string{pick(&g, Keys()...), pick(&g, "n0", "n1", "s0")}
 	for start := shape.From; start+shape.Round <= shape.To; start += shape.Round {
 		// Later writes hide mistakes, so the last round is the most revealing one.
 		if last := start+2*shape.Round > shape.To; last || g.Below(4) == 0 {
-			g.contend(pick(&g, Keys()[1:]...), start)
+			g.addContendedRound(pick(&g, Keys()[1:]...), start)
 			continue
 		}
 		// In a round, the clients use mostly one key. They start either together or at any time.
@@ -65,20 +65,20 @@ func Generate(seed netsim.Seed, shape Shape) []lab.Operation {
 				if g.Below(3) == 0 {
 					node = int(g.Below(uint64(shape.Nodes)))
 				}
-				timeout := pick(&g, g.Between(50*netsim.Millisecond, netsim.Second), g.Between(netsim.Second, Patient), Patient)
-				g.operate(lab.Operation{Client: client, At: at, Node: node, Timeout: timeout}, key, g.Below(16) == 0)
+				timeout := pick(&g, g.Between(50*netsim.Millisecond, netsim.Second), g.Between(netsim.Second, LongTimeout), LongTimeout)
+				g.addOperation(lab.Operation{Client: client, At: at, Node: node, Timeout: timeout}, key, g.Below(16) == 0)
 				at += g.Between(0, 10*netsim.Millisecond)
 			}
 		}
 	}
 	for client := range Clients {
 		for range 3 {
-			g.operate(lab.Operation{Client: client, At: shape.Probe, Node: int(g.Below(uint64(shape.Nodes))), Timeout: Patient}, pick(&g, Keys()...), true)
+			g.addOperation(lab.Operation{Client: client, At: shape.Probe, Node: int(g.Below(uint64(shape.Nodes))), Timeout: LongTimeout}, pick(&g, Keys()...), true)
 		}
 	}
 	if shape.Nodes >= 4 && g.Below(3) == 0 {
 		for _, from := range []netsim.Time{shape.From, (shape.From + shape.To) / 2} {
-			o := lab.Operation{Client: Clients, At: from + g.Between(0, 4*shape.Round), Node: int(g.Below(uint64(shape.Nodes))), Timeout: Patient}
+			o := lab.Operation{Client: Clients, At: from + g.Between(0, 4*shape.Round), Node: int(g.Below(uint64(shape.Nodes))), Timeout: LongTimeout}
 			g.add(o, Request{Kind: Reshard, Shards: 1 + int(g.Below(uint64(shape.Nodes/2)))})
 		}
 	}
@@ -87,7 +87,7 @@ func Generate(seed netsim.Seed, shape Shape) []lab.Operation {
 
 func pick[T any](g *generator, choices ...T) T { return choices[g.Below(uint64(len(choices)))] }
 
-func (g *generator) percent(choices ...uint32) netsim.Ratio {
+func (g *generator) drawPercentage(choices ...uint32) netsim.Ratio {
 	return netsim.Ratio{Num: pick(g, choices...), Den: 100}
 }
 
@@ -101,27 +101,27 @@ func (g *generator) nextName(client int) string {
 	return fmt.Sprintf("%s-%d", ClientName(client), len(g.plan[client]))
 }
 
-// contend adds a round in which one client resets a key with a plain write, while the others send commands for it.
-func (g *generator) contend(key string, start netsim.Time) {
+// addContendedRound adds a round in which one client resets a key with a plain write, while the others send commands for it.
+func (g *generator) addContendedRound(key string, start netsim.Time) {
 	defer func(resets, conditions netsim.Ratio) { g.resets, g.conditions = resets, conditions }(g.resets, g.conditions)
 	// A command on another key comes first, so that a fault at the start of the round hits an active leader.
-	first := lab.Operation{At: start - 150*netsim.Millisecond, Node: int(g.Below(uint64(g.Nodes))), Timeout: Patient / 8}
-	g.add(first, Request{Kind: Write, Changes: []oracle.Change{g.change(g.severalKeys(key)[1], g.nextName(0), false)}, ID: g.nextName(0)})
-	conditions, writer, spread := g.percent(0, 100), int(g.Below(Clients)), pick(g, 40*netsim.Millisecond, 200*netsim.Millisecond)
+	first := lab.Operation{At: start - 150*netsim.Millisecond, Node: int(g.Below(uint64(g.Nodes))), Timeout: LongTimeout / 8}
+	g.add(first, Request{Kind: Write, Changes: []oracle.Change{g.drawChange(g.severalKeys(key)[1], g.nextName(0), false)}, ID: g.nextName(0)})
+	conditions, writer, spread := g.drawPercentage(0, 100), int(g.Below(Clients)), pick(g, 40*netsim.Millisecond, 200*netsim.Millisecond)
 	for client := range Clients {
-		o := lab.Operation{Client: client, At: start + g.Between(0, spread), Node: int(g.Below(uint64(g.Nodes))), Timeout: Patient * 3 / 4}
+		o := lab.Operation{Client: client, At: start + g.Between(0, spread), Node: int(g.Below(uint64(g.Nodes))), Timeout: LongTimeout * 3 / 4}
 		write := func(id, concern string) {
-			g.add(o, Request{Kind: Write, Changes: []oracle.Change{g.change(key, g.nextName(client), false)}, ID: id, Concern: concern})
+			g.add(o, Request{Kind: Write, Changes: []oracle.Change{g.drawChange(key, g.nextName(client), false)}, ID: id, Concern: concern})
 		}
 		if client != writer && g.Below(3) == 0 {
 			continue
 		}
-		g.resets, g.conditions = g.percent(0), conditions
+		g.resets, g.conditions = g.drawPercentage(0), conditions
 		if client != writer || conditions.Num == 0 {
 			write(AutoID, "")
 		}
 		if client == writer {
-			g.resets, g.conditions = g.percent(100), g.percent(0)
+			g.resets, g.conditions = g.drawPercentage(100), g.drawPercentage(0)
 			write("", pick(g, "", "majority", "majority"))
 		} else if g.Below(2) == 0 {
 			write(AutoID, "")
@@ -130,8 +130,8 @@ func (g *generator) contend(key string, start netsim.Time) {
 	}
 }
 
-// operate adds a read or a write that includes key.
-func (g *generator) operate(o lab.Operation, key string, fresh bool) {
+// addOperation adds a read or a write that includes key.
+func (g *generator) addOperation(o lab.Operation, key string, fresh bool) {
 	if g.Chance(g.reads) {
 		r := pick(g, Request{Kind: Read, Keys: []string{key}}, Request{Kind: Read, Keys: []string{key}}, Request{Kind: Read, Keys: g.severalKeys(key)}, Request{Kind: List})
 		slices.Sort(r.Keys)
@@ -144,7 +144,7 @@ func (g *generator) operate(o lab.Operation, key string, fresh bool) {
 		keys = g.severalKeys(key)
 	}
 	for i, key := range keys {
-		r.Changes = append(r.Changes, g.change(key, name, i > 0))
+		r.Changes = append(r.Changes, g.drawChange(key, name, i > 0))
 	}
 	if g.Chance(g.concerns) {
 		r.Concern = pick(g, "majority", "majority", "all")
@@ -160,7 +160,7 @@ func (g *generator) operate(o lab.Operation, key string, fresh bool) {
 	}
 	o.Node = int(g.Below(uint64(g.Nodes)))
 	if len(keys) == 1 && g.Below(4) == 0 { // the same idempotency key with another change
-		g.add(o, Request{Kind: Write, ID: name, Changes: []oracle.Change{g.change(key, g.nextName(o.Client), false)}, Fresh: fresh})
+		g.add(o, Request{Kind: Write, ID: name, Changes: []oracle.Change{g.drawChange(key, g.nextName(o.Client), false)}, Fresh: fresh})
 	} else {
 		g.add(o, Request{Kind: Resend, ID: name, Reversed: g.reverses && len(keys) > 1, Fresh: fresh || g.Below(4) == 0})
 	}
@@ -177,8 +177,8 @@ func (g *generator) severalKeys(key string) []string {
 	return keys
 }
 
-// change returns a change of a key, for the operation with the given name. If optional is true, it may be a mere check.
-func (g *generator) change(key, name string, optional bool) oracle.Change {
+// drawChange returns a change of a key, for the operation with the given name. If optional is true, it may be a mere check.
+func (g *generator) drawChange(key, name string, optional bool) oracle.Change {
 	c, ttl := oracle.Change{Key: key}, time.Duration(1+g.Below(maxTTL))*time.Second
 	if key[0] == 'l' {
 		guard := oracle.Change{Key: key, If: oracle.IfLease}

@@ -79,7 +79,7 @@ func (r Request) Text() (request, flags string) {
 	return strings.Join(words, " "), strings.Join(options, " ")
 }
 
-// FormatChanges formats changes as in a capsule.
+// FormatChanges formats changes in the syntax that Parse reads.
 func FormatChanges(changes []oracle.Change) string {
 	var words []string
 	for i, c := range changes {
@@ -204,6 +204,8 @@ func (r *Request) validate() error {
 		return fmt.Errorf("unknown key %q (known: %s)", keys[unknown], strings.Join(Keys(), ", "))
 	case r.Kind == Read && len(keys) == 0:
 		return errors.New("read needs at least one key")
+	case r.Kind != Write && (r.Concern != "" || r.ID != "" && r.Kind != Resend), r.Reversed && r.Kind != Resend:
+		return fmt.Errorf("the option id, w or reversed does not apply to %s", r.Kind)
 	case r.Kind == Resend && (r.ID == "" || r.ID == AutoID):
 		return errors.New("resend needs the option id=NAME of an earlier write")
 	case r.Concern == "1" && (oracle.NeedsQuorum(r.Changes) || r.ID != ""):

@@ -75,6 +75,7 @@ func TestParseErrors(t *testing.T) {
 		`write l0 acquire "a" ttl=99`:   "unexpected",
 		"write n0 delete if-absent|w=1": "w=1",
 		"write n0 delete|w=2":           "unknown option",
+		"read n0|id=x":                  "does not apply",
 		"resend":                        "id=NAME",
 		"reshard 0":                     "positive",
 	} {
