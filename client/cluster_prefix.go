@@ -16,32 +16,34 @@ type clusterPrefix struct {
 // clusterPrefixLen is the number of leading characters that encode a token's format version and cluster id.
 const clusterPrefixLen = 12
 
-func prefixOf(token string) string { return token[:min(clusterPrefixLen, len(token))] }
+// clusterPrefixOf returns the leading characters of token, which identify the cluster that issued it.
+func clusterPrefixOf(token string) string { return token[:min(clusterPrefixLen, len(token))] }
 
-// firstCluster returns the tokens that come from the same cluster as the first one.
-func firstCluster(tokens []string) []string {
-	return slices.DeleteFunc(slices.Clone(tokens), func(token string) bool { return prefixOf(token) != prefixOf(tokens[0]) })
+// tokensOfFirstCluster returns the tokens that come from the same cluster as the first one.
+func tokensOfFirstCluster(tokens []string) []string {
+	return slices.DeleteFunc(slices.Clone(tokens), func(token string) bool { return clusterPrefixOf(token) != clusterPrefixOf(tokens[0]) })
 }
 
-func (b *clusterPrefix) learn(token string) {
+// setFromToken stores the prefix of a token that the cluster has returned.
+func (b *clusterPrefix) setFromToken(token string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.text = prefixOf(token)
+	b.text = clusterPrefixOf(token)
 }
 
-// forget clears the prefix if token has it, and reports whether it was cleared.
-func (b *clusterPrefix) forget(token string) bool {
+// clearIfMatches clears the prefix if token has it, and reports whether it was cleared.
+func (b *clusterPrefix) clearIfMatches(token string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.text != prefixOf(token) {
+	if b.text != clusterPrefixOf(token) {
 		return false
 	}
 	b.text = ""
 	return true
 }
 
-// filter returns the tokens that may belong to the cluster. It modifies its argument.
-func (b *clusterPrefix) filter(tokens []string) []string {
+// filterTokens returns the tokens that may belong to the cluster. It modifies its argument.
+func (b *clusterPrefix) filterTokens(tokens []string) []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return slices.DeleteFunc(tokens, func(token string) bool { return !strings.HasPrefix(token, b.text) })

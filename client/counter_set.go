@@ -11,9 +11,9 @@ import (
 // current value of the counter. Other additions proceed without a quorum: during a partition both sides accept them,
 // each side returns its own sum, and no addition is lost.
 func (s *Store) Add(ctx context.Context, key string, n int64, options ...Option) (sum int64, err error) {
-	a, err := s.write(ctx, newKeyWrite(change{key: key, Add: &n}, options))
-	if failed, _ := unmetKey(err); err == nil || failed == key && a != nil {
-		sum = countOf(a.Value)
+	a, err := s.sendWrite(ctx, newSingleKeyWrite(keyChange{key: key, Add: &n}, options))
+	if failed, _ := keyOfFailedCondition(err); err == nil || failed == key && a != nil {
+		sum = parseCounter(a.Value)
 	}
 	return sum, err
 }
@@ -28,13 +28,13 @@ func (s *Store) Add(ctx context.Context, key string, n int64, options ...Option)
 // Every change stores the whole set, so limit sets to a few thousand elements. Use [Store.Write] to change many
 // elements at once.
 func (s *Store) Insert(ctx context.Context, key string, element any, options ...Option) error {
-	_, err := s.write(ctx, newKeyWrite(insertChange(key, element), options))
+	_, err := s.sendWrite(ctx, newSingleKeyWrite(insertChange(key, element), options))
 	return err
 }
 
 // Remove removes an element from a set, if it is present. A concurrent insertion of the same element wins over the
 // removal.
 func (s *Store) Remove(ctx context.Context, key string, element any, options ...Option) error {
-	_, err := s.write(ctx, newKeyWrite(removeChange(key, element), options))
+	_, err := s.sendWrite(ctx, newSingleKeyWrite(removeChange(key, element), options))
 	return err
 }

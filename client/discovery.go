@@ -13,17 +13,18 @@ import (
 
 const nodesPath = "/sequitur/nodes"
 
-// status is a node's description of its cluster. Nodes of the first release report Members instead of Nodes, and only
-// to clients with the observe permission.
-type status struct {
+// clusterStatus is a node's description of its cluster. Nodes of the first release report Members instead of Nodes, and
+// only to clients with the observe permission.
+type clusterStatus struct {
 	Address string
 	Cluster string
-	Nodes   []member
-	Members []member
+	Nodes   []clusterMember
+	Members []clusterMember
 	Window  float64 `json:"repeat-window-seconds"` // 0 if the node ignores idempotency keys
 }
 
-type member struct {
+// clusterMember is one node as listed in a clusterStatus.
+type clusterMember struct {
 	Address string
 	Shard   string `json:"shard-id"`
 	Up      bool
@@ -31,15 +32,15 @@ type member struct {
 
 // discoverIfDue starts member discovery in the background if it is due.
 func (s *Store) discoverIfDue() {
-	if s.nodes.claimDiscovery() {
-		s.discovery.Go(s.discover)
+	if s.nodes.tryStartDiscovery() {
+		s.discovery.Go(s.discoverMembers)
 	}
 }
 
-// discover finds the members of the cluster and measures their latency. A node from the Config stays in use even if
-// it returns no status.
-func (s *Store) discover() {
-	known := s.nodes.order(-1)
+// discoverMembers asks the known nodes for the members of the cluster, and measures the latency of each. A node that is
+// listed in the Config stays in use even if it returns no status.
+func (s *Store) discoverMembers() {
+	known := s.nodes.byPreference(-1)
 	found := s.fetchStatuses(known)
 	var cluster, firstNode string
 	members, reached := map[string]string{}, map[string]bool{} // members maps an address to its shard
@@ -50,9 +51,9 @@ func (s *Store) discover() {
 		case st == nil:
 			continue
 		case cluster == "":
-			cluster, firstNode = st.Cluster, n.base
+			cluster, firstNode = st.Cluster, n.baseURL
 		case st.Cluster != cluster:
-			s.nodes.setConfigError(fmt.Sprintf("%s and %s belong to different clusters; list only the nodes of one cluster", firstNode, n.base))
+			s.nodes.setConfigError(fmt.Sprintf("%s and %s belong to different clusters; list only the nodes of one cluster", firstNode, n.baseURL))
 			return
 		}
 		reached[st.Address] = true
@@ -61,25 +62,25 @@ func (s *Store) discover() {
 		if found[i] == nil {
 			continue
 		}
-		scheme, _, _ := strings.Cut(n.base, "://")
+		scheme, _, _ := strings.Cut(n.baseURL, "://")
 		for _, m := range found[i].Nodes {
 			if _, twice := members[m.Address]; !twice && !reached[m.Address] {
-				others = append(others, &node{base: scheme + "://" + m.Address, rank: rand.Uint32()})
+				others = append(others, &node{baseURL: scheme + "://" + m.Address, rank: rand.Uint32()})
 			}
 			members[m.Address] = m.Shard
 		}
 	}
 	for i, st := range s.fetchStatuses(others) {
-		if st != nil && st.Cluster == cluster { // the address may lead to another cluster
+		if st != nil && st.Cluster == cluster { // from this client, the address may reach a node of another cluster
 			known, found = append(known, others[i]), append(found, st)
 		}
 	}
-	s.nodes.update(known, found, members)
+	s.nodes.applyDiscovery(known, found, members)
 }
 
 // fetchStatuses fetches the status of all nodes concurrently. The element for a node that returns no status is nil.
-func (s *Store) fetchStatuses(nodes []*node) []*status {
-	found := make([]*status, len(nodes))
+func (s *Store) fetchStatuses(nodes []*node) []*clusterStatus {
+	found := make([]*clusterStatus, len(nodes))
 	var wg sync.WaitGroup
 	for i, n := range nodes {
 		wg.Go(func() {
@@ -97,25 +98,25 @@ func (s *Store) fetchStatuses(nodes []*node) []*status {
 }
 
 // fetchStatus fetches the status of n from path. It returns nil, nil if n responds without a status.
-func (s *Store) fetchStatus(ctx context.Context, n *node, path string) (st *status, err error) {
+func (s *Store) fetchStatus(ctx context.Context, n *node, path string) (st *clusterStatus, err error) {
 	ctx, cancel := context.WithTimeout(ctx, discoveryTimeout)
 	defer cancel()
-	response, err := s.send(ctx, http.MethodGet, n.base+path, nil, nil)
+	response, err := s.sendHTTP(ctx, http.MethodGet, n.baseURL+path, nil, nil)
 	if err != nil {
 		return nil, err
 	}
 	defer response.Body.Close()
 	s.nodes.recordContact(n, response.Header)
-	st = new(status)
+	st = new(clusterStatus)
 	if response.StatusCode == http.StatusOK {
 		if err := json.NewDecoder(response.Body).Decode(st); err != nil && ctx.Err() != nil {
 			return nil, err
 		} else if err != nil {
-			st = new(status)
+			st = new(clusterStatus)
 		}
 	}
 	if path == nodesPath && response.StatusCode < http.StatusInternalServerError {
-		s.nodes.recordWindow(n, time.Duration(st.Window*float64(time.Second)), st.Cluster != "" && st.Window == 0)
+		s.nodes.recordIdempotencyWindow(n, time.Duration(st.Window*float64(time.Second)), st.Cluster != "" && st.Window == 0)
 	}
 	if st.Cluster == "" {
 		return nil, nil

@@ -18,7 +18,7 @@
 // [CookieHandler] keeps the session in a browser's cookies. For other channels, such as a message queue, send the
 // result of [Seen] with the message, and pass it to WithSession in the receiver.
 //
-// A session stays small however many calls run concurrently: the client drops tokens that others cover, and asks a
+// A session stays small however many calls run concurrently: the client drops redundant tokens, and asks a
 // node to merge the rest.
 //
 // # Discovery and failover
@@ -58,20 +58,20 @@
 //
 // # Reading order
 //
-//	store.go, errors.go        Config and New; Error and its codes
-//	keys.go, option.go         Get, Put and Delete; write options
-//	counter_set.go             Add, Insert and Remove
-//	part.go, write.go          the change to one key; Write, and the encoding of all writes
-//	update.go, transact.go     Update; Read and Transact
-//	lease.go                   acquiring, renewing and releasing leases
-//	list.go, batch.go          Keys, Entries, Snapshot and ETags; PutAll and GetAll
-//	call.go, request.go        retries, failover and hedged reads; a single HTTP request
-//	idempotency.go             when an idempotency key is sent, reused or dropped
-//	nodes.go, discovery.go     node preference, hedging delay and write deadlines; member discovery
-//	session.go, token.go       the tokens of a session; pruning redundant tokens
-//	compact.go                 merging the remaining tokens on a node
-//	cluster_prefix.go          filtering out the tokens of other clusters
-//	middleware.go              Handler, CookieHandler and Transport
-//	watch.go, stream.go        Watch, its age and failover; parsing the event stream, and its timeouts
-//	deprecated.go              older names
+//	store.go, errors.go                  Config and New; Error and its codes
+//	get_put_delete.go, write_options.go  Get, Put and Delete; write options
+//	counter_set.go                       Add, Insert and Remove
+//	write_parts.go, write.go             the change to one key; Write, and the encoding of all writes
+//	update.go, transact.go               Update; Read and Transact
+//	lease.go                             acquiring, renewing and releasing leases
+//	list.go, batch.go                    Keys, Entries, Snapshot and ETags; PutAll and GetAll
+//	failover.go, http_request.go         retries, failover and hedged reads; a single HTTP request
+//	idempotency.go                       when an idempotency key is sent, reused or dropped
+//	node_selection.go, discovery.go      node preference, hedging delay and write deadlines; member discovery
+//	session.go, token_prune.go           the tokens of a session; pruning redundant tokens
+//	token_merge.go                       merging the remaining tokens on a node
+//	cluster_prefix.go                    filtering out the tokens of other clusters
+//	session_middleware.go                Handler, CookieHandler and Transport
+//	watch.go, watch_stream.go            Watch and its failover; reading the event stream
+//	deprecated.go                        older names
 package client

@@ -11,31 +11,32 @@ import (
 // unknown outcome can therefore be retried, but only at nodes that have reported how long they keep idempotency keys.
 // Older releases ignore the header.
 
-// idHeader is deliberately not in canonical form. Otherwise net/http would retry the request itself, and hide that an
-// attempt may have been applied.
-const idHeader = "idempotency-key"
+// idempotencyKeyHeader is deliberately not in canonical form. Otherwise net/http would retry the request itself, and
+// hide that an attempt may have been applied.
+const idempotencyKeyHeader = "idempotency-key"
 
 const (
-	singleReplicaWindow = time.Minute      // the longest that the idempotency key of a write with w=1 is kept
-	quorumLossTimeout   = 10 * time.Second // a quorum missing for this long is not just an election or a reshard
-	mixedVersionPeriod  = 5 * time.Second  // how long writes omit idempotency keys after an old member was reported
+	singleReplicaWindow = time.Minute      // how long, at most, nodes keep the idempotency key of a write with w=1
+	quorumLossTimeout   = 10 * time.Second // retries stop after this long without a quorum; elections take less
+	mixedVersionPeriod  = 5 * time.Second  // how long writes omit idempotency keys after a node reports an old release
 )
 
-// idMode is the source of a write's idempotency key.
-type idMode uint8
+// idempotencyKeySource says whether a write's idempotency key is generated at random, supplied by the caller, or
+// omitted.
+type idempotencyKeySource uint8
 
 const (
-	randomID idMode = iota
-	callerID
-	noID
+	randomIdempotencyKey idempotencyKeySource = iota
+	callerIdempotencyKey
+	noIdempotencyKey
 )
 
-// attempt describes how a write is sent to one node.
-type attempt struct {
+// writeAttempt describes how a write is sent to one node.
+type writeAttempt struct {
 	id            string        // the idempotency key; "" if none
 	requireID     bool          // skip nodes that would ignore the idempotency key
 	singleReplica bool          // send w=1, so that the write needs no quorum despite its idempotency key
-	window        time.Duration // how long the idempotency key is kept; set by adapt
+	window        time.Duration // how long the idempotency key is kept; set by adaptToNode
 }
 
 // retryState tracks the attempts of one write.
@@ -49,36 +50,40 @@ type retryState struct {
 	missedQuorum  bool      // the current round has found no quorum
 }
 
+// newRetryState returns the retry state for the first attempt of r. It generates a random idempotency key if r should
+// have one.
 func (s *Store) newRetryState(r *request) retryState {
-	if r.writes() && r.idMode == randomID && (r.needsRelease040() || !s.nodes.hasMixedVersions()) {
+	if r.isWrite() && r.idSource == randomIdempotencyKey && (r.isUnsupportedByOldNodes() || !s.nodes.hasMixedVersions()) {
 		return retryState{id: rand.Text()}
 	}
 	return retryState{id: r.id}
 }
 
-// needsRelease040 reports whether r is a kind of request that releases before 0.4.0 do not support.
-func (r *request) needsRelease040() bool { return r.method == http.MethodPost }
+// isUnsupportedByOldNodes reports whether r is a kind of request that releases before 0.4.0 do not support.
+func (r *request) isUnsupportedByOldNodes() bool { return r.method == http.MethodPost }
 
-// nextAttempt returns how to send the next attempt. A plain write needs no quorum until it has to be retried. A write
-// with the caller's idempotency key may be a retry from its first attempt on.
-func (c *callState) nextAttempt() attempt {
+// nextAttempt returns the parameters for the next attempt of a write. An unconditional Put or Delete is sent with w=1,
+// and so needs no quorum, until an attempt has had an unknown outcome. That does not apply if the caller supplied the
+// idempotency key, because even the first attempt may then repeat an earlier call.
+func (c *callState) nextAttempt() writeAttempt {
 	r := c.request
-	return attempt{
-		id: c.id, requireID: r.idMode == callerID || c.maybeApplied && !r.repeatable,
-		singleReplica: !r.needsRelease040() && !r.needsQuorum && r.replicas == "" && r.idMode == randomID && !c.maybeApplied,
+	return writeAttempt{
+		id: c.id, requireID: r.idSource == callerIdempotencyKey || c.maybeApplied && !r.repeatable,
+		singleReplica: !r.isUnsupportedByOldNodes() && !r.needsQuorum && r.replicas == "" && r.idSource == randomIdempotencyKey && !c.maybeApplied,
 	}
 }
 
-// adapt adjusts the attempt to the window and release that its node has reported. It returns the reason why the node
-// must be skipped, or "" if the node can be used.
-func (a *attempt) adapt(r *request, window time.Duration, oldRelease bool) string {
+// adaptToNode adjusts the attempt to what its node supports. window is how long the node keeps idempotency keys, and
+// oldRelease is true if the node predates 0.4.0. It returns the reason why the node must be skipped, or "" if the node
+// can be used.
+func (a *writeAttempt) adaptToNode(r *request, window time.Duration, oldRelease bool) string {
 	switch {
-	case oldRelease && (a.requireID || r.needsRelease040()):
+	case oldRelease && (a.requireID || r.isUnsupportedByOldNodes()):
 		return "the node runs a release before 0.4.0, which does not support this write; upgrade the node"
 	case window == 0 && a.requireID:
 		return "the node reports no repeat window for idempotency keys; check that /sequitur/nodes is reachable"
 	case window == 0 || a.id == "":
-		*a = attempt{}
+		*a = writeAttempt{}
 	case a.singleReplica:
 		a.window = min(window, singleReplicaWindow)
 	default:
@@ -87,8 +92,8 @@ func (a *attempt) adapt(r *request, window time.Duration, oldRelease bool) strin
 	return ""
 }
 
-// recordUnknown records an attempt with an unknown outcome and reports whether the write may be retried.
-func (c *callState) recordUnknown(ctx context.Context, o *outcome) bool {
+// recordUnknownOutcome records an attempt with an unknown outcome and reports whether the write may be retried.
+func (c *callState) recordUnknownOutcome(ctx context.Context, o *attemptOutcome) bool {
 	settled := time.Now().Add(time.Second) // a node applies a write within a second of its response, or never
 	if o.isUnresponsive() {                // the request may still be in transit
 		settled = o.sent.Add(maxWriteDelay + time.Second)
@@ -97,24 +102,26 @@ func (c *callState) recordUnknown(ctx context.Context, o *outcome) bool {
 		c.settledAt = settled
 	}
 	if limit := o.sent.Add(o.window / 2); o.id != "" && (c.retryDeadline.IsZero() || limit.Before(c.retryDeadline)) {
-		c.retryDeadline = limit // the other half allows for clock skew and for a retry that waits in the cluster
+		c.retryDeadline = limit // half of the window is a margin for clock skew and for delays in the cluster
 	}
 	if c.maybeApplied = true; o.id == "" {
 		c.id, c.retryDeadline = "", time.Time{}
 	}
-	if o.id == "" || o.singleReplica { // the cluster could not detect the duplicate in time
-		c.waitSettled(ctx)
+	if o.id == "" || o.singleReplica { // the cluster might not recognize an immediate retry as a duplicate
+		c.waitForEarlierAttempts(ctx)
 	}
 	return o.id != "" || c.request.repeatable
 }
 
-// waitSettled waits until every attempt so far has been applied or can no longer be, so that none can overwrite a
-// later write.
-func (c *callState) waitSettled(ctx context.Context) { sleep(ctx, time.Until(c.settledAt)) }
+// waitForEarlierAttempts waits until every attempt so far has been applied or can no longer be, so that none can
+// overwrite a later write.
+func (c *callState) waitForEarlierAttempts(ctx context.Context) {
+	sleepContext(ctx, time.Until(c.settledAt))
+}
 
-// retryWithoutID reports whether a rejected write should be resent to the same node without its idempotency key,
-// because the idempotency key was the only obstacle.
-func (c *callState) retryWithoutID(ctx context.Context, o *outcome) bool {
+// prepareRetryWithoutIdempotencyKey handles a write that a node rejected only because it could not honor the
+// idempotency key. If it is safe, it drops the key and returns true, and the caller resends the write to the same node.
+func (c *callState) prepareRetryWithoutIdempotencyKey(ctx context.Context, o *attemptOutcome) bool {
 	if o.id == "" || o.response == nil || o.err.Code != Unavailable {
 		return false
 	}
@@ -127,21 +134,22 @@ func (c *callState) retryWithoutID(ctx context.Context, o *outcome) bool {
 			c.noQuorumSince = time.Now()
 		}
 	}
-	return (needs == "quorum" && !r.needsQuorum || needs == "release" && !r.needsRelease040()) && c.tryDropID(ctx)
+	return (needs == "quorum" && !r.needsQuorum || needs == "release" && !r.isUnsupportedByOldNodes()) && c.tryDropIdempotencyKey(ctx)
 }
 
-// tryDropID drops the idempotency key if that is safe, and reports whether it did.
-func (c *callState) tryDropID(ctx context.Context) bool {
-	if c.request.idMode == callerID || c.maybeApplied && !c.request.repeatable {
+// tryDropIdempotencyKey drops the idempotency key if that is safe, and reports whether it did.
+func (c *callState) tryDropIdempotencyKey(ctx context.Context) bool {
+	if c.request.idSource == callerIdempotencyKey || c.maybeApplied && !c.request.repeatable {
 		return false
 	}
 	c.id, c.retryDeadline = "", time.Time{}
-	c.waitSettled(ctx)
+	c.waitForEarlierAttempts(ctx)
 	return true
 }
 
-// resetRound prepares for a new round. It clears noQuorumSince unless the previous round also found no quorum.
-func (o *retryState) resetRound() {
+// resetQuorumTracking is called before each round of attempts. It clears noQuorumSince unless the previous round also
+// found no quorum.
+func (o *retryState) resetQuorumTracking() {
 	if !o.missedQuorum {
 		o.noQuorumSince = time.Time{}
 	}
@@ -151,7 +159,7 @@ func (o *retryState) resetRound() {
 // giveUpReason returns why a write that may have been applied cannot be retried any longer, or "" if it can.
 func (c *callState) giveUpReason(ctx context.Context) string {
 	switch {
-	case !c.retryDeadline.IsZero() && !time.Now().Before(c.retryDeadline) && !c.tryDropID(ctx):
+	case !c.retryDeadline.IsZero() && !time.Now().Before(c.retryDeadline) && !c.tryDropIdempotencyKey(ctx):
 		return "stopped retrying because the idempotency key may have expired"
 	case c.missedQuorum && c.tried == len(c.nodes) && time.Since(c.noQuorumSince) >= quorumLossTimeout && !c.request.repeatable:
 		return "stopped retrying because no quorum is available to determine the outcome"
@@ -159,17 +167,18 @@ func (c *callState) giveUpReason(ctx context.Context) string {
 	return ""
 }
 
-// isFinal reports whether a failure is the result of the whole write rather than of one attempt.
-func (c *callState) isFinal(o *outcome) bool {
+// isFinalFailure reports whether a failure is the result of the whole write rather than of one attempt.
+func (c *callState) isFinalFailure(o *attemptOutcome) bool {
 	if !c.maybeApplied || o.err.Code == TookEffect {
 		return true
 	}
 	return o.id != "" && o.response != nil && (o.err.Code == NotMet || o.response.status == http.StatusConflict)
 }
 
-// unknownError waits for the attempts to settle and returns the error of a write that may have been applied.
-func (c *callState) unknownError(ctx context.Context, reason string) error {
-	c.waitSettled(ctx)
+// unknownOutcomeError returns the error of a write that may have been applied. It first waits until no earlier attempt
+// can still take effect.
+func (c *callState) unknownOutcomeError(ctx context.Context, reason string) error {
+	c.waitForEarlierAttempts(ctx)
 	err := *c.lastErr
 	if reason != "" {
 		err.Reason += "; " + reason
@@ -177,8 +186,8 @@ func (c *callState) unknownError(ctx context.Context, reason string) error {
 	return &err
 }
 
-// sleep waits for d or until ctx ends, and reports whether ctx is still active.
-func sleep(ctx context.Context, d time.Duration) bool {
+// sleepContext waits for d or until ctx ends, and reports whether ctx is still active.
+func sleepContext(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():
 	case <-time.After(d):

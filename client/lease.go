@@ -43,19 +43,19 @@ type Lease struct {
 // The parts are written in the same transaction as the lease. For example, with Check(job, IfExists()) the lease is
 // acquired only if the job still exists.
 func (s *Store) TryAcquire(ctx context.Context, key string, holder any, ttl time.Duration, parts ...Part) (*Lease, error) {
-	take := change{key: key}.with([]Option{TTL(ttl)})
-	take.Holder = take.encode(json.Marshal, holder)
+	take := keyChange{key: key}.withOptions([]Option{TTL(ttl)})
+	take.Holder = take.encodeOrRecordError(json.Marshal, holder)
 	w := newWrite(append([]Part{take}, parts...))
-	if w.rejectCallerID("acquiring a lease"); ttl <= 0 {
-		w.reject(key, fmt.Sprintf("the ttl of a lease must be positive, got %v", ttl))
+	if w.rejectCallerIdempotencyKey("acquiring a lease"); ttl <= 0 {
+		w.markInvalid(key, fmt.Sprintf("the ttl of a lease must be positive, got %v", ttl))
 	}
 	begin := time.Now() // the cluster starts the ttl later, so this is conservative
-	a, err := s.write(ctx, w)
+	a, err := s.sendWrite(ctx, w)
 	if err != nil {
 		return nil, err
 	}
 	var taken struct{ Number int64 }
-	if err := decode(key, a.Value, &taken); err != nil {
+	if err := decodeValue(key, a.Value, &taken); err != nil {
 		return nil, err
 	}
 	l := &Lease{store: s, key: key, value: a.Value, number: taken.Number, ttl: (ttl + time.Second - 1).Truncate(time.Second)}
@@ -75,25 +75,26 @@ func (s *Store) TryAcquire(ctx context.Context, key string, holder any, ttl time
 func (s *Store) Acquire(ctx context.Context, key string, holder any, ttl time.Duration, parts ...Part) (*Lease, error) {
 	for {
 		l, err := s.TryAcquire(ctx, key, holder, ttl, parts...)
-		failed, _ := unmetKey(err)
+		failed, _ := keyOfFailedCondition(err)
 		again := errors.Is(err, NotMet) && failed == key || errors.Is(err, Unavailable) ||
-			errors.Is(err, Unknown) && len(parts) == 0 // a lease acquired unknowingly just expires
+			errors.Is(err, Unknown) && len(parts) == 0 // if the lease was acquired after all, it simply expires
 		if !again || ctx.Err() != nil {
 			return l, err
 		}
 		for pause, held := minBackoff, true; held; pause = min(2*pause, maxBackoff/2) {
-			sleep(ctx, pause/2+rand.N(pause/2))
+			sleepContext(ctx, pause/2+rand.N(pause/2))
 			held, _ = s.Get(WithSession(ctx), key, nil) // polling is cheap; the next attempt reports any error
 		}
 	}
 }
 
-// keepAlive renews the lease whenever a third of its ttl has elapsed. The current ttl started at since.
+// keepAlive renews the lease whenever a third of its ttl has elapsed, until the lease ends. since is the time at which
+// the current ttl started.
 func (l *Lease) keepAlive(since time.Time) {
 	defer context.AfterFunc(l.store.ctx, func() { l.cancel(ErrLeaseLost) })()
 	expiry := time.AfterFunc(time.Until(since.Add(l.ttl)), func() { l.cancel(ErrLeaseLost) })
 	defer expiry.Stop()
-	for sleep(l.ctx, max(time.Until(since.Add(l.ttl/3)), minBackoff)) {
+	for sleepContext(l.ctx, max(time.Until(since.Add(l.ttl/3)), minBackoff)) {
 		since = l.renew(since)
 		expiry.Reset(time.Until(since.Add(l.ttl)))
 	}
@@ -103,10 +104,10 @@ func (l *Lease) keepAlive(since time.Time) {
 // leaves room for another attempt, because a partitioned node can block a write for a long time. It uses a new
 // session so that it does not wait for the holder's causal dependencies or queued calls.
 func (l *Lease) renew(since time.Time) time.Time {
-	ctx, cancel := context.WithTimeout(context.WithValue(l.ctx, sessionKey{}, &session{skipsQueue: true}), max(l.ttl/4, time.Second))
+	ctx, cancel := context.WithTimeout(context.WithValue(l.ctx, sessionContextKey{}, &session{skipsQueue: true}), max(l.ttl/4, time.Second))
 	defer cancel()
 	begin := time.Now()
-	switch err := l.store.Put(ctx, l.key, l.value, TTL(l.ttl), IfMatch(tagOf(l.value))); {
+	switch err := l.store.Put(ctx, l.key, l.value, TTL(l.ttl), IfMatch(etagOf(l.value))); {
 	case err == nil:
 		return begin
 	case errors.Is(err, NotMet):
@@ -130,7 +131,7 @@ func (l *Lease) FencingToken() int64 { return l.number }
 // If you need to know the outcome of the write, do not use [Lease.Context] for it: that context may be canceled while
 // the write is in flight.
 func Holding(l *Lease) Option {
-	return Option{applyWrite: change{key: l.key, lease: l}.addTo}
+	return Option{applyWrite: keyChange{key: l.key, lease: l}.addToWrite}
 }
 
 // Release cancels the lease's context and releases the lease.
@@ -153,8 +154,8 @@ func (l *Lease) Release(ctx context.Context, parts ...Part) error {
 		}
 	}
 	l.cancel(ErrLeaseReleased)
-	_, err := l.store.write(ctx, newWrite(append([]Part{change{key: l.key, Delete: true, lease: l}}, parts...)))
-	failed, unmet := unmetKey(err)
+	_, err := l.store.sendWrite(ctx, newWrite(append([]Part{keyChange{key: l.key, Delete: true, lease: l}}, parts...)))
+	failed, unmet := keyOfFailedCondition(err)
 	switch {
 	case err == nil, failed == l.key:
 		l.released.Store(true)

@@ -24,11 +24,11 @@ type Entry struct {
 func (e *Entry) Decode(into any) error { return json.Unmarshal(e.Value, into) }
 
 // Tag returns the ETag of the value, including its quotes, for use with [IfMatch].
-func (e *Entry) Tag() string { return tagOf(e.Value) }
+func (e *Entry) Tag() string { return etagOf(e.Value) }
 
-// tagOf computes an ETag as specified in SPEC §34. The client does not rely on the ETag header, because proxies may
+// etagOf computes an ETag as specified in SPEC §34. The client does not rely on the ETag header, because proxies may
 // change or drop it.
-func tagOf(value json.RawMessage) string {
+func etagOf(value json.RawMessage) string {
 	sum := sha256.Sum256(value)
 	return `"` + base64.RawURLEncoding.EncodeToString(sum[:12]) + `"`
 }
@@ -71,7 +71,7 @@ func (e *Entry) UnmarshalJSON(text []byte) error {
 // [Store.Snapshot] for a consistent listing.
 func (s *Store) Keys(ctx context.Context, prefix string) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
-		for a, err := range s.pages(ctx, prefix, false) {
+		for a, err := range s.listPages(ctx, prefix, false) {
 			if err != nil {
 				yield("", err)
 				return
@@ -88,7 +88,7 @@ func (s *Store) Keys(ctx context.Context, prefix string) iter.Seq2[string, error
 // Entries is like [Store.Keys], but also yields the values.
 func (s *Store) Entries(ctx context.Context, prefix string) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
-		for a, err := range s.pages(ctx, prefix, true) {
+		for a, err := range s.listPages(ctx, prefix, true) {
 			if err != nil {
 				yield(Entry{}, err)
 				return
@@ -106,7 +106,7 @@ func (s *Store) Entries(ctx context.Context, prefix string) iter.Seq2[Entry, err
 // snapshot: it contains no value without the writes that the value depends on. If the cluster cannot produce a
 // snapshot in time, Snapshot fails with [Unavailable].
 func (s *Store) Snapshot(ctx context.Context, prefix string) ([]Entry, error) {
-	for a, err := range s.pages(ctx, prefix, true) {
+	for a, err := range s.listPages(ctx, prefix, true) {
 		if err != nil {
 			return nil, err
 		}
@@ -115,21 +115,24 @@ func (s *Store) Snapshot(ctx context.Context, prefix string) ([]Entry, error) {
 		}
 		return a.Entries, nil
 	}
-	w := &watch{Watcher: s.Watcher(prefix), deadline: time.Now().Add(s.timeout)} // the first step of a watch is a snapshot of any size
+	// A watch begins with a snapshot, which has no size limit.
+	w := &watchIteration{Watcher: s.Watcher(prefix), deadline: time.Now().Add(s.timeout)}
 	for step, err := range w.steps(ctx) {
-		return step.entries(), err
+		return step.remainingEntries(), err
 	}
 	return nil, &Error{Code: Unavailable, Reason: "no node returned a consistent snapshot in time" + w.lastFailure, Cause: ctx.Err()}
 }
 
-func (s *Store) pages(ctx context.Context, prefix string, values bool) iter.Seq2[*nodeResponse, error] {
+// listPages returns an iterator that requests the keys with the given prefix one page at a time, and yields each
+// response. If values is true, the pages include the values.
+func (s *Store) listPages(ctx context.Context, prefix string, values bool) iter.Seq2[*nodeResponse, error] {
 	query := url.Values{"prefix": {prefix}}
 	if values {
 		query.Set("values", "true")
 	}
 	return func(yield func(*nodeResponse, error) bool) {
 		for path := listPath + "?" + query.Encode(); path != ""; {
-			a, err := s.call(ctx, &request{method: http.MethodGet, path: path, scope: prefix, slot: -1})
+			a, err := s.callWithFailover(ctx, &request{method: http.MethodGet, path: path, scope: prefix, slot: -1})
 			if !yield(a, err) || err != nil {
 				return
 			}

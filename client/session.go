@@ -7,10 +7,11 @@ import (
 	"sync"
 )
 
-// session is a set of tokens that together cover everything a caller has read and written. The token of a response replaces those of
-// its request. Concurrent responses each add one, and prune removes those that become redundant.
+// session is a set of causal tokens that together record everything a caller has read and written. The token of a
+// response replaces those of its request. Concurrent responses each add one, and pruneRedundantTokens removes those
+// that become redundant.
 type session struct {
-	skipsQueue bool // its calls renew a lease, and do not count toward maxCalls
+	skipsQueue bool // its calls renew a lease, and do not count toward maxConcurrentCalls
 
 	mu     sync.Mutex
 	tokens []string
@@ -19,7 +20,8 @@ type session struct {
 	scope  string // the key or prefix of the latest call
 }
 
-type sessionKey struct{}
+// sessionContextKey is the context key under which WithSession stores a session.
+type sessionContextKey struct{}
 
 // WithSession returns a copy of ctx that carries a new session. A call that uses this context, or one derived from
 // it, observes everything that the session has written or read before.
@@ -28,62 +30,66 @@ type sessionKey struct{}
 // response.
 func WithSession(ctx context.Context, seen ...string) context.Context {
 	s := new(session)
-	s.replace(nil, splitTokens(strings.Join(seen, ","))...)
-	return context.WithValue(ctx, sessionKey{}, s)
+	s.replaceTokens(nil, splitTokens(strings.Join(seen, ","))...)
+	return context.WithValue(ctx, sessionContextKey{}, s)
 }
 
 // Seen returns the state of the session in ctx as an opaque string that covers everything the session has read and
 // written. It returns "" if ctx has no session or the session is empty. Save the string or send it to another
 // process, and pass it to [WithSession] to continue the session.
 func Seen(ctx context.Context) string {
-	if s, ok := ctx.Value(sessionKey{}).(*session); ok {
-		return strings.Join(s.seen(), ",")
+	if s, ok := ctx.Value(sessionContextKey{}).(*session); ok {
+		return strings.Join(s.currentTokens(), ",")
 	}
 	return ""
 }
 
-func (s *session) seen() []string {
+// currentTokens returns a copy of the session's tokens.
+func (s *session) currentTokens() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Clone(s.tokens)
 }
 
-// replace adds tokens, and removes covered, which they must cover.
-func (s *session) replace(covered []string, tokens ...string) {
-	gone := make(map[string]bool, len(covered))
-	for _, token := range covered {
+// replaceTokens adds tokens to the session, and removes the tokens in superseded. The new tokens must include all
+// causal dependencies of the superseded ones.
+func (s *session) replaceTokens(superseded []string, tokens ...string) {
+	gone := make(map[string]bool, len(superseded))
+	for _, token := range superseded {
 		gone[token] = true
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.tokens = prune(append(slices.DeleteFunc(s.tokens, func(token string) bool { return gone[token] }), tokens...))
+	s.tokens = pruneRedundantTokens(append(slices.DeleteFunc(s.tokens, func(token string) bool { return gone[token] }), tokens...))
 }
 
-// enter records the start of a call, and returns the tokens that the call depends on.
-func (s *session) enter(store *Store, scope string) []string {
+// beginCall records the start of a call, and returns the tokens that the call depends on.
+func (s *session) beginCall(store *Store, scope string) []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.calls, s.store, s.scope = s.calls+1, store, scope
 	return slices.Clone(s.tokens)
 }
 
-// leave records the end of a call. The last call of a burst compacts the session, so that Seen returns a short text.
-func (s *session) leave(ctx context.Context) {
+// endCall records the end of a call. If no other call of the session is in flight, it has long tokens merged, so that
+// Seen returns a short string.
+func (s *session) endCall(ctx context.Context) {
 	s.mu.Lock()
 	s.calls--
 	last := s.calls == 0
 	s.mu.Unlock()
 	if last {
-		s.compact(ctx, maxIdle)
+		s.compactTokens(ctx, maxIdleTokenBytes)
 	}
 }
 
-// compact tries to shorten the tokens to limit bytes, with the store of the latest call.
-func (s *session) compact(ctx context.Context, limit int) {
+// compactTokens asks a node to merge the session's tokens if they exceed limit bytes. It uses the Store and the key of
+// the session's latest call.
+func (s *session) compactTokens(ctx context.Context, limit int) {
 	s.mu.Lock()
-	store, scope, long := s.store, s.scope, exceeds(s.tokens, limit)
+	store, scope, long := s.store, s.scope, needsMerging(s.tokens, limit)
 	s.mu.Unlock()
 	if long && store != nil {
-		store.compact(ctx, s, scope, limit)
+		store.compactSession(ctx, s, scope, limit)
 	}
 }

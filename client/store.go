@@ -46,7 +46,7 @@ type Store struct {
 func New(config Config) (*Store, error) {
 	s := &Store{
 		header: http.Header{"Content-Type": {"application/json"}}, timeout: cmp.Or(config.Patience, 30*time.Second), defaultSession: new(session),
-		inFlight: make(chan struct{}, maxCalls),
+		inFlight: make(chan struct{}, maxConcurrentCalls),
 		http: http.Client{
 			Transport:     config.Transport,
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -79,7 +79,7 @@ func New(config Config) (*Store, error) {
 		if err != nil {
 			return nil, err
 		}
-		s.nodes.add(base)
+		s.nodes.addConfiguredNode(base)
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s, nil

@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// maxQuery is a node's limit on the request line and headers. The node allows another 4 KiB, which is left for the
-// headers.
-const maxQuery = 32 << 10
+// maxQueryBytes is the maximum length of the query string of a read. A node accepts 4 KiB more than this for the
+// request line and the headers together, which leaves room for the headers.
+const maxQueryBytes = 32 << 10
 
 // Read reads several keys from one consistent snapshot, which contains either all or none of the changes of any
 // [Store.Write]. Missing keys are omitted from the result.
@@ -26,13 +26,13 @@ func (s *Store) Read(ctx context.Context, keys ...string) (map[string]Entry, err
 		return entries, nil
 	}
 	if slices.Contains(keys, "") {
-		return nil, &Error{Code: Invalid, Reason: emptyKey}
+		return nil, &Error{Code: Invalid, Reason: emptyKeyReason}
 	}
 	query := url.Values{"key": slices.Compact(slices.Sorted(slices.Values(keys)))}.Encode()
-	if len(query) > maxQuery {
-		return nil, &Error{Code: Invalid, Reason: fmt.Sprintf("the keys must fit in %d KiB of URL, got %d bytes; read fewer keys at once", maxQuery>>10, len(query))}
+	if len(query) > maxQueryBytes {
+		return nil, &Error{Code: Invalid, Reason: fmt.Sprintf("the keys must fit in %d KiB of URL, got %d bytes; read fewer keys at once", maxQueryBytes>>10, len(query))}
 	}
-	a, err := s.call(ctx, &request{method: http.MethodGet, path: listPath + "?" + query, scope: keys[0], slot: -1})
+	a, err := s.callWithFailover(ctx, &request{method: http.MethodGet, path: listPath + "?" + query, scope: keys[0], slot: -1})
 	if err != nil {
 		return nil, err
 	}
@@ -57,10 +57,10 @@ func (s *Store) Transact(ctx context.Context, keys []string, decide func(read ma
 		if err != nil {
 			return nil, err
 		}
-		unchanged := make(map[string]change, len(keys)) // built first, because decide may modify read
+		unchanged := make(map[string]keyChange, len(keys)) // built first, because decide may modify read
 		for _, key := range keys {
 			entry, exists := read[key]
-			unchanged[key] = change{key: key}.with([]Option{ifUnchanged(entry.Value, exists)})
+			unchanged[key] = keyChange{key: key}.withOptions([]Option{ifUnchanged(entry.Value, exists)})
 		}
 		parts, err := decide(read)
 		if err != nil {
@@ -68,24 +68,24 @@ func (s *Store) Transact(ctx context.Context, keys []string, decide func(read ma
 		}
 		w := newWrite(parts)
 		for _, key := range keys {
-			unchanged[key].addTo(w)
+			unchanged[key].addToWrite(w)
 		}
-		w.rejectCallerID("Transact")
-		w.listed = true
-		a, err := s.write(ctx, w)
+		w.rejectCallerIdempotencyKey("Transact")
+		w.asTransaction = true
+		a, err := s.sendWrite(ctx, w)
 		if err == nil {
-			return w.results(a), nil
+			return w.resultsByKey(a), nil
 		}
-		if key, failed := unmetKey(err); !failed || !slices.Contains(keys, key) || !w.changeOf(key).failedOnCondition(a) {
+		if key, failed := keyOfFailedCondition(err); !failed || !slices.Contains(keys, key) || !w.changeOf(key).failedOnCondition(a) {
 			return nil, err
 		}
-		sleep(ctx, rand.N(pause)) // jitter keeps two callers from conflicting forever
+		sleepContext(ctx, rand.N(pause)) // jitter keeps two callers from conflicting forever
 	}
 }
 
 // failedOnCondition reports whether a failed change was rejected because of its condition, rather than its bounds or
 // its lease.
-func (c *change) failedOnCondition(a *nodeResponse) bool {
-	now := change{}.with([]Option{ifUnchanged(a.Value, a.Exists)})
-	return now.condition != c.condition || !c.bounded() && c.lease == nil
+func (c *keyChange) failedOnCondition(resp *nodeResponse) bool {
+	now := keyChange{}.withOptions([]Option{ifUnchanged(resp.Value, resp.Exists)})
+	return now.condition != c.condition || !c.hasBounds() && c.lease == nil
 }

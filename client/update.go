@@ -25,9 +25,9 @@ import (
 // After an [Unknown] error, Get may return the new value even though it is later rolled back. To learn the committed
 // value, call Update again with a function that returns its input.
 func (s *Store) Update(ctx context.Context, key string, change func(old json.RawMessage) (any, error), options ...Option) error {
-	template := newKeyWrite(putChange(key, nil), options)
-	if template.rejectCallerID("Update"); template.changes[0].condition[0] != "" {
-		template.reject(key, "Update sets its own condition; use IfAbsent, IfExists and IfMatch with Put or Delete instead")
+	template := newSingleKeyWrite(putChange(key, nil), options)
+	if template.rejectCallerIdempotencyKey("Update"); template.changes[0].condition[0] != "" {
+		template.markInvalid(key, "Update sets its own condition; use IfAbsent, IfExists and IfMatch with Put or Delete instead")
 	}
 	if template.err != nil {
 		return template.err
@@ -45,12 +45,13 @@ func (s *Store) Update(ctx context.Context, key string, change func(old json.Raw
 		case value == nil, isRaw && raw == nil:
 			next = deleteChange(key)
 		case template.changes[0].TTL == "" && !a.Expires.IsZero() && equalJSON(value, old):
-			// A condition that never holds writes nothing, and the response contains the committed value.
-			when, readOnly = IfMatch(tagOf(nil)), true
+			// The value is unchanged, and rewriting it would remove its expiry time. So send a condition that never
+			// holds: it writes nothing, and the response contains the committed value.
+			when, readOnly = IfMatch(etagOf(nil)), true
 		}
-		w := newKeyWrite(next, append(options, when))
-		a, err = s.write(ctx, w)
-		if failed, _ := unmetKey(err); failed != key || !w.changes[0].failedOnCondition(a) {
+		w := newSingleKeyWrite(next, append(options, when))
+		a, err = s.sendWrite(ctx, w)
+		if failed, _ := keyOfFailedCondition(err); failed != key || !w.changes[0].failedOnCondition(a) {
 			return err
 		}
 		if err = nil; readOnly && bytes.Equal(a.Value, old) {
@@ -63,7 +64,7 @@ func (s *Store) Update(ctx context.Context, key string, change func(old json.Raw
 // ifUnchanged returns the condition that a key is still as it was read.
 func ifUnchanged(value json.RawMessage, exists bool) Option {
 	if exists {
-		return IfMatch(tagOf(value))
+		return IfMatch(etagOf(value))
 	}
 	return IfAbsent()
 }
@@ -93,7 +94,7 @@ func Update[T any](ctx context.Context, s *Store, key string, change func(old T,
 	err := s.Update(ctx, key, func(text json.RawMessage) (value any, err error) {
 		var old, before T // two copies, because change may modify its argument
 		if text != nil {
-			if err := cmp.Or(decode(key, text, &old), decode(key, text, &before)); err != nil {
+			if err := cmp.Or(decodeValue(key, text, &old), decodeValue(key, text, &before)); err != nil {
 				return nil, err
 			}
 		}

@@ -36,8 +36,8 @@ type Step struct {
 	Changes []Change
 }
 
-// entries returns the entries that remain after the changes are applied, sorted by key.
-func (s Step) entries() []Entry {
+// remainingEntries returns the entries that remain after the changes are applied, sorted by key.
+func (s Step) remainingEntries() []Entry {
 	left := make(map[string]Entry, len(s.Changes))
 	for _, c := range s.Changes {
 		if left[c.Key] = c.Entry; c.Deleted {
@@ -73,7 +73,7 @@ func (s *Store) Watcher(prefix string) *Watcher { return &Watcher{store: s, pref
 
 // Steps returns an iterator over the changes, as [Store.Watch] does.
 func (w *Watcher) Steps(ctx context.Context) iter.Seq2[Step, error] {
-	return func(yield func(Step, error) bool) { (&watch{Watcher: w}).steps(ctx)(yield) }
+	return func(yield func(Step, error) bool) { (&watchIteration{Watcher: w}).steps(ctx)(yield) }
 }
 
 // Age returns how far the steps consumed so far may lag behind the cluster. In a healthy cluster it is at most about
@@ -87,8 +87,8 @@ func (w *Watcher) Age() time.Duration {
 	return math.MaxInt64
 }
 
-// watch is the state of one iteration over the steps of a Watcher.
-type watch struct {
+// watchIteration is the state of one iteration over the steps of a Watcher.
+type watchIteration struct {
 	*Watcher
 	yield       func(Step, error) bool
 	deadline    time.Time // no further node is tried after this time; zero if unlimited
@@ -99,14 +99,14 @@ type watch struct {
 }
 
 // steps returns an iterator that streams from one node at a time, and fails over when a stream ends.
-func (w *watch) steps(ctx context.Context) iter.Seq2[Step, error] {
+func (w *watchIteration) steps(ctx context.Context) iter.Seq2[Step, error] {
 	return func(yield func(Step, error) bool) {
 		for w.yield = yield; ; {
 			w.store.discoverIfDue()
 			if reason := w.store.nodes.configError(); reason != "" {
-				w.fail(&Error{Code: Invalid, Reason: reason})
+				w.yieldError(&Error{Code: Invalid, Reason: reason})
 			}
-			for _, n := range w.store.nodes.order(-1) {
+			for _, n := range w.store.nodes.byPreference(-1) {
 				if w.done || ctx.Err() != nil || !w.deadline.IsZero() && time.Now().After(w.deadline) {
 					return
 				}
@@ -127,37 +127,38 @@ func (w *watch) steps(ctx context.Context) iter.Seq2[Step, error] {
 }
 
 // watchNode streams from n and handles the error that ends the stream. It reports whether any event arrived.
-func (w *watch) watchNode(ctx context.Context, n *node) (progressed bool) {
+func (w *watchIteration) watchNode(ctx context.Context, n *node) (progressed bool) {
 	before := w.asOf.Load()
-	err := w.listen(ctx, n, true)
+	err := w.streamFromNode(ctx, n, true)
 	if err != nil && err.Code == Invalid { // older releases reject the heartbeat parameter
-		err = w.listen(ctx, n, false)
+		err = w.streamFromNode(ctx, n, false)
 	}
 	switch progressed = w.asOf.Load() != before; {
 	case err == nil, progressed && ctx.Err() != nil, errors.Is(ctx.Err(), context.Canceled):
 	case err.Code == Invalid, err.Code == Denied:
-		w.fail(err)
-	case err.Code == dropMetadata: // the cluster was replaced, so start over
+		w.yieldError(err)
+	case err.Code == codeDropMetadata: // the cluster was replaced, so start over
 		w.lastEventID = ""
 	default:
-		w.lastFailure = ": " + n.base + ": " + err.Reason
+		w.lastFailure = ": " + n.baseURL + ": " + err.Reason
 		w.store.nodes.recordFailure(n, err.Cause != nil)
 	}
 	return progressed
 }
 
-func (w *watch) fail(err *Error) {
+// yieldError passes err to the caller's loop and ends the iteration.
+func (w *watchIteration) yieldError(err *Error) {
 	w.done = true
 	w.yield(Step{}, err)
 }
 
-// apply records the position of the watch and yields the step, unless the step is only a heartbeat.
-func (w *watch) apply(ctx context.Context, step Step, token string, asOf time.Time) {
+// deliverStep records the position of the watch and yields the step, unless the step is only a heartbeat.
+func (w *watchIteration) deliverStep(ctx context.Context, step Step, token string, asOf time.Time) {
 	if step.All || len(step.Changes) > 0 {
 		sess := w.store.sessionOf(ctx)
-		sess.replace(nil, token) // it need not cover the clock of the previous event
-		w.store.prefix.learn(token)
-		w.store.compact(ctx, sess, w.prefix, maxHeader)
+		sess.replaceTokens(nil, token) // keep the earlier tokens: one of them may have a later clock than this one
+		w.store.prefix.setFromToken(token)
+		w.store.compactSession(ctx, sess, w.prefix, maxHeaderTokenBytes)
 		w.done = !w.yield(step, nil)
 	}
 	w.lastEventID, w.backoff = token, 0

@@ -121,7 +121,7 @@ func TestInvalidWrites(t *testing.T) {
 		"applies to the whole write":      write(client.Put("a", 1, client.OnAll())),
 		"apply only to Add":               put(client.AtLeast(0)),
 		"TTL applies only to Put":         add(client.TTL(time.Second)),
-		"the id must have 1 to 255":       put(client.IdempotencyKey("")),
+		"idempotency key must have 1 to":  put(client.IdempotencyKey("")),
 		"printable":                       put(client.IdempotencyKey("a\nb")),
 		"must be positive, got 0s":        func(ctx context.Context, s *client.Store) error { return errOf(s.Acquire(ctx, "a", 1, 0)) },
 		"a lease generates its own": func(ctx context.Context, s *client.Store) error {

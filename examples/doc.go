@@ -4,8 +4,8 @@
 //
 // # Reading order
 //
-//	inventory.go  exact stock levels: bounded counters
-//	bank.go       transfers between accounts: transactions, snapshots and watches
-//	queue.go      jobs that finish exactly once: a lease released together with the result
-//	leader.go     leader election: writes that are conditional on a lease
+//	inventory.go        exact stock levels: bounded counters
+//	bank.go             transfers between accounts: transactions, snapshots and watches
+//	job_queue.go        jobs that finish exactly once: a lease released together with the result
+//	leader_election.go  leader election: writes that are conditional on a lease
 package examples

@@ -280,7 +280,7 @@ func (e *engine) stepMachine(input core.Input) {
 	input.Durable, input.Full, input.Memory = e.durable, e.space.full, e.memory.state
 	out := &e.output
 	if e.recording != nil {
-		e.recording.Input(&input)
+		e.recording.RecordInput(&input)
 	}
 	e.machine.Step(input, out)
 	if e.recording != nil {

@@ -79,14 +79,14 @@ func (n *Node) startRecording(records []core.Record, position core.Position) err
 
 // recordOutput records the output of a step. If the recording fails, it ends and the node keeps running.
 func (e *engine) recordOutput() {
-	e.recording.Output(&e.output, e.machine.Applied())
+	e.recording.RecordOutput(&e.output, e.machine.Applied())
 	if err := e.recording.Err(); err != nil {
 		file := e.recording
 		e.recording = nil
 		switch soon := time.Since(e.origin) < minRecordingTime; {
-		case errors.Is(err, recording.ErrGone):
+		case errors.Is(err, recording.ErrFileRemoved):
 			close(e.recordingEnded)
-		case !errors.Is(err, recording.ErrFull):
+		case !errors.Is(err, recording.ErrSizeLimit):
 		case soon:
 			err = fmt.Errorf("%w right after it began; raise the size limit", err)
 		default:
@@ -107,7 +107,7 @@ func (e *engine) recordRequestID(name string, id core.RequestID, more ...core.Re
 	}
 	for _, id := range append(more, id) {
 		if id != 0 {
-			e.recording.Name(id, name)
+			e.recording.RecordRequestName(id, name)
 		}
 	}
 }

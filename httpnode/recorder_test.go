@@ -56,7 +56,7 @@ func recordCluster(t *testing.T, hide bool, requests [][4]string) (files [][]byt
 
 // replays replays a recording and returns the error that ends it.
 func replays(data []byte) error {
-	p, err := recording.Play(bytes.NewReader(data))
+	p, err := recording.NewPlayer(bytes.NewReader(data))
 	for err == nil {
 		if err = p.Next(); err == nil {
 			err = p.Step()
@@ -89,7 +89,7 @@ func TestHiddenValuesOfChanges(t *testing.T) {
 				t.Fatal(err)
 			}
 			all = append(all, text...)
-			if err := replays(file); !errors.Is(err, io.EOF) && (!hide || !errors.Is(err, recording.ErrDiffers)) {
+			if err := replays(file); !errors.Is(err, io.EOF) && (!hide || !errors.Is(err, recording.ErrDiverged)) {
 				t.Errorf("hidden %t: %v", hide, err)
 			}
 		}

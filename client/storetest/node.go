@@ -22,16 +22,16 @@ type Node struct {
 	Address string // host:port
 
 	store *Store
-	disk  disk
+	disk  memoryDisk
 
 	mu      sync.Mutex
-	process *process // nil while the node is down
+	process *nodeProcess // nil while the node is down
 }
 
-// process is one run of a node, from start to exit.
-type process struct {
+// nodeProcess is one run of a node, from start to exit.
+type nodeProcess struct {
 	node  *httpnode.Node
-	port  *port
+	port  *nodeEndpoint
 	stop  context.CancelFunc
 	ended chan struct{}
 	err   error // the result of Run
@@ -45,36 +45,37 @@ func (n *Node) Client() *client.Store {
 		}
 		return new(net.Dialer).DialContext(ctx, network, address)
 	}
-	return n.store.client(client.Config{Nodes: []string{n.Address}, Transport: &http.Transport{DialContext: dial}})
+	return n.store.newClient(client.Config{Nodes: []string{n.Address}, Transport: &http.Transport{DialContext: dial}})
 }
 
 // Shard returns the number of the node's shard, starting at 1. It returns 0 while the node is down.
 func (n *Node) Shard() (number int) {
-	if p := n.running(); p != nil {
+	if p := n.currentProcess(); p != nil {
 		number, _ = strconv.Atoi(p.node.Status().Shard) // 0 if the node has no shard
 	}
 	return number
 }
 
-func (n *Node) running() *process {
+// currentProcess returns the node's running process, or nil while the node is down.
+func (n *Node) currentProcess() *nodeProcess {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.process
 }
 
 // Hang makes the node unresponsive until [Node.Resume]: it accepts connections, but neither reads nor writes.
-func (n *Node) Hang() { n.store.net.change(func() { n.store.net.hangs[n.Address] = true }) }
+func (n *Node) Hang() { n.store.net.updateFaults(func() { n.store.net.isHung[n.Address] = true }) }
 
 // Resume undoes [Node.Hang]. The node then receives everything that was sent to it in the meantime.
-func (n *Node) Resume() { n.store.net.change(func() { delete(n.store.net.hangs, n.Address) }) }
+func (n *Node) Resume() { n.store.net.updateFaults(func() { delete(n.store.net.isHung, n.Address) }) }
 
 // Kill stops the node immediately, like kill -9. Its disk is preserved.
 func (n *Node) Kill() {
-	n.end(func(p *process) {
-		p.port.unplug()
-		n.disk.fail()
+	n.endProcess(func(p *nodeProcess) {
+		p.port.disconnect()
+		n.disk.injectError()
 		p.stop()
-		<-p.ended // its error, about the disk or the port, is expected
+		<-p.ended // the process ends with an error about its disk or its listener, which is expected
 	})
 }
 
@@ -88,20 +89,21 @@ func (n *Node) LoseDisk() {
 // Stop shuts the node down gracefully, like SIGTERM, and waits until it has exited.
 func (n *Node) Stop() {
 	n.Resume()
-	n.end(func(p *process) {
+	n.endProcess(func(p *nodeProcess) {
 		p.stop()
 		if <-p.ended; p.err != nil {
 			n.store.t.Errorf("storetest: %s: %v", n.Address, p.err)
 		}
-		p.port.unplug()
+		p.port.disconnect()
 	})
 }
 
-func (n *Node) end(how func(*process)) {
+// endProcess calls terminate for the node's process, if it has one, and marks the node as down and no longer hung.
+func (n *Node) endProcess(terminate func(*nodeProcess)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.process != nil {
-		how(n.process)
+		terminate(n.process)
 		n.process = nil
 	}
 	n.Resume()
@@ -114,26 +116,27 @@ func (n *Node) Start() {
 		if listener, err := net.Listen("tcp", n.Address); err != nil {
 			n.store.t.Errorf("storetest: %v", err)
 		} else {
-			n.run(listener)
+			n.startProcess(listener)
 		}
 	}
 	n.mu.Unlock()
-	n.await("is not ready", func(s httpnode.Status) bool { return s.Unready == "" })
+	n.waitForStatus("is not ready", func(s httpnode.Status) bool { return s.Unready == "" })
 }
 
-func (n *Node) run(listener net.Listener) {
-	port := n.store.net.plug(listener)
+// startProcess starts the node on listener, with the records on its disk.
+func (n *Node) startProcess(listener net.Listener) {
+	port := n.store.net.newEndpoint(listener)
 	node, err := httpnode.New(httpnode.Config{
 		Machine:  core.Config{Address: n.Address, View: n.store.Addresses(), ShardCount: n.store.shards},
 		Listener: port, Dialer: port, Log: &n.disk,
 	})
 	if err != nil {
-		port.unplug()
+		port.disconnect()
 		n.store.t.Errorf("storetest: %v", err)
 		return
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	p := &process{node: node, port: port, stop: stop, ended: make(chan struct{})}
+	p := &nodeProcess{node: node, port: port, stop: stop, ended: make(chan struct{})}
 	go func() {
 		defer close(p.ended)
 		p.err = node.Run(ctx)
@@ -141,11 +144,11 @@ func (n *Node) run(listener net.Listener) {
 	n.process = p
 }
 
-// await waits until the node's status meets condition or the node is down. On timeout it fails the test with the text
-// failure.
-func (n *Node) await(failure string, condition func(httpnode.Status) bool) {
+// waitForStatus waits until the node's status meets condition or the node is down. On timeout it fails the test with
+// the text failure.
+func (n *Node) waitForStatus(failure string, condition func(httpnode.Status) bool) {
 	for begin, tick := time.Now(), time.Tick(5*time.Millisecond); ; <-tick {
-		p := n.running()
+		p := n.currentProcess()
 		if p == nil || condition(p.node.Status()) {
 			return
 		}

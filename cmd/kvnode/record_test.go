@@ -52,7 +52,7 @@ func requestsNamed(t *testing.T, dir, name string) (requests int) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		ids, err := recording.Named(file, name)
+		ids, err := recording.FindRequestsByName(file, name)
 		if err != nil || file.Close() != nil {
 			t.Error(err)
 		}
@@ -67,7 +67,7 @@ func replayFile(path string) (requests int, digests uint64, err error) {
 		return 0, 0, err
 	}
 	defer file.Close()
-	p, err := recording.Play(file)
+	p, err := recording.NewPlayer(file)
 	if err != nil {
 		return 0, 0, err
 	}

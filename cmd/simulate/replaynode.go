@@ -139,7 +139,7 @@ func hasRequest(path, name string) bool {
 		return false
 	}
 	defer file.Close()
-	ids, err := recording.Named(file, name)
+	ids, err := recording.FindRequestsByName(file, name)
 	return err == nil && len(ids) > 0
 }
 
@@ -183,7 +183,7 @@ func (r *replay) begin(until, request string) error {
 	}
 	r.wanted = make(map[core.RequestID]bool)
 	if request != "" {
-		ids, err := recording.Named(file, request)
+		ids, err := recording.FindRequestsByName(file, request)
 		if err != nil {
 			return err
 		}
@@ -201,7 +201,7 @@ func (r *replay) begin(until, request string) error {
 			return err
 		}
 	}
-	if r.player, err = recording.Play(file); err != nil {
+	if r.player, err = recording.NewPlayer(file); err != nil {
 		return err
 	}
 	h := &r.player.Header
@@ -257,7 +257,7 @@ func (r *replay) run() error {
 	if r.until != 0 {
 		r.State = r.state()
 	}
-	switch panicked := (*recording.Panic)(nil); {
+	switch panicked := (*recording.PanicError)(nil); {
 	case err == nil:
 	case errors.Is(err, io.EOF):
 		r.End = r.player.End

@@ -72,11 +72,11 @@ func (p *pair) step(address string, in core.Input) {
 	in.Mono, in.Wall, in.Durable = p.now+1, 1_700_000_000_000+p.now.Milliseconds(), 1<<40
 	var out core.Output
 	if address == "a:1" {
-		p.file.Input(&in)
+		p.file.RecordInput(&in)
 	}
 	p.nodes[address].Step(in, &out)
 	if address == "a:1" {
-		p.file.Output(&out, p.nodes[address].Applied())
+		p.file.RecordOutput(&out, p.nodes[address].Applied())
 	}
 	p.inFlight = append(p.inFlight, out.Sends...)
 	for _, r := range out.Replies {
@@ -109,7 +109,7 @@ func TestReplayNode(t *testing.T) {
 	p.step("b:1", core.Input{Kind: core.InputRequest, Request: core.Request{ID: 1, Op: wire.OpPut, Key: "cart", Value: []byte(`1`)}})
 	token := string(p.last[1].Token)
 	p.step("a:1", core.Input{Kind: core.InputRequest, Request: core.Request{ID: 7, Op: wire.OpGet, Key: "cart", Tokens: token}})
-	p.file.Name(7, "why")
+	p.file.RecordRequestName(7, "why")
 	p.advance(30 * time.Millisecond)
 	p.held = false
 	p.advance(20 * time.Millisecond)
@@ -190,7 +190,7 @@ func TestReplayNodeUsage(t *testing.T) {
 	empty, two := t.TempDir(), t.TempDir()
 	one := newPair(t, two)
 	one.step("a:1", core.Input{Kind: core.InputRequest, Request: core.Request{ID: 7, Op: wire.OpGet, Key: "cart"}})
-	one.file.Name(7, "known")
+	one.file.RecordRequestName(7, "known")
 	if err := one.file.Close(); err != nil {
 		t.Fatal(err)
 	}

@@ -14,7 +14,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hlc"
 )
 
-// ReplicaID is a small number assigned by the configuration. Zero means none.
+// ReplicaID identifies a node as the author of writes. The cluster assigns a new one each time that a node is given a
+// shard. The ids are small numbers, and zero means none.
 type ReplicaID uint32
 
 // Dot identifies one write by its replica id and its sequence number, which starts at 1. The zero value means no
@@ -37,8 +38,8 @@ func (d Dot) String() string {
 // nothing. Methods modify the vector only if their comment says so.
 type Vector []Dot
 
-// find returns the index at which replica is or would be inserted, and whether it is present.
-func (v Vector) find(replica ReplicaID) (int, bool) {
+// searchReplica returns the index at which replica is or would be inserted, and whether it is present.
+func (v Vector) searchReplica(replica ReplicaID) (int, bool) {
 	for i := range v {
 		if v[i].Replica >= replica {
 			return i, v[i].Replica == replica
@@ -47,13 +48,15 @@ func (v Vector) find(replica ReplicaID) (int, bool) {
 	return len(v), false
 }
 
-// hasAt reports whether replica is at index i. That avoids a search when two vectors name the same replica ids, as
-// most do.
-func (v Vector) hasAt(i int, replica ReplicaID) bool { return i < len(v) && v[i].Replica == replica }
+// hasReplicaAt reports whether replica is at index i. That avoids a search when two vectors name the same replica ids,
+// as most do.
+func (v Vector) hasReplicaAt(i int, replica ReplicaID) bool {
+	return i < len(v) && v[i].Replica == replica
+}
 
 // Get returns the number of writes of replica that v covers.
 func (v Vector) Get(replica ReplicaID) uint64 {
-	if i, ok := v.find(replica); ok {
+	if i, ok := v.searchReplica(replica); ok {
 		return v[i].Seq
 	}
 	return 0
@@ -65,7 +68,7 @@ func (v Vector) Covers(dot Dot) bool { return v.Get(dot.Replica) >= dot.Seq }
 // CoversAll reports whether v includes every write that other includes.
 func (v Vector) CoversAll(other Vector) bool {
 	for i, dot := range other {
-		if v.hasAt(i, dot.Replica) && v[i].Seq >= dot.Seq {
+		if v.hasReplicaAt(i, dot.Replica) && v[i].Seq >= dot.Seq {
 			continue
 		}
 		if !v.Covers(dot) {
@@ -75,13 +78,13 @@ func (v Vector) CoversAll(other Vector) bool {
 	return true
 }
 
-// Raise modifies v to cover dot, and returns it. Counts never decrease.
+// Raise modifies v so that it includes the write dot, and returns it. It never lowers a sequence number.
 func (v Vector) Raise(dot Dot) Vector {
 	if dot.Seq == 0 {
 		return v
 	}
-	i, ok := v.find(dot.Replica)
-	if i == len(v) { // as when a vector is built in order
+	i, ok := v.searchReplica(dot.Replica)
+	if i == len(v) { // the fast path for a vector that is built in order of replica id
 		return append(v, dot)
 	}
 	if !ok {
@@ -97,7 +100,7 @@ func (v Vector) RaiseAll(other Vector) Vector {
 		return append(v, other...)
 	}
 	for i, dot := range other {
-		if v.hasAt(i, dot.Replica) {
+		if v.hasReplicaAt(i, dot.Replica) {
 			v[i].Seq = max(v[i].Seq, dot.Seq)
 		} else {
 			v = v.Raise(dot)
@@ -165,8 +168,8 @@ func readDot(r *codec.Reader, last ReplicaID) Dot {
 	return Dot{Replica: ReplicaID(replica), Seq: seq}
 }
 
-// Context is the causal past of a version or session: the highest configuration epoch and hybrid time that it has
-// seen, and the writes that it depends on. The zero value is the empty context.
+// Context is the causal history of a stored version or a client session: the highest configuration epoch and the
+// highest timestamp that it has seen, and the writes that it depends on. The zero value is the empty context.
 type Context struct {
 	Epoch  uint64
 	Clock  hlc.Time

@@ -70,7 +70,7 @@ func (r *Reader) Close() error {
 	return r.Err()
 }
 
-// After returns the bytes read since start, an earlier copy of r. The result aliases the input.
+// After returns the bytes that r has read since start, which is an earlier copy of r. The result aliases the input.
 func (r *Reader) After(start Reader) []byte { return r.data[start.read:r.read] }
 
 // Remaining returns the number of unread bytes.
@@ -118,7 +118,7 @@ func (r *Reader) UintMax(limit uint64) uint64 {
 // cannot hold that many, so that a hostile count cannot cause a large allocation.
 func (r *Reader) Count(size int) int {
 	n := r.Uint()
-	if n > uint64(r.Remaining()/size) { // the input after the count itself
+	if n > uint64(r.Remaining()/size) { // Remaining no longer includes the bytes of the count itself
 		r.Fail()
 		return 0
 	}

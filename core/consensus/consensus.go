@@ -14,17 +14,19 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// ID identifies an incarnation of a node. Zero means none.
+// ID identifies an incarnation of a node, which lasts from an empty disk until the node loses its data. Zero means
+// none.
 type ID uint64
 
-// valid reports whether id can be a member. The Raft library reserves the two highest values.
-func (id ID) valid() bool { return id != 0 && !raft.IsLocalMsgTarget(uint64(id)) }
+// isValid reports whether id can be a member. The Raft library reserves the two highest values.
+func (id ID) isValid() bool { return id != 0 && !raft.IsLocalMsgTarget(uint64(id)) }
 
 // MaxVoters is the maximum number of voters. Further members are learners, which receive the log but do not vote.
 const MaxVoters = 7
 
-// neverTicks is an election timeout that the library never reaches: only leaders tick, and none lasts that long.
-const neverTicks = math.MaxInt32
+// unreachableElectionTicks is an election timeout, in ticks, that the Raft library never reaches. Log runs its own
+// election timer instead, and ticks the library only while it is the leader.
+const unreachableElectionTicks = math.MaxInt32
 
 // ErrConfig reports an invalid Config.
 var ErrConfig = errors.New("consensus: invalid configuration")
@@ -56,12 +58,12 @@ type Config struct {
 	Limits Limits
 }
 
-// Limits bounds the storage and the messages of a Log. Zero selects the default, which ends each comment.
+// Limits bounds the storage and the messages of a Log. A zero field selects the default.
 type Limits struct {
-	CompactBytes     int // size of the entries that triggers compaction, however few they are; 1 MiB
-	MessageBytes     int // size of the entries in one message, which one entry may exceed; 256 KiB
-	UncommittedBytes int // size of the uncommitted entries that a leader accepts; 4 MiB
-	Inflight         int // unacknowledged messages with entries to one follower; 64
+	CompactBytes     int // size of the entries that triggers compaction, however few they are (default 1 MiB)
+	MessageBytes     int // size of the entries in one message, which one entry may exceed (default 256 KiB)
+	UncommittedBytes int // size of the uncommitted entries that a leader accepts (default 4 MiB)
+	Inflight         int // unacknowledged messages with entries to one follower (default 64)
 }
 
 // WithDefaults returns l with each zero field replaced by its default.
@@ -78,7 +80,7 @@ func (c *Config) setDefaults() {
 
 func (c *Config) validate() error {
 	switch {
-	case !c.Self.valid():
+	case !c.Self.isValid():
 		return fmt.Errorf("%w: Self is not a valid id: %d", ErrConfig, c.Self)
 	case c.HeartbeatInterval <= 0 || c.ElectionTimeout <= c.HeartbeatInterval:
 		return fmt.Errorf("%w: HeartbeatInterval (%v) must be positive and less than ElectionTimeout (%v)", ErrConfig, c.HeartbeatInterval, c.ElectionTimeout)
@@ -90,7 +92,7 @@ func (c *Config) validate() error {
 		return fmt.Errorf("%w: Limits must not be negative, got %+v", ErrConfig, c.Limits)
 	}
 	for i, id := range c.Founders {
-		if !id.valid() || i > 0 && c.Founders[i-1] >= id {
+		if !id.isValid() || i > 0 && c.Founders[i-1] >= id {
 			return fmt.Errorf("%w: Founders must be valid ids in ascending order, got %d", ErrConfig, c.Founders)
 		}
 	}
@@ -119,12 +121,13 @@ type Snapshot struct {
 	Data  []byte // must not be modified
 }
 
-// Output collects the work for the caller. The caller owns it; a Log only appends to it.
+// Output collects what the caller must do for a Log: records to persist, messages to send, and entries to apply. The
+// caller owns it, and a Log only appends to it.
 type Output struct {
-	Records  []Record  // persist in this order; all records of one step of the caller must be atomic
+	Records  []Record  // persist in this order; all records that result from one input must be written atomically
 	Messages []Message // send only after all Records so far are durable
 
-	// Installed replaces the application's whole state, before Committed is applied. It is the genesis, the snapshot
+	// Installed replaces the application's whole state, before Committed is applied. It is Config.Genesis, the snapshot
 	// found at a restart, or a snapshot that a leader sent to a lagging follower.
 	Installed Snapshot
 	Committed []Entry
@@ -160,31 +163,31 @@ type Status struct {
 
 // Log is one member's replica of the log. Create one with New.
 type Log struct {
-	config       Config
-	node         *raft.RawNode
-	storage      storage
-	dirty        bool     // something has happened since the last Ready
-	booted       Output   // output produced by New
-	deathRecords []Record // pending records from MarkDead and UnmarkDead
+	config            Config
+	node              *raft.RawNode
+	storage           storage
+	dirty             bool     // something has happened since the last Ready
+	initialOutput     Output   // output produced by New
+	deadMemberRecords []Record // pending records from MarkDead and UnmarkDead
 
-	status  Status
-	vote    ID
-	role    raft.StateType
-	granted []ID // as candidate or pre-candidate: the peers that voted for it
-	leading bool
-	backlog uint64 // approximate size of the applied entries after the snapshot
+	status             Status
+	vote               ID
+	role               raft.StateType
+	granted            []ID // as candidate or pre-candidate: the peers that voted for it
+	leading            bool
+	bytesSinceSnapshot uint64 // approximate size of the applied entries after the snapshot
 
 	timers
-	heard       map[ID]time.Duration // as leader: time of each peer's last message
-	confFloor   uint64               // as leader: a membership change may be pending until this index is applied
-	settling    bool                 // as leader: the entry that settles the last change of voters has been appended
-	appliedTerm uint64               // term of the entry at status.Applied
+	lastHeard          map[ID]time.Duration // as leader: time of each peer's last message
+	pendingChangeIndex uint64               // as leader: a membership change may be pending until this index is applied
+	settling           bool                 // as leader: settleVoterChange has appended its entry
+	appliedTerm        uint64               // term of the entry at status.Applied
 
 	scratch []byte // reusable buffer
 	// inbox holds the latest message. The library's responses point into it until Ready has consumed them.
-	inbox *fields
+	inbox *messageStorage
 
-	known uint64 // highest commit index in a leader's heartbeat, which implies that this node had these entries
+	heartbeatCommit uint64 // highest commit index in a heartbeat; the leader knows that this node had those entries
 }
 
 // New creates the Log of a starting node from its durable records, in any order. A new incarnation has no records.
@@ -202,11 +205,11 @@ func New(config Config, records []Record) (*Log, error) {
 		}
 	case founder:
 		l.storage.bootstrap(config.Founders, config.Genesis)
-		l.booted.Records = l.storage.appendAll(nil)
+		l.initialOutput.Records = l.storage.appendAllRecords(nil)
 	}
 	node, err := raft.NewRawNode(&raft.Config{
 		ID: uint64(config.Self), Storage: &l.storage, Applied: l.storage.snapshot.Index, Logger: nopLogger{},
-		ElectionTick: neverTicks, HeartbeatTick: 1, PreVote: true, StepDownOnRemoval: true,
+		ElectionTick: unreachableElectionTicks, HeartbeatTick: 1, PreVote: true, StepDownOnRemoval: true,
 		MaxSizePerMsg: uint64(config.Limits.MessageBytes), MaxCommittedSizePerReady: math.MaxUint64,
 		MaxUncommittedEntriesSize: uint64(config.Limits.UncommittedBytes), MaxInflightMsgs: config.Limits.Inflight,
 	})
@@ -214,11 +217,11 @@ func New(config Config, records []Record) (*Log, error) {
 		return nil, fmt.Errorf("consensus: %w", err)
 	}
 	l.node = node
-	l.booted.Installed = l.storage.snapshot.Snapshot
+	l.initialOutput.Installed = l.storage.snapshot.Snapshot
 	l.adoptSnapshot()
-	l.observe()
-	l.drain(&l.booted)
-	l.dirty = true // so that Ready delivers booted
+	l.refreshStatus()
+	l.drainRaftNode(&l.initialOutput)
+	l.dirty = true // so that the first Ready delivers initialOutput
 	return l, nil
 }
 
@@ -226,7 +229,7 @@ func New(config Config, records []Record) (*Log, error) {
 // proposal can be lost or duplicated like a message, so the caller must repeat it until it is committed, and apply it
 // only once. data must not be empty, and the log retains it.
 func (l *Log) Propose(data []byte) bool {
-	if l.holdsUncommitted(data) {
+	if l.hasUncommittedProposal(data) {
 		return true
 	}
 	if len(data) == 0 || l.hasPendingChange() || l.node.Propose(data) != nil {
@@ -236,10 +239,10 @@ func (l *Log) Propose(data []byte) bool {
 	return true
 }
 
-// holdsUncommitted reports whether this node is the leader and has an equal proposal that is not committed yet. A
+// hasUncommittedProposal reports whether this node is the leader and has an equal proposal that is not committed yet. A
 // slow log that appended every repetition would fall further and further behind.
-func (l *Log) holdsUncommitted(data []byte) bool {
-	for index := l.storage.last(); l.leading && index > l.status.Applied; index-- {
+func (l *Log) hasUncommittedProposal(data []byte) bool {
+	for index := l.storage.lastIndex(); l.leading && index > l.status.Applied; index-- {
 		if held, _ := l.Entry(index); len(held) > 0 && bytes.Equal(held, data) {
 			return true
 		}
@@ -250,54 +253,55 @@ func (l *Log) holdsUncommitted(data []byte) bool {
 // hasPendingChange reports whether this leader's log may contain an uncommitted change of voters. Nothing is appended
 // until it commits, since the previous voters would decide any later entry.
 func (l *Log) hasPendingChange() bool {
-	return l.leading && (l.confFloor == unknownFloor || !slices.Equal(l.nextVoters(), l.status.Voters))
+	return l.leading && (l.pendingChangeIndex == unknownLastIndex || !slices.Equal(l.nextVoters(), l.status.Voters))
 }
 
 // HasReady reports whether Ready may have output.
 func (l *Log) HasReady() bool { return l.dirty }
 
-// Ready appends all output since its last call to out. It must be called before any effect of another method is
-// revealed. It is free when there is no output.
+// Ready appends all output since its last call to out. The caller must call it after any other method, before it acts
+// on that method's result. It costs nothing when there is no output.
 func (l *Log) Ready(out *Output) {
 	if l.dirty {
-		l.ready(out)
+		l.collectOutput(out)
 	}
 }
 
-func (l *Log) ready(out *Output) {
+// collectOutput implements Ready for a log that has pending output.
+func (l *Log) collectOutput(out *Output) {
 	l.dirty = false
-	if b := &l.booted; b.Installed.Index != 0 || len(b.Records) > 0 {
+	if b := &l.initialOutput; b.Installed.Index != 0 || len(b.Records) > 0 {
 		out.Records = append(out.Records, b.Records...)
 		out.Installed, out.Committed = b.Installed, append(out.Committed, b.Committed...)
-		l.booted = Output{}
+		l.initialOutput = Output{}
 	}
-	out.Records = append(out.Records, l.deathRecords...)
-	l.deathRecords = nil
-	l.drain(out)
+	out.Records = append(out.Records, l.deadMemberRecords...)
+	l.deadMemberRecords = nil
+	l.drainRaftNode(out)
 }
 
-// drain takes all work from the library and immediately reports it as done. The package comment explains why that is
-// safe.
-func (l *Log) drain(out *Output) {
-	l.agreeForDead()
-	l.settle()
+// drainRaftNode moves all pending work of the Raft library into out, and immediately reports that work to the library
+// as done, before the records are durable. The package comment explains why that is safe.
+func (l *Log) drainRaftNode(out *Output) {
+	l.agreeOnBehalfOfDead()
+	l.settleVoterChange()
 	for l.node.HasReady() {
 		work := l.node.Ready()
 		if !raft.IsEmptySnap(work.Snapshot) {
-			out.Records = l.storage.install(work.Snapshot, out.Records)
+			out.Records = l.storage.installSnapshot(work.Snapshot, out.Records)
 			clear(out.Committed)
 			out.Installed, out.Committed = l.storage.snapshot.Snapshot, out.Committed[:0]
-			l.backlog = 0
+			l.bytesSinceSnapshot = 0
 			l.adoptSnapshot()
-			out.Records = l.storage.pruneDead(l.member, out.Records)
+			out.Records = l.storage.pruneDead(l.isMember, out.Records)
 		}
 		if len(work.Entries) > 0 {
 			out.Records = l.storage.append(work.Entries, out.Records)
 		}
 		if !raft.IsEmptyHardState(work.HardState) {
-			out.Records = l.storage.setHard(work.HardState, out.Records)
+			out.Records = l.storage.setHardState(work.HardState, out.Records)
 		}
-		l.requestPendingVotes(work.Messages, out)
+		l.requestVotesOfPendingVoters(work.Messages, out)
 		for _, m := range work.Messages {
 			if l.IsDead(ID(m.GetTo())) {
 				continue
@@ -306,33 +310,34 @@ func (l *Log) drain(out *Output) {
 			out.Messages = append(out.Messages, Message{To: ID(m.GetTo()), Payload: bytes.Clone(l.scratch)})
 		}
 		for _, e := range work.CommittedEntries {
-			l.apply(e, out)
+			l.applyCommittedEntry(e, out)
 		}
 		l.node.Advance(work)
-		l.observe()
-		l.agreeForDead()
-		l.settle()
+		l.refreshStatus()
+		l.agreeOnBehalfOfDead()
+		l.settleVoterChange()
 	}
-	l.updateLost()
-	l.status.Last, l.status.LastTerm = l.storage.last(), l.storage.lastTerm()
+	l.updateQuorumLost()
+	l.status.Last, l.status.LastTerm = l.storage.lastIndex(), l.storage.lastTerm()
 	out.Compact = out.Compact || l.storage.snapshotWanted || l.needsCompaction()
 }
 
-// apply delivers a committed entry, or executes it if it is a membership change.
-func (l *Log) apply(e *pb.Entry, out *Output) {
+// applyCommittedEntry delivers a committed entry, or executes it if it is a membership change.
+func (l *Log) applyCommittedEntry(e *pb.Entry, out *Output) {
 	l.status.Applied = e.GetIndex()
-	// The first entry of a term may predate its leader's knowledge of the members; later entries do not.
+	// A leader appends the first entry of its term before it knows that the last membership change is committed. So
+	// only a later entry of the term proves that the change is complete.
 	l.status.Settled = l.status.Settled || e.GetTerm() == l.appliedTerm
 	l.appliedTerm = e.GetTerm()
-	l.backlog += entryBytes(e)
+	l.bytesSinceSnapshot += entryBytes(e)
 	if e.GetType() == pb.EntryNormal {
 		if len(e.GetData()) > 0 { // a new leader's first entry is empty
 			out.Committed = append(out.Committed, Entry{Index: e.GetIndex(), Data: e.GetData()})
 		}
-	} else if change, ok := readChange(e.GetData()); ok {
+	} else if change, ok := decodeConfChange(e.GetData()); ok {
 		before := l.status.Voters
 		l.setMembers(membersOf(l.node.ApplyConfChange(change)))
-		l.storage.changed = e.GetIndex()
+		l.storage.lastChangeIndex = e.GetIndex()
 		if !slices.Equal(before, l.status.Voters) {
 			l.status.Settled, l.settling = false, false
 		}
@@ -346,7 +351,7 @@ func (l *Log) apply(e *pb.Entry, out *Output) {
 // index is beyond the log or has been compacted.
 func (l *Log) Entry(index uint64) ([]byte, bool) {
 	s := &l.storage
-	if index <= s.base.index || index > s.last() {
+	if index <= s.base.index || index > s.lastIndex() {
 		return nil, false
 	}
 	if e := s.entries[index-s.base.index-1]; e.GetType() == pb.EntryNormal {
@@ -365,8 +370,9 @@ func (l *Log) Status() Status {
 // Leading reports whether this node believes that it is the leader.
 func (l *Log) Leading() bool { return l.leading }
 
+// needsCompaction reports whether the entries since the last snapshot have reached the limit on their number or size.
 func (l *Log) needsCompaction() bool {
-	return l.status.Applied-l.storage.snapshot.Index >= uint64(l.config.CompactAfter) || l.backlog >= uint64(l.config.Limits.CompactBytes)
+	return l.status.Applied-l.storage.snapshot.Index >= uint64(l.config.CompactAfter) || l.bytesSinceSnapshot >= uint64(l.config.Limits.CompactBytes)
 }
 
 // Compact replaces the older part of the log with state, the application's state after everything that Ready has
@@ -379,5 +385,5 @@ func (l *Log) Compact(state []byte, out *Output) {
 		Snapshot: Snapshot{Index: l.status.Applied, Data: state},
 		members:  members{voters: l.status.Voters, learners: l.status.Learners}, settled: l.status.Settled,
 	}, uint64(l.config.CompactAfter/4), out.Records)
-	out.Compact, l.backlog = false, 0
+	out.Compact, l.bytesSinceSnapshot = false, 0
 }

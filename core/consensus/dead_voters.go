@@ -10,16 +10,16 @@ import (
 )
 
 // MarkDead marks an incarnation as dead. The caller must be certain: either a new incarnation has replaced it after
-// data loss, or an entry of this log has ended it. The log then ignores its messages, even after a restart. If half of
-// the voters are marked as dead, the log continues without them; see the package comment. MarkDead has no effect on
-// this node itself, or on a node that is not known to be a member.
+// data loss, or a committed entry of this log has removed it from the cluster. The log then ignores its messages, even
+// after a restart. If half of the voters are marked as dead, the log continues without them; see the package comment.
+// MarkDead has no effect on this node itself, or on a node that is not known to be a member.
 func (l *Log) MarkDead(id ID) {
-	if id == l.config.Self || !l.member(id) {
+	if id == l.config.Self || !l.isMember(id) {
 		return
 	}
 	if at, found := slices.BinarySearch(l.storage.dead, id); !found {
 		l.storage.dead = slices.Insert(l.storage.dead, at, id)
-		l.deathRecords = append(l.deathRecords, deathRecord(id))
+		l.deadMemberRecords = append(l.deadMemberRecords, deadMemberRecord(id))
 		l.dirty = true
 	}
 }
@@ -35,7 +35,7 @@ func (l *Log) IsDead(id ID) bool {
 func (l *Log) UnmarkDead(id ID) {
 	if at, found := slices.BinarySearch(l.storage.dead, id); found {
 		l.storage.dead = slices.Delete(l.storage.dead, at, at+1)
-		l.deathRecords = append(l.deathRecords, Record{Key: deathKey(id)})
+		l.deadMemberRecords = append(l.deadMemberRecords, Record{Key: deadMemberKey(id)})
 		l.dirty = true
 	}
 }
@@ -52,16 +52,16 @@ func (l *Log) HasQuorum(up func(ID) bool) bool {
 	if 2*count > len(l.status.Voters) {
 		return true
 	}
-	_, rest := l.halves()
+	_, rest := l.deadHalfAndSurvivors()
 	return len(rest) > 0 && !slices.ContainsFunc(rest, func(id ID) bool { return !up(id) })
 }
 
 // CanSpare reports whether the voters for which up is true could commit an entry if the given incarnation lost its
 // data.
-func (l *Log) CanSpare(life ID, up func(ID) bool) bool {
+func (l *Log) CanSpare(incarnation ID, up func(ID) bool) bool {
 	rest, present := 0, 0
 	for _, id := range l.status.Voters {
-		if id == life || l.IsDead(id) {
+		if id == incarnation || l.IsDead(id) {
 			continue
 		}
 		rest++
@@ -72,32 +72,32 @@ func (l *Log) CanSpare(life ID, up func(ID) bool) bool {
 	return 2*present > len(l.status.Voters) || 2*rest == len(l.status.Voters) && present == rest
 }
 
-// updateLost recomputes Status.Lost.
-func (l *Log) updateLost() {
+// updateQuorumLost recomputes Status.Lost.
+func (l *Log) updateQuorumLost() {
 	dead := 0
 	for _, id := range l.status.Voters {
 		if l.IsDead(id) {
 			dead++
 		}
 	}
-	_, rest := l.halves()
+	_, rest := l.deadHalfAndSurvivors()
 	l.status.Lost = 2*dead > len(l.status.Voters) || dead > 0 && 2*dead == len(l.status.Voters) && len(rest) == 0
 }
 
-// halves returns the dead half of the voters and the rest, which can decide if they are unanimous. Both are nil unless
-// exactly half are marked as dead. With fewer, a majority remains. With more, no survivor may know of some committed
-// entry.
-func (l *Log) halves() (dead, rest []ID) {
+// deadHalfAndSurvivors returns the dead voters and the surviving ones if exactly half of the voters are marked as dead.
+// The survivors may then elect a leader and commit entries if they are unanimous. Otherwise both results are nil: with
+// fewer dead voters an ordinary majority remains, and with more, some committed entry may be on no survivor.
+func (l *Log) deadHalfAndSurvivors() (dead, rest []ID) {
 	if len(l.storage.dead) == 0 || !l.status.Settled {
 		return nil, nil
 	}
-	return split(l.status.Voters, l.nextVoters(), l.IsDead)
+	return splitDeadHalf(l.status.Voters, l.nextVoters(), l.IsDead)
 }
 
-// split computes halves from the current voters, and the next voters after a change in the log that may or may not be
-// committed. The result must be safe in both cases: rest includes the survivors of both sets, and at least half of
-// each set must survive.
-func split(voters, next []ID, isDead func(ID) bool) (dead, rest []ID) {
+// splitDeadHalf implements deadHalfAndSurvivors. voters are the current voters, and next are the voters after a
+// membership change in the log that may or may not be committed. The result must be safe in both cases, so rest
+// includes the survivors of both sets, and at least half of each set must survive.
+func splitDeadHalf(voters, next []ID, isDead func(ID) bool) (dead, rest []ID) {
 	for _, id := range voters {
 		if isDead(id) {
 			dead = append(dead, id)
@@ -130,7 +130,7 @@ func (l *Log) nextVoters() []ID {
 		if e.GetType() != pb.EntryConfChange {
 			continue
 		}
-		change, ok := readChange(e.GetData())
+		change, ok := decodeConfChange(e.GetData())
 		if !ok {
 			continue
 		}
@@ -157,9 +157,10 @@ func (l *Log) recordVote(m *pb.Message) {
 	}
 }
 
-// agreeForDead makes the dead half of the voters agree to everything that all other voters agree to.
-func (l *Log) agreeForDead() {
-	dead, rest := l.halves()
+// agreeOnBehalfOfDead applies when exactly half of the voters are dead. It injects votes and acknowledgments from the
+// dead voters for everything that all surviving voters have agreed to.
+func (l *Log) agreeOnBehalfOfDead() {
+	dead, rest := l.deadHalfAndSurvivors()
 	if len(dead) == 0 {
 		return
 	}
@@ -168,17 +169,18 @@ func (l *Log) agreeForDead() {
 	})
 	switch {
 	case l.role == raft.StatePreCandidate && unanimous:
-		l.stepAs(dead, pb.MsgPreVoteResp, l.status.Term+1, 0)
+		l.injectResponsesFrom(dead, pb.MsgPreVoteResp, l.status.Term+1, 0)
 	case l.role == raft.StateCandidate && unanimous:
-		l.stepAs(dead, pb.MsgVoteResp, l.status.Term, 0)
+		l.injectResponsesFrom(dead, pb.MsgVoteResp, l.status.Term, 0)
 	case l.role == raft.StateLeader:
-		l.acknowledge(dead, rest)
+		l.acknowledgeOnBehalfOfDead(dead, rest)
 	}
 }
 
-// acknowledge acknowledges, on behalf of the dead voters, the entries that every voter in rest has acknowledged.
-func (l *Log) acknowledge(dead, rest []ID) {
-	match, found := uint64(unknownFloor), 0
+// acknowledgeOnBehalfOfDead acknowledges, on behalf of the dead voters, the entries that every voter in rest has
+// acknowledged.
+func (l *Log) acknowledgeOnBehalfOfDead(dead, rest []ID) {
+	match, found := uint64(unknownLastIndex), 0
 	var behind []ID
 	l.node.WithProgress(func(id uint64, _ raft.ProgressType, progress tracker.Progress) {
 		if slices.Contains(rest, ID(id)) {
@@ -191,20 +193,22 @@ func (l *Log) acknowledge(dead, rest []ID) {
 		}
 	})
 	if found == len(rest) {
-		l.stepAs(behind, pb.MsgAppResp, l.status.Term, match)
+		l.injectResponsesFrom(behind, pb.MsgAppResp, l.status.Term, match)
 	}
 }
 
-// heartbeatForDead responds to heartbeats on behalf of the dead half if all other voters are alive, so that this
-// leader does not step down.
-func (l *Log) heartbeatForDead() {
-	dead, rest := l.halves()
-	if !slices.ContainsFunc(rest, func(id ID) bool { return !l.alive(id) }) {
-		l.stepAs(dead, pb.MsgHeartbeatResp, l.status.Term, 0)
+// answerHeartbeatsOnBehalfOfDead responds to heartbeats on behalf of the dead half if all other voters are alive, so
+// that this leader does not step down.
+func (l *Log) answerHeartbeatsOnBehalfOfDead() {
+	dead, rest := l.deadHalfAndSurvivors()
+	if !slices.ContainsFunc(rest, func(id ID) bool { return !l.isAlive(id) }) {
+		l.injectResponsesFrom(dead, pb.MsgHeartbeatResp, l.status.Term, 0)
 	}
 }
 
-func (l *Log) stepAs(dead []ID, kind pb.MessageType, term, index uint64) {
+// injectResponsesFrom passes a response of the given kind to the Raft library for each of the dead voters, as if that
+// voter had sent it.
+func (l *Log) injectResponsesFrom(dead []ID, kind pb.MessageType, term, index uint64) {
 	for _, id := range dead {
 		_ = l.node.Step(&pb.Message{
 			Type: kind.Enum(), From: new(uint64(id)), To: new(uint64(l.config.Self)), Term: new(term), Index: new(index),
@@ -212,10 +216,10 @@ func (l *Log) stepAs(dead []ID, kind pb.MessageType, term, index uint64) {
 	}
 }
 
-// requestPendingVotes also sends vote requests to nodes that an uncommitted entry may already have made voters. When
-// half of the voters are marked as dead, these must agree too.
-func (l *Log) requestPendingVotes(requests []*pb.Message, out *Output) {
-	_, rest := l.halves()
+// requestVotesOfPendingVoters also sends vote requests to nodes that an uncommitted entry may already have made voters.
+// When half of the voters are marked as dead, these must agree too.
+func (l *Log) requestVotesOfPendingVoters(requests []*pb.Message, out *Output) {
+	_, rest := l.deadHalfAndSurvivors()
 	at := slices.IndexFunc(requests, func(m *pb.Message) bool {
 		return m.GetType() == pb.MsgVote || m.GetType() == pb.MsgPreVote
 	})

@@ -1,6 +1,6 @@
-// Package consensus is a replicated log. It wraps go.etcd.io/raft/v3 for use in a deterministic state machine: messages,
-// proposals and monotonic clock readings go in, and messages, records and committed entries come out. It does no IO, and
-// its only randomness is the generator that it is given.
+// Package consensus is a replicated log. It wraps go.etcd.io/raft/v3 for use in a deterministic state machine:
+// messages, proposals and monotonic clock readings go in, and messages, records and committed entries come out. It does
+// no IO, and its only randomness is the generator that it is given.
 //
 // # Durability
 //
@@ -8,16 +8,16 @@
 // no output of a call may leave the node until the records of that call, and of all earlier calls, are durable.
 //
 // A Log treats its records as written at once, so a leader counts an entry toward the majority before its own disk has
-// it. That is safe because everything that reveals the commit (messages, responses, a persisted commit index) comes from
-// the same call or a later one, and so waits until the entry is durable here. If the node crashes before that, the entry
-// may be lost, but no other node or client has learned that it was committed.
+// it. That is safe because everything that reveals the commit (messages, responses, a persisted commit index) comes
+// from the same call or a later one, and so waits until the entry is durable here. If the node crashes before that, the
+// entry may be lost, but no other node or client has learned that it was committed.
 //
 // # Determinism
 //
 // The library takes random election timeouts from crypto/rand and counts them in ticks. Here its ticks never reach that
-// timeout. A Log has its own timers, starts elections itself, and checks its quorum itself, so that a leader cut off from
-// the majority steps down. It does not use leadership transfer, joint consensus or read indexes. Messages and records
-// have their own canonical encoding, which protocol buffers do not guarantee.
+// timeout. A Log has its own timers, starts elections itself, and checks its quorum itself, so that a leader cut off
+// from the majority steps down. It does not use leadership transfer, joint consensus or read indexes. Messages and
+// records have their own canonical encoding, which protocol buffers do not guarantee.
 //
 // # Identity
 //
@@ -28,9 +28,9 @@
 //
 // Admitting a new incarnation takes a majority. There is none when exactly half of the voters have lost their data,
 // such as one node in a cluster of two. Once the caller has marked these incarnations as dead with MarkDead, the Log
-// counts the dead voters as agreeing to anything that every other voter agrees to, by stepping responses into the
-// library on their behalf. With these votes it removes the dead voters and promotes the new incarnations, and then
-// ordinary majorities apply again. The log cannot recover from the loss of more than half (Status.Lost).
+// counts the dead voters as agreeing to anything that every other voter agrees to, by passing responses to the library
+// on their behalf. With these votes it removes the dead voters and promotes the new incarnations, and then ordinary
+// majorities apply again. The log cannot recover from the loss of more than half (Status.Lost).
 //
 // # Why that is safe
 //
@@ -51,17 +51,19 @@
 // after such a change intersect. R need not intersect them: if the voters 1 and 2 become 1, 2 and 3, then node 1 is a
 // half before the change, and nodes 2 and 3 are a majority after it. Three rules close this gap:
 //   - Pending: if the log contains a change, all surviving voters after the change must agree too, and at most half of
-//     those voters may be marked as dead (split, requestPendingVotes). The change, and entries after it, may be committed.
+//     those voters may be marked as dead (splitDeadHalf, requestVotesOfPendingVoters). The change, and entries after
+//     it, may be committed.
 //   - Steady: a leader appends nothing after a change that it does not know to be committed, except for the first entry
 //     of its term, which it cannot avoid. Otherwise the old voters could commit an entry that the surviving half of the
 //     new voters does not have.
 //   - Settled: R acts only after an entry has been committed that follows the last change and is not the first of its
-//     term (Status.Settled; leaders append one, see settle). That entry's leader knew of the change, and leaders that do
-//     not can no longer be elected or commit. Until then, the log cannot survive the loss of half of the voters.
+//     term (Status.Settled; leaders append one, see settleVoterChange). That entry's leader knew of the change, and
+//     leaders that do not can no longer be elected or commit. Until then, the log cannot survive the loss of half of
+//     the voters.
 //
 // model_check_test.go visits every state of small logs, and finds no two contradictory decisions. With any one of the
-// three rules disabled it finds some, and prints a trace: go test -v -run NeedTheRules. A leader that removes itself must
-// also step down, since it belongs to no quorum of the remaining voters.
+// three rules disabled it finds some, and prints a trace: go test -v -run NeedTheRules. A leader that removes itself
+// must also step down, since it belongs to no quorum of the remaining voters.
 //
 // If an operator restores the disk of a dead incarnation, UnmarkDead revives it as soon as it is heard from. It
 // remembers its votes and entries, and has missed R's later decisions. So it is equivalent to a node that was down, as
@@ -74,14 +76,14 @@
 //
 // # Reading order
 //
-//	consensus.go      Log: Propose, Ready, Compact
-//	timer.go          election timeouts, heartbeats, stepping down
-//	members.go        adding, promoting and removing voters
-//	dead_voters.go    dead incarnations, and deciding with half of the voters
-//	message.go        the encoding of messages
-//	receive.go        Step, and which messages the library may see
-//	storage.go        the persisted state
-//	restart_check.go  a check for tests that the state survives a restart
-//	logger.go         discards the library's log
-//	deprecated.go     former names, kept for compatibility
+//	consensus.go         Log: Propose, Ready, Compact
+//	election_timers.go   election timeouts, heartbeats, stepping down
+//	membership.go        adding, promoting and removing voters
+//	dead_voters.go       dead incarnations, and deciding with half of the voters
+//	message_encoding.go  the encoding of messages
+//	receive.go           Step, and which messages the library may see
+//	storage.go           the persisted state
+//	restart_check.go     a check for tests that the state survives a restart
+//	logger.go            discards the library's log
+//	deprecated.go        former names, kept for compatibility
 package consensus

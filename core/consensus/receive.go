@@ -2,7 +2,7 @@ package consensus
 
 import pb "go.etcd.io/raft/v3/raftpb"
 
-// Result is the outcome of a message.
+// Result says what Log.Step did with a message from a peer.
 type Result uint8
 
 // The results of Step.
@@ -20,16 +20,16 @@ const (
 // time.
 func (l *Log) Step(from ID, payload []byte) Result {
 	if l.dirty || l.inbox == nil {
-		l.inbox = new(fields)
+		l.inbox = new(messageStorage)
 	}
 	m, ok := readMessage(l.inbox, from, payload)
 	switch {
-	case !ok || !from.valid() || from == l.config.Self:
+	case !ok || !from.isValid() || from == l.config.Self:
 		return Malformed
 	case ID(m.GetTo()) != l.config.Self:
 		return Misdirected
 	}
-	if result := l.filter(m); result != Stepped {
+	if result := l.filterMessage(m); result != Stepped {
 		return result
 	}
 	l.recordVote(m)
@@ -38,29 +38,29 @@ func (l *Log) Step(from ID, payload []byte) Result {
 	if l.node.Step(m) != nil {
 		return Ignored
 	}
-	l.observe()
+	l.refreshStatus()
 	switch {
 	case l.leading:
-		l.heard[from] = l.now
+		l.lastHeard[from] = l.now
 	case l.status.Leader == from && l.status.Term == m.GetTerm(), // a message from the leader
 		l.vote == from && (vote != from || term != l.status.Term): // this node has just voted for the sender
-		l.waitForLeader()
+		l.resetElectionTimer()
 		l.leaderUntil = l.now + l.config.ElectionTimeout
 	}
 	return Stepped
 }
 
-// filter returns Stepped if Raft may see m, and otherwise the reason why not.
-func (l *Log) filter(m *pb.Message) Result {
+// filterMessage returns Stepped if Raft may see m, and otherwise the reason why not.
+func (l *Log) filterMessage(m *pb.Message) Result {
 	if l.IsDead(ID(m.GetFrom())) {
 		return Ignored
 	}
 	switch m.GetType() {
-	case pb.MsgProp: // proposals travel one hop; a node mistaken for the leader drops them
-		if !l.leading || l.hasPendingChange() || len(m.GetEntries()) == 1 && l.holdsUncommitted(m.GetEntries()[0].GetData()) {
+	case pb.MsgProp: // a proposal is forwarded at most once, so a node that is not the leader drops it
+		if !l.leading || l.hasPendingChange() || len(m.GetEntries()) == 1 && l.hasUncommittedProposal(m.GetEntries()[0].GetData()) {
 			return Ignored
 		}
-	case pb.MsgPreVote: // a node that hears from a leader supports no other (Raft thesis, 6.2)
+	case pb.MsgPreVote: // a node that has a live leader grants no pre-votes (Raft thesis, 6.2)
 		if l.leading || l.status.Leader != 0 && l.now < l.leaderUntil {
 			return Ignored
 		}
@@ -69,11 +69,11 @@ func (l *Log) filter(m *pb.Message) Result {
 			return l.filterHeartbeat(m)
 		}
 	case pb.MsgApp:
-		if m.GetTerm() >= l.status.Term && l.contradicts(m) {
+		if m.GetTerm() >= l.status.Term && l.conflictsWithCommittedEntry(m) {
 			return Rollback
 		}
 	case pb.MsgAppResp:
-		if !m.GetReject() && m.GetIndex() > l.storage.last() {
+		if !m.GetReject() && m.GetIndex() > l.storage.lastIndex() {
 			return Ignored
 		}
 	default:
@@ -86,10 +86,10 @@ func (l *Log) filter(m *pb.Message) Result {
 // higher commit index is used only if the local entry there has the leader's term. A node that is behind gets the
 // commit index with the remaining entries.
 func (l *Log) filterHeartbeat(m *pb.Message) Result {
-	if m.GetCommit() > l.storage.last() {
+	if m.GetCommit() > l.storage.lastIndex() {
 		return Rollback
 	}
-	l.known = max(l.known, m.GetCommit())
+	l.heartbeatCommit = max(l.heartbeatCommit, m.GetCommit())
 	if committed := l.storage.hard.GetCommit(); m.GetCommit() > committed {
 		if term, err := l.storage.Term(m.GetCommit()); err != nil || term != m.GetTerm() {
 			m.Commit = new(committed)
@@ -98,10 +98,10 @@ func (l *Log) filterHeartbeat(m *pb.Message) Result {
 	return Stepped
 }
 
-// contradicts reports whether the leader has a different entry at an index that this node has committed, or that a
-// leader knew it to have.
-func (l *Log) contradicts(m *pb.Message) bool {
-	if m.GetIndex() > max(l.storage.hard.GetCommit(), l.known) {
+// conflictsWithCommittedEntry reports whether the leader has a different entry at an index that this node has
+// committed, or that a leader knew it to have.
+func (l *Log) conflictsWithCommittedEntry(m *pb.Message) bool {
+	if m.GetIndex() > max(l.storage.hard.GetCommit(), l.heartbeatCommit) {
 		return false
 	}
 	term, err := l.storage.Term(m.GetIndex())

@@ -9,8 +9,8 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// CheckAgain compares l with next, which must have been created from all records of l. It returns an error if any
-// state is missing or different in next. It is meant for tests.
+// CheckAgain checks that the state of l survives a restart. next must be a new Log created from all records of l.
+// CheckAgain returns an error if any state is missing or different in next. It is meant for tests.
 func (l *Log) CheckAgain(next *Log) error {
 	here, there := &l.storage, &next.storage
 	switch {
@@ -21,9 +21,9 @@ func (l *Log) CheckAgain(next *Log) error {
 		return fmt.Errorf("restart changes the commit index from %d to %d", here.hard.GetCommit(), there.hard.GetCommit())
 	case here.base != there.base || !slices.EqualFunc(here.entries, there.entries, sameEntry):
 		return errors.New("restart changes the entries of the configuration log")
-	case !bytes.Equal(appendStored(nil, here.snapshot), appendStored(nil, there.snapshot)):
+	case !bytes.Equal(appendSnapshot(nil, here.snapshot), appendSnapshot(nil, there.snapshot)):
 		return errors.New("restart changes the snapshot of the configuration log")
-	case len(l.deathRecords) == 0 && !slices.Equal(here.dead, there.dead):
+	case len(l.deadMemberRecords) == 0 && !slices.Equal(here.dead, there.dead):
 		return fmt.Errorf("restart changes the dead incarnations from %d to %d", here.dead, there.dead)
 	}
 	return nil

@@ -14,17 +14,17 @@ import (
 // storage implements raft.Storage as an in-memory copy of the persisted state. Each method that changes it also
 // appends the records that persist the change.
 type storage struct {
-	hard           *pb.HardState // nil if empty
-	snapshot       storedSnapshot
-	base           position    // the entry before entries[0]; zero if the log starts at index 1
-	entries        []*pb.Entry // consecutive, never modified
-	changed        uint64      // index of the last applied membership change; not persisted
-	snapshotWanted bool        // a follower needs a snapshot that includes that change
-	dead           []ID        // dead incarnations, ascending
+	hard            *pb.HardState // nil if empty
+	snapshot        storedSnapshot
+	base            entryPosition // the entry before entries[0]; zero if the log starts at index 1
+	entries         []*pb.Entry   // consecutive, never modified
+	lastChangeIndex uint64        // index of the last applied membership change; not persisted
+	snapshotWanted  bool          // a follower needs a snapshot that includes that change
+	dead            []ID          // dead incarnations, ascending
 }
 
-// position identifies an entry.
-type position struct{ index, term uint64 }
+// entryPosition identifies a log entry by its index and term.
+type entryPosition struct{ index, term uint64 }
 
 // storedSnapshot is a snapshot of the application and of the membership.
 type storedSnapshot struct {
@@ -45,14 +45,14 @@ func (s *storage) bootstrap(founders []ID, genesis []byte) {
 	voters := slices.Clone(founders[:min(len(founders), MaxVoters)])
 	learners := slices.Clone(founders[len(voters):])
 	s.snapshot = storedSnapshot{Snapshot: Snapshot{Index: genesisIndex, Data: genesis}, term: genesisIndex, members: members{voters, learners}, settled: true}
-	s.base = position{index: genesisIndex, term: genesisIndex}
+	s.base = entryPosition{index: genesisIndex, term: genesisIndex}
 	s.hard = &pb.HardState{Term: new(uint64(genesisIndex)), Vote: new(uint64(0)), Commit: new(uint64(genesisIndex))}
 }
 
 // InitialState implements raft.Storage. It returns the membership as of the snapshot, from which the entries are
 // replayed.
 func (s *storage) InitialState() (*pb.HardState, *pb.ConfState, error) {
-	return s.hard, s.snapshot.members.state(), nil
+	return s.hard, s.snapshot.members.confState(), nil
 }
 
 // Entries implements raft.Storage. The library requests only entries that exist, and at least one.
@@ -78,7 +78,7 @@ func (s *storage) Term(index uint64) (uint64, error) {
 		return 0, raft.ErrCompacted
 	case index == s.base.index:
 		return s.base.term, nil
-	case index > s.last():
+	case index > s.lastIndex():
 		return 0, raft.ErrUnavailable
 	}
 	return s.entries[index-s.base.index-1].GetTerm(), nil
@@ -88,9 +88,9 @@ func (s *storage) Term(index uint64) (uint64, error) {
 func (s *storage) FirstIndex() (uint64, error) { return s.base.index + 1, nil }
 
 // LastIndex implements raft.Storage.
-func (s *storage) LastIndex() (uint64, error) { return s.last(), nil }
+func (s *storage) LastIndex() (uint64, error) { return s.lastIndex(), nil }
 
-func (s *storage) last() uint64 { return s.base.index + uint64(len(s.entries)) }
+func (s *storage) lastIndex() uint64 { return s.base.index + uint64(len(s.entries)) }
 
 func (s *storage) lastTerm() uint64 {
 	if len(s.entries) == 0 {
@@ -103,23 +103,24 @@ func (s *storage) lastTerm() uint64 {
 // snapshot predates the last membership change, Snapshot requests a new one and reports it as temporarily
 // unavailable.
 func (s *storage) Snapshot() (*pb.Snapshot, error) {
-	if s.changed > s.snapshot.Index || s.snapshot.Index == 0 {
+	if s.lastChangeIndex > s.snapshot.Index || s.snapshot.Index == 0 {
 		s.snapshotWanted = true
 		return nil, raft.ErrSnapshotTemporarilyUnavailable
 	}
-	return pack(s.snapshot), nil
+	return toRaftSnapshot(s.snapshot), nil
 }
 
-// pack converts a snapshot to the library's type. The settled flag has no field there, and is prepended to the data.
-func pack(s storedSnapshot) *pb.Snapshot {
+// toRaftSnapshot converts a snapshot to the library's type. The settled flag has no field there, and is prepended to
+// the data.
+func toRaftSnapshot(s storedSnapshot) *pb.Snapshot {
 	data := append(codec.AppendBool(make([]byte, 0, 1+len(s.Data)), s.settled), s.Data...)
 	return &pb.Snapshot{Data: data, Metadata: &pb.SnapshotMetadata{
-		ConfState: s.members.state(), Index: new(s.Index), Term: new(s.term),
+		ConfState: s.members.confState(), Index: new(s.Index), Term: new(s.term),
 	}}
 }
 
-// unpack is the inverse of pack.
-func unpack(snapshot *pb.Snapshot) storedSnapshot {
+// fromRaftSnapshot is the inverse of toRaftSnapshot.
+func fromRaftSnapshot(snapshot *pb.Snapshot) storedSnapshot {
 	metadata, r := snapshot.GetMetadata(), codec.NewReader(snapshot.GetData())
 	return storedSnapshot{
 		settled: r.Bool(), Snapshot: Snapshot{Index: metadata.GetIndex(), Data: snapshot.GetData()[1:]},
@@ -127,14 +128,15 @@ func unpack(snapshot *pb.Snapshot) storedSnapshot {
 	}
 }
 
-func (s *storage) setHard(hard *pb.HardState, records []Record) []Record {
+// setHardState stores Raft's term, vote and commit index, and appends their record to records.
+func (s *storage) setHardState(hard *pb.HardState, records []Record) []Record {
 	s.hard = hard
-	return append(records, s.hardRecord())
+	return append(records, s.hardStateRecord())
 }
 
 // append adds entries after an existing entry, replacing any entries that followed it.
 func (s *storage) append(entries []*pb.Entry, records []Record) []Record {
-	first, before := entries[0].GetIndex(), s.last()
+	first, before := entries[0].GetIndex(), s.lastIndex()
 	if kept := first - s.base.index - 1; kept < uint64(len(s.entries)) {
 		s.entries = s.entries[:kept:kept] // force a copy: the library may still reference the replaced entries
 	}
@@ -142,16 +144,16 @@ func (s *storage) append(entries []*pb.Entry, records []Record) []Record {
 	for _, e := range entries {
 		records = append(records, entryRecord(e))
 	}
-	return appendDeletions(records, s.last()+1, before)
+	return appendEntryDeletions(records, s.lastIndex()+1, before)
 }
 
-// install replaces the whole log with a leader's snapshot.
-func (s *storage) install(snapshot *pb.Snapshot, records []Record) []Record {
-	first, last := s.base.index+1, s.last()
-	s.snapshot = unpack(snapshot)
-	s.base = position{index: s.snapshot.Index, term: s.snapshot.term}
-	s.entries, s.changed, s.snapshotWanted = nil, 0, false
-	return appendDeletions(append(records, s.snapshotRecord()), first, last)
+// installSnapshot replaces the whole log with a leader's snapshot.
+func (s *storage) installSnapshot(snapshot *pb.Snapshot, records []Record) []Record {
+	first, last := s.base.index+1, s.lastIndex()
+	s.snapshot = fromRaftSnapshot(snapshot)
+	s.base = entryPosition{index: s.snapshot.Index, term: s.snapshot.term}
+	s.entries, s.lastChangeIndex, s.snapshotWanted = nil, 0, false
+	return appendEntryDeletions(append(records, s.snapshotRecord()), first, last)
 }
 
 // compact stores snapshot, taking its term from the log, and drops all but the last keep of the entries that it
@@ -163,20 +165,20 @@ func (s *storage) compact(snapshot storedSnapshot, keep uint64, records []Record
 	s.snapshotWanted = false
 	first := s.base.index + 1
 	if applied > s.base.index+keep {
-		base := position{index: applied - keep}
+		base := entryPosition{index: applied - keep}
 		base.term, _ = s.Term(base.index)
 		s.entries = slices.Clone(s.entries[base.index-s.base.index:])
 		s.base = base
 	}
-	return appendDeletions(append(records, s.snapshotRecord()), first, s.base.index)
+	return appendEntryDeletions(append(records, s.snapshotRecord()), first, s.base.index)
 }
 
 // The first byte of a record's key is its kind. The first byte of its value is the format version.
 const (
-	recordHard     = 'h' // term, vote, commit index
-	recordSnapshot = 's' // base, and the snapshot
-	recordEntry    = 'e' // + index: an entry of the log
-	recordDeath    = 'd' // + id: this incarnation is marked as dead
+	recordHardState  = 'h' // term, vote, commit index
+	recordSnapshot   = 's' // base, and the snapshot
+	recordEntry      = 'e' // + index: an entry of the log
+	recordDeadMember = 'd' // + id: this incarnation is marked as dead
 
 	recordVersion = 1
 )
@@ -190,48 +192,51 @@ func entryRecord(e *pb.Entry) Record {
 	return Record{Key: entryKey(e.GetIndex()), Value: appendEntry(value, e)}
 }
 
-func deathKey(id ID) []byte { return codec.AppendFixed64([]byte{recordDeath}, uint64(id)) }
+// deadMemberKey returns the key of the record that marks the incarnation id as dead.
+func deadMemberKey(id ID) []byte { return codec.AppendFixed64([]byte{recordDeadMember}, uint64(id)) }
 
-func deathRecord(id ID) Record { return Record{Key: deathKey(id), Value: []byte{recordVersion}} }
+func deadMemberRecord(id ID) Record {
+	return Record{Key: deadMemberKey(id), Value: []byte{recordVersion}}
+}
 
-// pruneDead forgets the dead incarnations for which interesting is false. An incarnation that has left the
-// membership never returns.
-func (s *storage) pruneDead(interesting func(ID) bool, records []Record) []Record {
+// pruneDead removes the incarnations for which keep returns false from the list of dead ones, and appends the deletions
+// of their records. That is safe for an incarnation that has left the membership, since it never returns.
+func (s *storage) pruneDead(keep func(ID) bool, records []Record) []Record {
 	kept := make([]ID, 0, len(s.dead))
 	for _, id := range s.dead {
-		if interesting(id) {
+		if keep(id) {
 			kept = append(kept, id)
 		} else {
-			records = append(records, Record{Key: deathKey(id)})
+			records = append(records, Record{Key: deadMemberKey(id)})
 		}
 	}
 	s.dead = kept
 	return records
 }
 
-// appendDeletions appends records that delete the entries from first to last.
-func appendDeletions(records []Record, first, last uint64) []Record {
+// appendEntryDeletions appends records that delete the entries from first to last.
+func appendEntryDeletions(records []Record, first, last uint64) []Record {
 	for index := first; index <= last; index++ {
 		records = append(records, Record{Key: entryKey(index)})
 	}
 	return records
 }
 
-func (s *storage) hardRecord() Record {
+func (s *storage) hardStateRecord() Record {
 	value := codec.AppendUint(append(make([]byte, 0, 24), recordVersion), s.hard.GetTerm())
 	value = codec.AppendFixed64(value, s.hard.GetVote())
-	return Record{Key: []byte{recordHard}, Value: codec.AppendUint(value, s.hard.GetCommit())}
+	return Record{Key: []byte{recordHardState}, Value: codec.AppendUint(value, s.hard.GetCommit())}
 }
 
 func (s *storage) snapshotRecord() Record {
 	value := codec.AppendUint([]byte{recordVersion}, s.base.index)
 	value = codec.AppendUint(value, s.base.term)
-	return Record{Key: []byte{recordSnapshot}, Value: appendStored(value, s.snapshot)}
+	return Record{Key: []byte{recordSnapshot}, Value: appendSnapshot(value, s.snapshot)}
 }
 
-// appendAll appends records for the whole state.
-func (s *storage) appendAll(records []Record) []Record {
-	records = append(records, s.snapshotRecord(), s.hardRecord())
+// appendAllRecords appends records for the whole state.
+func (s *storage) appendAllRecords(records []Record) []Record {
+	records = append(records, s.snapshotRecord(), s.hardStateRecord())
 	for _, e := range s.entries {
 		records = append(records, entryRecord(e))
 	}
@@ -258,20 +263,21 @@ func (s *storage) restore(records []Record) error {
 		return 1
 	})
 	slices.Sort(s.dead)
-	return s.check()
+	return s.checkConsistency()
 }
 
+// restoreRecord loads one record into s, and reports whether it was well-formed.
 func (s *storage) restoreRecord(key []byte, r codec.Reader) bool {
 	id := codec.NewReader(key[1:])
 	switch key[0] {
-	case recordHard:
+	case recordHardState:
 		s.hard = &pb.HardState{Term: new(r.Uint()), Vote: new(r.Fixed64()), Commit: new(r.Uint())}
 	case recordSnapshot:
-		s.base = position{index: r.Uint(), term: r.Uint()}
-		s.snapshot = readStored(&r)
+		s.base = entryPosition{index: r.Uint(), term: r.Uint()}
+		s.snapshot = readSnapshot(&r)
 	case recordEntry:
 		s.entries = append(s.entries, readEntry(&r, id.Fixed64()))
-	case recordDeath:
+	case recordDeadMember:
 		s.dead = append(s.dead, ID(id.Fixed64()))
 	default:
 		return false
@@ -279,8 +285,8 @@ func (s *storage) restoreRecord(key []byte, r codec.Reader) bool {
 	return r.Close() == nil && id.Close() == nil
 }
 
-// check returns an error if no prefix of a Log's records could produce this state.
-func (s *storage) check() error {
+// checkConsistency returns an error if the restored state is inconsistent, which no crash can cause.
+func (s *storage) checkConsistency() error {
 	if s.hard == nil {
 		return fmt.Errorf("%w: the record of the current term is missing", ErrRecords)
 	}
@@ -295,8 +301,8 @@ func (s *storage) check() error {
 	if err != nil || covered != s.snapshot.term || s.snapshot.Index < s.base.index {
 		return fmt.Errorf("%w: the snapshot at index %d does not match the log", ErrRecords, s.snapshot.Index)
 	}
-	if commit := s.hard.GetCommit(); commit < s.snapshot.Index || commit > s.last() {
-		return fmt.Errorf("%w: commit index %d does not match the stored entries %d to %d", ErrRecords, commit, s.base.index+1, s.last())
+	if commit := s.hard.GetCommit(); commit < s.snapshot.Index || commit > s.lastIndex() {
+		return fmt.Errorf("%w: commit index %d does not match the stored entries %d to %d", ErrRecords, commit, s.base.index+1, s.lastIndex())
 	}
 	return nil
 }

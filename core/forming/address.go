@@ -8,9 +8,10 @@ import (
 
 // SameAddress reports whether a and b are spellings of the same address. It ignores letter case, the trailing dot of
 // a fully qualified name, and the different forms of an IPv6 address. It does not resolve names.
-func SameAddress(a, b string) bool { return a == b || canonical(a) == canonical(b) }
+func SameAddress(a, b string) bool { return a == b || canonicalAddress(a) == canonicalAddress(b) }
 
-func canonical(address string) string {
+// canonicalAddress returns the normalized spelling of a host:port address, for comparisons.
+func canonicalAddress(address string) string {
 	colon := strings.LastIndexByte(address, ':')
 	if colon < 0 {
 		return strings.ToLower(address)
@@ -27,17 +28,18 @@ func SameView(a, b []string) bool {
 	return slices.Equal(a, b) || slices.Equal(canonicalView(a), canonicalView(b))
 }
 
+// canonicalView returns the normalized spellings of addresses, sorted and without duplicates.
 func canonicalView(addresses []string) []string {
 	view := make([]string, len(addresses))
 	for i, address := range addresses {
-		view[i] = canonical(address)
+		view[i] = canonicalAddress(address)
 	}
 	slices.Sort(view)
 	return slices.Compact(view)
 }
 
-// distinct removes alternative spellings of the same address. It keeps own as it is.
-func distinct(addresses []string, own string) []string {
+// deduplicateAddresses keeps only one spelling of each address. For this node's address, it keeps the spelling own.
+func deduplicateAddresses(addresses []string, own string) []string {
 	kept := make([]string, 0, len(addresses))
 	for _, address := range addresses {
 		again := func(other string) bool { return SameAddress(address, other) }

@@ -1,8 +1,9 @@
-// Package forming bootstraps a cluster: it decides, exactly once, on the initial members (§4).
+// Package forming bootstraps a cluster: it decides, exactly once, on the initial members (SPEC §4).
 //
-// Each initial member learns by challenge and response which incarnation runs at each address of VIEW, so its
-// knowledge of a peer never goes back in time. Once it knows them all, it votes for that list, and persists this
-// bootstrap vote (a pledge) before sending it. The cluster is formed when every incarnation in a list has voted for
+// The setting VIEW lists the addresses of the initial members. An incarnation is a node from an empty disk until it
+// loses its data. Each initial member learns by challenge and response which incarnation runs at each address, so a
+// delayed message can never replace newer knowledge of a peer. Once it knows them all, it votes for that list, and
+// persists this bootstrap vote before sending it. The cluster is formed when every incarnation in a list has voted for
 // that same list. An incarnation that ended in between cannot have voted, and a node never returns to a list that it
 // has abandoned. A node that learns of an existing cluster joins it instead.
 //
@@ -21,7 +22,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// Former is the bootstrap state of one initial member. Create one with New.
+// Former is the state of one initial member while it forms a new cluster with the others. Create one with New.
 type Former struct {
 	self        int
 	view        []string // sorted
@@ -30,32 +31,34 @@ type Former struct {
 	outsideView []peer   // members of this node's cluster that VIEW does not list
 }
 
+// peer is what a node knows about another initial member during bootstrap.
 type peer struct {
-	challenge  uint64 // of the pending Hello; zero if none
-	founder    view.InitialMember
-	known      bool
-	other      view.InitialMember // the node that responded here under another name, if any
-	view       []string
-	shardCount int
-	formed     bool                   // the peer belongs to a cluster
-	decides    bool                   // the peer sees a majority of that cluster's voters as up
-	missing    string                 // the voters that it sees as missing
-	vote       view.BootstrapProposal // its last vote; it names all incarnations, so an earlier one's vote never counts for a later one
+	challenge     uint64 // of the pending Hello; zero if none
+	member        view.InitialMember
+	known         bool
+	mismatched    view.InitialMember // the node that responded here under another name, if any
+	view          []string
+	shardCount    int
+	formed        bool                   // the peer belongs to a cluster
+	hasQuorum     bool                   // the peer sees a majority of that cluster's voters as up
+	missingVoters string                 // the voters that it sees as missing
+	vote          view.BootstrapProposal // its last vote; a vote lists all incarnations, so a stale one never matches
 }
 
 // New returns the bootstrap state for the node at self.Address. addresses must contain that address, and be sorted
 // and free of duplicates. voted is this incarnation's vote from before a restart, or the zero value.
 func New(self view.InitialMember, addresses []string, shardCount int, voted view.BootstrapProposal) *Former {
-	addresses = distinct(addresses, self.Address)
+	addresses = deduplicateAddresses(addresses, self.Address)
 	f := &Former{view: addresses, shardCount: shardCount, peers: make([]peer, len(addresses))}
 	f.self = slices.Index(addresses, self.Address)
 	for _, p := range voted.Founders {
-		// After a restart, resume with the incarnations in the vote, or this node's knowledge could go back in time.
+		// After a restart, start from the incarnations in the persisted vote. Otherwise this node could accept an
+		// incarnation that is older than one that it has already voted for.
 		if i := slices.IndexFunc(addresses, func(a string) bool { return SameAddress(a, p.Address) }); i >= 0 {
-			f.peers[i] = peer{founder: p, known: true, view: addresses, shardCount: voted.ShardCount}
+			f.peers[i] = peer{member: p, known: true, view: addresses, shardCount: voted.ShardCount}
 		}
 	}
-	f.peers[f.self] = peer{founder: self, known: true, view: addresses, shardCount: shardCount, vote: voted}
+	f.peers[f.self] = peer{member: self, known: true, view: addresses, shardCount: shardCount, vote: voted}
 	return f
 }
 
@@ -74,30 +77,33 @@ func Answer(h *wire.Hello, self view.InitialMember, addresses []string, shardCou
 	return &wire.Welcome{Address: self.Address, Challenge: h.Challenge, Key: self.Key, View: addresses, ShardCount: shardCount}
 }
 
-// Welcomed handles a Welcome from an incarnation, and reports whether it responds to the latest Hello.
-func (f *Former) Welcomed(life view.IncarnationID, w *wire.Welcome) bool {
+// Welcomed processes the Welcome message w from the given incarnation. It reports whether w is a valid response to the
+// latest Hello sent to that peer.
+func (f *Former) Welcomed(incarnation view.IncarnationID, w *wire.Welcome) bool {
 	i := slices.IndexFunc(f.peers, func(p peer) bool { return p.challenge == w.Challenge })
 	if w.Challenge == 0 || i < 0 || i == f.self {
 		return false
 	}
 	p := &f.peers[i]
-	// A member with this node's own address cannot admit it either: this node would replace it.
+	// The peer responded under an unexpected address. That is acceptable only from a member of an existing cluster, and
+	// not if it has this node's own address, because this node would then replace it.
 	if !SameAddress(w.Address, f.view[i]) && (!w.Formed || SameAddress(w.Address, f.view[f.self])) {
-		p.challenge, p.known, p.formed, p.other = 0, false, false, view.InitialMember{Address: w.Address, Life: life}
+		p.challenge, p.known, p.formed, p.mismatched = 0, false, false, view.InitialMember{Address: w.Address, Life: incarnation}
 		return !w.Formed
 	}
 	p.challenge = 0
-	p.founder = view.InitialMember{Address: w.Address, Life: life, Key: w.Key}
-	p.known, p.other = true, view.InitialMember{}
+	p.member = view.InitialMember{Address: w.Address, Life: incarnation, Key: w.Key}
+	p.known, p.mismatched = true, view.InitialMember{}
 	p.view, p.shardCount = w.View, w.ShardCount
-	p.formed, p.decides, p.missing = w.Formed, w.Decides, w.Missing
+	p.formed, p.hasQuorum, p.missingVoters = w.Formed, w.Decides, w.Missing
 	return true
 }
 
-// Met handles a Welcome from a member of this node's former cluster that VIEW does not list. It prevents a bootstrap.
+// Met processes a Welcome from a node that VIEW does not list, but that belongs to the cluster of which this node was a
+// member. This node then joins that cluster instead of forming a new one.
 func (f *Former) Met(w *wire.Welcome) {
-	host := peer{founder: view.InitialMember{Address: w.Address}, formed: true, decides: w.Decides, missing: w.Missing}
-	if i := slices.IndexFunc(f.outsideView, func(p peer) bool { return p.founder.Address == w.Address }); i >= 0 {
+	host := peer{member: view.InitialMember{Address: w.Address}, formed: true, hasQuorum: w.Decides, missingVoters: w.Missing}
+	if i := slices.IndexFunc(f.outsideView, func(p peer) bool { return p.member.Address == w.Address }); i >= 0 {
 		f.outsideView[i] = host
 		return
 	}
@@ -105,19 +111,19 @@ func (f *Former) Met(w *wire.Welcome) {
 }
 
 // AddressOf returns the address that an incarnation has reported, or "" if it has not responded.
-func (f *Former) AddressOf(life view.IncarnationID) string {
+func (f *Former) AddressOf(incarnation view.IncarnationID) string {
 	for i := range f.peers {
-		if f.peers[i].known && f.peers[i].founder.Life == life {
-			return f.peers[i].founder.Address
+		if f.peers[i].known && f.peers[i].member.Life == incarnation {
+			return f.peers[i].member.Address
 		}
 	}
 	return ""
 }
 
 // ReceiveVote records the bootstrap vote of an incarnation.
-func (f *Former) ReceiveVote(life view.IncarnationID, proposal view.BootstrapProposal) {
+func (f *Former) ReceiveVote(incarnation view.IncarnationID, proposal view.BootstrapProposal) {
 	for i := range f.peers {
-		if p := &f.peers[i]; p.known && p.founder.Life == life {
+		if p := &f.peers[i]; p.known && p.member.Life == incarnation {
 			p.vote = proposal
 		}
 	}
@@ -130,9 +136,9 @@ func (f *Former) Vote() (proposal view.BootstrapProposal, fresh, replaced, ok bo
 	if slices.ContainsFunc(f.peers, func(p peer) bool { return !p.known }) || f.NotServingReason() != "" { // the first test avoids formatting a message
 		return view.BootstrapProposal{}, false, false, false
 	}
-	proposal = view.BootstrapProposal{ShardCount: f.count(), Founders: make([]view.InitialMember, len(f.peers))}
+	proposal = view.BootstrapProposal{ShardCount: f.requestedShardCount(), Founders: make([]view.InitialMember, len(f.peers))}
 	for i := range f.peers {
-		proposal.Founders[i] = f.peers[i].founder
+		proposal.Founders[i] = f.peers[i].member
 	}
 	slices.SortFunc(proposal.Founders, func(a, b view.InitialMember) int { return strings.Compare(a.Address, b.Address) })
 	own := &f.peers[f.self]
@@ -159,8 +165,8 @@ func (f *Former) Formed() (proposal view.BootstrapProposal, ok bool) {
 	return proposal, true
 }
 
-// count returns the number of shards that the initial members request, or 1 if none specifies it.
-func (f *Former) count() int {
+// requestedShardCount returns the number of shards that the initial members request, or 1 if none specifies it.
+func (f *Former) requestedShardCount() int {
 	count := 0
 	for i := range f.peers {
 		count = max(count, f.peers[i].shardCount)
@@ -178,17 +184,17 @@ func (f *Former) Joining() string {
 			p, address = &f.peers[i], f.view[i]
 		} else {
 			p = &f.outsideView[i-len(f.peers)]
-			address = p.founder.Address
+			address = p.member.Address
 		}
 		if !p.formed {
 			continue
 		}
 		joining := fmt.Sprintf("%s is joining the store that %s belongs to", f.view[f.self], address)
 		switch {
-		case p.decides:
+		case p.hasQuorum:
 			return joining
-		case p.missing != "":
-			text, named = joining+"; that takes a majority of its voting members, of which are missing "+p.missing, true
+		case p.missingVoters != "":
+			text, named = joining+"; that takes a majority of its voting members, of which are missing "+p.missingVoters, true
 		case !named:
 			text = fmt.Sprintf("%s; that takes a majority of its voting members, and %s has not been told yet who they are", joining, address)
 		}
@@ -206,16 +212,16 @@ func (f *Former) NotServingReason() string {
 	for i := range f.peers {
 		p := &f.peers[i]
 		switch {
-		case p.other.Address != "":
-			return "Cluster cannot form: " + otherName(f.view[i], p.other, own.founder)
+		case p.mismatched.Address != "":
+			return "Cluster cannot form: " + describeAddressMismatch(f.view[i], p.mismatched, own.member)
 		case !p.known:
 			missing = append(missing, f.view[i])
 		case !SameView(p.view, own.view):
 			return fmt.Sprintf("Cluster cannot form: VIEW of %s is %s, VIEW of %s is %s; start all nodes with the same VIEW",
 				f.view[i], strings.Join(p.view, ","), f.view[f.self], strings.Join(own.view, ","))
-		case p.shardCount != 0 && p.shardCount != f.count():
+		case p.shardCount != 0 && p.shardCount != f.requestedShardCount():
 			return fmt.Sprintf("Cluster cannot form: SHARD_COUNT of %s is %d, another node has %d; start all nodes with the same SHARD_COUNT",
-				f.view[i], p.shardCount, f.count())
+				f.view[i], p.shardCount, f.requestedShardCount())
 		}
 	}
 	if len(missing) > 0 {
@@ -226,11 +232,11 @@ func (f *Former) NotServingReason() string {
 
 // Waiting returns a message that names the peers whose votes are missing. It applies once NotServingReason returns "".
 func (f *Former) Waiting() string {
-	return fmt.Sprintf("Cluster is forming: %d of %d nodes seen; waiting for the agreement of %s", len(f.peers), len(f.peers), strings.Join(f.waitsFor(), ", "))
+	return fmt.Sprintf("Cluster is forming: %d of %d nodes seen; waiting for the agreement of %s", len(f.peers), len(f.peers), strings.Join(f.peersWithoutMatchingVote(), ", "))
 }
 
-// waitsFor returns the peers that have not cast the same vote as this node.
-func (f *Former) waitsFor() (missing []string) {
+// peersWithoutMatchingVote returns the peers that have not cast the same vote as this node.
+func (f *Former) peersWithoutMatchingVote() (missing []string) {
 	for i := range f.peers {
 		if !f.peers[i].vote.Equal(f.peers[f.self].vote) {
 			missing = append(missing, f.view[i])
@@ -239,8 +245,9 @@ func (f *Former) waitsFor() (missing []string) {
 	return missing
 }
 
-// otherName returns advice about a node that responded at an address of VIEW under another name.
-func otherName(address string, other, self view.InitialMember) string {
+// describeAddressMismatch returns an error message for the operator about the node other, which responded at address
+// but reports a different address as its own.
+func describeAddressMismatch(address string, other, self view.InitialMember) string {
 	switch {
 	case other.Life == self.Life:
 		return fmt.Sprintf("%s is this node, which calls itself %s; write it so in VIEW", address, self.Address)

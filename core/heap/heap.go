@@ -25,28 +25,28 @@ func (h *Heap[T]) Items() []T { return h.items }
 func (h *Heap[T]) Push(item T) {
 	h.items = append(h.items, item)
 	*h.index(item) = len(h.items) - 1
-	h.up(len(h.items) - 1)
+	h.siftUp(len(h.items) - 1)
 }
 
 // Remove removes and returns the element at the given index, and sets its index to -1.
-func (h *Heap[T]) Remove(place int) T {
+func (h *Heap[T]) Remove(i int) T {
 	last := len(h.items) - 1
-	h.swap(place, last)
+	h.swap(i, last)
 	item := h.items[last]
 	clear(h.items[last:])
 	h.items = h.items[:last]
-	if place < last {
-		h.down(place)
-		h.up(place)
+	if i < last {
+		h.siftDown(i)
+		h.siftUp(i)
 	}
 	*h.index(item) = -1
 	return item
 }
 
 // Fix restores the heap order after the element at the given index has changed.
-func (h *Heap[T]) Fix(place int) {
-	h.down(place)
-	h.up(place)
+func (h *Heap[T]) Fix(i int) {
+	h.siftDown(i)
+	h.siftUp(i)
 }
 
 // Check returns an error if an element is out of order or stores the wrong index. It is meant for tests.
@@ -67,14 +67,16 @@ func (h *Heap[T]) swap(i, j int) {
 	*h.index(h.items[i]), *h.index(h.items[j]) = i, j
 }
 
-func (h *Heap[T]) up(i int) {
+// siftUp moves the element at index i toward the root until the heap order holds.
+func (h *Heap[T]) siftUp(i int) {
 	for i > 0 && h.less(h.items[i], h.items[(i-1)/2]) {
 		h.swap(i, (i-1)/2)
 		i = (i - 1) / 2
 	}
 }
 
-func (h *Heap[T]) down(i int) {
+// siftDown moves the element at index i toward the leaves until the heap order holds.
+func (h *Heap[T]) siftDown(i int) {
 	for {
 		least := i
 		for child := 2*i + 1; child <= 2*i+2 && child < len(h.items); child++ {

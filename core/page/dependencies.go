@@ -12,15 +12,16 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// Known is the position of a watcher: the causally complete state of all keys that it has seen. The zero value means
-// that it has seen nothing.
+// Known is the position of a watcher: the writes and expiries that it has already seen. They form a causally complete
+// state of all keys. The zero value means that the watcher has seen nothing.
 type Known struct {
 	causal.Context
 	Expired hlc.Time // expiries are known up to this time
 }
 
-// begin prepares a query for changes at all shards.
-func (p *Page) begin() {
+// beginChangeQuery prepares a page for a watcher, so that every shard is queried for its changes since the watcher's
+// position.
+func (p *Page) beginChangeQuery() {
 	p.seen.Merge(p.query.Since.Context)
 	if p.query.Least != nil {
 		p.seen.Merge(*p.query.Least)
@@ -29,32 +30,32 @@ func (p *Page) begin() {
 	for i := range p.Sources {
 		s := &p.Sources[i]
 		s.part.Last, s.hasVector, s.pollsChanges = true, true, !s.idle
-		s.have, s.expired = p.query.Since.Vector.Clone(), p.query.Since.Expired
+		s.covered, s.expiryTime = p.query.Since.Vector.Clone(), p.query.Since.Expired
 	}
-	p.tokens, p.asked = string(p.token()), p.seen.Vector.Clone()
+	p.tokens, p.requestedVector = string(p.readerToken()), p.seen.Vector.Clone()
 }
 
-// since returns the position from which s is queried for changes.
-func (p *Page) since(s *Source) *wire.Since {
-	since := &wire.Since{Epoch: p.configuration.Epoch, Vector: s.have, Expired: s.expired}
+// changesPosition returns the position from which s is queried for changes.
+func (p *Page) changesPosition(s *Source) *wire.Since {
+	since := &wire.Since{Epoch: p.configuration.Epoch, Vector: s.covered, Expired: s.expiryTime}
 	if p.query.Since != nil && p.rounds == 0 {
 		since.Epoch = p.query.Since.Epoch
 	}
 	return since
 }
 
-// Forgotten records that a shard cannot report its changes since its last part, because it has dropped some of them
-// or takes too long.
+// Forgotten records that the shard s cannot report its changes since its last response, because it has dropped the
+// tombstones of some of them or takes too long.
 func (p *Page) Forgotten(s *Source) {
 	p.Skip(s)
 	s.hasVector = false
 }
 
-// Skip continues without a shard that is not responding, as long as no other shard's changes depend on its writes. It
-// is for queries for changes.
+// Skip stops waiting for the changes of the shard s, which is not responding. The page can still complete, as long as
+// no other shard's changes depend on that shard's writes.
 func (p *Page) Skip(s *Source) {
 	s.skipped = s.skipped || len(s.lookups) == 0
-	s.pollsChanges, s.after, s.until, s.changed, s.lookups = false, "", 0, nil, nil
+	s.pollsChanges, s.after, s.nextExpiryTime, s.changed, s.lookups = false, "", 0, nil, nil
 }
 
 // Drain removes and returns the changes collected so far, so that the page does not grow. A key that changes again is
@@ -66,71 +67,75 @@ func (p *Page) Drain() []wire.Entry {
 	return entries
 }
 
-// Size returns the size of the keys and values on the page. For changes, it counts every one received.
+// Size returns the total size of the keys and values on the page. For a watcher's page, it counts every change
+// received, even several to the same key.
 func (p *Page) Size() int { return p.size }
 
-// resolve applies the received changes to the page, and queries the shards that are missing some of the page's
-// dependencies. It reports whether more parts are needed.
-func (p *Page) resolve(late bool) (waits bool) {
+// resolveDependencies applies the received changes to the page. If the page then depends on writes or transaction
+// decisions that it lacks, it marks their shards for another query. It reports whether more responses are needed. If
+// timedOut is true, no more will arrive.
+func (p *Page) resolveDependencies(timedOut bool) (needsMore bool) {
 	for i := range p.Sources {
 		s := &p.Sources[i]
 		for j := range s.changed {
-			p.change(&s.changed[j])
+			p.applyChange(&s.changed[j])
 		}
 		s.changed = nil
-		if s.until != 0 && !s.pollsChanges {
-			s.have, s.expired, s.until = s.next.RaiseAll(p.asked), s.until, 0
+		if s.nextExpiryTime != 0 && !s.pollsChanges {
+			s.covered, s.expiryTime, s.nextExpiryTime = s.nextCovered.RaiseAll(p.requestedVector), s.nextExpiryTime, 0
 		}
 		if p.query.Since != nil {
-			p.seen.Vector = p.seen.Vector.RaiseAll(s.have)
+			p.seen.Vector = p.seen.Vector.RaiseAll(s.covered)
 		}
-		waits = waits || s.pollsChanges
+		needsMore = needsMore || s.pollsChanges
 	}
-	if waits && !late {
+	if needsMore && !timedOut {
 		return true
 	}
 	if p.configuration != nil {
-		waits = p.requestMissing()
+		needsMore = p.requestMissingDependencies()
 	}
-	if late || p.rounds > p.query.Rounds && p.query.Since == nil {
-		p.torn, waits = p.torn || waits, false
+	if timedOut || p.rounds > p.query.Rounds && p.query.Since == nil {
+		p.torn, needsMore = p.torn || needsMore, false
 	}
-	if !waits && !p.torn && p.configuration != nil {
-		waits = p.lookUp()
-		if p.torn, waits = p.torn || waits && late, waits && !late; !waits {
+	if !needsMore && !p.torn && p.configuration != nil {
+		needsMore = p.requestDecisions()
+		if p.torn, needsMore = p.torn || needsMore && timedOut, needsMore && !timedOut; !needsMore {
 			p.applyCommits()
 		}
 	}
-	p.cut()
-	return waits
+	p.truncateToLimit()
+	return needsMore
 }
 
-// requestMissing marks the shards that are missing a dependency for another query, and reports whether there are any.
-func (p *Page) requestMissing() (waits bool) {
+// requestMissingDependencies marks the shards that are missing a dependency for another query, and reports whether
+// there are any.
+func (p *Page) requestMissingDependencies() (needsMore bool) {
 	for i := range p.Sources {
 		s := &p.Sources[i]
 		switch {
-		case s.idle || !p.isBehind(s):
+		case s.idle || !p.shardLacksDependency(s):
 		case !s.hasVector:
 			p.torn = true
 		default:
-			s.pollsChanges, s.after, waits = true, "", true
+			s.pollsChanges, s.after, needsMore = true, "", true
 		}
 	}
-	if !waits {
+	if !needsMore {
 		return false
 	}
 	p.rounds++
 	p.forgetDecisions()
-	p.tokens, p.asked = string(p.token()), p.seen.Vector.Clone()
+	p.tokens, p.requestedVector = string(p.readerToken()), p.seen.Vector.Clone()
 	return true
 }
 
-// isBehind reports whether the page depends on a write in the shard s that its parts do not cover.
-func (p *Page) isBehind(s *Source) bool {
+// shardLacksDependency reports whether the page depends on a write in the shard s that the shard's responses so far do
+// not include.
+func (p *Page) shardLacksDependency(s *Source) bool {
 	var beyond causal.Vector
 	for _, dot := range p.seen.Vector {
-		if a := p.configuration.Assignment(dot.Replica); !s.have.Covers(dot) && a != nil && a.Slots.Intersects(s.slots) {
+		if a := p.configuration.Assignment(dot.Replica); !s.covered.Covers(dot) && a != nil && a.Slots.Intersects(s.slots) {
 			beyond = append(beyond, dot)
 		}
 	}
@@ -139,7 +144,7 @@ func (p *Page) isBehind(s *Source) bool {
 	}
 	for slot := range shard.Slot(shard.Slots) {
 		if s.slots.Has(slot) {
-			if _, lacks := p.configuration.Missing(slot, s.have, beyond); lacks {
+			if _, lacks := p.configuration.Missing(slot, s.covered, beyond); lacks {
 				return true
 			}
 		}
@@ -147,13 +152,13 @@ func (p *Page) isBehind(s *Source) bool {
 	return false
 }
 
-// change updates a key on the page, if the key is within the page's range.
-func (p *Page) change(e *wire.Entry) {
+// applyChange updates a key on the page, if the key is within the page's range.
+func (p *Page) applyChange(e *wire.Entry) {
 	if p.query.Since != nil {
-		p.note(e)
+		p.recordWatchChange(e)
 		return
 	}
-	if string(e.Key) <= p.query.After || p.more && bytes.Compare(e.Key, p.up) > 0 || !strings.HasPrefix(string(e.Key), p.query.Prefix) {
+	if string(e.Key) <= p.query.After || p.more && bytes.Compare(e.Key, p.lastKey) > 0 || !strings.HasPrefix(string(e.Key), p.query.Prefix) {
 		return
 	}
 	at, found := slices.BinarySearchFunc(p.entries, e.Key, func(e wire.Entry, key []byte) int { return bytes.Compare(e.Key, key) })
@@ -167,8 +172,8 @@ func (p *Page) change(e *wire.Entry) {
 	}
 }
 
-// note adds a key to the changes, replacing any earlier entry for it.
-func (p *Page) note(e *wire.Entry) {
+// recordWatchChange adds a changed key to a watcher's page, replacing any earlier change to that key.
+func (p *Page) recordWatchChange(e *wire.Entry) {
 	p.size += len(e.Key) + len(e.Value)
 	at, found := p.indexes[string(e.Key)]
 	if !found {
@@ -179,11 +184,11 @@ func (p *Page) note(e *wire.Entry) {
 	p.entries[at] = *e
 }
 
-// cut shortens the page to its limit if keys were inserted in the middle.
-func (p *Page) cut() {
+// truncateToLimit shortens the page to its limit if keys were inserted in the middle.
+func (p *Page) truncateToLimit() {
 	if p.query.Since == nil && len(p.entries) > p.query.Limit {
 		p.entries = p.entries[:p.query.Limit]
-		p.up, p.more = p.entries[p.query.Limit-1].Key, true
+		p.lastKey, p.more = p.entries[p.query.Limit-1].Key, true
 	}
 }
 
@@ -192,8 +197,8 @@ func (p *Page) Known() Known {
 	k := Known{Context: p.seen.Clone()}
 	first := true
 	for i := range p.Sources {
-		if s := &p.Sources[i]; !s.idle && (first || s.expired < k.Expired) {
-			k.Expired, first = s.expired, false
+		if s := &p.Sources[i]; !s.idle && (first || s.expiryTime < k.Expired) {
+			k.Expired, first = s.expiryTime, false
 		}
 	}
 	k.Epoch = max(k.Epoch, p.configuration.Epoch)

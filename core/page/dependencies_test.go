@@ -167,8 +167,8 @@ func TestPartsOfTwoOwners(t *testing.T) {
 	if s.Take(part("a"), of(causal.Dot{Replica: 1, Seq: 3}), 7) != nil || s.Take(part("b."), of(causal.Dot{Replica: 1, Seq: 5}), 9) != nil {
 		t.Fatal("a part is refused")
 	}
-	if s.have.Get(1) != 3 || s.expired != 7 {
-		t.Errorf("the shard counts as told up to %s, and up to %s", s.have, s.expired)
+	if s.covered.Get(1) != 3 || s.expiryTime != 7 {
+		t.Errorf("the shard counts as told up to %s, and up to %s", s.covered, s.expiryTime)
 	}
 }
 

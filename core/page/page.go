@@ -1,5 +1,6 @@
-// Package page merges the responses of all shards into a page of keys, or into the changes for a watcher (§28, §35).
-// Owners respond in parts. The caller requests the parts, and decides how long to wait for them.
+// Package page merges the responses of all shards into a page of keys, or into the changes for a watcher (SPEC §28,
+// §35). Each shard responds in several parts (wire.Part). The caller requests the parts, and decides how long to wait
+// for them.
 //
 // The result is causally complete: if it contains a value, it also contains the writes that the value depends on, or
 // later ones. Parts are produced at different times, so a value may depend on a write that is missing from another
@@ -8,7 +9,7 @@
 // until nothing is missing.
 //
 //	page.go          building a page, from its first part to its last
-//	source.go        the parts of one shard
+//	shard_source.go  the parts of one shard
 //	dependencies.go  finding and fetching missing dependencies
 //	transaction.go   transactions that have not reached all their keys
 package page
@@ -34,9 +35,9 @@ type Query struct {
 	Least  *causal.Context // if not nil: the changes must cover at least this context
 	Since  *Known          // if not nil: return the changes since then, including deletions; After, Limit and Bytes are ignored
 
-	// Rounds is how often a page queries for changes before it counts as torn; 0 means 16. A second round is needed
-	// only if a key changes between two responses, and the writer has just seen a write that only one of the two
-	// responses has.
+	// Rounds is how often a page queries the shards for missing dependencies before it gives up and is returned without
+	// them (see Page.Torn); 0 means 16. A second round is needed only if a key changes between two responses, and the
+	// writer has just seen a write that only one of the two responses has.
 	Rounds int
 }
 
@@ -46,7 +47,8 @@ func (q *Query) setDefaults() {
 	}
 }
 
-// Page is a page under construction. All its parts are from one configuration.
+// Page is a page of keys, or a batch of changes for a watcher, that is being assembled from the responses of all
+// shards. All these responses must come from the same cluster configuration.
 type Page struct {
 	Sources []Source
 
@@ -57,20 +59,20 @@ type Page struct {
 	entries       []wire.Entry
 	indexes       map[string]int // for changes: index in entries, by key
 	size          int            // size of the keys and values added
-	up            []byte         // all keys up to this one are on this page or an earlier one
+	lastKey       []byte         // all keys up to this one are on this page or an earlier one
 	more          bool           // more keys may follow
 
-	complete bool          // all keys are in; only changes may still arrive
-	rounds   int           // rounds of queries for changes so far
-	asked    causal.Vector // vector that the responses of this round will cover
-	torn     bool
+	complete        bool          // all keys are in; only changes may still arrive
+	rounds          int           // rounds of queries for changes so far
+	requestedVector causal.Vector // vector that the responses of this round will cover
+	torn            bool
 }
 
 // New starts an empty page for a reader with the given tokens. If c is nil, the page has the single source shard 0,
 // and the response to its query explains why the node has no configuration.
 func New(c *view.Configuration, q Query, tokens string) *Page {
 	q.setDefaults()
-	p := &Page{query: q, configuration: c, tokens: tokens, up: []byte(q.After)}
+	p := &Page{query: q, configuration: c, tokens: tokens, lastKey: []byte(q.After)}
 	if c == nil {
 		p.Sources = make([]Source, 1)
 		return p
@@ -84,7 +86,7 @@ func New(c *view.Configuration, q Query, tokens string) *Page {
 	}
 	p.See(tokens) // in case no part arrives in time
 	if q.Since != nil {
-		p.begin()
+		p.beginChangeQuery()
 	}
 	return p
 }
@@ -106,8 +108,8 @@ func (p *Page) MayEndEarly() bool { return p.configuration != nil }
 // Tokens returns the tokens with which to request parts.
 func (p *Page) Tokens() string { return p.tokens }
 
-// Question returns the query for the next part of a shard. It requests about the shard's share of the page, since
-// keys are spread evenly.
+// Question returns the query for the next part of the shard s. Keys are spread evenly over the shards, so it requests
+// only a little more than that shard's share of the remaining keys.
 func (p *Page) Question(s *Source) wire.Listing {
 	left := p.query.Limit - len(p.entries)
 	question := wire.Listing{Prefix: p.query.Prefix, After: s.part.Up, Values: p.query.Values, Keys: p.query.Keys}
@@ -120,7 +122,7 @@ func (p *Page) Question(s *Source) wire.Listing {
 		return wire.Listing{Epoch: question.Epoch, Keys: s.lookups, Since: &wire.Since{}, Decisions: true}
 	}
 	if s.pollsChanges {
-		question.After, question.Since = s.after, p.since(s)
+		question.After, question.Since = s.after, p.changesPosition(s)
 		return question
 	}
 	if question.Limit = min(left, left/len(p.Sources)+left/8+8); len(p.query.Keys) > 0 {
@@ -129,45 +131,45 @@ func (p *Page) Question(s *Source) wire.Listing {
 	return question
 }
 
-// See adds the token of a part to the reader's context.
+// See merges the causal token of a shard's response into the context from which the page's token is made.
 func (p *Page) See(token string) {
 	if p.configuration != nil {
 		_, _, _ = p.configuration.Tokens.Merge(&p.seen, token, nil, nil) // the node that produces the parts rejects an invalid token
 	}
 }
 
-// Proceed processes the parts received so far. It reports whether more are needed, from the sources for which Lacks
-// is true. If late is set, no more parts will arrive.
-func (p *Page) Proceed(late bool) (waits bool) {
-	for !p.complete && !p.full() {
-		e, ok := p.next()
+// Proceed merges the parts received so far into the page. It reports whether more parts are needed; the caller then
+// queries each source whose Lacks method returns true. If timedOut is true, no more parts will arrive.
+func (p *Page) Proceed(timedOut bool) (needsMore bool) {
+	for !p.complete && !p.isFull() {
+		e, ok := p.takeSmallestKey()
 		if !ok {
 			break
 		}
-		p.entries, p.up = append(p.entries, e), e.Key
+		p.entries, p.lastKey = append(p.entries, e), e.Key
 		p.size += len(e.Key) + len(e.Value)
 	}
 	if !p.complete {
-		if !late && !p.full() && p.lacks() {
+		if !timedOut && !p.isFull() && p.needsMoreParts() {
 			return true
 		}
 		p.complete = true
 		for i := range p.Sources {
 			s := &p.Sources[i]
-			p.more = p.more || s.has || !s.part.Last
+			p.more = p.more || s.hasEntry || !s.part.Last
 			s.part.Last = true
 		}
 	}
-	return p.resolve(late)
+	return p.resolveDependencies(timedOut)
 }
 
-// full reports whether the page has reached its limit of keys or bytes.
-func (p *Page) full() bool {
+// isFull reports whether the page has reached its limit of keys or bytes.
+func (p *Page) isFull() bool {
 	return len(p.entries) >= p.query.Limit || p.query.Bytes > 0 && p.size >= p.query.Bytes
 }
 
-// lacks reports whether any source needs another part.
-func (p *Page) lacks() bool {
+// needsMoreParts reports whether any source needs another part.
+func (p *Page) needsMoreParts() bool {
 	for i := range p.Sources {
 		if p.Sources[i].Lacks() {
 			return true
@@ -176,51 +178,54 @@ func (p *Page) lacks() bool {
 	return false
 }
 
-// next takes the smallest key of all shards. ok is false if there are no more keys, or if a part that has not arrived
-// could hold a smaller one.
-func (p *Page) next() (e wire.Entry, ok bool) {
-	least, bound, late := p.least()
-	if least == nil || late && string(least.entry.Key) > bound {
-		if late && bound > string(p.up) {
-			p.up = []byte(bound)
+// takeSmallestKey takes the smallest key of all shards. ok is false if there are no more keys, or if a part that has
+// not arrived could hold a smaller one.
+func (p *Page) takeSmallestKey() (e wire.Entry, ok bool) {
+	smallest, bound, incomplete := p.sourceWithSmallestKey()
+	if smallest == nil || incomplete && string(smallest.entry.Key) > bound {
+		if incomplete && bound > string(p.lastKey) {
+			p.lastKey = []byte(bound)
 		}
 		return wire.Entry{}, false
 	}
-	e = least.entry
-	least.entry, least.has = least.part.Next()
+	e = smallest.entry
+	smallest.entry, smallest.hasEntry = smallest.part.Next()
 	return e, true
 }
 
-// least returns the source with the smallest key, or nil if no source has one. If late is true, some shard's keys
-// beyond bound have not arrived.
-func (p *Page) least() (least *Source, bound string, late bool) {
+// sourceWithSmallestKey returns the source whose next key is the smallest, or nil if no source has a key. If incomplete
+// is true, some shard has not yet sent its keys after bound.
+func (p *Page) sourceWithSmallestKey() (smallest *Source, bound string, incomplete bool) {
 	for i := range p.Sources {
 		switch s := &p.Sources[i]; {
-		case s.has:
-			if least == nil || bytes.Compare(s.entry.Key, least.entry.Key) < 0 {
-				least = s
+		case s.hasEntry:
+			if smallest == nil || bytes.Compare(s.entry.Key, smallest.entry.Key) < 0 {
+				smallest = s
 			}
 		case !s.part.Last:
-			if !late || s.part.Up < bound {
-				bound, late = s.part.Up, true
+			if !incomplete || s.part.Up < bound {
+				bound, incomplete = s.part.Up, true
 			}
 		}
 	}
-	return least, bound, late
+	return smallest, bound, incomplete
 }
 
-// Entries returns the keys of the page, or the changes.
+// Entries returns the keys of the page or, for a watcher, the changes.
 func (p *Page) Entries() []wire.Entry { return p.entries }
 
 // Torn reports whether the page may contain a value without its dependencies. That happens if keys changed faster
 // than they could be fetched, or an owner runs an older release.
 func (p *Page) Torn() bool { return p.torn }
 
-// End finishes the page. If more is true, the next page starts after the key up. The token is for the page's reader.
-func (p *Page) End() (up string, more bool, token []byte) { return string(p.up), p.more, p.token() }
+// End returns the last key that the page accounts for, and the causal token for its reader. If more is true, another
+// page follows, which starts after lastKey.
+func (p *Page) End() (lastKey string, more bool, token []byte) {
+	return string(p.lastKey), p.more, p.readerToken()
+}
 
-// token returns the token for the reader's context.
-func (p *Page) token() (text []byte) {
+// readerToken returns the token for the reader's context.
+func (p *Page) readerToken() (text []byte) {
 	if p.configuration != nil {
 		p.seen.Vector = p.configuration.Trim(p.seen.Vector, p.seen.Epoch)
 		text, _ = p.configuration.Tokens.Append(nil, nil, p.seen)

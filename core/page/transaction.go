@@ -11,20 +11,22 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A transaction writes its keys one by one. A part without one of these writes has its intent instead, since the
-// other writes depend on all intents. The transaction belongs on the page if the page's context includes the commit's
-// context. Reading the decisions does not extend the page's context, so it takes one round, however busy the keys are
-// (§37).
+// A page must show all writes of a transaction or none. A transaction first stores an intent (a provisional write) for
+// each key, then records its decision, and then writes the keys one by one. If a shard's response lacks one of these
+// writes, it contains the intent instead, because the other writes depend on all intents. The page shows the
+// transaction if the page's causal context includes that of the commit. Reading a decision does not extend the page's
+// context, so one round of queries is enough, however often the keys change (SPEC §37).
 
-// takePending records the intents of a part. They replace the intents of earlier parts on the same keys.
-func (s *Source) takePending(p *wire.Part, changed []wire.Entry) error {
+// addIntents records the transaction intents in a part. They replace the intents that earlier parts had on the same
+// keys.
+func (s *Source) addIntents(p *wire.Part, changed []wire.Entry) error {
 	s.traces |= store.Traces(p.Traces)
 	if len(s.pending) > 0 && len(changed) > 0 {
 		keys := make(map[string]bool, len(changed))
 		for i := range changed {
 			keys[string(changed[i].Key)] = true
 		}
-		s.pending = slices.DeleteFunc(s.pending, func(old hidden.Pending) bool { return keys[keyOf(&old)] })
+		s.pending = slices.DeleteFunc(s.pending, func(old hidden.Pending) bool { return keys[keyOfIntent(&old)] })
 	}
 	for _, encoded := range p.Pending {
 		pending, err := hidden.ReadPending(encoded)
@@ -37,13 +39,15 @@ func (s *Source) takePending(p *wire.Part, changed []wire.Entry) error {
 	return nil
 }
 
-func keyOf(p *hidden.Pending) string {
+// keyOfIntent returns the client's key that a transaction intent is going to write.
+func keyOfIntent(p *hidden.Pending) string {
 	key, _ := hidden.KeyOf(p.Intent.Key)
 	return key
 }
 
-// takeDecisions handles the response to a source's lookups. Decisions that it omits are not commits.
-func (s *Source) takeDecisions(p *wire.Part) {
+// addDecisions records the response to a query for transaction decisions. A transaction that the response omits has not
+// committed.
+func (s *Source) addDecisions(p *wire.Part) {
 	if s.decided == nil {
 		s.decided = make(map[string]hidden.Decision)
 	}
@@ -56,8 +60,9 @@ func (s *Source) takeDecisions(p *wire.Part) {
 	s.lookups, s.pollsChanges = nil, false
 }
 
-// coveredIntents calls yield for each intent that the page's context covers, with the shard that has its decision.
-func (p *Page) coveredIntents(yield func(pending *hidden.Pending, intent *hidden.Intent, home *Source)) {
+// forEachCoveredIntent calls yield for each transaction intent that the page's causal context includes. home is the
+// shard that stores the transaction's decision.
+func (p *Page) forEachCoveredIntent(yield func(pending *hidden.Pending, intent *hidden.Intent, home *Source)) {
 	for i := range p.Sources {
 		for j := range p.Sources[i].pending {
 			pending := &p.Sources[i].pending[j]
@@ -71,31 +76,32 @@ func (p *Page) coveredIntents(yield func(pending *hidden.Pending, intent *hidden
 	}
 }
 
-// lookUp requests the unknown decisions, and reports whether there are any. A skipped shard may have intents too, so
-// it is queried again if the cluster has seen transactions.
-func (p *Page) lookUp() (waits bool) {
+// requestDecisions marks the shards for a query of the transaction decisions that the page still needs, and reports
+// whether there are any. A shard that was skipped as unresponsive may have intents too, so it is queried again if the
+// cluster has seen transactions.
+func (p *Page) requestDecisions() (needsMore bool) {
 	for i := range p.Sources {
 		if s := &p.Sources[i]; s.skipped && p.query.Since != nil && p.Traces()&store.TraceIntents != 0 {
-			s.pollsChanges, s.after, waits = true, "", true
+			s.pollsChanges, s.after, needsMore = true, "", true
 		}
 	}
-	if waits {
+	if needsMore {
 		p.forgetDecisions()
 	} else {
-		p.coveredIntents(func(_ *hidden.Pending, intent *hidden.Intent, home *Source) {
+		p.forEachCoveredIntent(func(_ *hidden.Pending, intent *hidden.Intent, home *Source) {
 			switch _, known := home.decided[intent.Decision]; {
 			case known:
 			case !home.hasVector:
 				p.torn = true
 			default:
-				home.lookups, home.pollsChanges, waits = append(home.lookups, intent.Decision), true, true
+				home.lookups, home.pollsChanges, needsMore = append(home.lookups, intent.Decision), true, true
 			}
 		})
 	}
-	if waits {
-		p.tokens, p.asked = string(p.token()), p.seen.Vector.Clone()
+	if needsMore {
+		p.tokens, p.requestedVector = string(p.readerToken()), p.seen.Vector.Clone()
 	}
-	return waits
+	return needsMore
 }
 
 // forgetDecisions discards the decisions received so far, because the page's context is about to grow.
@@ -109,32 +115,32 @@ func (p *Page) forgetDecisions() {
 func (p *Page) applyCommits() {
 	var keys []string
 	versions := make(map[string]*store.Version)
-	p.coveredIntents(func(pending *hidden.Pending, intent *hidden.Intent, home *Source) {
+	p.forEachCoveredIntent(func(pending *hidden.Pending, intent *hidden.Intent, home *Source) {
 		key := intent.Next.Key
-		versions[key] = join(versions[key], pending.Current)
+		versions[key] = joinOptionalVersions(versions[key], pending.Current)
 		if d := home.decided[intent.Decision]; d.Commits(&intent.Attempt) && hidden.Includes(p.configuration, &p.seen, &d.Context) {
 			intent.Next.Dot, intent.Next.Context = pending.Intent.Dot, causal.Pack(d.Context)
-			keys, versions[key] = append(keys, key), join(versions[key], &intent.Next)
+			keys, versions[key] = append(keys, key), joinOptionalVersions(versions[key], &intent.Next)
 		}
 	})
 	for _, key := range keys {
-		p.show(versions[key])
+		p.addVersion(versions[key])
 	}
 }
 
-// join is like store.Join, but either version may be nil.
-func join(here, v *store.Version) *store.Version {
+// joinOptionalVersions is like store.Join, but either version may be nil.
+func joinOptionalVersions(here, v *store.Version) *store.Version {
 	if here == nil || v == nil {
 		return cmp.Or(here, v)
 	}
 	return store.Join(here, v)
 }
 
-// show adds a version to the page.
-func (p *Page) show(v *store.Version) {
+// addVersion adds a version to the page.
+func (p *Page) addVersion(v *store.Version) {
 	e := wire.Entry{Key: []byte(v.Key), Deleted: v.Deleted, Clock: v.Clock(), Dot: v.Dot}
 	for i := range p.Sources {
-		if s := &p.Sources[i]; s.slots.Has(shard.SlotOf(v.Key)) && v.ExpiredBy(s.expired) {
+		if s := &p.Sources[i]; s.slots.Has(shard.SlotOf(v.Key)) && v.ExpiredBy(s.expiryTime) {
 			e.Deleted, p.seen.Clock = true, max(p.seen.Clock, v.Expires())
 		}
 	}
@@ -143,11 +149,11 @@ func (p *Page) show(v *store.Version) {
 			e.Value = v.Value
 		}
 	}
-	p.change(&e)
+	p.applyChange(&e)
 }
 
-// Traces returns the kinds of versions that the responding owners have seen. Changes to counters and sets, and
-// transactions, cannot be ordered by their timestamps.
+// Traces returns the special kinds of versions that the responding nodes have seen, such as counters, sets and
+// transactions. The caller needs this because such changes cannot be ordered by their timestamps.
 func (p *Page) Traces() (t store.Traces) {
 	for i := range p.Sources {
 		t |= p.Sources[i].traces

@@ -24,7 +24,7 @@ const (
 	Current = V050
 )
 
-// Release is a row of the table.
+// Release describes one release of Sequitur: its number, its git commit and its date.
 type Release struct {
 	Number Number
 	Commit string // "" for Current, since a commit cannot contain its own hash

@@ -7,17 +7,17 @@ import (
 )
 
 // Layout maps each slot to its shard. In the zero value every slot is in shard 0, which means none.
-type Layout struct{ owner [Slots]smallID }
+type Layout struct{ owner [Slots]compactShardID }
 
-// smallID is an ID up to MaxShards. Every configuration has a layout, so its size matters.
-type smallID uint16
+// compactShardID is a shard ID stored in 16 bits. Every configuration holds one for each slot, so its size matters.
+type compactShardID uint16
 
 // Initial spreads the slots over shards 1 to count in contiguous ranges whose sizes differ by at
 // most one. count is between 1 and MaxShards.
 func Initial(count int) *Layout {
 	l := new(Layout)
 	for slot := range l.owner {
-		l.owner[slot] = smallID(slot*count/Slots) + 1
+		l.owner[slot] = compactShardID(slot*count/Slots) + 1
 	}
 	return l
 }
@@ -36,7 +36,7 @@ func (l *Layout) SlotsOf(id ID) Set {
 	return s
 }
 
-// Shards returns the slots of each shard, in order of id, starting at 1.
+// Shards returns the slots of each shard. Element 0 of the result belongs to shard 1.
 func (l *Layout) Shards() []Set {
 	var sets []Set
 	for start, end := 0, 0; start < Slots; start = end {
@@ -54,12 +54,12 @@ func (l *Layout) Shards() []Set {
 
 // runEnd returns the first slot after start that belongs to a different shard, or Slots.
 func (l *Layout) runEnd(start int) int {
-	const long, short = 128, 8 // arrays are compared many elements at a time
+	const long, short = 128, 8 // block sizes; comparing whole arrays is faster than comparing slot by slot
 	end := start + 1
-	for end+long <= Slots && *(*[long]smallID)(l.owner[end:]) == *(*[long]smallID)(l.owner[end-1:]) {
+	for end+long <= Slots && *(*[long]compactShardID)(l.owner[end:]) == *(*[long]compactShardID)(l.owner[end-1:]) {
 		end += long
 	}
-	for end+short <= Slots && *(*[short]smallID)(l.owner[end:]) == *(*[short]smallID)(l.owner[end-1:]) {
+	for end+short <= Slots && *(*[short]compactShardID)(l.owner[end:]) == *(*[short]compactShardID)(l.owner[end-1:]) {
 		end += short
 	}
 	for end < Slots && l.owner[end] == l.owner[start] {
@@ -70,15 +70,15 @@ func (l *Layout) runEnd(start int) int {
 
 // Count returns the number of shards, which is the highest id that owns a slot.
 func (l *Layout) Count() int {
-	highest := smallID(0)
+	highest := compactShardID(0)
 	for slot := 0; slot < Slots; slot = l.runEnd(slot) {
 		highest = max(highest, l.owner[slot])
 	}
 	return int(highest)
 }
 
-// sizes returns the number of slots of each shard, indexed by id.
-func (l *Layout) sizes() []int {
+// slotCounts returns the number of slots of each shard, indexed by id.
+func (l *Layout) slotCounts() []int {
 	sizes := make([]int, 1, 16)
 	for _, owner := range l.owner {
 		for len(sizes) <= int(owner) {
@@ -92,13 +92,13 @@ func (l *Layout) sizes() []int {
 // Resized returns a layout of count shards, between 1 and MaxShards, whose sizes differ by at most one. It moves as
 // few slots as possible. With the current count, it rebalances an uneven layout and otherwise returns an equal one.
 func (l *Layout) Resized(count int) *Layout {
-	sizes := l.sizes()
+	sizes := l.slotCounts()
 	for len(sizes) <= count {
 		sizes = append(sizes, 0)
 	}
 	wanted := append(Even(Slots, count, sizes), make([]int, len(sizes)-count-1)...) // shards beyond count get no slots
 	resized := *l
-	receiver := smallID(1)
+	receiver := compactShardID(1)
 	// Go from the highest slot down, and fill one receiver at a time, so that the sets stay contiguous.
 	for slot := Slots - 1; slot >= 0; slot-- {
 		owner := l.owner[slot]
@@ -115,9 +115,10 @@ func (l *Layout) Resized(count int) *Layout {
 	return &resized
 }
 
-// Even divides total among shards 1 to count. The remainder goes to the shards that have the most now, so that as
-// little as possible has to move. Both now and the result are indexed by id.
-func Even(total, count int, now []int) []int {
+// Even divides total items as evenly as possible among shards 1 to count, and returns the number for each shard. The
+// remainder goes to the shards that have the most in current, so that as little as possible has to move. Both current
+// and the result are indexed by shard id.
+func Even(total, count int, current []int) []int {
 	even := make([]int, count+1)
 	for id := 1; id <= count; id++ {
 		even[id] = total / count
@@ -125,7 +126,7 @@ func Even(total, count int, now []int) []int {
 	for range total % count {
 		most := 0
 		for id := 1; id <= count; id++ {
-			if even[id] == total/count && (most == 0 || now[id] > now[most]) {
+			if even[id] == total/count && (most == 0 || current[id] > current[most]) {
 				most = id
 			}
 		}
@@ -160,14 +161,14 @@ func AppendLayout(buf []byte, l *Layout) []byte {
 func ReadLayout(r *codec.Reader) *Layout {
 	l := new(Layout)
 	var has [MaxShards + 1]bool
-	highest := smallID(0)
-	for slot, last := 0, smallID(0); slot < Slots && r.Err() == nil; {
+	highest := compactShardID(0)
+	for slot, last := 0, compactShardID(0); slot < Slots && r.Err() == nil; {
 		run := int(r.UintMax(uint64(Slots - slot)))
-		owner := smallID(r.UintMax(MaxShards))
+		owner := compactShardID(r.UintMax(MaxShards))
 		if run == 0 || owner == last || owner == 0 {
 			r.Fail()
 		}
-		fill(l.owner[slot:slot+run], owner)
+		fillOwners(l.owner[slot:slot+run], owner)
 		slot, last, highest, has[owner] = slot+run, owner, max(highest, owner), true
 	}
 	if slices.Contains(has[1:highest+1], false) { // a shard without slots
@@ -176,9 +177,9 @@ func ReadLayout(r *codec.Reader) *Layout {
 	return l
 }
 
-// fill sets all owners to id. Each copy doubles the filled prefix.
-func fill(owners []smallID, id smallID) {
-	for done := copy(owners, []smallID{id}); done < len(owners); {
+// fillOwners sets all owners to id. Each copy doubles the filled prefix.
+func fillOwners(owners []compactShardID, id compactShardID) {
+	for done := copy(owners, []compactShardID{id}); done < len(owners); {
 		done += copy(owners[done:], owners[:done])
 	}
 }

@@ -39,23 +39,24 @@ func ParseID(text string) (id ID, ok bool) {
 // SlotOf returns the slot of a key: the highest bits of its XXH64 hash. A system key contains its slot instead.
 func SlotOf(key string) Slot {
 	if IsHidden(key) {
-		return (Slot(key[len(hiddenMark)])<<8 | Slot(key[len(hiddenMark)+1])) % Slots
+		return (Slot(key[len(systemKeyMarker)])<<8 | Slot(key[len(systemKeyMarker)+1])) % Slots
 	}
 	return Slot(xxhash.Sum64String(key) >> (64 - 10))
 }
 
-// hiddenMark is the prefix of system keys, which hold the store's own state. It is not valid text in any encoding.
-const hiddenMark = "\xff\x00\xfe\x01sq\x00\xff"
+// systemKeyMarker is the prefix of system keys, which hold the store's own state. It is not valid text in any encoding.
+const systemKeyMarker = "\xff\x00\xfe\x01sq\x00\xff"
 
-// HiddenPrefix is the length of the prefix that Hide adds to a name.
-const HiddenPrefix = len(hiddenMark) + 2
+// HiddenPrefix is the length of the prefix that Hide puts before a name to form a system key.
+const HiddenPrefix = len(systemKeyMarker) + 2
 
-// IsHidden reports whether key is a system key. Clients can neither read nor write such a key.
+// IsHidden reports whether key is a system key, in which the store keeps its own state. Clients can neither read nor
+// write such a key.
 func IsHidden[Key string | []byte](key Key) bool {
-	return len(key) > HiddenPrefix && key[0] == hiddenMark[0] && string(key[:len(hiddenMark)]) == hiddenMark
+	return len(key) > HiddenPrefix && key[0] == systemKeyMarker[0] && string(key[:len(systemKeyMarker)]) == systemKeyMarker
 }
 
 // Hide returns the system key for a name in a slot. The name must not be empty.
 func Hide(slot Slot, name []byte) string {
-	return hiddenMark + string([]byte{byte(slot >> 8), byte(slot)}) + string(name)
+	return systemKeyMarker + string([]byte{byte(slot >> 8), byte(slot)}) + string(name)
 }

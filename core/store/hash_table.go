@@ -20,7 +20,7 @@ type hashTable struct {
 	count   int
 }
 
-// bucket fills a cache line.
+// bucket holds up to bucketSize entries of a hashTable. It has the size of a CPU cache line.
 type bucket struct {
 	// tags holds 8 bits of each key's hash, which avoids comparing nearly all other keys. The last byte is the number
 	// of keys.
@@ -30,10 +30,11 @@ type bucket struct {
 
 const bucketSize = 7
 
-func (b *bucket) used() uint8 { return b.tags[bucketSize] }
+func (b *bucket) keyCount() uint8 { return b.tags[bucketSize] }
 
-// match compares all tags at once. Bit 8i of the result is set if tag i matches, with rare false positives.
-func (b *bucket) match(tag uint8) uint64 {
+// matchTag compares tag with the hash tags of all keys in the bucket at once. Bit 8i of the result is set if tag i
+// matches, with rare false positives.
+func (b *bucket) matchTag(tag uint8) uint64 {
 	const ones = 0x0001010101010101
 	x := binary.LittleEndian.Uint64(b.tags[:]) ^ ones*uint64(tag)
 	return (x - ones) &^ x >> 7 & ones
@@ -42,8 +43,9 @@ func (b *bucket) match(tag uint8) uint64 {
 // bucketsFor returns the number of buckets needed for keys, at 5.5 keys per bucket.
 func bucketsFor(keys int) int { return (2*keys + 10) / 11 }
 
-// choices returns the buckets and the tag of a hash. It ignores the 10 highest bits, which select the slot.
-func (t *hashTable) choices(hash uint64) (both [2]*bucket, tag uint8) {
+// candidateBuckets returns the two buckets in which a key with the given hash may be stored, and its 8-bit tag. It
+// ignores the 10 highest bits of the hash, which select the slot.
+func (t *hashTable) candidateBuckets(hash uint64) (both [2]*bucket, tag uint8) {
 	const width, mask = 23, 1<<23 - 1
 	n := uint64(len(t.buckets))
 	return [2]*bucket{&t.buckets[hash&mask*n>>width], &t.buckets[hash>>width&mask*n>>width]}, uint8(hash >> (2 * width))
@@ -54,9 +56,9 @@ func (t *hashTable) get(key string) *entry {
 	if t.count == 0 {
 		return nil
 	}
-	both, tag := t.choices(xxhash.Sum64String(key))
+	both, tag := t.candidateBuckets(xxhash.Sum64String(key))
 	// Matching both buckets at once overlaps their cache misses.
-	for places := both[0].match(tag) | both[1].match(tag)<<1; places != 0; places &= places - 1 {
+	for places := both[0].matchTag(tag) | both[1].matchTag(tag)<<1; places != 0; places &= places - 1 {
 		bit := bits.TrailingZeros64(places)
 		if e := both[bit&1].entries[bit/8]; e != nil && string(e.key()) == key {
 			return e
@@ -68,12 +70,12 @@ func (t *hashTable) get(key string) *entry {
 // add inserts an entry whose key is not in the table. The table must not be full.
 func (t *hashTable) add(e *entry) {
 	t.count++
-	both, tag := t.choices(xxhash.Sum64(e.key()))
+	both, tag := t.candidateBuckets(xxhash.Sum64(e.key()))
 	b := both[0]
-	if both[1].used() < b.used() {
+	if both[1].keyCount() < b.keyCount() {
 		b = both[1]
 	}
-	if i := b.used(); i < bucketSize {
+	if i := b.keyCount(); i < bucketSize {
 		b.tags[i], b.entries[i], b.tags[bucketSize] = tag, e, i+1
 		return
 	}
@@ -86,11 +88,11 @@ func (t *hashTable) add(e *entry) {
 // remove deletes an entry that is in the table.
 func (t *hashTable) remove(e *entry) {
 	t.count--
-	both, _ := t.choices(xxhash.Sum64(e.key()))
+	both, _ := t.candidateBuckets(xxhash.Sum64(e.key()))
 	for _, b := range both {
-		for i, other := range b.entries[:b.used()] {
+		for i, other := range b.entries[:b.keyCount()] {
 			if other == e {
-				last := b.used() - 1
+				last := b.keyCount() - 1
 				b.tags[i], b.entries[i] = b.tags[last], b.entries[last]
 				b.entries[last], b.tags[bucketSize] = nil, last
 				return
@@ -114,11 +116,11 @@ func newHashTable(order []arrival, keys int) hashTable {
 	return t
 }
 
-// check is the part of Store.Check for the table's count.
-func (t *hashTable) check() error {
+// checkInvariants returns an error if the table's count differs from the number of keys that it holds.
+func (t *hashTable) checkInvariants() error {
 	held := len(t.spilled)
 	for i := range t.buckets {
-		held += int(t.buckets[i].used())
+		held += int(t.buckets[i].keyCount())
 	}
 	if held != t.count {
 		return fmt.Errorf("hash table counts %d keys, but holds %d", t.count, held)

@@ -25,7 +25,7 @@ func anyHash(uint64) bool { return true }
 func colliding() func(uint64) bool {
 	t := hashTable{buckets: make([]bucket, 16)}
 	return func(hash uint64) bool {
-		both, tag := t.choices(hash)
+		both, tag := t.candidateBuckets(hash)
 		return both[0] == &t.buckets[0] && both[1] == both[0] && tag < 4
 	}
 }
@@ -41,10 +41,10 @@ func TestTableIsAMap(t *testing.T) {
 		for _, i := range rapid.SliceOfN(rapid.IntRange(0, len(keys)-1), 100, 300).Draw(t, "keys that come or go") {
 			key := keys[len(keys)-1-i] // rapid favors low numbers
 			if e := model[key]; e == nil {
-				s.stage(&Version{Key: key})
+				s.stageTransferred(&Version{Key: key})
 				model[key] = s.order[len(s.order)-1].entry
 			} else {
-				s.stage(&Version{Key: key, Deleted: true})
+				s.stageTransferred(&Version{Key: key, Deleted: true})
 				s.dropTombstones(watermark{clock: 1}, func(*entry) {})
 				delete(model, key)
 			}
@@ -53,7 +53,7 @@ func TestTableIsAMap(t *testing.T) {
 					t.Fatalf("%q is at %p, want %p", key, got, model[key])
 				}
 			}
-			if err := s.check(); err != nil || s.entries.count != len(model) {
+			if err := s.checkInvariants(); err != nil || s.entries.count != len(model) {
 				t.Fatalf("%d keys, want %d: %v", s.entries.count, len(model), err)
 			}
 			spilled = spilled || len(s.entries.spilled) > 0
@@ -70,7 +70,7 @@ func TestTableSpills(t *testing.T) {
 		var s slotTable
 		s.entries = newHashTable(nil, len(keys))
 		for _, key := range keys {
-			s.stage(&Version{Key: key})
+			s.stageTransferred(&Version{Key: key})
 		}
 		if got, want := len(s.entries.buckets), bucketsFor(len(keys)); got != want {
 			t.Errorf("%d keys have %d buckets, want %d", len(keys), got, want)

@@ -8,22 +8,22 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 )
 
-// Check returns an error if the store's derived state is inconsistent with its versions. gone reports whether a
-// replica id has retired; if it is nil, the state for transfers is not checked. Check does not modify the store. It
-// is slow, and meant for tests.
-func (s *Store) Check(gone func(causal.ReplicaID) bool) error {
+// Check returns an error if the store's indexes and counters are inconsistent with its versions. isRetired reports
+// whether a replica id has retired; if it is nil, the index for state transfers is not checked. Check does not modify
+// the store. It is slow, and meant for tests.
+func (s *Store) Check(isRetired func(causal.ReplicaID) bool) error {
 	keys, live := 0, 0
 	for slot, st := range s.tables.all {
-		if err := cmp.Or(st.check(), s.checkGrowth(st, gone)); err != nil {
+		if err := cmp.Or(st.checkInvariants(), s.checkGrowthMarks(st, isRetired)); err != nil {
 			return fmt.Errorf("slot %d: %w", slot, err)
 		}
 		keys += st.entries.count
 		live += st.live
-		if due := st.expiring.due(); due != 0 && (s.due == 0 || s.due > due) {
+		if due := st.expiring.earliestExpiry(); due != 0 && (s.due == 0 || s.due > due) {
 			return fmt.Errorf("slot %d has a key that expires at %s, but the store's next expiry is %s", slot, due, s.due)
 		}
 	}
-	if i := slices.IndexFunc(s.growth, func(c growthMark) bool { return gone != nil && gone(c.dot.Replica) }); i >= 0 {
+	if i := slices.IndexFunc(s.growth, func(c growthMark) bool { return isRetired != nil && isRetired(c.dot.Replica) }); i >= 0 {
 		return fmt.Errorf("growth mark %s of a retired replica id was not removed", s.growth[i].dot)
 	}
 	if s.keys != keys || s.live != live {
@@ -32,9 +32,10 @@ func (s *Store) Check(gone func(causal.ReplicaID) bool) error {
 	return s.checkListing()
 }
 
-// checkGrowth returns an error if a transfer for a requester that lacks some version would start after that version.
-func (s *Store) checkGrowth(st *slotTable, gone func(causal.ReplicaID) bool) error {
-	if gone == nil {
+// checkGrowthMarks returns an error if some version in st has no growth mark at or before its arrival. A state transfer
+// starts at such a mark, and would skip that version.
+func (s *Store) checkGrowthMarks(st *slotTable, isRetired func(causal.ReplicaID) bool) error {
+	if isRetired == nil {
 		return nil
 	}
 	for _, a := range st.order {
@@ -45,7 +46,7 @@ func (s *Store) checkGrowth(st *slotTable, gone func(causal.ReplicaID) bool) err
 			continue
 		}
 		dot := a.entry.version().Dot
-		if gone(dot.Replica) {
+		if isRetired(dot.Replica) {
 			continue
 		}
 		behind, _ := slices.BinarySearchFunc(s.growth, a.number+1, func(c growthMark, number uint64) int { return cmp.Compare(c.number, number) })

@@ -10,36 +10,36 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// keyIndex holds the keys of a slot table in byte order, for listings. The first listing builds it incrementally, a
-// little with each part; until then it costs nothing. Afterwards a new key is appended unsorted, and the next part
-// moves it into place. Updates of existing keys do not affect it. The zero value is for a table that is not being
-// listed.
+// keyIndex holds the keys of a slot table in byte order, for listing them. It costs nothing until the first listing,
+// which builds it incrementally, a little with each call to Store.List. Afterwards a new key is appended unsorted, and
+// the next call moves it into place. Updates of existing keys do not affect the index. The zero value is for a table
+// that is not being listed.
 type keyIndex struct {
-	kept   bool // the index is being maintained
-	all    []*entry
-	sorted int  // length of the sorted prefix of all
-	next   int  // index of the first key after the last part
-	moved  bool // next may be out of date
+	enabled bool // the index is being maintained
+	all     []*entry
+	sorted  int  // length of the sorted prefix of all
+	next    int  // index of the first key that the last call to List did not yield
+	moved   bool // next may be out of date
 }
 
 // add appends a key that is new in the table.
 func (n *keyIndex) add(e *entry) {
-	if n.kept {
+	if n.enabled {
 		n.all = append(n.all, e)
 	}
 }
 
-// listing is the position at which the last part ended. The next part usually starts there, and can reuse the heap of
-// heads.
-type listing struct {
+// listingPosition is the position at which the last call to Store.List ended. The next call usually starts there, and
+// can then reuse the heap of each table's next key.
+type listingPosition struct {
 	slots         shard.Set
 	prefix, after string
-	heads         []head // nil if there was no previous part
+	heads         []tableHead // a min-heap; nil before the first call
 }
 
 // buildKeyIndex starts maintaining the key index of a table.
 func (s *slotTable) buildKeyIndex() {
-	s.keyIndex = keyIndex{kept: true, moved: true, all: make([]*entry, 0, s.entries.count+s.entries.count/8)}
+	s.keyIndex = keyIndex{enabled: true, moved: true, all: make([]*entry, 0, s.entries.count+s.entries.count/8)}
 	for e := range s.all {
 		if s.system.all == 0 || !shard.IsHidden(e.key()) {
 			s.keyIndex.all = append(s.keyIndex.all, e)
@@ -47,16 +47,17 @@ func (s *slotTable) buildKeyIndex() {
 	}
 }
 
-func byKey(a, b *entry) int { return bytes.Compare(a.key(), b.key()) }
+// compareEntryKeys orders entries by the bytes of their keys.
+func compareEntryKeys(a, b *entry) int { return bytes.Compare(a.key(), b.key()) }
 
-// sort moves up to most unsorted keys into place, and returns their number.
-func (n *keyIndex) sort(most int) int {
-	fresh := slices.Clone(n.all[n.sorted:min(n.sorted+most, len(n.all))])
-	slices.SortFunc(fresh, byKey)
+// sortNewKeys moves up to limit unsorted keys into place, and returns their number.
+func (n *keyIndex) sortNewKeys(limit int) int {
+	fresh := slices.Clone(n.all[n.sorted:min(n.sorted+limit, len(n.all))])
+	slices.SortFunc(fresh, compareEntryKeys)
 	// Merge from the end: greater keys shift up by the number of keys still to be inserted.
 	end := n.sorted
 	for i, e := range slices.Backward(fresh) {
-		at, _ := slices.BinarySearchFunc(n.all[:end], e, byKey)
+		at, _ := slices.BinarySearchFunc(n.all[:end], e, compareEntryKeys)
 		copy(n.all[at+i+1:], n.all[at:end])
 		n.all[at+i] = e
 		end = at
@@ -65,8 +66,8 @@ func (n *keyIndex) sort(most int) int {
 	return len(fresh)
 }
 
-// find returns the index of the first key that is not less than from.
-func (n *keyIndex) find(from string) int {
+// searchKey returns the index of the first key that is not less than from.
+func (n *keyIndex) searchKey(from string) int {
 	after := func(i int) bool { return i == len(n.all) || string(n.all[i].key()) >= from }
 	if i := n.next; i <= len(n.all) && after(i) && (i == 0 || !after(i-1)) {
 		return i
@@ -74,8 +75,8 @@ func (n *keyIndex) find(from string) int {
 	return sort.Search(len(n.all), after)
 }
 
-// head is the next key of one table in a listing.
-type head struct {
+// tableHead is the next key that one slot table contributes to a listing.
+type tableHead struct {
 	key   string
 	table *slotTable
 }
@@ -85,24 +86,24 @@ type head struct {
 // yield returns false. It returns the last key that it passed, and whether the listing is complete. To bound its work
 // it may stop early, even before the first key; the next call then continues.
 func (s *Store) List(slots *shard.Set, prefix, after string, yield func(*Version, uint64) bool) (up string, last bool) {
-	if !s.sortKeys(slots) {
+	if !s.sortKeysIncrementally(slots) {
 		return after, false
 	}
-	var u unpacker
+	var u slabAllocator
 	s.seekHeads(slots, prefix, after, &u)
 	l := &s.listing
 	heads := l.heads
 	for looked := 0; len(heads) > 0; looked++ {
 		top := &heads[0]
 		e := top.table.keyIndex.all[top.table.keyIndex.next]
-		if looked == s.limits.Listed || !yield(u.version(e), top.table.durableAt(e)) {
+		if looked == s.limits.Listed || !yield(u.copyVersion(e), top.table.durableAt(e)) {
 			l.heads = heads
 			return l.after, false
 		}
 		l.after = top.key
 		top.table.keyIndex.next++
 		var more bool
-		if top.key, more = top.table.keyIndex.head(prefix, &u); !more {
+		if top.key, more = top.table.keyIndex.nextKey(prefix, &u); !more {
 			heads[0] = heads[len(heads)-1]
 			heads = heads[:len(heads)-1]
 		}
@@ -112,9 +113,9 @@ func (s *Store) List(slots *shard.Set, prefix, after string, yield func(*Version
 	return l.after, true
 }
 
-// seekHeads finds the first key greater than after in each table. When it continues the last part, it searches only
-// the tables that have changed.
-func (s *Store) seekHeads(slots *shard.Set, prefix, after string, u *unpacker) {
+// seekHeads finds the first key greater than after in each table, and builds a heap of these keys. When it continues
+// the previous listing, it searches only the tables that have changed since.
+func (s *Store) seekHeads(slots *shard.Set, prefix, after string, u *slabAllocator) {
 	from := prefix
 	if after >= prefix {
 		from = after + "\x00" // the smallest key greater than after
@@ -123,7 +124,7 @@ func (s *Store) seekHeads(slots *shard.Set, prefix, after string, u *unpacker) {
 	goesOn := l.heads != nil && l.slots == *slots && l.prefix == prefix && l.after == after
 	heads := l.heads[:0]
 	if goesOn {
-		heads = slices.DeleteFunc(l.heads, func(h head) bool {
+		heads = slices.DeleteFunc(l.heads, func(h tableHead) bool {
 			return h.table.keyIndex.moved || s.tables.at(shard.SlotOf(h.key)) != h.table // the table has been replaced
 		})
 	}
@@ -132,9 +133,9 @@ func (s *Store) seekHeads(slots *shard.Set, prefix, after string, u *unpacker) {
 		if !slots.Has(slot) || goesOn && !st.keyIndex.moved {
 			continue
 		}
-		st.keyIndex.next, st.keyIndex.moved = st.keyIndex.find(from), false
-		if key, ok := st.keyIndex.head(prefix, u); ok {
-			heads = append(heads, head{key, st})
+		st.keyIndex.next, st.keyIndex.moved = st.keyIndex.searchKey(from), false
+		if key, ok := st.keyIndex.nextKey(prefix, u); ok {
+			heads = append(heads, tableHead{key, st})
 		}
 	}
 	if !goesOn || len(heads) != before || before != len(l.heads) {
@@ -142,20 +143,20 @@ func (s *Store) seekHeads(slots *shard.Set, prefix, after string, u *unpacker) {
 			siftDown(heads, i)
 		}
 	}
-	*l = listing{slots: *slots, prefix: prefix, after: after, heads: heads}
+	*l = listingPosition{slots: *slots, prefix: prefix, after: after, heads: heads}
 }
 
-// head returns the key at next, if there is one and it begins with prefix.
-func (n *keyIndex) head(prefix string, u *unpacker) (key string, ok bool) {
+// nextKey returns the key at the index n.next, if there is one and it begins with prefix.
+func (n *keyIndex) nextKey(prefix string, u *slabAllocator) (key string, ok bool) {
 	if n.next == len(n.all) {
 		return "", false
 	}
-	key = u.key(n.all[n.next])
+	key = u.copyKey(n.all[n.next])
 	return key, strings.HasPrefix(key, prefix)
 }
 
 // siftDown moves heads[i] down to its position in a min-heap.
-func siftDown(heads []head, i int) {
+func siftDown(heads []tableHead, i int) {
 	for {
 		least := i
 		for child := 2*i + 1; child <= 2*i+2 && child < len(heads); child++ {
@@ -171,14 +172,15 @@ func siftDown(heads []head, i int) {
 	}
 }
 
-// sortKeys does a bounded amount of sorting, and reports whether the indexes of all the slots are fully sorted.
-func (s *Store) sortKeys(slots *shard.Set) bool {
+// sortKeysIncrementally does a bounded amount of sorting, and reports whether the indexes of all the slots are fully
+// sorted.
+func (s *Store) sortKeysIncrementally(slots *shard.Set) bool {
 	left := s.limits.Sorted
 	for slot, st := range s.tables.all {
 		if !slots.Has(slot) {
 			continue
 		}
-		if !st.keyIndex.kept {
+		if !st.keyIndex.enabled {
 			st.buildKeyIndex()
 		}
 		if st.keyIndex.sorted == len(st.keyIndex.all) {
@@ -187,7 +189,7 @@ func (s *Store) sortKeys(slots *shard.Set) bool {
 		if left == 0 {
 			return false
 		}
-		left -= st.keyIndex.sort(left)
+		left -= st.keyIndex.sortNewKeys(left)
 		if st.keyIndex.sorted < len(st.keyIndex.all) {
 			return false
 		}
@@ -198,30 +200,31 @@ func (s *Store) sortKeys(slots *shard.Set) bool {
 // IsFollowed reports whether the store keeps any state for listings or watchers.
 func (s *Store) IsFollowed() bool {
 	for _, st := range s.tables.all {
-		if st.keyIndex.kept {
+		if st.keyIndex.enabled {
 			return true
 		}
 	}
-	return s.expiryLog.kept || s.listing.heads != nil
+	return s.expiryLog.enabled || s.listing.heads != nil
 }
 
-// check is the part of Store.Check for the key index of one table.
-func (n *keyIndex) check(entries *hashTable, hidden int) error {
-	if want := entries.count - hidden; n.kept && len(n.all) != want || !n.kept && len(n.all) != 0 {
+// checkInvariants returns an error if the index does not hold exactly the client keys of entries, or its sorted prefix
+// is out of order. systemKeys is the number of other keys in entries.
+func (n *keyIndex) checkInvariants(entries *hashTable, systemKeys int) error {
+	if want := entries.count - systemKeys; n.enabled && len(n.all) != want || !n.enabled && len(n.all) != 0 {
 		return fmt.Errorf("key index has %d keys, but the table has %d", len(n.all), want)
 	}
 	for i, e := range n.all {
 		if entries.get(string(e.key())) != e {
 			return fmt.Errorf("key index has %q, which is not in the table", e.key())
 		}
-		if i > 0 && i < n.sorted && byKey(n.all[i-1], e) >= 0 {
+		if i > 0 && i < n.sorted && compareEntryKeys(n.all[i-1], e) >= 0 {
 			return fmt.Errorf("key index is not sorted: %q follows %q", e.key(), n.all[i-1].key())
 		}
 	}
 	return nil
 }
 
-// checkListing is the part of Check for the position of the last listing.
+// checkListing returns an error if the saved position of the last listing is inconsistent with the key indexes.
 func (s *Store) checkListing() error {
 	heads := s.listing.heads
 	for i, h := range heads {
@@ -229,18 +232,18 @@ func (s *Store) checkListing() error {
 			return fmt.Errorf("listing heap is not ordered: %q precedes %q", heads[(i-1)/2].key, h.key)
 		}
 		if h.table.keyIndex.moved || s.tables.at(shard.SlotOf(h.key)) != h.table {
-			continue // the next part seeks it again
+			continue // the next call to List searches this table again
 		}
-		if next, _ := h.table.keyIndex.head(s.listing.prefix, new(unpacker)); next != h.key {
+		if next, _ := h.table.keyIndex.nextKey(s.listing.prefix, new(slabAllocator)); next != h.key {
 			return fmt.Errorf("listing heap has %q, but the slot's next key is %q", h.key, next)
 		}
 	}
 	return nil
 }
 
-// Unlist discards the key indexes. Call it when keys are no longer being listed.
+// Unlist frees the sorted key indexes that List has built. Call it when keys are no longer being listed.
 func (s *Store) Unlist() {
-	s.listing = listing{}
+	s.listing = listingPosition{}
 	for _, st := range s.tables.all {
 		st.keyIndex = keyIndex{}
 	}

@@ -2,7 +2,6 @@ package store
 
 import (
 	"bytes"
-	"cmp"
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
@@ -10,12 +9,13 @@ import (
 	"github.com/sequitur-kv/sequitur/core/merge"
 )
 
-// Metadata is the version metadata that may accompany a value. Most versions have none.
+// Metadata is the extra information that a version carries if it was written by a transaction or with an idempotency
+// key, or is a counter or set. Most versions have none.
 type Metadata struct {
 	// Joint identifies the transaction that wrote the version. Of two transactions with the same timestamp, the same
 	// one wins on all keys.
 	Joint    uint64
-	Receipts []byte // idempotency records of earlier decided writes that have no system key yet; see package hidden
+	Receipts []byte // idempotency records of earlier writes, until they get their own system keys; see package hidden
 	State    []byte // an encoded merge.State; nil for a plain version
 }
 
@@ -56,7 +56,7 @@ func (v *Version) SetState(s *merge.State, receipts []byte) {
 	v.Deleted, v.Notes = v.Value == nil, Metadata{Receipts: receipts, State: merge.Append(nil, s)}.Encode()
 }
 
-// Rank returns the position of a plain version in the order of its key's writes.
+// Rank returns the sort key of v for last-writer-wins ordering. v must not be a counter or set.
 func (v *Version) Rank() merge.Rank {
 	if joint := v.Metadata().Joint; joint != 0 {
 		return merge.Rank{Clock: v.Clock(), Joint: joint}
@@ -74,67 +74,16 @@ func (v *Version) Writes(into causal.Vector) causal.Vector {
 	return causal.ReadVector(&r, nil).Raise(v.Dot)
 }
 
-// HasWrite reports whether holds is true for any write that v includes.
-func (v *Version) HasWrite(holds func(causal.Dot) bool) bool {
+// HasWrite reports whether matches returns true for any write that v includes.
+func (v *Version) HasWrite(matches func(causal.Dot) bool) bool {
 	if len(v.Notes) == 0 {
-		return holds(v.Dot)
+		return matches(v.Dot)
 	}
-	return slices.ContainsFunc(v.Writes(nil), holds)
+	return slices.ContainsFunc(v.Writes(nil), matches)
 }
 
-// Join returns the version of a key after both arguments have arrived, in either order. That is one of the two, or a
-// new version if their states merge. For equal versions it returns here.
-func Join(here, v *Version) *Version {
-	mine, theirs := here.Merges(), v.Merges()
-	if !mine && !theirs {
-		if v.Compare(here) <= 0 {
-			return here
-		}
-		return v
-	}
-	a, b := here.asState(), v.asState()
-	switch {
-	case !theirs && a.Outlives(b.Floor, !b.OnValue):
-		return here
-	case !mine && b.Outlives(a.Floor, !a.OnValue):
-		return v
-	case merge.Meet(&a, &b):
-		return joinStates(here, v, a, b)
-	case a.Floor.Compare(b.Floor) > 0:
-		return here
-	default:
-		return v
-	}
-}
-
-// asState returns the state of v. For a plain version, only the floor is set.
-func (v *Version) asState() merge.State {
-	if v.Merges() {
-		return v.State()
-	}
-	return merge.State{Floor: v.Rank(), OnValue: !v.Deleted && v.TTL == 0} // a value with a TTL may have expired at some replicas but not at others
-}
-
-func joinStates(here, v *Version, a, b merge.State) *Version {
-	joined := &Version{Key: v.Key, Dot: here.Dot}
-	if cmp.Or(cmp.Compare(v.Clock(), here.Clock()), cmp.Compare(v.Dot.Replica, here.Dot.Replica), cmp.Compare(v.Dot.Seq, here.Dot.Seq)) > 0 {
-		joined.Dot = v.Dot
-	}
-	context := here.Context.Unpack()
-	v.Context.MergeInto(&context)
-	joined.Context = causal.Pack(context)
-	receipts, others := here.Metadata().Receipts, v.Metadata().Receipts // keep the records of the winning decided share
-	if cmp.Or(cmp.Compare(b.DecidedAt(), a.DecidedAt()), bytes.Compare(others, receipts)) > 0 {
-		receipts = others
-	}
-	a.Writes, b.Writes = a.Writes.Raise(here.Dot), b.Writes.Raise(v.Dot)
-	s := merge.Join(&a, &b)
-	joined.SetState(&s, receipts)
-	return joined
-}
-
-// checkNotes fails r if the metadata of v is not a canonical encoding.
-func checkNotes(v *Version, r *codec.Reader) {
+// validateMetadata marks r as failed if the metadata of v is not a canonical encoding.
+func validateMetadata(v *Version, r *codec.Reader) {
 	n := v.Metadata()
 	if !bytes.Equal(n.Encode(), v.Notes) {
 		r.Fail()

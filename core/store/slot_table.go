@@ -17,34 +17,37 @@ type slotTable struct {
 	floor    uint64    // nothing in the table is durable before this log position
 	keyIndex keyIndex  // the sorted keys, while they are being listed
 	deleted  []*entry  // all tombstones, and some keys that have been written again since
-	expiring expiring
+	expiring expiryQueue
 	system   systemKeys
 	gone     int // keys removed since memory was last released
 }
 
+// arrival is an element of a slot table's arrival order. The store numbers versions as it receives them, so that state
+// transfers and watches can find the recent ones without a full scan.
 type arrival struct {
 	number uint64
 	entry  *entry // nil if superseded
 }
 
+// durableAt returns the position in the node's write-ahead log from which the entry e is durable.
 func (s *slotTable) durableAt(e *entry) uint64 { return max(e.position, s.floor) }
 
-// offer stores v unless the key has a version that wins against it. In either case the key gets the given arrival
-// number.
-func (s *slotTable) offer(v *Version, position, number uint64, w watermark) Result {
+// storeIfNewer stores v unless the key has a version that wins against it. In either case the key gets the given
+// arrival number.
+func (s *slotTable) storeIfNewer(v *Version, position, number uint64, w watermark) Result {
 	e := s.entries.get(v.Key)
 	if e == nil {
-		s.arrive(s.add(v, position), number)
+		s.moveToEndOfArrivals(s.add(v, position), number)
 		return Stored
 	}
-	s.arrive(e, number)
+	s.moveToEndOfArrivals(e, number)
 	here := e.version()
 	if here.Merges() || v.Merges() {
-		return s.join(e, &here, v, position)
+		return s.mergeVersion(e, &here, v, position)
 	}
 	order := v.Compare(&here)
 	switch {
-	case order < 0 && !w.yields(&here, v):
+	case order < 0 && !w.allowsOlderVersion(&here, v):
 		return Loser
 	case order == 0:
 		return Present
@@ -53,8 +56,8 @@ func (s *slotTable) offer(v *Version, position, number uint64, w watermark) Resu
 	return Stored
 }
 
-// join is the part of offer for a counter or set.
-func (s *slotTable) join(e *entry, here, v *Version, position uint64) Result {
+// mergeVersion implements storeIfNewer for a counter or set. here is the current version of e.
+func (s *slotTable) mergeVersion(e *entry, here, v *Version, position uint64) Result {
 	joined := Join(here, v)
 	if joined == here {
 		return Loser
@@ -66,15 +69,16 @@ func (s *slotTable) join(e *entry, here, v *Version, position uint64) Result {
 	return Joined
 }
 
-// stage stores a version of a transfer, replacing any version that the source sent earlier.
-func (s *slotTable) stage(v *Version) {
+// stageTransferred stores a version received in a state transfer, replacing any version of that key that the source
+// sent earlier.
+func (s *slotTable) stageTransferred(v *Version) {
 	e := s.entries.get(v.Key)
 	if e == nil {
 		e = s.add(v, 0)
 	} else {
 		s.replace(e, v, 0)
 	}
-	s.arrive(e, 0)
+	s.moveToEndOfArrivals(e, 0)
 }
 
 // add creates the entry for a new key.
@@ -83,33 +87,34 @@ func (s *slotTable) add(v *Version, position uint64) *entry {
 		s.entries = newHashTable(s.order, s.entries.count*3/2+1)
 	}
 	e := &entry{index: -1}
-	e.set(v, position)
+	e.setVersion(v, position)
 	s.entries.add(e)
 	if shard.IsHidden(v.Key) {
 		s.system.update(e, v, true, false)
 	} else {
 		s.keyIndex.add(e)
 	}
-	s.live += liveOf(v.Deleted)
+	s.live += liveCount(v.Deleted)
 	s.trackTombstone(e)
 	s.expiring.schedule(e, v)
 	return e
 }
 
+// replace makes v the current version of the existing entry e, and updates the table's counts and indexes.
 func (s *slotTable) replace(e *entry, v *Version, position uint64) {
 	if shard.IsHidden(v.Key) {
 		s.system.update(e, v, false, !e.deleted)
 	}
-	s.live += liveOf(v.Deleted) - liveOf(e.deleted)
-	e.set(v, position)
+	s.live += liveCount(v.Deleted) - liveCount(e.deleted)
+	e.setVersion(v, position)
 	s.trackTombstone(e)
 	s.expiring.schedule(e, v)
 }
 
-// trackTombstone adds e to deleted if it is a tombstone.
+// trackTombstone adds e to the table's list of tombstones, if it is a tombstone and not yet listed.
 func (s *slotTable) trackTombstone(e *entry) {
-	if e.deleted && !e.listed {
-		e.listed = true
+	if e.deleted && !e.inTombstoneList {
+		e.inTombstoneList = true
 		s.deleted = append(s.deleted, e)
 	}
 }
@@ -120,42 +125,45 @@ func (s *slotTable) reserve(keys int) {
 	s.order = make([]arrival, 0, keys+keys/8)
 }
 
-// liveOf returns 1 for a value and 0 for a tombstone.
-func liveOf(deleted bool) int {
+// liveCount returns 1 for a value and 0 for a tombstone.
+func liveCount(deleted bool) int {
 	if deleted {
 		return 0
 	}
 	return 1
 }
 
-// arrive moves a key to the end of the order. The number is 0 in a staged transfer.
-func (s *slotTable) arrive(e *entry, number uint64) {
+// moveToEndOfArrivals moves e to the end of the arrival order, with the given arrival number. The number is 0 in a
+// state transfer that has not been installed yet.
+func (s *slotTable) moveToEndOfArrivals(e *entry, number uint64) {
 	if e.index >= 0 {
 		s.order[e.index].entry = nil
 		s.holes++
 	}
 	if len(s.order) == cap(s.order) {
-		s.makeRoom(number != 0)
+		s.makeRoomForArrival(number != 0)
 	}
 	e.index = int32(len(s.order))
 	s.order = append(s.order, arrival{number: number, entry: e})
 	if s.holes > 16 && s.holes > len(s.order)/2 {
-		s.compact()
+		s.compactArrivals()
 	}
 }
 
-// makeRoom makes space in a full order slice. It compacts the slice if it has many holes, and otherwise grows it by a
-// quarter; with append, an overwritten key could take up to four elements. A staged transfer is not compacted here,
-// because replaceTable numbers its holes too, and no arrival number may depend on a capacity.
-func (s *slotTable) makeRoom(numbered bool) {
+// makeRoomForArrival makes space in s.order when it is full. It compacts the slice if it has many holes, and otherwise
+// grows it by a quarter; with append, an overwritten key could take up to four elements. numbered is false for a state
+// transfer that has not been installed, which is never compacted here: replaceTable numbers its holes too, and arrival
+// numbers must not depend on the capacity of a slice.
+func (s *slotTable) makeRoomForArrival(numbered bool) {
 	if numbered && s.holes > len(s.order)/4 {
-		s.compact()
+		s.compactArrivals()
 		return
 	}
 	s.order = append(slices.Grow([]arrival(nil), len(s.order)+len(s.order)/4+4), s.order...)
 }
 
-func (s *slotTable) compact() {
+// compactArrivals removes the holes that superseded versions have left in the arrival order.
+func (s *slotTable) compactArrivals() {
 	kept := s.order[:0]
 	for i, a := range s.order {
 		if a.entry == nil {
@@ -170,8 +178,8 @@ func (s *slotTable) compact() {
 	s.order, s.holes = kept, 0
 }
 
-// since returns the arrivals whose number is at least number.
-func (s *slotTable) since(number uint64) []arrival {
+// arrivalsSince returns the arrivals whose number is at least number.
+func (s *slotTable) arrivalsSince(number uint64) []arrival {
 	start, _ := slices.BinarySearchFunc(s.order, number, func(a arrival, number uint64) int {
 		return cmp.Compare(a.number, number)
 	})
@@ -187,8 +195,8 @@ func (s *slotTable) all(yield func(*entry) bool) {
 	}
 }
 
-// check is the part of Store.Check for one table.
-func (s *slotTable) check() error {
+// checkInvariants returns an error if the table's counts and indexes are inconsistent with its entries.
+func (s *slotTable) checkInvariants() error {
 	live, holes, listed := 0, 0, 0
 	for i, a := range s.order {
 		e := a.entry
@@ -200,15 +208,15 @@ func (s *slotTable) check() error {
 			continue
 		case int(e.index) != i || s.entries.get(string(e.key())) != e:
 			return fmt.Errorf("%q is at index %d of the arrival order, but stores index %d or is not in the hash table", e.key(), i, e.index)
-		case e.deleted && !e.listed:
+		case e.deleted && !e.inTombstoneList:
 			return fmt.Errorf("tombstone %q is missing from the tombstone list", e.key())
-		case e.listed:
+		case e.inTombstoneList:
 			listed++
 		}
-		live += liveOf(e.deleted)
+		live += liveCount(e.deleted)
 	}
 	for _, e := range s.deleted {
-		if !e.listed || e.index < 0 {
+		if !e.inTombstoneList || e.index < 0 {
 			return fmt.Errorf("%q is in the tombstone list, but is removed or not marked as listed", e.key())
 		}
 	}
@@ -224,5 +232,5 @@ func (s *slotTable) check() error {
 	case len(s.deleted) != listed:
 		return fmt.Errorf("tombstone list has %d keys, but %d are marked as listed", len(s.deleted), listed)
 	}
-	return cmp.Or(s.entries.check(), s.expiring.check(s.order), s.system.check(s), s.keyIndex.check(&s.entries, s.system.all))
+	return cmp.Or(s.entries.checkInvariants(), s.expiring.checkInvariants(s.order), s.system.checkInvariants(s), s.keyIndex.checkInvariants(&s.entries, s.system.all))
 }

@@ -10,30 +10,32 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// Store is the local store of one node. The applied vector never runs ahead of the versions: for every write that
-// Applied covers in its key's slot, the store holds that write or a later one of the same key. Create one with New.
+// Store holds the keys of one node in memory. Its applied vector (see Applied) records which writes it has received.
+// For every write that this vector includes, the store holds that write or a later one of the same key. Create a Store
+// with New.
 type Store struct {
-	tables slotTables // whole slots can be added or dropped in constant time
-	keys   int        // number of keys in all tables
-	live   int        // number of keys that are not deleted
-	have   causal.Coverage
-	next   uint64       // the next arrival number, starting at 1
-	growth []growthMark // oldest first; bounded by Limits.Growth
-	limits Limits
+	tables  slotTables // whole slots can be added or dropped in constant time
+	keys    int        // number of keys in all tables
+	live    int        // number of keys that are not deleted
+	applied causal.Coverage
+	next    uint64       // the next arrival number, starting at 1
+	growth  []growthMark // oldest first; bounded by Limits.Growth
+	limits  Limits
 
 	watermark watermark
 	due       hlc.Time // no key expires before this time; zero if none expires
 
 	expected      int // expected keys per slot during a restore; 0 if unknown
-	listing       listing
+	listing       listingPosition
 	expiryLog     expiryLog
 	traces        Traces
 	intentChanges uint64
 }
 
-// growthMark records that the writes of dot's replica id up to dot, beyond that id's previous mark, have arrival
-// numbers of at least number. Every current version of an unretired replica id is covered by a mark that is no later
-// than its arrival, whether or not the applied vector covers it.
+// growthMark records when the writes of one replica id began to arrive, so that a state transfer can skip older
+// arrivals. The writes of dot.Replica after that id's previous mark, up to dot.Seq, have arrival numbers of at least
+// number. Every current version of an unretired replica id has such a mark at or before its arrival, whether or not the
+// applied vector includes it.
 type growthMark struct {
 	dot    causal.Dot
 	number uint64
@@ -42,13 +44,13 @@ type growthMark struct {
 // New returns an empty store.
 func New() *Store { return &Store{next: 1, limits: Limits{}.WithDefaults()} }
 
-// Limits bounds a store's auxiliary memory and its work per call. Zero selects the default, which ends each comment.
+// Limits bounds a store's auxiliary memory and its work per call. A zero field selects the default.
 type Limits struct {
-	Growth int // growth steps that are tracked individually (see Remember); 1,024
-	Sorted int // keys sorted for one part of a listing; 2,048
-	Listed int // versions examined for one part of a listing; 256
-	// Lapses is the number of expired keys remembered for watchers. If more expire between two queries, all
-	// tombstones are scanned; 4,096.
+	Growth int // advances of the applied vector that are tracked individually; see Remember (default 1,024)
+	Sorted int // keys sorted in one call to List (default 2,048)
+	Listed int // versions examined in one call to List (default 256)
+	// Lapses is the number of expired keys remembered for watchers. If more expire between two queries, all tombstones
+	// are scanned. The default is 4,096.
 	Lapses int
 }
 
@@ -62,42 +64,43 @@ func (l Limits) WithDefaults() Limits {
 // SetLimits replaces all limits. None may be negative.
 func (s *Store) SetLimits(l Limits) { s.limits = l.WithDefaults() }
 
-// Remember sets Limits.Growth, the approximate number of steps of the applied vector that the store tracks. Older
-// steps are merged, so a transfer for a requester that is far behind examines more versions than it sends.
+// Remember sets Limits.Growth: about how many advances of the applied vector the store tracks individually. It merges
+// older ones, so a state transfer to a node that is far behind examines more versions than it sends.
 func (s *Store) Remember(steps int) { s.limits.Growth = steps }
 
 // Applied returns the applied vector of each slot that the store holds. The caller must not modify it.
-func (s *Store) Applied() causal.Coverage { return s.have }
+func (s *Store) Applied() causal.Coverage { return s.applied }
 
 // Hold adds slots to the store. New slots start with an empty applied vector.
-func (s *Store) Hold(slots *shard.Set) { s.have = s.have.Hold(slots) }
+func (s *Store) Hold(slots *shard.Set) { s.applied = s.applied.Hold(slots) }
 
-// Forget removes retired replica ids from the applied vector. Every holder of a slot has all their writes there.
+// Forget removes the replica ids for which gone returns true from the applied vector. They must be retired, which means
+// that every replica of a slot already has all their writes to it.
 func (s *Store) Forget(gone func(causal.ReplicaID) bool) {
-	s.have = s.have.Forget(gone)
+	s.applied = s.applied.Forget(gone)
 	s.growth = slices.DeleteFunc(s.growth, func(c growthMark) bool { return gone(c.dot.Replica) })
 }
 
 // Drop removes slots from the store. If dropped is not nil, Drop calls it for each key removed; otherwise its cost
 // does not depend on the number of keys.
 func (s *Store) Drop(slots *shard.Set, dropped func(key string)) {
-	s.have = s.have.Drop(slots)
-	var u unpacker
+	s.applied = s.applied.Drop(slots)
+	var u slabAllocator
 	for slot, st := range s.tables.all {
 		if !slots.Has(slot) {
 			continue
 		}
 		if dropped != nil {
 			for e := range st.all {
-				dropped(u.key(e))
+				dropped(u.copyKey(e))
 			}
 		}
-		s.put(slot, nil)
+		s.setTable(slot, nil)
 	}
 }
 
-// put replaces the table of a slot, or removes it if with is nil.
-func (s *Store) put(slot shard.Slot, with *slotTable) {
+// setTable replaces the table of a slot, or removes it if with is nil.
+func (s *Store) setTable(slot shard.Slot, with *slotTable) {
 	if old := s.tables.at(slot); old != nil {
 		s.keys -= old.entries.count
 		s.live -= old.live
@@ -105,7 +108,7 @@ func (s *Store) put(slot shard.Slot, with *slotTable) {
 	if with != nil {
 		s.keys += with.entries.count
 		s.live += with.live
-		s.awaitExpiry(with.expiring.due())
+		s.lowerNextExpiry(with.expiring.earliestExpiry())
 	}
 	s.tables.put(slot, with)
 }
@@ -134,21 +137,23 @@ func (s *Store) LiveIn(slots *shard.Set) (n uint64) {
 // Len returns the number of keys, including tombstones and system keys.
 func (s *Store) Len() uint64 { return uint64(s.keys) }
 
-// Expect announces roughly how many keys per slot are about to be restored, so that space can be allocated at once.
+// Expect tells the store roughly how many keys per slot are about to be restored from disk, so that it can allocate
+// their space at once.
 func (s *Store) Expect(keys int) { s.expected = keys }
 
-// Restore offers a version encoded by AppendVersion, as read from a record. It is equivalent to ReadVersion and
-// Offer, but saves a copy.
+// Restore decodes a version that was read from disk, as encoded by AppendVersion, and stores it. It is equivalent to
+// ReadVersion followed by Offer, but saves a copy.
 func (s *Store) Restore(r *codec.Reader, position uint64) {
-	if v := borrowVersion(r); r.Err() == nil {
+	if v := readVersionNoCopy(r); r.Err() == nil {
 		s.Offer(&v, position)
 	}
 }
 
-// Restored sets the applied vector after all persisted versions have been offered. It derives the growth marks from
-// the versions, because records are not in order of arrival and have need not name every replica id.
+// Restored finishes loading the store from disk: call it after the last Restore, with the persisted applied vector. It
+// rebuilds the index for state transfers from the versions themselves, because disk records are not in order of
+// arrival, and the vector need not name every replica id.
 func (s *Store) Restored(have causal.Coverage) {
-	s.have, s.expected = have, 0
+	s.applied, s.expected = have, 0
 	var newest causal.Vector
 	for _, st := range s.tables.all {
 		for e := range st.all {
@@ -175,7 +180,7 @@ func (s *Store) LookupInto(key string, v *Version) (*Version, uint64) {
 		return nil, 0
 	}
 	v.Key = key
-	e.read(v)
+	e.readVersion(v)
 	return v, st.durableAt(e)
 }
 
@@ -188,7 +193,7 @@ func (s *Store) find(key string) (*entry, *slotTable) {
 	return st.entries.get(key), st
 }
 
-// Result is the outcome of offering a version.
+// Result says what Store.Offer did with a version.
 type Result uint8
 
 // The results of offering a version.
@@ -199,26 +204,28 @@ const (
 	Joined                // it was merged with the current version into a new one
 )
 
-// Cover raises the applied vector to dot in each of the given slots where it already covers the writes up to from,
-// and reports whether it changed. The caller must then immediately offer every newly covered version that is not in
-// the store yet.
+// Cover records that the writes of dot.Replica after sequence number from, up to dot.Seq, have been received. It
+// advances the applied vector to dot in each of the given slots where that leaves no gap, and reports whether the
+// vector changed. The caller must then immediately pass those writes to Offer, unless the store already has them.
 func (s *Store) Cover(slots *shard.Set, from uint64, dot causal.Dot) (changed bool) {
-	if s.have, changed = s.have.Raise(slots, from, dot); changed {
+	if s.applied, changed = s.applied.Raise(slots, from, dot); changed {
 		s.markGrowth(dot)
 	}
 	return changed
 }
 
-// markGrowth records that the versions of dot's replica id up to dot arrive from now on.
+// markGrowth records that the writes of dot.Replica up to dot.Seq get arrival numbers from the next one on, so that
+// state transfers can find them.
 func (s *Store) markGrowth(dot causal.Dot) {
 	if len(s.growth) >= s.limits.Growth {
-		s.thin()
+		s.mergeOldGrowthMarks()
 	}
 	s.growth = append(s.growth, growthMark{dot: dot, number: s.next})
 }
 
-// thin merges pairs of marks of the same replica id in the older half of the growth marks.
-func (s *Store) thin() {
+// mergeOldGrowthMarks shortens the list of growth marks. In its older half, it merges each pair of marks of the same
+// replica id into one.
+func (s *Store) mergeOldGrowthMarks() {
 	old := s.growth[:len(s.growth)/2]
 	kept := old[:0]
 	single := make(map[causal.ReplicaID]int) // indexes into kept
@@ -234,16 +241,19 @@ func (s *Store) thin() {
 	s.growth = slices.Delete(s.growth, len(kept), len(old))
 }
 
-// Offer stores a copy of v unless the key has a version that wins against it. The winner gets a new arrival number
-// even if it was already present. The applied vector may have just come to cover it, or a version that it supersedes,
-// and a transfer for a requester that lacks that write starts no earlier.
+// Offer stores a copy of v, unless the key has a version that wins against it. position is the log position at which v
+// becomes durable.
+//
+// The winning version gets a new arrival number even if it was already present. The applied vector may only now have
+// advanced to that write, or to one that it supersedes, and a state transfer to a node that lacks the write starts at
+// this point in the arrival order.
 func (s *Store) Offer(v *Version, position uint64) Result {
 	st := s.tables.getOrCreate(shard.SlotOf(v.Key))
 	if st.order == nil && s.expected > 0 {
 		st.reserve(s.expected)
 	}
 	keys, live := st.entries.count, st.live
-	result := st.offer(v, position, s.next, s.watermark)
+	result := st.storeIfNewer(v, position, s.next, s.watermark)
 	s.next++
 	s.keys += st.entries.count - keys
 	s.live += st.live - live
@@ -251,7 +261,7 @@ func (s *Store) Offer(v *Version, position uint64) Result {
 		s.addTraces(tracesOf(v))
 	}
 	if v.TTL != 0 {
-		s.awaitExpiry(v.Expires())
+		s.lowerNextExpiry(v.Expires())
 		if v.Deleted && result == Stored { // it expired at another replica
 			s.expiryLog.add(v, s.limits.Lapses)
 		}
@@ -262,10 +272,10 @@ func (s *Store) Offer(v *Version, position uint64) Result {
 // Versions calls yield for every current version until yield returns false. It goes slot by slot, and within a slot
 // in order of arrival.
 func (s *Store) Versions(yield func(*Version) bool) {
-	var u unpacker
+	var u slabAllocator
 	for _, st := range s.tables.all {
 		for e := range st.all {
-			if !yield(u.version(e)) {
+			if !yield(u.copyVersion(e)) {
 				return
 			}
 		}

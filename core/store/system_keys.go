@@ -8,8 +8,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// System keys ("hidden" in exported names) are replicated like other keys, but are neither counted nor listed. This
-// package treats idempotency records, intents and decisions specially.
+// System keys ("hidden" in exported names) hold the store's own state: idempotency records, transaction intents
+// (provisional writes) and transaction decisions. They are replicated like other keys, but are neither counted nor
+// listed.
 
 // The first byte of a system key's name is its kind. Package hidden defines the rest of the name.
 const (
@@ -28,35 +29,37 @@ func KindOf[Key string | []byte](key Key) byte {
 
 // systemKeys tracks the system keys of one slot table.
 type systemKeys struct {
-	all  int      // number of keys, including tombstones
-	live int      // number of keys that are not deleted
-	open []*entry // the live keys without a TTL, which have yet to be resolved
+	all        int      // number of keys, including tombstones
+	live       int      // number of keys that are not deleted
+	unresolved []*entry // the live keys without a TTL, which have yet to be resolved
 }
 
-// update accounts for the new version v of a system key. isNew is true if the key had no version before, and was is
-// true if it had a value.
-func (h *systemKeys) update(e *entry, v *Version, isNew, was bool) {
+// update accounts for the new version v of a system key. isNew is true if the key had no version before, and hadValue
+// is true if it had a value.
+func (h *systemKeys) update(e *entry, v *Version, isNew, hadValue bool) {
 	if isNew {
 		h.all++
 	}
-	h.live += liveOf(v.Deleted) - liveOf(!was)
-	switch at, open := slices.Index(h.open, e), !v.Deleted && v.TTL == 0; {
+	h.live += liveCount(v.Deleted) - liveCount(!hadValue)
+	switch at, open := slices.Index(h.unresolved, e), !v.Deleted && v.TTL == 0; {
 	case open && at < 0:
-		h.open = append(h.open, e)
+		h.unresolved = append(h.unresolved, e)
 	case !open && at >= 0:
-		h.open = slices.Delete(h.open, at, at+1)
+		h.unresolved = slices.Delete(h.unresolved, at, at+1)
 	}
 }
 
-// hasIntentOn reports whether an open intent may refer to e, that is, whether its name ends with e's key. The
-// tombstone of such a key must stay, because the intent may hold a counter or set from before the deletion.
+// hasIntentOn reports whether an unresolved transaction intent may refer to the key of e, that is, whether the intent's
+// name ends with that key. The tombstone of such a key must stay, because the intent may hold a counter or set from
+// before the deletion.
 func (h *systemKeys) hasIntentOn(e *entry) bool {
-	return slices.ContainsFunc(h.open, func(open *entry) bool {
+	return slices.ContainsFunc(h.unresolved, func(open *entry) bool {
 		return KindOf(open.key()) == KindIntent && bytes.HasSuffix(open.key(), e.key())
 	})
 }
 
-// Traces is the set of special kinds of versions that a store has seen since it was created.
+// Traces is a bit set of the special kinds of versions that a store has seen since it was created. Code for counters,
+// sets and transactions is skipped until their bit is set.
 type Traces uint8
 
 // The kinds of versions.
@@ -66,6 +69,7 @@ const (
 	TraceIntents                    // a transaction
 )
 
+// tracesOf returns the Traces bits for a version that has metadata or a system key.
 func tracesOf(v *Version) Traces {
 	switch kind := KindOf(v.Key); {
 	case kind == KindIntent || kind == KindDecision || v.Metadata().Joint != 0:
@@ -77,7 +81,7 @@ func tracesOf(v *Version) Traces {
 	}
 }
 
-// addTraces records the traces of a version for which IsNoted is true.
+// addTraces records that the store has seen versions of the special kinds t.
 func (s *Store) addTraces(t Traces) {
 	s.traces |= t
 	if t&TraceIntents != 0 {
@@ -85,38 +89,40 @@ func (s *Store) addTraces(t Traces) {
 	}
 }
 
-// Traces returns the kinds of versions that the store has seen.
+// Traces returns the special kinds of versions that the store has seen.
 func (s *Store) Traces() Traces { return s.traces }
 
-// Turns returns a counter that changes whenever an intent or a decision may have changed.
+// Turns returns a counter that increases whenever a transaction intent or decision may have changed.
 func (s *Store) Turns() uint64 { return s.intentChanges }
 
-// OpenAt returns the unresolved intents and decisions of a slot.
+// OpenAt returns the intents and decisions of the unfinished transactions in a slot.
 func (s *Store) OpenAt(slot shard.Slot) []*Version {
 	if s.traces&TraceIntents == 0 {
 		return nil
 	}
 	if st := s.tables.at(slot); st != nil {
-		return st.system.appendOpen(nil)
+		return st.system.appendUnresolved(nil)
 	}
 	return nil
 }
 
-// Open is like OpenAt for a set of slots, or for all slots if slots is nil.
+// Open returns the intents and decisions of the unfinished transactions in the given slots, or in all slots if slots is
+// nil.
 func (s *Store) Open(slots *shard.Set) (open []*Version) {
 	if s.traces&TraceIntents == 0 {
 		return nil
 	}
 	for slot, st := range s.tables.all {
-		if len(st.system.open) > 0 && (slots == nil || slots.Has(slot)) {
-			open = st.system.appendOpen(open)
+		if len(st.system.unresolved) > 0 && (slots == nil || slots.Has(slot)) {
+			open = st.system.appendUnresolved(open)
 		}
 	}
 	return open
 }
 
-func (h *systemKeys) appendOpen(open []*Version) []*Version {
-	for _, e := range h.open {
+// appendUnresolved appends the intents and decisions of unfinished transactions to open.
+func (h *systemKeys) appendUnresolved(open []*Version) []*Version {
+	for _, e := range h.unresolved {
 		v := e.version()
 		v.Key = string(e.key())
 		open = append(open, &v)
@@ -124,22 +130,22 @@ func (h *systemKeys) appendOpen(open []*Version) []*Version {
 	return open
 }
 
-// check is the part of Store.Check for the system keys of one table.
-func (h *systemKeys) check(s *slotTable) error {
+// checkInvariants returns an error if the counts or the list of unresolved keys differ from the system keys in s.
+func (h *systemKeys) checkInvariants(s *slotTable) error {
 	all, live, open := 0, 0, 0
 	for e := range s.all {
 		if !shard.IsHidden(e.key()) {
 			continue
 		}
-		all, live = all+1, live+liveOf(e.deleted)
+		all, live = all+1, live+liveCount(e.deleted)
 		if !e.deleted && e.version().TTL == 0 {
-			if open++; !slices.Contains(h.open, e) {
-				return fmt.Errorf("open system key %q is missing from the open list", e.key())
+			if open++; !slices.Contains(h.unresolved, e) {
+				return fmt.Errorf("system key %q is unresolved, but is missing from the list of unresolved keys", e.key())
 			}
 		}
 	}
-	if all != h.all || live != h.live || open != len(h.open) {
-		return fmt.Errorf("system keys are counted as %d total, %d live and %d open, want %d, %d and %d", h.all, h.live, len(h.open), all, live, open)
+	if all != h.all || live != h.live || open != len(h.unresolved) {
+		return fmt.Errorf("system keys are counted as %d total, %d live and %d open, want %d, %d and %d", h.all, h.live, len(h.unresolved), all, live, open)
 	}
 	return nil
 }

@@ -7,24 +7,27 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// watermark identifies the tombstones that no longer count, by their highest epoch and time. All versions that they
-// superseded are gone from every replica. So a version that arrives now with an older timestamp was in fact written
-// after them. The zero value covers no tombstone.
+// watermark identifies the tombstones that may be garbage collected: those up to this configuration epoch and
+// timestamp. All versions that they superseded are gone from every replica. So a version that arrives now with an older
+// timestamp was in fact written after them. The zero value covers no tombstone.
 type watermark struct {
 	epoch uint64
 	clock hlc.Time
 }
 
+// covers reports whether v is a tombstone that may be garbage collected.
 func (w watermark) covers(v *Version) bool {
 	return w.clock != 0 && v.Deleted && v.Context.Epoch() <= w.epoch && v.Known() <= w.clock
 }
 
-// yields reports whether the local version here is replaced by the version to, although to has the older timestamp.
-func (w watermark) yields(here, to *Version) bool {
-	return w.covers(here) && to.Context.Epoch() > w.epoch
+// allowsOlderVersion reports whether incoming replaces local although it has the older timestamp. That is the case if
+// local is a collectable tombstone, and incoming was written in a later epoch than the watermark.
+func (w watermark) allowsOlderVersion(local, incoming *Version) bool {
+	return w.covers(local) && incoming.Context.Epoch() > w.epoch
 }
 
-// SetWatermark declares that the tombstones of the given epoch or earlier, up to the given time, no longer count.
+// SetWatermark declares that the tombstones of the given epoch or earlier, up to the given time, may be garbage
+// collected. They no longer win against writes of later epochs.
 func (s *Store) SetWatermark(epoch uint64, clock hlc.Time) {
 	s.watermark = watermark{epoch: epoch, clock: clock}
 }
@@ -38,20 +41,20 @@ func (s *Store) Watermark() (epoch uint64, clock hlc.Time) {
 func (s *Store) Tombstones() uint64 { return uint64(s.keys - s.live) }
 
 // Collect drops the tombstones of the given epoch or earlier, up to the given time, and calls dropped for each. It
-// starts at the slot from, and stops after the slot in which the total of examined tombstones reaches most. If more
+// starts at the slot from, and stops after the slot in which the total of examined tombstones reaches limit. If more
 // is true, the next call should start at next.
-func (s *Store) Collect(epoch uint64, clock hlc.Time, from shard.Slot, most int, dropped func(*Version)) (next shard.Slot, more bool) {
+func (s *Store) Collect(epoch uint64, clock hlc.Time, from shard.Slot, limit int, dropped func(*Version)) (next shard.Slot, more bool) {
 	w := watermark{epoch: epoch, clock: clock}
-	var u unpacker
+	var u slabAllocator
 	for slot, st := range s.tables.all {
 		if slot < from || len(st.deleted) == 0 {
 			continue
 		}
-		if most <= 0 {
+		if limit <= 0 {
 			return slot, true
 		}
-		most -= len(st.deleted)
-		s.keys -= st.dropTombstones(w, func(e *entry) { dropped(u.version(e)) })
+		limit -= len(st.deleted)
+		s.keys -= st.dropTombstones(w, func(e *entry) { dropped(u.copyVersion(e)) })
 	}
 	return 0, false
 }
@@ -62,7 +65,7 @@ func (s *slotTable) dropTombstones(w watermark, dropped func(*entry)) (count int
 	for _, e := range s.deleted {
 		switch v := e.version(); {
 		case !v.Deleted:
-			e.listed = false // the key has been written again
+			e.inTombstoneList = false // the key has been written again
 		case !w.covers(&v) || s.system.hasIntentOn(e):
 			kept = append(kept, e)
 		default:
@@ -74,8 +77,8 @@ func (s *slotTable) dropTombstones(w watermark, dropped func(*entry)) (count int
 	clear(s.deleted[len(kept):])
 	s.deleted = kept
 	if count > 0 {
-		s.keyIndex.drop()
-		s.shrink(count)
+		s.keyIndex.removeDroppedKeys()
+		s.shrinkAfterRemovals(count)
 	}
 	return count
 }
@@ -91,20 +94,20 @@ func (s *slotTable) remove(e *entry) {
 	s.holes++
 }
 
-// shrink releases memory once the removed keys exceed half of the remaining ones.
-func (s *slotTable) shrink(gone int) {
-	if s.gone += gone; 2*s.gone <= s.entries.count {
+// shrinkAfterRemovals counts removed keys, and releases memory once they exceed half of the remaining ones.
+func (s *slotTable) shrinkAfterRemovals(removed int) {
+	if s.gone += removed; 2*s.gone <= s.entries.count {
 		return
 	}
 	s.gone = 0
-	s.compact()
+	s.compactArrivals()
 	s.order, s.deleted = slices.Clone(s.order), slices.Clone(s.deleted)
 	s.entries = newHashTable(s.order, s.entries.count)
 }
 
-// drop removes the entries of dropped keys from the index.
-func (n *keyIndex) drop() {
-	if !n.kept {
+// removeDroppedKeys removes the entries of dropped keys from the index.
+func (n *keyIndex) removeDroppedKeys() {
+	if !n.enabled {
 		return
 	}
 	kept, sorted := n.all[:0], 0

@@ -10,18 +10,18 @@ type Installed struct {
 	Skipped bool // some versions were already present or superseded
 }
 
-// Install applies a complete transfer. c must contain every write that it covers, or a later write of the same key,
-// except for those that the applied vector covered when the transfer was requested.
+// Install merges the completed state transfer c into the store. For every write in the vector c.To, c must contain that
+// write or a later one of the same key, unless the store already had the write when it requested the transfer.
 //
-// gone reports the retired replica ids, which neither vector names. A full transfer includes their writes, which the
-// store may lack; otherwise the store must have all of them. Versions in slots that the store no longer holds are
-// ignored.
+// gone reports whether a replica id has retired; neither vector names such ids. If full is true, the transfer includes
+// their writes, which the store may lack; otherwise the store must have all of them. Versions in slots that the store
+// no longer holds are ignored.
 //
 // If stored is not nil, Install calls it for each version that may have changed a key. If it is nil, a slot that is
 // nearly empty here costs almost nothing. c must not be used afterwards.
 func (s *Store) Install(c *Copy, gone func(causal.ReplicaID) bool, full bool, position uint64, stored func(*Version)) (n Installed) {
-	before, held := s.have.Clone(), s.have.Slots()
-	var u unpacker
+	before, held := s.applied.Clone(), s.applied.Slots()
+	var u slabAllocator
 	s.addTraces(c.traces)
 	for i := range c.to {
 		for _, dot := range c.to[i].Vector {
@@ -46,7 +46,7 @@ func (s *Store) Install(c *Copy, gone func(causal.ReplicaID) bool, full bool, po
 			have := before.At(slot)
 			lacks := func(dot causal.Dot) bool { return !have.Covers(dot) && (full || !gone(dot.Replica)) }
 			for e := range theirs.all {
-				v, result := u.version(e), Loser
+				v, result := u.copyVersion(e), Loser
 				if v.HasWrite(lacks) {
 					result = s.Offer(v, position)
 				}
@@ -55,7 +55,7 @@ func (s *Store) Install(c *Copy, gone func(causal.ReplicaID) bool, full bool, po
 					n.Skipped = true
 				case stored == nil:
 				case result == Joined:
-					stored(u.version(mine.entries.get(v.Key)))
+					stored(u.copyVersion(mine.entries.get(v.Key)))
 				default:
 					stored(v)
 				}
@@ -67,12 +67,12 @@ func (s *Store) Install(c *Copy, gone func(causal.ReplicaID) bool, full bool, po
 
 // replaceTable replaces a nearly empty local table with the staged one, after merging the local versions into it. It
 // reports whether a local version won against or equaled a transferred one.
-func (s *Store) replaceTable(slot shard.Slot, theirs *slotTable, position uint64, stored func(*Version), u *unpacker) (skipped bool) {
+func (s *Store) replaceTable(slot shard.Slot, theirs *slotTable, position uint64, stored func(*Version), u *slabAllocator) (skipped bool) {
 	mine := s.tables.at(slot)
 	for e := range mine.all {
-		v := u.version(e)
+		v := u.copyVersion(e)
 		both := theirs.entries.get(v.Key) != nil
-		result := theirs.offer(v, mine.durableAt(e), 0, s.watermark)
+		result := theirs.storeIfNewer(v, mine.durableAt(e), 0, s.watermark)
 		if result == Joined {
 			theirs.entries.get(v.Key).position = 0
 		}
@@ -83,12 +83,12 @@ func (s *Store) replaceTable(slot shard.Slot, theirs *slotTable, position uint64
 		s.next++
 	}
 	theirs.floor = position
-	s.put(slot, theirs)
-	s.Unwatch() // keys that expired at the source can be found only among the tombstones
+	s.setTable(slot, theirs)
+	s.Unwatch() // the expiry log lacks the keys that expired at the source, so watchers must scan tombstones
 	if stored != nil {
 		for e := range theirs.all {
-			if e.position == 0 { // not yet persisted: durable only at the floor
-				stored(u.version(e))
+			if e.position == 0 { // the version came with the transfer, and has yet to be persisted
+				stored(u.copyVersion(e))
 			}
 		}
 	}

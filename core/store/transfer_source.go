@@ -7,33 +7,36 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// Request selects the versions of a state transfer: those in Slots that Have does not cover. Have must hold for all
-// of the slots. If Gone is not nil, the writes of the replica ids that it reports are omitted.
+// Request selects the versions to send in a state transfer: those in Slots that the requester lacks. Have is a version
+// vector of writes that the requester already has in every one of these slots. If Gone is not nil, the writes of the
+// replica ids for which it returns true are omitted.
 type Request struct {
 	Slots shard.Set
 	Have  causal.Vector
 	Gone  func(causal.ReplicaID) bool
 }
 
-// lacks reports whether the requester may lack a write.
-func (r *Request) lacks(dot causal.Dot) bool {
+// mayLackWrite reports whether the requester may lack a write.
+func (r *Request) mayLackWrite(dot causal.Dot) bool {
 	return !r.Have.Covers(dot) && (r.Gone == nil || !r.Gone(dot.Replica))
 }
 
-// since returns an arrival number before which the requester has every version.
-func (s *Store) since(r *Request) uint64 {
+// firstArrivalToSend returns the arrival number at which a state transfer must start. The requester already has every
+// version that arrived earlier.
+func (s *Store) firstArrivalToSend(r *Request) uint64 {
 	if r.Gone == nil {
 		return 1
 	}
 	for _, c := range s.growth {
-		if r.lacks(c.dot) {
+		if r.mayLackWrite(c.dot) {
 			return c.number
 		}
 	}
 	return s.next
 }
 
-// scanCost is the cost in bytes of examining a version, so that even a part with few results is bounded.
+// scanCost is the number of bytes that examining one version counts against the size limit of Store.Part. It bounds the
+// work of a call even if few versions are sent.
 const scanCost = 16
 
 // Part returns one part of a transfer: about size bytes of the versions that the requester is missing, starting at
@@ -43,14 +46,14 @@ const scanCost = 16
 // A transfer proceeds slot by slot. A key that is overwritten meanwhile has either been sent already, or arrives
 // again at a position that the transfer has yet to reach, so no key is missed.
 func (s *Store) Part(cursor uint64, r *Request, size int) (versions []Version, next uint64, last bool) {
-	var u unpacker
-	next, last = s.arrivals(cursor, &r.Slots, s.since(r), math.MaxInt, func(e *entry) bool {
+	var u slabAllocator
+	next, last = s.scanArrivals(cursor, &r.Slots, s.firstArrivalToSend(r), math.MaxInt, func(e *entry) bool {
 		if size <= 0 {
 			return false
 		}
 		v := e.version()
-		if size -= scanCost; v.HasWrite(r.lacks) {
-			v.Key = u.key(e)
+		if size -= scanCost; v.HasWrite(r.mayLackWrite) {
+			v.Key = u.copyKey(e)
 			versions = append(versions, v)
 			size -= len(v.Key) + len(v.Value) + len(v.Notes) + len(v.Context) + 16
 		}
@@ -59,12 +62,14 @@ func (s *Store) Part(cursor uint64, r *Request, size int) (versions []Version, n
 	return versions, next, last
 }
 
-// A cursor consists of a slot and an arrival number, which starts at 1.
+// cursorBits is the number of low bits of a scan cursor that hold an arrival number, which starts at 1. The high bits
+// hold a slot.
 const cursorBits = 48
 
+// cursorOf returns the cursor at which a scan resumes with the given slot and arrival number.
 func cursorOf(slot shard.Slot, number uint64) uint64 { return uint64(slot)<<cursorBits | number }
 
-// splitCursor accepts any value, since cursors come from the network.
+// splitCursor is the inverse of cursorOf. It accepts any value, since cursors come from the network.
 func splitCursor(cursor uint64) (shard.Slot, uint64) {
 	return shard.Slot(min(cursor>>cursorBits, shard.Slots)), cursor & (1<<cursorBits - 1)
 }

@@ -17,14 +17,14 @@ type Copy struct {
 	count  int           // number of versions received
 	bytes  int           // their estimated size
 	clock  hlc.Time      // their highest hybrid time
-	beyond causal.Vector // for each replica id, the last received write that to does not cover
+	beyond causal.Vector // for each replica id, the last received write that is newer than the vector to
 	traces Traces
 }
 
-// NewCopy starts a transfer that will contain everything that to covers.
+// NewCopy returns an empty Copy for a state transfer that will contain all writes in to.
 func NewCopy(to causal.Coverage) *Copy { return &Copy{to: to} }
 
-// To returns the coverage of the transfer. The caller must not modify it.
+// To returns the writes that the transfer will contain once it is complete. The caller must not modify the result.
 func (c *Copy) To() causal.Coverage { return c.to }
 
 // Len returns the number of versions received.
@@ -40,18 +40,18 @@ func (c *Copy) Bytes() int { return c.bytes }
 // Restrict limits the transfer to slots. No version of another slot may have been received.
 func (c *Copy) Restrict(slots *shard.Set) { c.to = c.to.Within(slots) }
 
-// Clock returns the highest hybrid time of the received versions, which their sender had reached. It is zero if there
-// are none.
+// Clock returns the highest timestamp of the received versions, or zero if there are none. The sender's clock has
+// reached that time.
 func (c *Copy) Clock() hlc.Time { return c.clock }
 
-// Overtaken reports whether the transfer has versions beyond its coverage, which the source received while it was in
-// progress. It ignores the replica ids that gone reports as retired.
+// Overtaken reports whether the transfer contains versions newer than the vector c.To, because the source received them
+// while it was sending. It ignores the replica ids that gone reports as retired.
 func (c *Copy) Overtaken(gone func(causal.ReplicaID) bool) bool {
 	return slices.ContainsFunc(c.beyond, func(dot causal.Dot) bool { return !gone(dot.Replica) })
 }
 
-// Follow extends the transfer to the source's newer coverage to, which covers all versions received so far. The
-// additional writes have yet to arrive.
+// Follow extends the transfer to the source's newer applied vector to, which must include all versions received so far.
+// The additional writes have yet to arrive.
 func (c *Copy) Follow(to causal.Coverage) { c.to, c.beyond = c.to.RaiseAll(to), nil }
 
 // Add stages the versions of one part. A key may be sent again, with the source's newer version.
@@ -59,7 +59,7 @@ func (c *Copy) Add(versions []Version) {
 	for i := range versions {
 		v := &versions[i]
 		slot := shard.SlotOf(v.Key)
-		c.tableFor(slot).stage(v)
+		c.tableFor(slot).stageTransferred(v)
 		c.clock = max(c.clock, v.Known())
 		c.bytes += len(v.Key) + len(v.Value) + len(v.Notes) + entryBytes
 		var one [1]causal.Dot

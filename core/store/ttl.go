@@ -25,8 +25,8 @@ func (v *Version) Expired() *Version {
 	return &Version{Key: v.Key, Dot: v.Dot, Context: v.Context, Deleted: true, TTL: v.TTL, Notes: v.Notes}
 }
 
-// Known returns the time that a node or session has reached once it sees v. For an expired key that is the expiry
-// time, so that the key stays expired for later readers.
+// Known returns the time to which the clock of a node or session must advance once it has seen v. That is the timestamp
+// of the write or, for an expired key, the expiry time, so that the key stays expired for later readers.
 func (v *Version) Known() hlc.Time {
 	if v.Deleted && v.TTL != 0 {
 		return v.Expires()
@@ -34,8 +34,8 @@ func (v *Version) Known() hlc.Time {
 	return v.Clock()
 }
 
-// expiring holds the keys with a TTL in one slot table. The zero value is empty.
-type expiring struct {
+// expiryQueue holds the keys with a TTL in one slot table, ordered by expiry time. The zero value is empty.
+type expiryQueue struct {
 	next heap.Heap[*expiry]
 }
 
@@ -47,7 +47,7 @@ type expiry struct {
 }
 
 // schedule updates the expiry time of e for its new version v.
-func (x *expiring) schedule(e *entry, v *Version) {
+func (x *expiryQueue) schedule(e *entry, v *Version) {
 	if v.TTL == 0 && e.expiry == nil {
 		return
 	}
@@ -71,18 +71,18 @@ func (x *expiring) schedule(e *entry, v *Version) {
 	}
 }
 
-func (x *expiring) isEmpty() bool { return len(x.next.Items()) == 0 }
+func (x *expiryQueue) isEmpty() bool { return len(x.next.Items()) == 0 }
 
-// due returns the earliest expiry time, or zero if there is none.
-func (x *expiring) due() hlc.Time {
+// earliestExpiry returns the earliest expiry time, or zero if there is none.
+func (x *expiryQueue) earliestExpiry() hlc.Time {
 	if x.isEmpty() {
 		return 0
 	}
 	return x.next.Items()[0].at
 }
 
-// until yields the keys that have expired at the time now, in heap order.
-func (x *expiring) until(now hlc.Time, yield func(*entry)) {
+// forEachExpired yields the keys that have expired at the time now, in heap order.
+func (x *expiryQueue) forEachExpired(now hlc.Time, yield func(*entry)) {
 	items := x.next.Items()
 	for places := []int{0}; len(places) > 0; places = places[1:] {
 		if i := places[0]; i < len(items) && items[i].at <= now {
@@ -92,17 +92,18 @@ func (x *expiring) until(now hlc.Time, yield func(*entry)) {
 	}
 }
 
-// discard removes an expired idempotency record without leaving a tombstone.
-func (s *slotTable) discard(e *entry) {
+// discardIdempotencyRecord removes an expired idempotency record without leaving a tombstone.
+func (s *slotTable) discardIdempotencyRecord(e *entry) {
 	s.expiring.next.Remove(e.expiry.index)
 	s.live--
 	s.system.live--
 	s.remove(e)
-	s.shrink(1)
+	s.shrinkAfterRemovals(1)
 }
 
-// check is the part of Store.Check for the expiry times of one table.
-func (x *expiring) check(keys []arrival) error {
+// checkInvariants returns an error if the queue does not hold exactly the keys that have a TTL, with their expiry
+// times.
+func (x *expiryQueue) checkInvariants(keys []arrival) error {
 	expire, noted := 0, 0
 	for _, a := range keys {
 		e := a.entry
@@ -130,37 +131,37 @@ func (x *expiring) check(keys []arrival) error {
 // Due returns a lower bound on the next expiry time, or zero if no key expires.
 func (s *Store) Due() hlc.Time { return s.due }
 
-// awaitExpiry lowers s.due to at, unless at is zero.
-func (s *Store) awaitExpiry(at hlc.Time) {
+// lowerNextExpiry lowers s.due to at, unless at is zero.
+func (s *Store) lowerNextExpiry(at hlc.Time) {
 	if at != 0 && (s.due == 0 || at < s.due) {
 		s.due = at
 	}
 }
 
-// Expire replaces up to most versions that have expired at the time now with tombstones, and calls expired for each.
-// Idempotency records leave no tombstone, and eight of them count as one version.
-func (s *Store) Expire(now hlc.Time, most int, position uint64, expired func(*Version)) {
+// Expire replaces up to limit versions that have expired at the time now with tombstones, and calls expired for each.
+// Idempotency records leave no tombstone and are cheaper to remove, so eight of them count as one toward the limit.
+func (s *Store) Expire(now hlc.Time, limit int, position uint64, expired func(*Version)) {
 	if s.due == 0 || s.due > now {
 		return
 	}
-	s.due, most = 0, most*8
+	s.due, limit = 0, limit*8
 	for _, st := range s.tables.all {
-		for most > 0 && !st.expiring.isEmpty() && st.expiring.due() <= now {
+		for limit > 0 && !st.expiring.isEmpty() && st.expiring.earliestExpiry() <= now {
 			e := st.expiring.next.Items()[0].entry
 			v := e.version()
 			v.Key = string(e.key()) // a copy, since expiryLog retains it
 			s.live--
-			if KindOf(v.Key) == KindReceipt && !e.listed {
-				st.discard(e)
+			if KindOf(v.Key) == KindReceipt && !e.inTombstoneList {
+				st.discardIdempotencyRecord(e)
 				s.keys--
-				most--
+				limit--
 			} else {
 				st.replace(e, v.Expired(), position)
 				s.expiryLog.add(&v, s.limits.Lapses)
-				most -= 8
+				limit -= 8
 			}
 			expired(v.Expired())
 		}
-		s.awaitExpiry(st.expiring.due())
+		s.lowerNextExpiry(st.expiring.earliestExpiry())
 	}
 }

@@ -1,14 +1,16 @@
-// Package store is the local store of one replica. It holds the versions, the applied vector, and the order in which
-// the versions arrived, from which it serves state transfers and watches.
+// Package store is the local store of one replica. It holds the current version of each key, and the applied vector,
+// which records the writes that the replica has received. It also keeps the order in which the versions arrived, from
+// which it serves state transfers and watches.
 //
 // # Reading order
 //
 //	version.go            a write, and which of two wins: Compare
-//	metadata.go           version metadata, counters and sets: Join
+//	metadata.go           the metadata of transactions, counters and sets
+//	version_merge.go      resolving conflicts, and merging counters and sets: Join
 //	store.go              Offer, Cover, Lookup
 //	slot_table.go         the versions of one slot
-//	slot_tables.go        the tables of all slots
-//	entry.go              the memory layout of a version
+//	slot_directory.go     the tables of all slots
+//	entry_layout.go       the memory layout of a version
 //	hash_table.go         lookup by key within a slot
 //	transfer_source.go    sending a state transfer: Part
 //	transfer_staging.go   staging a state transfer: Copy
@@ -44,7 +46,7 @@ type Version struct {
 	Notes   []byte // encoded version metadata, or nil; see Metadata
 }
 
-// Flags in the byte that follows the context.
+// Flags of an encoded version, in the byte that follows its causal context.
 const (
 	flagDeleted = 1 << iota
 	flagExpires // a TTL follows; older releases reject this flag
@@ -59,8 +61,9 @@ func (v *Version) IsNoted() bool { return len(v.Notes) > 0 || shard.IsHidden(v.K
 // Clock returns the timestamp of the write.
 func (v *Version) Clock() hlc.Time { return v.Context.Clock() }
 
-// Compare orders the plain versions of a key: the last writer wins by (timestamp, replica id, sequence number).
-// Timestamps increase along causality and along the writes of one replica, so this order refines the causal order.
+// Compare orders two versions of a key that are not counters or sets: the last writer wins by (timestamp, replica id,
+// sequence number). Timestamps increase along causality and along the writes of one replica, so this order refines the
+// causal order.
 func (v *Version) Compare(other *Version) int {
 	if len(v.Notes)+len(other.Notes) > 0 && v.Metadata().Joint|other.Metadata().Joint != 0 { // all writes of a transaction share its timestamp
 		return cmp.Or(v.Rank().Compare(other.Rank()), cmp.Compare(v.Dot.Replica, other.Dot.Replica), cmp.Compare(v.Dot.Seq, other.Dot.Seq))
@@ -104,9 +107,12 @@ func AppendLifetime(buf []byte, deleted bool, ttl uint32) []byte {
 }
 
 // ReadLifetime decodes the output of AppendLifetime.
-func ReadLifetime(r *codec.Reader) (deleted bool, ttl uint32) { return readLifetime(r, r.Byte()) }
+func ReadLifetime(r *codec.Reader) (deleted bool, ttl uint32) {
+	return readLifetimeWithFlags(r, r.Byte())
+}
 
-func readLifetime(r *codec.Reader, flags byte) (deleted bool, ttl uint32) {
+// readLifetimeWithFlags is like ReadLifetime, for a caller that has already read the byte of flags.
+func readLifetimeWithFlags(r *codec.Reader, flags byte) (deleted bool, ttl uint32) {
 	if flags&flagExpires != 0 {
 		ttl = uint32(r.UintMax(math.MaxUint32))
 	}
@@ -118,25 +124,25 @@ func readLifetime(r *codec.Reader, flags byte) (deleted bool, ttl uint32) {
 
 // ReadVersion decodes the output of AppendVersion; the result shares no memory with the input.
 func ReadVersion(r *codec.Reader) Version {
-	v := borrowVersion(r)
-	v.Context, v.Value = split(slices.Concat(v.Context, v.Value), len(v.Context))
+	v := readVersionNoCopy(r)
+	v.Context, v.Value = splitContextAndValue(slices.Concat(v.Context, v.Value), len(v.Context))
 	v.Notes = slices.Clone(v.Notes)
 	return v
 }
 
-// borrowVersion is like ReadVersion, but the context, value and metadata alias the input.
-func borrowVersion(r *codec.Reader) Version {
+// readVersionNoCopy is like ReadVersion, but the context, value and metadata alias the input.
+func readVersionNoCopy(r *codec.Reader) Version {
 	v := Version{
 		Key:     r.String(),
 		Dot:     causal.Dot{Replica: causal.ReplicaID(r.UintMax(1<<32 - 1)), Seq: r.Uint()},
 		Context: causal.BorrowPacked(r),
 	}
 	flags := r.Byte()
-	v.Deleted, v.TTL = readLifetime(r, flags&^flagMetadata)
+	v.Deleted, v.TTL = readLifetimeWithFlags(r, flags&^flagMetadata)
 	if flags&flagMetadata != 0 {
 		if notes := r.Bytes(); len(notes) > 0 {
 			v.Notes = notes
-			checkNotes(&v, r)
+			validateMetadata(&v, r)
 		}
 		if !v.IsNoted() {
 			r.Fail()

@@ -6,10 +6,12 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// Arrived counts the versions that have been offered or have expired. While it stays the same, there are no changes.
+// Arrived returns a counter of the versions that have been passed to Offer or have expired. While it stays the same, no
+// key has changed.
 func (s *Store) Arrived() uint64 { return s.next + s.expiryLog.count }
 
-// Since returns an arrival number such that known covers all earlier arrivals from unretired replica ids.
+// Since returns the arrival number at which Changes must start for a watcher that has seen the writes in known. The
+// watcher has seen all earlier arrivals, apart from those of retired replica ids.
 func (s *Store) Since(known causal.Vector) uint64 {
 	for _, c := range s.growth {
 		if !known.Covers(c.dot) {
@@ -20,15 +22,15 @@ func (s *Store) Since(known causal.Vector) uint64 {
 }
 
 // Changes calls yield for the current versions in slots whose arrival number is at least since, starting at cursor.
-// It stops after most versions, or when yield returns false. It returns the cursor of the next part, and whether the
+// It stops after limit versions, or when yield returns false. It returns the cursor of the next part, and whether the
 // scan is complete. A key that changes between two parts was in an earlier part or will be in a later one.
-func (s *Store) Changes(cursor uint64, slots *shard.Set, since uint64, most int, yield func(*Version) bool) (next uint64, last bool) {
-	var u unpacker
-	return s.arrivals(cursor, slots, since, most, func(e *entry) bool { return yield(u.version(e)) })
+func (s *Store) Changes(cursor uint64, slots *shard.Set, since uint64, limit int, yield func(*Version) bool) (next uint64, last bool) {
+	var u slabAllocator
+	return s.scanArrivals(cursor, slots, since, limit, func(e *entry) bool { return yield(u.copyVersion(e)) })
 }
 
-// arrivals is like Changes, but yields entries.
-func (s *Store) arrivals(cursor uint64, slots *shard.Set, since uint64, most int, yield func(*entry) bool) (next uint64, last bool) {
+// scanArrivals is like Changes, but yields entries.
+func (s *Store) scanArrivals(cursor uint64, slots *shard.Set, since uint64, limit int, yield func(*entry) bool) (next uint64, last bool) {
 	slot, number := splitCursor(cursor)
 	for at, st := range s.tables.all {
 		if at < slot || !slots.Has(at) {
@@ -37,11 +39,11 @@ func (s *Store) arrivals(cursor uint64, slots *shard.Set, since uint64, most int
 		if at > slot {
 			number = 0
 		}
-		for _, a := range st.since(max(number, since)) {
+		for _, a := range st.arrivalsSince(max(number, since)) {
 			if a.entry == nil {
 				continue
 			}
-			if most--; most < 0 || !yield(a.entry) {
+			if limit--; limit < 0 || !yield(a.entry) {
 				return cursorOf(at, a.number), false
 			}
 		}
@@ -52,28 +54,29 @@ func (s *Store) arrivals(cursor uint64, slots *shard.Set, since uint64, most int
 // expiryLog lists the most recently expired keys, for watchers. An expiry is not a new write, so a version vector
 // cannot reveal it. The zero value is for a store without watchers.
 type expiryLog struct {
-	keys  []expiredKey
-	from  hlc.Time // all keys that expired after this time are listed
-	kept  bool
-	count uint64 // total number of expiries
+	keys    []expiredKey
+	from    hlc.Time // all keys that expired after this time are listed
+	enabled bool
+	count   uint64 // total number of expiries
 }
 
+// expiredKey is a key in the expiryLog, with the time at which it expired.
 type expiredKey struct {
 	key string
 	at  hlc.Time
 }
 
-// add records an expired key. If the log already has most keys, it drops the older half.
-func (l *expiryLog) add(v *Version, most int) {
+// add records an expired key. If the log already has limit keys, it drops the older half.
+func (l *expiryLog) add(v *Version, limit int) {
 	if shard.IsHidden(v.Key) {
 		return
 	}
 	l.count++
-	if !l.kept {
+	if !l.enabled {
 		return
 	}
-	if len(l.keys) >= most {
-		older := len(l.keys) - most/2
+	if len(l.keys) >= limit {
+		older := len(l.keys) - limit/2
 		for _, old := range l.keys[:older] {
 			l.from = max(l.from, old.at)
 		}
@@ -84,23 +87,23 @@ func (l *expiryLog) add(v *Version, most int) {
 
 // Lapsed calls yield for the keys in slots that expired in the interval (after, now] and have not been written since.
 func (s *Store) Lapsed(slots *shard.Set, after, now hlc.Time, yield func(*Version)) {
-	var u unpacker
+	var u slabAllocator
 	lapsed := func(e *entry) {
 		v := e.version()
 		if at := v.Expires(); at > after && at <= now {
-			yield(u.version(e))
+			yield(u.copyVersion(e))
 		}
 	}
 	if s.due != 0 && s.due <= now {
 		for slot, st := range s.tables.all {
-			if !slots.Has(slot) || st.expiring.isEmpty() || st.expiring.due() > now {
+			if !slots.Has(slot) || st.expiring.isEmpty() || st.expiring.earliestExpiry() > now {
 				continue
 			}
-			st.expiring.until(now, lapsed)
+			st.expiring.forEachExpired(now, lapsed)
 		}
 	}
 	l := &s.expiryLog
-	if !l.kept || after < l.from {
+	if !l.enabled || after < l.from {
 		latest := now // keys may have expired at a later time, before the clock was set back
 		for slot, st := range s.tables.all {
 			for _, e := range st.deleted {
@@ -112,8 +115,8 @@ func (s *Store) Lapsed(slots *shard.Set, after, now hlc.Time, yield func(*Versio
 				}
 			}
 		}
-		if !l.kept {
-			*l = expiryLog{from: latest, kept: true, count: l.count}
+		if !l.enabled {
+			*l = expiryLog{from: latest, enabled: true, count: l.count}
 		}
 		return
 	}

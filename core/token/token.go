@@ -1,4 +1,4 @@
-// Package token converts between causal contexts and the causal-metadata tokens that clients carry (§6).
+// Package token converts between causal contexts and the causal-metadata tokens that clients carry (SPEC §6).
 //
 // A token is the unpadded base64url encoding of a version byte, the cluster id (8 bytes), the context, and a
 // SipHash-2-4 MAC of all that (8 bytes). Only the cluster's members know the MAC key. So a client can neither forge a
@@ -17,9 +17,9 @@ import (
 )
 
 const (
-	version   = 1
-	macLength = 8
-	maxText   = 16 << 10 // far above any valid token: a thousand replicas need 12 KiB
+	version        = 1
+	macLength      = 8
+	maxTokenLength = 16 << 10 // far above any valid token: a thousand replicas need 12 KiB
 )
 
 // Errors returned by Merge. Clients see these messages.
@@ -55,7 +55,7 @@ func (k Codec) Append(buf, scratch []byte, c causal.Context) (text, grown []byte
 	if c.IsZero() {
 		return buf, scratch
 	}
-	return k.seal(buf, causal.AppendContext(k.begin(scratch), c))
+	return k.signAndEncode(buf, causal.AppendContext(k.encodeHeader(scratch), c))
 }
 
 // AppendPacked is like Append, for a packed context.
@@ -63,16 +63,16 @@ func (k Codec) AppendPacked(buf, scratch []byte, p causal.Packed) (text, grown [
 	if len(p) == 0 {
 		return buf, scratch
 	}
-	return k.seal(buf, append(k.begin(scratch), p...))
+	return k.signAndEncode(buf, append(k.encodeHeader(scratch), p...))
 }
 
-// begin writes the header that precedes the context.
-func (k Codec) begin(scratch []byte) []byte {
+// encodeHeader writes the format version and the cluster id of a token into scratch, and returns it.
+func (k Codec) encodeHeader(scratch []byte) []byte {
 	return codec.AppendFixed64(append(scratch[:0], version), uint64(k.cluster))
 }
 
-// seal appends the MAC to raw, and the base64 encoding of the result to buf.
-func (k Codec) seal(buf, raw []byte) (text, grown []byte) {
+// signAndEncode appends the MAC to raw, and the base64 encoding of the result to buf.
+func (k Codec) signAndEncode(buf, raw []byte) (text, grown []byte) {
 	raw = codec.AppendFixed64(raw, siphash.Hash(k.k0, k.k1, raw))
 	return k.base64.AppendEncode(buf, raw), raw
 }
@@ -108,8 +108,9 @@ func (k Codec) Knows(text string) bool {
 	return err == nil
 }
 
+// parse decodes one token and verifies its cluster id and MAC. scratch and spare are reusable buffers.
 func (k Codec) parse(text string, scratch []byte, spare causal.Vector) (causal.Context, []byte, error) {
-	if len(text) > maxText {
+	if len(text) > maxTokenLength {
 		return causal.Context{}, scratch, ErrMalformed
 	}
 	scratch = append(scratch[:0], text...) // copy into the reused buffer, since converting the string would allocate

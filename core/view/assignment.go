@@ -5,7 +5,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// Stage is the stage of an assignment. It only moves forward.
+// Stage is the point that an Assignment has reached in its life cycle. It only moves forward.
 type Stage uint8
 
 // The stages of an assignment.
@@ -16,8 +16,9 @@ const (
 	Closed                // makes no more writes
 )
 
-// Assignment makes an incarnation a replica of a shard, under a replica id that all its writes there carry. It stays
-// in the configuration until that replica id retires.
+// Assignment makes one incarnation of a node a replica of a shard. All writes that the node accepts for that shard
+// carry the assignment's replica id. The assignment stays in the configuration until that id retires, which happens
+// after it is closed and all owners have its writes.
 type Assignment struct {
 	Replica causal.ReplicaID
 	Life    IncarnationID
@@ -26,23 +27,25 @@ type Assignment struct {
 	Born    uint64    // epoch in which it was created
 	Stage   Stage
 	Target  bool   // belongs to the target layout of a reshard; Stage is Learning or Prepared
-	Since   uint64 // a full transfer is valid if it began in this epoch or later
-	Claimed uint64 // epoch of the last report of a full transfer; zero if none
+	Since   uint64 // a full state transfer counts only if it began in this epoch or later
+	Claimed uint64 // epoch in which the node last reported a completed full transfer; zero if never
 	Dead    bool   // Closed, and its incarnation has ended: only writes that others hold count
-	Round   uint64 // if Closed: reports about it count from this epoch on
+	Round   uint64 // if Closed: only reports from this epoch on can determine its last write
 
-	Fixed  bool     // Closed, and Finals is known
-	Finals []Extent // if Fixed; disjoint and sorted by Seq; omits slots whose final is 0
+	Fixed  bool     // it is Closed, and the sequence number of its last write is known
+	Finals []Extent // if Fixed: that number by slot; disjoint, sorted by Seq, and without zeros
 }
 
-// Extent is the final of a replica id in a set of slots: the number of its writes that count there.
+// Extent holds the final sequence number of a closed replica id in a set of slots. Its writes up to Seq count there,
+// and any later ones are lost.
 type Extent struct {
 	Slots shard.Set
 	Seq   uint64
 }
 
-// Final returns the number of writes of the replica id that count in slot: up to its last write, or the last one that
-// any node holds. While that is unknown, it returns the largest uint64.
+// Final returns the final sequence number of the assignment's replica id in slot. That is the number of its last write
+// or, if its node has lost its data, of the last write that any other node holds. While that is unknown, Final returns
+// the largest uint64.
 func (a *Assignment) Final(slot shard.Slot) uint64 {
 	if !a.Fixed {
 		return 1<<64 - 1
@@ -65,8 +68,8 @@ func (c *Configuration) Need(slot shard.Slot, dot causal.Dot) uint64 {
 	return min(dot.Seq, a.Final(slot))
 }
 
-// Missing returns the first dot of need whose Need in slot exceeds have, with its Seq reduced to that Need. ok is
-// false if have satisfies all of need.
+// Missing returns the first causal dependency in need that a replica with the applied vector have lacks in slot. Its
+// Seq is reduced as by Need. ok is false if have satisfies all dependencies.
 func (c *Configuration) Missing(slot shard.Slot, have, need causal.Vector) (missing causal.Dot, ok bool) {
 	i := 0
 	for _, dot := range need {

@@ -14,7 +14,7 @@ import (
 // assigned returns a configuration that has only assignments.
 func assigned(assignments ...Assignment) *Configuration {
 	c := &Configuration{Layout: shard.Initial(1), Assignments: assignments}
-	c.derive()
+	c.computeDerivedFields()
 	return c
 }
 
@@ -55,7 +55,7 @@ func TestNeed(t *testing.T) {
 
 // A replica id may stay unretired while many later ones are created and retired.
 func TestAssignmentsFarApart(t *testing.T) {
-	replicas := []causal.ReplicaID{3, 5, 3 + maxSpan, 4 + maxSpan, 1 << 30, 1<<32 - 1}
+	replicas := []causal.ReplicaID{3, 5, 3 + maxReplicaTableSize, 4 + maxReplicaTableSize, 1 << 30, 1<<32 - 1}
 	assignments := make([]Assignment, len(replicas))
 	for i, r := range replicas {
 		assignments[i] = Assignment{Replica: r}
@@ -69,7 +69,7 @@ func TestAssignmentsFarApart(t *testing.T) {
 			}
 		}
 	}
-	if len(c.byReplica) > maxSpan+1 {
+	if len(c.byReplica) > maxReplicaTableSize+1 {
 		t.Errorf("a table of %d", len(c.byReplica))
 	}
 }
@@ -80,10 +80,10 @@ func TestComponent(t *testing.T) {
 		Assignment{Replica: 1, Slots: run(0, 1)}, Assignment{Replica: 2, Slots: run(2, 4)}, Assignment{Replica: 3, Slots: run(1, 3)},
 		Assignment{Replica: 4, Slots: run(0, 2)}, Assignment{Replica: 5, Slots: run(4, 9)},
 	)
-	if got := c.component(run(0, 1)); got != run(0, 4) {
+	if got := c.connectedSlots(run(0, 1)); got != run(0, 4) {
 		t.Errorf("%d slots are connected with the first, want 4", got.Len())
 	}
-	if got := c.component(run(8, 9)); got != run(4, 9) {
+	if got := c.connectedSlots(run(8, 9)); got != run(4, 9) {
 		t.Errorf("%d slots are connected with the last, want 5", got.Len())
 	}
 }

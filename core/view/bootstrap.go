@@ -100,6 +100,6 @@ func InitialConfiguration(f BootstrapProposal) *Configuration {
 		}
 	}
 	c.Tokens = token.NewCodec(c.Cluster, c.Secret)
-	c.derive()
+	c.computeDerivedFields()
 	return c
 }

@@ -1,25 +1,32 @@
 // Package view tracks the members of a cluster and their slots (Configuration), and which members are up (Detector).
 //
+// An incarnation is a node from an empty disk until it loses its data. Each shard that an incarnation is given is an
+// Assignment with a new replica id. The node is first a learner, which copies the shard's data, and then an owner,
+// which serves it. When the node gives up the shard, the assignment is closed, and the sequence number of its last
+// write becomes its "final". Once all owners have these writes, the replica id retires and leaves all version vectors.
+// If an incarnation ends, its assignments are dead, and their finals are determined in a "round" of reports from the
+// other replicas.
+//
 // # Reading order
 //
-// The labels C1 to C5 are the consequences in SPEC §17.
+// The labels C1 to C5 refer to the rules in SPEC §17.
 //
-//	configuration.go     members and shards
-//	assignment.go        which incarnation holds which slots, under which replica id
-//	bootstrap.go         the first configuration
-//	entry.go             the log entries that produce later configurations
-//	apply.go             the conditions and effects of invite, remove and add-member
-//	outcome.go           the results of entries
-//	incarnation.go       incarnations that join, leave (C5) or are expelled
-//	report.go            reports, rounds and finals (C1)
-//	reshard.go           placing members in a reshard; its switch (C3) and its rollback
-//	consequences.go      the rules applied after every entry: learners serve (C2), replica ids retire (C4)
-//	awaited_reports.go   the reports that the configuration is waiting for
-//	handover.go          when a leaving member may be removed
-//	failure_detector.go  when a silent member counts as down
-//	encoding.go          the binary encoding of a configuration
-//	log_lines.go         log messages about configuration changes
-//	deprecated.go        former names, kept for compatibility
+//	configuration.go           members and shards
+//	assignment.go              which incarnation holds which slots, under which replica id
+//	bootstrap.go               the first configuration
+//	log_entry.go               the log entries that produce later configurations
+//	apply_entry.go             the conditions and effects of invite, remove and add-member
+//	entry_outcome.go           the results of entries
+//	join_leave.go              incarnations that join, leave (C5) or are expelled
+//	report_rounds.go           reports of nodes, and the last writes of closed replica ids (C1)
+//	reshard.go                 placing members in a reshard; switching to the new layout (C3); rollback
+//	promote_retire.go          after every entry: learners become owners (C2), replica ids retire (C4)
+//	awaited_reports.go         the reports that the configuration is waiting for
+//	handover.go                when a leaving member may be removed
+//	failure_detector.go        when a silent member counts as down
+//	configuration_encoding.go  the binary encoding of a configuration
+//	change_messages.go         log messages about configuration changes
+//	deprecated.go              former names, kept for compatibility
 package view
 
 import (
@@ -47,7 +54,8 @@ type Member struct {
 	Shard   shard.ID         // zero if unassigned
 }
 
-// Retirement records the epoch from which a replica id is retired.
+// Retirement records the epoch in which a replica id retired. From then on all owners have its writes, and version
+// vectors omit it.
 type Retirement struct {
 	Replica causal.ReplicaID
 	Epoch   uint64
@@ -69,7 +77,7 @@ type Configuration struct {
 	Retirements []Retirement     // sorted by replica id
 	NextReplica causal.ReplicaID // the next replica id to assign
 	Reports     []Reported       // sorted by the member's incarnation
-	Rounds      uint64           // number of completed rounds on dead replica ids
+	Rounds      uint64           // how often the last surviving write of a dead replica id has been determined
 
 	// Derived from the fields above.
 	Tokens token.Codec
@@ -80,8 +88,8 @@ type Configuration struct {
 	settled   bool             // all assignments are Serving
 }
 
-// maxSpan bounds the length of byReplica. Replica ids beyond it are found by binary search.
-const maxSpan = 1 << 14
+// maxReplicaTableSize limits the length of Configuration.byReplica. Replica ids beyond it are found by binary search.
+const maxReplicaTableSize = 1 << 14
 
 // Shard describes one shard of a configuration.
 type Shard struct {
@@ -92,9 +100,9 @@ type Shard struct {
 	Replicas []causal.ReplicaID // every unretired replica id that was assigned any of its slots
 }
 
-// derive computes all derived fields except Tokens, which never changes.
-func (c *Configuration) derive() {
-	c.deriveReplicas()
+// computeDerivedFields computes all derived fields except Tokens, which never changes.
+func (c *Configuration) computeDerivedFields() {
+	c.buildReplicaTable()
 	slots := c.Layout.Shards()
 	c.Shards = make([]Shard, len(slots))
 	for i := range c.Shards {
@@ -109,7 +117,7 @@ func (c *Configuration) derive() {
 	for i := range c.Members {
 		m := &c.Members[i]
 		m.Replica, m.Shard = 0, 0
-		a := c.current(m.Life)
+		a := c.currentAssignment(m.Life)
 		if a == nil {
 			continue
 		}
@@ -122,14 +130,14 @@ func (c *Configuration) derive() {
 	}
 }
 
-// deriveReplicas builds the table of assignments by replica id.
-func (c *Configuration) deriveReplicas() {
+// buildReplicaTable builds the table of assignments by replica id.
+func (c *Configuration) buildReplicaTable() {
 	c.first, c.byReplica, c.settled = 0, nil, true
 	if len(c.Assignments) == 0 {
 		return
 	}
 	c.first = c.Assignments[0].Replica
-	span := min(c.Assignments[len(c.Assignments)-1].Replica-c.first, maxSpan) + 1
+	span := min(c.Assignments[len(c.Assignments)-1].Replica-c.first, maxReplicaTableSize) + 1
 	c.byReplica = make([]*Assignment, span)
 	for i := range c.Assignments {
 		a := &c.Assignments[i]
@@ -140,10 +148,11 @@ func (c *Configuration) deriveReplicas() {
 	}
 }
 
-// current returns the open assignment of an incarnation in the current layout, or nil.
-func (c *Configuration) current(life IncarnationID) *Assignment {
+// currentAssignment returns the assignment of an incarnation in the current layout, or nil if it has none that is not
+// closed.
+func (c *Configuration) currentAssignment(incarnation IncarnationID) *Assignment {
 	for i := range c.Assignments {
-		if a := &c.Assignments[i]; a.Life == life && a.Stage != Closed && !a.Target {
+		if a := &c.Assignments[i]; a.Life == incarnation && a.Stage != Closed && !a.Target {
 			return a
 		}
 	}
@@ -169,12 +178,12 @@ func (c *Configuration) searchMember(address string) (at int, ok bool) {
 
 // MemberOf returns the index of the member with the given incarnation, or -1. An invited member has no incarnation,
 // and is never found.
-func (c *Configuration) MemberOf(life IncarnationID) int {
-	if life == 0 {
+func (c *Configuration) MemberOf(incarnation IncarnationID) int {
+	if incarnation == 0 {
 		return -1
 	}
 	for i := range c.Members {
-		if c.Members[i].Life == life {
+		if c.Members[i].Life == incarnation {
 			return i
 		}
 	}
@@ -194,11 +203,12 @@ func (c *Configuration) Assignment(replica causal.ReplicaID) *Assignment {
 	if i := uint64(replica) - uint64(c.first); i < uint64(len(c.byReplica)) { // wraps around if replica is below first
 		return c.byReplica[i]
 	}
-	return c.find(replica) // beyond the table, or retired
+	return c.searchAssignment(replica) // beyond the table, or retired
 }
 
-// find is like Assignment, but also works in a pendingConfig, whose table is out of date.
-func (c *Configuration) find(replica causal.ReplicaID) *Assignment {
+// searchAssignment returns the assignment of a replica id by binary search, or nil. Unlike Assignment, it also works in
+// a pendingConfig, whose lookup table is out of date.
+func (c *Configuration) searchAssignment(replica causal.ReplicaID) *Assignment {
 	i, ok := sort.Find(len(c.Assignments), func(i int) int { return cmp.Compare(replica, c.Assignments[i].Replica) })
 	if !ok {
 		return nil
@@ -207,10 +217,10 @@ func (c *Configuration) find(replica causal.ReplicaID) *Assignment {
 }
 
 // AssignmentsOf returns the assignments of an incarnation, sorted by replica id.
-func (c *Configuration) AssignmentsOf(life IncarnationID) []*Assignment {
+func (c *Configuration) AssignmentsOf(incarnation IncarnationID) []*Assignment {
 	var own []*Assignment
 	for i := range c.Assignments {
-		if c.Assignments[i].Life == life {
+		if c.Assignments[i].Life == incarnation {
 			own = append(own, &c.Assignments[i])
 		}
 	}
@@ -219,14 +229,17 @@ func (c *Configuration) AssignmentsOf(life IncarnationID) []*Assignment {
 
 // Retired reports whether a replica id had retired at the given epoch. Contexts of that epoch omit it.
 func (c *Configuration) Retired(replica causal.ReplicaID, epoch uint64) bool {
-	i, ok := slices.BinarySearchFunc(c.Retirements, replica, byRetired)
+	i, ok := slices.BinarySearchFunc(c.Retirements, replica, compareRetirement)
 	return ok && c.Retirements[i].Epoch <= epoch
 }
 
-func byRetired(r Retirement, replica causal.ReplicaID) int { return cmp.Compare(r.Replica, replica) }
+// compareRetirement compares the replica id of r with replica, for a binary search.
+func compareRetirement(r Retirement, replica causal.ReplicaID) int {
+	return cmp.Compare(r.Replica, replica)
+}
 
-// Trim removes the replica ids that had retired at epoch from vector, in place, and returns the result. All nodes
-// that know the epoch trim alike.
+// Trim removes the replica ids that had retired at epoch from vector, in place, and returns the result. The result is
+// the same on all nodes that have reached that epoch.
 func (c *Configuration) Trim(vector causal.Vector, epoch uint64) causal.Vector {
 	if len(c.Retirements) == 0 {
 		return vector

@@ -8,7 +8,8 @@ type Detector struct {
 	timeout time.Duration
 	heard   []time.Duration // time of the last message, by member
 	up      []bool
-	// quietUntil is a time before which no member can expire. It stays valid because time never goes back.
+	// quietUntil is the earliest time at which a member can time out, so Expire has nothing to do before then. It stays
+	// valid because time never goes back.
 	quietUntil time.Duration
 }
 

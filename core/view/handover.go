@@ -7,32 +7,34 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// WaitsFor returns the incarnations that delay the retirement of a leaving member's replica ids. These have yet to
-// report that they hold the closed replica ids' writes, their own last write, or their response to a round.
-func (c *Configuration) WaitsFor(leaver IncarnationID) (lives []IncarnationID) {
+// WaitsFor returns the incarnations that delay the removal of the leaving member leaver. Each of them has yet to report
+// one of three things: that it holds the writes of the closed replica ids, its own last write, or which writes of a
+// dead replica id it holds.
+func (c *Configuration) WaitsFor(leaver IncarnationID) (incarnations []IncarnationID) {
 	var slots shard.Set
 	for _, a := range c.AssignmentsOf(leaver) {
 		slots = slots.Union(&a.Slots)
 	}
-	slots = c.component(slots)
+	slots = c.connectedSlots(slots)
 	for i := range c.Assignments {
 		a := &c.Assignments[i]
-		if a.Dead || a.Life == leaver || !a.Slots.Intersects(&slots) || slices.Contains(lives, a.Life) {
+		if a.Dead || a.Life == leaver || !a.Slots.Intersects(&slots) || slices.Contains(incarnations, a.Life) {
 			continue
 		}
 		switch {
-		case a.ready() && !c.inherits(a, c.have(a.Life)),
-			a.Stage == Closed && (!a.Fixed || c.unreportedSinceClose(a)),
-			c.owesRound(a):
-			lives = append(lives, a.Life)
+		case a.isServingOrPrepared() && !c.hasInheritedWrites(a, c.reportedVector(a.Life)),
+			a.Stage == Closed && (!a.Fixed || c.lacksReportSinceClose(a)),
+			c.owesRoundReport(a):
+			incarnations = append(incarnations, a.Life)
 		}
 	}
-	return lives
+	return incarnations
 }
 
-// owesRound reports whether the incarnation of a has yet to report in the round of some dead assignment.
-func (c *Configuration) owesRound(a *Assignment) bool {
-	r := c.reported(a.Life)
+// owesRoundReport reports whether the node of the assignment a has yet to report which writes of some dead assignment
+// it holds.
+func (c *Configuration) owesRoundReport(a *Assignment) bool {
+	r := c.lastReport(a.Life)
 	return slices.ContainsFunc(c.Assignments, func(dead Assignment) bool {
 		return dead.Dead && !dead.Fixed && a.isPolledFor(&dead) && (r == nil || r.Epoch < dead.Round)
 	})
@@ -45,18 +47,18 @@ func (c *Configuration) Redundant(leaver IncarnationID, absent []IncarnationID) 
 	if !c.ServedWithout(leaver, absent) {
 		return false
 	}
-	leaverReport := c.reported(leaver)
+	leaverReport := c.lastReport(leaver)
 	for _, left := range c.AssignmentsOf(leaver) {
-		if left.Stage != Closed || !left.Fixed || c.unreportedSinceClose(left) {
+		if left.Stage != Closed || !left.Fixed || c.lacksReportSinceClose(left) {
 			return false
 		}
 		for i := range c.Assignments {
 			heir := &c.Assignments[i]
 			common := heir.Slots.Intersect(&left.Slots)
-			if !heir.ready() || common.IsEmpty() || slices.Contains(absent, heir.Life) {
+			if !heir.isServingOrPrepared() || common.IsEmpty() || slices.Contains(absent, heir.Life) {
 				continue
 			}
-			if have := c.have(heir.Life); !c.inherits(heir, have) || !c.holdsOpen(have, leaverReport.Have, common) {
+			if have := c.reportedVector(heir.Life); !c.hasInheritedWrites(heir, have) || !c.coversWritesWithUnknownFinal(have, leaverReport.Have, common) {
 				return false
 			}
 		}
@@ -78,13 +80,14 @@ func (c *Configuration) ServedWithout(leaver IncarnationID, absent []Incarnation
 	return left.IsEmpty()
 }
 
-// holdsOpen reports whether have covers, in slots, the leaving member's writes of closed replica ids whose finals are
-// still unknown. The leaving member may be the only holder of such a write.
-func (c *Configuration) holdsOpen(have, leaverHas causal.Coverage, slots shard.Set) bool {
+// coversWritesWithUnknownFinal reports whether the applied vector have includes, in slots, the writes that a leaving
+// member holds (leaverHas) from closed replica ids whose last write is still unknown. The leaving member may be the
+// only holder of such a write.
+func (c *Configuration) coversWritesWithUnknownFinal(have, leaverHas causal.Coverage, slots shard.Set) bool {
 	for _, p := range leaverHas {
 		part := p.Slots.Intersect(&slots)
 		for _, dot := range p.Vector {
-			if a := c.find(dot.Replica); a != nil && a.Stage == Closed && !a.Fixed && !covered(have, part.Intersect(&a.Slots), dot) {
+			if a := c.searchAssignment(dot.Replica); a != nil && a.Stage == Closed && !a.Fixed && !coversInSlots(have, part.Intersect(&a.Slots), dot) {
 				return false
 			}
 		}

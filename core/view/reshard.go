@@ -30,8 +30,9 @@ type Reshard struct {
 	Require []causal.ReplicaID // sorted replica ids that must be Prepared before the switch
 }
 
-func (o StartReshard) request(c *pendingConfig) Outcome {
-	up, down := c.eligible(o.Up)
+// execute computes the target layout of a reshard, and assigns every member a shard in it.
+func (o StartReshard) execute(c *pendingConfig) Outcome {
+	up, down := c.reshardCandidates(o.Up)
 	alone := o.Count == 1 && len(up) == 1 && len(c.Members) == 1
 	switch {
 	case c.Reshard.Phase == Copying:
@@ -41,12 +42,12 @@ func (o StartReshard) request(c *pendingConfig) Outcome {
 	}
 	c.Target = c.Layout.Resized(o.Count)
 	c.Reshard = Reshard{
-		Phase: Copying, Count: o.Count, Started: c.index, By: c.by, Number: c.number,
+		Phase: Copying, Count: o.Count, Started: c.index, By: c.requester, Number: c.requestNumber,
 		Moves: shard.Moves(c.Layout, c.Target),
 	}
 	homes := chooseShards(up, down, o.Count)
 	for i, s := range append(up, down...) {
-		replica := c.assign(s.life, homes[i], c.Target)
+		replica := c.assignShard(s.incarnation, homes[i], c.Target)
 		if i < len(up) {
 			c.Reshard.Require = append(c.Reshard.Require, replica)
 		}
@@ -54,23 +55,23 @@ func (o StartReshard) request(c *pendingConfig) Outcome {
 	return Outcome{Result: Done}
 }
 
-// A candidate is a member that a reshard places, with its current shard and stage.
-type candidate struct {
-	life  IncarnationID
-	home  shard.ID
-	stage Stage
+// reshardCandidate is a member to which a reshard must assign a shard. home and stage describe its current assignment.
+type reshardCandidate struct {
+	incarnation IncarnationID
+	home        shard.ID
+	stage       Stage
 }
 
-// eligible returns the reachable and the unreachable members that a reshard places. Each list has the owners first,
-// and is otherwise in address order.
-func (c *pendingConfig) eligible(reachable []string) (up, down []candidate) {
+// reshardCandidates returns the members to which a reshard must assign a shard, split into those that are reachable and
+// those that are not. Each list has the owners first, and is otherwise in address order.
+func (c *pendingConfig) reshardCandidates(reachable []string) (up, down []reshardCandidate) {
 	for i := range c.Members {
 		m := &c.Members[i]
 		if m.Life == 0 || m.Leaving {
 			continue
 		}
-		s := candidate{life: m.Life}
-		if a := c.current(m.Life); a != nil {
+		s := reshardCandidate{incarnation: m.Life}
+		if a := c.currentAssignment(m.Life); a != nil {
 			s.home, s.stage = a.Shard, a.Stage
 		}
 		if slices.Contains(reachable, m.Address) {
@@ -79,7 +80,7 @@ func (c *pendingConfig) eligible(reachable []string) (up, down []candidate) {
 			down = append(down, s)
 		}
 	}
-	servingFirst := func(a, b candidate) int { return -cmp.Compare(a.stage, b.stage) }
+	servingFirst := func(a, b reshardCandidate) int { return -cmp.Compare(a.stage, b.stage) }
 	slices.SortStableFunc(up, servingFirst)
 	slices.SortStableFunc(down, servingFirst)
 	return up, down
@@ -88,41 +89,42 @@ func (c *pendingConfig) eligible(reachable []string) (up, down []candidate) {
 // chooseShards returns a shard from 1 to count for each member of up, followed by each member of down. The numbers of
 // up members per shard differ by at most one, and the totals are as even as possible. Within these limits, as many
 // members as possible keep their shard.
-func chooseShards(up, down []candidate, count int) []shard.ID {
+func chooseShards(up, down []reshardCandidate, count int) []shard.ID {
 	sizes := make([]int, count+1)
-	homes := fill(nil, up, sizes, evenSizes(up, count))
+	homes := placeMembers(nil, up, sizes, balancedShardSizes(up, count))
 	all := slices.Concat(up, down)
 	limit := (len(all) + count - 1) / count
 	limits := make([]int, count+1)
 	for id := range limits {
 		limits[id] = limit
 	}
-	return fill(homes, down, sizes, limits)
+	return placeMembers(homes, down, sizes, limits)
 }
 
-// evenSizes returns the target number of members for each shard, by id. The remainder goes to the shards that have
-// the most members now.
-func evenSizes(seats []candidate, count int) []int {
+// balancedShardSizes returns the target number of members for each shard, by id. The remainder goes to the shards that
+// have the most members now.
+func balancedShardSizes(members []reshardCandidate, count int) []int {
 	now := make([]int, count+1)
-	for _, s := range seats {
+	for _, s := range members {
 		if int(s.home) <= count {
 			now[s.home]++
 		}
 	}
-	return shard.Even(len(seats), count, now)
+	return shard.Even(len(members), count, now)
 }
 
-// fill keeps members in their shards up to the limits, assigns the others to the smallest shard, and appends the
-// results to homes. sizes holds the numbers so far.
-func fill(homes []shard.ID, seats []candidate, sizes, limits []int) []shard.ID {
-	chosen := make([]shard.ID, len(seats))
-	for i, s := range seats {
+// placeMembers chooses a shard for each of members, and appends the choices to homes. A member keeps its current shard
+// if that is below its limit, and otherwise goes to the smallest shard. sizes and limits hold the current and the
+// maximum number of members by shard id, and sizes is updated.
+func placeMembers(homes []shard.ID, members []reshardCandidate, sizes, limits []int) []shard.ID {
+	chosen := make([]shard.ID, len(members))
+	for i, s := range members {
 		if id := int(s.home); id > 0 && id < len(sizes) && sizes[id] < limits[id] {
 			chosen[i] = s.home
 			sizes[id]++
 		}
 	}
-	for i := range seats {
+	for i := range members {
 		if chosen[i] != 0 {
 			continue
 		}
@@ -148,33 +150,34 @@ func (c *Configuration) Prepared() (count int) {
 	return count
 }
 
-func (o Abort) request(c *pendingConfig) Outcome {
+// execute rolls back the reshard, if it is still copying data.
+func (o Abort) execute(c *pendingConfig) Outcome {
 	if c.Reshard.Phase != Copying || c.Reshard.Started != o.Started {
 		return Outcome{Result: Over}
 	}
-	c.abort()
+	c.abortReshard()
 	return Outcome{Result: Done}
 }
 
-// abort rolls back the current reshard. The target layout's replica ids have no writes, but their incarnations may
-// hold writes that others have lost since. So they hand over their data before these replica ids retire.
-func (c *pendingConfig) abort() {
+// abortReshard rolls back the current reshard. The target layout's replica ids have no writes, but their incarnations
+// may hold writes that others have lost since. So they hand over their data before these replica ids retire.
+func (c *pendingConfig) abortReshard() {
 	c.Target, c.Reshard.Phase = nil, Aborted
 	for i := range c.Assignments {
 		if a := &c.Assignments[i]; a.Target {
-			c.close(a)
+			c.closeAssignment(a)
 		}
 	}
 }
 
-// switchOver makes the target layout current once all required assignments are prepared. The other target assignments
-// keep learning. Every replica id of the old layout is closed.
-func (c *pendingConfig) switchOver() bool {
+// switchToTargetLayout makes the target layout current once all required assignments are prepared. The other target
+// assignments keep learning. Every replica id of the old layout is closed.
+func (c *pendingConfig) switchToTargetLayout() bool {
 	if c.Reshard.Phase != Copying {
 		return false
 	}
 	for _, replica := range c.Reshard.Require {
-		if a := c.find(replica); a == nil || a.Stage != Prepared {
+		if a := c.searchAssignment(replica); a == nil || a.Stage != Prepared {
 			return false
 		}
 	}
@@ -182,7 +185,7 @@ func (c *pendingConfig) switchOver() bool {
 	for i := range c.Assignments {
 		switch a := &c.Assignments[i]; {
 		case !a.Target:
-			c.close(a)
+			c.closeAssignment(a)
 		case a.Stage == Prepared:
 			a.Stage, a.Target = Serving, false
 		default:

@@ -21,7 +21,7 @@ func TagOf(value []byte) (t Tag) {
 
 // Condition is the precondition of a write. The zero value means that the write is unconditional.
 type Condition struct {
-	Asked bool
+	Asked bool  // the write has a condition
 	Not   bool  // negates the condition
 	Tags  []Tag // the key must have a value with one of these tags; nil: any value
 }

@@ -6,16 +6,16 @@
 //
 // # Reading order
 //
-//	wire.go         Message, its kinds, encoding and decoding
-//	bootstrap.go    hello, welcome and the other messages of bootstrap and of the configuration log
-//	replication.go  heartbeats, batches and state transfers
-//	request.go      forwarded requests and their replies; operations and statuses
-//	condition.go    the condition of a write
-//	change.go       idempotent writes, transactions, counters, sets and leases; their outcome
-//	listing.go      queries for keys or recent writes, and the parts that are returned
-//	durability.go   the durability report
-//	notice.go       a node's clocks, shutdown and release
-//	leaderlease.go  the leader lease for conditional writes
-//	disguise.go     the legacy encoding for releases before 0.4.0
-//	deprecated.go   former names, kept for compatibility
+//	wire.go               Message, its kinds, encoding and decoding
+//	membership.go         hello, welcome and the other messages of bootstrap and of the configuration log
+//	replication.go        heartbeats, batches and state transfers
+//	forwarded_request.go  forwarded requests and their replies; operations and statuses
+//	condition.go          the condition of a write
+//	atomic_write.go       idempotent writes, transactions, counters, sets and leases; their outcome
+//	listing.go            queries for keys or recent writes, and the parts that are returned
+//	durability.go         the durability report
+//	notice.go             a node's clocks, shutdown and release
+//	leader_lease.go       the leader lease for conditional writes
+//	legacy_encoding.go    the legacy encoding for releases before 0.4.0
+//	deprecated.go         former names, kept for compatibility
 package wire

@@ -10,11 +10,11 @@ import (
 // confirm that writes are replicated (SPEC §29).
 type DurabilityReport struct {
 	Have      causal.Coverage // the sender's durable applied vector
-	Promise   hlc.Time        // the sender's writes beyond Have will have later timestamps; zero: no promise
+	Promise   hlc.Time        // the sender's writes that are not in Have will have later timestamps; or zero
 	Ready     bool            // the sender allows dropping tombstones, and makes no more writes with old timestamps
 	Wanted    bool            // the sender has tombstones
 	Asked     bool            // requests the receiver's report, once its current state is durable
-	Watermark causal.Context  // the sender's highest persisted watermark; zero for none
+	Watermark causal.Context  // the sender has persisted that tombstones up to here may be dropped; zero for none
 }
 
 func (*DurabilityReport) kind() kind { return kindDurabilityReport }

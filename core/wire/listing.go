@@ -12,7 +12,7 @@ import (
 
 // Listing is a query for some of a shard's keys, in byte order. It is the value of an OpList.
 type Listing struct {
-	Epoch  uint64 // of the shard's configuration; parts from different layouts cannot be combined
+	Epoch  uint64 // configuration epoch of the requester; responses from different layouts cannot be combined
 	Prefix string // only keys with this prefix
 	After  string // only keys greater than this one
 	Limit  int    // maximum number of keys
@@ -21,8 +21,8 @@ type Listing struct {
 	Keys  []string // if not empty, only these keys; sorted
 	Since *Since   // if not nil, query recent writes instead, in any order
 
-	// Decisions turns the listing into a query for which of the transaction decisions in Keys are commits; see
-	// package hidden. Since is then ignored.
+	// If Decisions is true, Keys holds the system keys of transaction decisions (see package hidden), and the response
+	// lists those that are commits. Since is then ignored.
 	Decisions bool
 }
 
@@ -104,7 +104,8 @@ func ReadListing(data []byte) (l Listing, err error) {
 	return l, r.Close()
 }
 
-// Asks reports whether key matches Keys or Prefix. System keys never match.
+// Asks reports whether the listing selects key: whether key is in Keys or, if Keys is empty, starts with Prefix. System
+// keys never match.
 func (l *Listing) Asks(key string) bool {
 	if shard.IsHidden(key) {
 		return false
@@ -116,8 +117,8 @@ func (l *Listing) Asks(key string) bool {
 	return strings.HasPrefix(key, l.Prefix)
 }
 
-// Part is the response to a Listing. Next iterates over its entries. A part may have fewer entries than requested, or
-// none, even if it is not the last.
+// Part is one response to a Listing; a long listing takes several. Next iterates over its entries. A part may have
+// fewer entries than requested, or none, even if it is not the last.
 type Part struct {
 	Up   string // the After of the next query: the last key covered, or the cursor of a Since query
 	Last bool   // no parts follow
@@ -139,7 +140,8 @@ type Entry struct {
 	Dot     causal.Dot // identifies the write
 }
 
-// The first byte of an encoded entry, and the fields that precede its key.
+// The kinds of entries in an encoded Part. The kind is the first byte of an entry, and each comment names the fields
+// between it and the key.
 const (
 	entryNone byte = iota // the end of the part
 	entryPlain
@@ -173,7 +175,8 @@ func AppendChange(buf []byte, e *Entry) []byte {
 	return codec.AppendBytes(codec.AppendBytes(buf, e.Key), e.Value)
 }
 
-// AppendPending appends an item of Part.Pending after the keys of a part.
+// AppendPending appends one transaction intent, an element of Part.Pending, to an encoded part. Call it after the last
+// key.
 func AppendPending(buf, pending []byte) []byte {
 	return codec.AppendBytes(append(buf, entryPending), pending)
 }
@@ -181,7 +184,7 @@ func AppendPending(buf, pending []byte) []byte {
 // AppendTraces appends Part.Traces after the keys of a part.
 func AppendTraces(buf []byte, traces byte) []byte { return append(buf, entryTraces, traces) }
 
-// AppendEnd terminates a part after its entries.
+// AppendEnd appends the end of an encoded part, with its fields Up and Last. Call it after the last entry.
 func AppendEnd(buf []byte, up string, last bool) []byte {
 	return codec.AppendBool(codec.AppendString(append(buf, entryNone), up), last)
 }

@@ -11,7 +11,7 @@ import (
 type Notice struct {
 	Wall     uint64 // the wall clock of the sender, in milliseconds since the Unix epoch
 	Stamp    Stamp  // the sender's monotonic clock
-	Sent     Stamp  // send time by the receiver's clock; zero if unknown
+	Sent     Stamp  // the sender's estimate of the receiver's clock at the time of sending; zero if unknown
 	Asked    bool   // requests a notice in return
 	Stopping bool   // the sender is shutting down and accepts no new requests
 	Parted   bool   // the sender knows that the receiver is stopping, and awaits no reply from it

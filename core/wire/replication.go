@@ -12,8 +12,8 @@ import (
 // full state transfers since the last reshard began.
 type Heartbeat struct {
 	Have   causal.Coverage
-	Copied uint64 // keys
-	ToCopy uint64 // keys, as far as the sender knows; not less than Copied
+	Copied uint64 // number of keys that the sender has received
+	ToCopy uint64 // total number of keys to receive, as far as the sender knows; not less than Copied
 	Full   bool   // the sender's disk is full, so it is read-only
 
 	// Restoring is set while the sender has keys from a backup that are not yet imported. It is not transmitted while
@@ -67,13 +67,14 @@ func (b *Batch) read(r *codec.Reader) {
 	b.Writes = readVersions(r)
 }
 
-// Pull requests a state transfer: the versions in Slots that Have does not cover. The first pull has Cursor zero.
-// Later pulls of the same transfer carry the Boot and Cursor of the previous part.
+// Pull requests a state transfer: the versions in Slots that the sender lacks according to Have. The first Pull of a
+// transfer has Cursor zero. Later ones repeat the Cursor of the previous State reply, and its Boot, which identifies
+// the source's process.
 type Pull struct {
 	Transfer uint64 // chosen by the sender and echoed in the reply
 	Full     bool   // full transfer: include the writes of retired replicas
 	Slots    shard.Set
-	Have     causal.Vector // the sender's applied vector, valid for all of Slots
+	Have     causal.Vector // writes that the sender already has in every one of Slots
 	Boot     uint64
 	Cursor   uint64
 
@@ -85,11 +86,11 @@ type Pull struct {
 func (*Pull) kind() kind { return kindPull }
 
 func (b *Pull) append(buf []byte) []byte {
-	return codec.AppendUint(b.appendCommon(buf), uint64(b.Watermark))
+	return codec.AppendUint(b.appendOriginalFields(buf), uint64(b.Watermark))
 }
 
-// appendCommon appends the fields that every release knows.
-func (b *Pull) appendCommon(buf []byte) []byte {
+// appendOriginalFields appends the fields that a Pull has in every release.
+func (b *Pull) appendOriginalFields(buf []byte) []byte {
 	buf = codec.AppendUint(buf, b.Transfer)
 	buf = codec.AppendBool(buf, b.Full)
 	buf = shard.AppendSet(buf, &b.Slots)
@@ -99,18 +100,18 @@ func (b *Pull) appendCommon(buf []byte) []byte {
 }
 
 func (b *Pull) read(r *codec.Reader) {
-	b.readCommon(r)
+	b.readOriginalFields(r)
 	b.Watermark = hlc.Time(r.Uint())
 }
 
-func (b *Pull) readCommon(r *codec.Reader) {
+func (b *Pull) readOriginalFields(r *codec.Reader) {
 	b.Transfer, b.Full = r.Uint(), r.Bool()
 	b.Slots, b.Have = shard.ReadSet(r), causal.ReadVector(r, nil)
 	b.Boot, b.Cursor = r.Fixed64(), r.Uint()
 }
 
 // State is the reply to a Pull: one part of the current versions that are new to the requester. Once the last part has
-// arrived, and if all parts came from one boot of one source, the requester covers To.
+// arrived, the requester has all writes in To, provided that all parts came from the same process of one source (Boot).
 type State struct {
 	Transfer uint64
 	Asked    uint64 // Cursor of the pull
@@ -167,7 +168,7 @@ func readVersions(r *codec.Reader) []store.Version {
 	if n == 0 {
 		return nil
 	}
-	versions := make([]store.Version, 0, n) // Count has checked n against the input; growing would take five times as much
+	versions := make([]store.Version, 0, n) // Count has checked n; growing by append would allocate five times as much
 	for ; n > 0 && r.Err() == nil; n-- {
 		versions = append(versions, store.ReadVersion(r))
 	}

@@ -46,9 +46,10 @@ type encoder interface {
 	append(buf []byte) []byte
 }
 
+// kind is the type of a message, as encoded in its header.
 type kind byte
 
-// The numbers 6, 8 and 9 are the legacy kinds in disguise.go.
+// The numbers 6, 8 and 9 are the legacy kinds in legacy_encoding.go.
 const (
 	kindHello              kind = 1
 	kindWelcome            kind = 2
@@ -75,6 +76,7 @@ const (
 	kindEnd kind = 23
 )
 
+// newBody returns an empty body of the given kind, or nil if the kind is legacy or unknown.
 func newBody(k kind) Body {
 	switch k {
 	case kindHello:
@@ -191,7 +193,7 @@ func (m *Message) readHeader(data []byte) (k kind, body []byte, err error) {
 func readBody(r *codec.Reader, k kind, encoded []byte) (Body, error) {
 	body := newBody(k)
 	if body == nil {
-		return readLegacy(k, encoded)
+		return readLegacyBody(k, encoded)
 	}
 	*r = codec.NewReader(encoded)
 	body.read(r)

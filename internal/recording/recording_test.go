@@ -63,9 +63,9 @@ func newRecordedNode(t *testing.T, dir string, maxBytes int64, h recording.Heade
 func (n *recordedNode) step(in core.Input) {
 	n.now += 300 * time.Millisecond
 	in.Mono, in.Wall, in.Durable = n.now, 1_700_000_000_000+n.now.Milliseconds(), n.durable
-	n.file.Input(&in)
+	n.file.RecordInput(&in)
 	n.machine.Step(in, &n.output)
-	n.file.Output(&n.output, n.machine.Applied())
+	n.file.RecordOutput(&n.output, n.machine.Applied())
 	n.durable = n.output.Position
 	n.records = append(n.records, n.output.Records...)
 }
@@ -89,7 +89,7 @@ func (n *recordedNode) close() {
 // replay replays data to the end, and returns the player and the final error.
 func replay(t *testing.T, data []byte) (*recording.Player, error) {
 	t.Helper()
-	p, err := recording.Play(bytes.NewReader(data))
+	p, err := recording.NewPlayer(bytes.NewReader(data))
 	for err == nil {
 		if err = p.Next(); err == nil {
 			err = p.Step()
@@ -114,7 +114,7 @@ func TestReplay(t *testing.T) {
 		dir := t.TempDir()
 		n := newRecordedNode(t, dir, 1<<20, header(hidden))
 		n.step(core.Input{Kind: core.InputRequest, Request: core.Request{ID: 1, Op: wire.OpPut, Key: "k", Value: []byte(`"secret"`)}})
-		n.file.Name(1, "mine")
+		n.file.RecordRequestName(1, "mine")
 		n.step(core.Input{Kind: core.InputRequest, Request: core.Request{ID: 2, Op: wire.OpGet, Key: "k"}})
 		n.step(core.Input{Kind: core.InputStop})
 		n.close()
@@ -131,7 +131,7 @@ func TestReplay(t *testing.T) {
 		if v := p.Machine.Lookup("k"); v == nil || string(v.Value) != value {
 			t.Errorf("the replayed machine has %v, want %s", v, value)
 		}
-		if ids, err := recording.Named(bytes.NewReader(data), "mine"); err != nil || len(ids) != 1 || ids[0] != 1 {
+		if ids, err := recording.FindRequestsByName(bytes.NewReader(data), "mine"); err != nil || len(ids) != 1 || ids[0] != 1 {
 			t.Errorf("%v %v", ids, err)
 		}
 
@@ -173,7 +173,7 @@ func TestHiddenRecords(t *testing.T) {
 	}
 }
 
-// TestAnotherMachine checks that replaying into a differently configured machine returns ErrDiffers.
+// TestAnotherMachine checks that replaying into a differently configured machine returns ErrDiverged.
 func TestAnotherMachine(t *testing.T) {
 	n := newRecordedNode(t, t.TempDir(), 1<<20, header(false))
 	other := header(false)
@@ -194,7 +194,7 @@ func TestAnotherMachine(t *testing.T) {
 	n.close()
 	n.file = first
 	n.close()
-	if _, err := replay(t, read(t, file.Path())); !errors.Is(err, recording.ErrDiffers) || !strings.Contains(err.Error(), "recorded by v1") {
+	if _, err := replay(t, read(t, file.Path())); !errors.Is(err, recording.ErrDiverged) || !strings.Contains(err.Error(), "recorded by v1") {
 		t.Error(err)
 	}
 }
@@ -215,7 +215,7 @@ func TestTruncation(t *testing.T) {
 			if p.Number > 10 {
 				ended++
 			}
-		case errors.Is(err, recording.ErrForeign), errors.Is(err, recording.ErrDamaged):
+		case errors.Is(err, recording.ErrNotRecording), errors.Is(err, recording.ErrDamaged):
 		default:
 			t.Errorf("%d bytes: %v", size, err)
 		}
@@ -276,7 +276,7 @@ func TestGone(t *testing.T) {
 		n.step(core.Input{Kind: core.InputWake})
 		time.Sleep(time.Millisecond) // give the writer time to run
 	}
-	if err := n.file.Close(); !errors.Is(err, recording.ErrGone) {
+	if err := n.file.Close(); !errors.Is(err, recording.ErrFileRemoved) {
 		t.Error(err)
 	}
 }

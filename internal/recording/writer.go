@@ -13,19 +13,20 @@ import (
 )
 
 const (
-	blockSize = 64 << 10    // a block is emitted when it reaches this size
-	blockTime = time.Second // or this long after the previous one
+	blockSize     = 64 << 10    // a block is emitted when it reaches this size
+	blockInterval = time.Second // or this long after the previous one
 )
 
-// Writer encodes a machine's history into blocks. Its methods must be called in the order of the events.
+// Writer encodes the inputs of a node's state machine, and digests of its outputs, into the blocks of a recording. Its
+// methods must be called in the order of the events.
 type Writer struct {
 	emit      func(block []byte) (next []byte) // consumes a block and returns a buffer for the next
-	hidden    bool
+	redact    bool
 	block     []byte
 	item      []byte
 	last      deltaBase // from the previous input
 	lastFlush time.Duration
-	digest    digest
+	digest    outputDigest
 	applied   causal.Coverage // applied vector after the last step
 }
 
@@ -39,19 +40,19 @@ type deltaBase struct {
 // NewWriter starts a recording of the machine that core.New creates from header and records. It passes each block to
 // emit, which returns a buffer for the next one.
 func NewWriter(header Header, records []core.Record, emit func(block []byte) (next []byte)) (*Writer, error) {
-	w := &Writer{emit: emit, hidden: header.Hidden}
+	w := &Writer{emit: emit, redact: header.Hidden}
 	header.Records = len(records)
 	text, err := json.Marshal(header)
 	if err != nil {
 		return nil, fmt.Errorf("recording: %w", err)
 	}
-	w.append(headerItem, text)
+	w.appendItem(headerItem, text)
 	for i := range records {
 		record := records[i]
-		if w.hidden {
-			record = record.Hide(hide)
+		if w.redact {
+			record = record.Hide(redactValue)
 		}
-		w.append(recordItem, codec.AppendBytes(codec.AppendBytes(w.item[:0], record.Key), record.Value))
+		w.appendItem(recordItem, codec.AppendBytes(codec.AppendBytes(w.item[:0], record.Key), record.Value))
 		if len(w.block) >= blockSize {
 			w.Flush()
 		}
@@ -60,8 +61,8 @@ func NewWriter(header Header, records []core.Record, emit func(block []byte) (ne
 	return w, nil
 }
 
-// append adds an item to the block. payload may alias w.item.
-func (w *Writer) append(kind byte, payload []byte) {
+// appendItem adds an item to the block. payload may alias w.item.
+func (w *Writer) appendItem(kind byte, payload []byte) {
 	w.block = codec.AppendUint(w.block, uint64(len(payload)))
 	w.block = append(append(w.block, kind), payload...)
 	w.item = payload[:0]
@@ -76,16 +77,17 @@ func (w *Writer) Flush() {
 
 // Layout of the first byte of an input, which holds its kind and the disk and memory flags.
 const (
-	inputFull   = 1 << 7
-	memoryShift = 5
-	kindMask    = 1<<memoryShift - 1
+	inputDiskFull = 1 << 7
+	memoryShift   = 5
+	kindMask      = 1<<memoryShift - 1
 )
 
-// Input records an input. Call it before the machine's step, so that an input that causes a panic is recorded too.
-func (w *Writer) Input(in *core.Input) {
+// RecordInput records an input. Call it before the machine's step, so that an input that causes a panic is recorded
+// too.
+func (w *Writer) RecordInput(in *core.Input) {
 	first := byte(in.Kind) | byte(in.Memory)<<memoryShift
 	if in.Full {
-		first |= inputFull
+		first |= inputDiskFull
 	}
 	b := append(w.item[:0], first)
 	b = codec.AppendUint(b, uint64(in.Mono-w.last.mono))
@@ -98,20 +100,21 @@ func (w *Writer) Input(in *core.Input) {
 		b = codec.AppendUint(b, uint64(in.Request.ID))
 	case core.InputRequest:
 		r := in.Request
-		if w.hidden {
-			r.Value = hidden.Mask(hide).Request(r.Op, r.Value)
+		if w.redact {
+			r.Value = hidden.Mask(redactValue).Request(r.Op, r.Value)
 		}
 		b = appendRequest(b, &r)
 	case core.InputMessage:
 		message := in.Message
-		if w.hidden {
-			message = hideMessage(message)
+		if w.redact {
+			message = redactMessage(message)
 		}
 		b = wire.Append(b, message)
 	}
-	w.append(inputItem, b)
+	w.appendItem(inputItem, b)
 }
 
+// appendRequest appends the encoding of a client request.
 func appendRequest(b []byte, r *core.Request) []byte {
 	b = codec.AppendUint(b, uint64(r.ID))
 	copies := byte(r.Copies)
@@ -132,19 +135,21 @@ func appendRequest(b []byte, r *core.Request) []byte {
 	return b
 }
 
-// conditionalFlag marks a request that is followed by its condition. Releases without conditions reject it.
+// conditionalFlag is set in the Copies byte of an encoded request if a condition follows the request. Releases without
+// conditional writes reject it.
 const conditionalFlag = 0x80
 
 // zigzag maps integers near zero, of either sign, to small unsigned ones.
 func zigzag(n int64) uint64 { return uint64(n)<<1 ^ uint64(n>>63) }
 
+// unzigzag is the inverse of zigzag.
 func unzigzag(n uint64) int64 { return int64(n>>1) ^ -int64(n&1) }
 
-// Output records the result of a step, and the machine's applied vector after it.
-func (w *Writer) Output(out *core.Output, applied causal.Coverage) {
-	w.digest.observe(out)
+// RecordOutput records the result of a step, and the machine's applied vector after it.
+func (w *Writer) RecordOutput(out *core.Output, applied causal.Coverage) {
+	w.digest.addOutput(out)
 	w.applied = applied
-	if len(w.block) >= blockSize || w.last.mono-w.lastFlush >= blockTime {
+	if len(w.block) >= blockSize || w.last.mono-w.lastFlush >= blockInterval {
 		w.writeDigest()
 		w.lastFlush = w.last.mono
 		w.Flush()
@@ -156,16 +161,17 @@ func (w *Writer) writeDigest() {
 	if w.last.mono == 0 {
 		return // no input yet
 	}
-	w.append(digestItem, codec.AppendFixed64(w.item[:0], w.digest.withApplied(w.applied)))
+	w.appendItem(digestItem, codec.AppendFixed64(w.item[:0], w.digest.withApplied(w.applied)))
 }
 
-// Name records the name by which a client knows a request.
-func (w *Writer) Name(id core.RequestID, name string) {
-	w.append(nameItem, codec.AppendString(codec.AppendUint(w.item[:0], uint64(id)), name))
+// RecordRequestName records the name by which a client knows the request id, so that FindRequestsByName can find the
+// request.
+func (w *Writer) RecordRequestName(id core.RequestID, name string) {
+	w.appendItem(nameItem, codec.AppendString(codec.AppendUint(w.item[:0], uint64(id)), name))
 }
 
-// End records why the recording ends, and flushes.
-func (w *Writer) End(why string) {
-	w.append(endItem, []byte(why))
+// RecordEnd records why the recording ends, and flushes.
+func (w *Writer) RecordEnd(why string) {
+	w.appendItem(endItem, []byte(why))
 	w.Flush()
 }

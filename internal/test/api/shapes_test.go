@@ -209,7 +209,7 @@ func recorded(t *testing.T, dir string) (requests []core.Request) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		player, err := recording.Play(bytes.NewReader(data))
+		player, err := recording.NewPlayer(bytes.NewReader(data))
 		for err == nil {
 			if err = player.Next(); err != nil {
 				break

@@ -25,29 +25,29 @@ var fixedNumbers = []struct {
 	patterns []string
 }{
 	{"part of an encoding, which must be the same in all releases", []string{
-		"codec/codec.go *", "hlc/hlc.go *", "peer_state.go updateClockOffsets *", "record_format.go *Schema", "view/entry.go kind*", "view/bootstrap.go InitialConfiguration 16",
-		"consensus/message.go minEntryBytes", "wire/replication.go minVersionSize", "wire/notice.go stampMark", "wire/request.go String *",
-		"token/token.go macLength", "token/token.go parse 17", "store/transfer_source.go cursorBits", "watch.go decodeChangesCursor *", "page/source.go boot",
+		"codec/codec.go *", "hlc/hlc.go *", "peer_state.go updateClockOffsets *", "record_format.go *Schema", "view/log_entry.go kind*", "view/bootstrap.go InitialConfiguration 16",
+		"consensus/message_encoding.go minEntryBytes", "wire/replication.go minVersionSize", "wire/notice.go stampMark", "wire/forwarded_request.go String *",
+		"token/token.go macLength", "token/token.go parse 17", "store/transfer_source.go cursorBits", "watch.go decodeChangesCursor *", "page/shard_source.go boot",
 		"hidden/intent.go *", "write_execution.go leaseBits",
 	}},
 	{"a limit of a format, which decoders enforce", []string{
-		"consensus/consensus.go MaxVoters", "token/token.go maxText", "wire/condition.go MaxTags", "wire/change.go Max*",
+		"consensus/consensus.go MaxVoters", "token/token.go maxTokenLength", "wire/condition.go MaxTags", "wire/atomic_write.go Max*",
 	}},
-	{"the number of slots, which is part of every layout", []string{"shard/*.go *", "store/slot_tables.go rowLength"}},
+	{"the number of slots, which is part of every layout", []string{"shard/*.go *", "store/slot_directory.go rowLength"}},
 	{"a cost that is counted against a limit in Config", []string{"store/transfer_staging.go entryBytes", "store/transfer_source.go scanCost", "store/ttl.go Expire 8"}},
 	{"an API guarantee, which test scripts reach", []string{"hidden/receipt.go MaxShown", "idempotency.go aloneWindow"}},
 	{"small enough that simulated runs reach it", []string{
-		"late_write_rejection.go maxStampedForwards", "peer_state.go most", "state_transfer.go maxPullAttempts", "store/slot_table.go arrive 16",
+		"late_write_rejection.go maxStampedForwards", "peer_state.go most", "state_transfer.go maxPullAttempts", "store/slot_table.go moveToEndOfArrivals 16",
 	}},
-	{"the size of an index, which does not affect lookup results", []string{"view/configuration.go maxSpan", "store/hash_table.go *"}},
-	{"the memory layout of versions, which runs cannot observe", []string{"store/entry.go *"}},
+	{"the size of an index, which does not affect lookup results", []string{"view/configuration.go maxReplicaTableSize", "store/hash_table.go *"}},
+	{"the memory layout of versions, which runs cannot observe", []string{"store/entry_layout.go *"}},
 	{"an interval, as a multiple of a configured or measured duration", []string{
 		"clock_skew.go heartbeatsPerNotice", "discovery.go heartbeatsPerSearch", "discovery.go searchesBeforeBackoff", "discovery.go maxSearchBackoff", "state_transfer_install.go times",
 	}},
 	{"a tolerance for clock skew or pauses, which injected faults reach", []string{
 		"clock_skew.go maxClock*", "clock_skew.go alarmIfHybridClockAhead *", "pause_detection.go pauseThreshold", "pause_detection.go detectPause *", "ttl.go nextExpiryTime 1000", "page/dependencies.go expiryOverlap",
 	}},
-	{"not a limit", []string{"clock_skew.go day", "clock_skew.go formatDuration *", "consensus/timer.go never"}},
+	{"not a limit", []string{"clock_skew.go day", "clock_skew.go formatDuration *", "consensus/election_timers.go never"}},
 }
 
 // TestBoundsAreLimits checks that every limit in core is a field of core.Limits or core.Config, where a scenario can

@@ -1,0 +1,225 @@
+package client
+
+import (
+	"cmp"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/core/shard"
+)
+
+// Timing of discovery and failover.
+const (
+	discoveryInterval      = 30 * time.Second // between discoveries, while there are calls
+	discoveryRetryInterval = time.Second      // between discoveries after a failure
+	discoveryTimeout       = 2 * time.Second  // for the status request to one node
+	failurePenalty         = 2 * time.Second  // how long other nodes are preferred after a failure
+	maxWriteDelay          = 2 * time.Second  // a write that is in transit for longer must not be applied
+)
+
+// node is a member of the cluster, or an address from the Config.
+type node struct {
+	baseURL      string        // scheme and host of its URLs
+	configured   bool          // it is listed in the Config
+	shard        string        // its shard; "" if none or unknown
+	latency      time.Duration // measured in the last discovery; 0 if unknown
+	avoidUntil   time.Time     // other nodes are preferred until then
+	unresponsive bool          // its last response did not arrive; it is tried last until one does
+	clockOffset  time.Duration // how far its clock is ahead at least, from the Date header (whole seconds)
+	clockKnown   bool          // clockOffset is set
+	windowKnown  bool          // it has responded to a status request, so window and oldRelease are set
+	window       time.Duration // how long it keeps idempotency keys; 0 if it did not report that
+	oldRelease   bool          // it predates 0.4.0: its status does not mention idempotency keys
+	rank         uint32        // a random tie-breaker that spreads clients over equally near nodes
+}
+
+// nodeSet holds the nodes that a client knows. Each call first tries the preferred node, which is responsive,
+// replicates the key, and is near. All calls on a key prefer the same node, so that node already has the client's
+// writes.
+type nodeSet struct {
+	mu            sync.Mutex
+	all           []*node
+	shards        [shard.Slots]string // the shard of each slot, learned from responses
+	avgLatency    time.Duration       // moving average of the response time
+	lastDiscovery time.Time
+	discovering   bool
+	mixedUntil    time.Time // until then, some member is assumed to predate 0.4.0
+	configErr     string    // why the configured nodes are unusable; "" if they are usable
+}
+
+// addConfiguredNode adds a node that is listed in the Config.
+func (s *nodeSet) addConfiguredNode(baseURL string) {
+	s.all = append(s.all, &node{baseURL: baseURL, configured: true, rank: rand.Uint32()})
+}
+
+// byPreference returns the nodes in order of preference for a slot. A slot of -1 stands for a request without a key.
+func (s *nodeSet) byPreference(slot int) []*node {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now, owner, nearest := time.Now(), "", time.Duration(-1)
+	if slot >= 0 {
+		owner = s.shards[slot]
+	}
+	for _, n := range s.all {
+		if n.latency > 0 && (nearest < 0 || n.latency < nearest) {
+			nearest = n.latency
+		}
+	}
+	cost := func(n *node) (c int) {
+		if n.unresponsive {
+			c += 8
+		}
+		if n.avoidUntil.After(now) {
+			c += 4
+		}
+		if n.shard != owner {
+			c += 2
+		}
+		if n.latency == 0 || n.latency > 2*nearest+time.Millisecond {
+			c++
+		}
+		return c
+	}
+	ordered := slices.Clone(s.all)
+	slices.SortFunc(ordered, func(a, b *node) int { return cmp.Or(cmp.Compare(cost(a), cost(b)), cmp.Compare(a.rank, b.rank)) })
+	return ordered
+}
+
+// recordResponse records the shard that owns a slot, and the response time.
+func (s *nodeSet) recordResponse(slot int, owner string, took time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if slot >= 0 && owner != "" {
+		s.shards[slot] = owner
+	}
+	s.avgLatency += (took - s.avgLatency) / 8
+}
+
+// writeDeadline returns the until parameter for a write sent to n now: the time on n's clock after which the write
+// must not be applied. It returns "" if n's clock is unknown.
+func (s *nodeSet) writeDeadline(n *node) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !n.clockKnown {
+		return ""
+	}
+	return time.Now().Add(n.clockOffset + time.Second + maxWriteDelay).UTC().Format(time.RFC3339Nano)
+}
+
+// recordContact marks n as responsive and estimates its clock offset from the Date header.
+func (s *nodeSet) recordContact(n *node, header http.Header) {
+	date, err := http.ParseTime(header.Get("Date"))
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if n.unresponsive = false; err == nil {
+		n.clockOffset, n.clockKnown = time.Until(date), true
+	}
+}
+
+// recordFailure makes calls prefer other nodes for a while. An unresponsive node stays last until it responds.
+func (s *nodeSet) recordFailure(n *node, unresponsive bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	n.avoidUntil, n.unresponsive = time.Now().Add(failurePenalty), unresponsive
+}
+
+// hedgeDelay returns how long a read waits for its first node before it also tries another.
+func (s *nodeSet) hedgeDelay() time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return 4*s.avgLatency + 30*time.Millisecond
+}
+
+// isProbedAndResponsive reports whether n has responded to a status request and is currently responsive.
+func (s *nodeSet) isProbedAndResponsive(n *node) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return n.windowKnown && !n.unresponsive
+}
+
+// recordIdempotencyWindow records how long n keeps idempotency keys, and whether it predates 0.4.0.
+func (s *nodeSet) recordIdempotencyWindow(n *node, window time.Duration, oldRelease bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	n.windowKnown, n.window, n.oldRelease = true, max(window, 0), oldRelease
+}
+
+// idempotencyWindowOf returns how long n keeps idempotency keys, and whether it predates 0.4.0.
+func (s *nodeSet) idempotencyWindowOf(n *node) (window time.Duration, oldRelease bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return n.window, n.oldRelease
+}
+
+// recordMixedVersions records that a node rejected an idempotency key because another member runs an older release.
+func (s *nodeSet) recordMixedVersions() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mixedUntil = time.Now().Add(mixedVersionPeriod)
+}
+
+// hasMixedVersions reports whether the cluster would reject an idempotency key because a member runs an older
+// release.
+func (s *nodeSet) hasMixedVersions() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return time.Now().Before(s.mixedUntil) || slices.ContainsFunc(s.all, func(n *node) bool { return n.oldRelease && !n.unresponsive })
+}
+
+// recordLatency records the duration of a status request to n.
+func (s *nodeSet) recordLatency(n *node, responded bool, took time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	n.latency = max(took, 1)
+	if !responded {
+		n.latency, n.unresponsive = 0, true
+	}
+}
+
+// applyDiscovery replaces the known nodes with the result of a discovery. statuses[i] is the status of nodes[i], or nil
+// if that node did not respond. A discovered node that did not respond is dropped, unless no node reported any members:
+// the whole cluster may then be down, and any node may be the first to come back.
+func (s *nodeSet) applyDiscovery(nodes []*node, statuses []*clusterStatus, shardByAddress map[string]string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.all = s.all[:0]
+	for i, n := range nodes {
+		if statuses[i] != nil {
+			n.shard = shardByAddress[statuses[i].Address]
+		}
+		if n.configured || statuses[i] != nil || len(shardByAddress) == 0 {
+			s.all = append(s.all, n)
+		}
+	}
+	s.lastDiscovery, s.discovering = time.Now(), false
+}
+
+// setConfigError makes every later call fail with the given reason.
+func (s *nodeSet) setConfigError(reason string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.configErr, s.lastDiscovery, s.discovering = reason, time.Now(), false
+}
+
+// configError returns why the configured nodes are unusable, or "" if they are usable.
+func (s *nodeSet) configError() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.configErr
+}
+
+// tryStartDiscovery reports whether a discovery is due. If so, it marks the discovery as running, and the caller must
+// perform it.
+func (s *nodeSet) tryStartDiscovery() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	since := time.Since(s.lastDiscovery)
+	if s.discovering || since < discoveryRetryInterval || since < discoveryInterval && !slices.ContainsFunc(s.all, func(n *node) bool { return n.avoidUntil.After(s.lastDiscovery) }) {
+		return false
+	}
+	s.discovering = true
+	return true
+}

@@ -1,0 +1,160 @@
+// Package storetest runs a real Sequitur cluster inside a test process, and lets the test inject faults.
+//
+//	store := storetest.New(t)
+//	app := NewApp(store.Client())
+//	store.Nodes[0].Hang()
+//
+// The nodes run the same code as kvnode. They serve HTTP on 127.0.0.1 and keep their disks in memory. [Store.Client]
+// returns a client that chooses nodes itself, and [Node.Client] returns one that is pinned to a node.
+//
+// The cluster runs in real time: nodes consider a silent peer down after 2 s, and a hung node delays a write by 3 s.
+package storetest
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/sequitur-kv/sequitur/client"
+	"github.com/sequitur-kv/sequitur/httpnode"
+)
+
+// Store is a cluster that runs until its test ends.
+type Store struct {
+	Nodes []*Node
+
+	t      testing.TB
+	shards int
+	net    *faultyNetwork
+}
+
+// New starts a cluster of three nodes and one shard, and waits until it is ready.
+func New(t testing.TB) *Store {
+	t.Helper()
+	return Start(t, 3, 1)
+}
+
+// Start is like [New], with the given numbers of nodes and shards. With more than one shard, there must be at least
+// two nodes per shard.
+func Start(t testing.TB, nodes, shards int) *Store {
+	t.Helper()
+	if nodes < 1 || shards < 1 || shards > 1 && nodes < 2*shards {
+		t.Fatalf("storetest: a cluster needs at least one node and one shard, and two nodes per shard if it has several; got %d nodes and %d shards", nodes, shards)
+	}
+	s := &Store{t: t, shards: shards, net: newFaultyNetwork()}
+	t.Cleanup(func() { s.forEachNode((*Node).Kill) })
+	listeners := make([]net.Listener, nodes)
+	for i := range listeners {
+		var err error
+		if listeners[i], err = listenOnFreePort(); err != nil {
+			t.Fatalf("storetest: %v", err)
+		}
+		s.Nodes = append(s.Nodes, &Node{Address: listeners[i].Addr().String(), store: s})
+	}
+	for i, n := range s.Nodes {
+		n.startProcess(listeners[i])
+	}
+	s.Heal()
+	return s
+}
+
+// forEachNode calls do for all nodes concurrently, and waits for the calls to return.
+func (s *Store) forEachNode(do func(*Node)) {
+	var all sync.WaitGroup
+	for _, n := range s.Nodes {
+		all.Go(func() { do(n) })
+	}
+	all.Wait()
+}
+
+// Addresses returns the host:port addresses of all nodes.
+func (s *Store) Addresses() (all []string) {
+	for _, n := range s.Nodes {
+		all = append(all, n.Address)
+	}
+	return all
+}
+
+// Client returns a new client for the cluster. It is closed when the test ends.
+func (s *Store) Client() *client.Store { return s.newClient(client.Config{Nodes: s.Addresses()}) }
+
+// newClient returns a client with the given configuration, which is closed when the test ends.
+func (s *Store) newClient(config client.Config) *client.Store {
+	c, err := client.New(config)
+	if err != nil {
+		s.t.Fatalf("storetest: %v", err)
+	}
+	s.t.Cleanup(c.Close)
+	return c
+}
+
+// Partition isolates the given nodes from all others until [Store.Heal]. Clients can still reach both sides.
+func (s *Store) Partition(nodes ...*Node) {
+	s.net.updateFaults(func() {
+		s.net.partitions++
+		for _, n := range nodes {
+			s.net.side[n.Address] = s.net.partitions
+		}
+	})
+}
+
+// Reshard redistributes the keys and nodes over the given number of shards, and waits until the new shards are
+// serving. All nodes should be up.
+func (s *Store) Reshard(shards int) {
+	var err error
+	for begin := time.Now(); time.Since(begin) < readyTimeout; time.Sleep(100 * time.Millisecond) {
+		var again bool
+		if again, err = s.requestReshard(shards); !again {
+			break
+		}
+	}
+	if err != nil {
+		s.t.Errorf("storetest: resharding to %d shards failed: %v", shards, err)
+	}
+}
+
+// requestReshard sends one reshard request to a running node. retry is true if a later request may succeed.
+func (s *Store) requestReshard(shards int) (retry bool, err error) {
+	at := s.Nodes[max(0, slices.IndexFunc(s.Nodes, func(n *Node) bool { return n.currentProcess() != nil }))]
+	ctx, cancel := context.WithTimeout(context.Background(), readyTimeout)
+	defer cancel()
+	body := strings.NewReader(fmt.Sprintf(`{"shard-count":%d}`, shards))
+	r, err := http.NewRequestWithContext(ctx, http.MethodPut, "http://"+at.Address+"/key-value-store-shard/reshard", body)
+	if err != nil {
+		return false, err
+	}
+	response, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(r)
+	if err != nil {
+		return false, err
+	}
+	defer response.Body.Close()
+	if response.StatusCode == http.StatusOK {
+		return false, nil
+	}
+	text, _ := io.ReadAll(response.Body)
+	// On a busy machine a node can briefly appear to be down, which leaves too few nodes. Retry if the cluster is
+	// large enough.
+	return shards >= 1 && 2*shards <= len(s.Nodes), fmt.Errorf("%s: %s", response.Status, text)
+}
+
+// Heal undoes all faults: it removes partitions, resumes hung nodes and restarts stopped ones. It waits until every
+// node is ready and sees all others as up.
+func (s *Store) Heal() {
+	s.net.updateFaults(func() {
+		clear(s.net.side)
+		clear(s.net.isHung)
+	})
+	s.forEachNode((*Node).Start)
+	s.forEachNode(func(n *Node) {
+		n.waitForStatus("does not see all other nodes as up", func(status httpnode.Status) bool {
+			return !slices.ContainsFunc(status.Members, func(m httpnode.MemberStatus) bool { return !m.Up })
+		})
+	})
+}

@@ -1,0 +1,90 @@
+package client
+
+import (
+	"encoding/json"
+	"strconv"
+	"time"
+)
+
+// Option configures a write. The zero Option has no effect.
+//
+// [TTL], [AtLeast], [AtMost] and the conditions [IfAbsent], [IfExists] and [IfMatch] apply to one key. All other
+// options apply to the write as a whole. In [Store.Write], pass the first kind to a part such as [Put], and the
+// second kind to Write itself.
+type Option struct {
+	applyKey   func(*keyChange)
+	applyWrite func(*writeBuilder)
+}
+
+// addToWrite applies an option that was passed to Store.Write. An option for a single key makes the write invalid.
+func (o Option) addToWrite(w *writeBuilder) {
+	if o.applyKey != nil {
+		w.markInvalid("", "TTL, bounds and conditions apply to one key; pass them to Put, Delete, Add, Insert, Remove or Check")
+	}
+	if o.applyWrite != nil {
+		o.applyWrite(w)
+	}
+}
+
+// TTL makes the key expire after the given duration, rounded up to whole seconds, unless it is written again before
+// then.
+func TTL(after time.Duration) Option {
+	return Option{applyKey: func(c *keyChange) { c.TTL = json.Number(strconv.FormatInt(int64((after-1)/time.Second+1), 10)) }}
+}
+
+// AtLeast makes an addition fail with [NotMet] if the sum would be less than n.
+func AtLeast(n int64) Option { return Option{applyKey: func(c *keyChange) { c.Min = &n }} }
+
+// AtMost makes an addition fail with [NotMet] if the sum would be greater than n.
+func AtMost(n int64) Option { return Option{applyKey: func(c *keyChange) { c.Max = &n }} }
+
+// IfAbsent makes a write fail with [NotMet] if the key exists.
+func IfAbsent() Option { return conditionOption("If-None-Match", "*") }
+
+// IfExists makes a write fail with [NotMet] if the key does not exist.
+func IfExists() Option { return IfMatch("*") }
+
+// IfMatch makes a write fail with [NotMet] unless the key's value has the given ETag, as returned by [Entry.Tag].
+func IfMatch(tag string) Option { return conditionOption("If-Match", tag) }
+
+// conditionOption returns an Option that makes a write conditional, with the given HTTP header and value.
+func conditionOption(header, value string) Option {
+	return Option{applyKey: func(c *keyChange) { c.condition = [2]string{header, value} }}
+}
+
+// OnMajority makes a write wait until a majority of the replicas have it.
+func OnMajority() Option { return writeConcernOption("majority") }
+
+// OnAll makes a write wait until all replicas have it, including replicas that are currently down.
+func OnAll() Option { return writeConcernOption("all") }
+
+// writeConcernOption returns an Option that makes a write wait for the given replicas: "majority" or "all".
+func writeConcernOption(replicas string) Option {
+	return Option{applyWrite: func(w *writeBuilder) { w.replicas = replicas }}
+}
+
+// Repeatable declares that it is safe to apply the write twice, even some time apart, for example because the key has
+// a single writer or all writers write the same value. If the outcome of an attempt is unknown, the client then
+// retries at another node even without an idempotency key.
+func Repeatable() Option { return Option{applyWrite: func(w *writeBuilder) { w.repeatable = true }} }
+
+// IdempotencyKey sets the idempotency key of a write, in place of a random one. It must have 1 to 255 printable ASCII
+// characters.
+//
+// A later call with the same id and the same changes receives the original response, even in another process, within
+// the cluster's idempotency window (5 minutes by default). Reusing the id for different changes to the key fails with
+// [Invalid].
+//
+// A write with this option always needs a quorum. [Unavailable] then means only that this call applied nothing; an
+// earlier call with the same id may have.
+func IdempotencyKey(id string) Option {
+	return Option{applyWrite: func(w *writeBuilder) { w.id, w.idSource = id, callerIdempotencyKey }}
+}
+
+// WithoutIdempotencyKey sends a write without an idempotency key, so the client does not retry it if its outcome is
+// [Unknown]. In return, the nodes keep no idempotency record in memory, and an addition without bounds does not wait
+// for a quorum. A Put or Delete without an idempotency key also keeps the nodes' data readable by releases before
+// 0.4.0.
+func WithoutIdempotencyKey() Option {
+	return Option{applyWrite: func(w *writeBuilder) { w.id, w.idSource = "", noIdempotencyKey }}
+}

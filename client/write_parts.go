@@ -1,0 +1,225 @@
+package client
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// Part is an argument of [Store.Write]: either a change to one key, created by [Put], [Delete], [Add], [Insert],
+// [Remove] or [Check], or an [Option] for the whole write.
+type Part interface{ addToWrite(*writeBuilder) }
+
+// Put returns a [Part] that sets a key to the JSON encoding of value.
+func Put(key string, value any, options ...Option) Part {
+	return putChange(key, value).withOptions(options)
+}
+
+// Delete returns a [Part] that deletes a key, if it exists.
+func Delete(key string, options ...Option) Part { return deleteChange(key).withOptions(options) }
+
+// Add returns a [Part] that adds n to a counter, like [Store.Add].
+func Add(key string, n int64, options ...Option) Part {
+	return keyChange{key: key, Add: &n}.withOptions(options)
+}
+
+// Insert returns a [Part] that adds an element to a set. A write may contain many insertions and removals for the
+// same key. Removals are applied first.
+func Insert(key string, element any, options ...Option) Part {
+	return insertChange(key, element).withOptions(options)
+}
+
+// Remove returns a [Part] that removes an element from a set.
+func Remove(key string, element any, options ...Option) Part {
+	return removeChange(key, element).withOptions(options)
+}
+
+// Check returns a [Part] that requires a key to meet a condition, such as [IfExists], without changing the key.
+func Check(key string, condition Option) Part {
+	return keyChange{key: key}.withOptions([]Option{condition})
+}
+
+// keyChange is the operation that a write performs on one key, with its conditions. Its exported fields form the JSON
+// body of a single-key request.
+type keyChange struct {
+	Value  json.RawMessage   `json:"value,omitempty"`
+	Delete bool              `json:"delete,omitempty"`
+	Add    *int64            `json:"add,omitempty"`
+	Min    *int64            `json:"min,omitempty"`
+	Max    *int64            `json:"max,omitempty"`
+	Insert []json.RawMessage `json:"insert,omitempty"`
+	Remove []json.RawMessage `json:"remove,omitempty"`
+	Holder json.RawMessage   `json:"lease,omitempty"`
+	TTL    json.Number       `json:"ttl,omitempty"`
+
+	key       string
+	condition [2]string // name and value of a conditional header; empty if unconditional
+	lease     *Lease    // the lease that the key must hold; nil if none
+	err       *Error    // set if the change is invalid
+}
+
+func putChange(key string, value any) keyChange {
+	c := keyChange{key: key}
+	c.Value = c.encodeOrRecordError(json.Marshal, value)
+	return c
+}
+
+func deleteChange(key string) keyChange { return keyChange{key: key, Delete: true} }
+
+func insertChange(key string, element any) keyChange {
+	c := keyChange{key: key}
+	c.Insert = []json.RawMessage{c.encodeOrRecordError(marshalSetElement, element)}
+	return c
+}
+
+func removeChange(key string, element any) keyChange {
+	c := keyChange{key: key}
+	c.Remove = []json.RawMessage{c.encodeOrRecordError(marshalSetElement, element)}
+	// The set may have been created by a Put.
+	if asPut := c.encodeOrRecordError(json.Marshal, element); !bytes.Equal(asPut, c.Remove[0]) {
+		c.Remove = append(c.Remove, asPut)
+	}
+	return c
+}
+
+// encodeOrRecordError returns value encoded by marshal. If that fails, it records the error in c.
+func (c *keyChange) encodeOrRecordError(marshal func(any) ([]byte, error), value any) json.RawMessage {
+	text, err := marshal(value)
+	if err != nil {
+		c.err = &Error{Code: Invalid, Key: c.key, Reason: "cannot encode the value as JSON: " + err.Error(), Cause: err}
+	}
+	return text
+}
+
+// marshalUnescaped is like json.Marshal, but does not escape HTML characters, so it preserves the text of a
+// json.RawMessage.
+func marshalUnescaped(value any) ([]byte, error) {
+	var text bytes.Buffer
+	encoder := json.NewEncoder(&text)
+	encoder.SetEscapeHTML(false)
+	err := encoder.Encode(value)
+	return bytes.TrimSuffix(text.Bytes(), []byte("\n")), err
+}
+
+// marshalSetElement encodes a set element with the same string escapes as the Python and TypeScript clients, because
+// the cluster compares elements by their text.
+func marshalSetElement(element any) ([]byte, error) {
+	text, err := marshalUnescaped(element)
+	// The first pair skips an escaped backslash, which does not start an escape sequence.
+	return []byte(strings.NewReplacer(`\\`, `\\`, `\u2028`, "\u2028", `\u2029`, "\u2029").Replace(string(text))), err
+}
+
+// withOptions returns c with the given per-key options applied.
+func (c keyChange) withOptions(options []Option) keyChange {
+	for _, o := range options {
+		if o.applyWrite != nil {
+			c.err = &Error{Code: Invalid, Key: c.key, Reason: "an option of this part applies to the whole write; pass it to Write instead"}
+		}
+		if o.applyKey != nil {
+			o.applyKey(&c)
+		}
+	}
+	return c
+}
+
+// isSetChange reports whether the change inserts elements into a set or removes some.
+func (c *keyChange) isSetChange() bool { return len(c.Insert)+len(c.Remove) > 0 }
+
+// hasBounds reports whether the change has the option AtLeast or AtMost.
+func (c *keyChange) hasBounds() bool { return c.Min != nil || c.Max != nil }
+
+// isPutOrDelete reports whether the change is a Put or a Delete.
+func (c *keyChange) isPutOrDelete() bool { return c.Value != nil || c.Delete }
+
+// modifiesKey reports whether the change modifies its key, as opposed to only checking it.
+func (c *keyChange) modifiesKey() bool {
+	return c.isPutOrDelete() || c.Add != nil || c.isSetChange() || c.Holder != nil
+}
+
+// isConditional reports whether the change depends on the current value of its key.
+func (c *keyChange) isConditional() bool {
+	return c.condition[0] != "" || c.lease != nil || c.hasBounds() || c.Holder != nil
+}
+
+// invalidReason returns why the change is invalid, or "" if it is valid.
+func (c *keyChange) invalidReason() string {
+	switch {
+	case c.key == "":
+		return emptyKeyReason
+	case strings.ContainsFunc(c.condition[1], unicode.IsControl):
+		return fmt.Sprintf("the tag must not contain control characters, got %.100q; use Entry.Tag", c.condition[1])
+	case c.hasBounds() && c.Add == nil:
+		return "AtLeast and AtMost apply only to Add"
+	case c.TTL != "" && !c.isPutOrDelete() && c.Holder == nil:
+		return "TTL applies only to Put; counters and sets do not expire"
+	case !c.modifiesKey() && !c.isConditional():
+		return "Check requires a condition, such as IfExists"
+	}
+	return ""
+}
+
+// addToWrite adds the change to w. It merges changes to the same key, because the cluster accepts only one change per
+// key.
+func (c keyChange) addToWrite(w *writeBuilder) {
+	if w.err = cmp.Or(w.err, c.err); c.invalidReason() != "" {
+		w.markInvalid(c.key, c.invalidReason())
+	}
+	if c.Delete {
+		c.TTL = "" // a deletion has no TTL, but Update passes the same options to puts and deletions
+	}
+	other := w.changeOf(c.key)
+	switch {
+	case other == nil:
+		w.changes = append(w.changes, c)
+		return
+	case c.modifiesKey() && other.modifiesKey() && !(c.isSetChange() && other.isSetChange()):
+		w.markInvalid(c.key, "the write changes this key twice; combine the changes into one part")
+	case c.condition[0] != "" && other.condition[0] != "" && c.condition != other.condition,
+		c.lease != nil && other.lease != nil && c.lease != other.lease:
+		w.markInvalid(c.key, "the write has two different conditions for this key; use only one")
+	}
+	condition, lease := cmp.Or(c.condition, other.condition), cmp.Or(c.lease, other.lease)
+	if other.modifiesKey() {
+		other.Insert, other.Remove = concatElements(other.Insert, c.Insert), concatElements(other.Remove, c.Remove)
+	} else {
+		*other = c
+	}
+	other.condition, other.lease = condition, lease
+}
+
+// concatElements concatenates a and b without modifying either, because a Part may be reused.
+func concatElements(a, b []json.RawMessage) []json.RawMessage { return append(a[:len(a):len(a)], b...) }
+
+// transactionChange is the JSON form of a change within a transaction.
+type transactionChange struct {
+	Key any `json:"key"`
+	*keyChange
+	IfMatch     any    `json:"if-match,omitempty"`
+	IfNoneMatch string `json:"if-none-match,omitempty"`
+	IfLease     int64  `json:"if-lease,omitempty"`
+}
+
+// toTransactionChange returns the JSON form that the change has within a transaction.
+func (c *keyChange) toTransactionChange() transactionChange {
+	l := transactionChange{Key: c.key, keyChange: c}
+	if !utf8.ValidString(c.key) {
+		l.Key = map[string]string{"url": url.PathEscape(c.key)}
+	}
+	switch header, tags := c.condition[0], c.condition[1]; {
+	case header == "If-None-Match":
+		l.IfNoneMatch = tags
+	case strings.Contains(tags, ","):
+		l.IfMatch = strings.Split(strings.ReplaceAll(tags, " ", ""), ",")
+	case header != "":
+		l.IfMatch = tags
+	}
+	if c.lease != nil {
+		l.IfLease = c.lease.number
+	}
+	return l
+}

@@ -1,0 +1,173 @@
+package consensus
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+	"go.etcd.io/raft/v3/tracker"
+)
+
+// never is a time that is never reached.
+const never = time.Duration(math.MaxInt64)
+
+// unknownLastIndex is a placeholder for the index of the log's last entry, which is known only after the Raft library's
+// pending work has been processed.
+const unknownLastIndex = math.MaxUint64
+
+// timers replaces the library's timers, which count ticks and take random timeouts from crypto/rand.
+type timers struct {
+	started           bool          // Tick has been called
+	now               time.Duration // time of the last Tick
+	electionDue       time.Duration // as follower or candidate: when to campaign; as learner: when to forget the leader
+	leaderUntil       time.Duration // as follower: pre-votes are ignored until then
+	heartbeatDue      time.Duration // as leader
+	quorumDue         time.Duration // as leader: time of the next quorum check
+	leaderSince       time.Duration // as leader
+	snapshotReceivers []ID          // as leader: sorted peers that were receiving a snapshot at the last quorum check
+}
+
+// Tick sets the current time and runs the timers that are due. now comes from a monotonic clock with any origin, and
+// must never go back.
+func (l *Log) Tick(now time.Duration) {
+	l.now = now
+	if now >= l.Due() {
+		l.runDueTimers()
+	}
+}
+
+// Due returns the latest time at which Tick must next be called. Before the first Tick, it is due at once.
+func (l *Log) Due() time.Duration {
+	switch {
+	case !l.started:
+		return math.MinInt64
+	case l.leading:
+		return min(l.heartbeatDue, l.quorumDue)
+	case l.status.Leader != 0 || l.isVoter():
+		return l.electionDue
+	default:
+		return never
+	}
+}
+
+// runDueTimers starts the timers on the first call. Later calls start an election, or run the leader's timers, if they
+// are due.
+func (l *Log) runDueTimers() {
+	switch {
+	case !l.started:
+		l.started = true
+		l.resetElectionTimer()
+		if voters := l.status.Voters; len(voters) == 1 && voters[0] == l.config.Self || l.isFirstCandidate() {
+			l.electionDue = l.now // the only voter, or the designated first leader
+		}
+	case l.leading:
+		l.runLeaderTimers()
+	case l.now >= l.electionDue:
+		l.resetElectionTimer()
+		l.dirty = true
+		if l.isVoter() {
+			l.granted = nil
+			_ = l.node.Campaign()
+		} else {
+			_ = l.node.ForgetLeader() // a learner cannot campaign; it only stops sending proposals to the silent leader
+		}
+	}
+	l.refreshStatus()
+}
+
+// isVoter reports whether this node knows that it is a voter.
+func (l *Log) isVoter() bool {
+	_, found := slices.BinarySearch(l.status.Voters, l.config.Self)
+	return found
+}
+
+// isFirstCandidate reports whether this node should lead a log that has had no leader yet, as far as it knows. One
+// initial member campaigns at once, so that a new cluster need not wait for an election timeout.
+func (l *Log) isFirstCandidate() bool {
+	return len(l.status.Voters) > 0 && l.status.Voters[0] == l.config.Self && l.storage.lastIndex() == genesisIndex &&
+		l.status.Leader == 0 && (l.vote == 0 || l.vote == l.config.Self)
+}
+
+// resetElectionTimer picks a new random time at which this node starts an election, unless it hears from a leader
+// first.
+func (l *Log) resetElectionTimer() {
+	timeout := l.config.ElectionTimeout
+	l.electionDue = l.now + timeout + time.Duration(l.config.Random.Uint64()%uint64(timeout))
+	if l.isFirstCandidate() {
+		l.electionDue = l.now + l.config.HeartbeatInterval // the others may not have started yet
+	}
+}
+
+// ExpectShutdown records that a member is shutting down. If it is the leader, this node starts an election without
+// waiting for the timeout.
+func (l *Log) ExpectShutdown(leader ID) {
+	if l.leading || l.status.Leader != leader {
+		return
+	}
+	l.leaderUntil = l.now
+	l.electionDue = l.now + time.Duration(l.config.Random.Uint64()%uint64(l.config.HeartbeatInterval))
+}
+
+// runLeaderTimers sends heartbeats and checks that a majority is still reachable, whenever these are due.
+func (l *Log) runLeaderTimers() {
+	if l.now >= l.heartbeatDue {
+		l.heartbeatDue = l.now + l.config.HeartbeatInterval
+		l.dirty = true
+		l.node.Tick()
+	}
+	if l.now >= l.quorumDue {
+		l.quorumDue = l.now + l.config.ElectionTimeout
+		l.dirty = true
+		l.resendSnapshots()
+		l.answerHeartbeatsOnBehalfOfDead()
+		// Run the library's quorum check deterministically: a leader steps down if it has not heard from a majority
+		// since the last check. Otherwise a leader that can send but not receive would never be replaced. The message
+		// is local, and RawNode accepts it only from this sender.
+		_ = l.node.Step(&pb.Message{Type: pb.MsgCheckQuorum.Enum(), From: new(raft.LocalAppendThread)})
+	}
+}
+
+// resendSnapshots reports as failed the snapshots that were already in flight at the last check. The message may have
+// been lost, and Raft sends nothing to the receiver until it learns the outcome.
+func (l *Log) resendSnapshots() {
+	var sending, lost []ID
+	l.node.WithProgress(func(id uint64, _ raft.ProgressType, progress tracker.Progress) {
+		if progress.State != tracker.StateSnapshot {
+			return
+		}
+		if slices.Contains(l.snapshotReceivers, ID(id)) {
+			lost = append(lost, ID(id))
+		} else {
+			sending = append(sending, ID(id))
+		}
+	})
+	for _, id := range lost {
+		l.node.ReportSnapshot(uint64(id), raft.SnapshotFailure)
+	}
+	l.snapshotReceivers = sending
+}
+
+// refreshStatus updates the status and the timers from the library's state.
+func (l *Log) refreshStatus() {
+	s := l.node.BasicStatus()
+	if s.RaftState != l.role || s.GetTerm() != l.status.Term {
+		l.role, l.granted = s.RaftState, nil
+		if l.role == raft.StateCandidate && l.isFirstCandidate() { // otherwise the first candidate would campaign again before slow disks have voted
+			l.electionDue = max(l.electionDue, l.now+l.config.ElectionTimeout)
+		}
+	}
+	l.status.Leader, l.status.Term, l.vote = ID(s.Lead), s.GetTerm(), ID(s.GetVote())
+	if leading := s.RaftState == raft.StateLeader; leading != l.leading {
+		l.leading = leading
+		if leading {
+			l.leaderSince = l.now
+			l.heartbeatDue, l.quorumDue = l.now+l.config.HeartbeatInterval, l.now+l.config.ElectionTimeout
+			l.lastHeard, l.snapshotReceivers = make(map[ID]time.Duration), nil
+			l.pendingChangeIndex, l.settling = unknownLastIndex, false
+		} else {
+			l.resetElectionTimer()
+		}
+	}
+}

@@ -1,0 +1,185 @@
+package consensus
+
+import (
+	"slices"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+	"go.etcd.io/raft/v3/tracker"
+)
+
+// members is the membership at some log index. Both slices are sorted and never modified.
+type members struct{ voters, learners []ID }
+
+// membersOf converts a membership from the Raft library's type.
+func membersOf(state *pb.ConfState) members {
+	return members{voters: sortedIDs(state.GetVoters()), learners: sortedIDs(state.GetLearners())}
+}
+
+// sortedIDs converts the Raft library's node ids to a sorted slice of IDs.
+func sortedIDs(numbers []uint64) []ID {
+	ids := make([]ID, len(numbers))
+	for i, n := range numbers {
+		ids[i] = ID(n)
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// confState converts m to the Raft library's type.
+func (m members) confState() *pb.ConfState {
+	state := &pb.ConfState{AutoLeave: new(false)}
+	for _, id := range m.voters {
+		state.Voters = append(state.Voters, uint64(id))
+	}
+	for _, id := range m.learners {
+		state.Learners = append(state.Learners, uint64(id))
+	}
+	return state
+}
+
+// setMembers makes m the current membership in the log's status.
+func (l *Log) setMembers(m members) {
+	l.status.Voters, l.status.Learners = m.voters, m.learners
+	l.status.Applied = max(l.status.Applied, l.storage.snapshot.Index)
+}
+
+// adoptSnapshot takes the membership from the stored snapshot.
+func (l *Log) adoptSnapshot() {
+	l.status.Settled, l.appliedTerm = l.storage.snapshot.settled, l.storage.snapshot.term
+	l.setMembers(l.storage.snapshot.members)
+}
+
+// isMember reports whether id is a voter or a learner.
+func (l *Log) isMember(id ID) bool {
+	return slices.Contains(l.status.Voters, id) || slices.Contains(l.status.Learners, id)
+}
+
+// settleVoterChange runs on a leader. It first determines the index up to which the log may contain an uncommitted
+// membership change. Once no change is pending, it appends an empty entry. When that entry commits, the last change of
+// voters is complete (Status.Settled).
+func (l *Log) settleVoterChange() {
+	if l.leading && l.pendingChangeIndex == unknownLastIndex && !l.node.HasReady() {
+		l.pendingChangeIndex = l.storage.lastIndex()
+	}
+	if l.leading && !l.hasPendingChange() && !l.status.Settled && !l.settling {
+		l.settling = l.node.Propose(nil) == nil
+	}
+}
+
+// Reconcile proposes one change toward the desired members, which are listed in order of priority, and reports
+// whether it did. Only a leader proposes, one change at a time, so call it repeatedly.
+//
+// It first removes the members that are not desired, then adds missing ones as learners, and then promotes learners
+// that have caught up, up to MaxVoters. Desired voters stay voters. A leader that is not desired removes itself last.
+//
+// No change deprives the live voters of their majority, as far as the leader knows. It notices a silent peer within
+// an election timeout.
+func (l *Log) Reconcile(desired []ID) bool {
+	if !l.leading || l.status.Applied < l.pendingChangeIndex {
+		return false
+	}
+	kind, id := l.nextMembershipChange(desired)
+	if id == 0 {
+		return false
+	}
+	if l.node.ProposeConfChange(&pb.ConfChange{Type: kind.Enum(), NodeId: new(uint64(id))}) != nil {
+		return false
+	}
+	l.pendingChangeIndex = unknownLastIndex
+	l.dirty = true
+	return true
+}
+
+// nextMembershipChange returns the next change for Reconcile. The ID is zero if there is none.
+func (l *Log) nextMembershipChange(desired []ID) (pb.ConfChangeType, ID) {
+	if id := l.learnerToRemove(desired); id != 0 {
+		return pb.ConfChangeRemoveNode, id
+	}
+	id, more := l.voterToRemove(desired)
+	if id != 0 {
+		return pb.ConfChangeRemoveNode, id
+	}
+	for _, id := range desired {
+		if id.isValid() && !slices.Contains(l.status.Voters, id) && !slices.Contains(l.status.Learners, id) {
+			return pb.ConfChangeAddLearnerNode, id
+		}
+	}
+	if id := l.learnerToPromote(desired); id != 0 {
+		return pb.ConfChangeAddNode, id
+	}
+	if self := l.config.Self; !more && !slices.Contains(desired, self) && l.canRemoveVoter(self) {
+		return pb.ConfChangeRemoveNode, self
+	}
+	return 0, 0
+}
+
+// learnerToRemove returns a learner that is not in desired, or zero if there is none.
+func (l *Log) learnerToRemove(desired []ID) ID {
+	for _, id := range l.status.Learners {
+		if !slices.Contains(desired, id) {
+			return id
+		}
+	}
+	return 0
+}
+
+// voterToRemove returns the next voter to remove. If id is zero and more is true, there is one that has to wait: it
+// is too early to know which voters are alive, or another change must come first. A dead voter can always be
+// removed at once.
+func (l *Log) voterToRemove(desired []ID) (id ID, more bool) {
+	for _, id := range l.status.Voters {
+		if id == l.config.Self || slices.Contains(desired, id) {
+			continue
+		}
+		if l.IsDead(id) || l.now-l.leaderSince >= l.config.ElectionTimeout && l.canRemoveVoter(id) {
+			return id, true
+		}
+		more = true
+	}
+	return 0, more
+}
+
+// isAlive reports whether a peer has sent a message within the election timeout. During its first election timeout, a
+// leader considers all peers alive that are not marked as dead.
+func (l *Log) isAlive(id ID) bool {
+	spoke, known := l.lastHeard[id]
+	if !known {
+		spoke = l.leaderSince
+	}
+	return id == l.config.Self || !l.IsDead(id) && l.now-spoke < l.config.ElectionTimeout
+}
+
+// canRemoveVoter reports whether a majority of the voters other than id is alive.
+func (l *Log) canRemoveVoter(id ID) bool {
+	rest, alive := 0, 0
+	for _, voter := range l.status.Voters {
+		if voter != id {
+			rest++
+			if l.isAlive(voter) {
+				alive++
+			}
+		}
+	}
+	return alive > rest/2
+}
+
+// learnerToPromote returns the first desired learner that has acknowledged all committed entries, or zero. Promoting a
+// lagging learner could make the majority wait for it.
+func (l *Log) learnerToPromote(desired []ID) ID {
+	if len(l.status.Voters) >= MaxVoters || len(l.status.Learners) == 0 {
+		return 0
+	}
+	var ready []ID
+	l.node.WithProgress(func(id uint64, kind raft.ProgressType, progress tracker.Progress) {
+		if kind == raft.ProgressTypeLearner && progress.Match >= l.status.Applied {
+			ready = append(ready, ID(id))
+		}
+	})
+	for _, id := range desired {
+		if slices.Contains(ready, id) {
+			return id
+		}
+	}
+	return 0
+}

@@ -1,0 +1,89 @@
+package page
+
+import (
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// Source holds what one shard has contributed to a page so far. The shard's keys arrive in several responses, called
+// parts.
+type Source struct {
+	Shard shard.ID
+	slots *shard.Set
+	idle  bool // the shard has none of the requested keys, and is queried only for transaction decisions
+
+	part     wire.Part // the last part received
+	hasEntry bool      // entry is valid; otherwise another part is needed
+	entry    wire.Entry
+
+	pollsChanges bool // a query for changes is pending
+	after        string
+	changed      []wire.Entry
+
+	begun          bool          // a part has arrived
+	hasVector      bool          // its parts state their vector; older releases omit it
+	covered        causal.Vector // the keys received so far reflect all writes in this vector
+	expiryTime     hlc.Time      // none of these keys had expired at this time
+	nextCovered    causal.Vector // with nextExpiryTime, replaces the two fields above once all changes are in
+	nextExpiryTime hlc.Time
+
+	pending []hidden.Pending           // intents of unfinished transactions on its keys
+	lookups []string                   // keys of the transaction decisions requested from it
+	decided map[string]hidden.Decision // decisions that it has returned
+	skipped bool                       // it has not returned its changes
+	traces  store.Traces
+}
+
+// Lacks reports whether the page needs another part from this shard.
+func (s *Source) Lacks() bool { return s.pollsChanges || !s.hasEntry && !s.part.Last }
+
+// Take adds the next encoded part of the shard, and retains its memory. have and now are the fields Have and Clock of
+// the core.Response that carried it. The only error is codec.ErrMalformed.
+func (s *Source) Take(part, have []byte, now hlc.Time) error {
+	p, err := wire.ReadPart(part)
+	if err != nil {
+		return err
+	}
+	r := codec.NewReader(have)
+	var of causal.Vector
+	if len(have) > 0 {
+		if of = causal.ReadVector(&r, nil); r.Close() != nil {
+			return r.Err()
+		}
+	}
+	if len(s.lookups) > 0 {
+		s.addDecisions(&p)
+		return nil
+	}
+	if s.pollsChanges {
+		before := len(s.changed)
+		s.addChanges(&p, of, now)
+		return s.addIntents(&p, s.changed[before:])
+	}
+	if !s.begun {
+		s.covered, s.expiryTime, s.hasVector, s.begun = of, now, len(have) > 0, true
+	} else { // possibly from another owner
+		s.covered, s.expiryTime, s.hasVector = s.covered.Meet(of), min(s.expiryTime, now), s.hasVector && len(have) > 0
+	}
+	s.part = p
+	s.entry, s.hasEntry = s.part.Next()
+	return s.addIntents(&p, nil)
+}
+
+// addChanges adds a part that lists changed keys. If the part comes from another node than the previous one, or that
+// node has restarted, the scan has started over.
+func (s *Source) addChanges(p *wire.Part, covered causal.Vector, now hlc.Time) {
+	const boot = 8 // length of the boot id at the start of a cursor
+	if len(s.after) < boot || len(p.Up) < boot || s.after[:boot] != p.Up[:boot] {
+		s.nextCovered, s.nextExpiryTime = covered, now
+	}
+	for e, ok := p.Next(); ok; e, ok = p.Next() {
+		s.changed = append(s.changed, e)
+	}
+	s.after, s.pollsChanges, s.skipped = p.Up, !p.Last, false
+}

@@ -1,0 +1,64 @@
+package store
+
+import (
+	"bytes"
+	"cmp"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/merge"
+)
+
+// Join resolves a conflict between here, the local version of a key, and another version v. It returns the winner of
+// the two, or a new version if they are counters or sets that merge. The result does not depend on which of them
+// arrived first. For equal versions it returns here.
+func Join(here, v *Version) *Version {
+	mine, theirs := here.Merges(), v.Merges()
+	if !mine && !theirs {
+		if v.Compare(here) <= 0 {
+			return here
+		}
+		return v
+	}
+	a, b := here.mergeState(), v.mergeState()
+	switch {
+	case !theirs && a.Outlives(b.Floor, !b.OnValue):
+		return here
+	case !mine && b.Outlives(a.Floor, !a.OnValue):
+		return v
+	case merge.Meet(&a, &b):
+		return joinStates(here, v, a, b)
+	case a.Floor.Compare(b.Floor) > 0:
+		return here
+	default:
+		return v
+	}
+}
+
+// mergeState returns the CRDT state of v. If v is not a counter or set, the state holds only its rank, as the Floor.
+func (v *Version) mergeState() merge.State {
+	if v.Merges() {
+		return v.State()
+	}
+	// A value with a TTL may have expired at some replicas but not at others.
+	return merge.State{Floor: v.Rank(), OnValue: !v.Deleted && v.TTL == 0}
+}
+
+// joinStates returns a new version that merges two counters or sets: here with its state a, and v with its state b.
+func joinStates(here, v *Version, a, b merge.State) *Version {
+	joined := &Version{Key: v.Key, Dot: here.Dot}
+	if cmp.Or(cmp.Compare(v.Clock(), here.Clock()), cmp.Compare(v.Dot.Replica, here.Dot.Replica), cmp.Compare(v.Dot.Seq, here.Dot.Seq)) > 0 {
+		joined.Dot = v.Dot
+	}
+	context := here.Context.Unpack()
+	v.Context.MergeInto(&context)
+	joined.Context = causal.Pack(context)
+	// Keep the idempotency records of the state that a quorum decided last.
+	receipts, others := here.Metadata().Receipts, v.Metadata().Receipts
+	if cmp.Or(cmp.Compare(b.DecidedAt(), a.DecidedAt()), bytes.Compare(others, receipts)) > 0 {
+		receipts = others
+	}
+	a.Writes, b.Writes = a.Writes.Raise(here.Dot), b.Writes.Raise(v.Dot)
+	s := merge.Join(&a, &b)
+	joined.SetState(&s, receipts)
+	return joined
+}

@@ -1,0 +1,199 @@
+package view
+
+import (
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/shard"
+)
+
+// pendingConfig is a configuration under construction: a copy of the previous one, to which a log entry and then its
+// consequences are applied.
+type pendingConfig struct {
+	Configuration // its derived fields are out of date
+
+	index         uint64        // log index of the entry
+	nextEpoch     uint64        // the new epoch, if the entry starts one
+	changed       bool          // the configuration differs from the previous one
+	startsEpoch   bool          // the change starts a new epoch
+	requester     IncarnationID // the member that made the request, or zero
+	requestNumber uint64
+}
+
+// Apply returns the configuration that results from applying the entry e at the given log index, and the entry's
+// outcome. It never modifies c, and returns c itself if nothing changes. It is deterministic, so all members that
+// apply the same log get the same configurations.
+//
+// Entries contain only requests and facts. Decisions are consequences that Apply derives as soon as their conditions
+// hold: the surviving writes of a lost replica are determined, a new layout takes effect, replica ids retire, or a
+// member is removed.
+func (c *Configuration) Apply(index uint64, e Entry) (*Configuration, Outcome) {
+	if index <= c.Index {
+		return c, Outcome{}
+	}
+	draft := &pendingConfig{Configuration: *c, index: index, nextEpoch: c.Epoch + 1}
+	draft.Members = slices.Clone(c.Members)
+	draft.Assignments = slices.Clone(c.Assignments)
+	draft.Reports = slices.Clone(c.Reports)
+	draft.Ended, draft.Retirements = slices.Clip(c.Ended), slices.Clip(c.Retirements) // these only grow
+	outcome := e.apply(draft)
+	if !draft.changed {
+		return c, outcome
+	}
+	draft.applyConsequences()
+	draft.Index = index
+	if draft.startsEpoch {
+		draft.Epoch = draft.nextEpoch
+	}
+	outcome.Index, outcome.Epoch = index, draft.Epoch
+	if i := draft.MemberOf(draft.requester); i >= 0 {
+		draft.Members[i].LastOutcome = outcome
+	}
+	if draft.startsEpoch || draft.Layout != c.Layout {
+		draft.computeDerivedFields()
+	} else {
+		draft.buildReplicaTable()
+	}
+	return &draft.Configuration, outcome
+}
+
+// startEpoch marks the change as one that starts a new epoch.
+func (c *pendingConfig) startEpoch() { c.changed, c.startsEpoch = true, true }
+
+// apply executes the operation once, however often the request is proposed.
+func (e Request) apply(c *pendingConfig) Outcome {
+	i := c.MemberOf(e.By)
+	if i < 0 || e.Number < c.Members[i].LastRequest || e.Number == 0 {
+		return Outcome{}
+	}
+	m := &c.Members[i]
+	if e.Number == m.LastRequest {
+		return m.LastOutcome
+	}
+	m.LastRequest, c.changed = e.Number, true
+	c.requester, c.requestNumber = e.By, e.Number
+	return e.Operation.execute(c)
+}
+
+// execute adds a member that has not joined yet, unless the address already belongs to one.
+func (o Invite) execute(c *pendingConfig) Outcome {
+	if c.MemberAt(o.Address) >= 0 {
+		return Outcome{Result: Exists}
+	}
+	c.insertMember(Member{Address: o.Address, Joined: c.index})
+	return Outcome{Result: Done}
+}
+
+// insertMember adds m to the members, and starts a new epoch.
+func (c *pendingConfig) insertMember(m Member) {
+	at, _ := c.searchMember(m.Address)
+	c.Members = slices.Insert(c.Members, at, m)
+	c.startEpoch()
+}
+
+// execute deletes a member at once if it is down, and otherwise marks it as leaving.
+func (o Remove) execute(c *pendingConfig) Outcome {
+	i := c.MemberAt(o.Address)
+	if i < 0 {
+		return Outcome{Result: NotFound}
+	}
+	m := &c.Members[i]
+	down, others := slices.Contains(o.Down, m.Life), o.Down
+	if down {
+		others = nil // the member is down itself, so another owner that is down is enough to keep the data
+	}
+	switch {
+	case c.isLastHolderOfShard(m.Life, others):
+		return Outcome{Result: LastMember}
+	case down || m.Life == 0:
+		c.expelMember(i)
+	case m.Leaving: // nothing more to do
+	case c.Reshard.Phase == Copying && c.hasAssignments(m.Life):
+		return Outcome{Result: Busy}
+	default: // removed once its replica ids have retired and it has no vote; see removeLeavingMembers
+		m.Leaving = true
+		for k := range c.Assignments {
+			if a := &c.Assignments[k]; a.Life == m.Life {
+				c.closeAssignment(a)
+			}
+		}
+		c.startEpoch()
+	}
+	return Outcome{Result: Done}
+}
+
+// isLastHolderOfShard reports whether removing an incarnation would leave its shard without a member, or with no owner
+// outside the list down. Such a removal is rejected even if the member itself is down, because unreachable data is not
+// lost until the node returns with an empty disk.
+func (c *pendingConfig) isLastHolderOfShard(incarnation IncarnationID, down []IncarnationID) bool {
+	own := c.currentAssignment(incarnation)
+	if own == nil {
+		return false
+	}
+	for i := range c.Assignments {
+		a := &c.Assignments[i]
+		if a.Life == incarnation || a.Stage == Closed || a.Target || a.Shard != own.Shard {
+			continue
+		}
+		if own.Stage != Serving || a.Stage == Serving && !slices.Contains(down, a.Life) {
+			return false
+		}
+	}
+	return true
+}
+
+// hasAssignments reports whether an incarnation has unretired assignments.
+func (c *pendingConfig) hasAssignments(incarnation IncarnationID) bool {
+	return slices.ContainsFunc(c.Assignments, func(a Assignment) bool { return a.Life == incarnation })
+}
+
+// execute assigns the shard to the member, if that member is up and has no shard.
+func (o AddMember) execute(c *pendingConfig) Outcome {
+	i := c.MemberAt(o.Address)
+	switch {
+	case o.Shard == 0 || int(o.Shard) > c.Layout.Count():
+		return Outcome{Result: NoShard}
+	case i < 0:
+		return Outcome{Result: NotFound}
+	case c.Members[i].Life == 0:
+		return Outcome{Result: NotSeen}
+	case c.Members[i].Leaving:
+		return Outcome{Result: Leaving}
+	}
+	incarnation := c.Members[i].Life
+	switch a := c.currentAssignment(incarnation); {
+	case a != nil && a.Shard == o.Shard:
+		return Outcome{Result: Already, Replica: a.Replica}
+	case a != nil:
+		return Outcome{Result: Elsewhere}
+	case slices.Contains(o.Down, incarnation):
+		return Outcome{Result: Down}
+	case c.Reshard.Phase == Copying:
+		return Outcome{Result: Busy}
+	}
+	return Outcome{Result: Done, Replica: c.assignShard(incarnation, o.Shard, c.Layout)}
+}
+
+// assignShard assigns a shard of layout to an incarnation, under a new replica id.
+func (c *pendingConfig) assignShard(incarnation IncarnationID, id shard.ID, layout *shard.Layout) causal.ReplicaID {
+	a := Assignment{
+		Replica: c.NextReplica, Life: incarnation, Shard: id, Slots: layout.SlotsOf(id),
+		Born: c.nextEpoch, Since: c.nextEpoch, Target: layout != c.Layout,
+	}
+	c.NextReplica++
+	c.Assignments = append(c.Assignments, a)
+	c.startEpoch()
+	return a.Replica
+}
+
+// closeAssignment closes a, so that its replica id makes no more writes. An assignment that never served has no writes.
+// For any other, the sequence number of its last write becomes known when its node reports it or, if that node has lost
+// its data, when the other replicas have reported what they hold.
+func (c *pendingConfig) closeAssignment(a *Assignment) {
+	if a.Stage == Closed {
+		return
+	}
+	a.Fixed = a.Stage != Serving
+	a.Stage, a.Target, a.Round = Closed, false, c.nextEpoch
+	c.startEpoch()
+}

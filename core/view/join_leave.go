@@ -1,0 +1,138 @@
+package view
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core/shard"
+)
+
+// apply admits an incarnation as a member. The entry names the incarnation that it replaces, so that a delayed Enter of
+// an earlier incarnation, which lost its data before it joined, cannot displace the current one.
+func (e Enter) apply(c *pendingConfig) Outcome {
+	i, known := c.MemberAt(e.Address), c.MemberOf(e.Life)
+	switch {
+	case e.Life == 0 || c.HasEnded(e.Life) || known >= 0 && known != i:
+		return Outcome{Result: Refused}
+	case known >= 0:
+		return Outcome{Result: Already}
+	case i < 0 && e.Instead != 0 || i >= 0 && e.Instead != c.Members[i].Life:
+		return Outcome{}
+	case i < 0:
+		c.insertMember(Member{Address: e.Address, Life: e.Life, Joined: c.index})
+	case e.Instead == 0:
+		c.Members[i].Life = e.Life
+		c.startEpoch()
+	default:
+		c.replaceIncarnation(&c.Members[i], e.Life)
+	}
+	return Outcome{Result: Done}
+}
+
+// replaceIncarnation replaces the incarnation of a member that lost its data. The new one becomes a learner of the
+// same shard, under a new replica id. A leaving member has nothing left to hand over, and is removed once its
+// assignments are gone.
+func (c *pendingConfig) replaceIncarnation(m *Member, incarnation IncarnationID) {
+	home := shard.ID(0)
+	if a := c.currentAssignment(m.Life); a != nil {
+		home = a.Shard
+	}
+	c.endIncarnation(m.Life)
+	m.Life, m.LastRequest, m.LastOutcome = incarnation, 0, Outcome{}
+	if home != 0 {
+		c.assignShard(incarnation, home, c.Layout)
+	}
+}
+
+// endIncarnation records that an incarnation is gone for good. Its writes survive only if other nodes hold them. It may
+// also have been the only holder of writes of incarnations that ended earlier, so their last surviving writes become
+// unknown again, unless they had none.
+//
+// This starts a round of reports (SPEC §20): when a holder of the affected slots applies this entry, it stops accepting
+// messages from the ended incarnation, and then reports which of its writes it has.
+func (c *pendingConfig) endIncarnation(incarnation IncarnationID) {
+	c.startEpoch()
+	at, _ := slices.BinarySearch(c.Ended, incarnation)
+	c.Ended = slices.Insert(c.Ended, at, incarnation)
+	c.Reports = slices.DeleteFunc(c.Reports, func(r Reported) bool { return r.Life == incarnation })
+	var held shard.Set
+	for i := range c.Assignments {
+		if a := &c.Assignments[i]; a.Life == incarnation {
+			if a.Target {
+				c.abortReshard()
+			}
+			c.closeAssignment(a)
+			a.Dead = true
+			held = held.Union(&a.Slots)
+		}
+	}
+	for i := range c.Assignments {
+		if a := &c.Assignments[i]; a.Dead && a.Slots.Intersects(&held) && !(a.Fixed && len(a.Finals) == 0) {
+			a.Fixed, a.Finals, a.Round = false, nil, c.nextEpoch
+		}
+	}
+}
+
+// expelMember removes the member at index i and ends its incarnation.
+func (c *pendingConfig) expelMember(i int) {
+	if incarnation := c.Members[i].Life; incarnation != 0 {
+		c.endIncarnation(incarnation)
+	}
+	c.Members = slices.Delete(c.Members, i, i+1)
+	c.startEpoch()
+}
+
+// apply records that a leaving member is no longer a Raft voter.
+func (e Unseat) apply(c *pendingConfig) Outcome {
+	for i := range c.Members {
+		if m := &c.Members[i]; m.Life == e.Life && m.Leaving && !m.Unseated {
+			m.Unseated, c.changed = true, true
+			return Outcome{Result: Done}
+		}
+	}
+	return Outcome{}
+}
+
+// apply expels a leaving member. A late Expel has no effect if its incarnation is gone or is not leaving.
+func (e Expel) apply(c *pendingConfig) Outcome {
+	for i := range c.Members {
+		if m := &c.Members[i]; m.Life == e.Life && m.Leaving {
+			c.expelMember(i)
+			return Outcome{Result: Done}
+		}
+	}
+	return Outcome{}
+}
+
+// removeLeavingMembers removes the leaving members that have neither a Raft vote nor an assignment, and reports whether
+// there were any.
+func (c *pendingConfig) removeLeavingMembers() (changed bool) {
+	for i := len(c.Members) - 1; i >= 0; i-- {
+		if m := &c.Members[i]; m.Leaving && m.Unseated && !c.hasAssignments(m.Life) {
+			c.expelMember(i)
+			changed = true
+		}
+	}
+	return changed
+}
+
+// HasEnded reports whether an incarnation was a member and has ended. It can never be a member again, and its
+// messages are ignored.
+func (c *Configuration) HasEnded(incarnation IncarnationID) bool {
+	_, ended := slices.BinarySearch(c.Ended, incarnation)
+	return ended
+}
+
+// HasReported reports whether an incarnation has made a report, which proves that it had persisted a configuration.
+func (c *Configuration) HasReported(incarnation IncarnationID) bool {
+	return c.lastReport(incarnation) != nil
+}
+
+// lastReport returns the last report of an incarnation, or nil.
+func (c *Configuration) lastReport(incarnation IncarnationID) *Reported {
+	i, ok := slices.BinarySearchFunc(c.Reports, incarnation, func(r Reported, incarnation IncarnationID) int { return cmp.Compare(r.Life, incarnation) })
+	if !ok {
+		return nil
+	}
+	return &c.Reports[i]
+}

@@ -1,0 +1,275 @@
+package view
+
+import (
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/shard"
+)
+
+// Entry is an entry of the configuration log: a Request, Enter, Report, Unseat or Expel. It states a request or a
+// fact, never a decision. Apply derives the decisions.
+type Entry interface {
+	kind() byte
+	append(buf []byte) []byte
+	apply(c *pendingConfig) Outcome
+}
+
+// Operation is the operation of a Request: Invite, Remove, AddMember, StartReshard or Abort.
+type Operation interface {
+	kind() byte
+	append(buf []byte) []byte
+	execute(c *pendingConfig) Outcome
+}
+
+// Request is an operation that a member proposes, usually for a client. It may be proposed repeatedly, and is applied
+// once.
+type Request struct {
+	By        IncarnationID // the proposing member
+	Number    uint64        // increasing and positive; an incarnation has one request in flight at a time
+	Operation Operation
+}
+
+// Invite adds a member that has not joined yet.
+type Invite struct{ Address string }
+
+// Remove deletes a member. A member that is up first hands over the writes that only it holds.
+type Remove struct {
+	Address string
+	Down    []IncarnationID // sorted unreachable incarnations; one of these is deleted without handover
+}
+
+// AddMember assigns a shard to a member that has none.
+type AddMember struct {
+	Address string
+	Shard   shard.ID
+	Down    []IncarnationID // sorted unreachable incarnations, which cannot be given a shard
+}
+
+// StartReshard redistributes the slots and all members over Count shards. With the current count, it rebalances them.
+type StartReshard struct {
+	Count int
+	Up    []string // sorted addresses of the reachable members, which the switch waits for
+}
+
+// Abort rolls back the reshard that started at the given log index, if it is still Copying.
+type Abort struct{ Started uint64 }
+
+// Enter is the log entry that a node was seen at an address with the given incarnation. That incarnation becomes a
+// member, or replaces the previous one at that address.
+type Enter struct {
+	Address string
+	Life    IncarnationID
+	Instead IncarnationID // the incarnation to replace, or zero; the entry is ignored if another one is there
+}
+
+// Report is the log entry in which a node reports the writes that it has on disk, and the state transfers that it has
+// completed.
+type Report struct {
+	Life   IncarnationID
+	Epoch  uint64             // the epoch that it had applied
+	Sealed []causal.Dot       // last write of each of its closed replica ids, sorted; Seq is 0 if there is none
+	Ready  []causal.ReplicaID // its sorted replica ids that have completed a valid full state transfer
+	Have   causal.Coverage    // its applied vector, including its own writes
+}
+
+// Unseat is the log entry that a leaving member is no longer a Raft voter. The member must not be removed before that:
+// a quorum may need its vote, and a removed member does not vote.
+type Unseat struct{ Life IncarnationID }
+
+// Expel removes a leaving incarnation without waiting for its handover, for example because it has been silent for
+// too long. Writes that only it holds are lost.
+type Expel struct{ Life IncarnationID }
+
+const (
+	entryVersion = 1
+
+	kindInvite    = 1
+	kindRemove    = 2
+	kindAddMember = 3
+	kindReshard   = 4
+	kindAbort     = 5
+	kindEnter     = 6
+	kindReport    = 7
+	kindUnseat    = 8
+	kindExpel     = 9
+)
+
+func (o Invite) kind() byte       { return kindInvite }
+func (o Remove) kind() byte       { return kindRemove }
+func (o AddMember) kind() byte    { return kindAddMember }
+func (o StartReshard) kind() byte { return kindReshard }
+func (o Abort) kind() byte        { return kindAbort }
+func (e Request) kind() byte      { return e.Operation.kind() }
+func (e Enter) kind() byte        { return kindEnter }
+func (e Report) kind() byte       { return kindReport }
+func (e Unseat) kind() byte       { return kindUnseat }
+func (e Expel) kind() byte        { return kindExpel }
+
+// AppendEntry appends the canonical encoding of e.
+func AppendEntry(buf []byte, e Entry) []byte { return e.append(append(buf, entryVersion, e.kind())) }
+
+// ReadEntry decodes the output of AppendEntry. If the input is not an entry of this version, it fails the reader and
+// returns nil.
+func ReadEntry(r *codec.Reader) Entry {
+	if r.Byte() != entryVersion {
+		r.Fail()
+	}
+	var e Entry
+	switch kind := r.Byte(); kind {
+	case kindEnter:
+		e = Enter{Address: r.String(), Life: IncarnationID(r.Fixed64()), Instead: IncarnationID(r.Fixed64())}
+	case kindUnseat:
+		e = Unseat{Life: IncarnationID(r.Fixed64())}
+	case kindExpel:
+		e = Expel{Life: IncarnationID(r.Fixed64())}
+	case kindReport:
+		e = readReport(r)
+	default:
+		e = Request{By: IncarnationID(r.Fixed64()), Number: r.Uint(), Operation: readOperation(r, kind)}
+	}
+	if r.Err() != nil {
+		return nil
+	}
+	return e
+}
+
+func readOperation(r *codec.Reader, kind byte) Operation {
+	switch kind {
+	case kindInvite:
+		return Invite{Address: r.String()}
+	case kindRemove:
+		return Remove{Address: r.String(), Down: readIncarnations(r)}
+	case kindAddMember:
+		return AddMember{Address: r.String(), Shard: shard.ID(r.UintMax(1<<32 - 1)), Down: readIncarnations(r)}
+	case kindReshard:
+		o := StartReshard{Count: int(r.UintMax(1<<31 - 1))}
+		for n := r.Count(1); n > 0; n-- {
+			address := r.String()
+			if k := len(o.Up); k > 0 && o.Up[k-1] >= address {
+				r.Fail()
+			}
+			o.Up = append(o.Up, address)
+		}
+		return o
+	case kindAbort:
+		return Abort{Started: r.Uint()}
+	default:
+		r.Fail()
+		return nil
+	}
+}
+
+func (e Request) append(buf []byte) []byte {
+	buf = codec.AppendFixed64(buf, uint64(e.By))
+	buf = codec.AppendUint(buf, e.Number)
+	return e.Operation.append(buf)
+}
+
+func (o Invite) append(buf []byte) []byte { return codec.AppendString(buf, o.Address) }
+
+func (o Remove) append(buf []byte) []byte {
+	return appendIncarnations(codec.AppendString(buf, o.Address), o.Down)
+}
+
+func (o AddMember) append(buf []byte) []byte {
+	buf = codec.AppendUint(codec.AppendString(buf, o.Address), uint64(o.Shard))
+	return appendIncarnations(buf, o.Down)
+}
+
+func (o StartReshard) append(buf []byte) []byte {
+	buf = codec.AppendUint(buf, uint64(o.Count))
+	buf = codec.AppendUint(buf, uint64(len(o.Up)))
+	for _, address := range o.Up {
+		buf = codec.AppendString(buf, address)
+	}
+	return buf
+}
+
+func (o Abort) append(buf []byte) []byte { return codec.AppendUint(buf, o.Started) }
+
+func (e Enter) append(buf []byte) []byte {
+	buf = codec.AppendString(buf, e.Address)
+	buf = codec.AppendFixed64(buf, uint64(e.Life))
+	return codec.AppendFixed64(buf, uint64(e.Instead))
+}
+
+func (e Unseat) append(buf []byte) []byte { return codec.AppendFixed64(buf, uint64(e.Life)) }
+
+func (e Expel) append(buf []byte) []byte { return codec.AppendFixed64(buf, uint64(e.Life)) }
+
+func (e Report) append(buf []byte) []byte {
+	buf = codec.AppendFixed64(buf, uint64(e.Life))
+	buf = codec.AppendUint(buf, e.Epoch)
+	buf = codec.AppendUint(buf, uint64(len(e.Sealed)))
+	last := causal.ReplicaID(0)
+	for _, dot := range e.Sealed {
+		buf = codec.AppendUint(buf, uint64(dot.Replica-last))
+		buf = codec.AppendUint(buf, dot.Seq)
+		last = dot.Replica
+	}
+	buf = appendReplicas(buf, e.Ready)
+	return causal.AppendCoverage(buf, e.Have)
+}
+
+func readReport(r *codec.Reader) Report {
+	e := Report{Life: IncarnationID(r.Fixed64()), Epoch: r.Uint()}
+	last := causal.ReplicaID(0)
+	for n := r.Count(2); n > 0 && r.Err() == nil; n-- {
+		last = readNextReplica(r, last)
+		e.Sealed = append(e.Sealed, causal.Dot{Replica: last, Seq: r.Uint()})
+	}
+	e.Ready = readReplicas(r)
+	e.Have = causal.ReadCoverage(r)
+	return e
+}
+
+func appendIncarnations(buf []byte, incarnations []IncarnationID) []byte {
+	buf = codec.AppendUint(buf, uint64(len(incarnations)))
+	for _, incarnation := range incarnations {
+		buf = codec.AppendFixed64(buf, uint64(incarnation))
+	}
+	return buf
+}
+
+// readIncarnations reads a strictly ascending list of incarnations.
+func readIncarnations(r *codec.Reader) (incarnations []IncarnationID) {
+	for n := r.Count(8); n > 0; n-- {
+		incarnation := IncarnationID(r.Fixed64())
+		if k := len(incarnations); k > 0 && incarnations[k-1] >= incarnation {
+			r.Fail()
+		}
+		incarnations = append(incarnations, incarnation)
+	}
+	return incarnations
+}
+
+// appendReplicas appends ascending replica ids, delta-encoded.
+func appendReplicas(buf []byte, replicas []causal.ReplicaID) []byte {
+	buf = codec.AppendUint(buf, uint64(len(replicas)))
+	last := causal.ReplicaID(0)
+	for _, replica := range replicas {
+		buf = codec.AppendUint(buf, uint64(replica-last))
+		last = replica
+	}
+	return buf
+}
+
+func readReplicas(r *codec.Reader) (replicas []causal.ReplicaID) {
+	last := causal.ReplicaID(0)
+	for n := r.Count(1); n > 0 && r.Err() == nil; n-- {
+		last = readNextReplica(r, last)
+		replicas = append(replicas, last)
+	}
+	return replicas
+}
+
+// readNextReplica reads a replica id encoded as its positive difference from last.
+func readNextReplica(r *codec.Reader, last causal.ReplicaID) causal.ReplicaID {
+	step := r.UintMax(1<<32 - 1 - uint64(last))
+	if step == 0 {
+		r.Fail()
+	}
+	return last + causal.ReplicaID(step)
+}
+
+func readReplica(r *codec.Reader) causal.ReplicaID { return causal.ReplicaID(r.UintMax(1<<32 - 1)) }

@@ -1,0 +1,263 @@
+package view
+
+import (
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/shard"
+)
+
+// applyConsequences applies the rules that follow every log entry (SPEC §17), such as promoting learners and retiring
+// replica ids, until none has any effect. It terminates because each rule advances state that never moves back.
+func (c *pendingConfig) applyConsequences() {
+	for changed := true; changed; {
+		changed = c.finalizeDeadReplicas()
+		changed = c.promoteLearners() || changed
+		changed = c.switchToTargetLayout() || changed
+		changed = c.retireClosedReplicas() || changed
+		changed = c.removeLeavingMembers() || changed
+	}
+}
+
+// promoteLearners turns learners that have completed a full transfer into owners, or marks them as Prepared if they
+// belong to the target layout of a reshard. It reports whether it changed anything. A learner with a full transfer from
+// an owner is as good as that owner: if it lacks a write, requests wait for it as usual. If a slot has no owner, a
+// learner must hold all surviving writes, and the first one that does becomes the source for the others.
+func (c *pendingConfig) promoteLearners() (changed bool) {
+	for i := range c.Assignments {
+		a := &c.Assignments[i]
+		if a.Stage != Learning || a.Claimed < a.Since {
+			continue
+		}
+		orphaned := c.slotsWithoutOwner(a)
+		if !orphaned.IsEmpty() && (a.Target || !c.coversClosedReplicas(c.reportedVector(a.Life), &orphaned)) {
+			continue
+		}
+		changed = true
+		if a.Target {
+			a.Stage = Prepared
+			continue
+		}
+		a.Stage = Serving
+		c.startEpoch()
+		c.invalidateTransfers(&orphaned)
+	}
+	return changed
+}
+
+// servedSlots returns the slots that have an owner.
+func (c *Configuration) servedSlots() (slots shard.Set) {
+	for i := range c.Assignments {
+		if a := &c.Assignments[i]; a.Stage == Serving {
+			slots = slots.Union(&a.Slots)
+		}
+	}
+	return slots
+}
+
+// slotsWithoutOwner returns the slots of a that have no owner.
+func (c *Configuration) slotsWithoutOwner(a *Assignment) shard.Set {
+	serving := c.servedSlots()
+	return a.Slots.Minus(&serving)
+}
+
+// coversClosedReplicas reports whether the applied vector have includes all surviving writes of the closed replica ids
+// in slots. It returns false while the last write of any of them is unknown.
+func (c *Configuration) coversClosedReplicas(have causal.Coverage, slots *shard.Set) bool {
+	for i := range c.Assignments {
+		a := &c.Assignments[i]
+		if a.Stage == Closed && a.Slots.Intersects(slots) && (!a.Fixed || !a.finalWritesCoveredBy(have, slots)) {
+			return false
+		}
+	}
+	return true
+}
+
+// reportedVector returns the applied vector that an incarnation has reported.
+func (c *Configuration) reportedVector(incarnation IncarnationID) causal.Coverage {
+	if r := c.lastReport(incarnation); r != nil {
+		return r.Have
+	}
+	return nil
+}
+
+// invalidateTransfers makes all learners of the given slots restart their full state transfers, because the slots have
+// a new source.
+func (c *pendingConfig) invalidateTransfers(slots *shard.Set) {
+	for i := range c.Assignments {
+		if a := &c.Assignments[i]; a.Stage == Learning && a.Slots.Intersects(slots) {
+			a.Since = c.nextEpoch
+		}
+	}
+}
+
+// finalWritesCoveredBy reports whether the applied vector have includes, in slots, all writes of the closed assignment
+// a up to its last one. a.Fixed must be true.
+func (a *Assignment) finalWritesCoveredBy(have causal.Coverage, slots *shard.Set) bool {
+	for i := range a.Finals {
+		if part := a.Finals[i].Slots.Intersect(slots); !coversInSlots(have, part, causal.Dot{Replica: a.Replica, Seq: a.Finals[i].Seq}) {
+			return false
+		}
+	}
+	return true
+}
+
+// coversInSlots reports whether the applied vector have includes the write dot in every one of slots.
+func coversInSlots(have causal.Coverage, slots shard.Set, dot causal.Dot) bool {
+	for i := range have {
+		if have[i].Vector.Covers(dot) {
+			slots = slots.Minus(&have[i].Slots)
+		}
+	}
+	return slots.IsEmpty()
+}
+
+// retireClosedReplicas retires the closed replica ids whose writes all owners have, and reports whether there were any.
+// Assignments whose slots overlap, directly or indirectly, retire together, so that learners have to restart their
+// transfers only once.
+func (c *pendingConfig) retireClosedReplicas() (changed bool) {
+	closed := false
+	for i := range c.Assignments {
+		closed = closed || c.Assignments[i].Stage == Closed
+	}
+	if !closed {
+		return false
+	}
+	var seen shard.Set
+	for i := 0; i < len(c.Assignments); i++ {
+		if c.Assignments[i].Slots.Intersects(&seen) {
+			continue
+		}
+		component := c.connectedSlots(c.Assignments[i].Slots)
+		seen = seen.Union(&component)
+		if c.canRetire(&component) {
+			c.retireClosedInSlots(&component)
+			changed, i = true, -1 // restart the loop; seen skips this component
+		}
+	}
+	return changed
+}
+
+// connectedSlots returns slots together with the slots of all assignments that overlap them, directly or through other
+// assignments.
+func (c *Configuration) connectedSlots(slots shard.Set) shard.Set {
+	for {
+		before := slots
+		for i := range c.Assignments {
+			if a := &c.Assignments[i]; a.Slots.Intersects(&slots) {
+				slots = slots.Union(&a.Slots)
+			}
+		}
+		if slots == before {
+			return slots
+		}
+	}
+}
+
+// canRetire reports whether all closed replica ids in component, a set of connected slots, can retire. The last write
+// of each must be known, its slots must have owners, and its node must have reported since the close. Every serving or
+// prepared replica must hold all these writes.
+func (c *Configuration) canRetire(component *shard.Set) bool {
+	closed, serving := false, c.servedSlots()
+	for i := range c.Assignments {
+		a := &c.Assignments[i]
+		if a.Stage != Closed || !a.Slots.Intersects(component) {
+			continue
+		}
+		closed = true
+		if !a.Fixed || !serving.Contains(&a.Slots) || !a.Dead && c.lacksReportSinceClose(a) {
+			return false
+		}
+	}
+	for i := range c.Assignments {
+		if a := &c.Assignments[i]; closed && a.isServingOrPrepared() && a.Slots.Intersects(component) && !c.hasInheritedWrites(a, c.reportedVector(a.Life)) {
+			return false
+		}
+	}
+	return closed
+}
+
+// isServingOrPrepared reports whether the assignment has completed its state transfer and is not closed, so that other
+// nodes may rely on its data.
+func (a *Assignment) isServingOrPrepared() bool { return a.Stage == Serving || a.Stage == Prepared }
+
+// lacksReportSinceClose reports whether the incarnation of a closed assignment has not reported since it closed.
+func (c *Configuration) lacksReportSinceClose(a *Assignment) bool {
+	r := c.lastReport(a.Life)
+	return r == nil || r.Epoch < a.Round
+}
+
+// hasInheritedWrites reports whether the assignment heir, whose applied vector is have, has received everything that it
+// takes over: the writes of the closed replica ids in its slots, and all writes held by the nodes that are leaving
+// these slots.
+func (c *Configuration) hasInheritedWrites(heir *Assignment, have causal.Coverage) bool {
+	for i := range c.Assignments {
+		a := &c.Assignments[i]
+		if a.Stage != Closed || !a.Slots.Intersects(&heir.Slots) {
+			continue
+		}
+		if a.Fixed && !a.finalWritesCoveredBy(have, &heir.Slots) {
+			return false
+		}
+		if !a.Dead && !c.isHandoverComplete(a, heir, have) {
+			return false
+		}
+	}
+	return true
+}
+
+// isHandoverComplete reports whether heir, whose applied vector is have, holds all writes that the node of the
+// assignment closed has reported in the slots that it passes to heir. That node may be the only holder of a write whose
+// author fails before the handover ends. Slots that the node keeps are exempt. Slots that it has been assigned again
+// since its report are not, because it drops their data in between.
+func (c *Configuration) isHandoverComplete(closed, heir *Assignment, have causal.Coverage) bool {
+	r := c.lastReport(closed.Life)
+	if r == nil {
+		return true
+	}
+	kept := c.openSlotsAsOf(closed.Life, r.Epoch)
+	left := closed.Slots.Minus(&kept)
+	left = left.Intersect(&heir.Slots)
+	for _, p := range r.Have {
+		part := p.Slots.Intersect(&left)
+		for _, dot := range p.Vector {
+			// The writes of closed replica ids are checked separately, by finalWritesCoveredBy.
+			if a := c.searchAssignment(dot.Replica); a != nil && a.Stage != Closed && !coversInSlots(have, part.Intersect(&a.Slots), dot) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// openSlotsAsOf returns the slots of an incarnation's open assignments that date from the given epoch or earlier.
+func (c *Configuration) openSlotsAsOf(incarnation IncarnationID, epoch uint64) (slots shard.Set) {
+	for i := range c.Assignments {
+		if a := &c.Assignments[i]; a.Life == incarnation && a.Stage != Closed && a.Born <= epoch {
+			slots = slots.Union(&a.Slots)
+		}
+	}
+	return slots
+}
+
+// retireClosedInSlots retires and removes the closed assignments in component, a set of connected slots. Learners of
+// these slots must restart their state transfers from a source that holds all writes of the retired replica ids, since
+// no version vector names these writes any more.
+func (c *pendingConfig) retireClosedInSlots(component *shard.Set) {
+	c.startEpoch()
+	c.Assignments = slices.DeleteFunc(c.Assignments, func(a Assignment) bool {
+		if a.Stage != Closed || !a.Slots.Intersects(component) {
+			return false
+		}
+		at, _ := slices.BinarySearchFunc(c.Retirements, a.Replica, compareRetirement)
+		c.Retirements = slices.Insert(c.Retirements, at, Retirement{Replica: a.Replica, Epoch: c.nextEpoch})
+		return true
+	})
+	c.invalidateTransfers(component)
+	for i := range c.Reports {
+		r := &c.Reports[i]
+		// Slots assigned after the report may have been dropped and regained empty.
+		held := c.assignedSlotsAsOf(r.Life, r.Epoch)
+		r.Have = r.Have.Within(&held).Forget(func(replica causal.ReplicaID) bool { return c.searchAssignment(replica) == nil })
+	}
+}

@@ -1,0 +1,154 @@
+package view
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/shard"
+)
+
+// Reported combines all reports of one incarnation. Have is a lower bound on the writes that it holds in its assigned
+// slots.
+type Reported struct {
+	Life  IncarnationID
+	Epoch uint64 // epoch of the last report
+	Have  causal.Coverage
+}
+
+// ReportedIn returns the epoch of an incarnation's last report, or zero if it has made none.
+func (c *Configuration) ReportedIn(incarnation IncarnationID) uint64 {
+	if r := c.lastReport(incarnation); r != nil {
+		return r.Epoch
+	}
+	return 0
+}
+
+// apply records a report. Vectors never shrink while an incarnation holds the slots, so reports of one epoch can be
+// merged in any order. A report from an earlier epoch than the last one adds nothing.
+func (e Report) apply(c *pendingConfig) Outcome {
+	if e.Life == 0 || c.MemberOf(e.Life) < 0 || e.Epoch > c.Epoch {
+		return Outcome{}
+	}
+	last := c.lastReport(e.Life)
+	if last != nil && e.Epoch < last.Epoch {
+		return Outcome{}
+	}
+	held := c.assignedSlotsAsOf(e.Life, e.Epoch)
+	have := e.Have.Within(&held) // data in slots that it has lost since is gone, even if it has regained them
+	have = have.Forget(func(replica causal.ReplicaID) bool { return c.searchAssignment(replica) == nil })
+	at, known := slices.BinarySearchFunc(c.Reports, e.Life, func(r Reported, incarnation IncarnationID) int { return cmp.Compare(r.Life, incarnation) })
+	if !known {
+		c.Reports = slices.Insert(c.Reports, at, Reported{Life: e.Life}) // epoch 0, so that this report counts as a change
+	}
+	r := &c.Reports[at]
+	merged := r.Have.Clone().Join(have)
+	if r.Epoch != e.Epoch || !r.Have.Equal(merged) {
+		r.Epoch, r.Have, c.changed = e.Epoch, merged, true
+	}
+	e.recordFinalWrites(c)
+	e.recordCompletedTransfers(c)
+	if !c.changed {
+		return Outcome{}
+	}
+	return Outcome{Result: Done}
+}
+
+// recordFinalWrites records the last write of each closed replica id that the report lists as sealed. Only the
+// incarnation that made these writes may report that.
+func (e Report) recordFinalWrites(c *pendingConfig) {
+	for _, dot := range e.Sealed {
+		a := c.searchAssignment(dot.Replica)
+		if a == nil || a.Life != e.Life || a.Stage != Closed || a.Fixed || e.Epoch < a.Round {
+			continue // a report from an earlier epoch predates the close, and writes may have followed
+		}
+		a.Fixed, c.changed = true, true
+		if dot.Seq > 0 {
+			a.Finals = []Extent{{Slots: a.Slots, Seq: dot.Seq}}
+		}
+	}
+}
+
+// recordCompletedTransfers records the learners that have completed a full transfer.
+func (e Report) recordCompletedTransfers(c *pendingConfig) {
+	for i := range c.Assignments {
+		if a := &c.Assignments[i]; a.Life == e.Life && a.Stage == Learning && a.Claimed < e.Epoch && slices.Contains(e.Ready, a.Replica) {
+			a.Claimed, c.changed = e.Epoch, true
+		}
+	}
+}
+
+// assignedSlotsAsOf returns the slots of an incarnation's assignments, open or closed, that date from the given epoch
+// or earlier.
+func (c *Configuration) assignedSlotsAsOf(incarnation IncarnationID, epoch uint64) (slots shard.Set) {
+	for i := range c.Assignments {
+		if a := &c.Assignments[i]; a.Life == incarnation && a.Born <= epoch {
+			slots = slots.Union(&a.Slots)
+		}
+	}
+	return slots
+}
+
+// finalizeDeadReplicas records the last surviving write of each dead replica id for which all other replicas have
+// reported. It reports whether there were any.
+func (c *pendingConfig) finalizeDeadReplicas() (changed bool) {
+	for i := range c.Assignments {
+		a := &c.Assignments[i]
+		if !a.Dead || a.Fixed {
+			continue
+		}
+		if finals, complete := c.finalsOfDeadReplica(a); complete {
+			a.Fixed, a.Finals = true, finals
+			c.Rounds++
+			changed = true
+		}
+	}
+	return changed
+}
+
+// finalsOfDeadReplica returns, for each slot, the highest sequence number of the dead assignment's writes that any node
+// holds, or zero if no holder is left. complete is false until all nodes that may hold such writes have reported.
+// Assignments created later need not report, since they got their data from these nodes.
+func (c *Configuration) finalsOfDeadReplica(dead *Assignment) (finals []Extent, complete bool) {
+	var most [shard.Slots]uint64
+	for i := range c.Assignments {
+		a := &c.Assignments[i]
+		if !a.isPolledFor(dead) {
+			continue
+		}
+		r := c.lastReport(a.Life)
+		if r == nil || r.Epoch < dead.Round {
+			return nil, false
+		}
+		for k := range r.Have {
+			part := r.Have[k].Slots.Intersect(&dead.Slots)
+			seq := r.Have[k].Vector.Get(dead.Replica)
+			for slot := range most {
+				if part.Has(shard.Slot(slot)) {
+					most[slot] = max(most[slot], seq)
+				}
+			}
+		}
+	}
+	return groupSlotsBySeq(&most), true
+}
+
+// isPolledFor reports whether the node of a may hold writes of the dead assignment, and so must report them.
+func (a *Assignment) isPolledFor(dead *Assignment) bool {
+	return !a.Dead && a.Born < dead.Round && a.Slots.Intersects(&dead.Slots)
+}
+
+// groupSlotsBySeq groups the slots that have the same nonzero sequence number in seqs.
+func groupSlotsBySeq(seqs *[shard.Slots]uint64) (extents []Extent) {
+	for slot, seq := range seqs {
+		if seq == 0 {
+			continue
+		}
+		at, known := slices.BinarySearchFunc(extents, seq, func(e Extent, seq uint64) int { return cmp.Compare(e.Seq, seq) })
+		if !known {
+			extents = slices.Insert(extents, at, Extent{Seq: seq})
+		}
+		extents[at].Slots.Add(shard.Slot(slot))
+	}
+	return extents
+}

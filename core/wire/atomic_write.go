@@ -1,0 +1,247 @@
+package wire
+
+import (
+	"math"
+	"slices"
+	"strconv"
+
+	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+)
+
+// Write is an atomic set of changes to one or more keys. Its encoding is the value of an OpChange request.
+type Write struct {
+	// ID is the idempotency key, or "". A retry with the same ID gets the original response. If there is one change,
+	// the ID is scoped to its key.
+	ID string
+	// Alone makes one replica apply the write without a quorum, even if one is available. It must be false if
+	// NeedsQuorum reports true.
+	Alone   bool
+	Changes []Change // 1 to MaxChanges, with distinct keys
+}
+
+// MaxChanges bounds the keys of one write.
+const MaxChanges = 128
+
+// MaxCount limits the magnitude of a counter and of an addition. All JSON parsers represent integers up to it
+// exactly.
+const MaxCount = 1<<53 - 1
+
+// Action is the operation of a Change. The zero value is invalid.
+type Action uint8
+
+// The actions.
+const (
+	Check   Action = iota + 1 // only checks the conditions
+	Put                       // writes Value
+	Delete                    // deletes the key
+	Add                       // adds Amount to an integer; a missing key counts as 0
+	Amend                     // removes Remove from a set, then adds Insert; a missing key counts as empty
+	Acquire                   // creates a lease with the holder Value (see LeaseValue); the key must not exist
+	actionEnd
+)
+
+// Change is the operation of a write on one key, with its conditions.
+type Change struct {
+	Key    string
+	Action Action
+	Value  []byte // Put, Acquire: compact JSON text
+	TTL    uint32 // Put, Acquire: seconds after which the key is deleted; 0: never
+
+	Amount int64   // Add
+	Bounds *Bounds // Add: limits for the sum, or nil
+
+	Insert, Remove [][]byte // Amend: elements as compact JSON text; equal elements have equal text
+
+	If    Condition
+	Lease uint64 // if not 0, the key must be a lease with this fencing token
+}
+
+// Bounds is the inclusive range in which the result of an addition must lie.
+type Bounds struct{ Min, Max int64 }
+
+// NeedsQuorum reports whether the change depends on the key's current value, so that only the holder of the leader
+// lease can decide it.
+func (c *Change) NeedsQuorum() bool {
+	return c.If.Asked || c.Lease != 0 || c.Bounds != nil || c.Action == Check || c.Action == Acquire
+}
+
+// NeedsQuorum reports whether the write requires a quorum. Such a write must not set Alone.
+func (w *Write) NeedsQuorum() bool {
+	merges := func(c Change) bool { return c.Action == Add || c.Action == Amend }
+	if slices.ContainsFunc(w.Changes, func(c Change) bool { return c.NeedsQuorum() }) {
+		return true
+	}
+	if len(w.Changes) > 1 {
+		return w.ID != "" || slices.ContainsFunc(w.Changes, merges)
+	}
+	return w.ID != "" && merges(w.Changes[0])
+}
+
+// LeaseValue returns the value of a lease key, such as {"number":7,"holder":"ada"}. number is the fencing token.
+func LeaseValue(number uint64, holder []byte) []byte {
+	return append(append(leaseValuePrefix(number), holder...), '}')
+}
+
+// leaseValuePrefix returns the start of the JSON value of a lease with the given fencing token, up to the holder.
+func leaseValuePrefix(number uint64) []byte {
+	return append(strconv.AppendUint([]byte(`{"number":`), number, 10), `,"holder":`...)
+}
+
+// Holds reports whether the conditions of the change hold for a key in the given state. It does not check Bounds.
+func (c *Change) Holds(exists bool, value []byte) bool {
+	if c.Lease != 0 {
+		prefix := leaseValuePrefix(c.Lease)
+		if !exists || len(value) < len(prefix) || string(value[:len(prefix)]) != string(prefix) {
+			return false
+		}
+	}
+	return (c.Action != Acquire || !exists) && (!c.If.Asked || c.If.Holds(exists, value))
+}
+
+// AppendWrite appends the encoding of w.
+func AppendWrite(buf []byte, w *Write) []byte {
+	buf = codec.AppendBool(codec.AppendString(buf, w.ID), w.Alone)
+	buf = codec.AppendUint(buf, uint64(len(w.Changes)))
+	for i := range w.Changes {
+		buf = AppendChangeOfKey(buf, &w.Changes[i])
+	}
+	return buf
+}
+
+// ReadWrite decodes the output of AppendWrite; the values alias data. The error is codec.ErrMalformed.
+func ReadWrite(data []byte) (w Write, err error) {
+	r := codec.NewReader(data)
+	w.ID, w.Alone = r.String(), r.Bool()
+	w.Changes = make([]Change, r.UintMax(MaxChanges))
+	for i := range w.Changes {
+		w.Changes[i] = ReadChangeOfKey(&r)
+	}
+	if len(w.Changes) == 0 {
+		r.Fail()
+	}
+	return w, r.Close()
+}
+
+// AppendChangeOfKey appends the canonical encoding of c.
+func AppendChangeOfKey(buf []byte, c *Change) []byte {
+	buf = append(codec.AppendString(buf, c.Key), byte(c.Action))
+	switch c.Action {
+	case Put, Acquire:
+		buf = codec.AppendUint(codec.AppendBytes(buf, c.Value), uint64(c.TTL))
+	case Add:
+		if buf = codec.AppendBool(codec.AppendInt(buf, c.Amount), c.Bounds != nil); c.Bounds != nil {
+			buf = codec.AppendInt(codec.AppendInt(buf, c.Bounds.Min), c.Bounds.Max)
+		}
+	case Amend:
+		buf = appendElements(appendElements(buf, c.Insert), c.Remove)
+	case Check, Delete, actionEnd:
+	}
+	if buf = codec.AppendBool(buf, c.If.Asked); c.If.Asked {
+		buf = AppendCondition(buf, &c.If)
+	}
+	return codec.AppendUint(buf, c.Lease)
+}
+
+// ReadChangeOfKey decodes the output of AppendChangeOfKey; the values alias the input.
+func ReadChangeOfKey(r *codec.Reader) Change {
+	c := Change{Key: r.String(), Action: Action(r.Byte())}
+	switch c.Action {
+	case Put, Acquire:
+		c.Value, c.TTL = r.Bytes(), uint32(r.UintMax(math.MaxUint32))
+	case Add:
+		if c.Amount = r.Int(); r.Bool() {
+			c.Bounds = &Bounds{Min: r.Int(), Max: r.Int()}
+		}
+		if c.Amount > MaxCount || c.Amount < -MaxCount {
+			r.Fail()
+		}
+	case Amend:
+		c.Insert, c.Remove = readElements(r), readElements(r)
+	case Check, Delete:
+	default:
+		r.Fail()
+	}
+	if r.Bool() {
+		c.If = ReadCondition(r)
+	}
+	c.Lease = r.Uint()
+	return c
+}
+
+func appendElements(buf []byte, elements [][]byte) []byte {
+	size := 0
+	for _, e := range elements {
+		size += 1 + len(e)
+	}
+	buf = codec.AppendUint(slices.Grow(buf, size), uint64(len(elements)))
+	for _, e := range elements {
+		buf = codec.AppendBytes(buf, e)
+	}
+	return buf
+}
+
+func readElements(r *codec.Reader) (elements [][]byte) {
+	n := r.Count(1)
+	for elements = slices.Grow(elements, n); n > 0 && r.Err() == nil; n-- {
+		elements = append(elements, r.Bytes())
+	}
+	return elements
+}
+
+// Outcome is the result of a Write. It is the value of a response with StatusAnswered, StatusUnconfirmed, StatusUnmet
+// or StatusUnfit.
+type Outcome struct {
+	Repeated bool     // replayed from an earlier request with the same idempotency key
+	Failed   int      // StatusUnmet, StatusUnfit: index of the change that failed
+	Effects  []Effect // one for each change; StatusUnmet, StatusUnfit: only the failed one
+}
+
+// Effect is the result of one Change of a Write.
+type Effect struct {
+	// Status is StatusCreated, StatusReplaced or StatusDeleted if the key was written. It is StatusFound or
+	// StatusNotFound for a Check, and StatusNotFound for a Delete of a missing key. It is StatusUnmet or StatusUnfit
+	// for a change that failed.
+	Status Status
+	// Value is the new value after Add and Acquire. After a failure it is the key's current value, or nil if there is
+	// none.
+	Value   []byte
+	Expires hlc.Time // expiry of the value that was written or found; zero: never
+}
+
+// Failed reports whether the change failed.
+func (e *Effect) Failed() bool { return e.Status == StatusUnmet || e.Status == StatusUnfit }
+
+// AppendOutcome appends the encoding of o.
+func AppendOutcome(buf []byte, o *Outcome) []byte {
+	buf = codec.AppendUint(codec.AppendBool(buf, o.Repeated), uint64(o.Failed))
+	buf = codec.AppendUint(buf, uint64(len(o.Effects)))
+	for i := range o.Effects {
+		buf = AppendEffect(buf, &o.Effects[i])
+	}
+	return buf
+}
+
+// ReadOutcome decodes the output of AppendOutcome; the values alias data. The error is codec.ErrMalformed.
+func ReadOutcome(data []byte) (o Outcome, err error) {
+	r := codec.NewReader(data)
+	o = Outcome{Repeated: r.Bool(), Failed: int(r.UintMax(MaxChanges - 1))}
+	for n := r.UintMax(MaxChanges); n > 0; n-- {
+		o.Effects = append(o.Effects, ReadEffect(&r))
+	}
+	return o, r.Close()
+}
+
+// AppendEffect appends the encoding of e.
+func AppendEffect(buf []byte, e *Effect) []byte {
+	return codec.AppendUint(codec.AppendBytes(append(buf, byte(e.Status)), e.Value), uint64(e.Expires))
+}
+
+// ReadEffect decodes the output of AppendEffect; the value aliases the input.
+func ReadEffect(r *codec.Reader) Effect {
+	e := Effect{Status: Status(r.Byte()), Value: r.Bytes(), Expires: hlc.Time(r.Uint())}
+	if len(e.Value) == 0 {
+		e.Value = nil
+	}
+	return e
+}

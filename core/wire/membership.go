@@ -1,0 +1,151 @@
+package wire
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/view"
+)
+
+// Hello asks the node at an address to identify itself, during bootstrap or when joining. The reply, a Welcome, echoes
+// the challenge, which proves that it was sent after the Hello.
+type Hello struct {
+	Address    string // of the sender
+	Challenge  uint64
+	View       []string // the sender's initial view, sorted
+	ShardCount int      // the sender's initial shard count; zero if not given
+}
+
+func (*Hello) kind() kind { return kindHello }
+
+func (b *Hello) append(buf []byte) []byte {
+	buf = codec.AppendString(buf, b.Address)
+	buf = codec.AppendFixed64(buf, b.Challenge)
+	return appendViewAndShardCount(buf, b.View, b.ShardCount)
+}
+
+func (b *Hello) read(r *codec.Reader) {
+	b.Address = r.String()
+	b.Challenge = r.Fixed64()
+	b.View, b.ShardCount = readViewAndShardCount(r)
+}
+
+// Welcome is the reply to a Hello. The sender's incarnation is in the message header.
+type Welcome struct {
+	Address    string
+	Challenge  uint64
+	Key        view.Key
+	View       []string
+	ShardCount int
+	Formed     bool   // the sender belongs to a cluster
+	Store      []byte // its configuration, encoded by view.AppendConfiguration; nil unless Formed
+	Decides    bool   // a majority of the voters seems to be up; false if the voters are unknown
+	Missing    string // the voters that are down, or ""
+}
+
+func (*Welcome) kind() kind { return kindWelcome }
+
+func (b *Welcome) append(buf []byte) []byte {
+	buf = codec.AppendString(buf, b.Address)
+	buf = codec.AppendFixed64(buf, b.Challenge)
+	buf = append(buf, b.Key[:]...)
+	buf = appendViewAndShardCount(buf, b.View, b.ShardCount)
+	buf = codec.AppendBool(buf, b.Formed)
+	if b.Formed {
+		buf = codec.AppendBool(codec.AppendBytes(buf, b.Store), b.Decides)
+		buf = codec.AppendString(buf, b.Missing)
+	}
+	return buf
+}
+
+func (b *Welcome) read(r *codec.Reader) {
+	b.Address = r.String()
+	b.Challenge = r.Fixed64()
+	copy(b.Key[:], r.Raw(len(b.Key)))
+	b.View, b.ShardCount = readViewAndShardCount(r)
+	if b.Formed = r.Bool(); b.Formed {
+		b.Store, b.Decides, b.Missing = bytes.Clone(r.Bytes()), r.Bool(), r.String()
+	}
+}
+
+// BootstrapVote is a vote for a bootstrap proposal. The sender has durably promised to bootstrap the cluster only with
+// this list of initial members, unless one of their incarnations ends.
+type BootstrapVote struct {
+	Founding view.BootstrapProposal
+}
+
+func (*BootstrapVote) kind() kind { return kindBootstrapVote }
+
+func (b *BootstrapVote) append(buf []byte) []byte {
+	return view.AppendBootstrapProposal(buf, b.Founding)
+}
+
+func (b *BootstrapVote) read(r *codec.Reader) { b.Founding = view.ReadBootstrapProposal(r) }
+
+// appendViewAndShardCount appends the bootstrap settings of a node: the initial members and the number of shards.
+func appendViewAndShardCount(buf []byte, addresses []string, shardCount int) []byte {
+	buf = codec.AppendUint(buf, uint64(len(addresses)))
+	for _, a := range addresses {
+		buf = codec.AppendString(buf, a)
+	}
+	return codec.AppendUint(buf, uint64(shardCount))
+}
+
+func readViewAndShardCount(r *codec.Reader) (addresses []string, shardCount int) {
+	n := r.Count(1)
+	for addresses = slices.Grow(addresses, n); n > 0; n-- {
+		addresses = append(addresses, r.String())
+	}
+	return addresses, int(r.UintMax(1<<31 - 1))
+}
+
+// Enter is a request to a member to add the sender's incarnation through the configuration log.
+type Enter struct {
+	Address string
+	Instead view.IncarnationID // the incarnation to replace, from the configuration that the sender received; zero for none
+}
+
+func (*Enter) kind() kind { return kindEnter }
+
+func (b *Enter) append(buf []byte) []byte {
+	return codec.AppendFixed64(codec.AppendString(buf, b.Address), uint64(b.Instead))
+}
+
+func (b *Enter) read(r *codec.Reader) {
+	b.Address, b.Instead = r.String(), view.IncarnationID(r.Fixed64())
+}
+
+// Configuration sends a configuration to a member that has an older one.
+type Configuration struct {
+	Encoded []byte // as view.AppendConfiguration writes it
+}
+
+func (*Configuration) kind() kind { return kindConfiguration }
+
+func (b *Configuration) append(buf []byte) []byte { return codec.AppendBytes(buf, b.Encoded) }
+
+func (b *Configuration) read(r *codec.Reader) { b.Encoded = bytes.Clone(r.Bytes()) }
+
+// Raft carries a message of the configuration log.
+type Raft struct {
+	Payload []byte // as package consensus writes it
+}
+
+func (*Raft) kind() kind { return kindRaft }
+
+func (b *Raft) append(buf []byte) []byte { return codec.AppendBytes(buf, b.Payload) }
+
+func (b *Raft) read(r *codec.Reader) { b.Payload = bytes.Clone(r.Bytes()) }
+
+// Propose is a request to a member to propose an entry for the configuration log. It is sent by a node that does not
+// know the leader, because it is not yet or no longer part of the log.
+type Propose struct {
+	Entry []byte // as view.AppendEntry writes it
+}
+
+func (*Propose) kind() kind { return kindPropose }
+
+func (b *Propose) append(buf []byte) []byte { return codec.AppendBytes(buf, b.Entry) }
+
+func (b *Propose) read(r *codec.Reader) { b.Entry = bytes.Clone(r.Bytes()) }

@@ -1,0 +1,84 @@
+package recording
+
+import (
+	"bytes"
+
+	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/store"
+	"github.com/sequitur-kv/sequitur/core/wire"
+)
+
+// redactValue returns meaningless JSON of the same length as value. A replay with redacted values behaves the same,
+// except for conditional writes, counters and sets, which depend on the contents of a value.
+func redactValue(value []byte) []byte {
+	switch len(value) {
+	case 0:
+		return nil
+	case 1:
+		return []byte("0")
+	}
+	masked := bytes.Repeat([]byte("x"), len(value))
+	masked[0], masked[len(masked)-1] = '"', '"'
+	return masked
+}
+
+// redactMessage returns a redacted copy of message. The original is shared and must not be modified.
+func redactMessage(message *wire.Message) *wire.Message {
+	masked := *message
+	switch body := message.Body.(type) {
+	case *wire.Batch:
+		b := *body
+		b.Writes = redactVersions(b.Writes)
+		masked.Body = &b
+	case *wire.State:
+		b := *body
+		b.Versions = redactVersions(b.Versions)
+		masked.Body = &b
+	case *wire.Forward:
+		b := *body
+		b.Value = hidden.Mask(redactValue).Request(b.Op, b.Value)
+		masked.Body = &b
+	case *wire.Reply:
+		b := *body
+		if b.Status == wire.StatusAnswered {
+			b.Value = redactListingPart(b.Value)
+		} else {
+			b.Value = hidden.Mask(redactValue).Reply(b.Value)
+		}
+		masked.Body = &b
+	}
+	return &masked
+}
+
+// redactVersions returns a copy of versions with their values redacted.
+func redactVersions(versions []store.Version) []store.Version {
+	masked := make([]store.Version, len(versions))
+	for i := range versions {
+		masked[i] = hidden.Mask(redactValue).Version(versions[i])
+	}
+	return masked
+}
+
+// redactListingPart redacts the values in an encoded wire.Part, which is a response to a query for keys.
+func redactListingPart(value []byte) []byte {
+	part, err := wire.ReadPart(value)
+	if err != nil {
+		return nil // not a listing response
+	}
+	var masked []byte
+	for entry, ok := part.Next(); ok; entry, ok = part.Next() {
+		entry.Value = redactValue(entry.Value)
+		if entry.Deleted || entry.Clock != 0 {
+			masked = wire.AppendChange(masked, &entry)
+		} else {
+			masked = wire.AppendEntry(masked, string(entry.Key), entry.Value, entry.Expires)
+		}
+	}
+	for _, pending := range part.Pending {
+		masked = wire.AppendPending(masked, hidden.Mask(redactValue).Pending(pending))
+	}
+	if part.Traces != 0 {
+		masked = wire.AppendTraces(masked, part.Traces)
+	}
+	return wire.AppendEnd(masked, part.Up, part.Last)
+}
