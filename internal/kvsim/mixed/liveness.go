@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/faults"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
@@ -33,6 +34,10 @@ var (
 		Name:        "absent-owner-blocks-commands",
 		Description: "after the owners of a shard have changed, commands wait for a node that is down although a quorum is up",
 	}
+	keepsLock = oracle.Rule{
+		Name:        "absent-owner-keeps-lock",
+		Description: "a transaction keeps a key locked while it waits for a write that only a node which is down has",
+	}
 	blocksPages = oracle.Rule{
 		Name:        "absent-owner-blocks-pages",
 		Description: "after their disks were full, the owners of a shard reject listings while one of them is down",
@@ -51,18 +56,26 @@ func Exemptions() []oracle.Rule {
 }
 
 // Defects returns all known defects of the store. testdata/defects has a capsule for each.
-func Defects() []oracle.Rule { return append(oracle.Defects(), blocksCommands, blocksPages) }
+func Defects() []oracle.Rule { return append(oracle.Defects(), blocksCommands, keepsLock, blocksPages) }
 
-// livenessDefect returns the name of the known defect that explains why a call has failed while a node was down, or "".
-func (r *run) livenessDefect(call int) string {
+// livenessDefect returns the name of the known defect that explains why an operation has failed while a node was
+// down, or "". call is its last attempt.
+func (r *run) livenessDefect(call int, began netsim.Time) string {
 	a := &r.log.Attempts[call]
 	wasFull := slices.ContainsFunc(r.faults, func(f netsim.FaultReport) bool { return f.Effect.Kind == netsim.FillDisk && f.Touched > 0 })
-	switch {
-	case r.log.Calls[call].IsCommand() && r.layoutAt(a.At).Epoch != r.layouts[0].Epoch:
+	wasRejected := func(status wire.Status) bool {
+		return slices.ContainsFunc(r.log.Attempts, func(other workload.Attempt) bool {
+			return other.Operation == a.Operation && other.Response != nil && other.Response.Status == status
+		})
+	}
+	// Mere contention is over within a second of an operation's first attempt.
+	waitsLong := func(t netsim.Time) bool { return began+second < t && t <= netsim.Time(r.log.Calls[call].Returned) }
+	switch c := &r.log.Calls[call]; {
+	case (c.IsCommand() || len(c.Changes) > 1) && r.layoutAt(a.At).Epoch != r.layouts[0].Epoch:
 		return blocksCommands.Name
-	case wasFull && a.Request.Op == wire.OpList && slices.ContainsFunc(r.log.Attempts, func(other workload.Attempt) bool {
-		return other.Operation == a.Operation && other.Response != nil && other.Response.Status == wire.StatusRefused
-	}):
+	case c.Changes != nil && slices.ContainsFunc(r.lockWaits, waitsLong):
+		return keepsLock.Name
+	case wasFull && a.Request.Op == wire.OpList && wasRejected(wire.StatusRefused):
 		return blocksPages.Name
 	}
 	return ""
@@ -73,15 +86,19 @@ func (r *run) livenessDefect(call int) string {
 func (r *run) hasSteadyQuorum(node int, from, to netsim.Time) (broken netsim.NodeSet, up bool) {
 	l := r.layoutAt(to)
 	broken, up = faults.Broken(r.faults, r.Nodes, from, to)
-	if !up || l.Configuration == nil || l.since > from || broken.Has(netsim.NodeID(node)) {
+	if !up || l.Configuration == nil || l.since > from || broken.Has(netsim.NodeID(node)) || l.adopters&^broken == 0 {
 		return broken, false
+	}
+	isDestroyed := func(m *view.Member) bool {
+		return slices.ContainsFunc(r.losses, func(x diskLoss) bool { return x.at <= to && slices.Contains(x.replicas, m.Replica) })
+	}
+	if at := l.MemberAt(r.cast.Names[node]); at < 0 || l.Members[at].Life == 0 || isDestroyed(&l.Members[at]) {
+		return broken, false // the node has yet to rejoin
 	}
 	connected := func(members []int) bool {
 		count := 0
 		for _, m := range members {
-			member := &l.Members[m]
-			destroyed := slices.ContainsFunc(r.losses, func(x diskLoss) bool { return x.at <= to && slices.Contains(x.replicas, member.Replica) })
-			if !destroyed && !broken.Has(netsim.NodeID(slices.Index(r.cast.Names, member.Address))) {
+			if member := &l.Members[m]; !isDestroyed(member) && !broken.Has(netsim.NodeID(slices.Index(r.cast.Names, member.Address))) {
 				count++
 			}
 		}
@@ -122,7 +139,7 @@ func (r *run) checkLiveness() (known *oracle.Violation) {
 		v := &oracle.Violation{Rule: liveness.Name, Call: last[operation], Explanation: fmt.Sprintf(
 			"%s did not succeed at %s, although a quorum of each shard had been up for %v", call.Name, r.cast.Names[a.Node], recoveryTime)}
 		if broken != 0 {
-			v.Defect = r.livenessDefect(last[operation])
+			v.Defect = r.livenessDefect(last[operation], a.At)
 		}
 		if v.Defect == "" {
 			return v

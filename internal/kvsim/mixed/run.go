@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/faults"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
@@ -27,15 +28,17 @@ type run struct {
 	world   *netsim.World[shell.Packet]
 	faults  []netsim.FaultReport // set when the run is over
 
-	layouts []timedConfiguration // in time order
-	disks   []diskSummary        // by node
-	losses  []diskLoss
+	layouts   []timedConfiguration // in time order
+	disks     []diskSummary        // by node
+	losses    []diskLoss
+	lockWaits []netsim.Time // when a write found its key locked; only to recognize a known defect
 }
 
 // timedConfiguration is a configuration of the cluster, with the time at which a node first adopted it.
 type timedConfiguration struct {
 	*view.Configuration
-	since netsim.Time
+	since    netsim.Time
+	adopters netsim.NodeSet // the nodes that have adopted it while it was the newest
 }
 
 // Replay implements lab.Runner.
@@ -121,8 +124,16 @@ func (r *run) config(c *lab.Case) netsim.Config[shell.Packet] {
 
 // afterStep records the facts that the exemptions and the liveness check are derived from.
 func (r *run) afterStep(node int, n *shell.Node) {
-	if c := n.Machine.Configuration(); c != nil && (len(r.layouts) == 0 || c.Index > r.layouts[len(r.layouts)-1].Index) {
-		r.layouts = append(r.layouts, timedConfiguration{c, r.world.Now()})
+	if c := n.Machine.Configuration(); c != nil {
+		if len(r.layouts) == 0 || c.Index > r.layouts[len(r.layouts)-1].Index {
+			r.layouts = append(r.layouts, timedConfiguration{Configuration: c, since: r.world.Now()})
+		}
+		if newest := &r.layouts[len(r.layouts)-1]; c.Index == newest.Index {
+			newest.adopters |= netsim.Nodes(netsim.NodeID(node))
+		}
+	}
+	if slices.Contains(n.Probes(), core.ProbeKeyLocked) {
+		r.lockWaits = append(r.lockWaits, r.world.Now())
 	}
 	r.disks[node].update(n)
 }

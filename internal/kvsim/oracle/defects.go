@@ -46,10 +46,13 @@ func (a *analysis) wasDisturbed(e *event) bool {
 	return e.command && len(a.Calls[e.result].Changes) == 1 && slices.ContainsFunc(e.calls, func(i int) bool { return !a.Calls[i].QuorumUp })
 }
 
-// addUncommittedAttempts adds an event for each failed command of which an earlier attempt may have been visible.
+// addUncommittedAttempts adds an event for each command without effect of which an earlier attempt may have been
+// visible.
 func (a *analysis) addUncommittedAttempts() {
 	for _, e := range a.events {
-		if a.tolerates(showsUncommitted) && e.status == Failed && a.wasDisturbed(e) {
+		c := &a.Calls[e.result]
+		hadNoEffect := e.status == Failed || e.status.Definite() && e.command && c.Changes[0].Action == Delete && !c.Results[0].Existed
+		if a.tolerates(showsUncommitted) && hadNoEffect && a.wasDisturbed(e) {
 			attempt := *e
 			attempt.index, attempt.status = len(a.events), Unknown
 			a.events = append(a.events, &attempt)

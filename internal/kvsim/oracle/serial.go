@@ -236,31 +236,25 @@ func (m *serialModel) canFind(s *serialState, o *serialOp, v *serialView) bool {
 	if !v.updates.isSubsetOf(k.updates) {
 		return false
 	}
+	isPlainReset := func(w *write) bool { return w.isReset() && (!w.command || m.mayArriveLate(w)) && !s.used.has(w.id) }
+	hasExpired := func(w *write) bool { return v.base == "" && w != nil && w.TTL != 0 && m.expiresFrom(w) <= o.knownAt }
 	// Of the plain resets that fit, take the latest, which leaves the most choice to other commands.
 	var reset *write
-	latest := Time(-1)
+	plainExpired := false
 	for _, w := range m.writes[v.key] {
-		from := w.invoked
-		if w.label != v.base {
-			if from = m.expiresFrom(w); v.base != "" {
-				continue
-			}
+		if isPlainReset(w) && w.label == v.base && w.invoked <= o.knownAt && (reset == nil || w.invoked > reset.invoked) {
+			reset = w
 		}
-		if w.isReset() && (!w.command || m.mayArriveLate(w)) && !s.used.has(w.id) && from <= o.knownAt && from != never && from > latest {
-			reset, latest = w, from
-		}
+		plainExpired = plainExpired || isPlainReset(w) && hasExpired(w)
 	}
-	expired := v.base == "" && k.base != nil && k.base.TTL != 0 && m.expiresFrom(k.base) <= o.knownAt
 	switch writes := slices.ContainsFunc(o.writes, func(w *write) bool { return w.Key == v.key && !w.deletesAbsentKey }); {
-	case reset != nil && !writes: // reading a plain write does not commit it
-	case expired:
+	case !writes && (reset != nil || plainExpired): // reading a plain write does not commit it
+	case plainExpired || hasExpired(k.base):
 		k.base, k.updates = nil, v.updates
 	case reset == nil:
 		return false
 	default:
-		if k.base, k.updates, s.used = reset, v.updates, s.used.with(reset.id); v.base == "" {
-			k.base = nil
-		}
+		k.base, k.updates, s.used = reset, v.updates, s.used.with(reset.id)
 	}
 	return true
 }

@@ -105,6 +105,9 @@ func Boot(boot netsim.Boot[Packet], config core.Config, observe func(n *Node)) *
 // IsSynced reports whether the whole state of the machine is on disk.
 func (n *Node) IsSynced() bool { return n.durable >= n.output.Position }
 
+// Probes returns the coverage probes of the last step.
+func (n *Node) Probes() []core.Probe { return n.output.Probes }
+
 // Start implements netsim.Node.
 func (n *Node) Start(now netsim.Clock, out *netsim.Outbox[Packet]) { n.Wake(now, out) }
 
