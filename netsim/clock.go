@@ -4,12 +4,15 @@ import "math/bits"
 
 // Clock returns the clock that a node would read now, for use in invariants. The reading does not count toward
 // FaultReport.Touched.
-func (w *World[M]) Clock(id NodeID) Clock { return w.readClock(&w.nodes[id], 0) }
+func (w *World[M]) Clock(id NodeID) Clock { return w.distortedClock(&w.nodes[id], 0) }
 
-// clock reads the clock of p. Each fault that distorts the reading counts it as touched.
-func (w *World[M]) clock(p *process[M]) Clock { return w.readClock(p, 1) }
+// readClockForNode returns the clock reading that is passed to the node of p. Each fault that distorts the reading is
+// recorded as having had an effect (FaultReport.Touched).
+func (w *World[M]) readClockForNode(p *process[M]) Clock { return w.distortedClock(p, 1) }
 
-func (w *World[M]) readClock(p *process[M], touches uint64) Clock {
+// distortedClock returns the time of p after applying the active clock faults. It adds touches to the effect counter of
+// each fault that changes the reading.
+func (w *World[M]) distortedClock(p *process[M], touches uint64) Clock {
 	now := Clock{Mono: w.now, Wall: w.epoch + int64(w.now)}
 	if len(w.active[ofClocks]) == 0 {
 		return now
@@ -19,7 +22,7 @@ func (w *World[M]) readClock(p *process[M], touches uint64) Clock {
 		if !fault.Nodes.Has(p.id) {
 			continue
 		}
-		offset := fault.offset(w.now)
+		offset := fault.clockOffset(w.now)
 		now.Wall += int64(offset)
 		if offset != 0 || fault.Kind == Freeze && p.frozenWall != w.epoch+int64(w.now) {
 			fault.touched += touches
@@ -31,20 +34,20 @@ func (w *World[M]) readClock(p *process[M], touches uint64) Clock {
 	return now
 }
 
-// offset returns the amount that a Skew or Jump adds to the wall clock at now.
-func (f *runningFault) offset(now Time) Time {
+// clockOffset returns the amount that a Skew or Jump adds to the wall clock at now.
+func (f *runningFault) clockOffset(now Time) Time {
 	switch f.Kind {
 	case Skew:
 		return f.Amount
 	case Jump:
-		return scale(f.Amount, f.until-now, f.until-f.began)
+		return scaleDuration(f.Amount, f.until-now, f.until-f.began)
 	default:
 		return 0
 	}
 }
 
-// scale returns amount * part / whole, computed in 128 bits. It requires 0 <= part <= whole and whole > 0.
-func scale(amount, part, whole Time) Time {
+// scaleDuration returns amount * part / whole, computed in 128 bits. It requires 0 <= part <= whole and whole > 0.
+func scaleDuration(amount, part, whole Time) Time {
 	size := uint64(amount)
 	if amount < 0 {
 		size = -size

@@ -79,8 +79,7 @@ type Network struct {
 	Reorder bool
 }
 
-// Link is the behaviour of all links from one set of nodes to another, in that
-// direction.
+// Link sets the latency and bandwidth of all links from one set of nodes to another, in that direction.
 type Link struct {
 	From, To NodeSet
 	// Latency overrides Network.Latency.
@@ -90,13 +89,13 @@ type Link struct {
 	Bandwidth uint64
 }
 
-func (l *Link) validate(n int, encodes bool) error {
-	switch world := FirstNodes(n); {
+func (l *Link) validate(numNodes int, hasEncode bool) error {
+	switch world := FirstNodes(numNodes); {
 	case l.From == 0 || l.To == 0 || (l.From|l.To)&^world != 0:
 		return errors.New("netsim: Config.Links needs From and To, which must name existing nodes")
 	case !l.Latency.valid():
 		return errors.New("netsim: Config.Links needs 0 <= Latency.Min <= Latency.Max")
-	case l.Bandwidth > 0 && !encodes:
+	case l.Bandwidth > 0 && !hasEncode:
 		return errors.New("netsim: a bandwidth in Config.Links needs Config.Encode, to determine the size of messages")
 	}
 	return nil
@@ -113,7 +112,7 @@ type DiskModel struct {
 }
 
 func (c *Config[M]) validate() error {
-	if err := checkNames(c.Names); err != nil {
+	if err := validateNodeNames(c.Names); err != nil {
 		return err
 	}
 	switch {

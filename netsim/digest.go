@@ -58,8 +58,8 @@ func (w *World[M]) hashFault(kind eventKind, f *runningFault) {
 	w.hashNumber(f.touched)
 }
 
-// flush hashes the buffered bytes once there are enough of them.
-func (w *World[M]) flush() {
+// flushDigestBuffer feeds the buffered bytes to the digest's hash once there are at least 4 KiB of them.
+func (w *World[M]) flushDigestBuffer() {
 	if len(w.scratch) < 4<<10 {
 		return
 	}
@@ -67,9 +67,9 @@ func (w *World[M]) flush() {
 	w.scratch = w.scratch[:0]
 }
 
-// Digest identifies the run so far: time, node, kind and contents of every event
-// and output, the number of events, and the present state of each node that is a
-// Stater. The same configuration gives the same digest on every platform.
+// Digest returns a hash that identifies the run so far. It covers the time, node, kind and contents of every event and
+// output, the number of events, and the current state of each node that implements Stater. The same configuration gives
+// the same digest on every platform.
 func (w *World[M]) Digest() uint64 {
 	hash := w.hash
 	buf := binary.LittleEndian.AppendUint64(nil, w.count)

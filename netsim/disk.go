@@ -29,7 +29,8 @@ type disk struct {
 	reportedDurable Position
 }
 
-func (d *disk) appended() Position { return d.forgotten + Position(len(d.ends)) }
+// appendedPosition returns the position of the last appended record, whether or not it is durable.
+func (d *disk) appendedPosition() Position { return d.forgotten + Position(len(d.ends)) }
 
 func (d *disk) append(record []byte) Position {
 	if len(record) > cap(d.bytes)-len(d.bytes) && len(d.bytes) < 1<<20 { // double it: append grows by a quarter, which would copy a small log too often
@@ -37,32 +38,32 @@ func (d *disk) append(record []byte) Position {
 	}
 	d.bytes = append(d.bytes, record...)
 	d.ends = append(d.ends, len(d.bytes))
-	return d.appended()
+	return d.appendedPosition()
 }
 
-// store fills the disk of a node that has not run yet. The records are durable.
-func (d *disk) store(records [][]byte) {
+// preload writes the initial records to the disk of a node that has not run yet, and marks them as durable.
+func (d *disk) preload(records [][]byte) {
 	for _, record := range records {
 		d.append(record)
 	}
-	d.durable = d.appended()
+	d.durable = d.appendedPosition()
 	d.persisted, d.written, d.reportedDurable = d.durable, d.durable, d.durable
 }
 
-// offset returns the byte offset of the record that follows position p.
-func (d *disk) offset(p Position) int {
+// byteOffsetAfter returns the byte offset of the record that follows position p.
+func (d *disk) byteOffsetAfter(p Position) int {
 	if p == d.forgotten {
 		return 0
 	}
 	return d.ends[p-d.forgotten-1]
 }
 
-// forget drops the records up to upTo, which must be durable.
-func (d *disk) forget(upTo Position) {
+// dropPrefix drops the records up to upTo, which must be durable.
+func (d *disk) dropPrefix(upTo Position) {
 	if upTo <= d.forgotten {
 		return
 	}
-	begin := d.offset(upTo)
+	begin := d.byteOffsetAfter(upTo)
 	d.bytes = append([]byte(nil), d.bytes[begin:]...)
 	d.ends = append([]int(nil), d.ends[upTo-d.forgotten:]...)
 	for i := range d.ends {
@@ -71,25 +72,26 @@ func (d *disk) forget(upTo Position) {
 	d.forgotten = upTo
 }
 
-// crash truncates the log to position left, and saves the first torn bytes of the next record.
-func (d *disk) crash(left Position, torn int) {
-	end := d.offset(left)
-	d.torn = append(d.torn[:0], d.bytes[end:end+torn]...)
-	d.ends, d.bytes = d.ends[:left-d.forgotten], d.bytes[:end]
+// truncateAfterCrash truncates the log to the position surviving. It saves the first tornBytes bytes of the next record
+// as a torn write.
+func (d *disk) truncateAfterCrash(surviving Position, tornBytes int) {
+	end := d.byteOffsetAfter(surviving)
+	d.torn = append(d.torn[:0], d.bytes[end:end+tornBytes]...)
+	d.ends, d.bytes = d.ends[:surviving-d.forgotten], d.bytes[:end]
 	d.reportedDurable = d.durable
-	d.durable, d.persisted, d.written = left, left, left
+	d.durable, d.persisted, d.written = surviving, surviving, surviving
 	d.syncing = false
 }
 
 // wipe empties the disk.
 func (d *disk) wipe() {
 	d.ends, d.bytes, d.forgotten = d.ends[:0], d.bytes[:0], 0
-	d.crash(0, 0)
+	d.truncateAfterCrash(0, 0)
 }
 
-// tear randomly chooses how many of the records being synced survive a crash. Each record may have reached the disk
-// completely, partly or not at all, in any order. A log with checksums ends at the first incomplete record.
-func (d *disk) tear(draw Stream) (left Position, torn int) {
+// chooseTornTail randomly chooses how many of the records being synced survive a crash. Each record may have reached
+// the disk completely, partly or not at all, in any order. A log with checksums ends at the first incomplete record.
+func (d *disk) chooseTornTail(draw Stream) (surviving Position, torn int) {
 	d.tears++
 	whole := Ratio{1, 1} // the sync finished but was not yet reported
 	switch draw.Below(3) {
@@ -98,16 +100,16 @@ func (d *disk) tear(draw Stream) (left Position, torn int) {
 	case 1:
 		whole = Ratio{7, 8}
 	}
-	for left = d.persisted; left < d.written; left++ {
+	for surviving = d.persisted; surviving < d.written; surviving++ {
 		if draw.Chance(whole) {
 			continue
 		}
-		if length := d.offset(left+1) - d.offset(left); draw.Below(2) == 0 {
+		if length := d.byteOffsetAfter(surviving+1) - d.byteOffsetAfter(surviving); draw.Below(2) == 0 {
 			torn = int(draw.Below(uint64(length)))
 		}
 		break
 	}
-	return left, torn
+	return surviving, torn
 }
 
 // records returns a copy of the log, or nil if it is empty.
@@ -132,7 +134,7 @@ func (w *World[M]) startSync(p *process[M]) {
 	if d.syncing {
 		return
 	}
-	if d.appended() == d.durable {
+	if d.appendedPosition() == d.durable {
 		if p.exiting {
 			w.exitProcess(p)
 		}
@@ -141,35 +143,35 @@ func (w *World[M]) startSync(p *process[M]) {
 	d.syncing = true
 	if write := w.config.Disk.Write; write.Max > 0 {
 		at := w.now + write.pick(w.keys.write.At(uint64(p.id), d.syncs))
-		w.queue.push(at, w.newSlot(event[M]{kind: eventWrite, node: p.id, boot: p.boot, index: uint64(d.appended())}))
+		w.queue.push(at, w.allocateSlot(event[M]{kind: eventWrite, node: p.id, boot: p.boot, index: uint64(d.appendedPosition())}))
 		return
 	}
-	w.write(p)
+	w.beginDiskWrite(p)
 }
 
 // handleWrite starts a sync after the DiskModel.Write delay has passed.
-func (w *World[M]) handleWrite(slot int32) outcome {
+func (w *World[M]) handleWrite(slot int32) dispatchResult {
 	e := &w.events[slot]
-	if p := &w.nodes[e.node]; p.alive(e.boot) {
-		w.write(p)
+	if p := &w.nodes[e.node]; p.isRunningBoot(e.boot) {
+		w.beginDiskWrite(p)
 	}
 	return dropped
 }
 
-// write hands the appended records to the disk and starts their sync.
-func (w *World[M]) write(p *process[M]) {
+// beginDiskWrite hands the appended records to the disk and starts their sync.
+func (w *World[M]) beginDiskWrite(p *process[M]) {
 	d := &p.disk
-	d.written = d.appended()
+	d.written = d.appendedPosition()
 	latency := w.config.Disk.Sync.pick(w.keys.sync.At(uint64(p.id), d.syncs))
 	d.syncs++
-	slot := w.newSlot(event[M]{kind: eventSync, node: p.id, boot: p.boot, index: uint64(d.written)})
-	w.queue.push(w.slowSync(&w.events[slot], w.now+latency), slot)
+	slot := w.allocateSlot(event[M]{kind: eventSync, node: p.id, boot: p.boot, index: uint64(d.written)})
+	w.queue.push(w.applySlowSyncFaults(&w.events[slot], w.now+latency), slot)
 	w.reachDiskPoint(PointWriting, p.id)
 }
 
-// slowSync returns the completion time of a sync after applying the SlowSync faults that have not been applied to it
-// yet. A fault never delays a sync beyond its own end.
-func (w *World[M]) slowSync(e *event[M], due Time) Time {
+// applySlowSyncFaults returns the completion time of a sync after applying the SlowSync faults that have not been
+// applied to it yet. A fault never delays a sync beyond its own end.
+func (w *World[M]) applySlowSyncFaults(e *event[M], due Time) Time {
 	at := due
 	for _, index := range w.active[ofDisks] {
 		fault := &w.faults[index]
@@ -184,9 +186,9 @@ func (w *World[M]) slowSync(e *event[M], due Time) Time {
 	return at
 }
 
-// diskFault returns an active fault of the given kind on a node's disk, or nil. It increments the fault's touched
-// count.
-func (w *World[M]) diskFault(kind FaultKind, id NodeID) *runningFault {
+// touchDiskFault returns an active fault of the given kind on a node's disk, or nil if there is none. It records that
+// the fault had an effect.
+func (w *World[M]) touchDiskFault(kind FaultKind, id NodeID) *runningFault {
 	for _, index := range w.active[ofDisks] {
 		if fault := &w.faults[index]; fault.Kind == kind && fault.Nodes.Has(id) {
 			fault.touched++
@@ -196,24 +198,24 @@ func (w *World[M]) diskFault(kind FaultKind, id NodeID) *runningFault {
 	return nil
 }
 
-// sync completes a sync on the disk. From now on the records survive a crash, even if the process is paused and is
-// not notified.
-func (w *World[M]) sync(slot int32) outcome {
+// completeSync completes a sync on the disk. From now on the records survive a crash, even if the process is paused and
+// is not notified.
+func (w *World[M]) completeSync(slot int32) dispatchResult {
 	e := &w.events[slot]
 	p := &w.nodes[e.node]
-	if !p.alive(e.boot) {
+	if !p.isRunningBoot(e.boot) {
 		return dropped
 	}
-	if at := w.slowSync(e, w.now); at > w.now {
+	if at := w.applySlowSyncFaults(e, w.now); at > w.now {
 		w.queue.push(at, slot)
 		return requeued
 	}
 	if len(w.active[ofDisks]) > 0 {
-		if fault := w.diskFault(FailDisk, p.id); fault != nil {
-			w.failDisk(p, fault)
+		if fault := w.touchDiskFault(FailDisk, p.id); fault != nil {
+			w.crashOnWriteError(p, fault)
 			return handled
 		}
-		if w.diskFault(FalseSync, p.id) == nil {
+		if w.touchDiskFault(FalseSync, p.id) == nil {
 			p.disk.persisted = Position(e.index)
 		}
 	} else {
@@ -225,30 +227,31 @@ func (w *World[M]) sync(slot int32) outcome {
 		w.queue.push(w.now, slot)
 		return requeued
 	}
-	return w.synced(slot)
+	return w.notifySynced(slot)
 }
 
-// failDisk crashes a process whose write failed. It stays down until the fault ends.
-func (w *World[M]) failDisk(p *process[M], fault *runningFault) {
+// crashOnWriteError crashes a process whose write failed. It stays down until the fault ends.
+func (w *World[M]) crashOnWriteError(p *process[M], fault *runningFault) {
 	w.hashEvent(eventSync, p.id)
 	if w.tracing {
 		w.traceText(w.config.Names[p.id] + " exits after a write error")
 	}
 	fault.crashed |= Nodes(p.id)
-	w.crash(p, FailDisk)
+	w.crashProcess(p, FailDisk)
 }
 
-// synced notifies a process of a completed sync: it sends the held messages, then calls Syncer.Synced.
-func (w *World[M]) synced(slot int32) outcome {
+// notifySynced notifies a process of a completed sync: it sends the messages that waited for the sync, then calls
+// Syncer.Synced.
+func (w *World[M]) notifySynced(slot int32) dispatchResult {
 	e := &w.events[slot]
 	p := &w.nodes[e.node]
-	if !p.alive(e.boot) {
+	if !p.isRunningBoot(e.boot) {
 		return dropped
 	}
-	if !w.admit(slot) {
+	if !w.admitOrRequeue(slot) {
 		return requeued
 	}
-	if e.arrived { // resuming after a triggered fault interrupted sendHeld
+	if e.arrived { // resuming after a triggered fault interrupted sendHeldMessages
 		e.arrived = false
 	} else {
 		w.hashEvent(eventSynced, p.id)
@@ -257,14 +260,14 @@ func (w *World[M]) synced(slot int32) outcome {
 			w.traceEvent(slot)
 		}
 	}
-	if !w.sendHeld(p) {
-		again := w.newSlot(w.events[slot])
+	if !w.sendHeldMessages(p) {
+		again := w.allocateSlot(w.events[slot])
 		w.events[again].arrived = true
 		w.queue.push(w.now, again)
 		return handled
 	}
 	p.disk.syncing = false
-	now := w.clock(p)
+	now := w.readClockForNode(p)
 	if p.syncer != nil && !p.exiting {
 		p.out.open = true
 		p.syncer.Synced(now, p.disk.durable, &p.out)
@@ -275,13 +278,13 @@ func (w *World[M]) synced(slot int32) outcome {
 	return handled
 }
 
-// sendHeld sends the held messages whose records are now durable, in the order of the Send calls. It returns false if
-// a triggered fault must begin before the rest are sent.
-func (w *World[M]) sendHeld(p *process[M]) bool {
+// sendHeldMessages sends the messages that were held back until their records became durable, in the order of the Send
+// calls. It returns false if a triggered fault must begin before the rest are sent.
+func (w *World[M]) sendHeldMessages(p *process[M]) bool {
 	if len(p.held) == 0 {
 		return true
 	}
-	synced := w.cause()
+	synced := w.currentCause()
 	whole := p.held.Release(p.disk.durable, func(s *heldSend[M]) bool {
 		w.setCause(s.cause)
 		w.transmit(p.id, s.to, s.message, s.sum)
@@ -306,7 +309,8 @@ func DiskPoints() []string {
 	return []string{PointAppended, PointWriting, PointDurable, PointReleased, PointSynced}
 }
 
-// reachDiskPoint passes a disk point to the waiting triggers and reports whether any of them fired.
+// reachDiskPoint fires the fault triggers that wait for this stage of a node's disk work (see DiskPoints), and reports
+// whether any fired.
 func (w *World[M]) reachDiskPoint(point string, id NodeID) bool {
 	waiting := len(w.waitingFaults)
 	if waiting > 0 {
@@ -315,9 +319,9 @@ func (w *World[M]) reachDiskPoint(point string, id NodeID) bool {
 	return len(w.waitingFaults) < waiting
 }
 
-// traceTail traces how many unsynced records survived a torn crash.
-func (w *World[M]) traceTail(id NodeID, left, kept, written Position) {
-	if w.tracing && written > kept {
-		w.traceText(fmt.Sprintf("%s keeps %d of %d unsynced records", w.config.Names[id], left-kept, written-kept))
+// traceSurvivingRecords traces how many unsynced records survived a torn crash.
+func (w *World[M]) traceSurvivingRecords(id NodeID, surviving, persisted, written Position) {
+	if w.tracing && written > persisted {
+		w.traceText(fmt.Sprintf("%s keeps %d of %d unsynced records", w.config.Names[id], surviving-persisted, written-persisted))
 	}
 }

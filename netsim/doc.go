@@ -73,21 +73,24 @@
 //
 // # Reading order
 //
-//	config.go, world.go         configuration, including latencies; World and its event loop
-//	node.go, outbox.go          the Node interface; sending, appending, exiting (timers.go, buggify.go, probe.go)
-//	interrupt.go                delaying a program's goroutine between two statements
-//	event.go, queue.go          event dispatch, including paused nodes; the event queue
-//	process.go, stop.go         boot, crash, kill and restart; graceful shutdown and disk replacement
-//	link.go, clock.go           message delay, loss, duplication, partitions and bandwidth; clock faults
-//	disk.go                     the log: syncs, slow and failing disks, torn writes, messages held for a sync
-//	fault.go, fault_kind.go     Fault, its validation and format; the table of fault kinds
-//	fault_lifecycle.go          beginning and ending faults; fault reports
-//	schedule.go, trigger.go     parsing schedules; faults triggered by probes ("when … then")
-//	swarm.go, swarm_trigger.go  generating random schedules and triggers
-//	random.go, branch.go        keyed randomness; switching to another seed during a run
-//	choice.go                   choosing the order of events
-//	violation.go, digest.go     invariant failures, panics, livelock; the digest and modified messages
-//	trace.go, observe.go        text traces; structured observations with causes
-//	inspect.go                  listing pending events and held messages
-//	time.go, nodeset.go         virtual time and its format; node sets such as n1,n4..n6
+//	config.go, world.go        configuration, including latencies; World and its event loop
+//	node.go, outbox.go         the Node interface; sending, appending and exiting
+//	timers.go, buggify.go      several timers per node; making a node take rare paths
+//	probe.go                   counting coverage probes
+//	interrupt.go               delaying a program's goroutine between two statements
+//	event.go, event_queue.go   event dispatch, including paused nodes; the event queue
+//	process.go, shutdown.go    boot, crash, kill and restart; graceful shutdown and disk replacement
+//	network.go, clock.go       message delay, loss, duplication, partitions and bandwidth; clock faults
+//	disk.go                    the log: syncs, slow and failing disks, torn writes, messages held for a sync
+//	fault.go, fault_kind.go    Fault, its validation and format; the table of fault kinds
+//	fault_lifecycle.go         beginning and ending faults; fault reports
+//	schedule.go, trigger.go    parsing schedules; faults triggered by probes ("when … then")
+//	generate_faults.go         Swarm, which generates a random fault schedule from a seed
+//	generate_triggers.go       random triggers for those faults
+//	random.go, seed_branch.go  keyed randomness; switching to another seed during a run
+//	event_choice.go            letting the caller choose the order of events
+//	violation.go, digest.go    invariant failures, panics, livelock; the digest and modified messages
+//	trace.go, observe.go       text traces; structured observations with causes
+//	inspect.go                 listing pending events and held messages
+//	time.go, nodeset.go        virtual time and its format; node sets such as n1,n4..n6
 package netsim

@@ -33,20 +33,20 @@ type event[M any] struct {
 	from    NodeID
 	// boot ties the event to one process. The event is dropped if that process has died.
 	boot uint64
-	// seen and slowed are the numbers of the newest faults already applied, to the link or disk and to event handling
-	// respectively. They keep a fault from applying twice.
+	// seen is the number of the newest link or disk fault that was applied to this event, and slowed is that of the
+	// newest Slow fault. They keep a fault from applying twice.
 	seen, slowed uint64
-	// index is the number of the message on its link, the position that becomes
-	// durable, or the index of the fault.
+	// index depends on kind. It is the message's number on its link, the log position that the sync makes durable, or
+	// the index of the fault.
 	index uint64
 	// sum is the hash of the encoded message when it was sent.
 	sum     uint64
 	message M
 }
 
-// newSlot stores e in a free slot and returns the slot. It may reallocate the table, which invalidates pointers into
-// it.
-func (w *World[M]) newSlot(e event[M]) int32 {
+// allocateSlot stores e in a free slot of the event table and returns the slot's index. It may reallocate the table,
+// which invalidates pointers into it.
+func (w *World[M]) allocateSlot(e event[M]) int32 {
 	if last := len(w.free) - 1; last >= 0 {
 		slot := w.free[last]
 		w.free = w.free[:last]
@@ -60,44 +60,44 @@ func (w *World[M]) newSlot(e event[M]) int32 {
 	return slot
 }
 
-// release frees a slot and drops the reference to its message.
-func (w *World[M]) release(slot int32) {
+// freeSlot returns a slot of the event table for reuse, and drops the reference to its message.
+func (w *World[M]) freeSlot(slot int32) {
 	var none M
 	w.events[slot].message = none
 	w.free = append(w.free, slot)
 }
 
-// outcome is the result of dispatching a queue entry.
-type outcome uint8
+// dispatchResult is the result of dispatching a queue entry.
+type dispatchResult uint8
 
 const (
-	handled  outcome = iota
-	dropped          // stale, lost or internal: not counted as an event
-	requeued         // back in the queue
+	handled  dispatchResult = iota
+	dropped                 // stale, lost or internal: not counted as an event
+	requeued                // back in the queue
 )
 
-// dispatch performs one event; the caller releases the slot unless requeued.
-func (w *World[M]) dispatch(slot int32) outcome {
-	w.observer.resume(slot)
+// dispatch runs the event in a slot. The caller frees the slot unless the event was requeued.
+func (w *World[M]) dispatch(slot int32) dispatchResult {
+	w.observer.restoreCause(slot)
 	switch w.events[slot].kind {
 	case eventStart:
-		return w.start(slot)
+		return w.handleStart(slot)
 	case eventDeliver:
-		return w.arrive(slot)
+		return w.handleArrival(slot)
 	case eventWake:
-		return w.wake(slot)
+		return w.handleWake(slot)
 	case eventWrite:
 		return w.handleWrite(slot)
 	case eventSync:
-		return w.sync(slot)
+		return w.completeSync(slot)
 	case eventSynced:
-		return w.synced(slot)
+		return w.notifySynced(slot)
 	case eventStop:
 		return w.handleStop(slot)
 	case eventBegin:
-		w.begin(int32(w.events[slot].index))
+		w.beginFault(int32(w.events[slot].index))
 	case eventEnd:
-		w.end(int32(w.events[slot].index))
+		w.endFault(int32(w.events[slot].index))
 	case eventHeal:
 		w.healed = true
 		w.hashEvent(eventHeal, NoNode)
@@ -109,9 +109,9 @@ func (w *World[M]) dispatch(slot int32) outcome {
 	return handled
 }
 
-// admit reports whether an event may be handled now. If its node is paused or slow, admit requeues the event and
-// returns false.
-func (w *World[M]) admit(slot int32) bool {
+// admitOrRequeue reports whether an event may be handled now. If its node is paused or slow, admit requeues the event
+// and returns false.
+func (w *World[M]) admitOrRequeue(slot int32) bool {
 	if len(w.active[ofHandling]) == 0 {
 		return true
 	}

@@ -9,7 +9,7 @@ import (
 // FaultKind is the kind of a fault. The zero value is not a valid kind.
 //
 // To add a kind, append a constant, update lastKind, add an entry to fault_kind.go, and implement its effect: on
-// messages in link.go, on event handling in event.go, on processes in fault_lifecycle.go, on clocks in clock.go, on
+// messages in network.go, on event handling in event.go, on processes in fault_lifecycle.go, on clocks in clock.go, on
 // disks in disk.go, or on the conditions reported to a node in outbox.go. The entry determines the text form. Swarm
 // generates the kind by default unless the entry sets optIn.
 type FaultKind uint8
@@ -139,11 +139,11 @@ type Fault struct {
 	Amount Time
 }
 
-// covers reports whether a fault of links or groups touches the link.
-func (f *Fault) covers(from, to NodeID) bool {
+// affectsLink reports whether a link fault or partition applies to the link between two nodes, in that direction.
+func (f *Fault) affectsLink(from, to NodeID) bool {
 	switch {
 	case f.Kind.info().target == onGroups:
-		a, b := f.group(from), f.group(to)
+		a, b := f.groupIndexOf(from), f.groupIndexOf(to)
 		return a >= 0 && b >= 0 && a != b
 	case f.Peers != 0:
 		return f.Nodes.Has(from) && f.Peers.Has(to) ||
@@ -154,8 +154,8 @@ func (f *Fault) covers(from, to NodeID) bool {
 	return true
 }
 
-// group returns the index of the group that contains id, or -1.
-func (f *Fault) group(id NodeID) int {
+// groupIndexOf returns the index of the group that contains id, or -1.
+func (f *Fault) groupIndexOf(id NodeID) int {
 	for i, group := range f.Groups {
 		if group.Has(id) {
 			return i
@@ -164,9 +164,9 @@ func (f *Fault) group(id NodeID) int {
 	return -1
 }
 
-// validate checks a fault against a world of n nodes.
-func (f *Fault) validate(n int) error {
-	world := FirstNodes(n)
+// validate returns an error if the fault is malformed, or names a node outside a world of numNodes nodes.
+func (f *Fault) validate(numNodes int) error {
+	world := FirstNodes(numNodes)
 	switch {
 	case f.Kind == 0 || f.Kind > lastKind:
 		return fmt.Errorf("fault kind %d is unknown", f.Kind)
@@ -174,11 +174,11 @@ func (f *Fault) validate(n int) error {
 		return errors.New("a fault needs a non-negative start time and a positive duration")
 	case f.For != 0 && f.Kind == Kill:
 		return errors.New("kill is permanent and takes no duration")
-	case (f.Nodes|f.Peers)&^relative&^world != 0:
-		return fmt.Errorf("the fault names a node that does not exist; there are %d nodes", n)
-	case !f.Nodes.valid(world, f.triggered()) || !f.Peers.valid(world, f.triggered()):
-		return errMet
-	case f.triggered() && f.At != 0:
+	case (f.Nodes|f.Peers)&^placeholderBits&^world != 0:
+		return fmt.Errorf("the fault names a node that does not exist; there are %d nodes", numNodes)
+	case !f.Nodes.isValidIn(world, f.hasTrigger()) || !f.Peers.isValidIn(world, f.hasTrigger()):
+		return errMisplacedMet
+	case f.hasTrigger() && f.At != 0:
 		return errors.New("a fault cannot have both a trigger and a start time")
 	case f.Kind.info().chance && (f.Chance.Num == 0 || !f.Chance.valid()):
 		return fmt.Errorf("%v needs a probability above 0 and at most 1", f.Kind)
@@ -191,7 +191,7 @@ func (f *Fault) validate(n int) error {
 	case !f.Kind.hasAmount() && f.Amount != 0:
 		return fmt.Errorf("%v takes no amount of time", f.Kind)
 	}
-	if f.triggered() {
+	if f.hasTrigger() {
 		if err := f.When.validate(world); err != nil {
 			return err
 		}
@@ -199,7 +199,7 @@ func (f *Fault) validate(n int) error {
 	return f.validateTarget(world)
 }
 
-var errMet = errors.New("met is valid only in a triggered fault, at most once per node set, and \"but met\" needs other nodes before it")
+var errMisplacedMet = errors.New("met is valid only in a triggered fault, at most once per node set, and \"but met\" needs other nodes before it")
 
 func (f *Fault) validateTarget(world NodeSet) error {
 	if f.Kind.info().target == onGroups {
@@ -228,18 +228,18 @@ func (f *Fault) validateGroups(world NodeSet) error {
 	}
 	var named NodeSet
 	for _, group := range f.Groups {
-		if group == 0 || group&^relative&^world != 0 || group&named != 0 {
+		if group == 0 || group&^placeholderBits&^world != 0 || group&named != 0 {
 			return fmt.Errorf("the groups of %v must be non-empty, disjoint sets of existing nodes", f.Kind)
 		}
-		if !group.valid(world, f.triggered()) {
-			return errMet
+		if !group.isValidIn(world, f.hasTrigger()) {
+			return errMisplacedMet
 		}
 		named |= group &^ ButMet
 	}
 	if f.Kind == Partition && f.Via != 0 {
 		return errors.New("only a bridge takes a via node")
 	}
-	if f.Kind == Bridge && f.Via == MetNode && f.triggered() {
+	if f.Kind == Bridge && f.Via == MetNode && f.hasTrigger() {
 		if named&Met != 0 {
 			return errBridgeVia
 		}
@@ -257,11 +257,11 @@ var errBridgeVia = errors.New("the via node of a bridge must exist and must not 
 func (f *Fault) format(names []string) string {
 	effect := f.formatEffect(names)
 	switch {
-	case f.Kind == Kill && f.triggered():
+	case f.Kind == Kill && f.hasTrigger():
 		return f.When.format(names) + " " + effect
 	case f.Kind == Kill:
 		return "at " + f.At.String() + " " + effect
-	case f.triggered():
+	case f.hasTrigger():
 		return f.When.format(names) + " " + effect + " for " + f.For.String()
 	}
 	return "at " + f.At.String() + " for " + f.For.String() + " " + effect

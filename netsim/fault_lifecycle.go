@@ -6,18 +6,18 @@ import "iter"
 type runningFault struct {
 	// Fault is the scheduled fault, or its resolved form once it has been triggered.
 	Fault
-	// met is the node that triggered the fault, and probe the name of the probe. met is NoNode until then, and for
-	// timed faults.
-	met   NodeID
-	probe string
+	// triggerNode is the node that triggered the fault, and probe is the name of the probe that it reported. For a
+	// timed fault, and until the trigger fires, triggerNode is NoNode.
+	triggerNode NodeID
+	probe       string
 	// skipped counts the probe hits ignored because of Trigger.Skip.
 	skipped uint32
 	// until is the end time, capped at the end of the chaos phase.
 	until Time
-	// number is the fault's rank in the order of beginning, from 1. It is zero until the fault begins.
+	// number is 1 for the first fault to begin, 2 for the second, and so on. It is zero until the fault begins.
 	number       uint64
 	began, ended Time
-	cuts         bool // cached from kindInfo
+	cuts         bool // cached from faultKindInfo
 	// crashed holds the nodes that this FailDisk has crashed.
 	crashed NodeSet
 	touched uint64
@@ -43,7 +43,7 @@ type FaultReport struct {
 	Touched uint64
 }
 
-// Faults reports on every fault, in the order of the schedule.
+// Faults returns a report on the effect of each fault, in the order of the schedule.
 func (w *World[M]) Faults() []FaultReport { return w.UpdateFaults(nil) }
 
 // UpdateFaults is like Faults but reuses reports, which must be nil or an earlier result for this world. It is meant
@@ -57,7 +57,7 @@ func (w *World[M]) UpdateFaults(reports []FaultReport) []FaultReport {
 	}
 	for i := range w.faults {
 		f, report := &w.faults[i], &reports[i]
-		report.Met, report.Began, report.Ended, report.Touched = f.met, f.began, f.ended, f.touched
+		report.Met, report.Began, report.Ended, report.Touched = f.triggerNode, f.began, f.ended, f.touched
 		if f.number != 0 && report.Effect.Kind == 0 { // the effect does not change once set
 			report.Effect = f.Fault
 		}
@@ -70,36 +70,35 @@ func (w *World[M]) UpdateFaults(reports []FaultReport) []FaultReport {
 func (w *World[M]) scheduleFaults() {
 	w.faults = make([]runningFault, len(w.config.Schedule))
 	for i, fault := range w.config.Schedule {
-		w.faults[i] = runningFault{Fault: fault, met: NoNode}
+		w.faults[i] = runningFault{Fault: fault, triggerNode: NoNode}
 		switch {
-		case fault.triggered():
+		case fault.hasTrigger():
 			w.waitingFaults = append(w.waitingFaults, int32(i))
 		case fault.At < w.chaosEnd:
 			w.queueFault(int32(i), w.queue.push)
 		}
 	}
-	w.queue.push(w.chaosEnd, w.newSlot(event[M]{kind: eventHeal, node: NoNode}))
+	w.queue.push(w.chaosEnd, w.allocateSlot(event[M]{kind: eventHeal, node: NoNode}))
 }
 
-// queueFault queues the beginning and the end of a fault that begins during the
-// chaos.
+// queueFault queues the beginning and the end of a fault that begins before the chaos phase ends.
 func (w *World[M]) queueFault(index int32, push func(at Time, slot int32)) {
-	push(w.faults[index].At, w.newSlot(event[M]{kind: eventBegin, node: NoNode, index: uint64(index)}))
-	w.queueEnd(index, push)
+	push(w.faults[index].At, w.allocateSlot(event[M]{kind: eventBegin, node: NoNode, index: uint64(index)}))
+	w.queueFaultEnd(index, push)
 }
 
-// queueEnd queues the end of a fault, if it has one.
-func (w *World[M]) queueEnd(index int32, push func(at Time, slot int32)) {
+// queueFaultEnd queues the end of a fault, if it has one.
+func (w *World[M]) queueFaultEnd(index int32, push func(at Time, slot int32)) {
 	f := &w.faults[index]
 	if f.Kind == Kill {
 		f.until = w.config.End
 		return
 	}
 	f.until = min(f.At+min(f.For, w.chaosEnd), w.chaosEnd)
-	if f.Kind == Interrupt { // it waits until a goroutine reaches its point
+	if f.Kind == Interrupt { // it stays active until a goroutine reaches the chosen preemption point
 		f.until = w.chaosEnd
 	}
-	push(f.until, w.newSlot(event[M]{kind: eventEnd, node: NoNode, index: uint64(index)}))
+	push(f.until, w.allocateSlot(event[M]{kind: eventEnd, node: NoNode, index: uint64(index)}))
 }
 
 // recordFault adds the beginning or end of a fault to the digest and the trace.
@@ -114,8 +113,8 @@ func (w *World[M]) recordFault(kind eventKind, index int32, word string) {
 	}
 }
 
-// nodesOf yields the processes of f.Nodes in ascending order.
-func (w *World[M]) nodesOf(f *runningFault) iter.Seq[*process[M]] {
+// processesHitBy yields the processes of f.Nodes in ascending order.
+func (w *World[M]) processesHitBy(f *runningFault) iter.Seq[*process[M]] {
 	return func(yield func(*process[M]) bool) {
 		for i := range w.nodes {
 			if p := &w.nodes[i]; f.Nodes.Has(p.id) && !yield(p) {
@@ -125,16 +124,17 @@ func (w *World[M]) nodesOf(f *runningFault) iter.Seq[*process[M]] {
 	}
 }
 
-func (w *World[M]) begin(index int32) {
+// beginFault activates the fault with the given index. Crashes, shutdowns and clock freezes take effect immediately.
+func (w *World[M]) beginFault(index int32) {
 	f := &w.faults[index]
 	w.begun++
 	f.number = w.begun
 	f.began, f.cuts = w.now, f.Kind.info().cuts
 	w.recordFault(eventBegin, index, "begins: ")
-	for p := range w.nodesOf(f) {
+	for p := range w.processesHitBy(f) {
 		switch f.Kind {
 		case Crash, Wipe, Tear:
-			if w.crash(p, f.Kind) {
+			if w.crashProcess(p, f.Kind) {
 				f.touched++
 			}
 		case Stop, Replace:
@@ -142,12 +142,12 @@ func (w *World[M]) begin(index int32) {
 				f.touched++
 			}
 		case Kill:
-			if w.kill(p) {
+			if w.killPermanently(p) {
 				f.touched++
 			}
 		case Freeze:
 			if p.frozen == 0 {
-				p.frozenWall = w.clock(p).Wall
+				p.frozenWall = w.readClockForNode(p).Wall
 			}
 			p.frozen++
 		default: // the fault acts on individual messages, events, clock readings or syncs
@@ -158,10 +158,11 @@ func (w *World[M]) begin(index int32) {
 	*list = append(*list, index)
 }
 
-func (w *World[M]) end(index int32) {
+// endFault deactivates the fault with the given index, and restarts the processes that it kept down.
+func (w *World[M]) endFault(index int32) {
 	f := &w.faults[index]
 	w.recordFault(eventEnd, index, "ends: ")
-	for p := range w.nodesOf(f) {
+	for p := range w.processesHitBy(f) {
 		if (f.Kind == Stop || f.Kind == Replace) && p.up {
 			w.endProcess(p, Crash) // the shutdown timed out
 		}
@@ -176,13 +177,13 @@ func (w *World[M]) end(index int32) {
 		}
 	}
 	*list = kept
-	for p := range w.nodesOf(f) {
+	for p := range w.processesHitBy(f) {
 		switch f.Kind {
 		case Crash, Wipe, Tear, Stop, Replace:
-			w.restart(p)
+			w.scheduleRestart(p)
 		case FailDisk:
 			if f.crashed.Has(p.id) {
-				w.restart(p)
+				w.scheduleRestart(p)
 			}
 		case Freeze:
 			p.frozen--

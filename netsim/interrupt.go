@@ -6,7 +6,7 @@ import "math"
 // the number of points passed since the last call. Pass returns the number of points after which it must be called
 // again, and the time until which the goroutine at the current point is suspended, or zero if it is not.
 func (o *Outbox[M]) Pass(points uint32) (next uint32, until Time) {
-	w, _ := o.check("Pass")
+	w, _ := o.mustBeOpen("Pass")
 	next = math.MaxUint32
 	for _, index := range w.active[ofPrograms] {
 		f := &w.faults[index]

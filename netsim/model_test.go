@@ -99,7 +99,7 @@ func (n *driven) Receive(now Clock, from NodeID, p testMessage, _ *Outbox[testMe
 	n.check(now)
 	m := n.m
 	m.expect(p.from == from && p.to == n.id && p == m.sent[p.id], "%+v reaches n%d from n%d", p, n.id+1, from+1)
-	m.expect(now.Mono >= p.sent+m.world.link(from, n.id).base, "a parcel is faster than its link")
+	m.expect(now.Mono >= p.sent+m.world.linkBetween(from, n.id).base, "a parcel is faster than its link")
 	m.got[p.id]++
 	if m.wiped(from) {
 		return // a wipe voids the durability guarantee

@@ -1,7 +1,7 @@
 package netsim
 
-// Position is a number of records appended to a node's disk. Zero is the empty
-// log, and the position that is always durable.
+// Position identifies a point in a node's log by the number of records appended up to it. Zero stands for the empty
+// log, and is always durable.
 type Position uint64
 
 // Node is a deterministic state machine. The world calls it with one event at a time, and it acts through the outbox.
@@ -77,6 +77,6 @@ type Boot[M any] struct {
 	// Crashed is the previous node in the state in which it died, including unsynced changes. It is nil on the first
 	// boot and after a wipe. A world without disks can use it to decide how much in-memory state survives.
 	Crashed Node[M]
-	// Random is fresh for every boot; derive all randomness of the node from it.
+	// Random is a new random value for every boot. The node must derive all its randomness from it.
 	Random uint64
 }

@@ -9,8 +9,8 @@ import (
 // NodeID is a node's index in Config.Names.
 type NodeID int
 
-// MaxNodes bounds a world, so that a set of nodes is one machine word, with room
-// for Met and ButMet.
+// MaxNodes is the maximum number of nodes in a world. It lets a NodeSet fit in 64 bits, with two bits left for Met and
+// ButMet.
 const MaxNodes = 62
 
 // NodeSet is a set of nodes; the zero value is empty.
@@ -19,12 +19,12 @@ type NodeSet uint64
 // Placeholder members for faults with a Trigger. They refer to the node that reports the probe, which is not known
 // before the run.
 const (
-	// Met adds that node: "met", "n1,met".
+	// Met adds the node that reported the probe to the set: "met", "n1,met".
 	Met NodeSet = 1 << 63
-	// ButMet removes that node from the set: "n1..n6 but met".
+	// ButMet removes the node that reported the probe from the set: "n1..n6 but met".
 	ButMet NodeSet = 1 << 62
 
-	relative = Met | ButMet
+	placeholderBits = Met | ButMet
 )
 
 // Nodes returns the set of the given nodes, each in [0, MaxNodes).
@@ -45,21 +45,21 @@ func FirstNodes(n int) NodeSet {
 func (s NodeSet) Has(id NodeID) bool { return s>>uint(id)&1 != 0 }
 
 // Len returns the number of members, not counting placeholders.
-func (s NodeSet) Len() int { return bits.OnesCount64(uint64(s &^ relative)) }
+func (s NodeSet) Len() int { return bits.OnesCount64(uint64(s &^ placeholderBits)) }
 
-// valid reports whether s is a subset of world and uses placeholders correctly. They are allowed only if met is true.
-func (s NodeSet) valid(world NodeSet, met bool) bool {
-	nodes := s &^ relative
+// isValidIn reports whether s is a subset of world and uses the placeholders Met and ButMet correctly.
+func (s NodeSet) isValidIn(world NodeSet, allowPlaceholders bool) bool {
+	nodes := s &^ placeholderBits
 	switch {
-	case nodes&^world != 0, s&relative != 0 && !met, s&relative == relative:
+	case nodes&^world != 0, s&placeholderBits != 0 && !allowPlaceholders, s&placeholderBits == placeholderBits:
 		return false
 	}
 	return s&ButMet == 0 || nodes != 0
 }
 
-// resolve returns s with its placeholders resolved to id, the node that reported the probe.
-func (s NodeSet) resolve(id NodeID) NodeSet {
-	nodes := s &^ relative
+// resolvePlaceholders returns s with its placeholders resolved to id, the node that reported the probe.
+func (s NodeSet) resolvePlaceholders(id NodeID) NodeSet {
+	nodes := s &^ placeholderBits
 	switch {
 	case s&Met != 0:
 		nodes |= Nodes(id)
@@ -80,8 +80,8 @@ func (s NodeSet) nth(n int) NodeID {
 	return s.first()
 }
 
-// format writes runs of three or more as a range: "n1,n2,n4..n6", "n1,met",
-// "n1..n5 but met"; "all but met" where the nodes are those of the world.
+// format returns s in schedule syntax, as in "n1,met" or "n1..n5 but met". Three or more consecutive nodes become a
+// range, as in "n1,n2,n4..n6". The set of all nodes with ButMet is "all but met".
 func (s NodeSet) format(names []string) string {
 	var b strings.Builder
 	if s == FirstNodes(len(names))|ButMet {
@@ -116,7 +116,7 @@ func (s NodeSet) format(names []string) string {
 	return b.String()
 }
 
-// parseNodeSet reads "n1,n4..n6", "n1,met", "all" or "others".
+// parseNodeSet parses a set of nodes in schedule syntax, such as "n1,n4..n6", "n1,met", "all" or "others".
 func parseNodeSet(text string, names []string) (NodeSet, error) {
 	switch text {
 	case "all":
@@ -154,13 +154,13 @@ func indexOf(names []string, name string) int {
 	return -1
 }
 
-// checkNames rejects node names that would be ambiguous in a schedule.
-func checkNames(names []string) error {
+// validateNodeNames rejects node names that would be ambiguous in a schedule.
+func validateNodeNames(names []string) error {
 	if len(names) == 0 || len(names) > MaxNodes {
 		return fmt.Errorf("netsim: %d node names; a world has 1 to %d nodes", len(names), MaxNodes)
 	}
 	for i, name := range names {
-		if !validName(name) {
+		if !isValidNodeName(name) {
 			return fmt.Errorf("netsim: invalid node name %q: use letters, digits, '-', '_', ':' and single inner dots; all, but, from, met, others and via are reserved", name)
 		}
 		if indexOf(names, name) != i {
@@ -170,7 +170,7 @@ func checkNames(names []string) error {
 	return nil
 }
 
-func validName(name string) bool {
+func isValidNodeName(name string) bool {
 	switch name {
 	case "", "all", "but", "from", "met", "others", "via":
 		return false

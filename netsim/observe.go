@@ -80,55 +80,55 @@ type observer struct {
 	last uint64
 	// current is the observation being handled, which is the cause of all its effects.
 	current uint64
-	// message identifies the send of the current message.
-	message origin
+	// message identifies the observation in which the current message was sent.
+	message eventOrigin
 	// origins is indexed like World.events. timers holds the cause of each node's timer, and begun the observation
 	// that began each fault.
-	origins []origin
+	origins []eventOrigin
 	timers  []uint64
 	begun   []uint64
 	// states holds the last result of each node's String method.
 	states []string
 }
 
-// origin is the Number and time of the observation that created an event.
-type origin struct {
+// eventOrigin is the Number and time of the observation that created an event.
+type eventOrigin struct {
 	cause uint64
 	at    Time
 }
 
-// slotCreated records the origin of a new slot. It does nothing if o is nil.
+// slotCreated records which observation created the event in a new slot. It does nothing if o is nil.
 func (o *observer) slotCreated(slot int32, kind eventKind, now Time) {
 	if o != nil {
-		o.remember(slot, kind, now)
+		o.storeOrigin(slot, kind, now)
 	}
 }
 
-// remember is kept out of slotCreated, which is called for every event. Merging them would slow all runs by about
-// 10%.
+// storeOrigin is the slow path of slotCreated, which is called for every event and must stay small enough to inline.
+// Merging the two would slow all runs by about 10%.
 //
 //go:noinline
-func (o *observer) remember(slot int32, kind eventKind, now Time) {
+func (o *observer) storeOrigin(slot int32, kind eventKind, now Time) {
 	for int(slot) >= len(o.origins) {
-		o.origins = append(o.origins, origin{})
+		o.origins = append(o.origins, eventOrigin{})
 	}
-	o.origins[slot] = origin{o.current, now}
+	o.origins[slot] = eventOrigin{o.current, now}
 	if kind == eventDeliver {
 		o.origins[slot] = o.message
 	}
 }
 
-// resume makes the origin of a slot the current cause, so that events which are not observed themselves propagate
-// their cause.
-func (o *observer) resume(slot int32) {
+// restoreCause makes the observation that created an event the current cause. In this way, events that are not observed
+// themselves pass their cause on.
+func (o *observer) restoreCause(slot int32) {
 	if o != nil {
 		o.message = o.origins[slot]
 		o.current = o.message.cause
 	}
 }
 
-// cause returns the observation being handled, or zero if there is no observer.
-func (w *World[M]) cause() uint64 {
+// currentCause returns the observation being handled, or zero if there is no observer.
+func (w *World[M]) currentCause() uint64 {
 	if w.observer == nil {
 		return 0
 	}
@@ -182,7 +182,7 @@ func (w *World[M]) observeSend(from, to NodeID, m M) {
 		Kind: Sent, Sent: w.now, Node: from, Peer: to, Fault: NoFault,
 		text: func() string { return w.describe(m) },
 	})
-	w.observer.message = origin{number, w.now}
+	w.observer.message = eventOrigin{number, w.now}
 }
 
 // observeLost emits the loss of the current message.
@@ -215,12 +215,12 @@ func (w *World[M]) observeProbe(id NodeID, name string) {
 
 // observeCrash emits the end of a process, caused by the current fault.
 func (w *World[M]) observeCrash(id NodeID, kind FaultKind) {
-	w.observe(Observation{Kind: Crashed, Node: id, Peer: NoNode, Fault: w.downBy(id), text: kind.String})
+	w.observe(Observation{Kind: Crashed, Node: id, Peer: NoNode, Fault: w.faultKeepingDown(id), text: kind.String})
 }
 
-// downBy returns the newest active fault that keeps a node down. It returns NoFault if there is none, because the
-// node has restarted or has not started yet.
-func (w *World[M]) downBy(id NodeID) int {
+// faultKeepingDown returns the newest active fault that keeps a node down. It returns NoFault if there is none, because
+// the node has restarted or has not started yet.
+func (w *World[M]) faultKeepingDown(id NodeID) int {
 	newest, index := uint64(0), NoFault
 	for i := range w.faults {
 		f := &w.faults[i]
@@ -241,7 +241,7 @@ func (w *World[M]) downBy(id NodeID) int {
 func (w *World[M]) observeFault(kind eventKind, index int32) {
 	f := &w.faults[index]
 	o := Observation{
-		Kind: FaultBegan, Node: NoNode, Peer: NoNode, Nodes: f.involved(len(w.nodes)), Fault: int(index),
+		Kind: FaultBegan, Node: NoNode, Peer: NoNode, Nodes: f.involvedNodes(len(w.nodes)), Fault: int(index),
 		text: func() string { return w.faultText(f) },
 	}
 	for int(index) >= len(w.observer.begun) {
@@ -256,8 +256,8 @@ func (w *World[M]) observeFault(kind eventKind, index int32) {
 	}
 }
 
-// involved returns the nodes that f names, or all n nodes if it names none.
-func (f *Fault) involved(n int) NodeSet {
+// involvedNodes returns the nodes that f names, or all n nodes if it names none.
+func (f *Fault) involvedNodes(n int) NodeSet {
 	nodes := f.Nodes | f.Peers
 	for _, group := range f.Groups {
 		nodes |= group

@@ -14,19 +14,19 @@ type Outbox[M any] struct {
 // Send sends m to a node once the sender's log is durable up to position after, or immediately if after is zero. A
 // crash before then loses the message.
 func (o *Outbox[M]) Send(to NodeID, m M, after Position) {
-	w, p := o.check("Send")
+	w, p := o.mustBeOpen("Send")
 	if to < 0 || int(to) >= len(w.nodes) {
 		panic(fmt.Sprintf("netsim: Send to node %d; the world has nodes 0 to %d", to, len(w.nodes)-1))
 	}
-	if after > p.disk.appended() {
-		panic(fmt.Sprintf("netsim: Send after position %d; only %d records were appended", after, p.disk.appended()))
+	if after > p.disk.appendedPosition() {
+		panic(fmt.Sprintf("netsim: Send after position %d; only %d records were appended", after, p.disk.appendedPosition()))
 	}
 	if w.config.Clone != nil {
 		m = w.config.Clone(m)
 	}
 	sum := w.hashSend(o.id, to, m, after)
 	if after > p.disk.durable {
-		p.held.Add(after, heldSend[M]{to: to, sum: sum, message: m, cause: w.cause()})
+		p.held.Add(after, heldSend[M]{to: to, sum: sum, message: m, cause: w.currentCause()})
 		return
 	}
 	w.transmit(o.id, to, m, sum)
@@ -35,7 +35,7 @@ func (o *Outbox[M]) Send(to NodeID, m M, after Position) {
 // Append adds a copy of the record to the node's log and returns its position.
 // It survives a crash once that position is durable.
 func (o *Outbox[M]) Append(record []byte) Position {
-	w, p := o.check("Append")
+	w, p := o.mustBeOpen("Append")
 	w.hashEvent(outputAppend, o.id)
 	w.hashNumber(uint64(len(record)))
 	w.scratch = append(w.scratch, record...)
@@ -47,38 +47,38 @@ func (o *Outbox[M]) Append(record []byte) Position {
 // Forget permanently drops the records up to upTo, because a later snapshot supersedes them. Both the records and the
 // snapshot must be durable first. Positions do not change.
 func (o *Outbox[M]) Forget(upTo Position) {
-	w, p := o.check("Forget")
+	w, p := o.mustBeOpen("Forget")
 	if upTo > p.disk.persisted {
 		panic(fmt.Sprintf("netsim: Forget up to position %d; only %d records are durable", upTo, p.disk.persisted))
 	}
 	w.hashEvent(outputForget, o.id)
 	w.hashNumber(uint64(upTo))
-	p.disk.forget(upTo)
+	p.disk.dropPrefix(upTo)
 }
 
 // DiskFull reports whether the node's disk is nearly full. Appends still succeed, but the node should reserve the
 // space for work that it has to finish.
 func (o *Outbox[M]) DiskFull() bool {
-	w, _ := o.check("DiskFull")
-	return len(w.active[ofDisks]) > 0 && w.diskFault(FillDisk, o.id) != nil
+	w, _ := o.mustBeOpen("DiskFull")
+	return len(w.active[ofDisks]) > 0 && w.touchDiskFault(FillDisk, o.id) != nil
 }
 
 // DiskFails reports whether a fault of the given kind hits the node's current file operation. The kind is FailSync,
 // FailFiles, FlipBit, LoseWrite or MisplaceWrite. The node must apply the effect itself.
 func (o *Outbox[M]) DiskFails(kind FaultKind) bool {
-	w, _ := o.check("DiskFails")
-	return o.hits(w, kind)
+	w, _ := o.mustBeOpen("DiskFails")
+	return o.chanceFaultHits(w, kind)
 }
 
 // Breaks reports whether a Break fault hits the connection that the node is serving. The node must apply the effect
 // itself.
 func (o *Outbox[M]) Breaks() bool {
-	w, _ := o.check("Breaks")
-	return o.hits(w, Break)
+	w, _ := o.mustBeOpen("Breaks")
+	return o.chanceFaultHits(w, Break)
 }
 
-// hits randomly decides whether a probabilistic fault hits the node now.
-func (o *Outbox[M]) hits(w *World[M], kind FaultKind) bool {
+// chanceFaultHits randomly decides whether a probabilistic fault hits the node now.
+func (o *Outbox[M]) chanceFaultHits(w *World[M], kind FaultKind) bool {
 	for _, index := range w.active[ofDisks] {
 		f := &w.faults[index]
 		if f.Kind != kind || !f.Nodes.Has(o.id) {
@@ -95,20 +95,20 @@ func (o *Outbox[M]) hits(w *World[M], kind FaultKind) bool {
 
 // MemoryShort reports whether memory is low, so that the node should reject optional work that needs more.
 func (o *Outbox[M]) MemoryShort() bool {
-	w, _ := o.check("MemoryShort")
-	return len(w.active[ofDisks]) > 0 && w.diskFault(ShortMemory, o.id) != nil || o.MemoryFull()
+	w, _ := o.mustBeOpen("MemoryShort")
+	return len(w.active[ofDisks]) > 0 && w.touchDiskFault(ShortMemory, o.id) != nil || o.MemoryFull()
 }
 
 // MemoryFull reports whether memory is exhausted, so that the node should avoid all work that needs more.
 func (o *Outbox[M]) MemoryFull() bool {
-	w, _ := o.check("MemoryFull")
-	return len(w.active[ofDisks]) > 0 && w.diskFault(FillMemory, o.id) != nil
+	w, _ := o.mustBeOpen("MemoryFull")
+	return len(w.active[ofDisks]) > 0 && w.touchDiskFault(FillMemory, o.id) != nil
 }
 
 // WakeAt sets the node's only timer to a time of Clock.Mono, replacing any earlier setting. A time in the past means
 // now, and zero means never. The timer is cleared when Wake is called and by a crash.
 func (o *Outbox[M]) WakeAt(t Time) {
-	w, p := o.check("WakeAt")
+	w, p := o.mustBeOpen("WakeAt")
 	w.hashEvent(outputWakeAt, o.id)
 	w.hashNumber(uint64(t))
 	if w.observer != nil && p.wakeAt != max(t, w.now) { // an unchanged timer keeps its cause
@@ -131,7 +131,7 @@ func (o *Outbox[M]) WakeAt(t Time) {
 // events. The process ends once all its records are durable and the messages waiting for them are sent, unless it
 // crashes first.
 func (o *Outbox[M]) Exit() {
-	_, p := o.check("Exit")
+	_, p := o.mustBeOpen("Exit")
 	if !p.stopRequested {
 		panic("netsim: Exit called without a shutdown request")
 	}
@@ -141,7 +141,7 @@ func (o *Outbox[M]) Exit() {
 // Probe counts one occurrence of the named coverage probe. Faults that it triggers begin after the node has handled
 // the current event; see Trigger.
 func (o *Outbox[M]) Probe(name string) {
-	w, _ := o.check("Probe")
+	w, _ := o.mustBeOpen("Probe")
 	w.hashEvent(outputProbe, o.id)
 	w.hashNumber(uint64(len(name)))
 	w.scratch = append(w.scratch, name...)
@@ -159,7 +159,7 @@ func (o *Outbox[M]) Probe(name string) {
 
 // Log adds a line to the trace, if tracing is on. The line is not part of the digest.
 func (o *Outbox[M]) Log(line string) {
-	if w, _ := o.check("Log"); w.tracing {
+	if w, _ := o.mustBeOpen("Log"); w.tracing {
 		w.traceText(w.config.Names[o.id] + " " + line)
 	}
 }
@@ -168,7 +168,7 @@ func (o *Outbox[M]) Log(line string) {
 // trace joins these texts until the next request, or until one ends with a newline. The text is not part of the
 // digest.
 func (o *Outbox[M]) Tell(text string) {
-	w, _ := o.check("Tell")
+	w, _ := o.mustBeOpen("Tell")
 	if w.observer != nil {
 		w.observe(Observation{Kind: Told, Node: o.id, Peer: NoNode, Fault: NoFault, text: func() string { return text }})
 	}
@@ -179,11 +179,13 @@ func (o *Outbox[M]) Tell(text string) {
 
 // Heard reports whether Tell has any effect, that is, whether the run is traced or observed.
 func (o *Outbox[M]) Heard() bool {
-	w, _ := o.check("Heard")
+	w, _ := o.mustBeOpen("Heard")
 	return w.tracing
 }
 
-func (o *Outbox[M]) check(method string) (*World[M], *process[M]) {
+// mustBeOpen returns the outbox's world and process. It panics if the outbox is used outside the call that it was
+// passed to.
+func (o *Outbox[M]) mustBeOpen(method string) (*World[M], *process[M]) {
 	if !o.open {
 		panic("netsim: Outbox." + method + " outside of the call that the outbox was passed to")
 	}

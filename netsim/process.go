@@ -15,7 +15,7 @@ type process[M any] struct {
 	out    Outbox[M]
 	up     bool
 	booted bool
-	// boot counts the boots, from 1: the identity of a process.
+	// boot is the number of times that the node has booted. It distinguishes the current process from earlier ones.
 	boot uint64
 	// startAt is the earliest start time from Config.StartAt, or zero.
 	startAt Time
@@ -50,14 +50,15 @@ type heldSend[M any] struct {
 	cause uint64
 }
 
-func (p *process[M]) alive(boot uint64) bool { return p.up && p.boot == boot }
+// isRunningBoot reports whether the process is up and has not restarted since the boot with the given number.
+func (p *process[M]) isRunningBoot(boot uint64) bool { return p.up && p.boot == boot }
 
 // bootNode creates the machine of a process.
 func (w *World[M]) bootNode(p *process[M]) {
 	boot := Boot[M]{ID: p.id, Names: w.config.Names, Count: int(p.boot), Wiped: p.wiped, Ended: p.ended, Random: w.keys.boot.At(uint64(p.id), p.boot)}
-	if (p.boot > 0 || p.disk.appended() > 0) && !p.wiped {
+	if (p.boot > 0 || p.disk.appendedPosition() > 0) && !p.wiped {
 		boot.Records = p.disk.records()
-		boot.Position = p.disk.appended()
+		boot.Position = p.disk.appendedPosition()
 		boot.Synced, boot.Torn = p.disk.reportedDurable, slices.Clone(p.disk.torn)
 		boot.Crashed = p.node
 	}
@@ -72,13 +73,13 @@ func (w *World[M]) bootNode(p *process[M]) {
 	p.booted, p.wiped, p.ended = true, false, false
 }
 
-// start boots a process, unless New did, and starts it.
-func (w *World[M]) start(slot int32) outcome {
+// handleStart starts a node's process. It first creates the node's state machine, unless New has already done so.
+func (w *World[M]) handleStart(slot int32) dispatchResult {
 	p := &w.nodes[w.events[slot].node]
 	if p.up || p.down > 0 || w.now < p.startAt {
 		return dropped
 	}
-	if !w.admit(slot) {
+	if !w.admitOrRequeue(slot) {
 		return requeued
 	}
 	if !p.booted {
@@ -90,7 +91,7 @@ func (w *World[M]) start(slot int32) outcome {
 	if w.tracing {
 		w.traceEvent(slot)
 	}
-	now := w.clock(p)
+	now := w.readClockForNode(p)
 	p.out.open = true
 	p.node.Start(now, &p.out)
 	p.out.open = false
@@ -98,14 +99,15 @@ func (w *World[M]) start(slot int32) outcome {
 	return handled
 }
 
-// crash kills a process. It stays down until restart has been called once for each crash.
-func (w *World[M]) crash(p *process[M], kind FaultKind) (hit bool) {
+// crashProcess kills a process and reports whether that had an effect. The node stays down until scheduleRestart has
+// been called once for each crash.
+func (w *World[M]) crashProcess(p *process[M], kind FaultKind) (hit bool) {
 	p.down++
 	hit = p.up
 	if p.up {
 		w.endProcess(p, kind)
 	}
-	return kind == Wipe && w.loseDisk(p) || hit
+	return kind == Wipe && w.eraseDisk(p) || hit
 }
 
 // endProcess ends a running process.
@@ -120,8 +122,8 @@ func (w *World[M]) endProcess(p *process[M], kind FaultKind) {
 	clear(p.held)
 	p.held = p.held[:0]
 	p.wakeAt, p.wakeQueued = 0, 0
-	if w.replaced(p.id) {
-		w.loseDisk(p)
+	if w.isBeingReplaced(p.id) {
+		w.eraseDisk(p)
 	}
 }
 
@@ -137,36 +139,37 @@ func (w *World[M]) crashDisk(p *process[M], kind FaultKind) {
 	d := &p.disk
 	left, torn := d.persisted, 0
 	if kind == Tear || kind == FailDisk {
-		left, torn = d.tear(w.keys.tear.Stream("tail", uint64(p.id), d.tears))
-		w.traceTail(p.id, left, d.persisted, d.written)
+		left, torn = d.chooseTornTail(w.keys.tear.Stream("tail", uint64(p.id), d.tears))
+		w.traceSurvivingRecords(p.id, left, d.persisted, d.written)
 	}
-	d.crash(left, torn)
+	d.truncateAfterCrash(left, torn)
 }
 
-// kill crashes a process permanently. It returns false if the process was already killed.
-func (w *World[M]) kill(p *process[M]) bool {
+// killPermanently crashes a process permanently. It returns false if the process was already killed.
+func (w *World[M]) killPermanently(p *process[M]) bool {
 	if w.killed.Has(p.id) {
 		return false
 	}
 	w.killed |= Nodes(p.id)
-	w.crash(p, Kill)
+	w.crashProcess(p, Kill)
 	return true
 }
 
-// restart undoes one crash. The queued start is dropped if another fault still keeps the process down.
-func (w *World[M]) restart(p *process[M]) {
+// scheduleRestart undoes one crash or shutdown by queuing a start. The start is dropped if another fault still keeps
+// the process down.
+func (w *World[M]) scheduleRestart(p *process[M]) {
 	p.down--
-	w.queue.push(w.now, w.newSlot(event[M]{kind: eventStart, node: p.id}))
+	w.queue.push(w.now, w.allocateSlot(event[M]{kind: eventStart, node: p.id}))
 }
 
 func (w *World[M]) queueWake(p *process[M]) {
 	p.wakeNumber++
 	p.wakeQueued = p.wakeAt
-	w.queue.push(p.wakeAt, w.newSlot(event[M]{kind: eventWake, node: p.id, index: p.wakeNumber}))
+	w.queue.push(p.wakeAt, w.allocateSlot(event[M]{kind: eventWake, node: p.id, index: p.wakeNumber}))
 }
 
-// wake calls a node whose timer is due.
-func (w *World[M]) wake(slot int32) outcome {
+// handleWake calls a node whose timer is due.
+func (w *World[M]) handleWake(slot int32) dispatchResult {
 	e := &w.events[slot]
 	p := &w.nodes[e.node]
 	switch {
@@ -181,11 +184,11 @@ func (w *World[M]) wake(slot int32) outcome {
 		w.queue.push(p.wakeAt, slot)
 		return requeued
 	}
-	if !w.admit(slot) {
+	if !w.admitOrRequeue(slot) {
 		return requeued
 	}
 	p.wakeAt, p.wakeQueued = 0, 0
-	now := w.clock(p)
+	now := w.readClockForNode(p)
 	w.hashEvent(eventWake, p.id)
 	if w.tracing {
 		w.traceEvent(slot)

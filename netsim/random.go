@@ -14,34 +14,35 @@ import (
 // changing everything else.
 type Seed uint64
 
-// Draw returns 64 uniform bits for the domain and the indices.
+// Draw returns a uniform random 64-bit value that is determined by the seed, the domain and the indices.
 func (s Seed) Draw(domain string, indices ...uint64) uint64 {
 	return s.Key(domain).At(indices...)
 }
 
-// Key derives the seed of a domain. Keep the result where draws are frequent:
+// Key derives the seed of a domain. Cache the result on hot paths:
 // s.Key(d).At(i) equals s.Draw(d, i).
 func (s Seed) Key(domain string) Seed {
-	return Seed(mix(mix(uint64(s)+golden) ^ xxhash.Sum64String(domain)))
+	return Seed(mixBits(mixBits(uint64(s)+goldenRatioIncrement) ^ xxhash.Sum64String(domain)))
 }
 
-// At returns 64 uniform bits for the indices. The result also depends on the number of indices.
+// At returns a uniform random 64-bit value that is determined by the seed and the indices. The result also depends on
+// the number of indices.
 func (s Seed) At(indices ...uint64) uint64 {
-	state := uint64(s) + uint64(len(indices))*golden
+	state := uint64(s) + uint64(len(indices))*goldenRatioIncrement
 	for _, index := range indices {
-		state = mix(state ^ mix(index+golden))
+		state = mixBits(state ^ mixBits(index+goldenRatioIncrement))
 	}
-	return mix(state)
+	return mixBits(state)
 }
 
-// Stream starts a sequence of draws under one key, for decisions that belong
-// together, such as all parameters of one fault.
+// Stream returns a sequence of random values for the domain and the indices. Use it for decisions that belong together,
+// such as all parameters of one fault.
 func (s Seed) Stream(domain string, indices ...uint64) Stream {
 	return Stream{key: Seed(s.Draw(domain, indices...))}
 }
 
-// Stream is a sequence of draws under one key. The zero value is a valid, fixed
-// sequence; a copy continues from the same place.
+// Stream is a deterministic sequence of random values. The zero value is a valid, fixed sequence. A copy continues from
+// the same position.
 type Stream struct {
 	key   Seed
 	count uint64
@@ -50,11 +51,11 @@ type Stream struct {
 // Uint64 returns the next 64 uniform bits.
 func (s *Stream) Uint64() uint64 {
 	s.count++
-	return mix(uint64(s.key) + s.count*golden)
+	return mixBits(uint64(s.key) + s.count*goldenRatioIncrement)
 }
 
 // Below returns a uniform number in [0, n); zero when n is zero.
-func (s *Stream) Below(n uint64) uint64 { return below(s.Uint64(), n) }
+func (s *Stream) Below(n uint64) uint64 { return reduceToRange(s.Uint64(), n) }
 
 // Chance returns true with probability r.
 func (s *Stream) Chance(r Ratio) bool { return r.Hits(s.Uint64()) }
@@ -62,21 +63,21 @@ func (s *Stream) Chance(r Ratio) bool { return r.Hits(s.Uint64()) }
 // Between returns a uniform time in [low, high]. It requires low <= high.
 func (s *Stream) Between(low, high Time) Time { return Range{low, high}.pick(s.Uint64()) }
 
-// golden is 2^64 divided by the golden ratio, the usual odd increment of a
+// goldenRatioIncrement is 2^64 divided by the golden ratio, the usual odd increment of a
 // Weyl sequence (Steele, Lea, Flood: Fast splittable pseudorandom number
 // generators, 2014).
-const golden = 0x9e3779b97f4a7c15
+const goldenRatioIncrement = 0x9e3779b97f4a7c15
 
-// mix is a bijection of 64 bits in which every input bit reaches every output
-// bit (Stafford's variant 13 of the MurmurHash3 finalizer).
-func mix(x uint64) uint64 {
+// mixBits scrambles x so that every input bit affects every output bit. It is a bijection (Stafford's variant 13 of the
+// MurmurHash3 finalizer).
+func mixBits(x uint64) uint64 {
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
 	x = (x ^ x>>27) * 0x94d049bb133111eb
 	return x ^ x>>31
 }
 
-// below maps a uniform draw to [0, n) without a division.
-func below(draw, n uint64) uint64 {
+// reduceToRange maps a uniform 64-bit random value to [0, n) without a division.
+func reduceToRange(draw, n uint64) uint64 {
 	high, _ := bits.Mul64(draw, n)
 	return high
 }
@@ -86,7 +87,7 @@ func below(draw, n uint64) uint64 {
 type Ratio struct{ Num, Den uint32 }
 
 // Hits maps a uniform random value to true with probability r.
-func (r Ratio) Hits(draw uint64) bool { return below(draw, uint64(r.Den)) < uint64(r.Num) }
+func (r Ratio) Hits(draw uint64) bool { return reduceToRange(draw, uint64(r.Den)) < uint64(r.Num) }
 
 // String formats r like "1/5".
 func (r Ratio) String() string {

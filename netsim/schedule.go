@@ -11,8 +11,8 @@ import (
 // is a run without faults.
 type Schedule []Fault
 
-// Format writes one fault per line. ParseSchedule with the same names gives an
-// equal schedule back.
+// Format returns the schedule as text with one fault per line. ParseSchedule, given the same node names, parses the
+// text into an equal schedule.
 func (s Schedule) Format(names []string) string {
 	var b strings.Builder
 	for i := range s {
@@ -79,7 +79,7 @@ func (s Schedule) Validate(n int) error {
 // reported it, and "others" is short for "all but met". Empty lines and text after a # are ignored. Errors include
 // the line number.
 func ParseSchedule(text string, names []string) (Schedule, error) {
-	if err := checkNames(names); err != nil {
+	if err := validateNodeNames(names); err != nil {
 		return nil, err
 	}
 	var schedule Schedule
@@ -91,7 +91,7 @@ func ParseSchedule(text string, names []string) (Schedule, error) {
 		if len(p.words) == 0 {
 			continue
 		}
-		fault, err := p.fault()
+		fault, err := p.parseFault()
 		if err == nil {
 			err = fault.validate(len(names))
 		}
@@ -103,7 +103,8 @@ func ParseSchedule(text string, names []string) (Schedule, error) {
 	return schedule, nil
 }
 
-// splitWords separates by spaces, around | and ->, but not around commas.
+// splitWords splits a schedule line at spaces, and around "|" and "->". A comma-separated list stays one word, even if
+// it contains spaces.
 func splitWords(line string) []string {
 	line = strings.ReplaceAll(line, "|", " | ")
 	line = strings.ReplaceAll(line, "->", " -> ")
@@ -120,46 +121,45 @@ func splitWords(line string) []string {
 	return joined
 }
 
-// lineParser consumes the words of one line. After the first failure it goes on
-// without effect and keeps that error.
+// lineParser parses one line of a schedule, word by word. It keeps the first error, and ignores later ones.
 type lineParser struct {
 	words []string
 	names []string
 	err   error
 }
 
-func (p *lineParser) fault() (Fault, error) {
+func (p *lineParser) parseFault() (Fault, error) {
 	var f Fault
 	triggered := p.accept("when")
 	if triggered {
-		f.When = p.trigger()
+		f.When = p.parseTrigger()
 	} else {
 		p.expect("at")
-		f.At = p.time()
+		f.At = p.parseTime()
 		if len(p.words) == 0 || p.words[0] != Kill.String() {
-			p.length(&f, "after the start time")
+			p.parseFaultDuration(&f, "after the start time")
 		}
 	}
-	f.Kind = p.kind()
+	f.Kind = p.parseFaultKind()
 	if p.err == nil && f.Kind.info().chance {
-		f.Chance = p.ratio()
+		f.Chance = p.parseProbability()
 	}
 	if p.err == nil && f.Kind == Interrupt {
-		f.Points = p.count()
+		f.Points = p.parsePointCount()
 	}
 	if p.err == nil && f.Kind.hasAmount() {
-		f.Amount = p.time()
+		f.Amount = p.parseTime()
 	}
 	if p.err != nil {
 		return f, p.err
 	}
 	if f.Kind.info().target == onGroups {
-		p.groups(&f)
+		p.parseGroups(&f)
 	} else {
-		p.nodes(&f)
+		p.parseTargetNodes(&f)
 	}
 	if triggered && f.Kind != Kill {
-		p.length(&f, "at the end of the line")
+		p.parseFaultDuration(&f, "at the end of the line")
 	}
 	if p.err == nil && len(p.words) > 0 {
 		p.fail(fmt.Errorf("unexpected %q at the end of the line", strings.Join(p.words, " ")))
@@ -167,52 +167,52 @@ func (p *lineParser) fault() (Fault, error) {
 	return f, p.err
 }
 
-// length parses the duration of a fault.
-func (p *lineParser) length(f *Fault, where string) {
+// parseFaultDuration parses the duration of a fault.
+func (p *lineParser) parseFaultDuration(f *Fault, where string) {
 	if len(p.words) == 0 || p.words[0] != "for" {
 		p.fail(fmt.Errorf("missing duration; add one such as \"for 3s\" %s", where))
 		return
 	}
 	p.words = p.words[1:]
-	f.For = p.time()
+	f.For = p.parseTime()
 }
 
-func (p *lineParser) groups(f *Fault) {
-	f.Groups = append(f.Groups, p.set())
+func (p *lineParser) parseGroups(f *Fault) {
+	f.Groups = append(f.Groups, p.parseSetWithExclusions())
 	for p.accept("|") {
-		f.Groups = append(f.Groups, p.set())
+		f.Groups = append(f.Groups, p.parseSetWithExclusions())
 	}
 	if f.Kind != Bridge {
 		return
 	}
 	p.expect("via")
-	switch via := p.set(); {
+	switch via := p.parseSetWithExclusions(); {
 	case via == Met:
 		f.Via = MetNode
-	case via.Len() == 1 && via&relative == 0:
+	case via.Len() == 1 && via&placeholderBits == 0:
 		f.Via = via.first()
 	default:
 		p.fail(errors.New("a bridge needs exactly one via node"))
 	}
 }
 
-func (p *lineParser) nodes(f *Fault) {
+func (p *lineParser) parseTargetNodes(f *Fault) {
 	everything := f.Kind.info().target == onLinks && f.Kind != Block && f.Kind != Isolate
 	alone := len(p.words) == 1 || len(p.words) > 1 && p.words[1] == "for"
 	if everything && alone && p.accept("all") {
 		return
 	}
-	f.Nodes = p.set()
+	f.Nodes = p.parseSetWithExclusions()
 	arrow := "->"
 	if f.Kind == Isolate {
 		arrow = "from"
 	}
 	if f.Kind.info().target == onLinks && p.accept(arrow) {
-		f.Peers = p.set()
+		f.Peers = p.parseSetWithExclusions()
 	}
 }
 
-func (p *lineParser) next() string {
+func (p *lineParser) nextWord() string {
 	if len(p.words) == 0 {
 		p.fail(errors.New("unexpected end of line"))
 		return ""
@@ -237,21 +237,21 @@ func (p *lineParser) accept(word string) bool {
 }
 
 func (p *lineParser) expect(word string) {
-	if found := p.next(); found != word {
+	if found := p.nextWord(); found != word {
 		p.fail(fmt.Errorf("expected %q, found %q", word, found))
 	}
 }
 
-func (p *lineParser) time() Time {
-	t, err := ParseTime(p.next())
+func (p *lineParser) parseTime() Time {
+	t, err := ParseTime(p.nextWord())
 	if err != nil {
 		p.fail(errors.New(strings.TrimPrefix(err.Error(), "netsim: ")))
 	}
 	return t
 }
 
-func (p *lineParser) count() uint32 {
-	word := p.next()
+func (p *lineParser) parsePointCount() uint32 {
+	word := p.nextWord()
 	n, err := strconv.ParseUint(word, 10, 32)
 	if err != nil {
 		p.fail(fmt.Errorf("invalid number of points %q: expected a number such as 12", word))
@@ -259,8 +259,8 @@ func (p *lineParser) count() uint32 {
 	return uint32(n)
 }
 
-func (p *lineParser) ratio() Ratio {
-	word := p.next()
+func (p *lineParser) parseProbability() Ratio {
+	word := p.nextWord()
 	ratio, ok := parseRatio(word)
 	if !ok {
 		p.fail(fmt.Errorf("invalid probability %q: expected a fraction such as 1/5", word))
@@ -268,8 +268,8 @@ func (p *lineParser) ratio() Ratio {
 	return ratio
 }
 
-func (p *lineParser) kind() FaultKind {
-	word := p.next()
+func (p *lineParser) parseFaultKind() FaultKind {
+	word := p.nextWord()
 	known := make([]string, 0, lastKind)
 	for kind := Partition; kind <= lastKind; kind++ {
 		if kind.String() == word {
@@ -281,16 +281,16 @@ func (p *lineParser) kind() FaultKind {
 	return 0
 }
 
-func (p *lineParser) set() NodeSet {
-	set := p.named()
+func (p *lineParser) parseSetWithExclusions() NodeSet {
+	set := p.parsePlainSet()
 	if p.accept("but") {
-		left := p.named()
-		set &^= left &^ relative
+		left := p.parsePlainSet()
+		set &^= left &^ placeholderBits
 		switch {
-		case left&relative == Met && set&Met == 0:
+		case left&placeholderBits == Met && set&Met == 0:
 			set |= ButMet
-		case left&relative != 0:
-			p.fail(errMet)
+		case left&placeholderBits != 0:
+			p.fail(errMisplacedMet)
 		}
 		if p.err == nil && set&^ButMet == 0 {
 			p.fail(errors.New("the set of nodes is empty"))
@@ -299,9 +299,9 @@ func (p *lineParser) set() NodeSet {
 	return set
 }
 
-// named parses a node set without a "but" clause.
-func (p *lineParser) named() NodeSet {
-	set, err := parseNodeSet(p.next(), p.names)
+// parsePlainSet parses a node set without a "but" clause.
+func (p *lineParser) parsePlainSet() NodeSet {
+	set, err := parseNodeSet(p.nextWord(), p.names)
 	if err != nil {
 		p.fail(err)
 	}

@@ -206,7 +206,7 @@ func anyFault(t *rapid.T) Fault {
 	if f.Kind.info().target == onGroups {
 		swarm := Swarm{Targets: NodeSet(set.Filter(func(s uint64) bool { return NodeSet(s).Len() > 2 }).Draw(t, "groups"))}
 		draw := Seed(rapid.Uint64().Draw(t, "seed")).Stream("groups")
-		swarm.drawGroups(&draw, &f)
+		swarm.chooseGroups(&draw, &f)
 		return f
 	}
 	f.Nodes = NodeSet(set.Draw(t, "nodes"))

@@ -34,17 +34,17 @@ func (t Time) String() string {
 	}
 	switch {
 	case size >= uint64(Second):
-		return sign + decimal(size, uint64(Second)) + "s"
+		return sign + formatDecimal(size, uint64(Second)) + "s"
 	case size >= uint64(Millisecond):
-		return sign + decimal(size, uint64(Millisecond)) + "ms"
+		return sign + formatDecimal(size, uint64(Millisecond)) + "ms"
 	case size >= uint64(Microsecond):
-		return sign + decimal(size, uint64(Microsecond)) + "us"
+		return sign + formatDecimal(size, uint64(Microsecond)) + "us"
 	}
 	return sign + strconv.FormatUint(size, 10) + "ns"
 }
 
-// decimal writes size/unit exactly; unit is a power of ten.
-func decimal(size, unit uint64) string {
+// formatDecimal formats size/unit as an exact decimal number. unit must be a power of ten.
+func formatDecimal(size, unit uint64) string {
 	whole := strconv.FormatUint(size/unit, 10)
 	if size%unit == 0 {
 		return whole
@@ -99,10 +99,10 @@ func ParseTime(text string) (Time, error) {
 	return total, nil
 }
 
-// splitUnit returns the digits and the nanoseconds of the unit; zero
-// nanoseconds when there is none.
+// splitUnit splits a time such as "50ms" into its number and the length of its unit in nanoseconds. The length is zero
+// if the text has no known unit.
 func splitUnit(text string) (string, uint64) {
-	// The longer suffixes first: every unit ends in s.
+	// Try the longer suffixes first, because every unit ends in "s".
 	if number, found := strings.CutSuffix(text, "ms"); found {
 		return number, uint64(Millisecond)
 	}
@@ -134,9 +134,9 @@ type Clock struct {
 // Range is a closed interval of durations. The zero value contains only zero.
 type Range struct{ Min, Max Time }
 
-// pick maps a uniform draw into the range.
+// pick maps a uniform random value to a duration in the range.
 func (r Range) pick(draw uint64) Time {
-	return r.Min + Time(below(draw, uint64(r.Max-r.Min)+1))
+	return r.Min + Time(reduceToRange(draw, uint64(r.Max-r.Min)+1))
 }
 
 func (r Range) valid() bool { return r.Min >= 0 && r.Min <= r.Max }

@@ -50,7 +50,7 @@ func TestScaleIsExact(t *testing.T) {
 	for _, test := range []struct{ amount, part, whole, want Time }{
 		{100, 1, 3, 33}, {-100, 1, 3, -33}, {1 << 60, 1 << 59, 1 << 60, 1 << 59}, {7, 0, 5, 0}, {-1 << 62, 9, 9, -1 << 62},
 	} {
-		if got := scale(test.amount, test.part, test.whole); got != test.want {
+		if got := scaleDuration(test.amount, test.part, test.whole); got != test.want {
 			t.Errorf("%d * %d / %d = %d, want %d", test.amount, test.part, test.whole, got, test.want)
 		}
 	}

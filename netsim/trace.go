@@ -56,8 +56,8 @@ func (w *World[M]) describeEvent(slot int32) string {
 // faultText formats a resolved fault, with the probe that triggered it, if any.
 func (w *World[M]) faultText(f *runningFault) string {
 	text := f.format(w.config.Names)
-	if f.met != NoNode {
-		text += " (" + w.config.Names[f.met] + " reached " + f.probe + ")"
+	if f.triggerNode != NoNode {
+		text += " (" + w.config.Names[f.triggerNode] + " reached " + f.probe + ")"
 	}
 	return text
 }
@@ -74,7 +74,7 @@ func (w *World[M]) traceLost(from, to NodeID, m M, by int32) {
 		return
 	}
 	if w.observer != nil {
-		if by == byNetwork {
+		if by == lostByNetwork {
 			w.observeLost(from, to, m, NoFault, "by the network")
 		} else {
 			w.observeLost(from, to, m, int(by), "by a fault")
@@ -84,7 +84,7 @@ func (w *World[M]) traceLost(from, to NodeID, m M, by int32) {
 		return
 	}
 	cause := "by the network"
-	if by != byNetwork {
+	if by != lostByNetwork {
 		cause = w.faultText(&w.faults[by])
 	}
 	w.traceText(w.config.Names[from] + " -> " + w.config.Names[to] + " lost " + w.describe(m) + " (" + cause + ")")
@@ -96,7 +96,7 @@ func (w *World[M]) traceLostToCrash(slot int32) {
 	}
 	e := &w.events[slot]
 	if w.observer != nil {
-		w.observeLost(e.from, e.node, e.message, w.downBy(e.node), "the receiver is down")
+		w.observeLost(e.from, e.node, e.message, w.faultKeepingDown(e.node), "the receiver is down")
 	}
 	if w.config.Trace != nil {
 		w.traceText(w.config.Names[e.from] + " -> " + w.config.Names[e.node] + " lost " + w.describe(e.message) + " (the receiver is down)")

@@ -23,14 +23,14 @@ type Trigger struct {
 // MetNode is the value of Fault.Via that stands for the node that reported the probe.
 const MetNode NodeID = -2
 
-// triggered reports whether the fault has a trigger.
-func (f *Fault) triggered() bool { return f.When != Trigger{} }
+// hasTrigger reports whether the fault has a trigger.
+func (f *Fault) hasTrigger() bool { return f.When != Trigger{} }
 
 func (t *Trigger) validate(world NodeSet) error {
 	switch {
-	case !validProbe(t.Probe):
+	case !isValidProbeName(t.Probe):
 		return fmt.Errorf("invalid probe name %q: use a letter, then letters, digits, '-', '_', ':' and '.'", t.Probe)
-	case !t.By.valid(world, false):
+	case !t.By.isValidIn(world, false):
 		return errors.New("the trigger names a node that does not exist")
 	case t.After < 0:
 		return errors.New("the delay after a trigger must not be negative")
@@ -38,7 +38,7 @@ func (t *Trigger) validate(world NodeSet) error {
 	return nil
 }
 
-func validProbe(name string) bool {
+func isValidProbeName(name string) bool {
 	if name == "" {
 		return false
 	}
@@ -84,9 +84,9 @@ func ordinal(n uint64) string {
 	return strconv.FormatUint(n, 10) + suffix
 }
 
-// trigger parses the output of Trigger.format, after the word "when".
-func (p *lineParser) trigger() (t Trigger) {
-	word := p.next()
+// parseTrigger parses the output of Trigger.format, after the word "when".
+func (p *lineParser) parseTrigger() (t Trigger) {
+	word := p.nextWord()
 	if digits := strings.TrimRight(word, "stndrh"); digits != "" && '0' <= word[0] && word[0] <= '9' {
 		n, err := strconv.ParseUint(digits, 10, 32)
 		if err != nil || n == 0 || word != ordinal(n) {
@@ -94,25 +94,25 @@ func (p *lineParser) trigger() (t Trigger) {
 			return t
 		}
 		t.Skip = uint32(n - 1)
-		word = p.next()
+		word = p.nextWord()
 	}
 	t.Probe = word
 	if p.accept("at") {
-		t.By = p.set()
+		t.By = p.parseSetWithExclusions()
 	}
 	p.expect("then")
 	if p.accept("after") {
-		t.After = p.time()
+		t.After = p.parseTime()
 	}
 	return t
 }
 
-// resolve converts a triggered fault to a timed fault with concrete nodes, given the node that reported the probe. It
-// returns false if no nodes are left for the fault to affect.
-func (f *Fault) resolve(id NodeID, begins Time) (Fault, bool) {
+// resolveTrigger converts a triggered fault to a timed fault with concrete nodes, given the node that reported the
+// probe. It returns false if no nodes are left for the fault to affect.
+func (f *Fault) resolveTrigger(id NodeID, begins Time) (Fault, bool) {
 	e := *f
 	e.When, e.At = Trigger{}, begins
-	e.Nodes, e.Peers = f.Nodes.resolve(id), f.Peers.resolve(id)
+	e.Nodes, e.Peers = f.Nodes.resolvePlaceholders(id), f.Peers.resolvePlaceholders(id)
 	if f.Kind.info().target != onGroups {
 		return e, (e.Nodes != 0 || f.Nodes == 0) && (e.Peers != 0 || f.Peers == 0)
 	}
@@ -127,7 +127,7 @@ func (f *Fault) resolve(id NodeID, begins Time) (Fault, bool) {
 	}
 	e.Groups = nil
 	for _, group := range f.Groups {
-		known := group.resolve(id)
+		known := group.resolvePlaceholders(id)
 		if group&Met == 0 {
 			known &^= taken
 		}
@@ -141,7 +141,7 @@ func (f *Fault) resolve(id NodeID, begins Time) (Fault, bool) {
 	return e, len(e.Groups) >= 2
 }
 
-// fireTriggers passes a probe from a node to the waiting faults.
+// fireTriggers starts the faults whose triggers match a probe that a node has reported.
 func (w *World[M]) fireTriggers(name string, id NodeID) {
 	waiting := w.waitingFaults[:0]
 	for _, index := range w.waitingFaults {
@@ -155,24 +155,24 @@ func (w *World[M]) fireTriggers(name string, id NodeID) {
 			waiting = append(waiting, index)
 			continue
 		}
-		w.trigger(index, id)
+		w.queueTriggeredFault(index, id)
 	}
 	w.waitingFaults = waiting
 }
 
-// trigger queues the beginning and end of a fault ahead of other events at the same times. A fault that would begin
-// at or after the end of the chaos phase is dropped.
-func (w *World[M]) trigger(index int32, id NodeID) {
+// queueTriggeredFault queues the beginning and end of a fault ahead of other events at the same times. A fault that
+// would begin at or after the end of the chaos phase is dropped.
+func (w *World[M]) queueTriggeredFault(index int32, id NodeID) {
 	f := &w.faults[index]
 	begins := w.now + min(f.When.After, w.chaosEnd)
 	if begins >= w.chaosEnd {
 		return
 	}
-	effect, hits := f.resolve(id, begins)
+	effect, hits := f.resolveTrigger(id, begins)
 	if !hits {
 		return
 	}
-	f.probe, f.met = f.When.Probe, id
+	f.probe, f.triggerNode = f.When.Probe, id
 	f.Fault = effect
 	w.queueFault(index, w.queue.pushUrgent)
 }

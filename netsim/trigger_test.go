@@ -261,14 +261,14 @@ func TestEffectsAreValidTimedFaults(t *testing.T) {
 		f := anyFault(t)
 		makeTriggered(t, &f)
 		for id := range NodeID(6) {
-			effect, hits := f.resolve(id, 7)
+			effect, hits := f.resolveTrigger(id, 7)
 			if !hits {
 				continue
 			}
 			if err := effect.validate(6); err != nil {
 				t.Fatalf("%s, met by n%d: %v", f.format(names(6)), id+1, err)
 			}
-			if effect.triggered() || effect.At != 7 {
+			if effect.hasTrigger() || effect.At != 7 {
 				t.Fatalf("%s becomes %s", f.format(names(6)), effect.format(names(6)))
 			}
 		}

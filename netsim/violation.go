@@ -10,7 +10,7 @@ import (
 // itself immediately.
 var ErrSpinning = errors.New("netsim: livelock: a million events without time advancing; does a node keep setting its timer to now, or is the latency zero?")
 
-// spinLimit is the number of events in one instant that is taken for a livelock.
+// spinLimit is the number of events at the same virtual time above which a run is reported as a livelock.
 const spinLimit = 1 << 20
 
 // NoNode stands for the world itself where an event has no node.
@@ -42,8 +42,8 @@ func (v *Violation) Error() string {
 // Unwrap returns Err.
 func (v *Violation) Unwrap() error { return v.Err }
 
-// fail ends the run. Only the first violation is kept.
-func (w *World[M]) fail(slot int32, err error, stack []byte) {
+// failWithViolation ends the run. Only the first violation is kept.
+func (w *World[M]) failWithViolation(slot int32, err error, stack []byte) {
 	w.over = true
 	if w.violation != nil {
 		return
@@ -72,5 +72,5 @@ func (w *World[M]) recoverPanic(slot int32) {
 	if !ok {
 		err = fmt.Errorf("%v", cause)
 	}
-	w.fail(slot, err, debug.Stack())
+	w.failWithViolation(slot, err, debug.Stack())
 }

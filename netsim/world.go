@@ -16,7 +16,7 @@ type World[M any] struct {
 	now    Time
 	count  uint64
 	spin   uint64
-	queue  queue
+	queue  eventQueue
 	events []event[M]
 	free   []int32
 	nodes  []process[M]
@@ -26,13 +26,13 @@ type World[M any] struct {
 	begun  uint64
 	// waitingFaults holds the faults whose triggers have not fired yet.
 	waitingFaults []int32
-	// active are the faults in effect, as indices of faults.
+	// active holds the indexes in faults of the faults that are in effect, by class.
 	active [numClasses][]int32
 	// changes counts the beginnings and ends of faults.
 	changes uint64
 
 	keys struct{ boot, sync, write, tear, start Seed }
-	// branched counts the branches that have begun.
+	// branched is the number of entries of Config.Branches that have been applied.
 	branched int
 
 	hash       xxhash.Digest
@@ -68,7 +68,7 @@ func New[M any](c Config[M]) (*World[M], error) {
 
 		probeIndex: make(map[string]int),
 	}
-	w.queue.soon, w.queue.later = make([]entry, 0, maxSoon), make([]entry, 0, 64)
+	w.queue.soon, w.queue.later = make([]queueEntry, 0, maxSoon), make([]queueEntry, 0, 64)
 	w.hash.Reset()
 	if w.epoch == 0 {
 		w.epoch = DefaultEpoch
@@ -97,7 +97,7 @@ func (w *World[M]) seedLinks(key Seed) {
 				latency, l.bandwidth = special.Latency, special.Bandwidth
 			}
 		}
-		l.base = latency.pick(l.key.At(drawBase))
+		l.base = latency.pick(l.key.At(keyBaseLatency))
 	}
 }
 
@@ -112,7 +112,7 @@ func (w *World[M]) bootAll() (err error) {
 		p.id = NodeID(i)
 		p.out = Outbox[M]{world: w, id: p.id}
 		if i < len(w.config.Stored) {
-			p.disk.store(w.config.Stored[i])
+			p.disk.preload(w.config.Stored[i])
 		}
 		w.bootNode(p)
 		at := Range{0, w.config.StartWithin}.pick(w.keys.start.At(uint64(i)))
@@ -120,7 +120,7 @@ func (w *World[M]) bootAll() (err error) {
 			p.startAt = w.config.StartAt[i]
 			at = p.startAt
 		}
-		w.queue.push(at, w.newSlot(event[M]{kind: eventStart, node: p.id}))
+		w.queue.push(at, w.allocateSlot(event[M]{kind: eventStart, node: p.id}))
 	}
 	return nil
 }
@@ -129,7 +129,7 @@ func (w *World[M]) bootAll() (err error) {
 // when the run is over, because End is reached, the queue is empty, a violation was found or Stop was called.
 func (w *World[M]) Step() bool {
 	for !w.over {
-		next, ok := w.queue.next()
+		next, ok := w.queue.peek()
 		if !ok || next.at > w.config.End {
 			w.now = w.config.End
 			w.over = true
@@ -145,7 +145,7 @@ func (w *World[M]) Step() bool {
 // RunUntil runs all events that are due at or before t.
 func (w *World[M]) RunUntil(t Time) {
 	for !w.over {
-		next, ok := w.queue.next()
+		next, ok := w.queue.peek()
 		if !ok || next.at > min(t, w.config.End) {
 			return
 		}
@@ -154,25 +154,26 @@ func (w *World[M]) RunUntil(t Time) {
 }
 
 // runEntry pops and runs the first entry of the queue. It reports whether an event occurred.
-func (w *World[M]) runEntry(next entry) bool {
+func (w *World[M]) runEntry(next queueEntry) bool {
 	w.queue.pop(next)
 	if next.at > w.now { // otherwise Take has skipped it, and it runs late
 		w.now, w.spin = next.at, 0
 	}
-	return w.perform(next.slot)
+	return w.runEvent(next.slot)
 }
 
-// perform runs one entry of the queue, recovering from panics in the machine.
-func (w *World[M]) perform(slot int32) bool {
+// runEvent runs the event in a slot and checks the invariant, recovering from panics in the machine. It returns false
+// if the event was dropped or requeued.
+func (w *World[M]) runEvent(slot int32) bool {
 	defer w.recoverPanic(slot)
 	for w.branched < len(w.config.Branches) && w.now >= w.config.Branches[w.branched].At {
-		w.branch()
+		w.switchToNextBranch()
 	}
 	switch w.dispatch(slot) {
 	case requeued:
 		return false
 	case dropped:
-		w.release(slot)
+		w.freeSlot(slot)
 		return false
 	case handled:
 	}
@@ -181,21 +182,20 @@ func (w *World[M]) perform(slot int32) bool {
 	if w.observer != nil {
 		w.observeState(w.events[slot].node)
 	}
-	w.flush()
+	w.flushDigestBuffer()
 	if w.config.Invariant != nil && !w.over {
 		if err := w.config.Invariant(w); err != nil {
-			w.fail(slot, err, nil)
+			w.failWithViolation(slot, err, nil)
 		}
 	}
 	if w.spin > spinLimit {
-		w.fail(slot, ErrSpinning, nil)
+		w.failWithViolation(slot, ErrSpinning, nil)
 	}
-	w.release(slot) // last, because a violation describes the event
+	w.freeSlot(slot) // last, because a violation describes the event
 	return true
 }
 
-// Run steps until the run is over and returns the *Violation, nil if there is
-// none.
+// Run runs events until the run is over. It returns the *Violation that ended the run, or nil.
 func (w *World[M]) Run() error {
 	for w.Step() {
 	}
@@ -249,7 +249,7 @@ func (w *World[M]) Killed() NodeSet { return w.killed }
 func (w *World[M]) Durable(id NodeID) Position { return w.nodes[id].disk.durable }
 
 // Appended returns the position of a node's last appended record.
-func (w *World[M]) Appended(id NodeID) Position { return w.nodes[id].disk.appended() }
+func (w *World[M]) Appended(id NodeID) Position { return w.nodes[id].disk.appendedPosition() }
 
 // Log returns the records in a node's log, including those that are not yet durable.
 func (w *World[M]) Log(id NodeID) [][]byte { return w.nodes[id].disk.records() }

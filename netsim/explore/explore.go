@@ -86,17 +86,17 @@ func ParsePath(text string) (Path, error) {
 // may run concurrently between Next and the first Add.
 type Explorer struct {
 	bounds  Bounds
-	known   map[uint64]visit
+	known   map[uint64]stateRecord
 	pending [][]pendingPath // indexed by the number of departures
 	states  uint64
 	joined  uint64
 	walked  uint64
 }
 
-// visit is the explorer's record of a state.
-type visit struct {
-	fewest  uint16 // fewest departures of a walked or pending path to it
-	reached bool
+// stateRecord is the explorer's record of a state.
+type stateRecord struct {
+	fewestDepartures uint16 // minimum over the walked and pending paths to the state
+	reached          bool
 }
 
 type pendingPath struct {
@@ -106,22 +106,22 @@ type pendingPath struct {
 
 // New returns an explorer with only the empty path pending.
 func New(b Bounds) *Explorer {
-	e := &Explorer{bounds: b, known: make(map[uint64]visit)}
+	e := &Explorer{bounds: b, known: make(map[uint64]stateRecord)}
 	e.bounds.Departures = min(b.Departures, b.Depth)
 	e.pending = make([][]pendingPath, e.bounds.Departures+1)
 	e.pending[0] = append(e.pending[0], pendingPath{})
 	return e
 }
 
-// Next removes and returns up to count of the pending paths with the fewest departures. It returns none when the
-// exploration is complete. Their trails must be added before the next call.
+// Next removes and returns up to count of the pending paths that deviate least from the default order. It returns none
+// when the exploration is complete. Pass the result of walking each path to Add before calling Next again.
 func (e *Explorer) Next(count int) (paths []Path) {
 	for departures := range e.pending {
 		left := e.pending[departures]
 		for len(left) > 0 && len(paths) < count {
 			p := left[0]
 			left = left[1:]
-			if len(p.path) > 0 && e.known[p.state].fewest < uint16(departures) {
+			if len(p.path) > 0 && e.known[p.state].fewestDepartures < uint16(departures) {
 				continue // another path reaches the state with fewer departures
 			}
 			paths = append(paths, p.path)
@@ -134,10 +134,11 @@ func (e *Explorer) Next(count int) (paths []Path) {
 	return paths
 }
 
-// knows reports whether a walked or pending path reaches state with at most that many departures.
-func (e *Explorer) knows(state uint64, departures int) bool {
+// isStateKnown reports whether a walked or pending path reaches state with at most the given number of departures from
+// the default order.
+func (e *Explorer) isStateKnown(state uint64, departures int) bool {
 	v, known := e.known[state]
-	return known && v.fewest <= uint16(departures)
+	return known && v.fewestDepartures <= uint16(departures)
 }
 
 // Add records the result of a walk. Add trails in the order of their paths, so that the remaining paths do not depend
@@ -149,12 +150,12 @@ func (e *Explorer) Add(t *Trail) {
 	}
 	branches := t.branches
 	for i, state := range t.states {
-		if i > 0 && e.knows(state, t.departures) {
-			return // the trail joined another, possibly of the same batch
+		if i > 0 && e.isStateKnown(state, t.departures) {
+			return // another path, possibly of the same batch, continues from this state
 		}
 		e.markReached(state, t.departures)
 		for depth := len(t.path) + i; len(branches) > 0 && branches[0].depth == depth; branches = branches[1:] {
-			e.enqueue(t.path, &branches[0])
+			e.enqueueBranch(t.path, &branches[0])
 		}
 	}
 }
@@ -164,15 +165,15 @@ func (e *Explorer) markReached(state uint64, departures int) {
 	if !e.known[state].reached {
 		e.states++
 	}
-	e.known[state] = visit{uint16(departures), true}
+	e.known[state] = stateRecord{uint16(departures), true}
 }
 
-// enqueue adds a branch to the pending paths, unless another path leads to its state.
-func (e *Explorer) enqueue(path Path, b *branch) {
-	if e.knows(b.state, b.departures) {
+// enqueueBranch adds a branch to the pending paths, unless another path leads to its state.
+func (e *Explorer) enqueueBranch(path Path, b *branch) {
+	if e.isStateKnown(b.state, b.departures) {
 		return
 	}
-	e.known[b.state] = visit{uint16(b.departures), e.known[b.state].reached}
+	e.known[b.state] = stateRecord{uint16(b.departures), e.known[b.state].reached}
 	longer := make(Path, b.depth+1)
 	copy(longer, path)
 	longer[b.depth] = b.choice

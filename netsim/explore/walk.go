@@ -23,8 +23,8 @@ type branch struct {
 // Trail records the states and alternatives that a walk encountered.
 type Trail struct {
 	path       Path
-	departures int      // of the path
-	states     []uint64 // after the path, and after each choice that followed
+	departures int      // choices in the path that deviate from the default order
+	states     []uint64 // state hashes at the end of the path, and after each later choice
 	branches   []branch
 	// Joined is true if the walk reached a state from which another path continues. The world was stopped there,
 	// since it would show nothing new.
@@ -35,14 +35,14 @@ type Trail struct {
 
 // walker is the state of a walk in progress.
 type walker[M any] struct {
-	world      *netsim.World[M]
-	bounds     *Bounds
-	trail      *Trail
-	choices    []netsim.Choice
-	history    []uint64 // hash of each node's events so far
-	departures int
-	late       []uint64 // sequences of the skipped choices, ascending
-	lateHash   uint64   // hash of the skipped choices not yet taken
+	world       *netsim.World[M]
+	bounds      *Bounds
+	trail       *Trail
+	choices     []netsim.Choice
+	history     []uint64 // hash of each node's events so far
+	departures  int
+	skipped     []uint64 // sequences of the skipped choices, ascending
+	skippedHash uint64   // hash of the skipped choices not yet taken
 }
 
 // Walk advances a world along a path and records the alternatives. The world must start in the same state each time,
@@ -50,11 +50,11 @@ type walker[M any] struct {
 func Walk[M any](w *netsim.World[M], e *Explorer, path Path) *Trail {
 	k := walker[M]{world: w, bounds: &e.bounds, history: make([]uint64, w.Len()), trail: &Trail{path: path, Struck: -1}}
 	if len(path) == 0 {
-		k.trail.states = append(k.trail.states, k.state())
+		k.trail.states = append(k.trail.states, k.stateHash())
 	}
 	for depth := range k.bounds.Depth {
 		k.loadChoices()
-		if len(k.choices) == 0 { // the world is over, or waits for the end of chaos
+		if len(k.choices) == 0 { // the run is over, or is idle until the chaos phase ends
 			break
 		}
 		choice := 0
@@ -63,16 +63,16 @@ func Walk[M any](w *netsim.World[M], e *Explorer, path Path) *Trail {
 		} else {
 			k.recordBranches(depth)
 		}
-		k.take(choice)
+		k.takeChoice(choice)
 		if depth+1 == len(path) {
 			k.trail.departures = k.departures
 		}
 		if depth+1 < len(path) {
 			continue
 		}
-		state := k.state()
+		state := k.stateHash()
 		k.trail.states = append(k.trail.states, state)
-		if depth >= len(path) && e.knows(state, k.departures) {
+		if depth >= len(path) && e.isStateKnown(state, k.departures) {
 			k.trail.Joined = true
 			w.Stop()
 			break
@@ -84,56 +84,58 @@ func Walk[M any](w *netsim.World[M], e *Explorer, path Path) *Trail {
 // loadChoices gets the world's choices and sorts them as documented for Path.
 func (k *walker[M]) loadChoices() {
 	k.choices = k.world.Choices(k.choices[:0])
-	slices.SortStableFunc(k.choices, func(a, b netsim.Choice) int { return cmp.Compare(k.rank(&a), k.rank(&b)) })
+	slices.SortStableFunc(k.choices, func(a, b netsim.Choice) int { return cmp.Compare(k.sortRank(&a), k.sortRank(&b)) })
 }
 
-func (k *walker[M]) rank(c *netsim.Choice) int {
+// sortRank returns 0 for a choice that can run now, 1 for one that was skipped earlier, and 2 for one that is due in
+// the future.
+func (k *walker[M]) sortRank(c *netsim.Choice) int {
 	switch {
 	case (c.Kind == netsim.Wakes || c.Kind == netsim.Recovers) && c.Due > k.world.Now():
 		return 2
-	case k.isLate(c):
+	case k.wasSkipped(c):
 		return 1
 	}
 	return 0
 }
 
-func (k *walker[M]) isLate(c *netsim.Choice) bool {
-	_, late := slices.BinarySearch(k.late, c.Sequence)
+func (k *walker[M]) wasSkipped(c *netsim.Choice) bool {
+	_, late := slices.BinarySearch(k.skipped, c.Sequence)
 	return late
 }
 
-// skipTo marks the choices before the given one as skipped.
-func (k *walker[M]) skipTo(choice int) {
+// skipChoicesBefore marks the choices before the given one as skipped.
+func (k *walker[M]) skipChoicesBefore(choice int) {
 	for i := range k.choices[:choice] {
 		c := &k.choices[i]
-		if at, late := slices.BinarySearch(k.late, c.Sequence); !late {
-			k.late = slices.Insert(k.late, at, c.Sequence)
-			k.lateHash += identity(c)
+		if at, late := slices.BinarySearch(k.skipped, c.Sequence); !late {
+			k.skipped = slices.Insert(k.skipped, at, c.Sequence)
+			k.skippedHash += hashChoice(c)
 		}
 	}
-	if c := &k.choices[choice]; k.isLate(c) {
-		k.lateHash -= identity(c)
+	if c := &k.choices[choice]; k.wasSkipped(c) {
+		k.skippedHash -= hashChoice(c)
 	}
 }
 
-// identity returns a hash that distinguishes c from the other pending choices.
-func identity(c *netsim.Choice) uint64 {
-	return scramble(scramble(scramble(uint64(c.Nodes)^uint64(c.Kind)<<62)^uint64(c.From)) ^ c.Index)
+// hashChoice returns a hash that distinguishes c from the other pending choices.
+func hashChoice(c *netsim.Choice) uint64 {
+	return splitMix64(splitMix64(splitMix64(uint64(c.Nodes)^uint64(c.Kind)<<62)^uint64(c.From)) ^ c.Index)
 }
 
 // recordBranches records the alternatives to the default choice.
 func (k *walker[M]) recordBranches(depth int) {
-	past, late, lateness := slices.Clone(k.history), slices.Clone(k.late), k.lateHash
+	past, late, lateness := slices.Clone(k.history), slices.Clone(k.skipped), k.skippedHash
 	note := func(choice, departures int, nodes netsim.NodeSet, what []uint64) {
 		k.addToHistory(nodes, what)
-		k.trail.branches = append(k.trail.branches, branch{depth, uint16(choice), departures, k.stateAt(what[0])})
+		k.trail.branches = append(k.trail.branches, branch{depth, uint16(choice), departures, k.stateHashAt(what[0])})
 		copy(k.history, past)
-		k.late, k.lateHash = append(k.late[:0], late...), lateness
+		k.skipped, k.skippedHash = append(k.skipped[:0], late...), lateness
 	}
 	if k.departures < k.bounds.Departures {
 		for i := 1; i < len(k.choices); i++ {
 			c := &k.choices[i]
-			k.skipTo(i)
+			k.skipChoicesBefore(i)
 			note(i, k.departures+1, c.Nodes, k.eventKey(c))
 		}
 	}
@@ -144,14 +146,14 @@ func (k *walker[M]) recordBranches(depth int) {
 	}
 }
 
-// take makes a choice.
-func (k *walker[M]) take(choice int) {
+// takeChoice runs the event with the given index, or injects a fault if the index is beyond the list of events.
+func (k *walker[M]) takeChoice(choice int) {
 	if choice < len(k.choices) {
 		c := k.choices[choice]
 		if choice > 0 {
 			k.departures++
 		}
-		k.skipTo(choice)
+		k.skipChoicesBefore(choice)
 		k.addToHistory(c.Nodes, k.eventKey(&c))
 		k.world.Take(c)
 		return
@@ -195,29 +197,29 @@ func (k *walker[M]) addToHistory(nodes netsim.NodeSet, what []uint64) {
 			continue
 		}
 		for _, x := range what {
-			k.history[i] = scramble(k.history[i] ^ x)
+			k.history[i] = splitMix64(k.history[i] ^ x)
 		}
 	}
 }
 
-// state returns a hash of the world's state. Machines are deterministic, so each node's sequence of events determines
-// all nodes, disks and messages in flight. Apart from the time, the interleaving between nodes does not matter. If
-// departures are limited, the set of skipped events matters too.
-func (k *walker[M]) state() uint64 { return k.stateAt(uint64(k.world.Now())) }
+// stateHash returns a hash of the world's state. Machines are deterministic, so each node's sequence of events
+// determines all nodes, disks and messages in flight. Apart from the time, the interleaving between nodes does not
+// matter. If departures are limited, the set of skipped events matters too.
+func (k *walker[M]) stateHash() uint64 { return k.stateHashAt(uint64(k.world.Now())) }
 
-func (k *walker[M]) stateAt(now uint64) uint64 {
-	state := scramble(now)
+func (k *walker[M]) stateHashAt(now uint64) uint64 {
+	state := splitMix64(now)
 	if k.bounds.Departures < k.bounds.Depth {
-		state = scramble(state ^ k.lateHash)
+		state = splitMix64(state ^ k.skippedHash)
 	}
 	for _, past := range k.history {
-		state = scramble(state ^ past)
+		state = splitMix64(state ^ past)
 	}
 	return state
 }
 
-// scramble is a step of SplitMix64, a bijection.
-func scramble(x uint64) uint64 {
+// splitMix64 scrambles the bits of x with one step of the SplitMix64 generator. It is a bijection.
+func splitMix64(x uint64) uint64 {
 	x += 0x9e3779b97f4a7c15
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
 	x = (x ^ x>>27) * 0x94d049bb133111eb

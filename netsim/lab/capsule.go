@@ -14,10 +14,10 @@ type Capsule struct {
 
 	Verdict Verdict // expected
 	Rule    string  // Failure.Rule of the expected failure; "" for none
-	Digest  uint64  // expected; zero: any
+	Digest  uint64  // expected digest; zero accepts any
 }
 
-// Record returns the capsule that reproduces the result of a seed.
+// Record returns a capsule (replay file) that reproduces the run with the result r.
 func Record(system System, r *Result) Capsule {
 	system = Drawn(system, r.Seed)
 	c := Capsule{System: system, Case: system.Draw(r.Seed)}
@@ -54,13 +54,13 @@ func verdictText(v Verdict, rule string) string {
 	return v.String() + " " + rule
 }
 
-// Format writes the capsule; ParseCapsule reads an equal one.
+// Format returns the capsule in the text format that ParseCapsule reads.
 func (c *Capsule) Format() string {
 	cast := c.System.Cast()
 	var b strings.Builder
 	fmt.Fprintf(&b, "# A simulated run, which you can edit. %s.\n", cast.Again)
 	fmt.Fprintf(&b, "capsule 1\nscenario %s\nseed %d\n", c.System.Name(), c.Seed)
-	if judge := judgeOf(c.System); judge != "" {
+	if judge := enabledCheckName(c.System); judge != "" {
 		fmt.Fprintf(&b, "judge %s\n", judge)
 	}
 	fmt.Fprintf(&b, "heals %v\nsettles %v\nends %v\n", c.ChaosEnd, c.Settled, c.End)
@@ -91,7 +91,7 @@ func (o *Operation) Name(cast *Cast) string {
 	return fmt.Sprintf("%s-%d", cast.Clients[o.Client], o.Number)
 }
 
-func judgeOf(s System) string {
+func enabledCheckName(s System) string {
 	if judged, ok := s.(Judged); ok {
 		return judged.Judge()
 	}

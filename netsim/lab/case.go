@@ -35,8 +35,8 @@ type Operation struct {
 
 // Request is the content of an operation. It is immutable.
 type Request interface {
-	// Text formats the request for a capsule. It returns the request itself, and flags for the end of the line (""
-	// for none).
+	// Text formats the request for a line of a replay file. It returns the request itself, and flags for the end of the
+	// line ("" for none).
 	Text() (ask, flags string)
 }
 

@@ -31,9 +31,9 @@ func Causal(access func(c *Call) Access) Judge {
 	}
 }
 
-// CheckCausal checks a history with package checker and returns nil if it is causally convergent. The function of
-// maps an index in the history to the operation's number in the case, counted from 1.
-func CheckCausal(history checker.History, of func(operation int) int) *Failure {
+// CheckCausal checks a history with package checker and returns nil if it is causally convergent. caseNumber maps an
+// index in the history to the operation's number in the case, counted from 1.
+func CheckCausal(history checker.History, caseNumber func(operation int) int) *Failure {
 	verdict, err := checker.CheckCausal(history)
 	switch {
 	case err != nil:
@@ -52,7 +52,7 @@ func CheckCausal(history checker.History, of func(operation int) int) *Failure {
 	}
 	f.Guarantee = verdict.Guarantee.String()
 	if verdict.Read >= 0 {
-		f.Operation = of(verdict.Read)
+		f.Operation = caseNumber(verdict.Read)
 	}
 	return f
 }

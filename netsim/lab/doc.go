@@ -14,26 +14,27 @@
 //
 // # Reading order
 //
-//	plan.go, system.go          Plan, its defaults and generated requests; the System interface
-//	case.go, result.go          the inputs of a run; verdicts and failures
-//	outcome.go, percentiles.go  counting responses; distributions of durations
-//	run.go, plan_run.go         running any system; running a Plan, with its checks and failure trace
-//	client.go, request.go       the clients of a Plan and their timeouts; requests as text
-//	encode.go                   the default encoding of messages for the digest
-//	sweep.go, coverage.go       running many seeds; whether more seeds still add coverage
-//	review.go                   per-run counters, and checks of a whole sweep
-//	known.go                    counting the failures that known defects cause
-//	capsule.go, parse.go        writing and comparing capsules; parsing them
-//	shrink.go, weaken.go        removing faults and requests from a failure; weakening the rest
-//	interrupts.go               generating and shrinking goroutine interruptions
-//	decided.go                  finding when a failure became inevitable
-//	fault_text.go, activity.go  faults and node activity in failure traces
-//	picture.go, inspect.go      rendering a run; showing its state at one moment
-//	explore.go                  exhaustive exploration of any system; plan_explore.go of a Plan
-//	compose.go                  cases from fuzzer input; detecting nondeterminism
-//	registers.go, causal.go     history checks: linearizable registers; causal convergence
-//	linearizability.go          History, and the check for any model; search.go bounds the search
-//	deprecated.go               former names
+//	plan.go, system.go               Plan, its defaults and generated requests; the System interface
+//	case.go, result.go               the inputs of a run; verdicts and failures
+//	outcome.go, histogram.go         counting responses; distributions of durations
+//	run.go, plan_run.go              running any system; running a Plan, with its checks and failure trace
+//	plan_client.go, plan_request.go  the clients of a Plan and their timeouts; requests as text
+//	plan_encode.go                   the default encoding of messages for the digest
+//	sweep.go, pair_coverage.go       running many seeds; whether more seeds still add coverage
+//	sweep_review.go                  per-run counters, and checks of a whole sweep
+//	known_failures.go                counting the failures that known defects cause
+//	capsule.go, capsule_parse.go     writing and comparing capsules (replay files); parsing them
+//	shrink.go, shrink_weaken.go      removing faults and requests from a failure; weakening the rest
+//	interrupts.go                    generating and shrinking goroutine interruptions
+//	inevitable_failure.go            finding when a failure became inevitable
+//	fault_text.go, node_activity.go  faults and node activity in failure traces
+//	picture.go, inspect.go           rendering a run's timeline; showing its state at a given time
+//	explore.go, plan_explore.go      exhaustive exploration of any system, and of a Plan
+//	fuzz_case.go, determinism.go     cases from fuzzer input; detecting nondeterminism
+//	registers.go, causal.go          history checks: linearizable registers; causal convergence
+//	linearizability.go               History, and the linearizability check for any model
+//	linearizability_search.go        limiting that check to a budget of steps
+//	deprecated.go                    former names
 //
 // A system that needs more than a Plan offers can implement System directly.
 package lab

@@ -18,7 +18,7 @@ type Explorable interface {
 	Explore(from string, depth, departures int) Exploration
 }
 
-// Exploration is a small run in which every order of events is tried, starting at one moment.
+// Exploration describes a small run in which every order of events is tried, starting at a coverage probe.
 type Exploration struct {
 	Text string // description, such as "merge of 4 nodes"
 	// Strikes describes Bounds.Faults, as in "one crash".
@@ -39,22 +39,22 @@ func (x *Exploration) String() string {
 	return text
 }
 
-// Walk runs one path. It advances a world to the starting probe, calls explore.Walk, finishes the run unless the
-// trail has joined another, and checks the result.
+// Walk runs one path. It advances a world to the starting probe, calls explore.Walk, finishes the run unless the path
+// has reached a state that another path covers, and checks the result.
 type Walk func(e *explore.Explorer, path explore.Path, o Options) Walked
 
 // Walked is the result of one path.
 type Walked struct {
 	Trail  *explore.Trail // nil if the path is invalid or the harness panicked
 	Result Result
-	Met    []string // probes in addition to Result.Probes
+	Met    []string // names of further probes that the path hit, besides Result.Probes
 }
 
 // ExploreOptions configures Explore.
 type ExploreOptions struct {
 	Workers int    // goroutines; zero or less means one
-	Budget  uint64 // the most paths to run; zero: all
-	// FirstFailure stops at the first failing path, which is among those with the fewest departures.
+	Budget  uint64 // maximum number of paths to run; zero means no limit
+	// FirstFailure stops at the first failing path, which is among those that deviate least from the default order.
 	FirstFailure bool
 	Progress     func(now *Explored) // called periodically; may be nil
 }
@@ -92,10 +92,10 @@ func (x *Explored) Verdict() Verdict {
 }
 
 // Reached returns the counts for the named probe.
-func (x *Explored) Reached(name string) ProbeStats { return reached(x.Probes, name) }
+func (x *Explored) Reached(name string) ProbeStats { return findProbeStats(x.Probes, name) }
 
-// explorationBatch is the number of paths walked before their trails are added. It is a constant so that the set of
-// walked paths does not depend on the number of workers.
+// explorationBatch is the number of paths walked before their results are added to the explorer. It is a constant so
+// that the set of walked paths does not depend on the number of workers.
 const explorationBatch = 64
 
 // Explore walks all paths within the bounds, or stops early when the budget runs out or ctx is done.
@@ -133,7 +133,7 @@ func Explore(ctx context.Context, x Exploration, options ExploreOptions) Explore
 			if walked[i].Trail != nil {
 				explorer.Add(walked[i].Trail)
 			}
-			total.add(paths[i], &walked[i])
+			total.addPath(paths[i], &walked[i])
 		}
 		total.Progress = explorer.Progress()
 		if options.Progress != nil {
@@ -152,8 +152,8 @@ func (x *Exploration) RunPath(path explore.Path, options Options) (Result, error
 	return w.Result, nil
 }
 
-// add counts a path.
-func (x *Explored) add(path explore.Path, w *Walked) {
+// addPath adds the result of one path to the totals.
+func (x *Explored) addPath(path explore.Path, w *Walked) {
 	x.Events += w.Result.Events
 	if w.Result.Verdict != Holds {
 		x.Failed++
@@ -165,9 +165,9 @@ func (x *Explored) add(path explore.Path, w *Walked) {
 	}
 	x.Judged++
 	for _, p := range w.Result.Probes {
-		x.Probes = addReach(x.Probes, p.Name, p.Count)
+		x.Probes = addProbeHits(x.Probes, p.Name, p.Count)
 	}
 	for _, name := range w.Met {
-		x.Probes = addReach(x.Probes, name, 1)
+		x.Probes = addProbeHits(x.Probes, name, 1)
 	}
 }

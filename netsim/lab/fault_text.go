@@ -21,23 +21,23 @@ func DescribeFault(f *netsim.FaultReport, names []string) string {
 		trigger += fmt.Sprintf(" (reached %s before)", words.Counted(int(when.Skip), "time"))
 	}
 	if when.After > 0 {
-		return fmt.Sprintf("%s after %s, %s", seconds(when.After), trigger, text)
+		return fmt.Sprintf("%s after %s, %s", formatSeconds(when.After), trigger, text)
 	}
 	return fmt.Sprintf("when %s, %s", trigger, text)
 }
 
-func seconds(t netsim.Time) string { return words.Seconds(t.Duration()) }
+func formatSeconds(t netsim.Time) string { return words.Seconds(t.Duration()) }
 
 // describeTimedFault describes a timed fault, as in "n3 is cut off from n1 and n2 for 2 s".
 func describeTimedFault(f *netsim.Fault, names []string) string {
 	if f.Kind == netsim.Kill {
-		return faultEffect(f, names)
+		return describeFaultEffect(f, names)
 	}
-	return faultEffect(f, names) + " for " + seconds(f.For)
+	return describeFaultEffect(f, names) + " for " + formatSeconds(f.For)
 }
 
-// faultEffect fills in the prose of the kind.
-func faultEffect(f *netsim.Fault, names []string) string {
+// describeFaultEffect describes what a fault does, by filling in the template from netsim.FaultKind.Prose.
+func describeFaultEffect(f *netsim.Fault, names []string) string {
 	is, peers := "is", "all other nodes"
 	if f.Nodes.Len() > 1 {
 		is = "are"
@@ -55,11 +55,11 @@ func faultEffect(f *netsim.Fault, names []string) string {
 	}
 	return strings.NewReplacer(
 		"{nodes}", describeNodes(f.Nodes, names), "{is}", is, "{peers}", peers, "{links}", describeLinks(f, names),
-		"{sides}", strings.Join(sides, " | "), "{via}", via, "{chance}", f.Chance.String(), "{amount}", seconds(f.Amount),
+		"{sides}", strings.Join(sides, " | "), "{via}", via, "{chance}", f.Chance.String(), "{amount}", formatSeconds(f.Amount),
 	).Replace(f.Kind.Prose())
 }
 
-// describeLinks is "from n1 to n2", "to and from n1" or "on all links".
+// describeLinks describes the links that a fault affects, as in "from n1 to n2", "to and from n1" or "on all links".
 func describeLinks(f *netsim.Fault, names []string) string {
 	switch {
 	case f.Peers != 0:
@@ -70,7 +70,7 @@ func describeLinks(f *netsim.Fault, names []string) string {
 	return "on all links"
 }
 
-// describeNodes is "n1", "n1 and n2" or "n1, n2 and n3".
+// describeNodes lists the names of a set of nodes, as in "n1", "n1 and n2" or "n1, n2 and n3".
 func describeNodes(set netsim.NodeSet, names []string) string {
 	var list []string
 	for id, name := range names {

@@ -16,7 +16,8 @@ type Breakpoint struct {
 	Steps     int         // number of further events to run
 }
 
-// ParseBreakpoint reads a moment: "9.6s", "stream.gap", or "9.6s+3" for three events later.
+// ParseBreakpoint parses a time ("9.6s") or a probe name ("stream.gap"). A suffix such as "+3" moves the breakpoint
+// three events later.
 func ParseBreakpoint(text string) (l Breakpoint, err error) {
 	moment, steps, more := strings.Cut(text, "+")
 	if more {
@@ -41,8 +42,9 @@ type Inspectable interface {
 	Inside() []string
 }
 
-// look runs a world up to l and describes its state. It sets *trace to collect the events of the extra steps.
-func look[M any](w *netsim.World[M], l *Breakpoint, trace *func(line string)) string {
+// inspectAtBreakpoint runs a world up to the breakpoint l and describes its state. It sets *trace to collect the events
+// of the extra steps.
+func inspectAtBreakpoint[M any](w *netsim.World[M], l *Breakpoint, trace *func(line string)) string {
 	if l.Situation == "" {
 		w.RunUntil(l.At)
 	}
@@ -59,7 +61,7 @@ func look[M any](w *netsim.World[M], l *Breakpoint, trace *func(line string)) st
 	*trace = nil
 	fmt.Fprintf(&b, "after %s, the last one at %.6f s\n", words.Counted(w.Events(), "event"), w.Now().Duration().Seconds())
 	for id := range netsim.NodeID(w.Len()) {
-		describeInside(&b, w, id)
+		describeNodeState(&b, w, id)
 	}
 	b.WriteString("\nnext events\n")
 	const most = 40
@@ -73,8 +75,8 @@ func look[M any](w *netsim.World[M], l *Breakpoint, trace *func(line string)) st
 	return b.String()
 }
 
-// describeInside describes the state of a node and its disk.
-func describeInside[M any](b *strings.Builder, w *netsim.World[M], id netsim.NodeID) {
+// describeNodeState describes the state of a node and its disk.
+func describeNodeState[M any](b *strings.Builder, w *netsim.World[M], id netsim.NodeID) {
 	var lines []string
 	if node, ok := w.Node(id).(Inspectable); ok {
 		if w.Up(id) {

@@ -6,19 +6,19 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// interruptions generates Interrupt faults, in addition to the other faults, for a fraction of the seeds. The message
-// type supplies the fraction, because it determines whether nodes have goroutines. A plan that lists its fault kinds
-// gets none.
+// generateInterrupts generates Interrupt faults, in addition to the other faults, for a fraction of the seeds. The
+// message type supplies the fraction, because it determines whether nodes have goroutines. A plan that lists its fault
+// kinds gets none.
 //
-// Half of these runs get only a few, as in PCT: most races need one or two interruptions, and more only disturb them.
-// The other half get many, to hit code that runs only once.
-func (s *planSystem[M]) interruptions(seed netsim.Seed) netsim.Schedule {
+// Half of these runs get only a few, as in probabilistic concurrency testing (PCT): most races need one or two
+// interruptions, and more only disturb them. The other half get many, to hit code that runs only once.
+func (s *planSystem[M]) generateInterrupts(seed netsim.Seed) netsim.Schedule {
 	var m M
 	source, known := any(m).(interface{ Interrupted() netsim.Ratio })
 	if !known || s.Faults.Kinds != nil || !source.Interrupted().Hits(seed.Draw("interrupts")) {
 		return nil
 	}
-	swarm := netsim.Swarm{Targets: s.cast.nodes(), Kinds: []netsim.FaultKind{netsim.Interrupt}, Count: 36, End: s.Heals}
+	swarm := netsim.Swarm{Targets: s.cast.faultTargets(), Kinds: []netsim.FaultKind{netsim.Interrupt}, Count: 36, End: s.Heals}
 	if seed.Draw("few interrupts")&1 == 0 {
 		swarm.Count = 3
 	}
@@ -33,7 +33,7 @@ func (s *shrinker) dropInterrupts() {
 	}
 	s.step = "dropping interruptions"
 	result := s.runners[0].Replay(&s.best.Case, Options{})
-	s.try(func(c *Case) bool { // start each just before it fires, with the smallest point count
+	s.tryCandidate(func(c *Case) bool { // begin each interruption just before it fires, to minimize Fault.Points
 		kept := c.Faults[:0]
 		for i, f := range c.Faults {
 			if isTimedInterrupt(f) {
@@ -47,7 +47,7 @@ func (s *shrinker) dropInterrupts() {
 		return true
 	})
 	for i := len(s.best.Faults) - 1; i >= 0; i-- {
-		s.try(func(c *Case) bool {
+		s.tryCandidate(func(c *Case) bool {
 			out := c.Faults[i]
 			if !isTimedInterrupt(out) {
 				return false
@@ -63,9 +63,9 @@ func (s *shrinker) dropInterrupts() {
 	}
 }
 
-// oneInterrupt tries to replace several interruptions with a single one, at each of the first preemption points after
-// each scheduled operation or fault.
-func (s *shrinker) oneInterrupt() {
+// trySingleInterrupt tries to replace several interruptions with a single one, at each of the first preemption points
+// after each scheduled operation or fault.
+func (s *shrinker) trySingleInterrupt() {
 	var longest netsim.Fault
 	count := 0
 	for _, f := range s.best.Faults {
@@ -81,8 +81,8 @@ func (s *shrinker) oneInterrupt() {
 	}
 	s.step = "looking for a single interruption"
 	const points, events = 64, 1_000_000 // limits on the search
-	moments := s.moments()
-	var list []candidate
+	moments := s.startTimes()
+	var list []shrinkCandidate
 	for n := range min(points, events/(s.eventsPerRun+1)/uint64(len(moments))) {
 		for _, at := range moments {
 			list = append(list, func(c *Case) bool {

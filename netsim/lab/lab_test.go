@@ -186,15 +186,15 @@ func TestOnlyTheSameRuleCounts(t *testing.T) {
 	c := Record(s, &found)
 	x := shrinker{best: c, kind: KindHistory, rule: c.Rule, budget: 1 << 40, runners: []Runner{s.Runner()}}
 	same := func(*Case) bool { return true }
-	if !x.try(same) {
+	if !x.tryCandidate(same) {
 		t.Error("the failure itself is refused")
 	}
 	x.rule = "another rule"
-	if x.try(same) {
+	if x.tryCandidate(same) {
 		t.Error("another rule of the same kind is accepted")
 	}
 	x.rule, x.kind = c.Rule, KindInvariant
-	if x.try(same) {
+	if x.tryCandidate(same) {
 		t.Error("another kind is accepted")
 	}
 }

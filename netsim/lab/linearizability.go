@@ -11,45 +11,45 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// linearBudget is how many steps the search may take for one part of a history. It
-// counts work, not time, so that a verdict is the same on every machine.
-const linearBudget = 2_000_000
+// linearizabilityBudget is the maximum number of search steps for one partition of a history. It counts work, not time,
+// so that the verdict is the same on every computer.
+const linearizabilityBudget = 2_000_000
 
-// linearHistory is a history to be checked for linearizability: each operation must take effect at one instant
-// between its request and its response.
-type linearHistory struct {
+// linearizabilityCheck holds a history to be checked for linearizability: each operation must take effect at one
+// instant between its request and its response.
+type linearizabilityCheck struct {
 	what    string // name of the history, for messages
 	clients []string
 	model   porcupine.Model
-	end     int64 // of the run
-	// known returns the history as of a moment. Operations pending at that moment may take effect at any later time,
-	// or never.
-	known func(moment int64) []porcupine.Operation
+	end     int64 // end time of the run
+	// operationsAsOf returns the history as of a time. Operations pending at that time may take effect at any later
+	// time, or never.
+	operationsAsOf func(moment int64) []porcupine.Operation
 }
 
-// verdict checks the history up to a moment. It returns Undecided if the budget runs out.
-func (s *linearHistory) verdict(moment int64) Verdict {
+// verdictAsOf checks the history up to the given time. It returns Undecided if the budget runs out.
+func (s *linearizabilityCheck) verdictAsOf(moment int64) Verdict {
 	model := s.model
 	model.Partition = nil // the history is already partitioned
-	return Search(model, s.known(moment), linearBudget)
+	return Search(model, s.operationsAsOf(moment), linearizabilityBudget)
 }
 
 // check checks the whole history and returns nil if it is linearizable. The culprit is the first response that no
 // order explains. It is nil if the budget does not suffice to identify one.
-func (s *linearHistory) check() (f *Failure, culprit *porcupine.Operation) {
-	switch s.verdict(s.end) {
+func (s *linearizabilityCheck) check() (f *Failure, culprit *porcupine.Operation) {
+	switch s.verdictAsOf(s.end) {
 	case Holds:
 		return nil, nil
 	case Undecided:
 		return &Failure{Kind: KindUndecided, Name: "linearizability", Explanation: fmt.Sprintf(
-			"linearizability is undecided: checking %s takes more than %d steps; try another seed, or shorter operations", s.what, linearBudget)}, nil
+			"linearizability is undecided: checking %s takes more than %d steps; try another seed, or shorter operations", s.what, linearizabilityBudget)}, nil
 	case Violated:
 	}
 	f = &Failure{Kind: KindLinearizability, Name: "linearizability"}
-	answered := slices.DeleteFunc(s.known(s.end), func(o porcupine.Operation) bool { return o.Return > s.end })
+	answered := slices.DeleteFunc(s.operationsAsOf(s.end), func(o porcupine.Operation) bool { return o.Return > s.end })
 	slices.SortStableFunc(answered, func(a, b porcupine.Operation) int { return cmp.Compare(a.Return, b.Return) })
 	first, _ := slices.BinarySearchFunc(answered, Violated, func(o porcupine.Operation, _ Verdict) int {
-		if s.verdict(o.Return) == Violated {
+		if s.verdictAsOf(o.Return) == Violated {
 			return 0
 		}
 		return -1
@@ -63,14 +63,14 @@ func (s *linearHistory) check() (f *Failure, culprit *porcupine.Operation) {
 	for i := range answered[max(0, first-5) : first+1] {
 		o := &answered[max(0, first-5)+i]
 		fmt.Fprintf(&b, "\n    %.3f to %.3f s   %s   %s", float64(o.Call)/1e9, float64(o.Return)/1e9,
-			s.clients[o.ClientId], s.describe(o))
+			s.clients[o.ClientId], s.describeOperation(o))
 	}
 	b.WriteString("   <- first impossible result")
 	f.Explanation = b.String()
 	return f, &answered[first]
 }
 
-func (s *linearHistory) describe(o *porcupine.Operation) string {
+func (s *linearizabilityCheck) describeOperation(o *porcupine.Operation) string {
 	if s.model.DescribeOperation == nil {
 		return fmt.Sprintf("%v: %v", o.Input, o.Output)
 	}
@@ -96,11 +96,11 @@ func Linearizable(model porcupine.Model) Judge {
 		}
 		var undecided *Failure
 		for _, part := range parts {
-			s := linearHistory{what: "the history", clients: h.Clients, model: model, end: int64(h.End)}
-			s.known = func(moment int64) []porcupine.Operation { return knownAt(part, moment, s.end) }
+			s := linearizabilityCheck{what: "the history", clients: h.Clients, model: model, end: int64(h.End)}
+			s.operationsAsOf = func(moment int64) []porcupine.Operation { return truncateHistory(part, moment, s.end) }
 			f, culprit := s.check()
 			if f != nil && f.Kind != KindUndecided {
-				f.Operation = h.number(culprit)
+				f.Operation = h.operationNumber(culprit)
 				return f
 			}
 			undecided = cmp.Or(undecided, f)
@@ -109,8 +109,9 @@ func Linearizable(model porcupine.Model) Judge {
 	}
 }
 
-// knownAt cuts a history off at a moment.
-func knownAt(history []porcupine.Operation, moment, end int64) (known []porcupine.Operation) {
+// truncateHistory returns a history as of the given time. It omits operations that start later, and marks those that
+// end later as having no response.
+func truncateHistory(history []porcupine.Operation, moment, end int64) (known []porcupine.Operation) {
 	for _, o := range history {
 		if o.Call > moment {
 			continue
@@ -123,8 +124,8 @@ func knownAt(history []porcupine.Operation, moment, end int64) (known []porcupin
 	return known
 }
 
-// number returns the number of o in the case, or zero if o is nil.
-func (h *History) number(o *porcupine.Operation) int {
+// operationNumber returns the number of o in the case, or zero if o is nil.
+func (h *History) operationNumber(o *porcupine.Operation) int {
 	if o == nil {
 		return 0
 	}
@@ -135,7 +136,7 @@ func (h *History) number(o *porcupine.Operation) int {
 // History holds the requests and responses that the clients of a run observed.
 type History struct {
 	Calls   []Call
-	Clients []string    // their names
+	Clients []string    // client names, indexed by Call.Client
 	Healed  netsim.Time // when the last fault was over
 	End     netsim.Time
 }
@@ -143,7 +144,7 @@ type History struct {
 // Call is a request and its outcome.
 type Call struct {
 	Client    int
-	Operation int    // in the case, counted from 1
+	Operation int    // index in Case.Operations, plus one
 	Node      string // the node that responded, or was tried last
 	Request   any
 	Answer    any // the response; nil if the outcome is unknown

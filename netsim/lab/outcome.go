@@ -10,8 +10,8 @@ import (
 // Unanswered is the outcome of an operation that got no response.
 const Unanswered = "no answer"
 
-// outcome returns the label for a response, such as an HTTP status, from its Outcome method if it has one.
-func outcome(answer any) string {
+// outcomeLabel returns the label for a response, such as an HTTP status, from its Outcome method if it has one.
+func outcomeLabel(answer any) string {
 	if answer == nil {
 		return Unanswered
 	}
@@ -21,7 +21,7 @@ func outcome(answer any) string {
 	return "answered"
 }
 
-func (r *Result) count(outcome string) {
+func (r *Result) countOutcome(outcome string) {
 	i, found := slices.BinarySearchFunc(r.Outcomes, outcome, func(a netsim.ProbeCount, name string) int { return cmp.Compare(a.Name, name) })
 	if !found {
 		r.Outcomes = slices.Insert(r.Outcomes, i, netsim.ProbeCount{Name: outcome})
@@ -29,9 +29,9 @@ func (r *Result) count(outcome string) {
 	r.Outcomes[i].Count++
 }
 
-// conditions returns the non-empty results of the Condition methods of the world's first nodes.
-func conditions[M any](w *netsim.World[M], nodes int) (all []string) {
-	for id := range nodes {
+// nodeConditions returns the problems that the first numNodes nodes report through their optional Condition method.
+func nodeConditions[M any](w *netsim.World[M], numNodes int) (all []string) {
+	for id := range numNodes {
 		if n, ok := w.Node(netsim.NodeID(id)).(interface{ Condition() string }); ok {
 			if text := n.Condition(); text != "" {
 				all = append(all, w.Name(netsim.NodeID(id))+" "+text)
@@ -41,10 +41,10 @@ func conditions[M any](w *netsim.World[M], nodes int) (all []string) {
 	return all
 }
 
-// goroutines describes the blocked goroutines of the world's first nodes, one per line, for nodes that have a
-// Goroutines method.
-func goroutines[M any](w *netsim.World[M], nodes int) (text string) {
-	for id := range nodes {
+// describeBlockedGoroutines describes the blocked goroutines of the first numNodes nodes, one per line. It skips nodes
+// that have no Goroutines method.
+func describeBlockedGoroutines[M any](w *netsim.World[M], numNodes int) (text string) {
+	for id := range numNodes {
 		if n, ok := w.Node(netsim.NodeID(id)).(interface{ Goroutines() []string }); ok {
 			for _, line := range n.Goroutines() {
 				text += "\n" + w.Name(netsim.NodeID(id)) + ": " + line

@@ -8,11 +8,11 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/picture"
 )
 
-// maxMarks is the length of the longest failure trace whose sentences are marked in a picture. More marks would not
-// be readable.
+// maxMarks is the maximum length of a failure trace whose entries are all annotated in a picture. More annotations
+// would not be readable.
 const maxMarks = 25
 
-// Draw runs a capsule and returns its picture, with the failure trace as marks.
+// Draw runs a capsule and returns its result and its timeline picture, annotated with the failure trace.
 func Draw(c *Capsule) (Result, *picture.Picture) {
 	var drawn *picture.Picture
 	var names []string

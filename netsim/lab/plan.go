@@ -58,9 +58,9 @@ type Plan[M any] struct {
 	Describe func(M) string
 }
 
-// Machines are nodes of one kind.
+// Machines describes a group of nodes that run the same state machine.
 type Machines[M any] struct {
-	Prefix string // of their names: r1, r2, …
+	Prefix string // prefix of the node names; "r" gives r1, r2, …
 	Count  int
 	Boot   func(boot netsim.Boot[M]) netsim.Node[M]
 }
@@ -98,15 +98,15 @@ type Clients[M any] struct {
 // planSystem implements System for a Plan.
 type planSystem[M any] struct {
 	Plan[M]
-	cast   Cast
-	script netsim.Schedule
-	shares bool // copies of a message share memory
+	cast                Cast
+	script              netsim.Schedule
+	messagesShareMemory bool // true if copies of a message share memory
 }
 
 // New validates a plan, fills in its defaults and returns it as a System.
 func New[M any](p Plan[M]) (System, error) {
 	s := &planSystem[M]{Plan: p}
-	s.defaults()
+	s.applyDefaults()
 	for _, machines := range p.Nodes {
 		for i := range machines.Count {
 			s.cast.Names = append(s.cast.Names, fmt.Sprintf("%s%d", machines.Prefix, i+1))
@@ -127,7 +127,7 @@ func New[M any](p Plan[M]) (System, error) {
 		return nil, errors.New("lab: Plan.Clients needs Next, which generates a request, and Answers, which matches a response to it")
 	case p.Clients.Ask < 0 || p.Clients.Ask > s.cast.Nodes:
 		return nil, fmt.Errorf("lab: Plan.Clients.Ask is %d, but must be between 0 and the number of nodes, %d", p.Clients.Ask, s.cast.Nodes)
-	case p.Hit&^s.cast.nodes() != 0:
+	case p.Hit&^s.cast.faultTargets() != 0:
 		return nil, fmt.Errorf("lab: Plan.Hit names a node that does not exist; the plan has %d nodes", s.cast.Nodes)
 	case p.Begins < 0 || p.Begins > 0 && p.Begins >= s.Heals:
 		return nil, fmt.Errorf("lab: Plan.Begins %v is not between zero and Plan.Heals %v", p.Begins, s.Heals)
@@ -149,18 +149,18 @@ func New[M any](p Plan[M]) (System, error) {
 		}
 	}
 	for i := range min(20, p.Clients.Count*s.Clients.Requests) {
-		if err := s.operation(1, i%p.Clients.Count, i/p.Clients.Count).Request.(message[M]).checkRoundTrip(); err != nil {
+		if err := s.generateOperation(1, i%p.Clients.Count, i/p.Clients.Count).Request.(messageRequest[M]).checkRoundTrip(); err != nil {
 			return nil, err
 		}
 	}
-	probe := s.config(&Case{Phases: s.phases()}, nil)
+	probe := s.worldConfig(&Case{Phases: s.phases()}, nil)
 	if _, err := netsim.New(probe); err != nil {
 		return nil, fmt.Errorf("lab: invalid plan: %w", trimPackagePrefix(err))
 	}
 	return s, nil
 }
 
-func (s *planSystem[M]) defaults() {
+func (s *planSystem[M]) applyDefaults() {
 	if s.Plan.Name == "" {
 		s.Plan.Name = "plan"
 	}
@@ -190,7 +190,7 @@ func (s *planSystem[M]) defaults() {
 		s.Faults.AtSyncs = syncs.CrashAtSyncs()
 	}
 	if s.Encode == nil {
-		s.Encode = encode[M]
+		s.Encode = encodeByReflection[M]
 	}
 	if s.Describe == nil {
 		s.Describe = func(m M) string { return fmt.Sprintf("%+v", m) }
@@ -203,13 +203,14 @@ func (s *planSystem[M]) defaults() {
 			s.Clients.Ask += machines.Count
 		}
 	}
-	s.shares = shares(reflect.TypeFor[M]())
+	s.messagesShareMemory = containsReferences(reflect.TypeFor[M]())
 	if s.Clients.Patience == 0 {
 		s.Clients.Patience = 500 * netsim.Millisecond
 	}
 }
 
-// phases gives the clients half of the time after the chaos phase to finish.
+// phases returns the phases of a run. Clients get the first half of the time after the chaos phase to finish their
+// requests.
 func (s *planSystem[M]) phases() Phases {
 	return Phases{ChaosEnd: s.Heals, Settled: s.Heals + (s.Ends-s.Heals)/2, End: s.Ends}
 }
@@ -225,20 +226,20 @@ func (s *planSystem[M]) Draw(seed uint64) Case {
 	c := Case{Seed: seed, Phases: s.phases(), Faults: slices.Clone(s.script)}
 	if s.script == nil {
 		swarm := s.Faults
-		swarm.Targets, swarm.Begin, swarm.End = cmp.Or(s.Hit, s.cast.nodes()), s.Begins, s.Heals
-		c.Faults = append(swarm.Draw(netsim.Seed(seed)), s.interruptions(netsim.Seed(seed))...)
+		swarm.Targets, swarm.Begin, swarm.End = cmp.Or(s.Hit, s.cast.faultTargets()), s.Begins, s.Heals
+		c.Faults = append(swarm.Draw(netsim.Seed(seed)), s.generateInterrupts(netsim.Seed(seed))...)
 	}
 	for client := range s.Clients.Count {
 		for number := range s.Clients.Requests {
-			c.Operations = append(c.Operations, s.operation(netsim.Seed(seed), client, number))
+			c.Operations = append(c.Operations, s.generateOperation(netsim.Seed(seed), client, number))
 		}
 	}
 	return c
 }
 
-// operation generates one operation. Requests come in bursts of four, because closely spaced requests find more bugs
-// than isolated ones.
-func (s *planSystem[M]) operation(seed netsim.Seed, client, number int) Operation {
+// generateOperation generates one operation. Requests come in bursts of four, because closely spaced requests find more
+// bugs than isolated ones.
+func (s *planSystem[M]) generateOperation(seed netsim.Seed, client, number int) Operation {
 	const burst = 4
 	settled := s.phases().Settled
 	bursts := netsim.Time((s.Clients.Requests + burst - 1) / burst)
@@ -274,8 +275,8 @@ func (s *planSystem[M]) ParseRequest(_ *Operation, words, flags []string) (Reque
 // Runner implements System.
 func (s *planSystem[M]) Runner() Runner { return &planRunner[M]{s} }
 
-// config returns the netsim configuration for a case. The function boot creates the clients.
-func (s *planSystem[M]) config(c *Case, boot func(client int) netsim.Node[M]) netsim.Config[M] {
+// worldConfig returns the netsim configuration for a case. The function boot creates the clients.
+func (s *planSystem[M]) worldConfig(c *Case, boot func(client int) netsim.Node[M]) netsim.Config[M] {
 	return netsim.Config[M]{
 		Seed: netsim.Seed(c.Seed), Branches: c.Branches, Names: s.cast.Names, Network: s.Network, Links: s.Links, Disk: s.Disk,
 		Schedule: c.Faults, ChaosEnd: c.ChaosEnd, End: c.End,
@@ -288,7 +289,7 @@ func (s *planSystem[M]) config(c *Case, boot func(client int) netsim.Node[M]) ne
 				}
 			}
 			if boot == nil {
-				return &client[M]{}
+				return &planClient[M]{}
 			}
 			return boot(int(b.ID) - s.cast.Nodes)
 		},
@@ -298,5 +299,5 @@ func (s *planSystem[M]) config(c *Case, boot func(client int) netsim.Node[M]) ne
 // String describes the system in a line.
 func (s *planSystem[M]) String() string {
 	return fmt.Sprintf("%s: %s, %s, %s, %s of faults", s.Plan.Name, words.Counted(s.cast.Nodes, "node"), words.Counted(s.Clients.Count, "client"),
-		words.Counted(s.Clients.Count*s.Clients.Requests, "request"), seconds(s.Heals))
+		words.Counted(s.Clients.Count*s.Clients.Requests, "request"), formatSeconds(s.Heals))
 }

@@ -31,7 +31,7 @@ func (r *planRunner[M]) Replay(c *Case, o Options) Result {
 type planRun[M any] struct {
 	*planSystem[M]
 	runCase    *Case
-	clients    []*client[M]
+	clients    []*planClient[M]
 	probes     []TraceEntry // probe hits, for the failure trace
 	activities activityLog  // texts from Outbox.Tell, for the failure trace
 }
@@ -42,17 +42,17 @@ func (p *planRun[M]) run(o Options, walk func(w *netsim.World[M]) bool) Result {
 	}
 	result := Play(Setup[M]{
 		Config: func() netsim.Config[M] {
-			config := p.config(p.runCase, p.client)
+			config := p.worldConfig(p.runCase, p.newClient)
 			config.Invariant = p.checkInvariant
 			return config
 		},
 		Walk:  walk,
-		Judge: p.check,
+		Judge: p.checkFinishedRun,
 		Tell: func(w *netsim.World[M], r *Result) {
 			for _, c := range p.clients {
 				for i := range c.calls {
 					call := &c.calls[i]
-					r.count(outcome(call.Answer))
+					r.countOutcome(outcomeLabel(call.Answer))
 					if call.Answer == nil {
 						continue
 					}
@@ -62,10 +62,10 @@ func (p *planRun[M]) run(o Options, walk func(w *netsim.World[M]) bool) Result {
 					}
 				}
 			}
-			r.Conditions = conditions(w, p.Clients.Ask)
+			r.Conditions = nodeConditions(w, p.Clients.Ask)
 			if o.Tell {
 				if f := r.Failure; f != nil && f.Name == answeredRule {
-					f.Explanation += goroutines(w, p.Clients.Ask)
+					f.Explanation += describeBlockedGoroutines(w, p.Clients.Ask)
 				}
 				r.Story = p.failureTrace(w, r)
 			}
@@ -95,9 +95,9 @@ func (p *planRun[M]) observeForTrace(also func(names []string) func(netsim.Obser
 	}
 }
 
-// client creates a client with its operations.
-func (p *planRun[M]) client(index int) netsim.Node[M] {
-	c := &client[M]{sim: p, index: index}
+// newClient creates a client with its operations.
+func (p *planRun[M]) newClient(index int) netsim.Node[M] {
+	c := &planClient[M]{sim: p, index: index}
 	for i := range p.runCase.Operations {
 		if p.runCase.Operations[i].Client == index {
 			c.operations = append(c.operations, i)
@@ -113,7 +113,7 @@ const answeredRule = "answered"
 func (p *planRun[M]) checkInvariant(w *netsim.World[M]) error {
 	const mostPending = 200_000
 	if w.Events() > p.MaxEvents || w.Pending() > mostPending {
-		return fmt.Errorf("message storm: %d events by %s, and %d more pending", w.Events(), seconds(w.Now()), w.Pending())
+		return fmt.Errorf("message storm: %d events by %s, and %d more pending", w.Events(), formatSeconds(w.Now()), w.Pending())
 	}
 	if p.Always == nil {
 		return nil
@@ -121,8 +121,8 @@ func (p *planRun[M]) checkInvariant(w *netsim.World[M]) error {
 	return p.Always(w)
 }
 
-// check checks a finished run and returns its failure, or nil.
-func (p *planRun[M]) check(w *netsim.World[M], violation error) *Failure {
+// checkFinishedRun checks a finished run and returns its failure, or nil.
+func (p *planRun[M]) checkFinishedRun(w *netsim.World[M], violation error) *Failure {
 	var stopped *netsim.Violation
 	if errors.As(violation, &stopped) {
 		f := newRuleFailure(KindInvariant, "always", stopped.Err)
@@ -146,9 +146,9 @@ func (p *planRun[M]) check(w *netsim.World[M], violation error) *Failure {
 	for _, c := range p.clients {
 		if c.waiting {
 			err := fmt.Errorf("%s has been waiting since %.3f s for a response to %s, long after all faults ended",
-				p.cast.Clients[c.index], c.invoked.Duration().Seconds(), p.Describe(c.request()))
+				p.cast.Clients[c.index], c.invoked.Duration().Seconds(), p.Describe(c.currentRequest()))
 			f := newRuleFailure(KindPromise, answeredRule, err)
-			f.At, f.Operation = w.Now(), c.operation()+1
+			f.At, f.Operation = w.Now(), c.currentOperation()+1
 			return f
 		}
 	}
@@ -179,7 +179,7 @@ func (p *planRun[M]) history(w *netsim.World[M]) *History {
 	for _, c := range p.clients {
 		h.Calls = append(h.Calls, c.calls...)
 		if c.waiting {
-			h.Calls = append(h.Calls, c.call(w.Now(), nil))
+			h.Calls = append(h.Calls, c.newCall(w.Now(), nil))
 		}
 	}
 	return h
@@ -194,7 +194,7 @@ func (p *planRun[M]) failureTrace(w *netsim.World[M], r *Result) (entries []Trac
 	}
 	const latest = 20 // older probes and activities explain little
 	entries = append(entries, p.probes[max(0, len(p.probes)-latest):]...)
-	entries = append(entries, p.activities.sentences(p.cast.Names, latest)...)
+	entries = append(entries, p.activities.traceEntries(p.cast.Names, latest)...)
 	culprit, wrong := 0, ""
 	if r.Failure != nil {
 		culprit, wrong = r.Failure.Operation, "violates "+r.Failure.Rule()

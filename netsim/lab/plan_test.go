@@ -11,7 +11,7 @@ import (
 func TestPeacefulTimes(t *testing.T) {
 	const begins, heals, rest = 2 * netsim.Second, 6 * netsim.Second, 30 * netsim.Second
 	system, err := New(Plan[int]{
-		Nodes: Nodes("n", 3, func(netsim.Boot[int]) *client[int] { return &client[int]{} }),
+		Nodes: Nodes("n", 3, func(netsim.Boot[int]) *planClient[int] { return &planClient[int]{} }),
 		Clients: Clients[int]{
 			Count: 2, Requests: 20, Last: 4, Rest: rest,
 			Next: func(*netsim.Stream, netsim.NodeID, int) int { return 1 }, Answers: func(int, int) bool { return true },

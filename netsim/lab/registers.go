@@ -14,7 +14,7 @@ import (
 // Access is a client's read or write of a register, such as a key of a store.
 type Access struct {
 	Key   string
-	Value string // written or read; "" stands for nothing
+	Value string // the value written or read; "" means no value
 	Write bool
 	// If makes a write conditional: it takes effect only if the register holds Expects, where "" means no value.
 	If      bool
@@ -23,7 +23,7 @@ type Access struct {
 	Condition Condition
 
 	Client            int
-	Operation         int // in the case, counted from 1
+	Operation         int // index in Case.Operations, plus one
 	Node              string
 	Unknown           bool // the outcome is unknown
 	Invoked, Returned netsim.Time
@@ -35,8 +35,8 @@ type Condition interface {
 	String() string // describes the matching values
 }
 
-// replaces reports whether a conditional write takes effect on a register that holds value.
-func (a *Access) replaces(value string) bool {
+// conditionAccepts reports whether a conditional write takes effect on a register that holds value.
+func (a *Access) conditionAccepts(value string) bool {
 	if a.Condition != nil {
 		return a.Condition.Holds(value)
 	}
@@ -62,7 +62,7 @@ func Registers(access func(c *Call) Access) Judge {
 // CheckRegisters checks the accesses of a run and returns nil if each key is linearizable.
 func CheckRegisters(history []Access, clients []string, end netsim.Time) *Failure {
 	var undecided *Failure
-	for _, s := range registers(history, clients, end) {
+	for _, s := range splitByKey(history, clients, end) {
 		f, culprit := s.check()
 		if f == nil {
 			continue
@@ -78,8 +78,8 @@ func CheckRegisters(history []Access, clients []string, end netsim.Time) *Failur
 	return undecided
 }
 
-// registers separates a history by keys.
-func registers(history []Access, clients []string, end netsim.Time) (all []linearHistory) {
+// splitByKey splits a history into one linearizability check per key.
+func splitByKey(history []Access, clients []string, end netsim.Time) (all []linearizabilityCheck) {
 	byKey := slices.Clone(history)
 	slices.SortStableFunc(byKey, func(a, b Access) int { return cmp.Compare(a.Key, b.Key) })
 	for first := 0; first < len(byKey); {
@@ -88,31 +88,31 @@ func registers(history []Access, clients []string, end netsim.Time) (all []linea
 			next++
 		}
 		part := byKey[first:next]
-		all = append(all, linearHistory{
-			what: historyOf(part[0].Key), clients: clients, model: register(), end: int64(end),
-			known: func(moment int64) []porcupine.Operation { return accessesAt(part, netsim.Time(moment), end) },
+		all = append(all, linearizabilityCheck{
+			what: historyName(part[0].Key), clients: clients, model: registerModel(), end: int64(end),
+			operationsAsOf: func(moment int64) []porcupine.Operation { return accessesAsOf(part, netsim.Time(moment), end) },
 		})
 		first = next
 	}
 	return all
 }
 
-func historyOf(key string) string {
+func historyName(key string) string {
 	if key == "" {
 		return "the history"
 	}
 	return "the history of " + key
 }
 
-// accessesAt returns the history of a key as of a moment.
-func accessesAt(part []Access, moment, end netsim.Time) (known []porcupine.Operation) {
+// accessesAsOf returns the history of one key as of the given time.
+func accessesAsOf(part []Access, moment, end netsim.Time) (known []porcupine.Operation) {
 	for i := range part {
 		a := &part[i]
 		open := a.Unknown || a.Returned > moment
 		if a.Invoked > moment || open && !a.Write {
 			continue
 		}
-		if open && a.Value != "" && !isRead(part, a.Value, moment) {
+		if open && a.Value != "" && !wasValueObserved(part, a.Value, moment) {
 			continue // it can be ordered last, so it would only enlarge the search
 		}
 		o := porcupine.Operation{ClientId: a.Client, Input: a, Call: int64(a.Invoked), Output: a.Value, Return: int64(a.Returned)}
@@ -124,19 +124,19 @@ func accessesAt(part []Access, moment, end netsim.Time) (known []porcupine.Opera
 	return known
 }
 
-// isRead reports whether, by the given moment, a completed read returned value or a conditional write could have
-// replaced it.
-func isRead(part []Access, value string, moment netsim.Time) bool {
+// wasValueObserved reports whether, by the given moment, a completed read returned value or a conditional write could
+// have replaced it.
+func wasValueObserved(part []Access, value string, moment netsim.Time) bool {
 	return slices.ContainsFunc(part, func(a Access) bool {
-		if a.If && a.replaces(value) && a.Invoked <= moment {
+		if a.If && a.conditionAccepts(value) && a.Invoked <= moment {
 			return true
 		}
 		return !a.Write && !a.Unknown && a.Value == value && a.Returned <= moment
 	})
 }
 
-// register returns the Porcupine model of one key. "" means no value.
-func register() porcupine.Model {
+// registerModel returns the Porcupine model of one key. "" means no value.
+func registerModel() porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return "" },
 		Step: func(state, input, output any) (bool, any) {
@@ -144,7 +144,7 @@ func register() porcupine.Model {
 			switch {
 			case !a.Write:
 				return output == state, state
-			case a.If && !a.replaces(state.(string)):
+			case a.If && !a.conditionAccepts(state.(string)):
 				return a.Unknown, state // valid only if the write was not acknowledged
 			}
 			return true, a.Value
@@ -155,16 +155,16 @@ func register() porcupine.Model {
 			case !a.Write:
 				return fmt.Sprintf("get %s at %s: %s", a.Key, a.Node, orNothing(output.(string)))
 			case a.Value == "":
-				return fmt.Sprintf("delete %s at %s%s", a.Key, a.Node, condition(a))
+				return fmt.Sprintf("delete %s at %s%s", a.Key, a.Node, describeCondition(a))
 			}
-			return fmt.Sprintf("put %s %s at %s%s", a.Key, a.Value, a.Node, condition(a))
+			return fmt.Sprintf("put %s %s at %s%s", a.Key, a.Value, a.Node, describeCondition(a))
 		},
 		DescribeState: func(state any) string { return orNothing(state.(string)) },
 	}
 }
 
-// condition describes the condition of a write.
-func condition(a *Access) string {
+// describeCondition describes the condition of a write.
+func describeCondition(a *Access) string {
 	if !a.If {
 		return ""
 	}
@@ -185,12 +185,12 @@ func orNothing(value string) string {
 // takes the node names from names.
 func DrawRegisters(w io.Writer, history []Access, end netsim.Time, faults []netsim.FaultReport, names []string) error {
 	var decided []porcupine.Operation
-	for _, s := range registers(history, nil, end) {
-		if s.verdict(s.end) != Undecided { // omit keys that exceed the search budget
-			decided = append(decided, s.known(s.end)...)
+	for _, s := range splitByKey(history, nil, end) {
+		if s.verdictAsOf(s.end) != Undecided { // omit keys that exceed the search budget
+			decided = append(decided, s.operationsAsOf(s.end)...)
 		}
 	}
-	model := register()
+	model := registerModel()
 	model.Partition = func(history []porcupine.Operation) (parts [][]porcupine.Operation) {
 		for i, o := range history { // the history is grouped by key
 			if i == 0 || o.Input.(*Access).Key != history[i-1].Input.(*Access).Key {

@@ -49,13 +49,13 @@ const (
 // Failure describes why a run did not pass.
 type Failure struct {
 	Kind        Kind        `json:"kind"`
-	Name        string      `json:"name"`        // of the rule
+	Name        string      `json:"name"`        // name of the violated rule
 	Guarantee   string      `json:"-"`           // the violated client guarantee, if it has a name
 	Explanation string      `json:"explanation"` // human-readable text
 	At          netsim.Time `json:"-"`           // virtual time; zero if it concerns the whole run
 	Event       string      `json:"event,omitempty"`
 	Operation   int         `json:"-"` // the offending operation, counted from 1 in the case; zero: none
-	Where       string      `json:"-"` // the node that saw it; "" for none
+	Where       string      `json:"-"` // the node that saw the failure; "" for none
 	Slow        bool        `json:"-"` // each failing run takes seconds, so it is not shrunk
 	Plain       bool        `json:"-"` // the explanation's first line needs no rule name as a prefix
 	// Known marks a failure that is caused by a known defect of the system, named by Rule. A sweep counts such runs
@@ -76,13 +76,14 @@ func (f *Failure) Rule() string {
 		return f.Guarantee
 	case f.Kind == KindPanic:
 		first, _, _ := strings.Cut(f.Explanation, "\n")
-		return strings.Join(strings.Fields(strings.Map(notDigit, f.Name+" "+first)), " ") // numbers in the message may vary
+		return strings.Join(strings.Fields(strings.Map(dropUnstableRune, f.Name+" "+first)), " ") // numbers in the message may vary
 	}
 	return f.Name
 }
 
-// notDigit drops digits, the comment character of capsules, and unprintable characters.
-func notDigit(c rune) rune {
+// dropUnstableRune is a mapping function for strings.Map. It drops digits, '#' (which starts a comment in a capsule),
+// and unprintable characters.
+func dropUnstableRune(c rune) rune {
 	if c >= '0' && c <= '9' || c == '#' || c == utf8.RuneError || !unicode.IsPrint(c) {
 		return -1
 	}
@@ -115,13 +116,13 @@ type Result struct {
 	Verdict    Verdict
 	Digest     uint64 // equal digests mean equal runs
 	Events     uint64
-	Operations int                 // of the case
+	Operations int                 // number of operations in the case
 	Answered   int                 // operations that got a response
 	Outcomes   []netsim.ProbeCount // operations by the response's Outcome method or Unanswered, sorted by name
 	// Conditions describes problems at the end of the run, from the Condition method of the nodes that clients use,
 	// as in "s1 has ended, …".
 	Conditions []string
-	Virtual    netsim.Time          // simulated
+	Virtual    netsim.Time          // simulated time that the run covered
 	Probes     []netsim.ProbeCount  // the probes that were hit, sorted by name
 	Failure    *Failure             // nil when the verdict is Holds
 	Faults     []netsim.FaultReport // in the order of the schedule
@@ -133,7 +134,7 @@ type Result struct {
 	Story   []TraceEntry // the failure trace; only with Options.Tell
 	Inside  string       // the state where the run stopped; only with Options.Look
 	Details any          // system-specific data
-	Tally   Tally        // for the review of a sweep, see Reviewed
+	Tally   Tally        // counters for checks of a whole sweep; see Reviewed
 	// Excused lists the exemptions from rules that the run used, one line each, with the fault that justifies them.
 	Excused []string
 }

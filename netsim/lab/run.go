@@ -55,7 +55,7 @@ func Play[M any](s Setup[M], o Options) (result Result) {
 		s.Begin(w)
 	}
 	if o.Look != nil {
-		result.Inside, result.Events, result.Virtual = look(w, o.Look, &later), w.Events(), w.Now()
+		result.Inside, result.Events, result.Virtual = inspectAtBreakpoint(w, o.Look, &later), w.Events(), w.Now()
 		return result
 	}
 	if s.Walk != nil && s.Walk(w) {

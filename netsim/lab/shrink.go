@@ -26,7 +26,7 @@ type ShrinkOptions struct {
 
 // ShrinkProgress reports the progress of Shrink.
 type ShrinkProgress struct {
-	Faults, Operations int // that are left
+	Faults, Operations int // numbers left in the smallest failing case so far
 	Runs               int
 	Step               string // the current pass
 }
@@ -34,7 +34,7 @@ type ShrinkProgress struct {
 // Shrunk is the result of Shrink.
 type Shrunk struct {
 	Capsule  Capsule
-	Result   Result // of its run, with the failure trace
+	Result   Result // result of running Capsule, with the failure trace
 	Runs     int
 	Complete bool // false if the budget ran out
 }
@@ -51,31 +51,31 @@ func Shrink(c Capsule, options ShrinkOptions) (Shrunk, error) {
 		s.runners = append(s.runners, c.System.Runner())
 	}
 	first := s.runners[0].Replay(&c.Case, Options{})
-	if err := c.shrinkable(&first); err != nil {
+	if err := c.checkShrinkable(&first); err != nil {
 		return Shrunk{}, err
 	}
 	s.kind, s.rule, s.eventsPerRun = first.Failure.Kind, c.Rule, first.Events
 	s.dropIrrelevant(&first)
-	for again := true; again && !s.spent(); {
-		before := s.size()
+	for again := true; again && !s.isBudgetSpent(); {
+		before := s.caseSize()
 		s.dropBranches()
 		s.dropInterrupts()
-		s.drop()
-		s.oneInterrupt()
-		s.weaken()
+		s.dropFaultsAndOperations()
+		s.trySingleInterrupt()
+		s.weakenAll()
 		s.compressTime()
-		again = s.size() < before || s.tryOtherSeeds() || s.resolveTriggers()
+		again = s.caseSize() < before || s.tryOtherSeeds() || s.resolveTriggers()
 	}
-	s.round()
+	s.roundTimes()
 	c = s.best
 	result := s.runners[0].Replay(&c.Case, Options{Tell: true})
 	c.Expect(&result)
-	return Shrunk{Capsule: c, Result: result, Runs: s.runs, Complete: !s.spent()}, nil
+	return Shrunk{Capsule: c, Result: result, Runs: s.runs, Complete: !s.isBudgetSpent()}, nil
 }
 
-// shrinkable returns an error wrapping ErrNothingToShrink unless r violates the expected rule and is fast enough to
-// shrink.
-func (c *Capsule) shrinkable(r *Result) error {
+// checkShrinkable returns an error wrapping ErrNothingToShrink unless r violates the expected rule and is fast enough
+// to shrink.
+func (c *Capsule) checkShrinkable(r *Result) error {
 	why := ""
 	switch rule := r.Failure.Rule(); {
 	case r.Failure != nil && r.Failure.Slow:
@@ -101,31 +101,31 @@ type shrinker struct {
 	options      ShrinkOptions
 	runners      []Runner
 	budget       uint64 // events left
-	eventsPerRun uint64 // of the best case
+	eventsPerRun uint64 // number of events in a run of the best case
 	runs         int
 	step         string
 }
 
-func (s *shrinker) size() int { return len(s.best.Faults) + len(s.best.Operations) }
+func (s *shrinker) caseSize() int { return len(s.best.Faults) + len(s.best.Operations) }
 
-func (s *shrinker) spent() bool {
+func (s *shrinker) isBudgetSpent() bool {
 	return s.budget == 0 || s.options.Enough != nil && s.options.Enough()
 }
 
-// candidate modifies a copy of the best case. It returns false if there is nothing to change.
-type candidate func(c *Case) (ok bool)
+// shrinkCandidate modifies a copy of the best case. It returns false if there is nothing to change.
+type shrinkCandidate func(c *Case) (ok bool)
 
 // tryFirst runs candidates until one still violates the rule, and makes that one the best case. Candidates run
 // concurrently, but the first in list order wins, so the result is deterministic. It returns the winner's index, or
 // len(list).
-func (s *shrinker) tryFirst(list []candidate) int {
+func (s *shrinker) tryFirst(list []shrinkCandidate) int {
 	type attempt struct {
 		change Case
 		index  int
 		events uint64
 		broken bool
 	}
-	for next := 0; next < len(list) && !s.spent(); {
+	for next := 0; next < len(list) && !s.isBudgetSpent(); {
 		var batch []attempt
 		for ; next < len(list) && len(batch) < len(s.runners); next++ {
 			a := attempt{change: s.best.clone(), index: next}
@@ -149,16 +149,16 @@ func (s *shrinker) tryFirst(list []candidate) int {
 			if batch[i].broken {
 				s.eventsPerRun = batch[i].events
 				s.best.Case = batch[i].change
-				s.report()
+				s.reportProgress()
 				return batch[i].index
 			}
 		}
-		s.report()
+		s.reportProgress()
 	}
 	return len(list)
 }
 
-func (s *shrinker) report() {
+func (s *shrinker) reportProgress() {
 	if s.options.Progress != nil {
 		s.options.Progress(ShrinkProgress{
 			Faults: len(s.best.Faults), Operations: len(s.best.Operations), Runs: s.runs, Step: s.step,
@@ -166,14 +166,16 @@ func (s *shrinker) report() {
 	}
 }
 
-// try runs one candidate.
-func (s *shrinker) try(change candidate) bool { return s.tryFirst([]candidate{change}) == 0 }
+// tryCandidate runs one candidate, and reports whether it still fails and so became the best case.
+func (s *shrinker) tryCandidate(change shrinkCandidate) bool {
+	return s.tryFirst([]shrinkCandidate{change}) == 0
+}
 
 // tryEach tries the candidates derive(0), derive(1) and so on until derive returns nil. Each applies on top of the
 // earlier successful ones.
-func (s *shrinker) tryEach(derive func(index int) candidate) {
+func (s *shrinker) tryEach(derive func(index int) shrinkCandidate) {
 	for index := 0; ; {
-		var list []candidate
+		var list []shrinkCandidate
 		for i := index; ; i++ {
 			change := derive(i)
 			if change == nil {
@@ -181,7 +183,7 @@ func (s *shrinker) tryEach(derive func(index int) candidate) {
 			}
 			list = append(list, change)
 		}
-		if len(list) == 0 || s.spent() {
+		if len(list) == 0 || s.isBudgetSpent() {
 			return
 		}
 		won := s.tryFirst(list)
@@ -196,13 +198,13 @@ func (s *shrinker) tryEach(derive func(index int) candidate) {
 func (s *shrinker) dropIrrelevant(first *Result) {
 	s.step = "dropping irrelevant events"
 	if at := first.Failure.At; at != 0 && first.Failure.Kind != KindPromise {
-		s.try(func(c *Case) bool {
+		s.tryCandidate(func(c *Case) bool {
 			c.Faults = slices.DeleteFunc(c.Faults, func(f netsim.Fault) bool { return f.At > at })
 			c.Operations = slices.DeleteFunc(c.Operations, func(o Operation) bool { return o.At > at })
 			return true
 		})
 	}
-	s.try(func(c *Case) bool {
+	s.tryCandidate(func(c *Case) bool {
 		if len(first.Faults) != len(c.Faults) {
 			return false
 		}
@@ -217,11 +219,11 @@ func (s *shrinker) dropIrrelevant(first *Result) {
 	})
 }
 
-// drop removes faults and operations: first all of either, then whole clients, then smaller and smaller pieces of the
-// combined list.
-func (s *shrinker) drop() {
+// dropFaultsAndOperations removes faults and operations: first all of either, then whole clients, then smaller and
+// smaller pieces of the combined list.
+func (s *shrinker) dropFaultsAndOperations() {
 	s.step = "dropping"
-	s.tryFirst([]candidate{
+	s.tryFirst([]shrinkCandidate{
 		func(c *Case) bool { c.Faults, c.Operations = nil, nil; return true },
 		func(c *Case) bool { c.Operations = nil; return true },
 		func(c *Case) bool { c.Faults = nil; return true },
@@ -230,7 +232,7 @@ func (s *shrinker) drop() {
 	for i := range s.best.Operations {
 		clients = max(clients, s.best.Operations[i].Client+1)
 	}
-	s.tryEach(func(client int) candidate {
+	s.tryEach(func(client int) shrinkCandidate {
 		if client >= clients {
 			return nil
 		}
@@ -240,37 +242,37 @@ func (s *shrinker) drop() {
 			return len(c.Operations) < before
 		}
 	})
-	for piece := max(1, (s.size()+1)/2); !s.spent(); piece = max(1, piece/2) {
-		before := s.size()
-		s.dropPieces(piece)
-		if piece == 1 && s.size() == before {
+	for piece := max(1, (s.caseSize()+1)/2); !s.isBudgetSpent(); piece = max(1, piece/2) {
+		before := s.caseSize()
+		s.dropChunks(piece)
+		if piece == 1 && s.caseSize() == before {
 			return
 		}
 	}
 }
 
-// dropBranches removes branches, which only affect random choices.
+// dropBranches tries to remove each switch to another seed (Case.Branches). These only affect random choices.
 func (s *shrinker) dropBranches() {
 	s.step = "dropping branches"
 	for i := len(s.best.Branches) - 1; i >= 0; i-- {
-		s.try(func(c *Case) bool { c.Branches = slices.Delete(c.Branches, i, i+1); return true })
+		s.tryCandidate(func(c *Case) bool { c.Branches = slices.Delete(c.Branches, i, i+1); return true })
 	}
 }
 
-// fewEnough is the number of faults and operations that can be understood at a glance.
-const fewEnough = 4
+// smallCaseSize is the number of faults and operations that can be understood at a glance.
+const smallCaseSize = 4
 
 // resolveTriggers replaces triggered faults with their timed equivalents, if that allows dropping the operations that
 // led to the trigger. Otherwise it keeps the triggers, which explain more than times do.
 func (s *shrinker) resolveTriggers() bool {
 	waiting := slices.ContainsFunc(s.best.Faults, func(f netsim.Fault) bool { return f.When.Probe != "" })
-	if !waiting || s.size() <= fewEnough {
+	if !waiting || s.caseSize() <= smallCaseSize {
 		return false
 	}
 	s.step = "replacing triggers with times"
 	was := s.best
 	result := s.runners[0].Replay(&s.best.Case, Options{})
-	s.tryFirst([]candidate{func(c *Case) bool {
+	s.tryFirst([]shrinkCandidate{func(c *Case) bool {
 		for i := range c.Faults {
 			if effect := result.Faults[i].Effect; effect.Kind != 0 {
 				if c.Faults[i].When.Probe != "" {
@@ -281,8 +283,8 @@ func (s *shrinker) resolveTriggers() bool {
 		}
 		return true
 	}})
-	s.drop()
-	if s.size() == len(was.Faults)+len(was.Operations) && !s.tryOtherSeeds() {
+	s.dropFaultsAndOperations()
+	if s.caseSize() == len(was.Faults)+len(was.Operations) && !s.tryOtherSeeds() {
 		s.best = was
 		return false
 	}
@@ -299,8 +301,8 @@ func (s *shrinker) tryOtherSeeds() bool {
 		order[i] = i
 	}
 	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(s.best.Operations[a].At, s.best.Operations[b].At) })
-	for piece := (len(order) + 1) / 2; s.size() > fewEnough && piece > 0; piece /= 2 {
-		var list []candidate
+	for piece := (len(order) + 1) / 2; s.caseSize() > smallCaseSize && piece > 0; piece /= 2 {
+		var list []shrinkCandidate
 		pieces := uint64((len(order) + piece - 1) / piece)
 		draws := min(most, 1+events/(pieces*(s.eventsPerRun+1)))
 		for out := range slices.Chunk(order, piece) { // earliest first, since the failure involves late operations
@@ -331,8 +333,9 @@ func (s *shrinker) tryOtherSeeds() bool {
 	return false
 }
 
-// dropPiece leaves out a piece of the list of faults and operations.
-func dropPiece(start, end int) candidate {
+// withoutRange returns a candidate that removes the elements in [start, end) from the combined list of faults and
+// operations.
+func withoutRange(start, end int) shrinkCandidate {
 	return func(c *Case) bool {
 		faults := len(c.Faults)
 		c.Faults = slices.Delete(c.Faults, min(start, faults), min(end, faults))
@@ -341,15 +344,15 @@ func dropPiece(start, end int) candidate {
 	}
 }
 
-// dropPieces tries to leave out each piece of the list of faults and operations once, the last first.
-func (s *shrinker) dropPieces(piece int) {
-	for end := s.size(); end > 0 && !s.spent(); {
-		var list []candidate
+// dropChunks tries to remove each chunk of the combined list of faults and operations once, starting with the last.
+func (s *shrinker) dropChunks(chunkSize int) {
+	for end := s.caseSize(); end > 0 && !s.isBudgetSpent(); {
+		var list []shrinkCandidate
 		var starts []int
-		for e := end; e > 0; e -= piece {
-			start := max(0, e-piece)
+		for e := end; e > 0; e -= chunkSize {
+			start := max(0, e-chunkSize)
 			starts = append(starts, start)
-			list = append(list, dropPiece(start, e))
+			list = append(list, withoutRange(start, e))
 		}
 		won := s.tryFirst(list)
 		if won == len(list) {

@@ -16,7 +16,7 @@ const minSeedsForCoverage = 500
 
 // SweepOptions configures Sweep.
 type SweepOptions struct {
-	First, Last uint64 // both included
+	First, Last uint64 // inclusive range of seeds
 	Workers     int    // goroutines; zero or less means one
 	// FirstFailure stops the sweep at the first failing seed. All earlier seeds are still run, so the first failure
 	// is deterministic.
@@ -44,19 +44,19 @@ type Swept struct {
 	First, Last uint64
 	Progress
 	Passed, Undecided uint64
-	Operations        uint64        // of all cases
+	Operations        uint64        // total number of operations in all runs
 	Answered          uint64        // operations that got a response
-	Outcomes          []ProbeStats  // of operations, sorted by name: see Result
+	Outcomes          []ProbeStats  // operations by outcome, sorted by name; see Result.Outcomes
 	Probes            []ProbeStats  // sorted by name
 	Unreached         []string      // required probes that were never hit
 	Ground            PairCoverage  // pairs of probes reached in the same run
-	Recovery          Histogram     // Result.Recovery of all
+	Recovery          Histogram     // distribution of Result.Recovery over all runs
 	Failures          []Result      // violated and undecided runs, by seed
 	Known             KnownFailures // runs that failed because of a known defect; they count as neither passed nor failed
-	Tally             Tally         // of all runs
-	Review            Review        // of that tally
-	Interrupted       bool          // seeds are missing
-	Stopped           bool          // by the first failure
+	Tally             Tally         // sum of the counters of all runs
+	Review            Review        // the system's assessment of Tally
+	Interrupted       bool          // the context ended before all seeds had run
+	Stopped           bool          // SweepOptions.FirstFailure ended the sweep early
 }
 
 // Verdict returns the overall verdict. Violated takes precedence over Undecided, and Undecided over Holds.
@@ -95,7 +95,7 @@ func Sweep(ctx context.Context, system System, options SweepOptions) Swept {
 					found.Store(true)
 				}
 				mutex.Lock()
-				total.add(&result)
+				total.addRun(&result)
 				if options.Each != nil {
 					options.Each(&result)
 				}
@@ -120,8 +120,8 @@ func Sweep(ctx context.Context, system System, options SweepOptions) Swept {
 	return total
 }
 
-// add counts a run.
-func (s *Swept) add(r *Result) {
+// addRun adds the result of one run to the totals.
+func (s *Swept) addRun(r *Result) {
 	s.Seeds++
 	s.Events += r.Events
 	s.Virtual += r.Virtual
@@ -145,17 +145,17 @@ func (s *Swept) add(r *Result) {
 	s.Ground.add(r.Seed-s.First, r.Probes)
 	s.Recovery.add(r.Recovery, r.Seed)
 	for _, o := range r.Outcomes {
-		s.Outcomes = addReach(s.Outcomes, o.Name, o.Count)
+		s.Outcomes = addProbeHits(s.Outcomes, o.Name, o.Count)
 	}
 	for _, p := range r.Probes {
-		s.Probes = addReach(s.Probes, p.Name, p.Count)
+		s.Probes = addProbeHits(s.Probes, p.Name, p.Count)
 	}
 }
 
 // Reached returns the counts for the named probe.
-func (s *Swept) Reached(name string) ProbeStats { return reached(s.Probes, name) }
+func (s *Swept) Reached(name string) ProbeStats { return findProbeStats(s.Probes, name) }
 
-func reached(probes []ProbeStats, name string) ProbeStats {
+func findProbeStats(probes []ProbeStats, name string) ProbeStats {
 	for _, p := range probes {
 		if p.Name == name {
 			return p
@@ -164,8 +164,8 @@ func reached(probes []ProbeStats, name string) ProbeStats {
 	return ProbeStats{Name: name}
 }
 
-// addReach adds one run's hits of a probe to a sorted list.
-func addReach(probes []ProbeStats, name string, count uint64) []ProbeStats {
+// addProbeHits adds one run's hits of a probe to a sorted list.
+func addProbeHits(probes []ProbeStats, name string, count uint64) []ProbeStats {
 	i, found := slices.BinarySearchFunc(probes, name, func(a ProbeStats, name string) int {
 		return cmp.Compare(a.Name, name)
 	})

@@ -6,7 +6,7 @@ import "github.com/sequitur-kv/sequitur/netsim"
 type System interface {
 	// Name identifies the system in a capsule.
 	Name() string
-	// Cast returns the nodes and clients.
+	// Cast returns the names of the system's nodes and clients, and its required probes.
 	Cast() Cast
 	// Draw generates the case for a seed.
 	Draw(seed uint64) Case
@@ -30,7 +30,7 @@ type Judged interface {
 type Swarm interface {
 	// Of returns the system that a seed selects.
 	Of(seed uint64) System
-	// Toward returns a swarm that is biased toward the rarest entries of a tally.
+	// Toward returns a swarm that favors the systems which the counters in t show to be least covered.
 	Toward(t Tally) System
 }
 
@@ -70,5 +70,5 @@ type Options struct {
 	Observe func(names []string) func(netsim.Observation)
 }
 
-// nodes returns the nodes that faults may hit.
-func (c *Cast) nodes() netsim.NodeSet { return netsim.FirstNodes(c.Nodes) }
+// faultTargets returns the nodes that faults may hit.
+func (c *Cast) faultTargets() netsim.NodeSet { return netsim.FirstNodes(c.Nodes) }

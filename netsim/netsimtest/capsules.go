@@ -9,9 +9,9 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// replayAll replays the saved capsules of earlier failures, which must now pass. A capsule that belongs to no
+// replaySavedFailures replays the saved capsules of earlier failures, which must now pass. A capsule that belongs to no
 // existing test is also an error, so that it cannot silently stop being run.
-func replayAll(t testing.TB, system lab.System) {
+func replaySavedFailures(t testing.TB, system lab.System) {
 	t.Helper()
 	files, _ := filepath.Glob(filepath.Join(capsuleDir, "*.capsule")) // the pattern is valid
 	for _, file := range files {
@@ -34,19 +34,19 @@ func replayFile(t testing.TB, system lab.System, file string) {
 	})
 	switch {
 	case name != "" && name != system.Name():
-		if !inSource(name) {
+		if !isNameInTestSource(name) {
 			t.Fatalf("netsim: %s belongs to %s, which no longer exists; put the test's new name in its \"scenario\" line, or delete the file", file, name)
 		}
 	case err != nil:
 		t.Fatalf("netsim: %s: %s", file, strings.TrimPrefix(err.Error(), "lab: "))
 	default:
-		replay(t, file, &capsule)
+		replayCapsule(t, file, &capsule)
 	}
 }
 
-func replay(t testing.TB, file string, capsule *lab.Capsule) {
+func replayCapsule(t testing.TB, file string, capsule *lab.Capsule) {
 	t.Helper()
-	if inspect(t, capsule.System, &capsule.Case) {
+	if inspectIfRequested(t, capsule.System, &capsule.Case) {
 		return
 	}
 	result := capsule.Run(nil)
@@ -54,7 +54,7 @@ func replay(t testing.TB, file string, capsule *lab.Capsule) {
 		if flagValue(traceFlag) == "true" {
 			capsule.Run(func(line string) { t.Log(line) })
 		}
-		t.Fatalf("netsim: saved failure %s still fails: %s\n%s%s", file, headline(&result), formatTrace(&result)+details(&result), draw(capsule))
+		t.Fatalf("netsim: saved failure %s still fails: %s\n%s%s", file, headline(&result), formatTrace(&result)+failureDetails(&result), writePictureIfRequested(capsule))
 	}
 	for i := range result.Faults {
 		if f := &result.Faults[i]; f.Touched == 0 {
@@ -63,8 +63,8 @@ func replay(t testing.TB, file string, capsule *lab.Capsule) {
 	}
 }
 
-// inspect prints the state at the moment given by -netsim.inspect. It returns false if the flag is not set.
-func inspect(t testing.TB, system lab.System, c *lab.Case) bool {
+// inspectIfRequested prints the state at the moment given by -netsim.inspect. It returns false if the flag is not set.
+func inspectIfRequested(t testing.TB, system lab.System, c *lab.Case) bool {
 	t.Helper()
 	text := flagValue(inspectFlag)
 	if text == "" {
@@ -79,9 +79,9 @@ func inspect(t testing.TB, system lab.System, c *lab.Case) bool {
 	return true
 }
 
-// inSource reports whether the Go files in the current directory contain a test or plan with this name.
-func inSource(name string) bool {
-	test, _, _ := strings.Cut(name, ".") // the name of a sub-test follows
+// isNameInTestSource reports whether the Go files in the current directory contain a test or plan with this name.
+func isNameInTestSource(name string) bool {
+	test, _, _ := strings.Cut(name, ".") // drop the name of the subtest
 	files, _ := filepath.Glob("*.go")
 	for _, file := range files {
 		text, err := os.ReadFile(file)
@@ -89,5 +89,5 @@ func inSource(name string) bool {
 			return true
 		}
 	}
-	return len(files) == 0 // the test runs away from its source
+	return len(files) == 0 // the test binary runs without its source files, so assume that it exists
 }

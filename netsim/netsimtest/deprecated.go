@@ -29,7 +29,7 @@ type Case[M any] struct {
 // Deprecated: use Sweep, which also shrinks, explains and saves failures.
 func Run[M any](t testing.TB, seeds int, build func(seed netsim.Seed) Case[M]) {
 	t.Helper()
-	if only := netsim.Seed(number(seedFlag)); only != 0 {
+	if only := netsim.Seed(uintFlagValue(seedFlag)); only != 0 {
 		c := build(only)
 		if flagValue(traceFlag) == "true" {
 			c.Config.Trace = func(line string) { t.Log(line) }
@@ -37,7 +37,7 @@ func Run[M any](t testing.TB, seeds int, build func(seed netsim.Seed) Case[M]) {
 		c.run(t, only)
 		return
 	}
-	last := cmp.Or(number(seedsFlag), uint64(seeds))
+	last := cmp.Or(uintFlagValue(seedsFlag), uint64(seeds))
 	var events uint64
 	var faults, effective int
 	var promised []string
@@ -46,7 +46,7 @@ func Run[M any](t testing.TB, seeds int, build func(seed netsim.Seed) Case[M]) {
 		c := build(seed)
 		w := c.run(t, seed)
 		if seed == 1 && build(1).run(t, 1).Digest() != w.Digest() {
-			t.Fatal(notDeterministic)
+			t.Fatal(nondeterminismMessage)
 		}
 		events, faults, effective = events+w.Events(), faults+len(w.Faults()), effective+len(effectiveFaults(w))
 		promised = append(promised, c.Situations...)

@@ -23,11 +23,11 @@ import (
 
 // The names of the flags.
 const (
-	seedFlag  = "netsim.seed"
-	seedsFlag = "netsim.seeds"
-	forFlag   = "netsim.for"
-	traceFlag = "netsim.trace"
-	drawFlag  = "netsim.picture"
+	seedFlag    = "netsim.seed"
+	seedsFlag   = "netsim.seeds"
+	forFlag     = "netsim.for"
+	traceFlag   = "netsim.trace"
+	pictureFlag = "netsim.picture"
 
 	capsuleFlag = "netsim.capsule"
 	inspectFlag = "netsim.inspect"
@@ -38,10 +38,10 @@ func init() {
 	flag.Uint64(seedsFlag, 0, "`number` of seeds to run (0: the test's own number)")
 	flag.Duration(forFlag, 0, "run random seeds for this `duration` in each Sweep (0: the test's own seeds)")
 	flag.Bool(traceFlag, false, "log every event of the seed given by -"+seedFlag)
-	flag.String(drawFlag, "", "write an HTML diagram of a failure to this `file`")
+	flag.String(pictureFlag, "", "write an HTML diagram of a failure to this `file`")
 	flag.String(capsuleFlag, "", "replay only this capsule `file`")
 	flag.String(inspectFlag, "", "print the state at this `moment` of the run selected by -"+capsuleFlag+" or -"+seedFlag+": a time (35ms), a time plus some events (35ms+3), or a coverage probe")
-	for _, name := range []string{seedFlag, seedsFlag, forFlag, traceFlag, drawFlag, capsuleFlag} { // flags are parsed later, so they take precedence
+	for _, name := range []string{seedFlag, seedsFlag, forFlag, traceFlag, pictureFlag, capsuleFlag} { // flags are parsed later, so they take precedence
 		variable := strings.ToUpper(strings.ReplaceAll(name, ".", "_"))
 		if value := os.Getenv(variable); value != "" {
 			if err := flag.Set(name, value); err != nil {
@@ -54,7 +54,7 @@ func init() {
 
 func flagValue(name string) string { return flag.Lookup(name).Value.String() }
 
-func number(name string) uint64 {
+func uintFlagValue(name string) uint64 {
 	value, err := strconv.ParseUint(flagValue(name), 10, 64)
 	if err != nil {
 		return 0 // the flag package has already validated it

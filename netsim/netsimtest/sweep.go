@@ -23,7 +23,7 @@ import (
 // capsuleDir holds the capsules of failures, relative to the test's directory.
 const capsuleDir = "testdata/netsim"
 
-const notDeterministic = "netsim: seed 1 gives two different runs; the machine depends on something besides its inputs (map order, time.Now, a random source, memory shared between runs)"
+const nondeterminismMessage = "netsim: seed 1 gives two different runs; the machine depends on something besides its inputs (map order, time.Now, a random source, memory shared between runs)"
 
 // Sweep searches for a failing seed on all processors. It first replays the saved failures, then runs the seeds from
 // 1 to seeds. At the first failure it shrinks the run, prints its trace, saves it as a capsule in testdata/netsim and
@@ -41,21 +41,21 @@ func Sweep[M any](t testing.TB, seeds int, plan lab.Plan[M]) {
 		replayFile(t, system, file)
 		return
 	}
-	if only := number(seedFlag); only != 0 {
-		sweepOne(t, system, only)
+	if only := uintFlagValue(seedFlag); only != 0 {
+		runSingleSeed(t, system, only)
 		return
 	}
-	replayAll(t, system)
+	replaySavedFailures(t, system)
 	first := system.Draw(1)
 	if difference := lab.FirstDifference(system, &first); difference != "" {
-		t.Fatalf("%s:\n  %s", notDeterministic, difference)
+		t.Fatalf("%s:\n  %s", nondeterminismMessage, difference)
 	}
 	options := lab.SweepOptions{First: 1, Last: uint64(seeds), Workers: runtime.GOMAXPROCS(0), FirstFailure: true}
-	if count := number(seedsFlag); count != 0 {
+	if count := uintFlagValue(seedsFlag); count != 0 {
 		options.Last = count
 	}
 	ctx := t.Context()
-	if long := duration(forFlag); long > 0 {
+	if long := durationFlagValue(forFlag); long > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, long)
 		defer cancel()
@@ -81,26 +81,26 @@ func Sweep[M any](t testing.TB, seeds int, plan lab.Plan[M]) {
 	}
 	swept := lab.Sweep(ctx, system, options)
 	if len(swept.Failures) > 0 {
-		fail(t, system, &swept.Failures[0])
+		shrinkAndReportFailure(t, system, &swept.Failures[0])
 		return
 	}
 	t.Logf("netsim: %s, %s events, %s of %s faults had an effect, %s of coverage probes (new per 1,000 seeds: %v)",
 		words.Counted(swept.Seeds, "seed"), words.Grouped(swept.Events), words.Grouped(uint64(effective)), words.Grouped(uint64(faults)),
 		words.Counted(swept.Ground.Pairs(), "pair"), swept.Ground.Curve())
 	if swept.Operations > 0 {
-		t.Logf("netsim: %s%s", outcomes(&swept), lowResponseWarning(&swept))
+		t.Logf("netsim: %s%s", summarizeOutcomes(&swept), lowResponseWarning(&swept))
 	}
-	untested := missed(plan.Script, system, &swept, first.Faults, touched)
+	untested := untestedParts(plan.Script, system, &swept, first.Faults, touched)
 	if swept.Operations > 0 && swept.Answered == 0 {
-		untested = append(untested, noResponses+conditionText(conditions))
+		untested = append(untested, noResponsesMessage+conditionText(conditions))
 	}
 	if len(untested) > 0 {
-		t.Fatalf("netsim: %s left parts of the plan untested:\n  %s%s", words.Counted(swept.Seeds, "seed"), strings.Join(untested, "\n  "), reported(swept.Probes))
+		t.Fatalf("netsim: %s left parts of the plan untested:\n  %s%s", words.Counted(swept.Seeds, "seed"), strings.Join(untested, "\n  "), describeReachedProbes(swept.Probes))
 	}
 }
 
-// missed describes the required probes that were never hit and the scripted faults that never had an effect.
-func missed(script string, system lab.System, swept *lab.Swept, faults netsim.Schedule, touched []bool) (untested []string) {
+// untestedParts describes the required probes that were never hit and the scripted faults that never had an effect.
+func untestedParts(script string, system lab.System, swept *lab.Swept, faults netsim.Schedule, touched []bool) (untested []string) {
 	if len(swept.Unreached) > 0 {
 		untested = append(untested, "coverage probes never reached: "+words.List(swept.Unreached))
 	}
@@ -112,10 +112,10 @@ func missed(script string, system lab.System, swept *lab.Swept, faults netsim.Sc
 	return untested
 }
 
-const noResponses = "no request got a response that Plan.Clients.Answers accepts; do the nodes listen at the address that the clients use?"
+const noResponsesMessage = "no request got a response that Plan.Clients.Answers accepts; do the nodes listen at the address that the clients use?"
 
-// outcomes summarizes the responses, as in "300 requests: 200 × 290, no answer × 10".
-func outcomes(s *lab.Swept) string {
+// summarizeOutcomes summarizes the responses, as in "300 requests: 200 × 290, no answer × 10".
+func summarizeOutcomes(s *lab.Swept) string {
 	each := make([]string, len(s.Outcomes))
 	for i, o := range s.Outcomes {
 		each[i] = fmt.Sprintf("%s × %s", o.Name, words.Grouped(o.Count))
@@ -139,8 +139,8 @@ func conditionText(conditions []string) string {
 	return "\n    " + strings.ReplaceAll(strings.Join(conditions, "\n"), "\n", "\n    ")
 }
 
-// reported lists the probes that were hit, to help spot a misspelled name.
-func reported(probes []lab.ProbeStats) string {
+// describeReachedProbes lists the probes that were hit, to help spot a misspelled name.
+func describeReachedProbes(probes []lab.ProbeStats) string {
 	if len(probes) == 0 {
 		return "\n  the machines reached no probes"
 	}
@@ -171,28 +171,28 @@ func newSystem[M any](t testing.TB, plan lab.Plan[M]) lab.System {
 	return system
 }
 
-// sweepOne runs the seed of the flag.
-func sweepOne(t testing.TB, system lab.System, seed uint64) {
+// runSingleSeed runs only the seed given by -netsim.seed.
+func runSingleSeed(t testing.TB, system lab.System, seed uint64) {
 	t.Helper()
 	options := lab.Options{Tell: true}
 	if flagValue(traceFlag) == "true" {
 		options.Trace = func(line string) { t.Log(line) }
 	}
 	c := system.Draw(seed)
-	if inspect(t, system, &c) {
+	if inspectIfRequested(t, system, &c) {
 		return
 	}
 	result := system.Runner().Replay(&c, options)
 	if result.Verdict != lab.Holds {
-		fail(t, system, &result)
+		shrinkAndReportFailure(t, system, &result)
 	}
 	if result.Operations > 0 && result.Answered == 0 {
-		t.Fatalf("netsim: seed %d tested nothing: %s", seed, noResponses+conditionText(result.Conditions))
+		t.Fatalf("netsim: seed %d tested nothing: %s", seed, noResponsesMessage+conditionText(result.Conditions))
 	}
 }
 
-// fail shrinks a failure, saves its capsule and stops the test.
-func fail(t testing.TB, system lab.System, r *lab.Result) {
+// shrinkAndReportFailure shrinks a failure, saves its capsule and stops the test.
+func shrinkAndReportFailure(t testing.TB, system lab.System, r *lab.Result) {
 	t.Helper()
 	if r.Failure.Slow {
 		t.Fatalf("netsim: seed %d: %s", r.Seed, headline(r))
@@ -216,7 +216,7 @@ func fail(t testing.TB, system lab.System, r *lab.Result) {
 		fmt.Fprintf(&b, "    %s\n", faultText(system, f))
 	}
 	fmt.Fprintf(&b, "  failure trace:\n%s", formatTrace(&result))
-	b.WriteString(details(&result))
+	b.WriteString(failureDetails(&result))
 	again := fmt.Sprintf("-%s=%d", seedFlag, r.Seed)
 	if file, err := saveCapsule(&capsule, r.Seed); err != nil {
 		fmt.Fprintf(&b, "  not saved: %v\n", err)
@@ -224,14 +224,15 @@ func fail(t testing.TB, system lab.System, r *lab.Result) {
 		fmt.Fprintf(&b, "  saved:     %s (go test replays it from now on)\n", file)
 		again = fmt.Sprintf("-%s=%s", capsuleFlag, file)
 	}
-	b.WriteString(draw(&capsule))
-	fmt.Fprintf(&b, "  reproduce: go test -run '%s' %s (-v -%s for every event, -%s=x.html for a diagram)", regexp.QuoteMeta(t.Name()), again, traceFlag, drawFlag)
+	b.WriteString(writePictureIfRequested(&capsule))
+	fmt.Fprintf(&b, "  reproduce: go test -run '%s' %s (-v -%s for every event, -%s=x.html for a diagram)", regexp.QuoteMeta(t.Name()), again, traceFlag, pictureFlag)
 	t.Fatal(b.String())
 }
 
-// draw writes a picture if -netsim.picture is set, and returns a line with its location or the error.
-func draw(c *lab.Capsule) string {
-	file := flagValue(drawFlag)
+// writePictureIfRequested writes a picture if -netsim.picture is set, and returns a line with its location or the
+// error.
+func writePictureIfRequested(c *lab.Capsule) string {
+	file := flagValue(pictureFlag)
 	if file == "" {
 		return ""
 	}
@@ -248,8 +249,8 @@ func draw(c *lab.Capsule) string {
 
 func headline(r *lab.Result) string { return r.Failure.Headline() }
 
-// details returns the stack of a panic, or the last output of a program.
-func details(r *lab.Result) string {
+// failureDetails returns the stack of a panic, or the last output of a program.
+func failureDetails(r *lab.Result) string {
 	_, rest, _ := strings.Cut(r.Failure.Explanation, "\n")
 	if rest = strings.TrimSpace(rest); rest == "" || r.Failure.Kind != lab.KindPanic && !r.Failure.Plain {
 		return ""
@@ -300,21 +301,21 @@ func Fuzz[M any](f *testing.F, plan lab.Plan[M]) {
 	})
 }
 
-// splitUint64s converts data to at most most numbers of eight bytes each.
-func splitUint64s(data []byte, most int) (all []uint64) {
+// splitUint64s converts data to numbers of eight bytes each, and returns no more than limit of them.
+func splitUint64s(data []byte, limit int) (all []uint64) {
 	for piece := range slices.Chunk(data, 8) {
 		gene := uint64(0)
 		for _, b := range piece {
 			gene = gene<<8 | uint64(b)
 		}
-		if all = append(all, gene); len(all) == most {
+		if all = append(all, gene); len(all) == limit {
 			break
 		}
 	}
 	return all
 }
 
-func duration(name string) time.Duration {
+func durationFlagValue(name string) time.Duration {
 	d, _ := time.ParseDuration(flagValue(name)) // the flag package has already validated it
 	return d
 }

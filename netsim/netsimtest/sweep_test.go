@@ -82,12 +82,12 @@ func TestSweepFindsShrinksAndKeeps(t *testing.T) {
 	}
 
 	number := strings.TrimSuffix(files[0][strings.LastIndex(files[0], "-")+1:], ".capsule")
-	set(t, drawFlag, "x.html")
+	set(t, pictureFlag, "x.html")
 	drawn := failureMessage(t, func(t testing.TB) { Sweep(t, 1, ticketPlan(true)) })
 	if page, err := os.ReadFile("x.html"); err != nil || !strings.Contains(string(page), "a ticket is sold twice") {
 		t.Errorf("%d bytes of a picture, %v, after\n%s", len(page), err, drawn)
 	}
-	set(t, drawFlag, "")
+	set(t, pictureFlag, "")
 	set(t, seedFlag, number)
 	if again := failureMessage(t, func(t testing.TB) { Sweep(t, 1, ticketPlan(true)) }); again != first {
 		t.Errorf("its seed finds\n%s\ninstead of\n%s", again, first)

@@ -10,33 +10,34 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// The processes of the trace; threads are the nodes.
+// Process IDs in the exported trace. Each node is a thread of nodesProcess.
 const (
 	nodesProcess = iota + 1
 	faultsProcess
-	storyProcess
+	failureProcess
 )
 
 // traceEvent is an event in the Trace Event Format.
 type traceEvent struct {
-	Name     string            `json:"name"`
-	Category string            `json:"cat,omitempty"`
-	Phase    string            `json:"ph"`
-	Time     micros            `json:"ts"`
-	Duration *micros           `json:"dur,omitempty"`
-	Process  int               `json:"pid"`
-	Thread   int               `json:"tid"`
-	ID       string            `json:"id,omitempty"`
-	Binding  string            `json:"bp,omitempty"`
-	Scope    string            `json:"s,omitempty"`
-	Args     map[string]string `json:"args,omitempty"`
+	Name     string             `json:"name"`
+	Category string             `json:"cat,omitempty"`
+	Phase    string             `json:"ph"`
+	Time     traceMicroseconds  `json:"ts"`
+	Duration *traceMicroseconds `json:"dur,omitempty"`
+	Process  int                `json:"pid"`
+	Thread   int                `json:"tid"`
+	ID       string             `json:"id,omitempty"`
+	Binding  string             `json:"bp,omitempty"`
+	Scope    string             `json:"s,omitempty"`
+	Args     map[string]string  `json:"args,omitempty"`
 }
 
-// micros is a time that is written in microseconds, the unit of the format, exactly.
-type micros netsim.Time
+// traceMicroseconds is a time that is encoded in JSON as microseconds, the unit of the Trace Event Format, without
+// rounding.
+type traceMicroseconds netsim.Time
 
 // MarshalJSON writes the nanoseconds as decimal places.
-func (t micros) MarshalJSON() ([]byte, error) {
+func (t traceMicroseconds) MarshalJSON() ([]byte, error) {
 	text := strconv.AppendInt(nil, int64(t)/1000, 10)
 	if fraction := int64(t) % 1000; fraction != 0 {
 		text = append(text, '.')
@@ -48,15 +49,15 @@ func (t micros) MarshalJSON() ([]byte, error) {
 // WritePerfetto writes the run in the Trace Event Format, for ui.perfetto.dev and chrome://tracing. It has a track
 // per node, arrows for messages, tracks for the faults, and a track for the causal chain of the last mark.
 func (p *Picture) WritePerfetto(w io.Writer) error {
-	p.thin(p.limit())
-	t := trace{picture: p}
-	t.name(nodesProcess, "nodes")
+	p.limitEvents(p.eventLimit())
+	t := perfettoTrace{picture: p}
+	t.addProcessName(nodesProcess, "nodes")
 	for node, name := range p.names {
 		t.add(traceEvent{Name: "thread_name", Phase: "M", Process: nodesProcess, Thread: node + 1, Args: map[string]string{"name": name}})
 	}
-	t.events()
-	t.faults()
-	t.story()
+	t.addNodeEvents()
+	t.addFaultTracks()
+	t.addFailureTrack()
 	err := json.NewEncoder(w).Encode(struct {
 		Events []traceEvent `json:"traceEvents"`
 		Unit   string       `json:"displayTimeUnit"`
@@ -67,23 +68,23 @@ func (p *Picture) WritePerfetto(w io.Writer) error {
 	return nil
 }
 
-type trace struct {
+type perfettoTrace struct {
 	picture *Picture
 	all     []traceEvent
 }
 
-func (t *trace) add(e traceEvent) { t.all = append(t.all, e) }
+func (t *perfettoTrace) add(e traceEvent) { t.all = append(t.all, e) }
 
-func (t *trace) name(process int, name string) {
+func (t *perfettoTrace) addProcessName(process int, name string) {
 	t.add(traceEvent{Name: "process_name", Phase: "M", Process: process, Args: map[string]string{"name": name}})
 }
 
-// events writes the events of the nodes. Arrows can only connect slices, and slices on a track must nest rather than
-// overlap. Each event therefore lasts one microsecond, or until the node's next event time if that is sooner, and
+// addNodeEvents writes the events of the nodes. Arrows can only connect slices, and slices on a track must nest rather
+// than overlap. Each event therefore lasts one microsecond, or until the node's next event time if that is sooner, and
 // simultaneous events nest.
-func (t *trace) events() {
+func (t *perfettoTrace) addNodeEvents() {
 	p := t.picture
-	lasts, copies := p.durations(), p.arrivals()
+	lasts, copies := p.sliceDurations(), p.arrivalsBySend()
 	for i := range p.events {
 		e := &p.events[i]
 		if e.node == netsim.NoNode {
@@ -97,26 +98,26 @@ func (t *trace) events() {
 			}
 		}
 		t.add(traceEvent{
-			Name: p.sentence(e), Category: e.kind.String(), Phase: "X", Time: micros(e.at), Duration: &lasts[i],
+			Name: p.describeEvent(e), Category: e.kind.String(), Phase: "X", Time: traceMicroseconds(e.at), Duration: &lasts[i],
 			Process: nodesProcess, Thread: thread, Args: args,
 		})
 		// Each delivery of a message gets its own arrow, identified by the number of the arrival. Both ends bind to
 		// the slice written last, which is this one.
-		arrow := traceEvent{Name: "message", Category: "message", Time: micros(e.at), Process: nodesProcess, Thread: thread}
+		arrow := traceEvent{Name: "message", Category: "message", Time: traceMicroseconds(e.at), Process: nodesProcess, Thread: thread}
 		for _, number := range copies[e.number] {
 			arrow.Phase, arrow.ID = "s", strconv.FormatUint(number, 10)
 			t.add(arrow)
 		}
-		if e.kind == netsim.Arrived && p.find(e.cause) >= 0 {
+		if e.kind == netsim.Arrived && p.indexOfEvent(e.cause) >= 0 {
 			arrow.Phase, arrow.Binding, arrow.ID = "f", "e", strconv.FormatUint(e.number, 10)
 			t.add(arrow)
 		}
 	}
 }
 
-// durations returns the slice duration of each event.
-func (p *Picture) durations() []micros {
-	lasts := make([]micros, len(p.events))
+// sliceDurations returns the slice duration of each event.
+func (p *Picture) sliceDurations() []traceMicroseconds {
+	lasts := make([]traceMicroseconds, len(p.events))
 	type times struct{ at, next netsim.Time }
 	behind := make([]times, len(p.names)) // each node's current and next event time
 	for node := range behind {
@@ -131,16 +132,16 @@ func (p *Picture) durations() []micros {
 		if e.at != b.at {
 			b.at, b.next = e.at, b.at
 		}
-		lasts[i] = micros(netsim.Microsecond)
+		lasts[i] = traceMicroseconds(netsim.Microsecond)
 		if b.next >= 0 {
-			lasts[i] = micros(min(netsim.Microsecond, b.next-e.at))
+			lasts[i] = traceMicroseconds(min(netsim.Microsecond, b.next-e.at))
 		}
 	}
 	return lasts
 }
 
-// arrivals maps the number of each send to the numbers of its arrivals.
-func (p *Picture) arrivals() map[uint64][]uint64 {
+// arrivalsBySend maps the number of each send to the numbers of its arrivals.
+func (p *Picture) arrivalsBySend() map[uint64][]uint64 {
 	copies := make(map[uint64][]uint64)
 	for i := range p.events {
 		if e := &p.events[i]; e.kind == netsim.Arrived {
@@ -150,42 +151,43 @@ func (p *Picture) arrivals() map[uint64][]uint64 {
 	return copies
 }
 
-// faults writes each fault on its own track, because faults overlap.
-func (t *trace) faults() {
-	d := t.picture.data()
+// addFaultTracks writes each fault on its own track, because faults overlap.
+func (t *perfettoTrace) addFaultTracks() {
+	d := t.picture.pageData()
 	if len(d.Faults) == 0 {
 		return
 	}
-	t.name(faultsProcess, "faults")
+	t.addProcessName(faultsProcess, "faults")
 	for i, f := range d.Faults {
 		e := traceEvent{Name: d.Texts[f.Text], Category: "fault", Process: faultsProcess, ID: strconv.Itoa(i + 1)}
-		e.Phase, e.Time = "b", micros(f.From)
+		e.Phase, e.Time = "b", traceMicroseconds(f.From)
 		t.add(e)
-		e.Phase, e.Time = "e", micros(f.Until)
+		e.Phase, e.Time = "e", traceMicroseconds(f.Until)
 		t.add(e)
 	}
 }
 
-// story writes the marks as global instant events, and the causal chain of the last mark as consecutive slices.
-func (t *trace) story() {
+// addFailureTrack writes the marks as global instant events, and the causal chain of the last mark as consecutive
+// slices.
+func (t *perfettoTrace) addFailureTrack() {
 	p := t.picture
 	if len(p.marks) == 0 {
 		return
 	}
-	t.name(storyProcess, "failure")
+	t.addProcessName(failureProcess, "failure")
 	for _, m := range p.marks {
-		t.add(traceEvent{Name: m.text, Category: "mark", Phase: "i", Scope: "g", Time: micros(m.at), Process: storyProcess, Thread: 1})
+		t.add(traceEvent{Name: m.text, Category: "mark", Phase: "i", Scope: "g", Time: traceMicroseconds(m.at), Process: failureProcess, Thread: 1})
 	}
-	chain := p.chain(p.markEvent(p.marks[len(p.marks)-1]))
+	chain := p.causalChain(p.eventAtMark(p.marks[len(p.marks)-1]))
 	for i, index := range chain {
-		e, lasts := &p.events[index], micros(netsim.Microsecond)
+		e, lasts := &p.events[index], traceMicroseconds(netsim.Microsecond)
 		if i+1 < len(chain) {
-			lasts = micros(p.events[chain[i+1]].at - e.at)
+			lasts = traceMicroseconds(p.events[chain[i+1]].at - e.at)
 		}
 		where := "simulator: "
 		if e.node != netsim.NoNode {
 			where = p.names[e.node] + ": "
 		}
-		t.add(traceEvent{Name: where + p.sentence(e), Category: "story", Phase: "X", Time: micros(e.at), Duration: &lasts, Process: storyProcess, Thread: 1})
+		t.add(traceEvent{Name: where + p.describeEvent(e), Category: "story", Phase: "X", Time: traceMicroseconds(e.at), Duration: &lasts, Process: failureProcess, Thread: 1})
 	}
 }

@@ -18,11 +18,12 @@
 //
 // # Reading order
 //
-//	picture.go             collecting a run, and marking violations
-//	chain.go, thin.go      causal chains; selecting the events to keep from a long run
-//	html.go                the page and its data
-//	diagram.go             the same page for points and arrows
-//	shiviz.go, perfetto.go export formats for other viewers
+//	picture.go              collecting a run, and marking violations
+//	causal_chain.go         the chain of events that led to a violation
+//	event_limit.go          selecting the events to keep from a long run
+//	timeline_html.go        the HTML timeline of a run, and its data
+//	external_history.go     the same page for a history that was recorded outside the simulator
+//	shiviz.go, perfetto.go  export formats for other viewers
 package picture
 
 import (
@@ -36,8 +37,8 @@ import (
 // DefaultLimit is how many events a picture shows if Limit is zero.
 const DefaultLimit = 20_000
 
-// maxText bounds the text of one event, in bytes.
-const maxText = 2000
+// maxEventTextBytes bounds the text of one event, in bytes.
+const maxEventTextBytes = 2000
 
 // Picture collects the observations of one run.
 type Picture struct {
@@ -55,7 +56,7 @@ type Picture struct {
 	marks  []mark
 	// faults holds the texts of the faults that have begun, by index.
 	faults map[int]string
-	// seen is the number of the latest event, until is when it was.
+	// seen is the number of the latest event, and until is its time.
 	seen  uint64
 	until netsim.Time
 }
@@ -85,17 +86,17 @@ func New(names []string) *Picture {
 
 // Observe records an observation. Use it as netsim.Config.Observe.
 func (p *Picture) Observe(o netsim.Observation) {
-	if limit := p.limit(); len(p.events) >= 8*limit {
-		p.thin(4 * limit)
+	if limit := p.eventLimit(); len(p.events) >= 8*limit {
+		p.limitEvents(4 * limit)
 	}
 	e := event{
 		kind: o.Kind, number: o.Number, cause: o.Cause, at: o.At, sent: o.Sent,
 		node: o.Node, peer: o.Peer, nodes: o.Nodes, fault: o.Fault, why: o.Why,
 	}
-	if cause := p.find(o.Cause); cause >= 0 && (o.Kind == netsim.Arrived || o.Kind == netsim.Lost) {
-		e.text = p.events[cause].text // the message is described once
+	if cause := p.indexOfEvent(o.Cause); cause >= 0 && (o.Kind == netsim.Arrived || o.Kind == netsim.Lost) {
+		e.text = p.events[cause].text // reuse the text of the send event
 	} else {
-		e.text = truncate(o.Text())
+		e.text = truncateText(o.Text())
 	}
 	if o.Kind == netsim.FaultBegan {
 		p.faults[o.Fault] = e.text
@@ -110,18 +111,18 @@ func (p *Picture) Observe(o netsim.Observation) {
 // Mark annotates a time at a node, or at no particular node with netsim.NoNode. The last mark is the violation, and
 // earlier marks give its context.
 func (p *Picture) Mark(at netsim.Time, node netsim.NodeID, text string) {
-	p.marks = append(p.marks, mark{at, node, truncate(text)})
+	p.marks = append(p.marks, mark{at, node, truncateText(text)})
 }
 
-func (p *Picture) limit() int {
+func (p *Picture) eventLimit() int {
 	if p.Limit <= 0 {
 		return DefaultLimit
 	}
 	return p.Limit
 }
 
-// find returns the index of the event with the given number, or -1 if it was not retained.
-func (p *Picture) find(number uint64) int {
+// indexOfEvent returns the index of the event with the given number, or -1 if it was not retained.
+func (p *Picture) indexOfEvent(number uint64) int {
 	i, found := slices.BinarySearchFunc(p.events, number, func(e event, number uint64) int {
 		switch {
 		case e.number < number:
@@ -137,12 +138,12 @@ func (p *Picture) find(number uint64) int {
 	return i
 }
 
-// truncate shortens text to maxText bytes at a rune boundary, and marks the cut.
-func truncate(text string) string {
-	if len(text) <= maxText {
+// truncateText shortens text to maxEventTextBytes bytes at a rune boundary, and marks the cut.
+func truncateText(text string) string {
+	if len(text) <= maxEventTextBytes {
 		return text
 	}
-	end := maxText
+	end := maxEventTextBytes
 	for end > 0 && !utf8.RuneStart(text[end]) {
 		end--
 	}

@@ -78,8 +78,8 @@ func TestChainLeadsFromTheBeginningToTheMark(t *testing.T) {
 	play(t, p, twoFaults, 100*netsim.Millisecond)
 	p.Mark(85*netsim.Millisecond, 0, "a is wrong")
 	var steps []string
-	for _, i := range p.chain(p.markEvent(p.marks[0])) {
-		steps = append(steps, fmt.Sprint(p.events[i].at, " ", p.names[p.events[i].node], " ", p.sentence(&p.events[i])))
+	for _, i := range p.causalChain(p.eventAtMark(p.marks[0])) {
+		steps = append(steps, fmt.Sprint(p.events[i].at, " ", p.names[p.events[i].node], " ", p.describeEvent(&p.events[i])))
 	}
 	want := `81ms a woke
 81ms a sent to b: b: ask then c: tell then a: answer
@@ -99,7 +99,7 @@ func TestMarkWithoutAnEvent(t *testing.T) {
 	if err := p.WriteHTML(&bytes.Buffer{}, "empty"); err != nil {
 		t.Error(err)
 	}
-	if d := p.data(); len(d.Events) != 0 || d.Marks[0].Event != -1 || len(d.Marks[0].Chain) != 0 {
+	if d := p.pageData(); len(d.Events) != 0 || d.Marks[0].Event != -1 || len(d.Marks[0].Chain) != 0 {
 		t.Errorf("data %+v", d)
 	}
 }
@@ -114,7 +114,7 @@ func TestLongRunKeepsRelevantEvents(t *testing.T) {
 			p.Mark(5001*netsim.Millisecond, 0, "known from the run before")
 		}
 		play(t, p, twoFaults, 10*netsim.Second)
-		d := p.data()
+		d := p.pageData()
 		missing := uint64(0)
 		for _, g := range d.Gaps {
 			missing += uint64(g[2])
@@ -173,8 +173,8 @@ func TestTextsAreEscaped(t *testing.T) {
 }
 
 func TestLongTextsAreCut(t *testing.T) {
-	text := truncate(strings.Repeat("ä", maxText))
-	if len(text) > maxText+3 || !strings.HasSuffix(text, "ä…") {
+	text := truncateText(strings.Repeat("ä", maxEventTextBytes))
+	if len(text) > maxEventTextBytes+3 || !strings.HasSuffix(text, "ä…") {
 		t.Errorf("%d bytes, ending in %q", len(text), text[len(text)-8:])
 	}
 }

@@ -20,7 +20,7 @@ const faultHost = "(faults)"
 // first line is the regular expression that parses the log, and the empty second line indicates a single run. Open
 // the file in ShiViz, or paste the first line and the rest into their fields.
 func (p *Picture) WriteShiViz(w io.Writer) error {
-	p.thin(p.limit())
+	p.limitEvents(p.eventLimit())
 	out := bufio.NewWriter(w)
 	_, _ = out.WriteString(shivizFormat + "\n\n") // Flush reports errors
 	lost := make(map[uint64]string)               // a loss is shown at the send
@@ -30,8 +30,8 @@ func (p *Picture) WriteShiViz(w io.Writer) error {
 		}
 	}
 	hosts := append(append([]string{}, p.names...), faultHost)
-	now := make([]clock, len(hosts))
-	clocks := make([]clock, len(p.events))
+	now := make([]vectorClock, len(hosts))
+	clocks := make([]vectorClock, len(p.events))
 	for i := range p.events {
 		e := &p.events[i]
 		if e.kind == netsim.Lost {
@@ -41,30 +41,30 @@ func (p *Picture) WriteShiViz(w io.Writer) error {
 		if e.node != netsim.NoNode {
 			host = int(e.node)
 		}
-		next := make(clock, len(hosts))
+		next := make(vectorClock, len(hosts))
 		copy(next, now[host])
-		if cause := p.find(e.cause); cause >= 0 {
+		if cause := p.indexOfEvent(e.cause); cause >= 0 {
 			next.merge(clocks[cause])
 		}
 		next[host]++
 		now[host], clocks[i] = next, next
-		text := strings.Join(strings.Fields(p.sentence(e)+lost[e.number]), " ") // on one line
-		_, _ = out.WriteString(hosts[host] + " " + next.json(hosts) + " " + e.at.String() + " " + text + "\n")
+		text := strings.Join(strings.Fields(p.describeEvent(e)+lost[e.number]), " ") // on one line
+		_, _ = out.WriteString(hosts[host] + " " + next.formatJSON(hosts) + " " + e.at.String() + " " + text + "\n")
 	}
 	return out.Flush()
 }
 
-// clock is a vector clock: how many events of each host came before.
-type clock []uint64
+// vectorClock holds, for each host, the number of its events that happened before an event.
+type vectorClock []uint64
 
-func (c clock) merge(other clock) {
+func (c vectorClock) merge(other vectorClock) {
 	for i, n := range other {
 		c[i] = max(c[i], n)
 	}
 }
 
-// json formats the clock without its zero entries, as ShiViz requires.
-func (c clock) json(hosts []string) string {
+// formatJSON formats the clock without its zero entries, as ShiViz requires.
+func (c vectorClock) formatJSON(hosts []string) string {
 	known := make(map[string]uint64)
 	for i, n := range c {
 		if n > 0 {
@@ -73,13 +73,13 @@ func (c clock) json(hosts []string) string {
 	}
 	text, err := json.Marshal(known) // sorted, and without spaces
 	if err != nil {
-		panic(err) // a map of numbers
+		panic(err) // a map of numbers can always be encoded
 	}
 	return string(text)
 }
 
-// sentence describes an event, including its text.
-func (p *Picture) sentence(e *event) string {
+// describeEvent describes an event, including its text.
+func (p *Picture) describeEvent(e *event) string {
 	text := e.kind.String()
 	if e.peer != netsim.NoNode {
 		preposition := " from "

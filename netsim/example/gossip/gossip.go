@@ -34,7 +34,7 @@ import (
 // commutative replicated data types, 2011). It tolerates loss, duplication and reordering.
 type Counts []uint64
 
-// Counter is one node.
+// Counter is one node of the replicated counter.
 type Counter struct {
 	id     netsim.NodeID
 	goal   uint64
@@ -42,13 +42,13 @@ type Counter struct {
 	random netsim.Stream
 	counts Counts
 	last   netsim.Position
-	// hasty enables a classic bug, for the test that shows that it is found: the node sends a count before it is
-	// durable.
-	hasty bool
+	// sendsBeforeSync enables a classic bug: the node sends a count before it is durable. A test checks that the
+	// simulator finds this bug.
+	sendsBeforeSync bool
 }
 
-// New boots a counter of n nodes that counts up to goal, one step every interval,
-// and gossips as often.
+// New returns one of the n nodes of a counter. At each interval (every), the node increments its own count, up to goal,
+// and sends its counts to a peer.
 func New(boot netsim.Boot[Counts], n int, goal uint64, every netsim.Time) *Counter {
 	c := &Counter{
 		id:     boot.ID,
@@ -82,7 +82,7 @@ func (c *Counter) Wake(now netsim.Clock, out *netsim.Outbox[Counts]) {
 		return
 	}
 	after := c.last
-	if c.hasty {
+	if c.sendsBeforeSync {
 		after = 0
 	}
 	out.Send(peer, append(Counts(nil), c.counts...), after)
@@ -114,7 +114,7 @@ func (c *Counter) Total() uint64 {
 	return total
 }
 
-// Encode is for netsim.Config.Encode.
+// Encode appends the encoding of counts to buf. Use it as netsim.Config.Encode.
 func Encode(buf []byte, counts Counts) []byte {
 	for _, count := range counts {
 		buf = binary.LittleEndian.AppendUint64(buf, count)

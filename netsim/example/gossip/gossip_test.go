@@ -20,7 +20,7 @@ func plan(hasty bool) lab.Plan[Counts] {
 	return lab.Plan[Counts]{
 		Nodes: lab.Nodes("n", nodes, func(boot netsim.Boot[Counts]) *Counter {
 			counter := New(boot, nodes, goal, 100*netsim.Millisecond)
-			counter.hasty = hasty
+			counter.sendsBeforeSync = hasty
 			return counter
 		}),
 		Always:     Invariant,

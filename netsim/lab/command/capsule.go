@@ -9,7 +9,7 @@ import (
 )
 
 // writeFailureCapsules writes the capsules of the first failures and records their file names.
-func (c *common) writeFailureCapsules(system lab.System, results []lab.Result) error {
+func (c *commandState) writeFailureCapsules(system lab.System, results []lab.Result) error {
 	c.written = make(map[uint64]string)
 	for i := range results {
 		if len(c.written) == maxDetailedFailures || c.capsules == "" {
@@ -62,13 +62,13 @@ func writeCapsule(name string, capsule *lab.Capsule) error {
 	return nil
 }
 
-// readCapsule reads a capsule; an error names the file.
-func (c *common) readCapsule(name string) (lab.Capsule, error) {
+// readCapsule reads and parses a capsule file. Errors include the file name.
+func (c *commandState) readCapsule(name string) (lab.Capsule, error) {
 	text, err := os.ReadFile(name)
 	if err != nil {
 		return lab.Capsule{}, fmt.Errorf("cannot read the capsule: %w", err)
 	}
-	capsule, err := lab.ParseCapsule(string(text), c.find)
+	capsule, err := lab.ParseCapsule(string(text), c.findSystem)
 	if err != nil {
 		return capsule, fmt.Errorf("%s: %w", name, err)
 	}

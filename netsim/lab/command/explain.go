@@ -13,7 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-func newExplain(c *common) *cobra.Command {
+func newExplainCommand(c *commandState) *cobra.Command {
 	var files struct{ html, shiviz, perfetto string }
 	command := &cobra.Command{
 		Use:   "explain FILE",
@@ -23,7 +23,7 @@ HTML page. The diagram shows nodes, clients, messages and faults, and highlights
 led to the violation. The events can also be exported for ShiViz and Perfetto.
 
 Shrink the capsule first: a full run has thousands of irrelevant events.`,
-		Args: capsuleArgs(1),
+		Args: requireCapsuleArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			capsule, err := c.readCapsule(args[0])
 			if err != nil {
@@ -47,7 +47,7 @@ Shrink the capsule first: a full run has thousands of irrelevant events.`,
 				}
 			}
 			result.Story = lab.WithDecided(result.Story, lab.Decided(&capsule, runtime.GOMAXPROCS(0)))
-			return c.reportExplained(&result, files.html, files.shiviz, files.perfetto)
+			return c.printExplanation(&result, files.html, files.shiviz, files.perfetto)
 		},
 	}
 	flags := command.Flags()
@@ -57,7 +57,7 @@ Shrink the capsule first: a full run has thousands of irrelevant events.`,
 	return command
 }
 
-// writePicture writes a file, none if the name is empty.
+// writePicture creates the named file and fills it by calling write. It does nothing if name is empty.
 func writePicture(name string, write func(w io.Writer) error) error {
 	if name == "" {
 		return nil
@@ -72,11 +72,11 @@ func writePicture(name string, write func(w io.Writer) error) error {
 	return nil
 }
 
-func (c *common) reportExplained(r *lab.Result, files ...string) error {
+func (c *commandState) printExplanation(r *lab.Result, files ...string) error {
 	var b strings.Builder
-	headline := good("no violation")
+	headline := inGreen("no violation")
 	if r.Failure != nil {
-		headline = bad(r.Failure.Headline())
+		headline = inBoldRed(r.Failure.Headline())
 	}
 	fmt.Fprintf(&b, "seed %d: %s\n", r.Seed, headline)
 	if len(r.Story) <= maxTraceLines {

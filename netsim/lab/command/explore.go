@@ -16,8 +16,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// explorable returns the systems that the explore command supports.
-func (p *Program) explorable() []lab.Explorable {
+// explorableSystems returns the systems that the explore command supports.
+func (p *Program) explorableSystems() []lab.Explorable {
 	if p.Explorable != nil {
 		return p.Explorable
 	}
@@ -32,9 +32,9 @@ func (p *Program) explorable() []lab.Explorable {
 
 // exploreCommand is an exploration as configured on the command line.
 type exploreCommand struct {
-	*common
+	*commandState
 	lab.Exploration
-	name string // of the explored system
+	name string // name of the explored system
 }
 
 const exploreHelp = `explore tests event orders exhaustively instead of at random. It runs until the coverage probe
@@ -49,7 +49,7 @@ exponentially.
 
 The exit code is 3 if --budget ran out before all paths were run.`
 
-func newExplore(c *common, all []lab.Explorable) *cobra.Command {
+func newExploreCommand(c *commandState, all []lab.Explorable) *cobra.Command {
 	var what, from, path, trace string
 	var depth, reorderings int
 	options := lab.ExploreOptions{}
@@ -69,10 +69,10 @@ func newExplore(c *common, all []lab.Explorable) *cobra.Command {
 				return fmt.Errorf("--depth and --reorderings must not be negative and --workers must be at least 1, got %d, %d and %d",
 					depth, reorderings, options.Workers)
 			}
-			x := exploreCommand{common: c, name: what}
+			x := exploreCommand{commandState: c, name: what}
 			i := slices.Index(names, what)
 			if i < 0 {
-				return fmt.Errorf("invalid --%s %q (known: %s)", c.exploreFlag(), what, strings.Join(names, ", "))
+				return fmt.Errorf("invalid --%s %q (known: %s)", c.exploreFlagName(), what, strings.Join(names, ", "))
 			}
 			if known := all[i].Situations(); !slices.Contains(known, from) {
 				return fmt.Errorf("invalid --from %q (known: %s)", from, strings.Join(known, ", "))
@@ -99,7 +99,7 @@ func newExplore(c *common, all []lab.Explorable) *cobra.Command {
 		},
 	}
 	flags := command.Flags()
-	flags.StringVar(&what, c.exploreFlag(), names[0], "`NAME` of the scenario to explore: "+strings.Join(names, ", "))
+	flags.StringVar(&what, c.exploreFlagName(), names[0], "`NAME` of the scenario to explore: "+strings.Join(names, ", "))
 	flags.StringVar(&from, "from", situations[0], "start exploring at this coverage `PROBE`: "+strings.Join(situations, ", "))
 	flags.IntVar(&depth, "depth", 300, "maximum number of choices in a path")
 	flags.IntVar(&reorderings, "reorderings", 0, "maximum number of choices in a path that deviate from the default order")
@@ -114,7 +114,7 @@ func newExplore(c *common, all []lab.Explorable) *cobra.Command {
 	return command
 }
 
-func (p *Program) exploreFlag() string {
+func (p *Program) exploreFlagName() string {
 	if p.ExploreFlag == "" {
 		return "scenario"
 	}
@@ -136,29 +136,29 @@ func (x *exploreCommand) runPath(text, trace string) error {
 		return err
 	}
 	if x.json {
-		return finish(result.Verdict, writeJSON(x.stdout, newRunJSON(&result)))
+		return exitWithVerdict(result.Verdict, writeJSON(x.stdout, newRunJSON(&result)))
 	}
 	var b strings.Builder
 	if result.Failure != nil {
-		fmt.Fprintf(&b, "path %s: %s\n%s\n", path, bad(result.Failure.Headline()), result.Failure.Explanation)
+		fmt.Fprintf(&b, "path %s: %s\n%s\n", path, inBoldRed(result.Failure.Headline()), result.Failure.Explanation)
 	} else {
-		fmt.Fprintf(&b, "path %s: %s\n", path, good("no violation"))
+		fmt.Fprintf(&b, "path %s: %s\n", path, inGreen("no violation"))
 	}
 	x.describeRun(&b, &result)
 	_, err = io.WriteString(x.stdout, b.String())
-	return finish(result.Verdict, err)
+	return exitWithVerdict(result.Verdict, err)
 }
 
 // report prints the result of an exploration. The error carries the exit code.
 func (x *exploreCommand) report(e *lab.Explored, elapsed time.Duration) error {
 	if x.json {
-		return finish(e.Verdict(), writeJSON(x.stdout, x.exploredJSON(e)))
+		return exitWithVerdict(e.Verdict(), writeJSON(x.stdout, x.exploredJSON(e)))
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n\n", &x.Exploration)
 	for i := range e.Failures {
 		f := &e.Failures[i]
-		fmt.Fprintf(&b, "%s\n  reproduce   %s\n", bad(f.Result.Failure.Headline()), x.reproduce(f.Path))
+		fmt.Fprintf(&b, "%s\n  reproduce   %s\n", inBoldRed(f.Result.Failure.Headline()), x.reproduceCommand(f.Path))
 		if i+1 == maxDetailedFailures {
 			break
 		}
@@ -166,31 +166,31 @@ func (x *exploreCommand) report(e *lab.Explored, elapsed time.Duration) error {
 	orders := words.Counted(e.Judged, "order")
 	switch e.Verdict() {
 	case lab.Holds:
-		fmt.Fprintf(&b, "%s: %s\n", orders, good("no violation"))
+		fmt.Fprintf(&b, "%s: %s\n", orders, inGreen("no violation"))
 	case lab.Violated:
-		fmt.Fprintf(&b, "%s\n", bad(fmt.Sprintf("%s of %s failed", words.Grouped(e.Failed), orders)))
+		fmt.Fprintf(&b, "%s\n", inBoldRed(fmt.Sprintf("%s of %s failed", words.Grouped(e.Failed), orders)))
 	case lab.Undecided:
 		fmt.Fprintf(&b, "%s: no violation so far, %s left\n", orders, words.Grouped(e.Left))
 	}
 	seconds := max(elapsed.Seconds(), 1e-9)
 	fmt.Fprintf(&b, "  states       %s distinct, in %s paths; %s paths ended early at a state already visited\n", words.Grouped(e.States), words.Grouped(e.Walked), words.Grouped(e.Joined))
 	fmt.Fprintf(&b, "  speed        %s paths/s, %s states/s, %s events/s\n",
-		words.Grouped(uint64(float64(e.Walked)/seconds)), magnitude(float64(e.States)/seconds), magnitude(float64(e.Events)/seconds))
+		words.Grouped(uint64(float64(e.Walked)/seconds)), formatRate(float64(e.States)/seconds), formatRate(float64(e.Events)/seconds))
 	b.WriteString("  probes       number of orders that reached each coverage probe:\n")
 	for _, p := range e.Probes {
 		fmt.Fprintf(&b, "    %8s   %s\n", words.Grouped(p.Seeds), p.Name)
 	}
 	_, err := io.WriteString(x.stdout, b.String())
-	return finish(e.Verdict(), err)
+	return exitWithVerdict(e.Verdict(), err)
 }
 
-// reproduce returns the command that reruns a path.
-func (x *exploreCommand) reproduce(path explore.Path) string {
+// reproduceCommand returns the command that reruns a path.
+func (x *exploreCommand) reproduceCommand(path explore.Path) string {
 	noFaults := ""
 	if len(x.Bounds.Faults) == 0 {
 		noFaults = " --faults=false"
 	}
-	return fmt.Sprintf("%s explore --%s %s --from %s --depth %d%s --path %s", x.Program.Name, x.exploreFlag(), x.name, x.From, x.Bounds.Depth, noFaults, path)
+	return fmt.Sprintf("%s explore --%s %s --from %s --depth %d%s --path %s", x.Program.Name, x.exploreFlagName(), x.name, x.From, x.Bounds.Depth, noFaults, path)
 }
 
 // exploredJSON returns the JSON result. The key for the system's name is the name of its flag.
@@ -203,12 +203,12 @@ func (x *exploreCommand) exploredJSON(e *lab.Explored) map[string]any {
 	for i := range e.Failures {
 		f := e.Failures[i].Result.Failure
 		failures = append(failures, exploredFailureJSON{
-			Path: e.Failures[i].Path.String(), Kind: string(f.Kind), Name: f.Name, Explanation: f.Explanation, Reproduce: x.reproduce(e.Failures[i].Path),
+			Path: e.Failures[i].Path.String(), Kind: string(f.Kind), Name: f.Name, Explanation: f.Explanation, Reproduce: x.reproduceCommand(e.Failures[i].Path),
 		})
 	}
 	return map[string]any{
-		x.exploreFlag(): x.name, "from": x.From, "depth": x.Bounds.Depth, "departures": x.Bounds.Departures,
-		"faults":  len(x.Bounds.Faults) > 0, // one at each place
+		x.exploreFlagName(): x.name, "from": x.From, "depth": x.Bounds.Depth, "departures": x.Bounds.Departures,
+		"faults":  len(x.Bounds.Faults) > 0, // whether a fault was tried before each choice
 		"verdict": e.Verdict().String(),
 		"paths":   e.Walked, // "orders" counts those that were run to the end and checked
 		"orders":  e.Judged,

@@ -16,11 +16,11 @@ import (
 )
 
 const (
-	huntSlice     = 20 * time.Second // time for one scenario before the next
-	steerInterval = 3 * time.Second  // time after which a swarm is steered again
+	huntTimeSlice = 20 * time.Second // time for one scenario before the next
+	steerInterval = 3 * time.Second  // time after which a swarm's bias toward rare features is updated
 )
 
-func newHunt(c *common) *cobra.Command {
+func newHuntCommand(c *commandState) *cobra.Command {
 	var duration time.Duration
 	var workers int
 	var names []string
@@ -30,7 +30,7 @@ func newHunt(c *common) *cobra.Command {
 		Long: `hunt runs random seeds, cycling through all scenarios until the time is up, and writes a capsule
 for each failure. A swarm, which mixes scenarios at random, gets half of the time and favors the
 combinations with the least recent coverage. The exit codes are the same as for sweep.`,
-		Args: noArgs("--for 10m"),
+		Args: rejectArgs("--for 10m"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if duration <= 0 || workers < 1 {
 				return fmt.Errorf("--for and --workers must be positive, got %v and %d", duration, workers)
@@ -40,13 +40,13 @@ combinations with the least recent coverage. The exit codes are the same as for 
 				systems = nil
 			}
 			for _, name := range names {
-				system, err := c.find(name)
+				system, err := c.findSystem(name)
 				if err != nil {
 					return err
 				}
 				systems = append(systems, system)
 			}
-			return hunt(cmd.Context(), c, systems, duration, workers)
+			return runHunt(cmd.Context(), c, systems, duration, workers)
 		},
 	}
 	command.Flags().DurationVar(&duration, "for", 10*time.Minute, "how long to run")
@@ -65,18 +65,20 @@ type huntResult struct {
 	Undecided  uint64            `json:"undecided"`
 	Known      lab.KnownFailures `json:"known,omitempty"`
 	Capsules   []string          `json:"capsules"`
-	Complaints []string          `json:"complaints,omitempty"` // of the review
+	Complaints []string          `json:"complaints,omitempty"` // exceeded bounds and missed coverage goals
 	Tally      lab.Tally         `json:"tally,omitempty"`
 
 	system lab.System
-	// own is the tally of the unsteered seeds, the only ones to which the system's bounds apply.
-	own       lab.Tally
-	ownSeeds  uint64
-	recent    lab.Tally // tally of all seeds, with exponential decay
-	intervals int
+	// unbiasedTally sums the counters of the seeds that ran without a bias toward rare features. The system's bounds
+	// apply only to those seeds.
+	unbiasedTally lab.Tally
+	unbiasedSeeds uint64
+	recent        lab.Tally // counters of all seeds, with exponential decay
+	intervals     int
 }
 
-func hunt(ctx context.Context, c *common, systems []lab.System, duration time.Duration, workers int) error {
+// runHunt runs fresh seeds of the systems in turn for the given duration, and prints the results.
+func runHunt(ctx context.Context, c *commandState, systems []lab.System, duration time.Duration, workers int) error {
 	begin := time.Now()
 	ctx, cancel := context.WithDeadline(ctx, begin.Add(duration))
 	defer cancel()
@@ -99,9 +101,9 @@ func hunt(ctx context.Context, c *common, systems []lab.System, duration time.Du
 			round = append(round, swarms[i%len(swarms)])
 		}
 	}
-	slice := min(huntSlice, duration/time.Duration(len(round)))
-	for i := 0; i < len(round) || ctx.Err() == nil; i++ { // each gets at least one slice, however short
-		if err := round[i%len(round)].runSlice(ctx, c, slice, workers); err != nil {
+	slice := min(huntTimeSlice, duration/time.Duration(len(round)))
+	for i := 0; i < len(round) || ctx.Err() == nil; i++ { // each scenario gets at least one time slice, however short
+		if err := round[i%len(round)].runTimeSlice(ctx, c, slice, workers); err != nil {
 			return err
 		}
 	}
@@ -109,42 +111,43 @@ func hunt(ctx context.Context, c *common, systems []lab.System, duration time.Du
 }
 
 // concludeHunt reviews and prints the results of all scenarios.
-func (c *common) concludeHunt(all []*huntResult, duration time.Duration) error {
+func (c *commandState) concludeHunt(all []*huntResult, duration time.Duration) error {
 	var whole lab.Swept
 	var reviews strings.Builder
 	for _, x := range all {
-		review, own := lab.ReviewOf(x.system, x.Seeds, x.Tally), lab.ReviewOf(x.system, x.ownSeeds, x.own)
+		review, own := lab.ReviewOf(x.system, x.Seeds, x.Tally), lab.ReviewOf(x.system, x.unbiasedSeeds, x.unbiasedTally)
 		for i := range review {
 			if review[i].Unsteered {
 				review[i] = own[i]
 			}
 		}
-		x.Complaints = complaints(review)
+		x.Complaints = reviewProblems(review)
 		whole.Seeds, whole.Failed, whole.Undecided = whole.Seeds+x.Seeds, whole.Failed+x.Failed, whole.Undecided+x.Undecided
 		whole.Review = append(whole.Review, review...)
 		if _, swarm := x.system.(lab.Swarm); swarm || len(x.Known) > 0 || len(x.Complaints) > 0 || len(c.sections) > 0 {
 			fmt.Fprintf(&reviews, "\n%s:\n", x.Scenario)
-			describeKnown(&reviews, x.Known)
+			describeKnownFailures(&reviews, x.Known)
 			c.describeReview(&reviews, review)
 		}
 	}
 	if c.json {
-		return finish(whole.Verdict(), writeJSON(c.stdout, all))
+		return exitWithVerdict(whole.Verdict(), writeJSON(c.stdout, all))
 	}
 	err := reportHunt(c.stdout, all, duration)
 	if err == nil {
 		_, err = io.WriteString(c.stdout, reviews.String())
 	}
-	return finish(whole.Verdict(), err)
+	return exitWithVerdict(whole.Verdict(), err)
 }
 
-// runSlice runs fresh seeds for one time slice. A swarm alternates between steered and unsteered intervals.
-func (x *huntResult) runSlice(ctx context.Context, c *common, slice time.Duration, workers int) error {
+// runTimeSlice runs fresh seeds for one time slice. A swarm alternates between intervals with and without a bias toward
+// rare features.
+func (x *huntResult) runTimeSlice(ctx context.Context, c *commandState, slice time.Duration, workers int) error {
 	ctx, cancel := context.WithTimeout(ctx, slice)
 	defer cancel()
 	swarm, ok := x.system.(lab.Swarm)
 	if !ok {
-		return x.run(ctx, c, x.system, workers)
+		return x.runFreshSeeds(ctx, c, x.system, workers)
 	}
 	for {
 		system := x.system
@@ -157,15 +160,16 @@ func (x *huntResult) runSlice(ctx context.Context, c *common, slice time.Duratio
 			}
 		}
 		stretch, cancel := context.WithTimeout(ctx, steerInterval)
-		err := x.run(stretch, c, system, workers)
+		err := x.runFreshSeeds(stretch, c, system, workers)
 		if cancel(); err != nil || ctx.Err() != nil {
 			return err
 		}
 	}
 }
 
-// run runs fresh seeds of a system until ctx is done. Failures are printed right away, because a hunt takes long.
-func (x *huntResult) run(ctx context.Context, c *common, system lab.System, workers int) error {
+// runFreshSeeds runs fresh seeds of a system until ctx is done. Failures are printed right away, because a hunt takes
+// long.
+func (x *huntResult) runFreshSeeds(ctx context.Context, c *commandState, system lab.System, workers int) error {
 	c.scenario = system.Name()
 	first, _ := freshSeedRange()
 	swept := lab.Sweep(ctx, system, lab.SweepOptions{First: first, Last: first + 1e6, Workers: workers})
@@ -176,8 +180,8 @@ func (x *huntResult) run(ctx context.Context, c *common, system lab.System, work
 	x.Tally.Add(swept.Tally)
 	x.recent.Add(swept.Tally)
 	if system.Name() == x.Scenario {
-		x.own.Add(swept.Tally)
-		x.ownSeeds += swept.Seeds
+		x.unbiasedTally.Add(swept.Tally)
+		x.unbiasedSeeds += swept.Seeds
 	}
 	if err := c.writeFailureCapsules(system, swept.Failures); err != nil {
 		return err

@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-func newInspect(c *common) *cobra.Command {
+func newInspectCommand(c *commandState) *cobra.Command {
 	return &cobra.Command{
 		Use:   "inspect FILE MOMENT",
 		Short: "Show the state of all nodes at one moment of a capsule's run",

@@ -25,7 +25,7 @@ type sweepJSON struct {
 	First           uint64            `json:"first"`
 	Last            uint64            `json:"last"`
 	Verdict         string            `json:"verdict"`
-	Seeds           uint64            `json:"seeds"` // that were run
+	Seeds           uint64            `json:"seeds"` // number of seeds that were run
 	Passed          uint64            `json:"passed"`
 	Failed          uint64            `json:"failed"` // violated
 	Undecided       uint64            `json:"undecided"`
@@ -34,7 +34,7 @@ type sweepJSON struct {
 	EventsPerSecond float64           `json:"events_per_second"`
 	Probes          map[string]uint64 `json:"probes"`               // hits; required probes appear even if zero
 	Reached         map[string]uint64 `json:"reached"`              // number of seeds that hit each probe
-	Failures        []failureJSON     `json:"failures"`             // violated and undecided seeds
+	Failures        []failureJSON     `json:"failures"`             // the violated and undecided seeds
 	Known           lab.KnownFailures `json:"known,omitempty"`      // seeds that failed because of known defects
 	Missing         []string          `json:"missing"`              // ranges that were not run
 	Whole           *seedRange        `json:"whole,omitempty"`      // range divided by --part; absent before 0.4.0
@@ -48,8 +48,8 @@ type seedRange struct {
 	Last  uint64 `json:"last"`
 }
 
-// missingEnds lists the seeds of the whole range that come before First and after Last.
-func (s *sweepJSON) missingEnds() (before, after []string) {
+// missingSeedsAtEnds lists the seeds of the whole range that come before First and after Last.
+func (s *sweepJSON) missingSeedsAtEnds() (before, after []string) {
 	if s.Whole != nil && s.Whole.First < s.First {
 		before = []string{fmt.Sprintf("%d..%d", s.Whole.First, s.First-1)}
 	}
@@ -59,7 +59,7 @@ func (s *sweepJSON) missingEnds() (before, after []string) {
 	return before, after
 }
 
-func newSweepJSON(c *common, s *lab.Swept, whole *seedRange, elapsed time.Duration) sweepJSON {
+func newSweepJSON(c *commandState, s *lab.Swept, whole *seedRange, elapsed time.Duration) sweepJSON {
 	seconds := max(elapsed.Seconds(), 1e-9)
 	j := sweepJSON{
 		Scenario: s.Scenario, First: s.First, Last: s.Last, Verdict: s.Verdict().String(),
@@ -67,7 +67,7 @@ func newSweepJSON(c *common, s *lab.Swept, whole *seedRange, elapsed time.Durati
 		SeedsPerSecond: float64(s.Seeds) / seconds, EventsPerSecond: float64(s.Events) / seconds,
 		Probes: make(map[string]uint64), Reached: make(map[string]uint64),
 		Failures: make([]failureJSON, 0, len(s.Failures)), Missing: []string{}, Whole: whole,
-		Known: s.Known, Tally: s.Tally, Complaints: complaints(s.Review),
+		Known: s.Known, Tally: s.Tally, Complaints: reviewProblems(s.Review),
 	}
 	if len(s.Tally) > 0 {
 		j.Tallied = s.Seeds
@@ -87,7 +87,7 @@ func newSweepJSON(c *common, s *lab.Swept, whole *seedRange, elapsed time.Durati
 	return j
 }
 
-func newMerge(c *common) *cobra.Command {
+func newMergeCommand(c *commandState) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "merge FILE…",
 		Short: "Combine the JSON results of several sweeps",
@@ -105,7 +105,7 @@ The exit codes are the same as for sweep. If a part is missing, the result is un
 				}
 				parts = append(parts, read...)
 			}
-			whole, err := c.merge(parts)
+			whole, err := c.mergeSweeps(parts)
 			if err != nil {
 				return err
 			}
@@ -116,7 +116,7 @@ The exit codes are the same as for sweep. If a part is missing, the result is un
 	return command
 }
 
-// readSweeps reads all results of a file.
+// readSweeps reads all sweep results from the named file, or from stdin if name is "-".
 func readSweeps(name string, stdin io.Reader) (all []sweepJSON, err error) {
 	if name != "-" {
 		file, err := os.Open(name)
@@ -155,8 +155,8 @@ func readSweeps(name string, stdin io.Reader) (all []sweepJSON, err error) {
 	return all, nil
 }
 
-// merge adds up parts of one range.
-func (c *common) merge(parts []sweepJSON) (whole sweepJSON, err error) {
+// mergeSweeps combines the results of sweeps over parts of one seed range.
+func (c *commandState) mergeSweeps(parts []sweepJSON) (whole sweepJSON, err error) {
 	slices.SortFunc(parts, func(a, b sweepJSON) int { return cmp.Compare(a.First, b.First) })
 	whole = sweepJSON{
 		Scenario: parts[0].Scenario, First: parts[0].First, Probes: make(map[string]uint64), Reached: make(map[string]uint64),
@@ -183,7 +183,7 @@ func (c *common) merge(parts []sweepJSON) (whole sweepJSON, err error) {
 		whole.SeedsPerSecond += p.SeedsPerSecond
 		whole.EventsPerSecond += p.EventsPerSecond
 		whole.Failures = append(whole.Failures, p.Failures...)
-		ends := slices.Concat(p.missingEnds()) // missing in an earlier merge, but other results may cover them
+		ends := slices.Concat(p.missingSeedsAtEnds()) // missing in an earlier merge, but other results may cover them
 		whole.Missing = append(whole.Missing, slices.DeleteFunc(p.Missing, func(m string) bool { return slices.Contains(ends, m) })...)
 		if p.Whole != nil {
 			known := cmp.Or(whole.Whole, p.Whole)
@@ -194,45 +194,45 @@ func (c *common) merge(parts []sweepJSON) (whole sweepJSON, err error) {
 			whole.Reached[name] += p.Reached[name]
 		}
 	}
-	before, after := whole.missingEnds()
+	before, after := whole.missingSeedsAtEnds()
 	whole.Missing = append(slices.Insert(whole.Missing, 0, before...), after...)
-	if _, err := c.find(whole.Scenario); err != nil && whole.Tallied > 0 {
+	if _, err := c.findSystem(whole.Scenario); err != nil && whole.Tallied > 0 {
 		return whole, fmt.Errorf("cannot check the results: %w", err)
 	}
 	swept := whole.toSwept(c)
-	whole.Verdict, whole.Complaints = swept.Verdict().String(), complaints(swept.Review)
+	whole.Verdict, whole.Complaints = swept.Verdict().String(), reviewProblems(swept.Review)
 	return whole, nil
 }
 
 // toSwept returns a lab.Swept with the fields that determine the verdict.
-func (s *sweepJSON) toSwept(c *common) lab.Swept {
+func (s *sweepJSON) toSwept(c *commandState) lab.Swept {
 	swept := lab.Swept{Passed: s.Passed, Undecided: s.Undecided, Interrupted: len(s.Missing) > 0}
 	swept.Seeds, swept.Failed = s.Seeds, s.Failed
-	if system, err := c.find(s.Scenario); err == nil {
+	if system, err := c.findSystem(s.Scenario); err == nil {
 		swept.Unreached = slices.DeleteFunc(slices.Clone(system.Cast().Sometimes), func(name string) bool { return s.Reached[name] > 0 })
 		swept.Review = lab.ReviewOf(system, s.Tallied, s.Tally)
 	}
 	return swept
 }
 
-func (c *common) reportMerged(s *sweepJSON, parts int) error {
+func (c *commandState) reportMerged(s *sweepJSON, parts int) error {
 	swept := s.toSwept(c)
 	verdict := swept.Verdict()
 	if c.json {
-		return finish(verdict, writeJSON(c.stdout, s))
+		return exitWithVerdict(verdict, writeJSON(c.stdout, s))
 	}
 	text := fmt.Sprintf("%s of %s, seeds %d..%d, in %s: ", words.Counted(s.Seeds, "seed"), s.Scenario, s.First, s.Last, words.Counted(parts, "part"))
 	switch verdict {
 	case lab.Holds:
-		text += passed(s.Known)
+		text += passedVerdictText(s.Known)
 	case lab.Violated:
 		if s.Failed > 0 {
-			text += bad(words.Grouped(s.Failed) + " failed")
+			text += inBoldRed(words.Grouped(s.Failed) + " failed")
 		} else {
-			text += bad("failed: ") + "every run passed, but the sweep as a whole exceeds a limit"
+			text += inBoldRed("failed: ") + "every run passed, but the sweep as a whole exceeds a limit"
 		}
 	case lab.Undecided:
-		text += bad("undecided")
+		text += inBoldRed("undecided")
 	}
 	text += "\n"
 	if len(s.Missing) > 0 {
@@ -251,7 +251,7 @@ func (c *common) reportMerged(s *sweepJSON, parts int) error {
 		text += fmt.Sprintf("  seed %d: %s   %s\n", f.Seed, f.Name, f.Reproduce)
 	}
 	var known, review strings.Builder
-	describeKnown(&known, s.Known)
+	describeKnownFailures(&known, s.Known)
 	if s.Tallied > 0 || len(c.sections) > 0 {
 		c.describeReview(&review, swept.Review)
 	}
@@ -259,5 +259,5 @@ func (c *common) reportMerged(s *sweepJSON, parts int) error {
 		fmt.Fprintf(&review, "  not counted  %s from an earlier release, which did not record these statistics\n", words.Counted(s.Seeds-s.Tallied, "seed"))
 	}
 	_, err := io.WriteString(c.stdout, text+known.String()+review.String())
-	return finish(verdict, err)
+	return exitWithVerdict(verdict, err)
 }

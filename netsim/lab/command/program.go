@@ -83,16 +83,16 @@ func Main(p Program) int {
 		debug.SetGCPercent(800) // runs have small heaps, so frequent collections would cost a fifth of the speed
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop) // the second Ctrl-C kills
+	context.AfterFunc(ctx, stop) // a second Ctrl-C kills the process
 	return p.Run(ctx, os.Args[1:], os.Stdout, os.Stderr)
 }
 
 // Run runs the program with the given arguments and output streams, and returns the exit code.
 func (p Program) Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
-	command := newRoot(&p, stdout, stderr)
+	command := newRootCommand(&p, stdout, stderr)
 	command.SetArgs(args)
 	command, err := command.ExecuteContextC(ctx)
-	var end exit
+	var end exitError
 	switch {
 	case err == nil:
 		return ExitHolds
@@ -106,12 +106,12 @@ func (p Program) Run(ctx context.Context, args []string, stdout, stderr io.Write
 }
 
 // Exit returns an error that ends the program with the given code. The command must already have printed the reason.
-func Exit(code int) error { return exit{code} }
+func Exit(code int) error { return exitError{code} }
 
-// exit ends the program with a code; the report has been printed already.
-type exit struct{ code int }
+// exitError is an error that ends the program with an exit code. The reason has already been printed.
+type exitError struct{ code int }
 
-func (e exit) Error() string { return fmt.Sprintf("exit code %d", e.code) }
+func (e exitError) Error() string { return fmt.Sprintf("exit code %d", e.code) }
 
 // trimPackagePrefixes returns the text of err without package names, which mean nothing to a user.
 func trimPackagePrefixes(err error) string {
@@ -122,8 +122,8 @@ func trimPackagePrefixes(err error) string {
 	return text
 }
 
-// find returns the system of a name.
-func (p *Program) find(name string) (lab.System, error) {
+// findSystem returns the system with the given name.
+func (p *Program) findSystem(name string) (lab.System, error) {
 	if p.Find != nil {
 		return p.Find(name)
 	}
@@ -136,8 +136,8 @@ func (p *Program) find(name string) (lab.System, error) {
 	return nil, fmt.Errorf("unknown scenario %q (known: %s)", name, strings.Join(names, ", "))
 }
 
-// stats returns a new statistics collector, which may be a no-op.
-func (p *Program) stats() Stats {
+// newStats returns a new statistics collector, which may be a no-op.
+func (p *Program) newStats() Stats {
 	if p.Figures == nil {
 		return noStats{}
 	}

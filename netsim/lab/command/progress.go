@@ -14,16 +14,16 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// progress is the progress bar of a sweep. It is shown only on a terminal.
-type progress struct {
+// progressBar is the progress bar of a sweep. It is shown only on a terminal.
+type progressBar struct {
 	container *mpb.Progress
 	bar       *mpb.Bar
 	begin     time.Time
 }
 
-// newProgress shows a line on standard error, if that is a terminal.
-func newProgress(c *common, first, last uint64) *progress {
-	p := &progress{begin: time.Now()}
+// newProgressBar returns the progress bar for a range of seeds. It is shown on standard error if that is a terminal.
+func newProgressBar(c *commandState, first, last uint64) *progressBar {
+	p := &progressBar{begin: time.Now()}
 	if !isTerminal(c.stderr) {
 		return p
 	}
@@ -32,26 +32,26 @@ func newProgress(c *common, first, last uint64) *progress {
 	p.bar = p.container.New(int64(last-first+1), style,
 		mpb.BarRemoveOnComplete(),
 		mpb.PrependDecorators(decor.Name(fmt.Sprintf("seeds %d..%d  ", first, last))),
-		mpb.AppendDecorators(decor.Percentage(decor.WCSyncSpace), decor.Any(p.rates)),
+		mpb.AppendDecorators(decor.Percentage(decor.WCSyncSpace), decor.Any(p.formatSpeed)),
 	)
 	return p
 }
 
-// rates formats the average speed so far.
-func (p *progress) rates(s decor.Statistics) string {
+// formatSpeed formats the average speed so far.
+func (p *progressBar) formatSpeed(s decor.Statistics) string {
 	seconds := max(time.Since(p.begin).Seconds(), 1e-9)
 	return fmt.Sprintf("   %s seeds/s", words.Grouped(uint64(float64(s.Current)/seconds)))
 }
 
 // update sets the progress. It must not be called concurrently.
-func (p *progress) update(now lab.Progress) {
+func (p *progressBar) update(now lab.Progress) {
 	if p.bar != nil {
 		p.bar.SetCurrent(int64(now.Seeds))
 	}
 }
 
 // finish removes the progress bar.
-func (p *progress) finish() {
+func (p *progressBar) finish() {
 	if p.bar == nil {
 		return
 	}
@@ -70,7 +70,7 @@ type statusLine struct {
 	shown time.Time
 }
 
-func newStatusLine(c *common) *statusLine {
+func newStatusLine(c *commandState) *statusLine {
 	if !isTerminal(c.stderr) {
 		return &statusLine{}
 	}

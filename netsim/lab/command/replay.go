@@ -11,7 +11,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-func newReplay(c *common) *cobra.Command {
+func newReplayCommand(c *commandState) *cobra.Command {
 	var verdictOnly bool
 	var trace string
 	command := &cobra.Command{
@@ -24,13 +24,13 @@ Exit codes:
   0  every result matches its capsule, including any expected violation
   1  a result differs
   2  bad usage, or a file is not a valid capsule`,
-		Args: capsuleArgs(math.MaxInt),
+		Args: requireCapsuleArgs(math.MaxInt),
 		RunE: func(_ *cobra.Command, files []string) error {
 			if trace != "" && len(files) > 1 {
 				return fmt.Errorf("--trace requires a single capsule, got %d", len(files))
 			}
 			capsules := make([]lab.Capsule, len(files))
-			for i, file := range files { // all are read before the first is run
+			for i, file := range files { // read all files first, so that an invalid one is reported at once
 				var err error
 				if capsules[i], err = c.readCapsule(file); err != nil {
 					return err
@@ -59,7 +59,7 @@ Exit codes:
 	return command
 }
 
-func describeReplay(c *common, j *replayJSON, r *lab.Result) {
+func describeReplay(c *commandState, j *replayJSON, r *lab.Result) {
 	var b strings.Builder
 	line := fmt.Sprintf("%s: %s", j.File, r.Verdict)
 	if r.Failure != nil {
@@ -72,15 +72,15 @@ func describeReplay(c *common, j *replayJSON, r *lab.Result) {
 	describeUnrecoverable(&b, r)
 	describeExemptions(&b, r)
 	if j.Differs == "" {
-		fmt.Fprintf(&b, "  %s, digest %s\n", good("as expected"), j.Digest)
+		fmt.Fprintf(&b, "  %s, digest %s\n", inGreen("as expected"), j.Digest)
 	} else {
-		fmt.Fprintf(&b, "  %s %s\n", bad("not as expected:"), j.Differs)
+		fmt.Fprintf(&b, "  %s %s\n", inBoldRed("not as expected:"), j.Differs)
 	}
 	_, _ = io.WriteString(c.stdout, b.String())
 }
 
 // finishReplay prints the summary and returns an exit error if any replay differs.
-func finishReplay(c *common, replays []replayJSON) error {
+func finishReplay(c *commandState, replays []replayJSON) error {
 	different := 0
 	for i := range replays {
 		if replays[i].Differs != "" {
@@ -95,7 +95,7 @@ func finishReplay(c *common, replays []replayJSON) error {
 		_, _ = fmt.Fprintf(c.stdout, "\n%d capsules: %d as expected, %d not\n", len(replays), len(replays)-different, different)
 	}
 	if different > 0 {
-		return exit{ExitViolated}
+		return exitError{ExitViolated}
 	}
 	return nil
 }

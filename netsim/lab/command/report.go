@@ -18,42 +18,42 @@ import (
 // maxDetailedFailures is the number of failures that a sweep explains. The others are only listed.
 const maxDetailedFailures = 3
 
-// announce prints the seed range and the system before a sweep starts, so that it can be reproduced even after a
-// crash.
-func announce(c *common, system lab.System, first, last uint64) {
+// printSweepHeader prints the seed range and the system before a sweep starts, so that it can be reproduced even after
+// a crash.
+func printSweepHeader(c *commandState, system lab.System, first, last uint64) {
 	out := c.stdout
 	if c.json {
-		out = c.stderr // standard output carries the result alone
+		out = c.stderr // keep standard output free for the JSON result
 	}
-	_, _ = fmt.Fprintf(out, "seeds %d..%d\n%s\n", first, last, describe(system))
+	_, _ = fmt.Fprintf(out, "seeds %d..%d\n%s\n", first, last, describeSystem(system))
 }
 
 // reportRun prints the result of one seed; the error carries the exit code.
-func (c *common) reportRun(system lab.System, r *lab.Result) error {
+func (c *commandState) reportRun(system lab.System, r *lab.Result) error {
 	if err := c.writeFailureCapsules(system, []lab.Result{*r}); err != nil {
 		return err
 	}
 	if c.json {
-		return finish(r.Verdict, writeJSON(c.stdout, newRunJSON(r)))
+		return exitWithVerdict(r.Verdict, writeJSON(c.stdout, newRunJSON(r)))
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s\n", describe(system))
+	fmt.Fprintf(&b, "%s\n", describeSystem(system))
 	if r.Failure != nil {
 		b.WriteByte('\n')
 		describeFailure(&b, c, r)
 		b.WriteByte('\n')
 	} else {
-		fmt.Fprintf(&b, "seed %d: %s\n", r.Seed, good("no violation"))
+		fmt.Fprintf(&b, "seed %d: %s\n", r.Seed, inGreen("no violation"))
 	}
 	describeUnrecoverable(&b, r)
 	c.describeRun(&b, r)
 	_, err := io.WriteString(c.stdout, b.String())
-	return finish(r.Verdict, err)
+	return exitWithVerdict(r.Verdict, err)
 }
 
 // describeRun prints the statistics of a run.
-func (c *common) describeRun(b *strings.Builder, r *lab.Result) {
-	stats := c.stats()
+func (c *commandState) describeRun(b *strings.Builder, r *lab.Result) {
+	stats := c.newStats()
 	stats.Add(r)
 	b.WriteString(stats.Lines())
 	names := make([]string, len(r.Probes))
@@ -67,17 +67,17 @@ func (c *common) describeRun(b *strings.Builder, r *lab.Result) {
 }
 
 // reportSweep prints the result of a sweep. The error carries the exit code.
-func (c *common) reportSweep(system lab.System, s *lab.Swept, whole *seedRange, stats Figures, elapsed time.Duration) error {
+func (c *commandState) reportSweep(system lab.System, s *lab.Swept, whole *seedRange, stats Figures, elapsed time.Duration) error {
 	if err := c.writeFailureCapsules(system, s.Failures); err != nil {
 		return err
 	}
 	if c.json {
-		return finish(s.Verdict(), writeJSON(c.stdout, newSweepJSON(c, s, whole, elapsed)))
+		return exitWithVerdict(s.Verdict(), writeJSON(c.stdout, newSweepJSON(c, s, whole, elapsed)))
 	}
 	var b strings.Builder
 	seconds := max(elapsed.Seconds(), 1e-9)
 	fmt.Fprintf(&b, "%s seeds/s   %s events/s   %s × real time   %s events per seed\n\n",
-		words.Grouped(uint64(float64(s.Seeds)/seconds)), magnitude(float64(s.Events)/seconds),
+		words.Grouped(uint64(float64(s.Seeds)/seconds)), formatRate(float64(s.Events)/seconds),
 		words.Grouped(uint64(s.Virtual.Duration().Seconds()/seconds)), words.Grouped(s.Events/max(1, s.Seeds)))
 	for i := range s.Failures {
 		if i == maxDetailedFailures {
@@ -91,28 +91,28 @@ func (c *common) reportSweep(system lab.System, s *lab.Swept, whole *seedRange, 
 		describeFailure(&b, c, &s.Failures[i])
 		b.WriteByte('\n')
 	}
-	b.WriteString(headline(s))
-	describeKnown(&b, s.Known)
+	b.WriteString(sweepHeadline(s))
+	describeKnownFailures(&b, s.Known)
 	b.WriteString(stats.Lines())
 	describeProbes(&b, system, s)
-	fmt.Fprintf(&b, "  probe pairs  %s reached together in a run; new pairs per 1,000 seeds: %s\n", words.Grouped(uint64(s.Ground.Pairs())), curve(s.Ground.Curve()))
+	fmt.Fprintf(&b, "  probe pairs  %s reached together in a run; new pairs per 1,000 seeds: %s\n", words.Grouped(uint64(s.Ground.Pairs())), formatSparkline(s.Ground.Curve()))
 	fmt.Fprintf(&b, "  recovery     time from the end of faults to the last delayed response: p99 %s, max %s%s\n",
-		formatSeconds(s.Recovery.Within(99)), formatSeconds(s.Recovery.Longest), slowestSeed(s))
+		formatSeconds(s.Recovery.Within(99)), formatSeconds(s.Recovery.Longest), slowestSeedSuffix(s))
 	c.describeReview(&b, s.Review)
 	_, err := io.WriteString(c.stdout, b.String())
-	return finish(s.Verdict(), err)
+	return exitWithVerdict(s.Verdict(), err)
 }
 
-// slowestSeed names the seed with the longest recovery. It returns "" if no response was delayed.
-func slowestSeed(s *lab.Swept) string {
+// slowestSeedSuffix names the seed with the longest recovery. It returns "" if no response was delayed.
+func slowestSeedSuffix(s *lab.Swept) string {
 	if s.Recovery.Longest == 0 {
 		return ""
 	}
 	return fmt.Sprintf(" (seed %d)", s.Recovery.Seed)
 }
 
-// headline returns the verdict line of a sweep.
-func headline(s *lab.Swept) string {
+// sweepHeadline returns the verdict line of a sweep.
+func sweepHeadline(s *lab.Swept) string {
 	text := words.Counted(s.Seeds, "seed") + ": "
 	if s.Stopped {
 		text = fmt.Sprintf("stopped after %s of %s: ", words.Grouped(s.Seeds), words.Counted(s.Last-s.First+1, "seed"))
@@ -122,31 +122,31 @@ func headline(s *lab.Swept) string {
 	}
 	switch {
 	case s.Failed > 0:
-		return text + bad(fmt.Sprintf("%s failed", words.Grouped(s.Failed))) + fmt.Sprintf(", %s passed\n", words.Grouped(s.Passed))
+		return text + inBoldRed(fmt.Sprintf("%s failed", words.Grouped(s.Failed))) + fmt.Sprintf(", %s passed\n", words.Grouped(s.Passed))
 	case s.Review.Verdict() == lab.Violated:
-		return text + bad("failed: ") + "every run passed, but the sweep as a whole exceeds a limit\n"
+		return text + inBoldRed("failed: ") + "every run passed, but the sweep as a whole exceeds a limit\n"
 	case s.Undecided > 0:
-		return text + bad(fmt.Sprintf("%s undecided", words.Grouped(s.Undecided))) + fmt.Sprintf(", %s passed\n", words.Grouped(s.Passed))
+		return text + inBoldRed(fmt.Sprintf("%s undecided", words.Grouped(s.Undecided))) + fmt.Sprintf(", %s passed\n", words.Grouped(s.Passed))
 	case s.Interrupted:
 		return text + "no violation so far, undecided\n"
 	case s.Review.Verdict() == lab.Undecided:
-		return text + bad("undecided: ") + "no violation, but the runs missed a coverage goal of the scenario\n"
+		return text + inBoldRed("undecided: ") + "no violation, but the runs missed a coverage goal of the scenario\n"
 	case s.Verdict() == lab.Undecided:
-		return text + bad("undecided: ") + "no violation, but required coverage probes were never reached\n"
+		return text + inBoldRed("undecided: ") + "no violation, but required coverage probes were never reached\n"
 	}
-	return text + passed(s.Known) + "\n"
+	return text + passedVerdictText(s.Known) + "\n"
 }
 
-// passed returns the verdict of a sweep that has passed.
-func passed(known lab.KnownFailures) string {
+// passedVerdictText returns the verdict of a sweep that has passed.
+func passedVerdictText(known lab.KnownFailures) string {
 	if len(known) == 0 {
-		return good("no violation")
+		return inGreen("no violation")
 	}
-	return good("no new violation") + ", " + words.Grouped(known.Seeds()) + " failed because of known defects"
+	return inGreen("no new violation") + ", " + words.Grouped(known.Seeds()) + " failed because of known defects"
 }
 
-// describeKnown prints the number of runs that each known defect has failed.
-func describeKnown(b *strings.Builder, known lab.KnownFailures) {
+// describeKnownFailures prints the number of runs that failed because of each known defect.
+func describeKnownFailures(b *strings.Builder, known lab.KnownFailures) {
 	head := "known"
 	for _, k := range known {
 		fmt.Fprintf(b, "  %-12s %s: %s (first: %d)\n", head, k.Name, words.Counted(k.Seeds, "seed"), k.First)
@@ -170,17 +170,17 @@ func describeExemptions(b *strings.Builder, r *lab.Result) {
 	}
 }
 
-func describeFailure(b *strings.Builder, c *common, r *lab.Result) {
+func describeFailure(b *strings.Builder, c *commandState, r *lab.Result) {
 	f := r.Failure
 	first, rest, _ := strings.Cut(f.Explanation, "\n")
 	if !f.Sentence() {
 		first = f.Name + ": " + first
 	}
-	fmt.Fprintf(b, "seed %d: %s\n", r.Seed, bad(first))
+	fmt.Fprintf(b, "seed %d: %s\n", r.Seed, inBoldRed(first))
 	if f.Known {
 		fmt.Fprintf(b, "  caused by the known defect %s\n", f.Rule())
 	}
-	if r.Scenario != "" && c.scenario != "" && r.Scenario != c.scenario { // of a swarm
+	if r.Scenario != "" && c.scenario != "" && r.Scenario != c.scenario { // the seed of a swarm selected this scenario
 		fmt.Fprintf(b, "  in scenario %s\n", r.Scenario)
 	}
 	if f.At != 0 {
@@ -190,15 +190,15 @@ func describeFailure(b *strings.Builder, c *common, r *lab.Result) {
 	if rest = strings.Trim(rest, "\n"); rest != "" {
 		fmt.Fprintf(b, "\n%s\n", rest)
 	}
-	fmt.Fprintf(b, "\n  reproduce   %s\n", reproduce(c, r.Seed))
+	fmt.Fprintf(b, "\n  reproduce   %s\n", reproduceSeedCommand(c, r.Seed))
 	if file := c.written[r.Seed]; file != "" {
 		fmt.Fprintf(b, "  replay      %s replay %s\n", c.Name, file)
 		fmt.Fprintf(b, "  shrink      %s shrink %-30s (currently %s, %s)\n", c.Name, file, words.Counted(len(r.Faults), "fault"), words.Counted(r.Operations, "operation"))
 	}
 }
 
-// reproduce returns the command that reruns a seed.
-func reproduce(c *common, seed uint64) string {
+// reproduceSeedCommand returns the command that reruns a seed.
+func reproduceSeedCommand(c *commandState, seed uint64) string {
 	text := fmt.Sprintf("%s run --seed %d", c.Name, seed)
 	if c.scenario != c.Systems[0].Name() {
 		text += " --scenario " + c.scenario
@@ -211,8 +211,8 @@ func reproduce(c *common, seed uint64) string {
 
 func formatSeconds(t netsim.Time) string { return words.Seconds(t.Duration().Round(time.Millisecond)) }
 
-// curve formats points as a sparkline followed by the last values.
-func curve(points []int) string {
+// formatSparkline formats points as a sparkline followed by the last values.
+func formatSparkline(points []int) string {
 	const bars, most = "▁▂▃▄▅▆▇█", 60
 	if len(points) == 0 {
 		return "none"
@@ -233,8 +233,8 @@ func curve(points []int) string {
 	return shape.String() + "  last: " + values.String()
 }
 
-// describe returns a one-line description of a system.
-func describe(system lab.System) string {
+// describeSystem returns a one-line description of a system.
+func describeSystem(system lab.System) string {
 	if s, ok := system.(fmt.Stringer); ok {
 		return s.String()
 	}
@@ -260,8 +260,8 @@ func describeProbes(b *strings.Builder, system lab.System, s *lab.Swept) {
 	b.WriteByte('\n')
 }
 
-// finish converts a verdict to an exit code. A failure to write the result takes precedence over the verdict.
-func finish(v lab.Verdict, err error) error {
+// exitWithVerdict converts a verdict to an exit code. A failure to write the result takes precedence over the verdict.
+func exitWithVerdict(v lab.Verdict, err error) error {
 	if err != nil {
 		return fmt.Errorf("cannot write the result: %w", err)
 	}
@@ -269,10 +269,10 @@ func finish(v lab.Verdict, err error) error {
 	case lab.Holds:
 		return nil
 	case lab.Violated:
-		return exit{ExitViolated}
+		return exitError{ExitViolated}
 	case lab.Undecided:
 	}
-	return exit{ExitUndecided}
+	return exitError{ExitUndecided}
 }
 
 type failureJSON struct {
@@ -283,13 +283,13 @@ type failureJSON struct {
 	Name        string `json:"name"`
 	Explanation string `json:"explanation"`
 	Reproduce   string `json:"reproduce"`
-	Capsule     string `json:"capsule,omitempty"` // file
+	Capsule     string `json:"capsule,omitempty"` // name of the capsule file
 }
 
-func newFailureJSON(c *common, r *lab.Result) failureJSON {
+func newFailureJSON(c *commandState, r *lab.Result) failureJSON {
 	return failureJSON{
 		Seed: r.Seed, Scenario: r.Scenario, Verdict: r.Verdict.String(), Kind: string(r.Failure.Kind), Name: r.Failure.Name,
-		Explanation: r.Failure.Explanation, Reproduce: reproduce(c, r.Seed), Capsule: c.written[r.Seed],
+		Explanation: r.Failure.Explanation, Reproduce: reproduceSeedCommand(c, r.Seed), Capsule: c.written[r.Seed],
 	}
 }
 
@@ -325,9 +325,9 @@ func writeJSON(w io.Writer, v any) error {
 	return encoder.Encode(v)
 }
 
-func good(text string) string { return color.New(color.FgGreen).Sprint(text) }
+func inGreen(text string) string { return color.New(color.FgGreen).Sprint(text) }
 
-func bad(text string) string { return color.New(color.FgRed, color.Bold).Sprint(text) }
+func inBoldRed(text string) string { return color.New(color.FgRed, color.Bold).Sprint(text) }
 
 func orNone(text string) string {
 	if text == "" {
@@ -336,8 +336,8 @@ func orNone(text string) string {
 	return text
 }
 
-// magnitude prints a rate with two digits or so: 940, 12 k, 1.4 M.
-func magnitude(x float64) string {
+// formatRate formats a rate with about two significant digits, as in "940", "12 k" or "1.4 M".
+func formatRate(x float64) string {
 	switch {
 	case x < 1e3:
 		return fmt.Sprintf("%.0f", x)

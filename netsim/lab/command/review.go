@@ -11,11 +11,11 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// maxComplaints is the number of exceeded bounds and missed coverage goals printed per section.
-const maxComplaints = 8
+// maxProblemsPerSection is the number of exceeded bounds and missed coverage goals printed per section.
+const maxProblemsPerSection = 8
 
-// addShowFlag adds the --show flag if the systems review their sweeps.
-func (c *common) addShowFlag(command *cobra.Command) {
+// addShowFlag adds the --show flag if the systems check whole sweeps (see lab.Reviewed).
+func (c *commandState) addShowFlag(command *cobra.Command) {
 	var known []string
 	for _, section := range lab.ReviewOf(c.Systems[0], 0, nil) {
 		known = append(known, section.Name)
@@ -35,17 +35,17 @@ func (c *common) addShowFlag(command *cobra.Command) {
 	}
 }
 
-// describeReview prints the summary and complaints of each section, then the tables selected by --show.
-func (c *common) describeReview(b *strings.Builder, review lab.Review) {
+// describeReview prints the summary and problems of each section, then the tables selected by --show.
+func (c *commandState) describeReview(b *strings.Builder, review lab.Review) {
 	for _, section := range review {
 		if section.Summary != "" {
 			fmt.Fprintf(b, "  %-12s %s\n", section.Name, section.Summary)
 		}
-		all := complaints(lab.Review{section})
-		for _, line := range all[:min(len(all), maxComplaints)] {
-			fmt.Fprintf(b, "  %-12s %s\n", "", bad(line))
+		all := reviewProblems(lab.Review{section})
+		for _, line := range all[:min(len(all), maxProblemsPerSection)] {
+			fmt.Fprintf(b, "  %-12s %s\n", "", inBoldRed(line))
 		}
-		if more := len(all) - maxComplaints; more > 0 {
+		if more := len(all) - maxProblemsPerSection; more > 0 {
 			fmt.Fprintf(b, "  %-12s and %d more; use --show %s to list all\n", "", more, section.Name)
 		}
 	}
@@ -56,8 +56,8 @@ func (c *common) describeReview(b *strings.Builder, review lab.Review) {
 	}
 }
 
-// complaints returns the exceeded bounds and missed coverage goals of a review.
-func complaints(review lab.Review) (all []string) {
+// reviewProblems returns the exceeded bounds and missed coverage goals of a review.
+func reviewProblems(review lab.Review) (all []string) {
 	for _, section := range review {
 		all = slices.Concat(all, section.Broken, section.Missed)
 	}

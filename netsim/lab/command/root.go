@@ -10,24 +10,24 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// freshSeeds is the number of seeds in a sweep without --seeds.
-const freshSeeds = 1000
+// defaultSweepSeeds is the number of seeds in a sweep without --seeds.
+const defaultSweepSeeds = 1000
 
-// common is the state shared by all commands.
-type common struct {
+// commandState is the state shared by all commands.
+type commandState struct {
 	*Program
 	stdout, stderr io.Writer
 	scenario       string
 	json           bool
 	judged         bool              // the extra check Program.Judge is enabled
-	capsules       string            // directory
+	capsules       string            // directory for capsule files, from --capsules
 	sections       []string          // review sections selected by --show
 	written        map[uint64]string // capsule file names, by seed
 }
 
-// load returns the system selected by --scenario, with the extra check if it is enabled.
-func (c *common) load() (lab.System, error) {
-	s, err := c.find(c.scenario)
+// selectedSystem returns the system selected by --scenario, with the extra check if it is enabled.
+func (c *commandState) selectedSystem() (lab.System, error) {
+	s, err := c.findSystem(c.scenario)
 	if err != nil || !c.judged {
 		return s, err
 	}
@@ -42,7 +42,7 @@ func (c *common) load() (lab.System, error) {
 const maxListedScenarios = 3
 
 // scenarioHelp returns the help text of --scenario.
-func (c *common) scenarioHelp() string {
+func (c *commandState) scenarioHelp() string {
 	var names []string
 	for _, s := range c.Systems[:min(len(c.Systems), maxListedScenarios)] {
 		names = append(names, s.Name())
@@ -54,7 +54,7 @@ func (c *common) scenarioHelp() string {
 }
 
 // addRunFlags adds the flags of commands that run seeds.
-func (c *common) addRunFlags(command *cobra.Command) {
+func (c *commandState) addRunFlags(command *cobra.Command) {
 	flags := command.Flags()
 	flags.StringVar(&c.scenario, "scenario", c.Systems[0].Name(), c.scenarioHelp())
 	if c.Judge != "" {
@@ -64,12 +64,12 @@ func (c *common) addRunFlags(command *cobra.Command) {
 }
 
 // addCapsulesFlag adds the flag of commands that write capsules.
-func (c *common) addCapsulesFlag(command *cobra.Command) {
+func (c *commandState) addCapsulesFlag(command *cobra.Command) {
 	command.Flags().StringVar(&c.capsules, "capsules", ".", "write a capsule (replay file) for each failure to `DIR`; \"\" disables this")
 }
 
-// noCommand rejects an unknown command.
-func noCommand(command *cobra.Command, args []string) error {
+// rejectUnknownCommand rejects an unknown command.
+func rejectUnknownCommand(command *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
@@ -82,8 +82,8 @@ func noCommand(command *cobra.Command, args []string) error {
 	return fmt.Errorf("unknown command %q (known: %s)", args[0], strings.Join(names, ", "))
 }
 
-// noArgs rejects positional arguments with an example of the correct usage.
-func noArgs(example string) cobra.PositionalArgs {
+// rejectArgs rejects positional arguments with an example of the correct usage.
+func rejectArgs(example string) cobra.PositionalArgs {
 	return func(command *cobra.Command, args []string) error {
 		if len(args) == 0 {
 			return nil
@@ -92,41 +92,41 @@ func noArgs(example string) cobra.PositionalArgs {
 	}
 }
 
-// capsuleArgs requires between one and most file arguments.
-func capsuleArgs(most int) cobra.PositionalArgs {
+// requireCapsuleArgs returns an argument check that requires between one and maxFiles capsule files.
+func requireCapsuleArgs(maxFiles int) cobra.PositionalArgs {
 	return func(command *cobra.Command, args []string) error {
 		switch {
 		case len(args) == 0:
 			return fmt.Errorf("missing capsule file, for example: %s seed-7.capsule", command.CommandPath())
-		case len(args) > most:
-			return fmt.Errorf("unexpected argument %q; %s takes one capsule", args[most], command.CommandPath())
+		case len(args) > maxFiles:
+			return fmt.Errorf("unexpected argument %q; %s takes one capsule", args[maxFiles], command.CommandPath())
 		}
 		return nil
 	}
 }
 
-// flagError replaces a strconv error with a hint for the user.
-func flagError(_ *cobra.Command, err error) error {
+// explainFlagError replaces a strconv error with a hint for the user.
+func explainFlagError(_ *cobra.Command, err error) error {
 	if what, _, ok := strings.Cut(err.Error(), ": strconv."); ok {
 		return fmt.Errorf("%s: expected a whole number", what)
 	}
 	return err
 }
 
-const exitCodes = `Exit codes:
+const exitCodesHelp = `Exit codes:
   0  no violation (replay: the result matches the capsule)
   1  a violation or a panic (replay: the result differs)
   2  bad usage or input
   3  undecided: interrupted, or a coverage goal was missed`
 
-func newRoot(p *Program, stdout, stderr io.Writer) *cobra.Command {
-	c := &common{Program: p, stdout: stdout, stderr: stderr}
-	sweep := newSweep(c)
+func newRootCommand(p *Program, stdout, stderr io.Writer) *cobra.Command {
+	c := &commandState{Program: p, stdout: stdout, stderr: stderr}
+	sweep := newSweepCommand(c)
 	root := &cobra.Command{
 		Use:           p.Name,
 		Short:         p.Short,
-		Long:          strings.TrimSpace(p.Long + "\n\n" + exitCodes),
-		Args:          noCommand,
+		Long:          strings.TrimSpace(p.Long + "\n\n" + exitCodesHelp),
+		Args:          rejectUnknownCommand,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		RunE:          sweep.RunE,
@@ -139,7 +139,7 @@ func newRoot(p *Program, stdout, stderr io.Writer) *cobra.Command {
 	}
 	root.SetOut(stdout)
 	root.SetErr(stderr)
-	root.SetFlagErrorFunc(flagError)
+	root.SetFlagErrorFunc(explainFlagError)
 	root.PersistentFlags().BoolVar(&c.json, "json", false, "print the result as JSON")
 	for _, name := range []string{"workers", "scenario", p.Judge, "capsules"} {
 		if name != "" {
@@ -147,10 +147,10 @@ func newRoot(p *Program, stdout, stderr io.Writer) *cobra.Command {
 		}
 	}
 	root.CompletionOptions.DisableDefaultCmd = true
-	root.AddCommand(newRun(c), sweep, newReplay(c), newShrink(c), newHunt(c), newExplain(c), newInspect(c), newMerge(c))
+	root.AddCommand(newRunCommand(c), sweep, newReplayCommand(c), newShrinkCommand(c), newHuntCommand(c), newExplainCommand(c), newInspectCommand(c), newMergeCommand(c))
 	root.AddCommand(p.More...)
-	if explorable := c.explorable(); len(explorable) > 0 {
-		root.AddCommand(newExplore(c, explorable))
+	if explorable := c.explorableSystems(); len(explorable) > 0 {
+		root.AddCommand(newExploreCommand(c, explorable))
 	}
 	return root
 }

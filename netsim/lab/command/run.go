@@ -11,24 +11,24 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-func newRun(c *common) *cobra.Command {
+func newRunCommand(c *commandState) *cobra.Command {
 	var seed uint64
 	var trace, html string
 	command := &cobra.Command{
 		Use:   "run --seed N",
 		Short: "Run one seed",
 		Long:  "run simulates one seed and prints the verdict, statistics and the digest, a hash of all events.\nRuns with the same digest are identical.",
-		Args:  noArgs("--seed 7"),
+		Args:  rejectArgs("--seed 7"),
 		RunE: func(*cobra.Command, []string) error {
 			c.judged = c.judged || html != "" && c.Judge != ""
-			system, err := c.load()
+			system, err := c.selectedSystem()
 			if err != nil {
 				return err
 			}
 			system = lab.Drawn(system, seed)
 			result, err := runSeed(system, seed, trace)
 			if err == nil && html != "" {
-				err = c.draw(system, seed, html)
+				err = c.writeSeedHTML(system, seed, html)
 			}
 			if err != nil {
 				return err
@@ -52,11 +52,11 @@ func newRun(c *common) *cobra.Command {
 	return command
 }
 
-// runSeed runs a seed, with a trace unless the name of its file is empty.
-func runSeed(system lab.System, seed uint64, trace string) (result lab.Result, err error) {
-	err = withTraceFile(trace, func(trace func(line string)) error {
+// runSeed runs one seed. It writes a trace of all events to traceFile, unless that is empty.
+func runSeed(system lab.System, seed uint64, traceFile string) (result lab.Result, err error) {
+	err = withTraceFile(traceFile, func(traceFile func(line string)) error {
 		scene := system.Draw(seed)
-		result = system.Runner().Replay(&scene, lab.Options{Trace: trace})
+		result = system.Runner().Replay(&scene, lab.Options{Trace: traceFile})
 		return nil
 	})
 	return result, err
@@ -82,8 +82,8 @@ func withTraceFile(name string, run func(trace func(line string)) error) error {
 	return failed
 }
 
-// draw writes the page of a seed.
-func (c *common) draw(system lab.System, seed uint64, name string) error {
+// writeSeedHTML writes the HTML visualization of a seed's run to the named file.
+func (c *commandState) writeSeedHTML(system lab.System, seed uint64, name string) error {
 	file, err := os.Create(name)
 	if err != nil {
 		return fmt.Errorf("cannot write the diagram: %w", err)

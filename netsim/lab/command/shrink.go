@@ -16,7 +16,7 @@ import (
 // maxTraceLines is the length of the longest failure trace that is worth printing.
 const maxTraceLines = 60
 
-func newShrink(c *common) *cobra.Command {
+func newShrinkCommand(c *commandState) *cobra.Command {
 	var output string
 	var workers int
 	command := &cobra.Command{
@@ -25,7 +25,7 @@ func newShrink(c *common) *cobra.Command {
 		Long: `shrink removes, weakens and shortens the faults and operations of a capsule for as long as the run
 still violates the rule in its "expect" line. It writes the minimized capsule and prints its
 failure trace. The result is deterministic.`,
-		Args: capsuleArgs(1),
+		Args: requireCapsuleArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			capsule, err := c.readCapsule(args[0])
 			if err != nil {
@@ -59,7 +59,7 @@ failure trace. The result is deterministic.`,
 	return command
 }
 
-func reportShrunk(c *common, file string, from *lab.Capsule, s *lab.Shrunk, elapsed time.Duration) error {
+func reportShrunk(c *commandState, file string, from *lab.Capsule, s *lab.Shrunk, elapsed time.Duration) error {
 	to := &s.Capsule
 	if c.json {
 		err := writeJSON(c.stdout, shrunkJSON{
@@ -93,7 +93,7 @@ func writeTrace(b *strings.Builder, story []lab.TraceEntry) {
 	for i, s := range story {
 		fmt.Fprintf(b, "%3d.  %7.3f s  %s", i+1, s.At.Duration().Seconds(), s.Text)
 		if s.Mark != "" {
-			b.WriteString("   " + bad("← "+s.Mark))
+			b.WriteString("   " + inBoldRed("← "+s.Mark))
 		}
 		b.WriteByte('\n')
 	}

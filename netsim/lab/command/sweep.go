@@ -15,7 +15,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-func newSweep(c *common) *cobra.Command {
+func newSweepCommand(c *commandState) *cobra.Command {
 	var seeds, part string
 	var workers int
 	var stop, useExitCode bool
@@ -27,9 +27,9 @@ of the coverage. Ctrl-C stops it early and prints the result so far.
 
 To split a range across ten computers, run it with --json and --part 0/10 to --part 9/10, and
 combine the outputs with merge.`,
-		Args: noArgs("--seeds 1..1000"),
+		Args: rejectArgs("--seeds 1..1000"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			system, err := c.load()
+			system, err := c.selectedSystem()
 			if err != nil {
 				return err
 			}
@@ -45,7 +45,7 @@ combine the outputs with merge.`,
 					return errors.New("--part requires --seeds; give every part the same full range")
 				}
 				whole = &seedRange{first, last}
-				if first, last, err = partOf(part, first, last); err != nil {
+				if first, last, err = selectSeedPart(part, first, last); err != nil {
 					return err
 				}
 			}
@@ -53,17 +53,17 @@ combine the outputs with merge.`,
 				return fmt.Errorf("--workers must be at least 1, got %d", workers)
 			}
 			options := lab.SweepOptions{First: first, Last: last, Workers: workers, FirstFailure: stop}
-			announce(c, system, first, last)
-			bar := newProgress(c, first, last)
+			printSweepHeader(c, system, first, last)
+			bar := newProgressBar(c, first, last)
 			options.Progress = bar.update
-			stats := c.stats()
+			stats := c.newStats()
 			options.Each = stats.Add
 			begin := time.Now()
 			sweep := lab.Sweep(cmd.Context(), system, options)
 			elapsed := time.Since(begin)
 			bar.finish()
 			err = c.reportSweep(system, &sweep, whole, stats, elapsed)
-			if verdict := (exit{}); !useExitCode && errors.As(err, &verdict) {
+			if verdict := (exitError{}); !useExitCode && errors.As(err, &verdict) {
 				return nil
 			}
 			return err
@@ -79,7 +79,7 @@ combine the outputs with merge.`,
 	return command
 }
 
-// ParseSeeds reads the value of a flag --seeds: "A..B", or a single seed.
+// ParseSeeds parses the value of the --seeds flag, which is a range "A..B" or a single seed.
 func ParseSeeds(text string) (first, last uint64, err error) {
 	low, high, ranged := strings.Cut(text, "..")
 	if !ranged {
@@ -101,22 +101,22 @@ func ParseSeeds(text string) (first, last uint64, err error) {
 	return first, last, nil
 }
 
-// partOf reads "3/10" and returns that part of a range.
-func partOf(text string, first, last uint64) (from, to uint64, err error) {
+// selectSeedPart parses a --part value such as "3/10", and returns that part of the seeds from first to last.
+func selectSeedPart(text string, first, last uint64) (from, to uint64, err error) {
 	i, n, _ := strings.Cut(text, "/")
 	index, err := strconv.ParseUint(i, 10, 32)
 	if err != nil {
-		return 0, 0, partError(text)
+		return 0, 0, invalidPartError(text)
 	}
 	count, err := strconv.ParseUint(n, 10, 32)
 	if err != nil || index >= count {
-		return 0, 0, partError(text)
+		return 0, 0, invalidPartError(text)
 	}
 	size := last - first + 1
 	if size < count {
 		return 0, 0, fmt.Errorf("invalid --part %s: the range has only %d seeds", text, size)
 	}
-	each, more := size/count, size%count // the first parts have one more
+	each, more := size/count, size%count // the first parts get one extra seed each
 	from = first + index*each + min(index, more)
 	to = from + each - 1
 	if index < more {
@@ -125,12 +125,12 @@ func partOf(text string, first, last uint64) (from, to uint64, err error) {
 	return from, to, nil
 }
 
-func partError(text string) error {
+func invalidPartError(text string) error {
 	return fmt.Errorf("invalid --part %q: expected I/N with I less than N, such as 0/10 for the first of ten parts", text)
 }
 
 // freshSeedRange returns a random range of seeds that has probably never been run.
 func freshSeedRange() (first, last uint64) {
-	first = rand.Uint64N(1<<40)*freshSeeds + 1
-	return first, first + freshSeeds - 1
+	first = rand.Uint64N(1<<40)*defaultSweepSeeds + 1
+	return first, first + defaultSweepSeeds - 1
 }

@@ -29,8 +29,8 @@ type Lab struct {
 	// present, is shown instead of the request: "get k0 fresh # get k0 without a token".
 	Requests []string
 
-	drawn *picture.Picture // of the latest run
-	title string           // of it
+	drawn *picture.Picture // picture of the latest run
+	title string           // title of that picture
 }
 
 // Lesson is an example run with an explanation.
@@ -40,25 +40,25 @@ type Lesson struct {
 	Capsule string `json:"capsule"`
 }
 
-// request is a call from the page, which gets a response.
-type request struct {
-	Do      string // about, draw, run, picture, shrink, sweep
+// pageRequest is a JSON request from the browser page.
+type pageRequest struct {
+	Do      string // the action: about, draw, run, picture, shrink, sweep
 	System  string
 	Seed    uint64 `json:",string"`
 	Seeds   uint64
 	Capsule string
 }
 
-type response struct {
-	Error    string       `json:"error,omitempty"`
-	Systems  []systemInfo `json:"systems,omitempty"`
-	Lessons  []Lesson     `json:"lessons,omitempty"`
-	Requests []string     `json:"requests,omitempty"`
-	Capsule  string       `json:"capsule,omitempty"`
-	Holds    bool         `json:"holds"`
-	Headline string       `json:"headline,omitempty"`
-	Digest   string       `json:"digest,omitempty"`
-	Story    []sentence   `json:"story,omitempty"`
+type pageResponse struct {
+	Error    string           `json:"error,omitempty"`
+	Systems  []systemInfo     `json:"systems,omitempty"`
+	Lessons  []Lesson         `json:"lessons,omitempty"`
+	Requests []string         `json:"requests,omitempty"`
+	Capsule  string           `json:"capsule,omitempty"`
+	Holds    bool             `json:"holds"`
+	Headline string           `json:"headline,omitempty"`
+	Digest   string           `json:"digest,omitempty"`
+	Story    []traceEntryJSON `json:"story,omitempty"`
 	// Run is the run in the JSON form of picture.Picture. Picture is its HTML page.
 	Run     json.RawMessage `json:"run,omitempty"`
 	Picture string          `json:"picture,omitempty"`
@@ -70,18 +70,18 @@ type systemInfo struct {
 	Clients []string `json:"clients"`
 }
 
-type sentence struct {
-	At   netsim.Time `json:"at"`
-	Text string      `json:"text"`
-	Mark string      `json:"mark,omitempty"`
-	Why  []sentence  `json:"why,omitempty"`
+type traceEntryJSON struct {
+	At   netsim.Time      `json:"at"`
+	Text string           `json:"text"`
+	Mark string           `json:"mark,omitempty"`
+	Why  []traceEntryJSON `json:"why,omitempty"`
 }
 
-func sentences(story []lab.TraceEntry) (all []sentence) {
+func toTraceJSON(story []lab.TraceEntry) (all []traceEntryJSON) {
 	for _, s := range story {
-		entry := sentence{At: s.At, Text: s.Text, Mark: s.Mark}
+		entry := traceEntryJSON{At: s.At, Text: s.Text, Mark: s.Mark}
 		if s.Why != nil {
-			entry.Why = sentences(*s.Why)
+			entry.Why = toTraceJSON(*s.Why)
 		}
 		all = append(all, entry)
 	}
@@ -90,14 +90,14 @@ func sentences(story []lab.TraceEntry) (all []sentence) {
 
 // Ask handles a JSON request from the page and returns the JSON response.
 func (l *Lab) Ask(text string) string {
-	var q request
-	a := response{}
+	var q pageRequest
+	a := pageResponse{}
 	err := json.Unmarshal([]byte(text), &q)
 	if err == nil {
 		a, err = l.handle(&q)
 	}
 	if err != nil {
-		a = response{Error: err.Error()}
+		a = pageResponse{Error: err.Error()}
 	}
 	out, err := json.Marshal(a)
 	if err != nil {
@@ -106,7 +106,7 @@ func (l *Lab) Ask(text string) string {
 	return string(out)
 }
 
-func (l *Lab) handle(q *request) (a response, err error) {
+func (l *Lab) handle(q *pageRequest) (a pageResponse, err error) {
 	switch q.Do {
 	case "about":
 		for _, s := range l.Systems {
@@ -116,7 +116,7 @@ func (l *Lab) handle(q *request) (a response, err error) {
 		a.Lessons, a.Requests = l.Lessons, l.Requests
 		return a, nil
 	case "draw":
-		system, err := l.find(q.System)
+		system, err := l.findSystem(q.System)
 		if err != nil {
 			return a, err
 		}
@@ -125,7 +125,7 @@ func (l *Lab) handle(q *request) (a response, err error) {
 		a.Capsule = c.Format()
 		return a, nil
 	case "sweep":
-		return l.sweep(q)
+		return l.findFailingSeed(q)
 	case "picture":
 		if l.drawn == nil {
 			return a, errors.New("nothing has run yet")
@@ -135,7 +135,7 @@ func (l *Lab) handle(q *request) (a response, err error) {
 		a.Picture = page.String()
 		return a, err
 	}
-	c, err := lab.ParseCapsule(q.Capsule, l.find)
+	c, err := lab.ParseCapsule(q.Capsule, l.findSystem)
 	if err != nil {
 		return a, err
 	}
@@ -148,10 +148,10 @@ func (l *Lab) handle(q *request) (a response, err error) {
 		}
 		c = small.Capsule
 	}
-	return l.show(&c)
+	return l.runCapsule(&c)
 }
 
-func (l *Lab) find(name string) (lab.System, error) {
+func (l *Lab) findSystem(name string) (lab.System, error) {
 	if l.Find != nil {
 		return l.Find(name)
 	}
@@ -164,23 +164,23 @@ func (l *Lab) find(name string) (lab.System, error) {
 	return nil, fmt.Errorf("unknown scenario %q (known: %s)", name, strings.Join(names, ", "))
 }
 
-// show runs a capsule and returns its failure trace and picture.
-func (l *Lab) show(c *lab.Capsule) (a response, err error) {
+// runCapsule runs a capsule and returns its failure trace and picture.
+func (l *Lab) runCapsule(c *lab.Capsule) (a pageResponse, err error) {
 	result, drawn := lab.Draw(c)
 	c.Expect(&result)
-	a = response{Capsule: c.Format(), Holds: result.Verdict == lab.Holds, Headline: "no violation", Digest: fmt.Sprintf("%016x", result.Digest)}
+	a = pageResponse{Capsule: c.Format(), Holds: result.Verdict == lab.Holds, Headline: "no violation", Digest: fmt.Sprintf("%016x", result.Digest)}
 	if result.Failure != nil {
 		a.Headline = result.Failure.Headline()
 	}
-	a.Story = sentences(result.Story)
+	a.Story = toTraceJSON(result.Story)
 	l.drawn, l.title = drawn, a.Headline
 	a.Run, err = drawn.MarshalJSON()
 	return a, err
 }
 
-// sweep looks for a seed that fails, and shows it.
-func (l *Lab) sweep(q *request) (a response, err error) {
-	system, err := l.find(q.System)
+// findFailingSeed runs the requested seeds until one fails, and returns the failure trace and picture of that run.
+func (l *Lab) findFailingSeed(q *pageRequest) (a pageResponse, err error) {
+	system, err := l.findSystem(q.System)
 	if err != nil {
 		return a, err
 	}
@@ -188,8 +188,8 @@ func (l *Lab) sweep(q *request) (a response, err error) {
 	for seed := q.Seed; seed < q.Seed+q.Seeds; seed++ {
 		if result := runner.Run(seed); result.Failure != nil {
 			c := lab.Record(system, &result)
-			return l.show(&c)
+			return l.runCapsule(&c)
 		}
 	}
-	return response{Holds: true, Headline: fmt.Sprintf("%d seeds starting at %d: no violation", q.Seeds, q.Seed)}, nil
+	return pageResponse{Holds: true, Headline: fmt.Sprintf("%d seeds starting at %d: no violation", q.Seeds, q.Seed)}, nil
 }

@@ -50,7 +50,7 @@ func laboratory(t *testing.T) *Lab {
 // TestAsk sends the same sequence of requests as the page.
 func TestAsk(t *testing.T) {
 	l := laboratory(t)
-	ask := func(question map[string]any) (a response) {
+	ask := func(question map[string]any) (a pageResponse) {
 		t.Helper()
 		text, err := json.Marshal(question)
 		if err != nil {

@@ -7,19 +7,19 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// weaken makes the remaining faults and operations shorter, smaller and narrower.
-func (s *shrinker) weaken() {
+// weakenAll makes the remaining faults and operations shorter, smaller and narrower.
+func (s *shrinker) weakenAll() {
 	s.step = "weakening"
 	for fault := 0; fault < len(s.best.Faults); fault++ {
 		s.weakenTrigger(fault)
 		s.weakenFault(fault)
 	}
-	s.simplify()
-	s.fewerNodes()
+	s.simplifyRequests()
+	s.useFewerNodes()
 }
 
-// simplify replaces requests with their simpler forms.
-func (s *shrinker) simplify() {
+// simplifyRequests replaces requests with their simpler forms.
+func (s *shrinker) simplifyRequests() {
 	forms := 0
 	for i := range s.best.Operations {
 		if r, ok := s.best.Operations[i].Request.(Simplifier); ok {
@@ -27,7 +27,7 @@ func (s *shrinker) simplify() {
 		}
 	}
 	for form := range forms {
-		s.tryEach(func(i int) candidate {
+		s.tryEach(func(i int) shrinkCandidate {
 			if i >= len(s.best.Operations) {
 				return nil
 			}
@@ -45,22 +45,22 @@ func (s *shrinker) simplify() {
 
 // weakenTrigger tries to make a fault begin immediately at the first hit of its probe, on any node.
 func (s *shrinker) weakenTrigger(fault int) {
-	s.try(func(c *Case) bool {
+	s.tryCandidate(func(c *Case) bool {
 		by := &c.Faults[fault].When.By
 		named := *by != 0
 		*by = 0
 		return named
 	})
-	s.try(func(c *Case) bool {
+	s.tryCandidate(func(c *Case) bool {
 		skip := &c.Faults[fault].When.Skip
 		skips := *skip > 0
 		*skip = 0
 		return skips
 	})
-	s.repeat(func(c *Case) bool {
+	s.repeatWhileFailing(func(c *Case) bool {
 		after := &c.Faults[fault].When.After
 		waits := *after > 0
-		if !halve(after, netsim.Millisecond) {
+		if !halveDuration(after, netsim.Millisecond) {
 			*after = 0
 		}
 		return waits
@@ -69,16 +69,16 @@ func (s *shrinker) weakenTrigger(fault int) {
 
 // weakenFault reduces the duration, amount and nodes of a fault.
 func (s *shrinker) weakenFault(fault int) {
-	s.repeat(func(c *Case) bool { return halve(&c.Faults[fault].For, 10*netsim.Millisecond) })
-	s.repeat(func(c *Case) bool {
+	s.repeatWhileFailing(func(c *Case) bool { return halveDuration(&c.Faults[fault].For, 10*netsim.Millisecond) })
+	s.repeatWhileFailing(func(c *Case) bool {
 		f := &c.Faults[fault]
 		if f.Amount < 0 {
 			f.Amount = -f.Amount
 			defer func() { f.Amount = -f.Amount }()
 		}
-		return f.Amount != 0 && halve(&f.Amount, netsim.Millisecond)
+		return f.Amount != 0 && halveDuration(&f.Amount, netsim.Millisecond)
 	})
-	s.tryEach(func(i int) candidate {
+	s.tryEach(func(i int) shrinkCandidate {
 		one := netsim.Met // remove Met first: named nodes are easier to read
 		if i > netsim.MaxNodes {
 			return nil
@@ -89,19 +89,19 @@ func (s *shrinker) weakenFault(fault int) {
 	})
 }
 
-// repeat applies a change for as long as the rule is still violated.
-func (s *shrinker) repeat(change candidate) {
-	for s.try(change) {
+// repeatWhileFailing applies a change for as long as the rule is still violated.
+func (s *shrinker) repeatWhileFailing(change shrinkCandidate) {
+	for s.tryCandidate(change) {
 	}
 }
 
-// halve halves a duration. It returns false if the duration is already at most enough.
-func halve(t *netsim.Time, enough netsim.Time) bool {
-	if *t <= enough {
+// halveDuration halves *t. It returns false, and changes nothing, if *t is already at most minimum.
+func halveDuration(t *netsim.Time, minimum netsim.Time) bool {
+	if *t <= minimum {
 		return false
 	}
 	*t /= 2
-	for unit := 100 * netsim.Second; unit >= enough/10 && unit > 0; unit /= 10 { // keep two significant digits
+	for unit := 100 * netsim.Second; unit >= minimum/10 && unit > 0; unit /= 10 { // keep two significant digits
 		if *t >= 10*unit {
 			*t -= *t % unit
 			break
@@ -126,8 +126,8 @@ func removeNode(f *netsim.Fault, one netsim.NodeSet) bool {
 	return false
 }
 
-// fewerNodes redirects operations from rarely used nodes to more frequently used ones.
-func (s *shrinker) fewerNodes() {
+// useFewerNodes redirects operations from rarely used nodes to more frequently used ones.
+func (s *shrinker) useFewerNodes() {
 	var used [netsim.MaxNodes]int
 	for i := range s.best.Operations {
 		used[s.best.Operations[i].Node]++
@@ -139,7 +139,7 @@ func (s *shrinker) fewerNodes() {
 		}
 	}
 	slices.SortStableFunc(nodes, func(a, b int) int { return cmp.Compare(used[a], used[b]) })
-	var list []candidate
+	var list []shrinkCandidate
 	for i, from := range nodes {
 		for _, to := range slices.Backward(nodes[i+1:]) {
 			list = append(list, func(c *Case) bool {
@@ -153,7 +153,7 @@ func (s *shrinker) fewerNodes() {
 			})
 		}
 	}
-	s.tryEach(func(i int) candidate {
+	s.tryEach(func(i int) shrinkCandidate {
 		if i >= len(list) {
 			return nil
 		}
@@ -164,11 +164,11 @@ func (s *shrinker) fewerNodes() {
 // compressTime shortens the idle gaps between faults and operations, and the chaos phase.
 func (s *shrinker) compressTime() {
 	s.step = "shortening idle time"
-	s.repeat(func(c *Case) bool { return c.Phases.move(-c.Phases.ChaosEnd/2, c.latest()) })
-	for i := 0; i < len(s.moments()); i++ {
+	s.repeatWhileFailing(func(c *Case) bool { return c.Phases.moveEarlier(-c.Phases.ChaosEnd/2, c.lastScheduledTime()) })
+	for i := 0; i < len(s.startTimes()); i++ {
 		for _, kept := range []netsim.Time{64, 8, 2} { // keep 1/64, 1/8 or 1/2 of the gap
-			s.repeat(func(c *Case) bool {
-				moments := c.moments()
+			s.repeatWhileFailing(func(c *Case) bool {
+				moments := c.startTimes()
 				if i >= len(moments) {
 					return false
 				}
@@ -180,18 +180,18 @@ func (s *shrinker) compressTime() {
 				if gap < 50*netsim.Millisecond {
 					return false
 				}
-				c.shift(moments[i], gap-gap/kept)
+				c.shiftEarlier(moments[i], gap-gap/kept)
 				return true
 			})
 		}
 	}
-	s.repeat(func(c *Case) bool { return c.Phases.move(-c.Phases.ChaosEnd/2, c.latest()) })
+	s.repeatWhileFailing(func(c *Case) bool { return c.Phases.moveEarlier(-c.Phases.ChaosEnd/2, c.lastScheduledTime()) })
 }
 
-func (s *shrinker) moments() []netsim.Time { return s.best.moments() }
+func (s *shrinker) startTimes() []netsim.Time { return s.best.startTimes() }
 
-// moments returns the distinct start times of faults and operations, in order.
-func (c *Case) moments() []netsim.Time {
+// startTimes returns the distinct start times of faults and operations, in order.
+func (c *Case) startTimes() []netsim.Time {
 	var moments []netsim.Time
 	for i := range c.Faults {
 		if c.Faults[i].When.Probe == "" { // a triggered fault has no fixed time
@@ -205,8 +205,8 @@ func (c *Case) moments() []netsim.Time {
 	return slices.Compact(moments)
 }
 
-// shift moves everything scheduled at or after from earlier by the given amount.
-func (c *Case) shift(from, earlier netsim.Time) {
+// shiftEarlier moves everything scheduled at or after from earlier by the given amount.
+func (c *Case) shiftEarlier(from, earlier netsim.Time) {
 	for i := range c.Faults {
 		if c.Faults[i].At >= from {
 			c.Faults[i].At -= earlier
@@ -224,8 +224,8 @@ func (c *Case) shift(from, earlier netsim.Time) {
 	}
 }
 
-// latest returns the time of the last operation or end of a fault.
-func (c *Case) latest() netsim.Time {
+// lastScheduledTime returns the time of the last operation or end of a fault.
+func (c *Case) lastScheduledTime() netsim.Time {
 	latest := netsim.Time(0)
 	for i := range c.Faults {
 		latest = max(latest, c.Faults[i].At+c.Faults[i].For)
@@ -236,8 +236,9 @@ func (c *Case) latest() netsim.Time {
 	return latest
 }
 
-// move shifts all phases earlier, keeping the end of the chaos phase at least a second after latest.
-func (p *Phases) move(by, latest netsim.Time) bool {
+// moveEarlier adds the negative duration by to the ends of all phases, but keeps the end of the chaos phase at least a
+// second after latest. It reports whether anything changed.
+func (p *Phases) moveEarlier(by, latest netsim.Time) bool {
 	by = max(by, latest+netsim.Second-p.ChaosEnd)
 	by -= by % netsim.Second
 	if by >= 0 {
@@ -247,30 +248,30 @@ func (p *Phases) move(by, latest netsim.Time) bool {
 	return true
 }
 
-// round rounds times for readability.
-func (s *shrinker) round() {
+// roundTimes rounds the times in the best case for readability, wherever the run still fails afterward.
+func (s *shrinker) roundTimes() {
 	s.step = "rounding"
 	for i := range s.best.Branches {
 		for _, unit := range []netsim.Time{10 * netsim.Millisecond, netsim.Millisecond, netsim.Microsecond} {
-			if s.try(func(c *Case) bool { return roundTo(&c.Branches[i].At, unit) }) {
+			if s.tryCandidate(func(c *Case) bool { return roundTo(&c.Branches[i].At, unit) }) {
 				break
 			}
 		}
 	}
 	for i := range s.best.Faults {
 		for _, unit := range []netsim.Time{netsim.Second, 100 * netsim.Millisecond, 10 * netsim.Millisecond, netsim.Millisecond} {
-			at := s.try(func(c *Case) bool { return roundTo(&c.Faults[i].At, unit) })
-			length := s.try(func(c *Case) bool { return c.Faults[i].For >= unit && roundTo(&c.Faults[i].For, unit) })
-			s.try(func(c *Case) bool { return roundTo(&c.Faults[i].When.After, unit) })
+			at := s.tryCandidate(func(c *Case) bool { return roundTo(&c.Faults[i].At, unit) })
+			length := s.tryCandidate(func(c *Case) bool { return c.Faults[i].For >= unit && roundTo(&c.Faults[i].For, unit) })
+			s.tryCandidate(func(c *Case) bool { return roundTo(&c.Faults[i].When.After, unit) })
 			if at && length {
 				break
 			}
 		}
 	}
 	for i := range s.best.Operations {
-		s.try(func(c *Case) bool { return roundTo(&c.Operations[i].Timeout, netsim.Second) })
+		s.tryCandidate(func(c *Case) bool { return roundTo(&c.Operations[i].Timeout, netsim.Second) })
 		for _, unit := range []netsim.Time{100 * netsim.Millisecond, 10 * netsim.Millisecond, netsim.Millisecond, 100 * netsim.Microsecond} {
-			if s.try(func(c *Case) bool { return roundTo(&c.Operations[i].At, unit) }) {
+			if s.tryCandidate(func(c *Case) bool { return roundTo(&c.Operations[i].At, unit) }) {
 				break
 			}
 		}

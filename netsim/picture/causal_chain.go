@@ -6,8 +6,8 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// markEvent returns the index of the last event that the mark's node handled up to the mark's time, or -1.
-func (p *Picture) markEvent(m mark) int {
+// eventAtMark returns the index of the last event that the mark's node handled up to the mark's time, or -1.
+func (p *Picture) eventAtMark(m mark) int {
 	for i := len(p.events) - 1; i >= 0; i-- {
 		e := &p.events[i]
 		if e.at > m.at || m.node != netsim.NoNode && e.node != m.node {
@@ -22,13 +22,13 @@ func (p *Picture) markEvent(m mark) int {
 	return -1
 }
 
-// chain returns the causal chain that ends at an event, earliest first. It stops at a timer that was set by the
+// causalChain returns the causal chain that ends at an event, earliest first. It stops at a timer that was set by the
 // previous timer; otherwise every heartbeat would lead back to the start of its node.
-func (p *Picture) chain(last int) []int {
+func (p *Picture) causalChain(last int) []int {
 	var chain []int
 	for i := last; i >= 0; {
 		chain = append(chain, i)
-		cause := p.find(p.events[i].cause)
+		cause := p.indexOfEvent(p.events[i].cause)
 		if cause >= 0 && p.events[i].kind == netsim.Woke && p.events[cause].kind == netsim.Woke {
 			break
 		}

@@ -9,16 +9,18 @@ import (
 	"slices"
 )
 
-// encode is the default Plan.Encode. It appends the whole content of a message by reflection, including unexported
-// fields. Pointers are followed and maps are sorted. Values without encodable content, such as functions, are encoded
-// as their type.
-func encode[M any](buf []byte, m M) []byte { return encodeValue(buf, reflect.ValueOf(&m).Elem(), 0) }
+// encodeByReflection is the default Plan.Encode. It appends the whole content of a message by reflection, including
+// unexported fields. Pointers are followed and maps are sorted. Values without encodable content, such as functions,
+// are encoded as their type.
+func encodeByReflection[M any](buf []byte, m M) []byte {
+	return encodeValue(buf, reflect.ValueOf(&m).Elem(), 0)
+}
 
-// maxDepth is the nesting depth at which a message is assumed to be cyclic.
-const maxDepth = 100
+// maxEncodeDepth is the nesting depth at which a message is assumed to be cyclic.
+const maxEncodeDepth = 100
 
 func encodeValue(buf []byte, v reflect.Value, depth int) []byte {
-	if depth > maxDepth {
+	if depth > maxEncodeDepth {
 		panic(fmt.Errorf("lab: a message of type %v is cyclic or nested too deeply; set Plan.Encode", v.Type()))
 	}
 	switch v.Kind() {
@@ -66,16 +68,16 @@ func encodeValue(buf []byte, v reflect.Value, depth int) []byte {
 	}
 }
 
-// shares reports whether copies of a value of type t share memory.
-func shares(t reflect.Type) bool {
+// containsReferences reports whether copies of a value of type t share memory.
+func containsReferences(t reflect.Type) bool {
 	switch t.Kind() {
 	case reflect.Pointer, reflect.Interface, reflect.Map, reflect.Slice, reflect.Chan, reflect.Func, reflect.UnsafePointer:
 		return true
 	case reflect.Array:
-		return shares(t.Elem())
+		return containsReferences(t.Elem())
 	case reflect.Struct:
 		for i := range t.NumField() {
-			if shares(t.Field(i).Type) {
+			if containsReferences(t.Field(i).Type) {
 				return true
 			}
 		}

@@ -5,24 +5,24 @@ import (
 	"slices"
 )
 
-// entry is an element of the queue. The sequence breaks ties in time, so that the order is total and deterministic:
-// urgent entries first, then the others, each in the order of insertion.
-type entry struct {
+// queueEntry is an element of the queue. The sequence breaks ties in time, so that the order is total and
+// deterministic: urgent entries first, then the others, each in the order of insertion.
+type queueEntry struct {
 	at       Time
 	sequence uint64
 	slot     int32
 }
 
-func (e entry) before(other entry) bool {
-	return e.borrow(other) == 1
+func (e queueEntry) before(other queueEntry) bool {
+	return e.precedesBit(other) == 1
 }
 
-// queue is the priority queue of pending events. Most entries are messages that are due very soon. A short sorted
+// eventQueue is the priority queue of pending events. Most entries are messages that are due very soon. A short sorted
 // list keeps them out of the heap that holds the timers and faults.
-type queue struct {
-	soon []entry // sorted, the earliest last
+type eventQueue struct {
+	soon []queueEntry // sorted, the earliest last
 	// later is a 4-ary heap. It is half as deep as a binary heap, and siblings share cache lines.
-	later    []entry
+	later    []queueEntry
 	popped   Time // time of the last entry popped
 	sequence uint64
 }
@@ -37,20 +37,20 @@ const (
 // normalPriority is added to the sequence of entries that are not urgent.
 const normalPriority uint64 = 1 << 63
 
-func (q *queue) push(at Time, slot int32) {
+func (q *eventQueue) push(at Time, slot int32) {
 	q.sequence++
-	q.insert(entry{at, normalPriority | q.sequence, slot})
+	q.insert(queueEntry{at, normalPriority | q.sequence, slot})
 }
 
 // pushUrgent adds an entry that precedes all normal entries with the same time.
-func (q *queue) pushUrgent(at Time, slot int32) {
+func (q *eventQueue) pushUrgent(at Time, slot int32) {
 	q.sequence++
-	q.insert(entry{at, q.sequence, slot})
+	q.insert(queueEntry{at, q.sequence, slot})
 }
 
-func (q *queue) insert(added entry) {
+func (q *eventQueue) insert(added queueEntry) {
 	if len(q.soon) == maxSoon || added.at-q.popped > soonWithin {
-		q.insertLater(added)
+		q.pushToHeap(added)
 		return
 	}
 	soon := append(q.soon, added)
@@ -61,7 +61,7 @@ func (q *queue) insert(added entry) {
 	soon[i], q.soon = added, soon
 }
 
-func (q *queue) insertLater(added entry) {
+func (q *eventQueue) pushToHeap(added queueEntry) {
 	q.later = append(q.later, added)
 	i := len(q.later) - 1
 	for i > 0 {
@@ -75,8 +75,8 @@ func (q *queue) insertLater(added entry) {
 	q.later[i] = added
 }
 
-// next returns the earliest entry, or false if the queue is empty.
-func (q *queue) next() (entry, bool) {
+// peek returns the earliest entry, or false if the queue is empty.
+func (q *eventQueue) peek() (queueEntry, bool) {
 	last := len(q.soon) - 1
 	switch {
 	case last >= 0 && (len(q.later) == 0 || q.soon[last].before(q.later[0])):
@@ -84,32 +84,32 @@ func (q *queue) next() (entry, bool) {
 	case len(q.later) > 0:
 		return q.later[0], true
 	}
-	return entry{}, false
+	return queueEntry{}, false
 }
 
-// pop removes the entry that next has returned.
-func (q *queue) pop(next entry) {
+// pop removes the entry that peek has returned.
+func (q *eventQueue) pop(next queueEntry) {
 	q.popped = next.at
 	if last := len(q.soon) - 1; last >= 0 && q.soon[last].sequence == next.sequence {
 		q.soon = q.soon[:last]
 		return
 	}
-	q.removeLater(0)
+	q.removeFromHeap(0)
 }
 
 // all returns the entries in no particular order.
-func (q *queue) all() []entry { return slices.Concat(q.soon, q.later) }
+func (q *eventQueue) all() []queueEntry { return slices.Concat(q.soon, q.later) }
 
 // remove removes the entry at index i of the result of all.
-func (q *queue) remove(i int) {
+func (q *eventQueue) remove(i int) {
 	if i < len(q.soon) {
 		q.soon = slices.Delete(q.soon, i, i+1)
 		return
 	}
-	q.removeLater(i - len(q.soon))
+	q.removeFromHeap(i - len(q.soon))
 }
 
-func (q *queue) removeLater(i int) {
+func (q *eventQueue) removeFromHeap(i int) {
 	last := len(q.later) - 1
 	moved := q.later[last]
 	q.later = q.later[:last]
@@ -127,7 +127,7 @@ func (q *queue) removeLater(i int) {
 		}
 		least := child
 		for c := child + 1; c < min(child+4, last); c++ {
-			least += (c - least) & -int(q.later[c].borrow(q.later[least]))
+			least += (c - least) & -int(q.later[c].precedesBit(q.later[least]))
 		}
 		if !q.later[least].before(moved) {
 			break
@@ -138,9 +138,9 @@ func (q *queue) removeLater(i int) {
 	q.later[i] = moved
 }
 
-// borrow returns 1 if e precedes other, and 0 otherwise. It is branch-free because the processor mispredicts these
+// precedesBit returns 1 if e precedes other, and 0 otherwise. It is branch-free because the processor mispredicts these
 // comparisons.
-func (e entry) borrow(other entry) uint64 {
+func (e queueEntry) precedesBit(other queueEntry) uint64 {
 	_, borrow := bits.Sub64(e.sequence, other.sequence, 0)
 	_, borrow = bits.Sub64(uint64(e.at)^1<<63, uint64(other.at)^1<<63, borrow)
 	return borrow

@@ -2,12 +2,12 @@ package netsim
 
 import "math/bits"
 
-// link is one direction between two nodes.
+// link is the state of the network connection from one node to another, in one direction.
 type link struct {
 	key Seed
-	// base is the latency of this link, chosen once per seed.
+	// base is the minimum latency of this link, chosen once per seed.
 	base Time
-	// count is the number of messages sent: the index of the next.
+	// count is the number of messages sent so far, which is also the index of the next message.
 	count uint64
 	// last is the latest arrival time so far, excluding delays added by faults.
 	last Time
@@ -22,28 +22,28 @@ type link struct {
 
 // Keys for the random choices of a link and its messages.
 const (
-	drawBase uint64 = iota
-	drawJitter
-	drawLost
-	drawTwice
-	drawLoss
-	drawDuplicate
-	drawReorder
-	drawCopy
-	drawEcho
-	drawEchoed
+	keyBaseLatency uint64 = iota
+	keyJitter
+	keyNetworkLoss
+	keyNetworkDuplicate
+	keyFaultLoss
+	keyFaultDuplicate
+	keyReorderDelay
+	keyDuplicateDelay
+	keyEcho
+	keyEchoDelay
 )
 
-func (w *World[M]) link(from, to NodeID) *link {
+func (w *World[M]) linkBetween(from, to NodeID) *link {
 	return &w.links[int(from)*len(w.nodes)+int(to)]
 }
 
-// faultsOn lists the active faults that cover a link.
-func (w *World[M]) faultsOn(l *link, from, to NodeID) []int32 {
+// activeFaultsOnLink returns the indexes of the active faults that apply to a link.
+func (w *World[M]) activeFaultsOnLink(l *link, from, to NodeID) []int32 {
 	if l.changes != w.changes {
 		l.changes, l.faults = w.changes, l.faults[:0]
 		for _, i := range w.active[ofLinks] {
-			if w.faults[i].covers(from, to) {
+			if w.faults[i].affectsLink(from, to) {
 				l.faults = append(l.faults, i)
 			}
 		}
@@ -51,25 +51,25 @@ func (w *World[M]) faultsOn(l *link, from, to NodeID) []int32 {
 	return l.faults
 }
 
-// byNetwork replaces the fault index when a message is lost to Network.Loss.
-const byNetwork int32 = -1
+// lostByNetwork replaces the fault index when a message is lost to Network.Loss.
+const lostByNetwork int32 = -1
 
-// lost reports whether a message is lost on its link now, and to which fault. The random choice is keyed by the kind
-// of loss and the message, so a second check on arrival gives the same result.
-func (w *World[M]) lost(from, to NodeID, l *link, index uint64) (by int32, lost bool) {
-	for _, i := range w.faultsOn(l, from, to) {
+// isMessageLost reports whether a message is lost on its link now, and to which fault. The random choice is keyed by
+// the kind of loss and the message, so a second check on arrival gives the same result.
+func (w *World[M]) isMessageLost(from, to NodeID, l *link, index uint64) (faultIndex int32, lost bool) {
+	for _, i := range w.activeFaultsOnLink(l, from, to) {
 		fault := &w.faults[i]
 		if fault.Kind != Loss && !fault.cuts {
 			continue
 		}
-		if fault.Kind == Loss && !fault.Chance.Hits(l.key.At(drawLoss, index)) {
+		if fault.Kind == Loss && !fault.Chance.Hits(l.key.At(keyFaultLoss, index)) {
 			continue
 		}
 		fault.touched++
 		return i, true
 	}
-	if w.config.Network.Loss.Num > 0 && !w.healed && w.config.Network.Loss.Hits(l.key.At(drawLost, index)) {
-		return byNetwork, true
+	if w.config.Network.Loss.Num > 0 && !w.healed && w.config.Network.Loss.Hits(l.key.At(keyNetworkLoss, index)) {
+		return lostByNetwork, true
 	}
 	return 0, false
 }
@@ -82,26 +82,28 @@ type linkEffects struct {
 	echo  Time // delay until redelivery; zero means none
 }
 
-func (w *World[M]) faultEffects(from, to NodeID, l *link, index, seen uint64) linkEffects {
+// newLinkEffects returns the delay and duplication that a message gets from the faults on its link. It skips faults
+// numbered up to seen, which were already applied.
+func (w *World[M]) newLinkEffects(from, to NodeID, l *link, index, seen uint64) linkEffects {
 	var f linkEffects
-	for _, i := range w.faultsOn(l, from, to) {
+	for _, i := range w.activeFaultsOnLink(l, from, to) {
 		fault := &w.faults[i]
 		if fault.number <= seen {
 			continue
 		}
 		switch fault.Kind {
 		case Duplicate:
-			if !fault.Chance.Hits(l.key.At(drawDuplicate, index)) {
+			if !fault.Chance.Hits(l.key.At(keyFaultDuplicate, index)) {
 				continue
 			}
 			f.twice = true
 		case Echo:
-			if !fault.Chance.Hits(l.key.At(drawEcho, index)) {
+			if !fault.Chance.Hits(l.key.At(keyEcho, index)) {
 				continue
 			}
-			f.echo = max(1, Range{0, fault.Amount}.pick(l.key.At(drawEchoed, index)))
+			f.echo = max(1, Range{0, fault.Amount}.pick(l.key.At(keyEchoDelay, index)))
 		case Reorder:
-			f.extra += Range{0, fault.Amount}.pick(l.key.At(drawReorder, index))
+			f.extra += Range{0, fault.Amount}.pick(l.key.At(keyReorderDelay, index))
 		case Delay:
 			f.extra += fault.Amount
 		default:
@@ -115,7 +117,7 @@ func (w *World[M]) faultEffects(from, to NodeID, l *link, index, seen uint64) li
 // transmit puts a message on its link. Messages from a node to itself have link latency but are not affected by
 // faults.
 func (w *World[M]) transmit(from, to NodeID, m M, sum uint64) {
-	l := w.link(from, to)
+	l := w.linkBetween(from, to)
 	index := l.count
 	l.count++
 	if w.observer != nil {
@@ -123,15 +125,15 @@ func (w *World[M]) transmit(from, to NodeID, m M, sum uint64) {
 	}
 	var f linkEffects
 	if from != to {
-		if by, lost := w.lost(from, to, l, index); lost {
+		if by, lost := w.isMessageLost(from, to, l, index); lost {
 			w.traceLost(from, to, m, by)
 			return
 		}
 		if len(l.faults) > 0 {
-			f = w.faultEffects(from, to, l, index, 0)
+			f = w.newLinkEffects(from, to, l, index, 0)
 		}
 		network := &w.config.Network
-		if network.Duplicate.Num > 0 && !w.healed && network.Duplicate.Hits(l.key.At(drawTwice, index)) {
+		if network.Duplicate.Num > 0 && !w.healed && network.Duplicate.Hits(l.key.At(keyNetworkDuplicate, index)) {
 			f.twice = true
 		}
 	}
@@ -140,7 +142,7 @@ func (w *World[M]) transmit(from, to NodeID, m M, sum uint64) {
 		at = w.departureTime(l, m) + l.base
 	}
 	if jitter := w.config.Network.Jitter; jitter > 0 {
-		at += Range{0, jitter}.pick(l.key.At(drawJitter, index))
+		at += Range{0, jitter}.pick(l.key.At(keyJitter, index))
 	}
 	if !w.config.Network.Reorder {
 		at = max(at, l.last)
@@ -148,9 +150,9 @@ func (w *World[M]) transmit(from, to NodeID, m M, sum uint64) {
 	}
 	// Add fault delays last, so that later messages can overtake this one.
 	at += f.extra
-	w.queue.push(at, w.newSlot(event[M]{kind: eventDeliver, node: to, from: from, seen: w.begun, index: index, sum: sum, message: m}))
+	w.queue.push(at, w.allocateSlot(event[M]{kind: eventDeliver, node: to, from: from, seen: w.begun, index: index, sum: sum, message: m}))
 	if f.twice {
-		w.duplicate(from, to, m, l, index, sum, at)
+		w.deliverDuplicate(from, to, m, l, index, sum, at)
 	}
 	if f.echo > 0 {
 		w.deliverAgain(from, to, m, index, sum, at+f.echo)
@@ -167,31 +169,31 @@ func (w *World[M]) departureTime(l *link, m M) Time {
 	return l.idleAt
 }
 
-// duplicate delivers a message a second time: usually soon after the first, but sometimes much later, when the
+// deliverDuplicate delivers a message a second time: usually soon after the first, but sometimes much later, when the
 // receiver may have forgotten the original.
-func (w *World[M]) duplicate(from, to NodeID, m M, l *link, index, sum uint64, after Time) {
-	draw := l.key.At(drawCopy, index)
+func (w *World[M]) deliverDuplicate(from, to NodeID, m M, l *link, index, sum uint64, after Time) {
+	draw := l.key.At(keyDuplicateDelay, index)
 	spread := l.base + w.config.Network.Jitter
 	if draw&7 == 0 {
 		spread *= 100
 	}
-	w.deliverAgain(from, to, m, index, sum, after+Range{0, spread}.pick(mix(draw)))
+	w.deliverAgain(from, to, m, index, sum, after+Range{0, spread}.pick(mixBits(draw)))
 }
 
 func (w *World[M]) deliverAgain(from, to NodeID, m M, index, sum uint64, at Time) {
 	if w.config.Clone != nil {
 		m = w.config.Clone(m)
 	}
-	w.queue.push(at, w.newSlot(event[M]{kind: eventDeliver, node: to, from: from, seen: w.begun, index: index, sum: sum, message: m}))
+	w.queue.push(at, w.allocateSlot(event[M]{kind: eventDeliver, node: to, from: from, seen: w.begun, index: index, sum: sum, message: m}))
 }
 
-// arrive handles a message at the end of its link, or again after it waited for
-// its node.
-func (w *World[M]) arrive(slot int32) outcome {
+// handleArrival delivers a message that has reached the end of its link, or that was requeued because its receiver was
+// paused or slow.
+func (w *World[M]) handleArrival(slot int32) dispatchResult {
 	e := &w.events[slot]
 	p := &w.nodes[e.node]
 	if !e.arrived {
-		if e.from != e.node && len(w.faultsOn(w.link(e.from, e.node), e.from, e.node)) > 0 {
+		if e.from != e.node && len(w.activeFaultsOnLink(w.linkBetween(e.from, e.node), e.from, e.node)) > 0 {
 			if met := w.applyLinkFaults(slot); met != handled {
 				return met
 			}
@@ -199,15 +201,15 @@ func (w *World[M]) arrive(slot int32) outcome {
 		}
 		e.arrived, e.boot = true, p.boot
 	}
-	if !p.alive(e.boot) || p.exiting {
+	if !p.isRunningBoot(e.boot) || p.exiting {
 		w.countLostToCrash(e.node)
 		w.traceLostToCrash(slot)
 		return dropped
 	}
-	if !w.admit(slot) {
+	if !w.admitOrRequeue(slot) {
 		return requeued
 	}
-	now := w.clock(p)
+	now := w.readClockForNode(p)
 	w.hashDelivery(e)
 	if w.tracing {
 		w.traceEvent(slot)
@@ -222,23 +224,23 @@ func (w *World[M]) arrive(slot int32) outcome {
 
 // applyLinkFaults applies the active faults to a message at the end of its link. It returns handled if the message
 // gets through now.
-func (w *World[M]) applyLinkFaults(slot int32) outcome {
+func (w *World[M]) applyLinkFaults(slot int32) dispatchResult {
 	e := w.events[slot]
-	l := w.link(e.from, e.node)
-	if by, lost := w.lost(e.from, e.node, l, e.index); lost {
+	l := w.linkBetween(e.from, e.node)
+	if by, lost := w.isMessageLost(e.from, e.node, l, e.index); lost {
 		w.traceLost(e.from, e.node, e.message, by)
 		return dropped
 	}
-	f := w.faultEffects(e.from, e.node, l, e.index, e.seen)
+	f := w.newLinkEffects(e.from, e.node, l, e.index, e.seen)
 	w.events[slot].seen = w.begun
 	if f.twice {
-		w.duplicate(e.from, e.node, e.message, l, e.index, e.sum, w.now+f.extra)
+		w.deliverDuplicate(e.from, e.node, e.message, l, e.index, e.sum, w.now+f.extra)
 	}
 	if f.echo > 0 {
 		w.deliverAgain(e.from, e.node, e.message, e.index, e.sum, w.now+f.extra+f.echo)
 	}
 	at := w.now + f.extra
-	for _, i := range w.faultsOn(l, e.from, e.node) {
+	for _, i := range w.activeFaultsOnLink(l, e.from, e.node) {
 		if fault := &w.faults[i]; fault.Kind == Clog {
 			at = max(at, fault.until)
 			fault.touched++

@@ -2,8 +2,8 @@ package netsim
 
 import "slices"
 
-// drawTrigger gives f a random trigger. It uses separate random keys, so timed faults are unaffected.
-func (s Swarm) drawTrigger(draw Stream, seed Seed, index uint64, f *Fault) {
+// addRandomTrigger gives f a random trigger. It uses separate random keys, so timed faults are unaffected.
+func (s Swarm) addRandomTrigger(draw Stream, seed Seed, index uint64, f *Fault) {
 	f.At = 0
 	f.When = Trigger{Probe: s.pickProbe(seed, index), By: s.Targets}
 	if draw.Below(3) == 0 {
@@ -23,7 +23,7 @@ func (s Swarm) drawTrigger(draw Stream, seed Seed, index uint64, f *Fault) {
 	}
 	switch f.Kind.info().target {
 	case onGroups:
-		s.aimGroups(&draw, f)
+		s.placeTriggerNodeInGroups(&draw, f)
 	case onLinks:
 		f.Nodes, f.Peers = Met, others
 		if f.Kind != Isolate && draw.Below(2) == 0 {
@@ -50,9 +50,9 @@ func (s Swarm) pickProbe(seed Seed, index uint64) string {
 	return best
 }
 
-// aimGroups places the triggering node in a group of its own, in one of the existing groups, or in the middle of a
-// bridge.
-func (s Swarm) aimGroups(draw *Stream, f *Fault) {
+// placeTriggerNodeInGroups places the triggering node in a group of its own, in one of the existing groups, or in the
+// middle of a bridge.
+func (s Swarm) placeTriggerNodeInGroups(draw *Stream, f *Fault) {
 	if f.Kind == Bridge {
 		f.Groups[0] |= Nodes(f.Via)
 		f.Via = MetNode
@@ -68,8 +68,8 @@ func (s Swarm) aimGroups(draw *Stream, f *Fault) {
 	}
 }
 
-// aimAtSync makes a crash wait for a sync on one of its nodes, early or late in the run.
-func aimAtSync(draw Stream, f *Fault) {
+// triggerOnSync makes a crash wait for a sync on one of its nodes, early or late in the run.
+func triggerOnSync(draw Stream, f *Fault) {
 	points := [...]string{PointWriting, PointDurable, PointSynced}
 	f.When = Trigger{Probe: points[draw.Below(uint64(len(points)))], By: f.Nodes, Skip: uint32(draw.Below(1 << (1 + draw.Below(8))))}
 	f.At, f.Nodes = 0, Met

@@ -28,8 +28,8 @@ type Choice struct {
 	Nodes NodeSet
 	// From is the sender of a message.
 	From NodeID
-	// Index is the number of the message on its link, the position that becomes
-	// durable, or the number of the fault.
+	// Index depends on Kind. It is the message's number on its link, the log position that the sync makes durable, or
+	// the index of the fault that ends.
 	Index uint64
 	// Due is the time at which Step would run the event. It may be in the past.
 	Due Time
@@ -68,7 +68,7 @@ func (w *World[M]) Choices(into []Choice) []Choice {
 func (w *World[M]) appendChoices(into []Choice) []Choice {
 	first := len(into)
 	for _, e := range w.queue.all() {
-		if c, ok := w.choice(e); ok {
+		if c, ok := w.choiceForEntry(e); ok {
 			into = append(into, c)
 		}
 	}
@@ -78,8 +78,8 @@ func (w *World[M]) appendChoices(into []Choice) []Choice {
 	return into
 }
 
-// choice converts a queue entry to a Choice. It returns false if the entry is stale or cannot be chosen.
-func (w *World[M]) choice(e entry) (Choice, bool) {
+// choiceForEntry converts a queue entry to a Choice. It returns false if the entry is stale or cannot be chosen.
+func (w *World[M]) choiceForEntry(e queueEntry) (Choice, bool) {
 	event := &w.events[e.slot]
 	c := Choice{From: NoNode, Index: event.index, Due: e.at, Sequence: e.sequence, slot: e.slot}
 	if event.kind == eventEnd {
@@ -103,21 +103,21 @@ func (w *World[M]) choice(e entry) (Choice, bool) {
 		return c, true
 	case eventStop:
 		c.Kind = Stops
-		return c, p.alive(event.boot) && !p.stopRequested
+		return c, p.isRunningBoot(event.boot) && !p.stopRequested
 	case eventWake:
 		c.Kind, c.Due, c.Index = Wakes, max(e.at, p.wakeAt), 0
 		return c, event.index == p.wakeNumber && p.wakeAt != 0 && c.Due < w.chaosEnd
 	default:
 		c.Kind = Syncs
-		return c, p.alive(event.boot)
+		return c, p.isRunningBoot(event.boot)
 	}
 }
 
-// Take runs c, which must come from the latest call of Choices, instead of the event that Step would run. Its result
-// has the same meaning as that of Step. Messages and syncs complete immediately; only a timer advances the time, to
+// Take runs the event c instead of the one that Step would run. c must come from the latest call of Choices. Like Step,
+// Take returns false when the run is over. Messages and syncs complete immediately; only a timer advances the time, to
 // its deadline. Skipped events stay queued, and run late if their time has passed.
 func (w *World[M]) Take(c Choice) bool {
-	at := slices.IndexFunc(w.queue.all(), func(e entry) bool { return e.slot == c.slot && e.sequence == c.Sequence })
+	at := slices.IndexFunc(w.queue.all(), func(e queueEntry) bool { return e.slot == c.slot && e.sequence == c.Sequence })
 	if at < 0 || w.over {
 		panic("netsim: Take of a choice that is no longer available; call Choices again after each Take")
 	}
@@ -125,7 +125,7 @@ func (w *World[M]) Take(c Choice) bool {
 	if c.Kind == Wakes && c.Due > w.now {
 		w.now, w.spin = c.Due, 0
 	}
-	w.perform(c.slot)
+	w.runEvent(c.slot)
 	return !w.over
 }
 
@@ -139,17 +139,17 @@ func (w *World[M]) Disturb(f Fault) error {
 	if err := f.validate(len(w.nodes)); err != nil {
 		return fmt.Errorf("netsim: Disturb: %w", err)
 	}
-	if f.triggered() || w.over || w.now >= w.chaosEnd {
+	if f.hasTrigger() || w.over || w.now >= w.chaosEnd {
 		return errors.New("netsim: cannot inject a fault that has a trigger, or after the chaos phase has ended")
 	}
 	f.At = w.now
 	index := len(w.faults)
 	w.config.Schedule = append(slices.Clip(w.config.Schedule), f)
-	w.faults = append(w.faults, runningFault{Fault: f, met: NoNode})
+	w.faults = append(w.faults, runningFault{Fault: f, triggerNode: NoNode})
 	w.setCause(0) // injected faults have no cause in the run
-	w.queueEnd(int32(index), w.queue.push)
-	w.begin(int32(index))
+	w.queueFaultEnd(int32(index), w.queue.push)
+	w.beginFault(int32(index))
 	w.count++
-	w.flush()
+	w.flushDigestBuffer()
 	return nil
 }

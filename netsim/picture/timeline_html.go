@@ -16,8 +16,8 @@ import (
 //go:embed page
 var page embed.FS
 
-// scripts are the parts of the page's program, in the order in which they run.
-const scripts = "model.js scale.js scene.js draw.js story.js diagram.js panel.js main.js overview.js begin.js"
+// scriptFiles lists the JavaScript files of the page, in the order in which they run.
+const scriptFiles = "model.js scale.js scene.js draw.js story.js diagram.js panel.js main.js overview.js begin.js"
 
 // WriteHTML writes the picture as a self-contained page with the given title.
 //
@@ -33,7 +33,7 @@ func (p *Picture) WriteHTML(w io.Writer, title string) error {
 }
 
 func writePage(w io.Writer, title string, data []byte) error {
-	style, program, body := asset("style.css"), program(), asset("page.html")
+	style, program, body := readEmbeddedFile("style.css"), concatenateScripts(), readEmbeddedFile("page.html")
 	_, err := strings.NewReplacer(
 		"{{policy}}", "default-src 'none'; style-src "+cspHash(style)+"; script-src "+cspHash(program),
 		"{{title}}", html.EscapeString(title),
@@ -46,24 +46,24 @@ func writePage(w io.Writer, title string, data []byte) error {
 
 // MarshalJSON returns the picture's data in the format that page/model.js reads, for use in other pages.
 func (p *Picture) MarshalJSON() ([]byte, error) {
-	data, err := json.Marshal(p.data())
+	data, err := json.Marshal(p.pageData())
 	if err != nil {
 		return nil, fmt.Errorf("picture: %w", err)
 	}
 	return data, nil
 }
 
-func program() string {
+func concatenateScripts() string {
 	var b strings.Builder
 	b.WriteString("\"use strict\";\n")
-	for name := range strings.FieldsSeq(scripts) {
-		b.WriteString(asset(name))
+	for name := range strings.FieldsSeq(scriptFiles) {
+		b.WriteString(readEmbeddedFile(name))
 	}
 	return b.String()
 }
 
-// asset returns an embedded file. It panics if the file is missing.
-func asset(name string) string {
+// readEmbeddedFile returns an embedded file. It panics if the file is missing.
+func readEmbeddedFile(name string) string {
 	content, err := page.ReadFile("page/" + name)
 	if err != nil {
 		panic(err)
@@ -77,30 +77,30 @@ func cspHash(content string) string {
 	return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
 }
 
-// data is the input of the page's script; see model.js.
-type data struct {
+// pageData is the input of the page's script; see model.js.
+type pageData struct {
 	Holds bool        `json:"holds"`
 	Names []string    `json:"names"`
 	Until netsim.Time `json:"until"`
 	// Seen is the total number of events. Events holds those that are shown.
 	Seen   uint64      `json:"seen"`
-	Events []row       `json:"events"`
+	Events []eventRow  `json:"events"`
 	Texts  []string    `json:"texts"`
 	Faults []faultData `json:"faults"`
 	Marks  []markData  `json:"marks"`
-	Gaps   [][3]int64  `json:"gaps"` // from, until, how many
+	Gaps   [][3]int64  `json:"gaps"` // start time, end time and number of the omitted events
 
 	Diagram *diagramData `json:"diagram,omitempty"`
 }
 
-// row is an event: kind, node, peer, at, sent, the index of its cause, and the
-// indices of its text and of the reason of a loss in Texts.
-type row [8]int64
+// eventRow encodes an event for the page's script. Its elements are the kind, node, peer, time, send time, the index of
+// the causing event, and the indexes in Texts of the event's text and of the reason for a message loss.
+type eventRow [8]int64
 
 // Special values for the index of a cause.
 const (
 	noCause      = -1
-	missingCause = -2 // the cause was dropped by thin
+	missingCause = -2 // the cause was dropped by limitEvents
 )
 
 type faultData struct {
@@ -119,22 +119,22 @@ type markData struct {
 	Chain []int       `json:"chain"`
 }
 
-func (p *Picture) data() data {
-	p.thin(p.limit())
-	d := data{Holds: p.Holds, Names: p.names, Until: p.until, Seen: p.seen, Gaps: [][3]int64{}, Faults: []faultData{}, Marks: []markData{}}
-	texts := interner{index: make(map[string]int64)}
-	d.Events = make([]row, len(p.events))
+func (p *Picture) pageData() pageData {
+	p.limitEvents(p.eventLimit())
+	d := pageData{Holds: p.Holds, Names: p.names, Until: p.until, Seen: p.seen, Gaps: [][3]int64{}, Faults: []faultData{}, Marks: []markData{}}
+	texts := stringTable{index: make(map[string]int64)}
+	d.Events = make([]eventRow, len(p.events))
 	begun := make(map[int]int) // index in d.Faults, by fault
 	for i := range p.events {
 		e := &p.events[i]
-		d.Events[i] = row{
+		d.Events[i] = eventRow{
 			int64(e.kind), int64(e.node), int64(e.peer), int64(e.at), int64(e.sent),
 			p.causeIndex(e), texts.add(e.text), texts.add(e.why),
 		}
 		switch e.kind {
 		case netsim.FaultBegan:
 			begun[e.fault] = len(d.Faults)
-			d.Faults = append(d.Faults, faultData{e.at, p.until, texts.add(e.text), members(e.nodes, len(p.names)), i})
+			d.Faults = append(d.Faults, faultData{e.at, p.until, texts.add(e.text), nodeIndexes(e.nodes, len(p.names)), i})
 		case netsim.FaultEnded:
 			if fault, ok := begun[e.fault]; ok {
 				d.Faults[fault].Until = e.at
@@ -143,10 +143,10 @@ func (p *Picture) data() data {
 		}
 	}
 	for _, m := range p.marks {
-		event := p.markEvent(m)
-		d.Marks = append(d.Marks, markData{m.at, int(m.node), texts.add(m.text), event, p.chain(event)})
+		event := p.eventAtMark(m)
+		d.Marks = append(d.Marks, markData{m.at, int(m.node), texts.add(m.text), event, p.causalChain(event)})
 	}
-	for _, g := range p.gaps() {
+	for _, g := range p.omittedIntervals() {
 		d.Gaps = append(d.Gaps, [3]int64{int64(g.from), int64(g.until), int64(g.missing)})
 	}
 	d.Texts = texts.all
@@ -157,13 +157,13 @@ func (p *Picture) causeIndex(e *event) int64 {
 	if e.cause == 0 {
 		return noCause
 	}
-	if i := p.find(e.cause); i >= 0 {
+	if i := p.indexOfEvent(e.cause); i >= 0 {
 		return int64(i)
 	}
 	return missingCause
 }
 
-func members(set netsim.NodeSet, n int) []int {
+func nodeIndexes(set netsim.NodeSet, n int) []int {
 	all := []int{}
 	for id := range n {
 		if set.Has(netsim.NodeID(id)) {
@@ -173,13 +173,13 @@ func members(set netsim.NodeSet, n int) []int {
 	return all
 }
 
-// interner deduplicates strings.
-type interner struct {
+// stringTable stores each distinct string once, and identifies it by its index.
+type stringTable struct {
 	all   []string
 	index map[string]int64
 }
 
-func (t *interner) add(text string) int64 {
+func (t *stringTable) add(text string) int64 {
 	at, known := t.index[text]
 	if !known {
 		at = int64(len(t.all))

@@ -59,7 +59,7 @@ func (s Swarm) Draw(seed Seed) Schedule {
 	if s.Strongest == 0 {
 		s.Strongest = Second
 	}
-	kinds := s.drawKinds(seed)
+	kinds := s.chooseFaultKinds(seed)
 	if len(kinds) == 0 {
 		return nil
 	}
@@ -70,8 +70,8 @@ func (s Swarm) Draw(seed Seed) Schedule {
 	limit := killLimit{left: s.Kills}
 	for i := range count {
 		kind := pickKind(seed, kinds, uint64(i))
-		fault := s.drawFault(seed, kind, uint64(i))
-		if kind == Kill && !limit.allows(fault.Nodes) {
+		fault := s.generateFault(seed, kind, uint64(i))
+		if kind == Kill && !limit.tryReserve(fault.Nodes) {
 			continue
 		}
 		at := len(schedule)
@@ -91,8 +91,9 @@ type killLimit struct {
 	killed NodeSet
 }
 
-func (l *killLimit) allows(nodes NodeSet) bool {
-	more := nodes &^ l.killed &^ relative
+// tryReserve reports whether killing the nodes stays within the limit, and if so counts them as killed.
+func (l *killLimit) tryReserve(nodes NodeSet) bool {
+	more := nodes &^ l.killed &^ placeholderBits
 	need := more.Len()
 	if nodes&Met != 0 { // it may resolve to a node that is not yet killed
 		need++
@@ -105,15 +106,16 @@ func (l *killLimit) allows(nodes NodeSet) bool {
 	return true
 }
 
-// drawKinds keeps each kind with probability 1/2, and at least one.
-func (s Swarm) drawKinds(seed Seed) []FaultKind {
+// chooseFaultKinds selects the fault kinds of a run. It includes each allowed kind with probability 1/2, and at least
+// one.
+func (s Swarm) chooseFaultKinds(seed Seed) []FaultKind {
 	kinds := s.Kinds
 	if kinds == nil {
 		kinds = Recoverable()
 	}
 	var possible, drawn []FaultKind
 	for _, kind := range kinds {
-		if !s.possible(kind) {
+		if !s.canGenerate(kind) {
 			continue
 		}
 		possible = append(possible, kind)
@@ -127,8 +129,8 @@ func (s Swarm) drawKinds(seed Seed) []FaultKind {
 	return drawn
 }
 
-// possible reports whether there are enough targets for a kind.
-func (s Swarm) possible(kind FaultKind) bool {
+// canGenerate reports whether there are enough targets for a kind.
+func (s Swarm) canGenerate(kind FaultKind) bool {
 	switch {
 	case kind == 0 || kind > lastKind:
 		return false
@@ -155,7 +157,7 @@ func pickKind(seed Seed, kinds []FaultKind, index uint64) FaultKind {
 	return best
 }
 
-func (s Swarm) drawFault(seed Seed, kind FaultKind, index uint64) Fault {
+func (s Swarm) generateFault(seed Seed, kind FaultKind, index uint64) Fault {
 	draw := seed.Stream("swarm fault", index, uint64(kind))
 	strength := seed.Stream("swarm strength", uint64(kind))
 	f := Fault{Kind: kind}
@@ -168,36 +170,37 @@ func (s Swarm) drawFault(seed Seed, kind FaultKind, index uint64) Fault {
 		f.Chance = Ratio{1, uint32(2 + strength.Below(6)*strength.Below(9) + strength.Below(9))}
 	}
 	if kind.hasAmount() {
-		f.Amount = s.drawAmount(&draw, &strength, kind)
+		f.Amount = s.chooseAmount(&draw, &strength, kind)
 	}
 	if kind == Interrupt { // log-uniform, since the number of points is unknown
 		f.Points = uint32(1 + draw.Below(2<<draw.Below(12)))
 	}
 	switch kind.info().target {
 	case onGroups:
-		s.drawGroups(&draw, &f)
+		s.chooseGroups(&draw, &f)
 	case onLinks:
-		s.drawLinks(&draw, &f)
+		s.chooseLinks(&draw, &f)
 	default:
-		f.Nodes = s.drawNodes(&draw, kind)
+		f.Nodes = s.chooseNodes(&draw, kind)
 	}
 	if kind == Kill {
 		f.For = 0
 	}
 	if len(s.Situations) > 0 && s.Triggered.Num > 0 && s.Triggered.Hits(seed.Draw("swarm triggered", index)) {
-		s.drawTrigger(seed.Stream("swarm trigger", index), seed, index, &f)
+		s.addRandomTrigger(seed.Stream("swarm trigger", index), seed, index, &f)
 	} else if s.AtSyncs.Num > 0 && (kind == Crash || kind == Tear || kind == Wipe) && s.AtSyncs.Hits(seed.Draw("swarm sync", index)) {
-		aimAtSync(seed.Stream("swarm sync", index), &f)
+		triggerOnSync(seed.Stream("swarm sync", index), &f)
 	}
 	return f
 }
 
-// drawAmount returns a random amount near the strength of the kind in this run.
-func (s Swarm) drawAmount(draw, strength *Stream, kind FaultKind) Time {
+// chooseAmount returns a random Fault.Amount. Its magnitude is near the strength that the seed has chosen for this kind
+// of fault.
+func (s Swarm) chooseAmount(draw, strength *Stream, kind FaultKind) Time {
 	scale := kind.info().scale
 	most := max(s.Strongest*Time(scale.Num)/Time(scale.Den), Millisecond)
 	limit := logUniform(strength, most/100, most)
-	amount := rounded(logUniform(draw, max(limit/8, Microsecond), max(limit, Microsecond)))
+	amount := truncateToThreeDigits(logUniform(draw, max(limit/8, Microsecond), max(limit, Microsecond)))
 	if kind.info().signed && draw.Below(2) == 0 {
 		return -amount
 	}
@@ -212,11 +215,11 @@ func logUniform(draw *Stream, low, high Time) Time {
 		doublings++
 	}
 	low <<= draw.Below(doublings + 1)
-	return rounded(draw.Between(min(low, high), min(2*low, high)))
+	return truncateToThreeDigits(draw.Between(min(low, high), min(2*low, high)))
 }
 
-// rounded truncates t to three significant digits, to keep schedules readable.
-func rounded(t Time) Time {
+// truncateToThreeDigits truncates t to three significant digits, to keep schedules readable.
+func truncateToThreeDigits(t Time) Time {
 	unit := Time(1)
 	for t/unit >= 1000 {
 		unit *= 10
@@ -224,7 +227,7 @@ func rounded(t Time) Time {
 	return max(1, t/unit*unit)
 }
 
-func (s Swarm) drawGroups(draw *Stream, f *Fault) {
+func (s Swarm) chooseGroups(draw *Stream, f *Fault) {
 	rest := s.Targets
 	if f.Kind == Bridge {
 		f.Via = rest.nth(int(draw.Below(uint64(rest.Len()))))
@@ -246,8 +249,8 @@ func (s Swarm) drawGroups(draw *Stream, f *Fault) {
 	}
 }
 
-// drawLinks picks two disjoint sets of targets, or all links between targets.
-func (s Swarm) drawLinks(draw *Stream, f *Fault) {
+// chooseLinks picks two disjoint sets of targets, or all links between targets.
+func (s Swarm) chooseLinks(draw *Stream, f *Fault) {
 	if f.Kind == Isolate {
 		f.Nodes = Nodes(s.Targets.nth(int(draw.Below(uint64(s.Targets.Len())))))
 		f.Peers = s.Targets &^ f.Nodes
@@ -266,8 +269,8 @@ func (s Swarm) drawLinks(draw *Stream, f *Fault) {
 	}
 }
 
-// drawNodes picks one node, or sometimes two. A Skew or Jump may hit many.
-func (s Swarm) drawNodes(draw *Stream, kind FaultKind) NodeSet {
+// chooseNodes picks one node, or sometimes two. A Skew or Jump may hit many.
+func (s Swarm) chooseNodes(draw *Stream, kind FaultKind) NodeSet {
 	var set NodeSet
 	count := uint64(1)
 	if draw.Below(4) == 0 {

@@ -37,7 +37,8 @@ func (t Tally) At(name string, column int) uint64 {
 // Reviewed is implemented by systems that also check whole sweeps. Some defects show in no single run, such as a
 // tenfold increase in messages.
 type Reviewed interface {
-	// Review checks the tally of the given number of seeds. It must return the same sections for every tally.
+	// Review checks the summed counters of a sweep with the given number of seeds. It must return the same sections for
+	// every tally.
 	Review(seeds uint64, t Tally) Review
 }
 
@@ -51,7 +52,8 @@ type ReviewSection struct {
 	Table   string   // full statistics, printed on request
 	Broken  []string // exceeded bounds, a sentence each; the sweep is violated
 	Missed  []string // missed coverage goals; the sweep is undecided
-	// Unsteered is true if the bounds apply only to a Swarm's own seeds, not to those of Swarm.Toward.
+	// Unsteered is true if the bounds apply only to runs of the unbiased Swarm, and not to runs of the biased one that
+	// Swarm.Toward returns.
 	Unsteered bool
 }
 

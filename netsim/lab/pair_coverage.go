@@ -14,7 +14,7 @@ import (
 //
 // It counts pairs because new pairs become rare, whereas nearly every run has a new set of probes.
 type PairCoverage struct {
-	first map[uint64]uint64 // offset in the sweep of each pair's first seed
+	first map[uint64]uint64 // for each pair, the offset in the sweep of the first seed that hit it
 	met   []uint64          // scratch space
 }
 

@@ -56,7 +56,7 @@ func ParseCapsule(text string, find func(name string) (System, error)) (Capsule,
 		if len(words) == 0 {
 			continue
 		}
-		if err := p.line(words); err != nil {
+		if err := p.parseLine(words); err != nil {
 			return Capsule{}, fmt.Errorf("lab: line %d of the capsule: %w", number, err)
 		}
 	}
@@ -100,29 +100,29 @@ type capsuleParser struct {
 	cast    Cast
 	section string // "" at the beginning, then faults or operations
 	seen    map[string]bool
-	numbers map[string]bool // names of operations
+	numbers map[string]bool // names of the operations parsed so far
 	judge   string
 	phases  Phases // zero for phases that the capsule omits
 }
 
-func (p *capsuleParser) line(words []string) error {
+func (p *capsuleParser) parseLine(words []string) error {
 	if len(words) == 1 && (words[0] == "faults" || words[0] == "operations") {
 		if p.capsule.System == nil {
 			return errors.New("missing scenario; a capsule must begin with the lines capsule, scenario and seed")
 		}
 		p.section = words[0]
-		return p.once(words[0])
+		return p.rejectDuplicate(words[0])
 	}
 	switch p.section {
 	case "faults":
-		return p.fault(strings.Join(words, " "))
+		return p.parseFaultLine(strings.Join(words, " "))
 	case "operations":
-		return p.operation(words)
+		return p.parseOperationLine(words)
 	}
-	return p.header(words[0], words[1:])
+	return p.parseHeaderLine(words[0], words[1:])
 }
 
-func (p *capsuleParser) once(word string) error {
+func (p *capsuleParser) rejectDuplicate(word string) error {
 	if p.seen[word] {
 		return fmt.Errorf("duplicate line %q", word)
 	}
@@ -130,11 +130,11 @@ func (p *capsuleParser) once(word string) error {
 	return nil
 }
 
-// header parses a line of the header section.
-func (p *capsuleParser) header(word string, rest []string) (err error) {
+// parseHeaderLine parses a line of the header section.
+func (p *capsuleParser) parseHeaderLine(word string, rest []string) (err error) {
 	c := &p.capsule
 	if word != "branch" {
-		if err := p.once(word); err != nil {
+		if err := p.rejectDuplicate(word); err != nil {
 			return err
 		}
 	}
@@ -143,9 +143,9 @@ func (p *capsuleParser) header(word string, rest []string) (err error) {
 	}
 	switch word {
 	case "expect":
-		return p.expect(rest)
+		return p.parseExpectLine(rest)
 	case "branch":
-		return p.branch(rest)
+		return p.parseBranchLine(rest)
 	}
 	if len(rest) != 1 {
 		return fmt.Errorf("%q takes exactly one value", word)
@@ -158,7 +158,7 @@ func (p *capsuleParser) header(word string, rest []string) (err error) {
 	case "scenario":
 		if c.System, err = p.find(value); err == nil {
 			p.cast = c.System.Cast()
-			err = p.addJudge()
+			err = p.enableExtraCheck()
 		}
 	case "seed":
 		if c.Seed, err = strconv.ParseUint(value, 10, 64); err != nil {
@@ -166,7 +166,7 @@ func (p *capsuleParser) header(word string, rest []string) (err error) {
 		}
 	case "judge":
 		p.judge = value
-		err = p.addJudge()
+		err = p.enableExtraCheck()
 	case "heals":
 		p.phases.ChaosEnd, err = netsim.ParseTime(value)
 	case "settles":
@@ -183,8 +183,8 @@ func (p *capsuleParser) header(word string, rest []string) (err error) {
 	return trimPackagePrefix(err)
 }
 
-// branch parses the arguments of a branch line.
-func (p *capsuleParser) branch(words []string) error {
+// parseBranchLine parses the arguments of a branch line.
+func (p *capsuleParser) parseBranchLine(words []string) error {
 	if len(words) != 2 {
 		return errors.New("branch takes a time and a seed, for example: branch 3.5s 17")
 	}
@@ -204,7 +204,7 @@ func (p *capsuleParser) branch(words []string) error {
 	return nil
 }
 
-func (p *capsuleParser) expect(words []string) error {
+func (p *capsuleParser) parseExpectLine(words []string) error {
 	c := &p.capsule
 	if len(words) == 0 {
 		return errors.New("missing verdict; use \"expect holds\", \"expect violated RULE\" or \"expect undecided RULE\"")
@@ -230,7 +230,7 @@ func (p *capsuleParser) expect(words []string) error {
 	return nil
 }
 
-func (p *capsuleParser) fault(line string) error {
+func (p *capsuleParser) parseFaultLine(line string) error {
 	schedule, err := netsim.ParseSchedule(line, p.cast.Names)
 	if err != nil {
 		return errors.New(strings.TrimPrefix(err.Error(), "netsim: line 1 of the schedule: "))
@@ -240,7 +240,7 @@ func (p *capsuleParser) fault(line string) error {
 		if f.At > maxCapsuleEnd || f.For > maxCapsuleEnd || f.When.After > maxCapsuleEnd {
 			return fmt.Errorf("the start time and duration of a fault must not exceed %v", maxCapsuleEnd)
 		}
-		if faultNodes(f)&^p.cast.nodes() != 0 {
+		if faultNodes(f)&^p.cast.faultTargets() != 0 {
 			return fmt.Errorf("faults cannot target clients, only these nodes: %s", strings.Join(p.cast.Names[:p.cast.Nodes], ", "))
 		}
 	}
@@ -260,13 +260,13 @@ func faultNodes(f *netsim.Fault) netsim.NodeSet {
 	return set &^ (netsim.Met | netsim.ButMet)
 }
 
-const operationForm = "expected a line such as: at 2.5s %s-0 %s REQUEST within 3s"
+const operationSyntaxHint = "expected a line such as: at 2.5s %s-0 %s REQUEST within 3s"
 
-func (p *capsuleParser) operation(words []string) error {
+func (p *capsuleParser) parseOperationLine(words []string) error {
 	if len(p.cast.Clients) == 0 {
 		return fmt.Errorf("scenario %s has no clients, so it cannot have operations", p.capsule.System.Name())
 	}
-	form := fmt.Sprintf(operationForm, p.cast.Clients[0], p.cast.Names[0])
+	form := fmt.Sprintf(operationSyntaxHint, p.cast.Clients[0], p.cast.Names[0])
 	o := Operation{}
 	var err error
 	if len(words) < 5 || words[0] != "at" {
@@ -275,7 +275,7 @@ func (p *capsuleParser) operation(words []string) error {
 	if o.At, err = netsim.ParseTime(words[1]); err != nil {
 		return trimPackagePrefix(err)
 	}
-	if err := p.operationName(&o, words[2]); err != nil {
+	if err := p.parseOperationName(&o, words[2]); err != nil {
 		return err
 	}
 	if o.Node = slices.Index(p.cast.Names[:p.cast.Nodes], words[3]); o.Node < 0 {
@@ -301,8 +301,8 @@ func (p *capsuleParser) operation(words []string) error {
 	return nil
 }
 
-// operationName parses a name such as A-0, the first operation of client A.
-func (p *capsuleParser) operationName(o *Operation, word string) error {
+// parseOperationName parses a name such as A-0, the first operation of client A.
+func (p *capsuleParser) parseOperationName(o *Operation, word string) error {
 	at := strings.LastIndexByte(word, '-')
 	n, err := strconv.ParseUint(word[at+1:], 10, 31)
 	o.Client = slices.Index(p.cast.Clients, word[:max(at, 0)])
@@ -348,8 +348,8 @@ func (p *capsuleParser) finish() error {
 	return nil
 }
 
-// addJudge enables the capsule's extra check once both the check and the system are known.
-func (p *capsuleParser) addJudge() (err error) {
+// enableExtraCheck enables the capsule's extra check once both the check and the system are known.
+func (p *capsuleParser) enableExtraCheck() (err error) {
 	if p.judge == "" || p.capsule.System == nil {
 		return nil
 	}

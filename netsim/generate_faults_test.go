@@ -30,13 +30,13 @@ func TestSwarmDrawsValidFaultsOfItsTargets(t *testing.T) {
 			t.Fatal(err)
 		}
 		for i, f := range schedule {
-			if (f.At < s.Begin || f.At+f.For > s.End) && !f.triggered() || i > 0 && f.At < schedule[i-1].At {
+			if (f.At < s.Begin || f.At+f.For > s.End) && !f.hasTrigger() || i > 0 && f.At < schedule[i-1].At {
 				t.Fatalf("%v for %v is out of the phase or out of order", f.At, f.For)
 			}
 			if f.Kind == Wipe || f.Kind == Kill || f.Kind >= FalseSync {
 				t.Fatalf("a %v that nobody asked for", f.Kind)
 			}
-			if !f.triggered() {
+			if !f.hasTrigger() {
 				hitsOnly(t, s.Targets, &f)
 				continue
 			}
@@ -44,7 +44,7 @@ func TestSwarmDrawsValidFaultsOfItsTargets(t *testing.T) {
 				t.Fatalf("%s may be met by a node that is no target", f.format(names(8)))
 			}
 			for by := s.Targets; by != 0; by &= by - 1 {
-				if effect, hits := f.resolve(by.first(), 0); hits {
+				if effect, hits := f.resolveTrigger(by.first(), 0); hits {
 					hitsOnly(t, s.Targets, &effect)
 				}
 			}
@@ -57,7 +57,7 @@ func hitsOnly(t *rapid.T, targets NodeSet, f *Fault) {
 	for from := range NodeID(8) {
 		for to := range NodeID(8) {
 			links := f.Kind.info().target != onNodes
-			if links && f.covers(from, to) && from != to && !(targets.Has(from) && targets.Has(to)) {
+			if links && f.affectsLink(from, to) && from != to && !(targets.Has(from) && targets.Has(to)) {
 				t.Fatalf("%s touches the link %d -> %d", f.format(names(8)), from, to)
 			}
 		}
@@ -137,7 +137,7 @@ func TestCrashesAtSyncs(t *testing.T) {
 			if f.Kind != Pause {
 				crashes++
 			}
-			if f.triggered() {
+			if f.hasTrigger() {
 				atSyncs++
 			} else if !strings.Contains(before, f.format(names(3))) {
 				t.Fatalf("seed %d: %s is new", seed, f.format(names(3)))
@@ -186,7 +186,7 @@ func TestSwarmWithTriggers(t *testing.T) {
 		for _, f := range with {
 			line := f.format(names(6)) + "\n"
 			total++
-			if !f.triggered() {
+			if !f.hasTrigger() {
 				if !strings.Contains(without, line) || !strings.Contains(wider, line) {
 					t.Fatalf("seed %d: %s is new", seed, line)
 				}
@@ -197,7 +197,7 @@ func TestSwarmWithTriggers(t *testing.T) {
 				skipping++
 			}
 			for _, set := range append([]NodeSet{f.Nodes}, f.Groups...) {
-				relations[set&relative]++
+				relations[set&placeholderBits]++
 				if set&Met != 0 && set != Met {
 					besides++
 				}

@@ -56,8 +56,8 @@ func (r *rig) lastMessageAt() Time {
 	return 0
 }
 
-// TestGracefulShutdown tests graceful shutdown. Beat 20 is appended at 200 ms and durable at 203 ms, when a node with no
-// shutdown work exits.
+// TestGracefulShutdown tests graceful shutdown. Beat 20 is appended at 200 ms and durable at 203 ms, when a node with
+// no shutdown work exits.
 func TestGracefulShutdown(t *testing.T) {
 	tests := []struct {
 		name, faults string

@@ -2,10 +2,9 @@ package netsim
 
 import "fmt"
 
-// Branch gives a run a different future. The run is unchanged up to At. From then on, the world takes its random
-// choices from another seed: message and sync latencies, message loss, and the records that survive a crash.
-//
-// A future is therefore a function of the two seeds and the time, and needs no snapshot of the past.
+// Branch switches a run to another seed partway through. The run is unchanged up to At. From then on, the world takes
+// its random choices from Seed: message and sync latencies, message loss, and the records that survive a crash. The
+// continuation is therefore a function of the two seeds and the time, and needs no snapshot of the past.
 type Branch struct {
 	At   Time // applies to the first event at or after this time
 	Seed Seed
@@ -13,7 +12,8 @@ type Branch struct {
 
 // Redrawer is implemented by nodes that keep deriving randomness from Boot.Random while they run and can be reseeded.
 type Redrawer interface {
-	// Redraw is called at a Branch, between two events.
+	// Redraw gives the node a new random value when the run switches to another seed (see Branch). It is called between
+	// two events.
 	Redraw(random uint64)
 }
 
@@ -25,8 +25,8 @@ func (w *World[M]) reseed(seed Seed) {
 	w.seedLinks(seed.Key("link"))
 }
 
-// branch switches to the seed of the next branch, which is due.
-func (w *World[M]) branch() {
+// switchToNextBranch reseeds the world and its nodes with the next entry of Config.Branches, whose time has come.
+func (w *World[M]) switchToNextBranch() {
 	b := w.config.Branches[w.branched]
 	w.branched++
 	w.reseed(b.Seed)

@@ -8,16 +8,16 @@ import (
 	"strings"
 )
 
-// message is a Request that wraps a message. A capsule stores it with MarshalText if the type has both that and
+// messageRequest is a Request that wraps a message. A capsule stores it with MarshalText if the type has both that and
 // UnmarshalText, and otherwise as JSON without empty fields.
-type message[M any] struct {
+type messageRequest[M any] struct {
 	M M
 }
 
-func newRequest[M any](m M) Request { return message[M]{m} }
+func newRequest[M any](m M) Request { return messageRequest[M]{m} }
 
 // Text implements Request.
-func (r message[M]) Text() (ask, flags string) {
+func (r messageRequest[M]) Text() (ask, flags string) {
 	if m, ok := any(r.M).(encoding.TextMarshaler); ok && hasUnmarshalText[M]() {
 		if text, err := m.MarshalText(); err == nil {
 			return string(text), ""
@@ -33,7 +33,7 @@ func (r message[M]) Text() (ask, flags string) {
 	decoder := json.NewDecoder(&b)
 	decoder.UseNumber()
 	var short strings.Builder
-	copyNonEmpty(decoder, &short)
+	copyJSONWithoutEmpty(decoder, &short)
 	if m, err := parseRequest[M](short.String()); err == nil && r.equals(m) {
 		return short.String(), ""
 	}
@@ -41,12 +41,12 @@ func (r message[M]) Text() (ask, flags string) {
 }
 
 // equals reports whether two messages have the same content.
-func (r message[M]) equals(other Request) bool {
-	return bytes.Equal(encode(nil, r.M), encode(nil, other.(message[M]).M))
+func (r messageRequest[M]) equals(other Request) bool {
+	return bytes.Equal(encodeByReflection(nil, r.M), encodeByReflection(nil, other.(messageRequest[M]).M))
 }
 
 // checkRoundTrip returns an error if the request changes when it is formatted and parsed again.
-func (r message[M]) checkRoundTrip() error {
+func (r messageRequest[M]) checkRoundTrip() error {
 	text, _ := r.Text()
 	again, err := parseRequest[M](text)
 	if err == nil && !r.equals(again) {
@@ -69,18 +69,18 @@ func parseRequest[M any](text string) (Request, error) {
 		if err := u.UnmarshalText([]byte(text)); err != nil {
 			return nil, fmt.Errorf("%s: %w", text, err)
 		}
-		return message[M]{m}, nil
+		return messageRequest[M]{m}, nil
 	}
 	decoder := json.NewDecoder(strings.NewReader(text))
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(&m); err != nil {
 		return nil, fmt.Errorf("invalid request %s: %s; expected a message in JSON", text, strings.TrimPrefix(err.Error(), "json: "))
 	}
-	return message[M]{m}, nil
+	return messageRequest[M]{m}, nil
 }
 
-// copyNonEmpty copies a JSON value, omitting empty object members. It reports whether the value was non-empty.
-func copyNonEmpty(d *json.Decoder, out *strings.Builder) (full bool) {
+// copyJSONWithoutEmpty copies a JSON value, omitting empty object members. It reports whether the value was non-empty.
+func copyJSONWithoutEmpty(d *json.Decoder, out *strings.Builder) (full bool) {
 	token, err := d.Token()
 	if err != nil {
 		return false
@@ -89,7 +89,7 @@ func copyNonEmpty(d *json.Decoder, out *strings.Builder) (full bool) {
 	if !nested {
 		text, _ := json.Marshal(token) // cannot fail: the token came from JSON
 		if s, ok := token.(string); ok {
-			text = quote(s)
+			text = quoteJSON(s)
 		}
 		out.Write(text)
 		return token != nil && token != false && token != "" && token != json.Number("0")
@@ -99,10 +99,10 @@ func copyNonEmpty(d *json.Decoder, out *strings.Builder) (full bool) {
 		var member strings.Builder
 		if open == '{' {
 			name, _ := d.Token()
-			member.Write(quote(name.(string)))
+			member.Write(quoteJSON(name.(string)))
 			member.WriteByte(':')
 		}
-		if !copyNonEmpty(d, &member) && open == '{' {
+		if !copyJSONWithoutEmpty(d, &member) && open == '{' {
 			continue
 		}
 		if !first {
@@ -116,8 +116,8 @@ func copyNonEmpty(d *json.Decoder, out *strings.Builder) (full bool) {
 	return full
 }
 
-// quote encodes a JSON string without HTML escaping.
-func quote(s string) []byte {
+// quoteJSON encodes a JSON string without HTML escaping.
+func quoteJSON(s string) []byte {
 	var b bytes.Buffer
 	encoder := json.NewEncoder(&b)
 	encoder.SetEscapeHTML(false)

@@ -29,7 +29,7 @@ func (s *Histogram) add(t netsim.Time, seed uint64) {
 	s.total++
 }
 
-// Within returns the given percentile.
+// Within returns the duration that the given percentage of the samples does not exceed.
 func (s *Histogram) Within(percent uint64) netsim.Time {
 	lengths := make([]netsim.Time, 0, len(s.counts))
 	for t := range s.counts {

@@ -3,24 +3,24 @@ package netsim
 // In a graceful shutdown, the process receives a stop request, keeps running until it calls Exit, and ends once all
 // its records are durable. Messages that arrive after Exit are lost.
 
-// requestStop asks a process to shut down. As with crash, the node does not start again before a matching call of
-// restart.
+// requestStop asks a process to shut down. As after a crash, the node does not start again before a matching call of
+// scheduleRestart.
 func (w *World[M]) requestStop(p *process[M], kind FaultKind) (hit bool) {
 	p.down++
 	if !p.up {
-		return kind == Replace && w.loseDisk(p)
+		return kind == Replace && w.eraseDisk(p)
 	}
-	w.queue.pushUrgent(w.now, w.newSlot(event[M]{kind: eventStop, node: p.id, boot: p.boot}))
+	w.queue.pushUrgent(w.now, w.allocateSlot(event[M]{kind: eventStop, node: p.id, boot: p.boot}))
 	return true
 }
 
 // handleStop delivers a shutdown request to a process.
-func (w *World[M]) handleStop(slot int32) outcome {
+func (w *World[M]) handleStop(slot int32) dispatchResult {
 	p := &w.nodes[w.events[slot].node]
-	if !p.alive(w.events[slot].boot) || p.stopRequested {
+	if !p.isRunningBoot(w.events[slot].boot) || p.stopRequested {
 		return dropped
 	}
-	if !w.admit(slot) {
+	if !w.admitOrRequeue(slot) {
 		return requeued
 	}
 	p.stopRequested = true
@@ -29,7 +29,7 @@ func (w *World[M]) handleStop(slot int32) outcome {
 		w.traceEvent(slot)
 	}
 	if node, ok := p.node.(Stopper[M]); ok {
-		now := w.clock(p)
+		now := w.readClockForNode(p)
 		p.out.open = true
 		node.Stop(now, &p.out)
 		p.out.open = false
@@ -50,8 +50,8 @@ func (w *World[M]) exitProcess(p *process[M]) {
 	p.ended = true
 }
 
-// replaced reports whether an active Replace fault erases the node's disk when its process ends.
-func (w *World[M]) replaced(id NodeID) bool {
+// isBeingReplaced reports whether an active Replace fault erases the node's disk when its process ends.
+func (w *World[M]) isBeingReplaced(id NodeID) bool {
 	for _, index := range w.active[ofProcesses] {
 		if f := &w.faults[index]; f.Kind == Replace && f.Nodes.Has(id) {
 			return true
@@ -60,8 +60,8 @@ func (w *World[M]) replaced(id NodeID) bool {
 	return false
 }
 
-// loseDisk erases a node's disk. It returns false if the node has not joined the world yet.
-func (w *World[M]) loseDisk(p *process[M]) bool {
+// eraseDisk erases a node's disk. It returns false if the node has not joined the world yet.
+func (w *World[M]) eraseDisk(p *process[M]) bool {
 	if w.now < p.startAt {
 		return false
 	}

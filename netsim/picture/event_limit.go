@@ -7,20 +7,20 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// thin reduces the events to at most limit. In order of priority, it keeps the causes of the marks, the events of
-// faults and processes, the events around the marks, and the events around the faults. If there is no mark, the end
+// limitEvents reduces the events to at most limit. In order of priority, it keeps the causes of the marks, the events
+// of faults and processes, the events around the marks, and the events around the faults. If there is no mark, the end
 // of the run counts as one.
-func (p *Picture) thin(limit int) {
+func (p *Picture) limitEvents(limit int) {
 	if len(p.events) <= limit {
 		return
 	}
-	k := keeper{keep: make([]bool, len(p.events)), left: limit}
+	k := eventSelection{keep: make([]bool, len(p.events)), left: limit}
 	var marks, faults []int
 	for _, m := range slices.Backward(p.marks) {
-		if i := p.markEvent(m); i >= 0 {
+		if i := p.eventAtMark(m); i >= 0 {
 			marks = append(marks, i)
-			for _, cause := range slices.Backward(p.chain(i)) {
-				k.take(cause)
+			for _, cause := range slices.Backward(p.causalChain(i)) {
+				k.keepEvent(cause)
 			}
 		}
 	}
@@ -32,15 +32,15 @@ func (p *Picture) thin(limit int) {
 		switch p.events[i].kind {
 		case netsim.FaultBegan, netsim.FaultEnded:
 			faults = append(faults, i)
-			k.take(i)
+			k.keepEvent(i)
 		case netsim.Started, netsim.Crashed:
-			k.take(i)
+			k.keepEvent(i)
 		default:
 		}
 	}
-	k.surround(marks, k.left/2)
-	k.surround(faults, k.left)
-	k.surround(marks, k.left)
+	k.keepEventsAround(marks, k.left/2)
+	k.keepEventsAround(faults, k.left)
+	k.keepEventsAround(marks, k.left)
 	kept := p.events[:0]
 	for i, keep := range k.keep {
 		if keep {
@@ -51,22 +51,22 @@ func (p *Picture) thin(limit int) {
 	p.events = kept
 }
 
-// keeper selects events up to a limit.
-type keeper struct {
+// eventSelection selects events up to a limit.
+type eventSelection struct {
 	keep []bool
 	left int
 }
 
-func (k *keeper) take(i int) {
+func (k *eventSelection) keepEvent(i int) {
 	if k.left > 0 && !k.keep[i] {
 		k.keep[i] = true
 		k.left--
 	}
 }
 
-// surround keeps up to budget events around the given ones, with the largest radius that fits. It keeps four times as
-// many events before each as after it, because earlier events explain more.
-func (k *keeper) surround(around []int, budget int) {
+// keepEventsAround keeps up to budget events around the given ones, with the largest radius that fits. It keeps four
+// times as many events before each as after it, because earlier events explain more.
+func (k *eventSelection) keepEventsAround(around []int, budget int) {
 	open := make([]int, len(k.keep)+1) // open[i] counts the unselected events among the first i
 	for i, keep := range k.keep {
 		open[i+1] = open[i]
@@ -91,24 +91,24 @@ func (k *keeper) surround(around []int, budget int) {
 	}) - 1
 	spans(radius, func(from, until int) {
 		for i := from; i < until; i++ {
-			k.take(i)
+			k.keepEvent(i)
 		}
 	})
 }
 
-// gap is an interval from which events were dropped.
-type gap struct {
+// omittedInterval is an interval from which events were dropped.
+type omittedInterval struct {
 	from, until netsim.Time
 	missing     uint64
 }
 
-// gaps finds the gaps from the missing event numbers.
-func (p *Picture) gaps() []gap {
-	var gaps []gap
+// omittedIntervals returns the intervals from which events were dropped, which it finds from the missing event numbers.
+func (p *Picture) omittedIntervals() []omittedInterval {
+	var gaps []omittedInterval
 	last := event{}
 	for _, e := range append(slices.Clip(p.events), event{number: p.seen + 1, at: p.until}) {
 		if missing := e.number - last.number - 1; missing > 0 {
-			gaps = append(gaps, gap{last.at, e.at, missing})
+			gaps = append(gaps, omittedInterval{last.at, e.at, missing})
 		}
 		last = e
 	}

@@ -14,8 +14,8 @@ import (
 // Diagram is a picture of operations that were recorded outside the simulator. The caller provides their positions
 // and the arrows between them. Texts are never interpreted as markup.
 type Diagram struct {
-	Names   []string // of the lines, from the top
-	Summary string   // below the headline
+	Names   []string // labels of the horizontal lines, from the top
+	Summary string   // text shown below the headline
 	Verdict string   // the violation, in one line
 	Story   string   // the full explanation; its layout is preserved
 	Points  []Point
@@ -25,15 +25,15 @@ type Diagram struct {
 // Point is an operation in a Diagram. Positions increase from 0 to the right, and one unit is the width of a label.
 type Point struct {
 	Line        int         // an index into Names
-	At          float64     // its position
+	At          float64     // horizontal position
 	From, Until float64     // the ends of a bar that shows how long it took; both 0 for none
 	Verb, Text  string      // the two lines of its label
-	Time        string      // for the axis
-	Facts       [][2]string // name-value pairs for the panel
-	Step        int         // its number in the explanation, from 1; 0 if it is not part of it
-	Group       int         // points with the same one, except 0, share a frame
-	Unsure      bool        // it may not have happened
-	Skipped     int         // how many operations of its line are left out just before it
+	Time        string      // time shown on the axis
+	Facts       [][2]string // name-value pairs for the details panel
+	Step        int         // position in the explanation, from 1; 0 if not part of it
+	Group       int         // points in the same nonzero group are framed together
+	Unsure      bool        // the operation may not have taken effect
+	Skipped     int         // number of operations omitted just before this one on its line
 }
 
 // Arrow leads from one Point to another. A Strong arrow is part of the explanation.
@@ -42,11 +42,11 @@ type Arrow struct {
 	Text     string
 	Strong   bool
 	Dashed   bool // inferred rather than observed by a client
-	Along    bool // it runs on its line; other arrows within a line are bent
+	Along    bool // drawn straight along its line; other arrows within a line are curved
 }
 
-// column is the length of one unit of position on the page's time axis.
-const column = 1e6
+// unitsPerColumn is the length of one unit of position on the page's time axis.
+const unitsPerColumn = 1e6
 
 // diagramData is the input of page/diagram.js. Its points correspond to the events, in the same order.
 type diagramData struct {
@@ -68,34 +68,34 @@ func (d *Diagram) WriteHTML(w io.Writer, title string) error {
 	}) {
 		return errors.New("picture: Arrow.From or Arrow.To is not an index into Diagram.Points")
 	}
-	encoded, err := json.Marshal(d.data())
+	encoded, err := json.Marshal(d.pageData())
 	if err != nil {
 		return fmt.Errorf("picture: %w", err)
 	}
 	return writePage(w, title, encoded)
 }
 
-func (d *Diagram) data() data {
+func (d *Diagram) pageData() pageData {
 	order := make([]int, len(d.Points))
 	for i := range order {
 		order[i] = i
 	}
 	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(d.Points[a].At, d.Points[b].At) })
 
-	own := &diagramData{Summary: d.Summary, Story: d.Story, Column: column, Points: []Point{}, Arrows: []Arrow{}}
-	all := data{
-		Names: append([]string{}, d.Names...), Until: column, Seen: uint64(len(order)), Diagram: own,
-		Events: []row{}, Faults: []faultData{}, Gaps: [][3]int64{},
+	own := &diagramData{Summary: d.Summary, Story: d.Story, Column: unitsPerColumn, Points: []Point{}, Arrows: []Arrow{}}
+	all := pageData{
+		Names: append([]string{}, d.Names...), Until: unitsPerColumn, Seen: uint64(len(order)), Diagram: own,
+		Events: []eventRow{}, Faults: []faultData{}, Gaps: [][3]int64{},
 	}
-	texts := interner{index: make(map[string]int64)}
-	story := markData{Node: int(netsim.NoNode), Text: texts.add(truncate(d.Verdict)), Event: -1, Chain: []int{}}
-	event := make([]int, len(order)) // by point
+	texts := stringTable{index: make(map[string]int64)}
+	story := markData{Node: int(netsim.NoNode), Text: texts.add(truncateText(d.Verdict)), Event: -1, Chain: []int{}}
+	event := make([]int, len(order)) // event index of each point
 	for e, i := range order {
 		p := d.Points[i]
 		event[i], own.Points = e, append(own.Points, p)
-		at := int64(p.At * column)
-		all.Until = max(all.Until, netsim.Time((max(p.At, p.Until)+0.5)*column))
-		all.Events = append(all.Events, row{
+		at := int64(p.At * unitsPerColumn)
+		all.Until = max(all.Until, netsim.Time((max(p.At, p.Until)+0.5)*unitsPerColumn))
+		all.Events = append(all.Events, eventRow{
 			int64(netsim.Told), int64(p.Line), int64(netsim.NoNode), at, at, noCause,
 			texts.add(p.Verb + " " + p.Text), texts.add(""),
 		})

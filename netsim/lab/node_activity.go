@@ -19,7 +19,8 @@ type activity struct {
 	steps []string
 }
 
-// observe records a Tell text or ends a node's open activity. Every node with an ID >= nodes is a client.
+// observe adds a text from Outbox.Tell to its node's current activity, or ends that activity when the node starts,
+// crashes or receives a client request. Every node with an ID >= nodes is a client.
 func (d *activityLog) observe(o *netsim.Observation, nodes int) {
 	switch o.Kind {
 	case netsim.Started, netsim.Crashed:
@@ -46,10 +47,10 @@ func (d *activityLog) observe(o *netsim.Observation, nodes int) {
 	}
 }
 
-// sentences formats the last latest activities.
-func (d *activityLog) sentences(names []string, latest int) (entries []TraceEntry) {
+// traceEntries returns the last count activities as entries of a failure trace.
+func (d *activityLog) traceEntries(names []string, count int) (entries []TraceEntry) {
 	const first, last = 3, 6 // steps kept of a long activity
-	for _, one := range d.all[max(0, len(d.all)-latest):] {
+	for _, one := range d.all[max(0, len(d.all)-count):] {
 		steps := one.steps
 		if len(steps) > first+last {
 			steps = append(append(append([]string(nil), steps[:first]...), "…"), steps[len(steps)-last:]...)

@@ -1,0 +1,112 @@
+package lab
+
+import (
+	"fmt"
+
+	"github.com/sequitur-kv/sequitur/netsim"
+)
+
+// planClient is a simulated client of a Plan. It sends its share of a case's operations, one at a time.
+type planClient[M any] struct {
+	sim        *planRun[M]
+	index      int
+	operations []int // indices into Case.Operations
+	next       int   // index into operations
+
+	waiting  bool // for the response to operations[next]
+	invoked  netsim.Time
+	deadline netsim.Time
+	node     int // target of the current request
+	calls    []Call
+}
+
+var _ netsim.Node[int] = (*planClient[int])(nil)
+
+// Start implements netsim.Node.
+func (c *planClient[M]) Start(now netsim.Clock, out *netsim.Outbox[M]) { c.advance(now, out) }
+
+// Wake implements netsim.Node.
+func (c *planClient[M]) Wake(now netsim.Clock, out *netsim.Outbox[M]) { c.advance(now, out) }
+
+// Receive implements netsim.Node.
+func (c *planClient[M]) Receive(now netsim.Clock, from netsim.NodeID, m M, out *netsim.Outbox[M]) {
+	if !c.waiting || !c.sim.Clients.Answers(c.currentRequest(), m) {
+		return // a response to an earlier request
+	}
+	c.node = int(from)
+	c.completeRequest(now, m)
+	c.advance(now, out)
+}
+
+// Inside implements Inspectable.
+func (c *planClient[M]) Inside() []string {
+	if !c.waiting {
+		return nil
+	}
+	return []string{fmt.Sprintf("waiting since %.6f s for a response from %s to %s", c.invoked.Duration().Seconds(), c.sim.cast.Names[c.node], c.sim.Describe(c.currentRequest()))}
+}
+
+// currentOperation returns the index of the current operation in the case.
+func (c *planClient[M]) currentOperation() int { return c.operations[c.next] }
+
+func (c *planClient[M]) currentRequest() M {
+	m := c.sim.runCase.Operations[c.currentOperation()].Request.(messageRequest[M]).M
+	if c.sim.Clients.Fill != nil {
+		m = c.sim.Clients.Fill(m, c.calls)
+	}
+	return m
+}
+
+// advance handles a timeout, starts the next operation if it is due, and sets the timer. Operations that have not
+// started by Phases.Settled are skipped.
+func (c *planClient[M]) advance(now netsim.Clock, out *netsim.Outbox[M]) {
+	if c.waiting && now.Mono >= c.deadline {
+		if c.sim.Clients.Insist {
+			c.node = (c.node + 1) % c.sim.Clients.Ask
+			c.sendCurrentRequest(now, out)
+		} else {
+			c.completeRequest(now, nil)
+		}
+	}
+	if !c.waiting && c.next < len(c.operations) {
+		o := &c.sim.runCase.Operations[c.currentOperation()]
+		if now.Mono >= c.sim.runCase.Settled {
+			return
+		}
+		if o.At > now.Mono {
+			out.WakeAt(o.At)
+			return
+		}
+		c.waiting, c.invoked, c.node = true, now.Mono, o.Node
+		c.sendCurrentRequest(now, out)
+	}
+	if c.waiting {
+		out.WakeAt(c.deadline)
+	}
+}
+
+func (c *planClient[M]) sendCurrentRequest(now netsim.Clock, out *netsim.Outbox[M]) {
+	c.deadline = now.Mono + c.sim.runCase.Operations[c.currentOperation()].Timeout
+	m := c.currentRequest()
+	if c.sim.messagesShareMemory && c.sim.Clone == nil { // copy it: the receiver may modify it, and it may be resent
+		text, _ := messageRequest[M]{m}.Text()
+		if again, err := parseRequest[M](text); err == nil {
+			m = again.(messageRequest[M]).M
+		}
+	}
+	out.Send(netsim.NodeID(c.node), m, 0)
+}
+
+// completeRequest finishes the current request with its response, which is nil after a timeout.
+func (c *planClient[M]) completeRequest(now netsim.Clock, answer any) {
+	c.calls = append(c.calls, c.newCall(now.Mono, answer))
+	c.waiting = false
+	c.next++
+}
+
+func (c *planClient[M]) newCall(now netsim.Time, answer any) Call {
+	return Call{
+		Client: c.index, Operation: c.currentOperation() + 1, Node: c.sim.cast.Names[c.node],
+		Request: c.currentRequest(), Answer: answer, Invoked: c.invoked, Returned: now,
+	}
+}
